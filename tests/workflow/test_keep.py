@@ -5,6 +5,7 @@ import shutil
 import numpy as np
 import pandas as pd
 import pytest
+from pose_format.utils.openpose import load_openpose_directory
 from test_verify import verdicts
 from toy import TABLE
 
@@ -62,6 +63,16 @@ def test_a_pose_is_exported_without_frames_and_flows(lean):
     for name in ("pose.npz", "pose.coco.json"):
         assert lean.planned(target=f"results/toy/right/{name}") == {"export_pose": 1}
     assert lean.planned(target="results/toy/right/openpose") == {"export_openpose": 1}
+
+
+def test_pose_format_reads_the_folder_that_the_workflow_leaves(lean, tmp_path):
+    """It stops at any other file, such as Snakemake's hidden one."""
+    project, target = lean.copy(tmp_path / "project"), "results/toy/right/openpose"
+    run = project.snakemake(target=target)
+    assert run.ok, run.text
+    body = load_openpose_directory(str(project.folder / target)).body
+    assert len(body.data) == 9
+    assert project.planned(target=target) == {}
 
 
 def test_a_changed_metric_of_poses_needs_no_flows(lean, tmp_path):

@@ -2,7 +2,7 @@
 import atexit
 
 from planning.cost import Cost, announce_cost, has_checkpoint
-from planning.end_of_run import describe_results, report_failures
+from planning.end_of_run import describe_results, report_failures, tidy_openpose_folders
 from planning.failures import forget_failures
 from planning.human36m import recall_warnings
 
@@ -56,6 +56,7 @@ onstart:
 
 
 onsuccess:
+    tidy_openpose_folders(dataset)
     if not config["skip_failed"]:
         forget_failures(TABLES)
     if Path(TABLES).exists():
@@ -66,6 +67,7 @@ onsuccess:
 
 
 onerror:
+    tidy_openpose_folders(dataset)
     print(
         report_failures(dataset, reruns.list_failed(pending), STARTED),
         file=sys.stderr,

@@ -7,6 +7,7 @@ import cv2
 import numpy as np
 import pytest
 from pose_files import INDEX, write_pose_files
+from pose_format.utils.openpose import load_openpose_directory
 
 from flowpose.datasets.flow_files import read_true_flow
 from flowpose.exports.flow_formats import _FORMATS, _encode_kitti, export_flow
@@ -49,6 +50,18 @@ def test_openpose_is_what_our_reader_reads(tmp_path, exported):
     }
     assert detected == {*METRO_14.joints[:13], "mid_hip"}
     assert set(np.unique(detections.confidence)) == {0, 1}
+
+
+def test_pose_format_reads_openpose(tmp_path, exported):
+    write_openpose(tmp_path / "openpose", exported)
+    loaded = load_openpose_directory(str(tmp_path / "openpose"))
+    points, confidence = loaded.body.data[:, 0], loaded.body.confidence[:, 0]
+    assert np.flatnonzero(confidence.any(1)).tolist() == [*range(1, 7), *range(16, 27)]
+    wrist = points[INDEX[exported.estimated], loaded.header.components[0].points.index("LWrist")]
+    expected = exported.after.joints_2d[exported.estimated, METRO_14.index["l_wrist"]]
+    np.testing.assert_allclose(wrist.filled(np.nan), expected, atol=1e-3)
+    # The face and the hands follow the body.
+    assert confidence.shape == (30, 137) and not confidence[:, len(BODY_25) :].any()
 
 
 def test_openpose_has_a_file_for_every_frame_of_the_video(tmp_path, exported):

@@ -45,6 +45,15 @@ def describe_results(dataset: Dataset, since: float) -> str:
     return "\n".join(lines)
 
 
+def tidy_openpose_folders(dataset: Dataset) -> None:
+    """Delete Snakemake's hidden file from each `openpose`. It then takes the date of the folder.
+
+    Readers such as pose-format take every file in the folder for a frame.
+    """
+    for stamp in Path(dataset.folder).glob("*/openpose/.snakemake_timestamp"):
+        stamp.unlink(missing_ok=True)
+
+
 def report_failures(dataset: Dataset, unfinished: Iterable[Job], since: float) -> str:
     """Say why the jobs of a run have failed.
 

@@ -20,6 +20,16 @@ from flowpose.storage.atomic import atomic_write, write_text
 # COCO's visibility flag for "labelled and visible". 0 is "not labelled".
 _COCO_VISIBLE = 2
 _COCO_PERSON_ID = 1
+# OpenPose writes these lists even if they are empty, so its readers expect them.
+_OTHER_OPENPOSE_PARTS = (
+    "face_keypoints_2d",
+    "hand_left_keypoints_2d",
+    "hand_right_keypoints_2d",
+    "pose_keypoints_3d",
+    "face_keypoints_3d",
+    "hand_left_keypoints_3d",
+    "hand_right_keypoints_3d",
+)
 # JSON files are rounded to 0.001 px, which keeps them small.
 _JSON_DECIMALS = 3
 # The decimals in pose.csv for each unit: 0.1 mm, or about as fine. That is far below the errors.
@@ -118,12 +128,13 @@ def write_openpose_frames(folder: Path, joints_2d: Points2D, skeleton: Skeleton)
     names = tuple(joint.replace("_toe", "_big_toe") for joint in skeleton.joints)
     points = convert_joints(joints_2d, Skeleton(names), BODY_25)
     points[:, BODY_25.index["mid_hip"]] = joints_2d[:, HIPS].mean(1)
+    empty_parts: dict[str, list[float]] = {part: [] for part in _OTHER_OPENPOSE_PARTS}
     folder.mkdir(parents=True)
     for frame, person in enumerate(points):
         people = []
         if is_finite(person).any():
             keypoints = _flatten_keypoints(person, valid_flag=1)
-            people.append({"person_id": [-1], "pose_keypoints_2d": keypoints})
+            people.append({"person_id": [-1], "pose_keypoints_2d": keypoints} | empty_parts)
         text = json.dumps({"version": 1.3, "people": people})
         (folder / f"pose_{frame:012}_keypoints.json").write_text(text)
 
