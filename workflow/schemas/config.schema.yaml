@@ -182,6 +182,21 @@ $defs:
           - additionalProperties: false
             properties:
               format:
+                const: mmpose_3d
+                title: Format
+                type: string
+              file:
+                pattern: ^([^{}]|\{\w+\})+$
+                title: File
+                type: string
+            required:
+            - format
+            - file
+            title: mmpose_3d
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
                 const: motionbert
                 title: Format
                 type: string
@@ -1057,7 +1072,8 @@ $defs:
         - const: largest
           type: string
         default: largest
-        description: '`largest`, or a number in `people.png`'
+        description: '`largest`, or a number in `people.png`. Other tools'' people are numbered by their
+          size'
         title: Person
       frames:
         $ref: '#/$defs/FrameSettings'
@@ -1430,7 +1446,7 @@ properties:
     - const: largest
       type: string
     default: largest
-    description: '`largest`, or a number in `people.png`'
+    description: '`largest`, or a number in `people.png`. Other tools'' people are numbered by their size'
     title: Person
   frames:
     $ref: '#/$defs/FrameSettings'

@@ -296,12 +296,6 @@ def test_a_frame_without_detections_has_an_interpolated_translation(joints, dete
     assert "too few joints, position interpolated: [4]" in caplog.text
 
 
-def test_several_people_are_refused_without_a_camera(joints, detections):
-    message = r"d.json: several people in frames \[1, 4, 7\], and the pose cannot be matched"
-    with pytest.raises(InputError, match=message):
-        assemble(joints, add_bystander(detections), header())
-
-
 @pytest.fixture
 def joints_with_2d(joints, detections):
     """The joints, of an estimator that also says where they are in the image."""

@@ -1,4 +1,4 @@
-"""MotionBERT's `X3D.npy` with AlphaPose's keypoints. Both are made from the demo's true pose."""
+"""MotionBERT's and MMPose's poses with AlphaPose's keypoints, made from the demo's true pose."""
 
 import json
 from pathlib import Path
@@ -65,9 +65,13 @@ def detect(truth, frames=range(N_FRAMES), idx=1):
 @pytest.fixture
 def assemble(tmp_path):
     def assemble(rows, entries, **keys):
-        pose = {"format": "motionbert", "file": tmp_path / "X3D.npy"}
+        if isinstance(rows, np.ndarray):
+            pose = {"format": "motionbert", "file": tmp_path / "X3D.npy"}
+            np.save(pose["file"], rows)
+        else:
+            pose = {"format": "mmpose_3d", "file": tmp_path / "mmpose.json"}
+            pose["file"].write_text(json.dumps(rows))
         keypoints = {"format": "coco", "file": tmp_path / "alphapose.json", **keys}
-        np.save(pose["file"], rows)
         keypoints["file"].write_text(json.dumps(entries))
         index, view = np.arange(N_FRAMES), CropTransform.from_video_size(SIZE, None, None)
         header = FramesHeader(index, index / 12, VideoInfo(SIZE, 12, N_FRAMES), view)
@@ -148,3 +152,63 @@ def test_a_wrong_array_is_refused(assemble, truth, change, message):
 def test_the_settings_require_keypoints():
     with pytest.raises(InputError, match="keypoints: motionbert needs the keypoints"):
         EstimateSettings.parse({"pose": {"format": "motionbert", "file": "X3D.npy"}})
+
+
+def lift_boxes(truth):
+    """Make the joints of an MMPose without errors: scaled to a box, mirrored, and on a floor."""
+    pixels, root = project(truth), truth[:, 2:4].mean(1, keepdims=True)
+    depth = FOCAL * (np.vecdot(truth, root) / np.vecdot(root, root) - 1)
+    joints = root_relative(np.dstack([pixels, depth]))
+    x, y, z = np.moveaxis(1.6 * joints / np.ptp(pixels, axis=1).max(1)[:, None, None], -1, 0)
+    rows = np.zeros((len(truth), 17, 3))
+    rows[:, IN_H36M] = np.dstack([-x, z, -y])
+    rows[..., 2] -= rows[..., 2].min(1, keepdims=True)
+    return rows
+
+
+def as_mmpose(frames, first_id=0):
+    """Make the content of the inferencer's file from the joints of the people in each frame."""
+    return [
+        {
+            "frame_id": t,
+            "instances": [{"keypoints": p.tolist(), "keypoint_scores": [1] * 17} for p in people],
+        }
+        for t, people in enumerate(frames, first_id)
+    ]
+
+
+@pytest.mark.parametrize("is_demo", [False, True])
+def test_the_pose_of_mmpose_comes_back_in_m(assemble, truth, is_demo):
+    frames = as_mmpose(lift_boxes(truth)[:, None], first_id=int(is_demo))
+    pose = assemble({"instance_info": frames} if is_demo else frames, detect(truth))
+    assert not pose.missing and norm(pose.joints_2d - project(truth)).max() < 0.01
+    size = norm(truth[:, 2:4].mean(1)) / norm(pose.root_translation)
+    assert size.mean() == pytest.approx(0.327 / 0.35, abs=0.01)
+    assert norm(pose.joints_3d * size[:, None, None] - root_relative(truth)).mean() < 0.002
+
+
+def test_the_keypoints_select_among_the_people_of_mmpose(assemble, truth, rng):
+    """MMPose also gives a pose if it finds nobody, as in the frames 3 and 4."""
+    rows = lift_boxes(truth)
+    frames = [[rows[t - 7], rows[t]][:: 1 if t % 2 else -1] for t in range(N_FRAMES)]
+    frames[3] = frames[4] = rng.normal(0, 0.4, (1, 17, 3))
+    entries = detect(truth, [t for t in range(N_FRAMES) if t != 3])
+    entries = detect(truth + [-4, 0, 4], range(8, 15)) + entries
+    pose = assemble(as_mmpose(frames), entries)
+    assert pose.missing == (3, 4)
+    assert norm(pose.joints_2d - project(truth))[pose.estimated].max() < 0.01
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        (lambda rows: rows[..., :2], "2D keypoints, not a pose .*with format: mmpose"),
+        (lambda rows: rows[:, :14], r"expected 17 joints in 3D, found \(14, 3\)"),
+        (lambda rows: rows[:10], "10 rows, but the video has 20 frames"),
+        (lambda rows: -rows, "the pose does not fit the keypoints"),
+        (lambda rows: rows * np.nan, "the pose does not fit the keypoints"),
+    ],
+)
+def test_a_wrong_file_of_mmpose_is_refused(assemble, truth, change, message):
+    with pytest.raises(InputError, match=f"mmpose.json.*: .*{message}"):
+        assemble(as_mmpose(change(lift_boxes(truth))[:, None]), detect(truth))

@@ -92,10 +92,6 @@ def test_joints_at_the_corner_were_not_found():
             r"landmarks.h5: nobody was found in the 2 frames that are",
         ),
         (make_detections((5, 5), frames=np.array([7])), r"nobody was found in the 2 frames"),
-        (
-            make_detections((5, 5), (9, 9), frames=np.array([1, 1])),
-            r"several people in frames \[1\], so it is not clear whom to crop to \(set",
-        ),
         (make_detections((1200, 200)), r"all joints lie outside the image of \(1000, 800\) px"),
         (
             make_detections((5, 5), image_size=(800, 1000)),
@@ -103,7 +99,7 @@ def test_joints_at_the_corner_were_not_found():
         ),
     ],
 )
-def test_errors_if_there_is_no_clear_person_to_crop_to(keypoints, message):
+def test_errors_if_there_is_no_person_to_crop_to(keypoints, message):
     with pytest.raises(InputError, match=message):
         find_box(keypoints, range(2))
 

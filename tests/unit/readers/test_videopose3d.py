@@ -37,6 +37,45 @@ def test_a_name_selects_one_of_several(read):
     np.testing.assert_array_equal(detections.points, 2 * POINTS)
 
 
+def fill(points, found):
+    """Replace the frames in which nobody was found, as VideoPose3D does."""
+    columns = points.astype(np.float32).reshape(len(points), -1).T
+    filled = [np.interp(np.arange(len(points)), found, column[found]) for column in columns]
+    return np.transpose(filled).reshape(points.shape).astype(np.float32)
+
+
+def find_detected(read, points):
+    return np.flatnonzero(read({"a.mp4": points.astype(np.float32)}).detected.any(1)).tolist()
+
+
+@pytest.mark.parametrize(("speed_px", "jitter_px"), [(0, 0.05), (0, 2), (10, 0), (10, 2)])
+def test_filled_frames_are_gaps(read, rng, speed_px, jitter_px):
+    """A title card, gaps of one frame and of 10 s, a single detection, and an empty end."""
+    swing = 5 * speed_px * np.sin(np.arange(600)[:, None, None] / 5 + rng.uniform(0, 6, (17, 2)))
+    points = rng.uniform(200, 3500, (17, 2)) + swing + rng.normal(0, jitter_px, swing.shape)
+    found = [*range(138, 150), *range(151, 160), 460, *range(470, 590)]
+    assert find_detected(read, fill(points, found)) == found
+
+
+def test_frames_that_the_video_repeats_are_no_gaps(read, rng):
+    points = POINTS[0] + rng.normal(0, 1, (5, 17, 2))
+    assert find_detected(read, points.repeat([1, 2, 9, 3, 1], axis=0)) == list(range(16))
+
+
+@pytest.mark.parametrize("n_moving", [20, 5000])
+def test_an_exact_figure_that_rests_before_and_after_its_motion_has_no_gaps(read, rng, n_moving):
+    phase = np.pad(np.linspace(0, np.pi, n_moving), 10, "edge")
+    points = POINTS[0] + (1 - np.cos(phase))[:, None, None] * rng.uniform(0, 50, (17, 2))
+    detected = find_detected(read, points)
+    # The steps at the ends of the very slow motion are lost in the rounding.
+    assert set(detected) >= set(range(40) if n_moving == 20 else range(50, 4950))
+
+
+def test_a_file_without_any_motion_is_kept_with_a_warning(read, caplog):
+    assert find_detected(read, POINTS[[0] * 5]) == list(range(5))
+    assert "all frames are the same" in caplog.text
+
+
 @pytest.mark.parametrize(
     ("keys", "message"),
     [

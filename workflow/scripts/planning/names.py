@@ -13,6 +13,7 @@ _ESTIMATORS = {
     "people": "MediaPipe",
     "people_3dpw": "MediaPipe",
     "metro": "METRO",
+    "mmpose_3d": "MMPose",
     "motionbert": "MotionBERT",
     "phalp": "4D-Humans",
     "dcpose": "DCPose",

@@ -1,4 +1,4 @@
-"""Converting a pose in image coordinates, such as MotionBERT's, to a pose in m.
+"""Converting a pose in image coordinates, such as MotionBERT's or MMPose's, to a pose in m.
 
 The x and y of such a pose are the person's projection, with an unknown scale and origin. Its z is
 the depth, in the unit that x and y have at the hips. The keypoints from which it was lifted give
@@ -9,19 +9,25 @@ from dataclasses import replace
 
 import numpy as np
 
-from flowpose.arrays import Indices, Joints2D, Joints3D, Pixels
+from flowpose.arrays import Indices, Joints2D, Joints3D, Pixels, Values
 from flowpose.errors import check
 from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.frames import VideoInfo
 from flowpose.geometry.skeletons import LIMBS, METRO_14, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points, norm, normalize, root_relative
+from flowpose.pose.assembly.checks import measure_person_size
 from flowpose.pose.plausibility import ADULT_LIMB_M
-from flowpose.types.estimates import Detections, Joints
+from flowpose.types.estimates import Detections, Joints, align_to_video
 
 # A pose in px has the scale 1. Otherwise, its unit is about half of the person or of the image.
 _MAX_SCALE_OF_PX = 4
 # If the keypoints of a larger fraction of the frames show several people, the pose mixes them up.
 _MAX_CROWDED_FRACTION = 0.5
+# Fewer keypoints than this do not show whether a pose is that of their person.
+_MIN_KEYPOINTS_TO_MATCH = 4
+# A pose is of somebody else if the median distance from the keypoints is larger than this fraction
+# of the person's size.
+_MAX_MISFIT = 0.1
 
 
 def back_project(joints: Joints, detections: Detections, video: VideoInfo) -> Joints:
@@ -48,21 +54,73 @@ def back_project(joints: Joints, detections: Detections, video: VideoInfo) -> Jo
     check(len(rows), where, "no frame has keypoints of the body", "are they from another video?")
     points = convert_joints(joints.points[rows], joints.skeleton, METRO_14)
 
-    scale, origin = _fit_to_keypoints(points[..., :2], keypoints[rows])
+    scale = float(np.median(_fit_scales(points[..., :2], keypoints[rows])))
     check(scale > 0, where, "the pose does not fit the keypoints", "was it lifted from them?")
+    origin = _fit_origins(scale * points[..., :2], keypoints[rows])
     pixels = scale * points[..., :2] + origin
     # The network takes the origin of its input for the centre of the image. Only a pose that was
     # converted to px afterwards has another origin.
     centre = get_principal_point(video) if scale < _MAX_SCALE_OF_PX else origin
     points = _place_on_rays(pixels, scale * root_relative(points), centre, video)
+    return _scale_to_adult(joints, detections.frames[rows], points, pixels)
+
+
+def back_project_boxes(joints: Joints, detections: Detections, video: VideoInfo) -> Joints:
+    """Select the pose that fits a person's keypoints best in each frame, and convert it to m.
+
+    Args:
+        joints: Poses that are `in_boxes`, relative to the hips.
+        detections: The keypoints of one person, in px and frame numbers of the video.
+
+    Returns:
+        The joints as `back_project` returns them. Frames in which no pose fits are left out.
+
+    Raises:
+        InputError: The poses are of another video or person.
+    """
+    joints = align_to_video(joints, video)
+    keypoints = mask_points(detections.points, detections.detected)
+    keypoints = convert_joints(keypoints, detections.skeleton, METRO_14)
+    usable = np.flatnonzero(is_finite(keypoints).sum(1) >= _MIN_KEYPOINTS_TO_MATCH)
+    usable = usable[np.argsort(detections.frames[usable])]
+    has_keypoints = np.isin(joints.frames, detections.frames[usable])
+    has_keypoints &= is_finite(joints.points).all(1)
+    frames = joints.frames[has_keypoints]
+    keypoints = keypoints[usable[np.searchsorted(detections.frames[usable], frames)]]
+    points = convert_joints(joints.points[has_keypoints], joints.skeleton, METRO_14)
+
+    scales = _fit_scales(points[..., :2], keypoints)
+    points = scales[:, None, None] * points
+    origins = _fit_origins(points[..., :2], keypoints)
+    pixels = points[..., :2] + origins
+    sizes = measure_person_size(keypoints).clip(min=1)
+    misfits = np.nanmedian(norm(pixels - keypoints), axis=1) / sizes
+    rows = np.flatnonzero((scales > 0) & (misfits < _MAX_MISFIT))
+    check(
+        len(rows) > len(np.unique(frames)) / 2,
+        f"{joints.source} and {detections.source}",
+        "the pose does not fit the keypoints",
+        "are they of the same video and person?",
+    )
+    rows = rows[np.argsort(misfits[rows], kind="stable")]
+    frames, best = np.unique(frames[rows], return_index=True)
+    rows = rows[best]
+    # The network saw the person near the centre of its image, so its z points at the person.
+    points = _place_on_rays(pixels[rows], points[rows], origins[rows], video)
+    return _scale_to_adult(joints, frames, points, pixels[rows])
+
+
+def _scale_to_adult(joints: Joints, frames: Indices, points: Joints3D, pixels: Joints2D) -> Joints:
+    """Replace the rows of `joints` by points of any scale, which get an adult's size in m."""
     limb_length = norm(np.diff(points[:, LIMBS], axis=2)).mean((1, 2, 3))
     return replace(
         joints,
-        frames=detections.frames[rows],
+        frames=frames,
         skeleton=METRO_14,
         points=root_relative(points) * (ADULT_LIMB_M / limb_length)[:, None, None],
         joints_2d=pixels,
         in_image=False,
+        in_boxes=False,
     )
 
 
@@ -86,18 +144,22 @@ def _match_rows(joints: Joints, detections: Detections, where: str) -> Indices:
     return np.asarray(rows[~is_crowded & (unique >= 0)])
 
 
-def _fit_to_keypoints(points: Joints2D, keypoints: Joints2D) -> tuple[float, Pixels]:
-    """Fit `keypoints = scale * points + origin`, with medians that ignore wrong keypoints.
-
-    Returns:
-        The scale in px per unit, and the origin in px, shape (T, 1, 2). Each frame has its own
-        origin, because some networks subtract the position of the hips.
-    """
+def _fit_scales(points: Joints2D, keypoints: Joints2D) -> Values:
+    """Fit `keypoints = scale * points + origin` in each frame, and return the px per unit."""
     points = mask_points(points, is_finite(keypoints))
     centred = points - np.nanmean(points, axis=1, keepdims=True)
     spread = np.maximum(np.nansum(centred**2, axis=(1, 2)), np.finfo(float).tiny)
-    scale = float(np.median(np.nansum(centred * keypoints, axis=(1, 2)) / spread))
-    return scale, np.nanmedian(keypoints - scale * points, axis=1, keepdims=True)
+    return np.asarray(np.nansum(centred * keypoints, axis=(1, 2)) / spread)
+
+
+def _fit_origins(points: Joints2D, keypoints: Joints2D) -> Pixels:
+    """Fit `keypoints = points + origin`, with a median that ignores wrong keypoints.
+
+    Returns:
+        The origin in px, shape (T, 1, 2). Each frame has its own, because some networks subtract
+        the position of the hips.
+    """
+    return np.asarray(np.nanmedian(keypoints - points, axis=1, keepdims=True))
 
 
 def _place_on_rays(

@@ -24,7 +24,7 @@ def choose_frames(
     Args:
         whole: The header of all frames of the video.
         sources: The keypoints, for `only_with_person` or `crop: person`. If they show several
-            people, the tracks of the pose say whom the crop follows.
+            people, the crop follows the track of the pose, or else `person` among them.
         settings: Its keys `frames`, `crop` and `person` are used.
         only_with_person: Whether to leave out the frames before the person enters, and after they
             leave. Other tools' estimates have frames of their own, which must stay.
@@ -55,4 +55,4 @@ def _follow_person(sources: Sources, settings: VideoSettings, fixed_crop: bool) 
     if isinstance(sources.pose, Tracks) and len(detections.crowded_frames):
         detections = select_detections(sources.pose, settings.person)
     max_side = None if fixed_crop else settings.frames.max_side
-    return partial(choose_person_crop, detections, max_side=max_side)
+    return partial(choose_person_crop, detections, max_side=max_side, person=settings.person)

@@ -7,11 +7,12 @@ import numpy as np
 from jaxtyping import Float
 from numpy.lib.stride_tricks import sliding_window_view
 
-from flowpose.arrays import Box, Indices, Pixels, Points2D, Times, Values
+from flowpose.arrays import Box, Indices, Person, Pixels, Points2D, Times, Values
 from flowpose.errors import InputError, check
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
+from flowpose.pose.following import follow_person
 from flowpose.types.estimates import Detections, align_to_video, detect_numbering
 
 # The margin on each side, in heights of the person. Joints are inside the body, and RAFT needs
@@ -32,7 +33,12 @@ _MIN_TRACKING_ZOOM = 1.25
 
 
 def choose_person_crop(
-    detections: Detections, used: range, whole: FramesHeader, *, max_side: int | None
+    detections: Detections,
+    used: range,
+    whole: FramesHeader,
+    *,
+    max_side: int | None,
+    person: Person = "largest",
 ) -> Box | TrackingCrop:
     """Choose between a fixed box around a person and a crop that tracks them.
 
@@ -43,14 +49,18 @@ def choose_person_crop(
         whole: The header of all frames of the video.
         max_side: The longer side of the frames after scaling, px. If None, they are not scaled down
             and the box is fixed.
+        person: Whom to follow, if the detections are of several people.
 
     Returns:
         The result of `find_person_box`, or a crop with a box for each used frame.
 
     Raises:
-        InputError: The detections are of nobody, of several people, or of another video.
+        InputError: The detections are of nobody or of another video, or there is no such person.
     """
     detections = detect_numbering(detections, used, whole.video)
+    if len(detections.crowded_frames):
+        in_video = align_to_video(detections, whole.video)
+        detections, _ = follow_person(in_video, person, used, whole.video.fps)
     fixed_box = find_person_box(detections, used, whole)
     fixed_side = max(fixed_box[2:])
     if max_side is None or fixed_side <= max_side or detections.numbering == "used":
@@ -78,6 +88,7 @@ def find_person_box(detections: Detections, used: range, whole: FramesHeader) ->
     """Find the box that contains a person in all used frames, with a margin. Outliers are ignored.
 
     Args:
+        detections: The keypoints of one person.
         used: The numbers of the frames that are used.
         whole: The header of all frames of the video.
 
@@ -85,7 +96,7 @@ def find_person_box(detections: Detections, used: range, whole: FramesHeader) ->
         x, y, width and height in px of the video. The box lies inside the image.
 
     Raises:
-        InputError: The detections are of nobody, of several people, or of another video.
+        InputError: The detections are of nobody, or of another video.
     """
     detections = align_to_video(detections, whole.video)
     frames = detections.frames
@@ -97,13 +108,6 @@ def find_person_box(detections: Detections, used: range, whole: FramesHeader) ->
         detections.source,
         f"nobody was found in the {len(used)} frames that are used",
         "use other frames of the video (the keys of frames), or give your own estimates",
-    )
-    crowded = np.intersect1d(detections.crowded_frames, frames[rows]).tolist()
-    check(
-        not crowded,
-        detections.source,
-        f"several people in frames {crowded[:3]}, so it is not clear whom to crop to",
-        "set the sequence's crop to [x, y, width, height], or to null for the whole image",
     )
     if has_only_used:
         # Some detectors count frames from 1, so only differences between these times are valid.

@@ -7,7 +7,7 @@ import logging
 from itertools import pairwise
 
 import numpy as np
-from jaxtyping import Int
+from jaxtyping import Float, Int
 
 from flowpose.arrays import Joints2D, Joints3D, Times, Values
 from flowpose.errors import InputError, check
@@ -63,7 +63,7 @@ _MAX_LOG_SCALE_CHANGE = 0.4
 _MAX_LOG_SCALE_CHANGE_PER_S = 1.0
 # Shorter segments are outliers of the estimator, not another person. They have one or two frames at
 # 10 Hz, and the refinement ignores them.
-_MIN_SEGMENT_S = 0.2
+MIN_SEGMENT_S = 0.2
 
 _log = logging.getLogger(__name__)
 
@@ -161,6 +161,11 @@ def check_one_person(
     _log.warning("%s", message)
 
 
+def compute_max_shift(dt: Float[np.ndarray, "*n"]) -> Float[np.ndarray, "*n"]:
+    """Compute how far a person can move in the image within times in s, in their heights."""
+    return _MAX_SHIFT_HEIGHTS + _MAX_SHIFT_HEIGHTS_PER_S * dt
+
+
 def _measure_limb_length(joints: Joints3D) -> float:
     """Average the median lengths of the limbs' bones; NaN if no bone has a length."""
     lengths = norm(np.diff(joints[:, LIMBS], axis=2)).reshape(len(joints), -1).T
@@ -240,14 +245,12 @@ def _split_at_switches(
         padded = np.pad(velocity, ((1, 1), (0, 0)), "edge")
         neighbour_velocity = (padded[:-2] + padded[2:]) / 2
         excess_speed = np.minimum(norm(velocity), norm(velocity - neighbour_velocity))
-        max_shift = height * (_MAX_SHIFT_HEIGHTS + _MAX_SHIFT_HEIGHTS_PER_S * dt)
+        max_shift = height * compute_max_shift(dt)
         scale_change = np.abs(np.diff(np.log(scale[rows])))
         max_scale_change = _MAX_LOG_SCALE_CHANGE + _MAX_LOG_SCALE_CHANGE_PER_S * dt
         is_switch = (excess_speed * dt > max_shift) | (scale_change > max_scale_change)
         segments = np.split(rows, np.flatnonzero(is_switch) + 1)
-        lasting = [
-            segment for segment in segments if np.ptp(time[segment]) >= _MIN_SEGMENT_S - 1e-6
-        ]
+        lasting = [segment for segment in segments if np.ptp(time[segment]) >= MIN_SEGMENT_S - 1e-6]
         if len(lasting) in (0, len(segments)):
             return lasting
         # Without the outliers, compare the frames before and after them again.

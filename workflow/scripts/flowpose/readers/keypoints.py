@@ -15,9 +15,8 @@ from flowpose.errors import check, wrap_parse_errors
 from flowpose.formats import reader
 from flowpose.geometry.skeletons import COCO_17, Skeleton, find_skeleton
 from flowpose.geometry.vectors import is_finite
-from flowpose.readers.npz import as_float_array, read_pickled
 from flowpose.storage.hdf5 import open_unlocked
-from flowpose.types.estimates import Detections, clip_confidence, is_detected
+from flowpose.types.estimates import Detections, clip_confidence
 
 BODY_25 = Skeleton.from_names(
     "nose neck r_shoulder r_elbow r_wrist l_shoulder l_elbow l_wrist mid_hip r_hip r_knee r_ankle "
@@ -123,6 +122,34 @@ def read_mmpose(file: File) -> Detections:
     Raises:
         InputError: The file is malformed, has no people, or has another skeleton.
     """
+    frames, points, confidence, n_frames = parse_mmpose(file)
+    remedy = "give it as the pose, with format: mmpose_3d"
+    check(points.shape[2:] != (3,), file, "these are 3D joints, not keypoints", remedy)
+    supported = ", ".join(map(str, _MMPOSE_SKELETONS))
+    check(
+        points.shape[2:] == (2,) and points.shape[1] in _MMPOSE_SKELETONS,
+        file,
+        f"expected {supported} joints in 2D, found {points.shape[1:]}",
+        "use the model human, body26 or wholebody",
+    )
+    skeleton = _MMPOSE_SKELETONS[points.shape[1]]
+    # The scores of RTMW, which is the model `wholebody`, have no upper limit.
+    confidence = confidence.clip(max=1)
+    with wrap_parse_errors(file, "an MMPose file with a score for each joint"):
+        keypoints = np.dstack([points[:, : len(skeleton)], confidence[:, : len(skeleton)]])
+    return replace(_make_detections(file, frames, skeleton, keypoints), n_frames=n_frames)
+
+
+def parse_mmpose(file: File) -> tuple[Indices, np.ndarray, np.ndarray, int]:
+    """Parse MMPose's JSON for a video, with 2D or 3D joints.
+
+    Returns:
+        For each person in each frame: the frame number from 0, the joints and their scores as they
+        are stored. Then the number of frames.
+
+    Raises:
+        InputError: The file is malformed, or has no people.
+    """
     with wrap_parse_errors(file, "an MMPose JSON file for a video"):
         content = json.loads(Path(file).read_text())
         # The demo scripts wrap the list of frames, and count from 1.
@@ -137,22 +164,8 @@ def read_mmpose(file: File) -> Detections:
         ]
         check(instances, file, f"nobody was detected in any of the {len(frames)} frames")
         points = np.array([person["keypoints"] for _, person in instances], np.float64)
-        confidence = np.array([person["keypoint_scores"] for _, person in instances], np.float64)
-
-    supported = ", ".join(map(str, _MMPOSE_SKELETONS))
-    check(
-        points.shape[2:] == (2,) and points.shape[1] in _MMPOSE_SKELETONS,
-        file,
-        f"expected {supported} joints in 2D, found {points.shape[1:]}",
-        "use the model human, body26 or wholebody",
-    )
-    skeleton = _MMPOSE_SKELETONS[points.shape[1]]
-    # The scores of RTMW, which is the model `wholebody`, have no upper limit.
-    confidence = confidence.clip(max=1)
-    with wrap_parse_errors(file, "an MMPose file with a score for each joint"):
-        keypoints = np.dstack([points[:, : len(skeleton)], confidence[:, : len(skeleton)]])
-    detections = _make_detections(file, [t for t, _ in instances], skeleton, keypoints)
-    return replace(detections, n_frames=len(frames))
+        scores = np.array([person["keypoint_scores"] for _, person in instances], np.float64)
+        return np.array([t for t, _ in instances], int), points, scores, len(frames)
 
 
 @reader("keypoints", "movement")
@@ -236,38 +249,6 @@ def read_ultralytics(folder: Folder) -> Detections:
     # The files of a video are `<video>_1.txt`, `<video>_2.txt` and so on.
     is_video = all(re.fullmatch(r".*_[1-9]\d*", name) for name in detections.files)
     return replace(detections, normalized=True, first_file=1 if is_video else None)
-
-
-@reader("keypoints", "videopose3d")
-def read_videopose3d(file: File, video: str | None = None) -> Detections:
-    """Read VideoPose3D's `data_2d_custom_<name>.npz`.
-
-    Its script `prepare_data_2d_custom.py` keeps the most confident person of each frame, and
-    interpolates frames without anybody.
-
-    Args:
-        file: An npz whose pickled entries `positions_2d` and `metadata` have one or more videos.
-        video: The name of one of them, such as `walk.mp4`. None if there is only one.
-
-    Returns:
-        The COCO_17 keypoints in px. The file has no confidences, so they are all 1.
-
-    Raises:
-        InputError: The file is malformed, or lacks the video.
-    """
-    where = f"{file}: positions_2d"
-    with wrap_parse_errors(file, "a file from VideoPose3D's prepare_data_2d_custom.py"):
-        videos = {name: item["custom"] for name, item in read_pickled(file, "positions_2d").items()}
-        name = next(iter(videos)) if video is None and len(videos) == 1 else video
-        remedy = f"set the key video to one of {', '.join(videos)}"
-        problem = f"no video {video}" if video else f"{len(videos)} videos"
-        check(name in videos, where, problem, remedy)
-        points = as_float_array(videos[name][0], f"{where}: {name}", "frames", len(COCO_17), 2)
-        size = read_pickled(file, "metadata")["video_metadata"][name]
-        image_size = int(size["w"]), int(size["h"])
-    keypoints = np.dstack([points, is_detected(points)]).astype(np.float64)
-    detections = _make_detections(where, range(len(points)), COCO_17, keypoints)
-    return replace(detections, n_frames=len(points), image_size=image_size)
 
 
 def _make_detections(

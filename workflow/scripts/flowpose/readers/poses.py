@@ -14,6 +14,7 @@ from flowpose.arrays import File, Indices
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.formats import reader
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, find_skeleton
+from flowpose.readers.keypoints import parse_mmpose
 from flowpose.readers.npz import (
     as_float_array,
     get_numbers,
@@ -30,8 +31,8 @@ from flowpose.types.estimates import (
     joints_from_detections,
 )
 
-# MotionBERT has these joints of Human3.6M.
-_MOTIONBERT_17 = Skeleton.from_names(
+# MotionBERT and MMPose have these joints of Human3.6M.
+_HUMAN36M_17 = Skeleton.from_names(
     "pelvis r_hip r_knee r_ankle l_hip l_knee l_ankle spine neck nose head "
     "l_shoulder l_elbow l_wrist r_shoulder r_elbow r_wrist"
 )
@@ -47,7 +48,7 @@ _log = logging.getLogger(__name__)
 
 @reader("pose", "none")
 def read_no_pose() -> None:
-    """Read no pose, so that our network lifts it from the keypoints of one person."""
+    """Read no pose, so that our network lifts it from the keypoints."""
 
 
 @reader("keypoints", "npz")
@@ -152,6 +153,35 @@ def read_mediapipe_joints(file: File, camera: str) -> Joints:
     return joints_from_detections(detections, points, f"{file}: world_m", mediapipe=True)
 
 
+@reader("pose", "mmpose_3d")
+def read_mmpose_3d(file: File) -> Joints:
+    """Read MMPose's JSON for a video, with the 17 joints of Human3.6M in 3D.
+
+    The file has no positions in the image, no numbers of people, and the score 1 for every joint.
+    Its unit is not m: each person's box is scaled to one size before they are lifted.
+
+    Args:
+        file: The JSON of `MMPoseInferencer(pose3d=...)(video, pred_out_dir=...)`, or of
+            `body3d_pose_lifter_demo.py --save-predictions`.
+
+    Returns:
+        The joints relative to the pelvis, with x right, y down and z forward. There is a row for
+        each person in each frame, with a scale of its own.
+
+    Raises:
+        InputError: The file is malformed, has no people, or has another skeleton.
+    """
+    frames, stored, _, n_frames = parse_mmpose(file)
+    remedy = "give it as the keypoints, with format: mmpose"
+    check(stored.shape[2:] != (2,), file, "these are 2D keypoints, not a pose", remedy)
+    problem = f"expected {len(_HUMAN36M_17)} joints in 3D, found {stored.shape[1:]}"
+    check(stored.shape[1:] == (len(_HUMAN36M_17), 3), file, problem, "use the model human3d")
+    # For its plots, MMPose stores (-x, z, -y), and lifts the lowest joint to the height 0.
+    points = stored[..., [0, 2, 1]] * [-1, -1, 1]
+    points -= points[:, [_HUMAN36M_17.index["pelvis"]]]
+    return Joints(str(file), frames, _HUMAN36M_17, points, in_boxes=True, n_frames=n_frames)
+
+
 @reader("pose", "motionbert")
 def read_motionbert(file: File) -> Joints:
     """Read MotionBERT's `X3D.npy`. It needs the `keypoints` from which it was lifted.
@@ -170,9 +200,9 @@ def read_motionbert(file: File) -> Joints:
     """
     with wrap_parse_errors(file, "an npy file of plain numbers"):
         content = np.load(file, allow_pickle=False)
-    points = as_float_array(content, str(file), "frames", len(_MOTIONBERT_17), 3).astype(float)
+    points = as_float_array(content, str(file), "frames", len(_HUMAN36M_17), 3).astype(float)
     check(np.isfinite(points).all(), file, "values that are not finite", "run MotionBERT again")
-    return Joints(str(file), np.arange(len(points)), _MOTIONBERT_17, points, in_image=True)
+    return Joints(str(file), np.arange(len(points)), _HUMAN36M_17, points, in_image=True)
 
 
 @reader("keypoints", "phalp", needs_torch=True)

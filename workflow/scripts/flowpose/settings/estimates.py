@@ -111,9 +111,12 @@ class EstimateSettings(Model):
         return not (self.pose and self.keypoints)
 
     @property
-    def have_tracks(self) -> bool:
-        """Whether any part comes from flowpose's own tracker, which numbers the people."""
-        return any(not part or part["format"] == "people" for part in (self.pose, self.keypoints))
+    def may_have_several_people(self) -> bool:
+        """Whether flowpose's own tracks or the keypoints may have people to choose from."""
+        if not self.pose or not self.keypoints or self.pose["format"] == "people":
+            return True
+        of_one_person = ("dcpose", "mediapipe", "npz", "people_3dpw", "videopose3d")
+        return self.keypoints["format"] not in of_one_person
 
     @property
     def are_tracked(self) -> bool:

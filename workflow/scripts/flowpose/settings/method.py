@@ -135,8 +135,9 @@ class Settings(VideoSettings):
         estimates = self.list_estimates()
         if not any(item.run_tracker for item in estimates):
             unused["mediapipe_model"] = "no effect if estimates has both pose and keypoints"
-        if self.person != "largest" and not any(item.have_tracks for item in estimates):
-            unused["person"] = "no effect with the estimates of other tools"
+        has_choice = any(item.may_have_several_people for item in estimates)
+        if self.person != "largest" and not has_choice:
+            unused["person"] = "no effect with the estimates of one person"
         return unused
 
     def list_estimates(self) -> list[EstimateSettings]:

@@ -84,6 +84,9 @@ class VideoSettings(Model):
         "`[x, y, width, height]` in px of the video; `person` follows the person; `null` is the "
         "whole image",
     )
-    person: Person = key("largest", "`largest`, or a number in `people.png`")
+    person: Person = key(
+        "largest",
+        "`largest`, or a number in `people.png`. Other tools' people are numbered by their size",
+    )
     frames: FrameSettings = Field(default_factory=FrameSettings)
     estimates: EstimateSettings = Field(default_factory=EstimateSettings)

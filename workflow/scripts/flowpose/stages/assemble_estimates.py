@@ -4,12 +4,13 @@ import logging
 from dataclasses import replace
 
 from flowpose._utils.rounding import round_joints
-from flowpose.arrays import File, Joints2D, Progress, Size
+from flowpose.arrays import File, Joints2D, Person, Progress, Size
 from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader
 from flowpose.pose.assembly import assemble_pose, make_empty_estimates
 from flowpose.pose.assembly.numbering import convert_detections_to_video
-from flowpose.pose.back_projection import back_project
+from flowpose.pose.back_projection import back_project, back_project_boxes
+from flowpose.pose.following import follow_person
 from flowpose.pose.frame_choice import choose_frames
 from flowpose.pose.sources import (
     Sources,
@@ -68,6 +69,8 @@ def assemble_estimates(
         return FirstEstimate(header, *make_empty_estimates(len(header.index)))
 
     detections = select_detections(sources.keypoints, settings.person)
+    if detections.is_external and not _selects_keypoints(sources.pose):
+        detections = _follow_person(detections, header, settings.person)
     joints = _select_joints(sources, detections, header, settings)
     pose, keypoints = assemble_pose(joints, detections, header, PinholeCamera.from_header(header))
     if isinstance(sources.keypoints, Tracks):
@@ -136,6 +139,24 @@ def _add_intrinsics(
     return replace(header, video=video)
 
 
+def _selects_keypoints(pose: Joints | Tracks | None) -> bool:
+    """Tell whether a pose shows which of several people in the keypoints is meant."""
+    if isinstance(pose, Joints):
+        return pose.in_image or pose.joints_2d is not None or pose.camera is not None
+    return pose is not None
+
+
+def _follow_person(detections: Detections, header: FramesHeader, person: Person) -> Detections:
+    """Select one person from another tool's keypoints, and say so if there are others."""
+    in_video = convert_detections_to_video(detections, header)
+    followed, n_people = follow_person(in_video, person, header.frame_range, header.video.fps)
+    if n_people > 1:
+        message = "%s: %d people, and person=%s is used. They are numbered from 1, by their size"
+        _log.warning(message, detections.source, n_people, person)
+    # The numbering of a file with one person is still to be checked.
+    return followed if len(in_video.crowded_frames) else detections
+
+
 def _select_joints(
     sources: Sources, detections: Detections, header: FramesHeader, settings: VideoSettings
 ) -> Joints | None:
@@ -143,6 +164,9 @@ def _select_joints(
     if isinstance(sources.pose, Joints) and sources.pose.in_image:
         in_video = convert_detections_to_video(detections, header)
         return back_project(sources.pose, in_video, header.video)
+    if isinstance(sources.pose, Joints) and sources.pose.in_boxes:
+        in_video = convert_detections_to_video(detections, header)
+        return back_project_boxes(sources.pose, in_video, header.video)
     if not isinstance(sources.pose, Tracks):
         return sources.pose
     tracks = sources.pose

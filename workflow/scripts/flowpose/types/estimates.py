@@ -111,6 +111,8 @@ class Joints(Estimates):
         needs_lifting: Whether the joints are MediaPipe's, whose depth the lifting network corrects.
         in_image: Whether the joints are in image coordinates instead of m. Their rows are then
             those of the keypoints, and not frames. `back_project` converts them.
+        in_boxes: Whether the joints are in the coordinates of each person's box instead of m. A
+            frame may then have rows of several people. `back_project_boxes` converts them.
     """
 
     points: Float[np.ndarray, "n J 3"]
@@ -119,6 +121,7 @@ class Joints(Estimates):
     in_crop_camera: bool = False
     needs_lifting: bool = False
     in_image: bool = False
+    in_boxes: bool = False
 
 
 _EstimatesT = TypeVar("_EstimatesT", bound=Estimates)

@@ -49,14 +49,13 @@ def assemble_pose(
     Args:
         joints: The 3D joints from a reader. If None, they are lifted from the detections.
         detections: The 2D keypoints from a reader. Of several people, the one nearest to `joints`
-            is used.
+            is used. If these have no position in the image, there must be only one person.
 
     Returns:
         The pose, with its gaps interpolated, and the keypoints in px of the frames.
 
     Raises:
-        InputError: The estimates are of another video or person, or are not plausible, or several
-            people cannot be told apart.
+        InputError: The estimates are of another video or person, or are not plausible.
     """
     used, video = header.frame_range, header.video
     joints = joints and align_to_video(detect_numbering(joints, used, video), video)

@@ -66,7 +66,7 @@ def check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:
         inside >= _MIN_INSIDE_FRACTION,
         where,
         f"{inside:.0%} of the joints lie in the {frames}, less than {_MIN_INSIDE_FRACTION:.0%}",
-        "does the sequence's crop miss the person?",
+        "does the sequence's crop miss the person? Set it to null for the whole image",
     )
 
 

@@ -98,7 +98,7 @@ def select_person(
 ) -> tuple[Points2D, Float[np.ndarray, "T J"]]:
     """Select the detection nearest to a pose (px of the video) in each used frame.
 
-    Without a pose, there must be only one person.
+    Without a pose, there must be only one person; `follow_person` selects one.
 
     Returns:
         The joints of `skeleton` in px of the frames, and their confidence.
@@ -120,14 +120,8 @@ def select_person(
         distances = np.fmin(norm(main_joints[rows] - poses), max_distance)
         rows = rows[np.argsort(distances.mean(1), kind="stable")]
     # The rows are sorted by distance, so the first row of each frame is the nearest person.
-    covered, first, n_people = np.unique(used_index[rows], return_index=True, return_counts=True)
-    crowded = header.index[covered[n_people > 1]].tolist()
-    check(
-        pose_2d is not None or not crowded,
-        detections.source,
-        f"several people in frames {crowded[:3]}, and the pose cannot be matched to one of them",
-        "give detections of one person, or a pose estimate with a camera",
-    )
+    covered, first = np.unique(used_index[rows], return_index=True)
+    assert pose_2d is not None or len(covered) == len(rows)
     selected_points = np.full((n_frames, len(skeleton), 2), np.nan, points.dtype)
     selected_points[covered] = points[rows[first]]
     selected_confidence = np.zeros((n_frames, len(skeleton)), confidence.dtype)
