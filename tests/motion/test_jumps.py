@@ -87,7 +87,7 @@ def assert_exact(jumps, time_s, height_m):
 @pytest.mark.parametrize("n_joints", [14, 18])
 def test_jumps_have_their_times_and_heights_with_and_without_feet(fps, n_joints):
     joints, time = jumping(*HEIGHTS, fps=fps)
-    assert_exact(find(joints[:, :n_joints], time), 0.03, 0.03)
+    assert_exact(find(joints[:, :n_joints], time), 0.03, 0.04)
 
 
 def test_within_a_run_a_low_flight_is_a_step_and_a_high_one_a_jump():

@@ -1,5 +1,6 @@
 """The summary is short, has the results first, and then the caveats that matter most."""
 
+import re
 from dataclasses import replace
 
 import pytest
@@ -20,7 +21,7 @@ WARNING = (
 
 @pytest.fixture(scope="module")
 def walk():
-    return measure_motion(filmed(*walking(8)))
+    return measure_motion(replace(filmed(*walking(8)), height=1.7))
 
 
 def count_words(sentences):
@@ -71,3 +72,11 @@ def test_all_results_and_the_first_caveat_fit_into_80_words(walk, changes):
     )
     first = {"warnings": WARNING, "slowdown": "slow motion"}.get(next(iter(changes), ""), REASON)
     assert first in " ".join(summary)
+
+
+def test_a_body_that_flips_is_named():
+    joints, time = squats(1)
+    joints = joints[[0] * len(time)]
+    joints[40:] *= [-1, 1, -1]
+    _, caveat, *_ = describe_motion(measure_motion(filmed(joints, time))).summary
+    assert re.match(r"The pose flips or is implausible from 1\.[0123] to 2\.0 s", caveat)

@@ -27,6 +27,7 @@ class Coverage:
         duration: The duration of the whole video.
         estimated: The frames that have the person, shape (T,).
         lacks_legs: Those of them in which a joint of the legs is outside the image, shape (T,).
+        is_implausible: Those in which no joint is trusted, as when the body flips, shape (T,).
         ends_at_crossing: Whether it ends because the person cannot be told from another one.
         n_other_people: How many other people were found.
     """
@@ -35,6 +36,7 @@ class Coverage:
     duration: float
     estimated: FrameMask
     lacks_legs: FrameMask
+    is_implausible: FrameMask
     ends_at_crossing: bool = False
     n_other_people: int = 0
 
@@ -52,6 +54,11 @@ class Coverage:
     def gaps(self) -> list[Stretch]:
         """The stretches between `start` and `end` that lack the person."""
         return [gap for gap in self.find_gaps(self.estimated) if self.start < gap[0] < self.end]
+
+    @property
+    def implausible(self) -> list[Stretch]:
+        """The stretches in which the pose is implausible."""
+        return _find_stretches(self.is_implausible, self.edges[1:-1])
 
     @property
     def totals(self) -> dict[str, float]:
@@ -113,8 +120,15 @@ def find_coverage(pose: PoseComparison) -> Coverage:
     last = end + (duration - end) * min(after * used.step / n_later, 1)
     edges = np.array([first, *header.time, end, last])
     lacks_legs = pose.estimated & ~pose.in_image[:, LIMBS[0].ravel()].all(1)
+    is_implausible = pose.estimated & pose.in_image.any(1) & ~pose.visible.any(1)
     return Coverage(
-        edges, duration, pose.estimated, lacks_legs, pose.ends_at_crossing, pose.n_other_people
+        edges,
+        duration,
+        pose.estimated,
+        lacks_legs,
+        is_implausible,
+        pose.ends_at_crossing,
+        pose.n_other_people,
     )
 
 

@@ -77,7 +77,7 @@ def describe_jump_doubts(jumps: list[Jump]) -> str:
     return "; ".join(f"{reason} ({list_times(times[reason])} s)" for reason in times)
 
 
-def list_times(stretches: list[list[float]]) -> str:
+def list_times(stretches: Sequence[Sequence[float]]) -> str:
     """Return words such as "1.0 to 2.5, 7.0"."""
     return abridge([" to ".join(dict.fromkeys(f"{t:.1f}" for t in ends)) for ends in stretches])
 

@@ -29,8 +29,8 @@ _MIN_FLIGHT_S = 0.15
 _CLEAR_FLIGHT_S = 0.2
 # The body is in free fall if it has at least this fraction of the acceleration of gravity.
 _MIN_GRAVITY_FRACTION = 0.6
-# With the right scale and frame rate, the acceleration is within this factor of gravity.
-_GRAVITY_TOLERANCE = 1.3
+# With the right scale and frame rate, the acceleration differs from gravity by less than this.
+_GRAVITY_TOLERANCE = 0.3
 # The feet leave the ground if the soles rise this far, or without soles the ankles.
 _SOLE_LIFT_M, _ANKLE_LIFT_M = 0.03, 0.06
 # With straight legs, the ankles rise further than the hips do in the air. This much less is wrong.
@@ -194,7 +194,7 @@ def _count_jumps_between(exercise: Exercise, jumps: list[Jump], time: Times) -> 
 
 def _measure_flight(arc: Arc) -> Jump:
     """Measure an arc as a flight, and check it against gravity and the feet."""
-    has_gravity = abs(np.log(arc.gravity_fraction)) < np.log(_GRAVITY_TOLERANCE)
+    has_gravity = abs(arc.gravity_fraction - 1) < _GRAVITY_TOLERANCE
     acceleration = g if has_gravity else g * arc.gravity_fraction
     rise, fall = (_time_half(half, acceleration) for half in (arc.up, arc.down))
     take_off, landing = max(arc.apex - rise, arc.up.valley), min(arc.apex + fall, arc.down.valley)

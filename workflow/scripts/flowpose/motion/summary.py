@@ -137,6 +137,11 @@ def _list_caveats(motion: Motion, totals: _Totals) -> Iterator[str]:
         yield from _list_doubts(motion, totals)
 
     coverage = motion.coverage
+    if stretches := coverage.implausible:
+        yield (
+            f"The pose flips or is implausible from {list_times(stretches)} s, and has no angles "
+            "there. Film nearer, or with more light."
+        )
     missing = sum(end - start for start, end in coverage.find_gaps(coverage.estimated))
     if missing > _OFTEN_MISSING_FRACTION * np.ptp(coverage.edges):
         yield (

@@ -1,4 +1,4 @@
-"""Motion that is neither steps nor repetitions. The summary names it, so that it is not missed."""
+"""Motion that is neither steps nor repetitions. The page names it, so that it is not missed."""
 
 from typing import NamedTuple
 
