@@ -10,6 +10,7 @@ from check_jumps import check, film, find_true_flights, flatten_feet
 from jumper import FIRST_S, PERIOD_S, jumping
 from puppet import filmed, puppet, squats
 from scipy.constants import g
+from scipy.spatial.transform import Rotation
 from test_coverage import measure_part, measure_with_gap, read
 from true_steps import read_recordings, to_joints
 from walker import captured
@@ -186,8 +187,16 @@ def test_a_jump_with_hidden_feet_is_no_sure_0():
     assert not jumps and "the feet are not seen" in candidates[0].reason
 
 
-@pytest.mark.parametrize("rest_s", [0, 1.5])
-@pytest.mark.parametrize("lead_s", [0.2, 1.2])
+def test_squat_jumps_without_a_pause_are_no_repetitions():
+    joints, _ = jumping(0.3)
+    crouched = np.flatnonzero(np.diff(np.sign(np.diff(joints[:, 2, 1]))) < 0) + 1
+    up = joints[crouched[crouched < 30 * FIRST_S][-1] : round(30 * (FIRST_S + 0.25))]
+    joints = np.tile(np.concatenate([up, up[::-1]]), (6, 1, 1))
+    motion = measure_motion(filmed(joints, np.arange(len(joints)) / 30))
+    assert (len(motion.jumps), motion.repetitions) == (6, [])
+
+
+@pytest.mark.parametrize(("rest_s", "lead_s"), [(0, 0.2), (2.5, 1.8)])
 def test_the_arms_of_squat_jumps_make_no_repetitions(rest_s, lead_s):
     """The right arm swings out and back, in each jump or before its crouch."""
     joints, _ = jumping(0.3)
@@ -232,6 +241,16 @@ def test_jumping_jacks_are_two_jumps_and_one_repetition_each():
     joints[:, [*ANKLES, 14, 15, 16, 17], 2] += 0.24 * spread * [-1, 1, -1, -1, 1, 1]
     motion = measure_motion(filmed(joints, time))
     assert (len(motion.jumps), len(motion.repetitions), motion.walks) == (12, 6, [])
+
+
+def test_a_burpee_is_one_repetition_with_one_jump():
+    jump, _ = jumping(0.2)
+    lean = np.radians(75) * np.sin(np.linspace(0, np.pi, 50)) ** 2
+    ankles = jump[0, ANKLES].mean(0)
+    plank = [Rotation.from_euler("z", angle).apply(jump[0] - ankles) + ankles for angle in lean]
+    joints = np.tile(np.concatenate([plank, jump[6:-10]]), (4, 1, 1))
+    motion = measure_motion(filmed(joints, np.arange(len(joints)) / 30))
+    assert (len(motion.jumps), len(motion.repetitions)) == (4, 4)
 
 
 def test_squats_before_a_jump_keep_their_count():

@@ -12,7 +12,6 @@ from scipy.constants import g
 
 from flowpose.arrays import FrameMask, Points3D, Times, Values
 from flowpose.geometry.interpolation import find_runs
-from flowpose.geometry.skeletons import NECK
 from flowpose.geometry.vectors import norm
 from flowpose.motion.arcs import Arc, Half
 from flowpose.motion.gait import Walk
@@ -53,10 +52,12 @@ _TAKE_OFF_SPEED_M_S = 0.9
 _MAX_SLOPE = 0.1
 # An exercise is made of pairs of jumps if at least this fraction of its repetitions has two.
 _MIN_PAIRS_FRACTION = 0.25
-# In a burpee, the neck gets lower than this fraction of its top height. In a squat, it does not.
-_BURPEE_NECK_FRACTION = 0.4
+# In a burpee, the neck gets lower than this fraction of its upright height. A squat stays higher.
+_BURPEE_NECK_FRACTION = 0.45
 # A crouch is at least this deep. The person stands again after this fraction of the way out of it.
 _MIN_CROUCH_M, _STANDING_FRACTION = 0.04, 0.8
+# A crouch is searched in so many frames, so that the cost of a jump does not grow with the video.
+_MAX_CROUCH_FRAMES = 500
 # A flight that the video cuts off has its top speed within this time of the cut.
 _EDGE_S = 0.35
 
@@ -166,24 +167,30 @@ def is_jumping(jumps: list[Jump], time: Times) -> FrameMask:
     return started > np.searchsorted([jump.end for jump in jumps], time)
 
 
-def includes_jumps(exercise: Exercise, jumps: list[Jump], joints: Points3D, time: Times) -> bool:
+def includes_jumps(exercise: Exercise, jumps: list[Jump], neck: Values, time: Times) -> bool:
     """Tell whether jumps are part of an exercise: one in each burpee, or two in a jumping jack.
 
     Args:
-        joints: In m above the ground, shape (T, J, 3).
+        neck: The height of the neck above the ground in m, shape (T,).
         time: The time of each frame in s, shape (T,).
     """
     between = _count_jumps_between(exercise, jumps, time)
-    neck = joints[:, NECK, 1]
-    gets_down = np.nanmin(neck) < _BURPEE_NECK_FRACTION * np.nanmax(neck[~is_near(jumps, time, 0)])
-    is_burpee = gets_down and len(jumps) == len(exercise.repetitions) and (between == 1).all()
-    return bool(is_burpee or (between == 2).mean() >= _MIN_PAIRS_FRACTION)
+    has_one_each = len(jumps) == len(exercise.repetitions) and (between == 1).all()
+    return bool((has_one_each and _gets_down(neck)) or (between == 2).mean() >= _MIN_PAIRS_FRACTION)
 
 
-def accompanies_jumps(exercise: Exercise, jumps: list[Jump], time: Times) -> bool:
-    """Tell whether an exercise is only what the arms or the trunk do around each jump."""
-    between = _count_jumps_between(exercise, jumps, time)
-    return exercise.part != "leg" and bool((between > 0).mean() > 0.5)
+def accompanies_jumps(exercise: Exercise, jumps: list[Jump], neck: Values, time: Times) -> bool:
+    """Tell whether an exercise is only what the arms or the trunk do around each jump.
+
+    The arguments are those of `includes_jumps`.
+    """
+    takes_turns = (_count_jumps_between(exercise, jumps, time) > 0).mean() > 0.5
+    return bool(takes_turns and exercise.part != "leg" and not _gets_down(neck))
+
+
+def _gets_down(neck: Values) -> bool:
+    """Return whether the person gets down to the floor, from the heights of the neck."""
+    return bool(np.nanmin(neck) < _BURPEE_NECK_FRACTION * np.nanquantile(neck, 0.9))
 
 
 def _count_jumps_between(exercise: Exercise, jumps: list[Jump], time: Times) -> np.ndarray:
@@ -238,12 +245,13 @@ def _find_crouches(height: Values, time: Times, first: int, last: int) -> tuple[
     """Return when the body starts to sink toward one valley, and when it has risen from another."""
     ends = []
     for frames in (slice(first, None, -1), slice(last, None)):
-        rise = height[frames] - height[frames][0]
+        rise = height[frames][:_MAX_CROUCH_FRAMES] - height[frames][0]
         # The crouch ends at the first peak. Beyond it, there may be a squat.
-        rise = rise[: (find_turns(np.nan_to_num(rise), _MIN_CROUCH_M) or [0, 0])[1] + 1]
-        standing = int(np.argmax(rise >= _STANDING_FRACTION * rise[-1]))
-        elapsed = np.abs(time[frames] - time[frames][0])
-        ends.append(min(np.searchsorted(elapsed, elapsed[standing] + _CROUCH_S), len(rise) - 1))
+        turns = find_turns(np.nan_to_num(rise), _MIN_CROUCH_M)
+        peak = turns[1] if turns else 0
+        standing = int(np.argmax(rise >= _STANDING_FRACTION * rise[peak]))
+        elapsed = np.abs(time[frames][:peak] - time[frames][standing])
+        ends.append(standing + int((elapsed[standing:] < _CROUCH_S).sum()))
     return float(time[first - ends[0]]), float(time[last + ends[1]])
 
 

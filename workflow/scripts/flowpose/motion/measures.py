@@ -160,7 +160,7 @@ def measure_motion(pose: PoseComparison) -> Motion:
     found = [count for count, items in zip(COUNTS, (exercises, walks, jumps), strict=True) if items]
     doubts += check_coverage(coverage, found, shows_foot)
     doubts += [Doubt("jumps", *candidate, 1) for candidate in candidates]
-    slowdown = estimate_slowdown(arcs, walks, joints, time, has_jumps=bool(jumps))
+    slowdown = estimate_slowdown(arcs, walks, joints, time, len(jumps))
     if slowdown > 1:
         reason = f"the video seems to be slowed about {slowdown} times"
         doubts += [Doubt(count, time[0], time[-1], reason, np.inf) for count in COUNTS]
@@ -224,10 +224,11 @@ def _count_beside_jumps(
     exercises, uncounted, doubts = _count_repetitions(pose, walks, [], coverage)
     if not jumps:
         return exercises, uncounted, doubts
-    if exercises and not doubts and includes_jumps(exercises[0], jumps, pose.joints_world, time):
+    neck = pose.joints_world[:, NECK, 1]
+    if exercises and not doubts and includes_jumps(exercises[0], jumps, neck, time):
         return exercises, uncounted, doubts
     exercises, uncounted, doubts = _count_repetitions(pose, walks, jumps, coverage)
-    if exercises and accompanies_jumps(exercises[0], jumps, time):
+    if exercises and accompanies_jumps(exercises[0], jumps, neck, time):
         return [], [], []
     return exercises, uncounted, doubts
 

@@ -52,18 +52,20 @@ def is_slowed_jump(arc: Arc) -> bool:
 
 
 def estimate_slowdown(
-    arcs: list[Arc], walks: list[Walk], joints: Points3D, time: Times, *, has_jumps: bool
+    arcs: list[Arc], walks: list[Walk], joints: Points3D, time: Times, n_jumps: int
 ) -> int:
     """Estimate how many times a video is slowed. The result is 1 if nothing shows slow motion.
 
     Args:
         joints: METRO_14 or WITH_FEET in m with y up, shape (T, J, 3); NaN where missing.
         time: The time of each frame in s, shape (T,).
-        has_jumps: Whether jumps were found. Then these decide, and not the walks.
+        n_jumps: How many jumps were found, slowed or not. Most of them decide, if there are any.
     """
     factors = [arc.gravity_fraction**-0.5 for arc in arcs if is_slowed_jump(arc)]
+    if len(factors) < n_jumps / 2:
+        return 1
     # A runner's flight is too low for an exact acceleration. So the step time gives the factor.
-    if not factors and not has_jumps:
+    if not factors:
         for walk in walks:
             step_times = _time_slowed_steps(joints[walk.frames], time[walk.frames])
             factors += [step_time / _RUNNING_STEP_S for step_time in step_times]
