@@ -3,7 +3,7 @@
 tables.py tabulates the result, and summary.py describes it in words.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import NamedTuple
 
 import numpy as np
@@ -84,7 +84,7 @@ class Motion:
     Attributes:
         time: The time of each frame in s, shape (T,).
         angles: Each reported angle by its name, such as "left knee flexion", in degrees. It is NaN
-            where its joints are not visible.
+            where its joints are not visible, and where this view does not show a bend.
         exercises: The exercise that was counted, followed by a second one that was left out.
         uncounted: The stretches in which the person moves, but nothing is counted.
         doubts: Why the number of steps, repetitions or jumps is uncertain. Empty if all are sure.
@@ -94,6 +94,8 @@ class Motion:
         camera_tilt: The angle between the vertical and the camera's own up, in degrees.
         guessed_settings: Which of the config keys `height` and `focal_length` had to be guessed.
         notes: Sentences about the cameras, if the pose comes from several.
+        unknown_bends: For each angle of a knee or an elbow, the fraction of the frames in which it
+            is left out because this view does not show the bend. Angles without any are not listed.
     """
 
     time: Times
@@ -109,6 +111,7 @@ class Motion:
     guessed_settings: list[str]
     notes: tuple[str, ...] = ()
     camera_tilt: float = 0.0
+    unknown_bends: dict[str, float] = field(default_factory=dict)
 
     @property
     def repetitions(self) -> list[Repetition]:
@@ -165,6 +168,7 @@ def measure_motion(pose: PoseComparison) -> Motion:
         guessed_settings=_list_guessed_settings(pose),
         notes=pose.notes,
         camera_tilt=float(np.degrees(np.arccos(np.clip(-pose.up[1], -1, 1)))),
+        unknown_bends=_measure_unknown_bends(pose),
     )
 
 
@@ -289,6 +293,16 @@ def _find_usable_joints(pose: PoseComparison, joints: Points3D, walks: list[Walk
         start, end = time[walk.frames][[0, -1]]
         usable[(time > start - _WALK_MARGIN_S) & (time < end + _WALK_MARGIN_S)] = False
     return usable
+
+
+def _measure_unknown_bends(pose: PoseComparison) -> dict[str, float]:
+    """Measure how often each angle is left out because this view does not show its bend."""
+    fractions = pose.unknown_bends.mean(0)
+    return {
+        name: fraction
+        for name, (_, joint) in _REPORTED_ANGLES.items()
+        if (fraction := float(fractions[METRO_14.index[joint]]))
+    }
 
 
 def _measure_invisibility(pose: PoseComparison) -> dict[tuple[str, str], Invisibility]:

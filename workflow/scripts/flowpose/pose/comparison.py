@@ -20,8 +20,9 @@ from flowpose.geometry.calibration import Calibration
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, is_in_image
 from flowpose.geometry.joint_angles import ANGLES, joint_angles, unwrap_degrees
-from flowpose.geometry.skeletons import HIPS, METRO_14, WITH_FEET, Skeleton
+from flowpose.geometry.skeletons import HIPS, LIMBS, METRO_14, WITH_FEET, Skeleton
 from flowpose.geometry.vectors import mask_points, transform_points
+from flowpose.pose.foreshortening import find_unknown_bends
 from flowpose.pose.ground import add_world_frame
 from flowpose.pose.visibility import find_visible_joints
 from flowpose.types.camera import CameraEstimate
@@ -86,6 +87,7 @@ class PoseComparison:
         views: The cameras, if the refined pose comes from several. Then a joint counts as
             estimated, inside the image and visible if it is so in any of them.
         notes: Sentences about these cameras; see `Pose`.
+        is_lifted: Whether the refined pose has its depth from MediaPipe or our network alone.
     """
 
     header: FramesHeader
@@ -103,6 +105,7 @@ class PoseComparison:
     n_other_people: int = 0
     views: Sequence[FittedView] = ()
     notes: tuple[str, ...] = ()
+    is_lifted: bool = False
 
     @property
     def skeleton(self) -> Skeleton:
@@ -128,11 +131,23 @@ class PoseComparison:
     def visible(self) -> JointMask:
         """The mask of the joints that are detected and possible. The others are only guessed."""
         observable = self.in_image & self.estimated[:, None]
-        joints = self.after.joints_3d
-        if self.camera.position is not None:
-            joints = joints - self.camera.position[:, None].astype(joints.dtype)
-        time = self.header.time
+        joints, time = self._joints_from_camera, self.header.time
         return find_visible_joints(joints, time, observable, self.confidence, self.residual)
+
+    @cached_property
+    def unknown_bends(self) -> JointMask:
+        """The mask of the visible knees and elbows whose flexion this view does not show."""
+        unknown = np.zeros_like(self.visible)
+        if self.is_lifted:
+            joints, time = self._joints_from_camera, self.header.time
+            unknown[:, LIMBS[:, 1]] = find_unknown_bends(joints, time, self.visible)
+        return unknown
+
+    @property
+    def _joints_from_camera(self) -> Points3D:
+        """The refined joints relative to each frame's camera, in the axes of the first."""
+        joints, position = self.after.joints_3d, self.camera.position
+        return joints if position is None else joints - position[:, None].astype(joints.dtype)
 
     @property
     def video_fps(self) -> float:
@@ -152,7 +167,8 @@ class PoseComparison:
         """Compute the joint angles of `before` or `after` that depend only on visible joints.
 
         Returns:
-            The result of `joint_angles` in degrees, unwrapped over time. The other angles are NaN.
+            The result of `joint_angles` in degrees, unwrapped over time. The other angles are NaN,
+            and so is the flexion of the `unknown_bends`.
         """
         # The arms need only the rough direction of the trunk, for which inferred hips will do.
         usable = self.visible.copy()
@@ -165,6 +181,7 @@ class PoseComparison:
             joints = mask_points(pose.joints_3d[block], usable[block])
             for name, values in joint_angles(joints, self.up).items():
                 angles[name][block] = np.where(valid[block], values, np.nan)
+        angles["flexion"][self.unknown_bends] = np.nan
         for values in angles.values():
             for joint in np.flatnonzero(np.isfinite(values).any(0)):
                 values[:, joint] = unwrap_degrees(values[:, joint])
@@ -208,6 +225,7 @@ def compare_poses(
         refined.n_other_people,
         views,
         refined.notes,
+        is_lifted=estimate.needs_lifting and not views,
     )
 
 

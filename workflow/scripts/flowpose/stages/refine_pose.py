@@ -11,6 +11,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.pose.camera.fit import CameraFit
 from flowpose.pose.feet import add_feet
 from flowpose.pose.foot_network import estimate_foot_directions
+from flowpose.pose.foreshortening import straighten_limbs
 from flowpose.pose.ground import add_world_frame
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.initialisation import initialise_pose, scale_pose
@@ -85,7 +86,7 @@ def refine_pose(
     if fit.use_feet(joints, root, observations.foot_contact):
         joints, root = initialise(fit.camera)
 
-    # 5. Minimise the energy.
+    # 5. Minimise the energy. Then the lengths in the picture show which lifted limbs are straight.
     if not settings.follow_flow:
         observations = replace(observations, flow_weights=np.zeros_like(observations.flow_weights))
     joints, root, energy_history = minimise_stabilised_energy(
@@ -98,6 +99,9 @@ def refine_pose(
         config=settings.energy,
         progress=progress,
     )
+    if estimate.needs_lifting:
+        seen = observations.confidence > 0
+        joints = straighten_limbs(joints + root[:, None], time, seen) - root[:, None]
     pose = _replace_joints(estimate, joints, root, fit.camera, height)
 
     # 6. Fit the feet. Our network knows the errors of a lifted pose, and corrects only those.

@@ -1,0 +1,139 @@
+"""Straight limbs are straight or left out, and limbs that really bend keep their angles."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from check_limbs import film, move_doll
+from scipy.spatial.transform import Rotation
+
+from flowpose.geometry.joint_angles import joint_angles
+from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK
+from flowpose.geometry.vectors import normalize
+from flowpose.motion.measures import measure_motion
+from flowpose.pose.comparison import compare_poses
+from flowpose.pose.foreshortening import find_unknown_bends, straighten_limbs
+from flowpose.settings import PoseSettings
+from flowpose.stages.refine_pose import refine_pose
+
+TIME = np.arange(90) / 30
+ALL_SEEN = np.ones((len(TIME), 14), bool)
+# One motion out and back, with a rest of 1 s before and after it.
+ONCE = np.interp(TIME, [1, 1.5, 2], [0, 1, 0])
+
+
+def make_person(flexion, *, abduction=0.0, turn=0.0):
+    """All four limbs bend forward by `flexion`, in degrees. Unless turned, the person faces us."""
+    half, out = np.radians(flexion + 0 * TIME)[:, None] / 2, np.radians(abduction)
+    joints = np.zeros((len(TIME), 14, 3))
+    joints[:, NECK:] = [[0, -0.5, 0], [0, -0.7, 0]]
+    for limb, y, length in zip(LIMBS, (0, -0.5), (0.42, 0.28), strict=True):
+        for (start, middle, end), x in zip(limb.T, (-1, 1), strict=True):
+            along = np.cos(half) * [x * np.sin(out), np.cos(out), 0]
+            joints[:, start] = [0.15 * x, y, 0]
+            joints[:, middle] = joints[:, start] + length * (along - np.sin(half) * [0, 0, 1])
+            joints[:, end] = joints[:, start] + 2 * length * along
+    return joints @ Rotation.from_euler("y", turn, degrees=True).as_matrix() + [0, 0, 10]
+
+
+def flexion_of(joints):
+    return joint_angles(joints)["flexion"][:, LIMBS[:, 1]]
+
+
+def bend_in_depth(joints):
+    """Bring knees and elbows 0.1 m nearer, as the network may. The picture stays the same."""
+    joints = joints.copy()
+    joints[:, LIMBS[:, 1]] -= 0.1 * normalize(joints[:, LIMBS[:, 1]])
+    return joints
+
+
+def test_limbs_with_their_full_length_are_straightened_and_the_picture_stays():
+    bent = bend_in_depth(make_person(0, abduction=45))
+    straight = straighten_limbs(bent, TIME, ALL_SEEN)
+    assert flexion_of(bent).min() > 26
+    assert flexion_of(straight).max() < 13
+    np.testing.assert_allclose(normalize(straight), normalize(bent), atol=1e-12)
+    np.testing.assert_array_equal(straight[:, HIPS + ANKLES], bent[:, HIPS + ANKLES])
+
+
+def test_limbs_that_hang_down_are_not_straightened():
+    joints = make_person(30)
+    np.testing.assert_array_equal(straighten_limbs(joints, TIME, ALL_SEEN), joints)
+
+
+@pytest.mark.parametrize("flexion", [80, 90 * ONCE], ids=["held", "once"])
+def test_a_real_bend_of_a_limb_that_is_held_out_stays(flexion):
+    joints = make_person(flexion, abduction=45)
+    change = flexion_of(straighten_limbs(joints, TIME, ALL_SEEN)) - flexion_of(joints)
+    assert np.abs(change).max() < 1
+
+
+@pytest.mark.parametrize(
+    ("flexion", "turn", "is_unknown"),
+    [(15, 0, False), (25, 0, True), (45, 0, True), (65, 0, False), (25, 75, False)],
+)
+def test_a_slight_bend_is_known_only_from_the_side(flexion, turn, is_unknown):
+    unknown = find_unknown_bends(make_person(flexion, turn=turn), TIME, ALL_SEEN)
+    assert (unknown == is_unknown).all()
+
+
+def test_a_bend_of_62_degrees_needs_the_pictures_evidence_in_a_wide_stance():
+    """The network bends such limbs so far. But it cannot make them shorter for a while."""
+    held, once = (make_person(62 * share, abduction=45) for share in (1, ONCE.round()))
+    assert find_unknown_bends(held, TIME, ALL_SEEN).all()
+    assert not find_unknown_bends(once, TIME, ALL_SEEN).any()
+
+
+def test_a_deep_squat_from_the_front_keeps_all_its_angles():
+    assert not find_unknown_bends(make_person(100 * ONCE), TIME, ALL_SEEN).any()
+
+
+def test_a_shallow_squat_from_the_front_gets_no_range_that_is_too_small():
+    assert find_unknown_bends(make_person(45 * ONCE), TIME, ALL_SEEN).all()
+
+
+def test_a_guessed_bend_takes_away_nothing_that_is_seen():
+    seen = ALL_SEEN.copy()
+    seen[np.ix_(ONCE > 0, LIMBS[:, 2].ravel())] = False
+    assert not find_unknown_bends(make_person(45 * ONCE), TIME, seen).any()
+
+
+def test_a_joint_that_was_never_detected_changes_only_its_own_limb():
+    bent, seen = bend_in_depth(make_person(0, abduction=45)), ALL_SEEN.copy()
+    expected = straighten_limbs(bent, TIME, seen)
+    expected[:, KNEES[0]] = bent[:, KNEES[0]]
+    bent[:, ANKLES[0]] = expected[:, ANKLES[0]] = np.nan
+    seen[:, ANKLES[0]] = False
+    np.testing.assert_array_equal(straighten_limbs(bent, TIME, seen), expected)
+
+
+def refine_doll(posture, *, holds):
+    """Lift the exact keypoints of a doll, seen from the front. Also return its true joints."""
+    rng = np.random.default_rng(0)
+    first, truth = film(rng, move_doll(rng, posture, holds=holds), "front", "exact keypoints")
+    return compare_poses(first.pose, refine_pose(first, PoseSettings()).pose, first.header), truth
+
+
+def test_the_straight_limbs_of_a_wide_stance_are_reported_as_straight():
+    pose, truth = refine_doll("wide stance", holds=False)
+    errors = pose.angles(pose.after)["flexion"][:, LIMBS[:, 1]] - flexion_of(truth)
+    assert np.abs(errors).max() < 20
+
+
+def test_squats_from_the_front_keep_their_count_and_their_range():
+    pose, truth = refine_doll("squat", holds=False)
+    motion = measure_motion(pose)
+    assert len(motion.repetitions) == 2
+    true_range = np.ptp(flexion_of(truth)[:, 0, 0])
+    assert np.ptp(motion.angles["right knee flexion"]) == pytest.approx(true_range, abs=15)
+
+
+def test_the_motion_says_which_angles_this_view_does_not_show():
+    """Without the check, this doll's straight knee would have 60 degrees."""
+    pose, _ = refine_doll("warrior", holds=True)
+    motion = measure_motion(pose)
+    assert motion.unknown_bends == {"right knee flexion": 1}
+    assert np.isnan(motion.angles["right knee flexion"]).all()
+    assert np.isfinite(motion.angles["right hip flexion"]).all()
+    # The depth of another tool or of a second camera is not doubted.
+    assert measure_motion(replace(pose, is_lifted=False)).unknown_bends == {}

@@ -1,0 +1,197 @@
+"""What the picture shows of the bend of a knee or elbow. See docs/method.md.
+
+A bone of length L that is tilted out of the picture's plane by the angle a has the length L cos a
+in the picture (Taylor, CVIU 2000). So a limb that looks straight, and has its full length, is
+straight. The lifting network does not know this, and bends limbs in postures that it has not seen.
+
+But the cosine is flat. A bend of 30 degrees along the line of sight shortens a limb by only 3 %,
+and the keypoints are not so exact. One camera cannot tell such a limb from a straight one.
+
+The limits were chosen with benchmarks/check_limbs.py, on the people for validation.
+"""
+
+from dataclasses import dataclass
+
+import numpy as np
+from jaxtyping import Bool, Float
+from scipy.ndimage import gaussian_filter1d, maximum_filter1d
+
+from flowpose.arrays import JointMask, Points3D, Times
+from flowpose.geometry.skeletons import LIMBS
+from flowpose.geometry.vectors import norm, normalize
+
+# A bone's full length is this quantile of its lengths in the picture. Higher ones follow the noise.
+_FULL_LENGTH_QUANTILE = 0.75
+# It may never lie in the picture's plane, so it has at least this fraction of its estimated length.
+_MIN_FULL_LENGTH = 0.95
+# A length in the picture is usually wrong by the first fraction of that, and at most by the second.
+_USUAL_LENGTH_ERROR = 0.03
+_MAX_LENGTH_ERROR = 0.08
+# Between these flexions, the estimate counts as evidence: it does not bend straight limbs so far.
+_SURE_FLEXION_DEG = 50, 60
+# It bends those that are held out sideways by so much more.
+_SIDEWAYS_BEND_DEG = 15
+# A clear bend vouches for the smaller ones so long before and after it, as in a squat or a step.
+_WINDOW_S = 0.3
+# Up to the first flexion, a limb is nearly straight. The second is a clear bend.
+_NEARLY_STRAIGHT_DEG = 20
+_CLEAR_BEND_DEG = 35
+# From the side, a smaller bend is known if the picture shows all of it but for this margin. From
+# the front there is none, because a small bend in the picture is mostly the noise of the keypoints.
+_SIDE_MARGIN_DEG = 10
+# Leaving out angles may lower the largest one by this much.
+_MAX_LOST_RANGE_DEG = 15
+# Between these angles from the sagittal plane, a limb comes to be held out sideways. The network
+# knows the other limbs well, and straightening them raises the error in real clips.
+_SIDEWAYS_DEG = 20, 35
+# A limb is not made straighter than this, which is how people hold a straight one.
+_RELAXED_DEG = 10
+# How knee and ankle, and elbow and wrist, move in depth to straighten their limb. The ankle may
+# stand on the ground, but the wrist's depth is the least certain of all.
+_SHARES_OF_SHIFT = np.array([[1, 0], [0.5, -1]])
+# The motion that this adds is smoothed by so much, or a limb would snap straight.
+_SMOOTHING_SIGMA_S = 0.07
+# Avoids a division by 0 for a bone that points at the camera.
+_MIN_LENGTH_M = 1e-6
+
+# The axes are frame, leg or arm, and side. Bones have the upper and the lower one before these.
+_LimbValues = Float[np.ndarray, "T 2 2"]
+_BoneValues = Float[np.ndarray, "2 T 2 2"]
+
+
+def straighten_limbs(joints: Points3D, time: Times, seen: JointMask) -> Points3D:
+    """Straighten the limbs that are held out sideways, as far as their lengths in the picture ask.
+
+    Only knees, elbows and wrists move, and only along their lines of sight. So the projected pose,
+    the hips and the feet stay where they are.
+
+    Args:
+        joints: METRO_14 relative to the camera in m, shape (T, 14, 3).
+        time: The time of each frame in s, shape (T,).
+        seen: The joints that tell the lengths of the bones, shape (T, 14).
+
+    Returns:
+        A copy of the joints. A limb that is never seen is unchanged.
+    """
+    limbs = _Limbs.measure(joints, seen)
+    max_tilt = limbs.compute_tilt(_USUAL_LENGTH_ERROR)
+    # The tilts of the two bones differ by the bend along the line of sight. It may only shrink.
+    bend = np.subtract(*limbs.tilt)
+    allowed = np.sign(bend) * np.subtract(*limbs.tilt.clip(-max_tilt, max_tilt))
+    excess = np.maximum(np.abs(bend) - np.maximum(allowed, np.radians(_RELAXED_DEG)), 0)
+
+    excess *= limbs.sideways
+    excess *= np.interp(limbs.find_shown(time), [_NEARLY_STRAIGHT_DEG, _CLEAR_BEND_DEG], [1, 0])
+
+    # If the middle joint alone comes nearer by this much, the bend loses about its excess.
+    shift = np.nan_to_num(np.sign(bend) * excess / (1 / limbs.length).sum(0))
+    shift = gaussian_filter1d(shift, _SMOOTHING_SIGMA_S * _measure_rate(time), axis=0)
+    moves = shift[:, :, None, :, None] * normalize(joints[:, LIMBS[:, 1:]])
+    straightened = joints.copy()
+    straightened[:, LIMBS[:, 1:]] -= np.nan_to_num(_SHARES_OF_SHIFT[..., None, None] * moves)
+    return straightened
+
+
+def find_unknown_bends(joints: Points3D, time: Times, seen: JointMask) -> Bool[np.ndarray, "T 2 2"]:
+    """Find the knees and elbows that are bent in a lifted pose, but might as well be straight.
+
+    Args:
+        joints: METRO_14 or WITH_FEET relative to the camera in m, shape (T, J, 3).
+        time: The time of each frame in s, shape (T,).
+        seen: The joints that are visible, shape (T, J).
+
+    Returns:
+        A mask of the joints `LIMBS[:, 1]`, shape (T, 2, 2); false where the limb is not seen. If a
+        joint's largest bend is unknown, so are the others: they would give too small a range.
+    """
+    limbs = _Limbs.measure(joints, seen)
+    flexion = limbs.compute_flexion(limbs.tilt)
+    margin = _SIDE_MARGIN_DEG * limbs.side_view
+    needed = np.minimum(flexion - margin, _CLEAR_BEND_DEG)
+    unknown = (flexion > _NEARLY_STRAIGHT_DEG) & (limbs.find_shown(time) < needed)
+    largest = flexion.max(0, where=limbs.seen, initial=0)
+    largest_known = flexion.max(0, where=limbs.seen & ~unknown, initial=0)
+    return limbs.seen & (unknown | (largest > largest_known + _MAX_LOST_RANGE_DEG))
+
+
+@dataclass(frozen=True)
+class _Limbs:
+    """The limbs, each seen along the line of sight to its knee or elbow.
+
+    Attributes:
+        seen: Whether its two outer joints are seen.
+        sight: The direction of that line.
+        side_view: From 0 if the person is seen from the front or the back, to 1 from the side.
+        sideways: From 0 to 1: whether the limb is held out to the side, across the picture.
+        length: Of each bone in the picture, m at the joint.
+        full_length: The length that it has when it lies in the picture's plane, m. It is NaN if
+            the limb is never seen.
+        tilt: Its angle from that plane, rad. It is positive if the bone leads away from the camera.
+        cosine: Of the angle between the two bones in the picture.
+    """
+
+    seen: Bool[np.ndarray, "T 2 2"]
+    sight: Float[np.ndarray, "T 2 2 3"]
+    side_view: _LimbValues
+    sideways: _LimbValues
+    length: _BoneValues
+    full_length: Float[np.ndarray, "2 1 2 2"]
+    tilt: _BoneValues
+    cosine: _LimbValues
+
+    @classmethod
+    def measure(cls, joints: Points3D, seen: JointMask) -> "_Limbs":
+        """Split each bone into its parts in the picture and along the line of sight."""
+        start, middle, end = np.moveaxis(joints[:, LIMBS], 2, 0)
+        bones, sight = np.array([middle - start, end - middle]), normalize(middle)
+        depth = np.vecdot(bones, sight)
+        in_picture = bones - depth[..., None] * sight
+        length = np.maximum(norm(in_picture), _MIN_LENGTH_M)
+        is_seen = np.all(seen[:, LIMBS[:, 1:]], axis=2)
+        full_length = np.full_like(length[:, :1], np.nan)
+        for limb, side in np.argwhere(is_seen.any(0)):
+            rows = np.s_[:, is_seen[:, limb, side], limb, side]
+            longest = np.quantile(length[rows], _FULL_LENGTH_QUANTILE, axis=1)
+            estimated = np.median(norm(bones[rows]), axis=1)
+            full_length[:, 0, limb, side] = np.maximum(longest, _MIN_FULL_LENGTH * estimated)
+        outward = normalize(start - start[:, :, ::-1])
+        reach = np.vecdot(in_picture.sum(0), outward) / norm(end - start).clip(_MIN_LENGTH_M)
+        return cls(
+            seen=is_seen,
+            sight=sight,
+            side_view=np.vecdot(outward, sight) ** 2,
+            sideways=np.interp(reach, np.sin(np.radians(_SIDEWAYS_DEG)), [0, 1]),
+            length=length,
+            full_length=full_length,
+            tilt=np.arctan2(depth, length),
+            cosine=np.vecdot(*in_picture) / length.prod(0),
+        )
+
+    def compute_tilt(self, error: float) -> _BoneValues:
+        """Compute the size of the tilts (rad), if the bones look too short by this fraction."""
+        return np.arccos(np.clip(self.length / self.full_length + error, 0, 1))
+
+    def compute_flexion(self, tilt: _BoneValues) -> _LimbValues:
+        """Compute the flexion in degrees for any tilts of the bones, with the same picture."""
+        cosine = self.cosine * np.cos(tilt).prod(0) + np.sin(tilt).prod(0)
+        return np.degrees(np.arccos(cosine.clip(-1, 1)))
+
+    def find_shown(self, time: Times) -> _LimbValues:
+        """Find the flexion (degrees) that a limb must reach near each frame to look as it does."""
+        # Each bone leads to the side that the estimate says, by an angle within these limits.
+        least = self.compute_tilt(_MAX_LENGTH_ERROR)
+        most = np.maximum(self.compute_tilt(-_MAX_LENGTH_ERROR), np.abs(self.tilt))
+        low, high = np.where(self.tilt > 0, [least, most], [-most, -least])
+        most_alike = ((low.max(0) + high.min(0)) / 2).clip(low, high)
+        flexion = self.compute_flexion(self.tilt)
+        sure = flexion * np.interp(
+            flexion - _SIDEWAYS_BEND_DEG * self.sideways, _SURE_FLEXION_DEG, [0, 1]
+        )
+        shown = np.nan_to_num(np.maximum(self.compute_flexion(most_alike), sure))
+        radius = round(_WINDOW_S * _measure_rate(time))
+        return maximum_filter1d(shown, 2 * radius + 1, axis=0)
+
+
+def _measure_rate(time: Times) -> float:
+    """Return the usual number of frames per second; 1 for a single frame."""
+    return float(1 / np.median(np.diff(time))) if len(time) > 1 else 1.0
