@@ -81,7 +81,9 @@ def straighten_limbs(joints: Points3D, time: Times, seen: JointMask) -> Points3D
     excess = np.maximum(np.abs(bend) - np.maximum(allowed, np.radians(_RELAXED_DEG)), 0)
 
     excess *= limbs.sideways
-    excess *= np.interp(limbs.find_shown(time), [_NEARLY_STRAIGHT_DEG, _CLEAR_BEND_DEG], [1, 0])
+    # An elbow that is clearly bent stays: in real clips, its bend is already too small.
+    shown = limbs.find_shown(time)[:, 1]
+    excess[:, 1] *= np.interp(shown, [_NEARLY_STRAIGHT_DEG, _CLEAR_BEND_DEG], [1, 0])
 
     # If the middle joint alone comes nearer by this much, the bend loses about its excess.
     shift = np.nan_to_num(np.sign(bend) * excess / (1 / limbs.length).sum(0))
