@@ -47,8 +47,9 @@ def bend_in_depth(joints):
     return joints
 
 
-def test_limbs_with_their_full_length_are_straightened_and_the_picture_stays():
-    bent = bend_in_depth(make_person(0, abduction=45))
+@pytest.mark.parametrize("abduction", [45, 175])
+def test_limbs_with_their_full_length_are_straightened_and_the_picture_stays(abduction):
+    bent = bend_in_depth(make_person(0, abduction=abduction))
     straight = straighten_limbs(bent, TIME, ALL_SEEN)
     assert flexion_of(bent).min() > 26
     assert flexion_of(straight).max() < 13
@@ -61,11 +62,12 @@ def test_limbs_that_hang_down_are_not_straightened():
     np.testing.assert_array_equal(straighten_limbs(joints, TIME, ALL_SEEN), joints)
 
 
-@pytest.mark.parametrize("flexion", [80, 90 * ONCE], ids=["held", "once"])
-def test_a_real_bend_of_a_limb_that_is_held_out_stays(flexion):
+@pytest.mark.parametrize("flexion", [80, 100 * ONCE], ids=["held", "once"])
+def test_a_deep_bend_of_a_limb_that_is_held_out_keeps_its_peak(flexion):
     joints = make_person(flexion, abduction=45)
     change = flexion_of(straighten_limbs(joints, TIME, ALL_SEEN)) - flexion_of(joints)
-    assert np.abs(change).max() < 1
+    assert np.abs(change[45]).max() < 1
+    assert np.abs(change[:, 1]).max() < 1
 
 
 @pytest.mark.parametrize(
@@ -107,6 +109,19 @@ def test_a_joint_that_was_never_detected_changes_only_its_own_limb():
     np.testing.assert_array_equal(straighten_limbs(bent, TIME, seen), expected)
 
 
+def test_curls_keep_their_angles_without_the_hips():
+    joints, seen = make_person(100 * ONCE), ALL_SEEN.copy()
+    joints[:, LIMBS[0]], seen[:, LIMBS[0]] = np.nan, False
+    assert not find_unknown_bends(joints, TIME, seen).any()
+
+
+def test_the_straightening_begins_gradually():
+    bent = bend_in_depth(make_person(0, abduction=45))
+    bent[:45] = bend_in_depth(make_person(0))[:45]
+    flexion = flexion_of(straighten_limbs(bent, TIME, ALL_SEEN))
+    assert np.abs(np.diff(flexion, axis=0)).max() < 8
+
+
 def refine_doll(posture, *, holds):
     """Lift the exact keypoints of a doll, seen from the front. Also return its true joints."""
     rng = np.random.default_rng(0)
@@ -114,10 +129,11 @@ def refine_doll(posture, *, holds):
     return compare_poses(first.pose, refine_pose(first, PoseSettings()).pose, first.header), truth
 
 
-def test_the_straight_limbs_of_a_wide_stance_are_reported_as_straight():
-    pose, truth = refine_doll("wide stance", holds=False)
-    errors = pose.angles(pose.after)["flexion"][:, LIMBS[:, 1]] - flexion_of(truth)
-    assert np.abs(errors).max() < 20
+def test_the_limbs_of_a_wide_stance_are_straight_or_left_out():
+    pose, _ = refine_doll("wide stance", holds=True)
+    flexion = pose.angles(pose.after)["flexion"][:, LIMBS[:, 1]]
+    assert np.nanmax(flexion) < 15
+    assert np.isfinite(flexion).mean() >= 0.75
 
 
 def test_squats_from_the_front_keep_their_count_and_their_range():

@@ -29,8 +29,8 @@ _USUAL_LENGTH_ERROR = 0.03
 _MAX_LENGTH_ERROR = 0.08
 # Between these flexions, the estimate counts as evidence: it does not bend straight limbs so far.
 _SURE_FLEXION_DEG = 50, 60
-# It bends those that are held out sideways by so much more.
-_SIDEWAYS_BEND_DEG = 15
+# It bends those that are held out by so much more.
+_HELD_OUT_BEND_DEG = 15
 # A clear bend vouches for the smaller ones so long before and after it, as in a squat or a step.
 _WINDOW_S = 0.3
 # Up to the first flexion, a limb is nearly straight. The second is a clear bend.
@@ -41,9 +41,9 @@ _CLEAR_BEND_DEG = 35
 _SIDE_MARGIN_DEG = 10
 # Leaving out angles may lower the largest one by this much.
 _MAX_LOST_RANGE_DEG = 15
-# Between these angles from the sagittal plane, a limb comes to be held out sideways. The network
+# A limb comes to be held out between these angles, to the side or above the horizontal. The network
 # knows the other limbs well, and straightening them raises the error in real clips.
-_SIDEWAYS_DEG = 20, 35
+_HELD_OUT_DEG = 20, 35
 # A limb is not made straighter than this, which is how people hold a straight one.
 _RELAXED_DEG = 10
 # How knee and ankle, and elbow and wrist, move in depth to straighten their limb. The ankle may
@@ -56,11 +56,13 @@ _MIN_LENGTH_M = 1e-6
 
 # The axes are frame, leg or arm, and side. Bones have the upper and the lower one before these.
 _LimbValues = Float[np.ndarray, "T 2 2"]
+_LimbMask = Bool[np.ndarray, "T 2 2"]
 _BoneValues = Float[np.ndarray, "2 T 2 2"]
+_BoneConstants = Float[np.ndarray, "2 1 2 2"]
 
 
 def straighten_limbs(joints: Points3D, time: Times, seen: JointMask) -> Points3D:
-    """Straighten the limbs that are held out sideways, as far as their lengths in the picture ask.
+    """Straighten the limbs that are held out, as far as their lengths in the picture demand.
 
     Only knees, elbows and wrists move, and only along their lines of sight. So the projected pose,
     the hips and the feet stay where they are.
@@ -80,7 +82,7 @@ def straighten_limbs(joints: Points3D, time: Times, seen: JointMask) -> Points3D
     allowed = np.sign(bend) * np.subtract(*limbs.tilt.clip(-max_tilt, max_tilt))
     excess = np.maximum(np.abs(bend) - np.maximum(allowed, np.radians(_RELAXED_DEG)), 0)
 
-    excess *= limbs.sideways
+    excess *= limbs.held_out * (1 - limbs.compute_trust(np.degrees(np.abs(bend))))
     # An elbow that is clearly bent stays: in real clips, its bend is already too small.
     shown = limbs.find_shown(time)[:, 1]
     excess[:, 1] *= np.interp(shown, [_NEARLY_STRAIGHT_DEG, _CLEAR_BEND_DEG], [1, 0])
@@ -94,7 +96,7 @@ def straighten_limbs(joints: Points3D, time: Times, seen: JointMask) -> Points3D
     return straightened
 
 
-def find_unknown_bends(joints: Points3D, time: Times, seen: JointMask) -> Bool[np.ndarray, "T 2 2"]:
+def find_unknown_bends(joints: Points3D, time: Times, seen: JointMask) -> _LimbMask:
     """Find the knees and elbows that are bent in a lifted pose, but might as well be straight.
 
     Args:
@@ -124,7 +126,7 @@ class _Limbs:
         seen: Whether its two outer joints are seen.
         sight: The direction of that line.
         side_view: From 0 if the person is seen from the front or the back, to 1 from the side.
-        sideways: From 0 to 1: whether the limb is held out to the side, across the picture.
+        held_out: From 0 to 1: whether the limb reaches across the picture to the side or upward.
         length: Of each bone in the picture, m at the joint.
         full_length: The length that it has when it lies in the picture's plane, m. It is NaN if
             the limb is never seen.
@@ -132,12 +134,12 @@ class _Limbs:
         cosine: Of the angle between the two bones in the picture.
     """
 
-    seen: Bool[np.ndarray, "T 2 2"]
+    seen: _LimbMask
     sight: Float[np.ndarray, "T 2 2 3"]
     side_view: _LimbValues
-    sideways: _LimbValues
+    held_out: _LimbValues
     length: _BoneValues
-    full_length: Float[np.ndarray, "2 1 2 2"]
+    full_length: _BoneConstants
     tilt: _BoneValues
     cosine: _LimbValues
 
@@ -150,21 +152,18 @@ class _Limbs:
         in_picture = bones - depth[..., None] * sight
         length = np.maximum(norm(in_picture), _MIN_LENGTH_M)
         is_seen = np.all(seen[:, LIMBS[:, 1:]], axis=2)
-        full_length = np.full_like(length[:, :1], np.nan)
-        for limb, side in np.argwhere(is_seen.any(0)):
-            rows = np.s_[:, is_seen[:, limb, side], limb, side]
-            longest = np.quantile(length[rows], _FULL_LENGTH_QUANTILE, axis=1)
-            estimated = np.median(norm(bones[rows]), axis=1)
-            full_length[:, 0, limb, side] = np.maximum(longest, _MIN_FULL_LENGTH * estimated)
-        outward = normalize(start - start[:, :, ::-1])
-        reach = np.vecdot(in_picture.sum(0), outward) / norm(end - start).clip(_MIN_LENGTH_M)
+        # A hip or a shoulder that was never detected gives no direction.
+        outward = np.nan_to_num(normalize(start - start[:, :, ::-1]))
+        up = np.nan_to_num(normalize(np.diff(start.mean(2, keepdims=True), axis=1)))
+        direction = in_picture.sum(0) / norm(end - start)[..., None].clip(_MIN_LENGTH_M)
+        reach = np.maximum(np.vecdot(direction, outward), np.vecdot(direction, up))
         return cls(
             seen=is_seen,
             sight=sight,
             side_view=np.vecdot(outward, sight) ** 2,
-            sideways=np.interp(reach, np.sin(np.radians(_SIDEWAYS_DEG)), [0, 1]),
+            held_out=np.interp(reach, np.sin(np.radians(_HELD_OUT_DEG)), [0, 1]),
             length=length,
-            full_length=full_length,
+            full_length=_measure_full_length(length, norm(bones), is_seen),
             tilt=np.arctan2(depth, length),
             cosine=np.vecdot(*in_picture) / length.prod(0),
         )
@@ -178,6 +177,10 @@ class _Limbs:
         cosine = self.cosine * np.cos(tilt).prod(0) + np.sin(tilt).prod(0)
         return np.degrees(np.arccos(cosine.clip(-1, 1)))
 
+    def compute_trust(self, bend: _LimbValues) -> _LimbValues:
+        """Rate estimated bends (degrees) from 0 to 1. At 1, one is too large to be invented."""
+        return np.interp(bend - _HELD_OUT_BEND_DEG * self.held_out, _SURE_FLEXION_DEG, [0, 1])
+
     def find_shown(self, time: Times) -> _LimbValues:
         """Find the flexion (degrees) that a limb must reach near each frame to look as it does."""
         # Each bone leads to the side that the estimate says, by an angle within these limits.
@@ -186,12 +189,23 @@ class _Limbs:
         low, high = np.where(self.tilt > 0, [least, most], [-most, -least])
         most_alike = ((low.max(0) + high.min(0)) / 2).clip(low, high)
         flexion = self.compute_flexion(self.tilt)
-        sure = flexion * np.interp(
-            flexion - _SIDEWAYS_BEND_DEG * self.sideways, _SURE_FLEXION_DEG, [0, 1]
-        )
+        sure = flexion * self.compute_trust(flexion)
         shown = np.nan_to_num(np.maximum(self.compute_flexion(most_alike), sure))
         radius = round(_WINDOW_S * _measure_rate(time))
         return maximum_filter1d(shown, 2 * radius + 1, axis=0)
+
+
+def _measure_full_length(
+    in_picture: _BoneValues, in_space: _BoneValues, seen: _LimbMask
+) -> _BoneConstants:
+    """Estimate each bone's full length from its lengths in the frames in which it is seen, m."""
+    full_length = np.full_like(in_picture[:, :1], np.nan)
+    for limb, side in np.argwhere(seen.any(0)):
+        rows = np.s_[:, seen[:, limb, side], limb, side]
+        longest = np.quantile(in_picture[rows], _FULL_LENGTH_QUANTILE, axis=1)
+        least = _MIN_FULL_LENGTH * np.median(in_space[rows], axis=1)
+        full_length[:, 0, limb, side] = np.maximum(longest, least)
+    return full_length
 
 
 def _measure_rate(time: Times) -> float:
