@@ -157,11 +157,12 @@ class _Limbs:
         up = np.nan_to_num(normalize(np.diff(start.mean(2, keepdims=True), axis=1)))
         direction = in_picture.sum(0) / norm(end - start)[..., None].clip(_MIN_LENGTH_M)
         reach = np.maximum(np.vecdot(direction, outward), np.vecdot(direction, up))
+        low, high = np.sin(np.radians(_HELD_OUT_DEG))
         return cls(
             seen=is_seen,
             sight=sight,
             side_view=np.vecdot(outward, sight) ** 2,
-            held_out=np.interp(reach, np.sin(np.radians(_HELD_OUT_DEG)), [0, 1]),
+            held_out=np.clip((reach - low) / (high - low), 0, 1),
             length=length,
             full_length=_measure_full_length(length, norm(bones), is_seen),
             tilt=np.arctan2(depth, length),
