@@ -227,7 +227,8 @@ def main() -> None:
     print(text)
     if args.write:
         page = _ROOT / "docs" / "exports.md"
-        page.write_text(replace_part(page.read_text(), "benchmarks/check_limbs.py", text))
+        text += "\n\n`make results-limbs` writes this table. Add `MOCAP=<folder>`."
+        page.write_text(replace_part(page.read_text(), "make results-limbs: errors", text))
 
 
 if __name__ == "__main__":
