@@ -43,6 +43,13 @@ def list_details(motion: Motion) -> list[str]:
         sentences += _describe_symmetry(motion)
     if any(walk.ground_moves for walk in motion.walks):
         sentences.append("The ground or the camera moves, so the speed is measured at the feet.")
+    if motion.unknown_bends:
+        parts = ", ".join(
+            f"{name} {100 * part:.0f} %" for name, part in motion.unknown_bends.items()
+        )
+        sentences.append(
+            f"Frames left out, as a slight bend toward the camera is not seen: {parts}."
+        )
     sentences.append(
         "Ranges of motion are usually 5 to 15 degrees off, and more often too small than too "
         "large. In fast or unusual motions, they may be 20 degrees off."

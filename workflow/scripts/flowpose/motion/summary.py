@@ -19,7 +19,7 @@ MAX_WORDS, MAX_CAVEATS = 80, 3
 _RANGE_ERROR_DEG = 15
 # The summary says so if the person is missing for this fraction of the time.
 _OFTEN_MISSING_FRACTION = 0.2
-# A limb is mentioned if it is invisible in at least this fraction of the frames.
+# A limb is mentioned if it or its bend is invisible in at least this fraction of the frames.
 _OFTEN_INVISIBLE_FRACTION = 0.2
 # Above this fraction, it counts as always invisible.
 _ALWAYS_INVISIBLE_FRACTION = 0.9
@@ -157,6 +157,14 @@ def _list_caveats(motion: Motion, totals: _Totals) -> Iterator[str]:
             "Select it with frames.start and frames.end."
         )
     yield from _list_caveats_of_lengths(motion, totals)
+    bends = [
+        name for name, part in motion.unknown_bends.items() if part >= _OFTEN_INVISIBLE_FRACTION
+    ]
+    if bends:
+        yield (
+            f"This view does not show the bend of {_name_joints(bends)}, so angles are left out. "
+            "Film from the side."
+        )
     yield from _describe_visibility(motion)
 
 
@@ -193,6 +201,17 @@ def _list_caveats_of_lengths(motion: Motion, totals: _Totals) -> Iterator[str]:
             f"The camera seems tilted by {motion.camera_tilt:.0f} degrees. If it was level, "
             "heights and leans are wrong: film the person standing upright, too."
         )
+
+
+def _name_joints(angles: list[str]) -> str:
+    """Return words such as "the knees and the left elbow" for the names of their flexions."""
+    sides: dict[str, list[str]] = {}
+    for side, joint, _ in map(str.split, angles):
+        sides.setdefault(joint, []).append(side)
+    return " and ".join(
+        f"the {joint}s" if len(of_joint) > 1 else f"the {of_joint[0]} {joint}"
+        for joint, of_joint in sides.items()
+    )
 
 
 def _describe_visibility(motion: Motion) -> list[str]:
