@@ -7,7 +7,7 @@ RENDER := PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/pyth
 
 .PHONY: test test-shapes test-slow test-histories test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow bench scenes takes docs api-docs lock
-.PHONY: results-demo results-paper results-clips results-scenes results-views results-limbs
+.PHONY: results-demo results-paper results-clips results-scenes results-views results-limbs results-jumps
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
@@ -118,9 +118,13 @@ results-views: data/takes
 	$(WRITE_TABLES) views
 
 # MOCAP is a folder of motion capture like resources/mocap/feet, which is only a sample.
+NEEDS_MOCAP = $(if $(MOCAP),,$(error name the motion capture: make $@ MOCAP=<folder>))
+
 results-limbs: .venv/dev
-	$(if $(MOCAP),,$(error name the motion capture: make results-limbs MOCAP=<folder>))
-	OMP_NUM_THREADS=1 $(BIN)/python benchmarks/check_limbs.py $(MOCAP) --write
+	$(NEEDS_MOCAP)OMP_NUM_THREADS=1 $(BIN)/python benchmarks/check_limbs.py $(MOCAP) --write
+
+results-jumps: .venv/dev
+	$(NEEDS_MOCAP)OMP_NUM_THREADS=1 $(BIN)/python benchmarks/check_jumps.py $(MOCAP) --write
 
 data/takes:
 	$(MAKE) takes

@@ -1,10 +1,10 @@
 """How exact the flight times and heights of jumps are, in filmed motion capture.
 
-    python benchmarks/check_jumps.py FOLDER [--fault gap|cut|slow]
+    python benchmarks/check_jumps.py FOLDER [--write]
 
 FOLDER has motion capture like resources/mocap/feet. Each recording is filmed from a random side,
-gets the errors of a detector, and is lifted and refined. With a fault, only the recordings of jumps
-are used, and the fault hits their first jump. docs/motion.md says what to expect.
+gets the errors of a detector, and is lifted and refined. The first jump of each is filmed again
+with each fault: a gap, a cut, and slow motion. docs/motion.md has the results.
 """
 
 import argparse
@@ -24,10 +24,11 @@ from scipy.constants import g
 from scipy.signal import find_peaks
 from scipy.spatial.transform import Rotation
 
-sys.path.append(str(Path(__file__).parents[1] / "tests" / "helpers"))
+sys.path.extend(str(Path(__file__).parents[1] / folder) for folder in ("tests/helpers", "docs"))
 
 from detector_errors import wander
 from estimate_noise import MEDIAPIPE_LIKE
+from pages import ROOT, make_table, replace_part
 from true_steps import Recording, read_recordings
 
 from flowpose.arrays import Points2D, Points3D
@@ -71,6 +72,8 @@ MIN_FLIGHT_S = 0.2
 MIN_GRAVITY = 0.7 * g
 # Recordings are cut to this length, to save time.
 MAX_DURATION_S = 8
+# Of the runs, the walks and the exercises, at least so many each are taken.
+N_OTHERS = 100
 # A true flight has sharp ends if the feet cover the next AIRBORNE_M within this time.
 SHARP_S = 0.03
 # With a fault, this much is filmed before and after the flight.
@@ -78,6 +81,7 @@ MARGIN_S = 1.2
 # A gap lasts between these times. A cut leaves at least the first of them of the flight.
 GAP_S = 0.1, 1.0
 SLOWDOWNS = 2, 3, 4, 6, 8
+FAULTS = {"gap": "a jump with a gap", "cut": "a jump that is cut off", "slow": "a slowed jump"}
 
 
 def film(
@@ -224,7 +228,11 @@ def compare(flights: list[Flight], motion: Motion, start: float, slowdown: int) 
         if flight.kind != "step":
             jumps = [jump for jump in jumps if jump not in matches]
         if flight.kind == "jump":
-            row = {"jumps": 1, "missed": not matches, "not flagged": not (matches or is_flagged)}
+            row = {
+                "jumps": 1,
+                "missed": not matches,
+                "missed, not flagged": not (matches or is_flagged),
+            }
             rows.append(row | (score(matches[0], flight) if matches else {}))
     return rows + [{"false": 1}] * len(jumps)
 
@@ -251,7 +259,7 @@ def get_group(recording: Recording) -> str:
     return ""
 
 
-def check(recording: Recording, fps: float, feet: bool, fault: str | None = None) -> list[dict]:
+def check(recording: Recording, fault: str | None, fps: float, feet: bool) -> list[dict]:
     """Film a recording. Return the rows of `compare`, and one for the whole recording."""
     rng = np.random.default_rng(zlib.crc32(recording.name.encode()))
     joints = recording.joints[: MAX_DURATION_S * FPS]
@@ -268,10 +276,10 @@ def check(recording: Recording, fps: float, feet: bool, fault: str | None = None
     whole = {
         "recordings": 1,
         "flagged": compute_totals(motion)["jumps uncertain"],
-        "taken for slow": motion.slowdown > 1,
+        "taken for slow motion": motion.slowdown > 1,
     }
     rows = [whole, *compare(flights, motion, start, slowdown)]
-    return [row | {"group": get_group(recording)} for row in rows]
+    return [row | {"group": FAULTS[fault] if fault else get_group(recording)} for row in rows]
 
 
 def draw_fault(
@@ -292,43 +300,50 @@ def draw_fault(
 
 
 def summarise(rows: list[dict]) -> str:
-    """Tabulate the counts of each group, and the errors of the jumps that were found."""
+    """Tabulate the counts of each group, and the errors of the jumps without a fault."""
     errors = ["take-off (ms)", "flight time (ms)", "height (cm)"]
-    counts = ["recordings", "flagged", "taken for slow", "jumps", "missed", "not flagged", "false"]
+    counts = ["recordings", "flagged", "taken for slow motion"]
+    counts += ["jumps", "missed", "missed, not flagged", "false"]
     table = pd.DataFrame(rows).reindex(columns=["group", "sharp", *counts, *errors])
     table = table.set_index("group").astype(float)
-    found, sharp = table[errors].dropna(), table.loc[table["sharp"] == 1, errors]
+    totals = table.groupby("group", sort=False)[counts].sum().astype(int)
+    found = table.loc[["jumping"]].dropna(subset=errors)
+    sharp = found[found["sharp"] == 1]
     statistics = {
-        "mean": found.mean(),
-        "RMS": (found**2).mean() ** 0.5,
-        f"RMS of {len(sharp)} with a sharp truth": (sharp**2).mean() ** 0.5,
+        f"mean error of {len(found)} jumps": found[errors].mean(),
+        "their RMS error": (found[errors] ** 2).mean() ** 0.5,
+        f"RMS error of the {len(sharp)} with a sharp truth": (sharp[errors] ** 2).mean() ** 0.5,
     }
-    totals = table.groupby("group")[counts].sum().astype(int)
-    return f"{totals.to_string()}\n\n{pd.DataFrame(statistics).round(1).to_string()}"
+    lines = ([name, *(f"{value:.1f}" for value in row)] for name, row in statistics.items())
+    numbers = ([str(group), *map(str, row)] for group, row in totals.iterrows())
+    return f"{make_table(['', *errors], lines)}\n\n{make_table(['', *counts], numbers)}"
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("folder", type=Path)
-    splits = ["training", "validation", "test"]
-    parser.add_argument("--people", nargs="+", default=splits, choices=splits)
     parser.add_argument("--fps", type=float, default=FPS)
     parser.add_argument("--no-feet", action="store_true", help="detect no heels and toes")
-    parser.add_argument("--every", type=int, default=1, help="take every n-th other recording")
-    parser.add_argument("--fault", choices=["gap", "cut", "slow"])
+    parser.add_argument("--write", action="store_true", help="put the tables into the docs")
     args = parser.parse_args()
     groups: dict[str, list[Recording]] = {}
-    for split in args.people:
+    for split in ("training", "validation", "test"):
         for recording in read_recordings(args.folder, split):
             groups.setdefault(get_group(recording), []).append(recording)
     groups.pop("", None)
-    recordings = groups.pop("jumping", [])
-    if not args.fault:
-        recordings += [recording for group in groups.values() for recording in group[:: args.every]]
+    jumping = groups.pop("jumping")
+    cases = [(recording, fault) for fault in (None, *FAULTS) for recording in jumping]
+    for group in groups.values():
+        cases += [(recording, None) for recording in group[:: len(group) // N_OTHERS or 1]]
+    check_case = partial(check, fps=args.fps, feet=not args.no_feet)
     with ProcessPoolExecutor() as pool:
-        check_one = partial(check, fps=args.fps, feet=not args.no_feet, fault=args.fault)
-        results = pool.map(check_one, recordings)
-        print(summarise([row for rows in results for row in rows]))
+        results = pool.map(check_case, *zip(*cases, strict=True))
+        text = summarise([row for rows in results for row in rows])
+    print(text)
+    if args.write:
+        page = ROOT / "docs" / "motion.md"
+        text += "\n\n`make results-jumps` writes these tables. Add `MOCAP=<folder>`."
+        page.write_text(replace_part(page.read_text(), "make results-jumps: errors", text))
 
 
 if __name__ == "__main__":

@@ -17,27 +17,26 @@ import pandas as pd
 from check_counts import FPS, IMAGE_SIZE
 from scipy.spatial.transform import Rotation
 
-_ROOT = Path(__file__).parents[1]
-sys.path += [str(_ROOT / "tests" / "helpers"), str(_ROOT / "docs")]
+sys.path.extend(str(Path(__file__).parents[1] / folder) for folder in ("tests/helpers", "docs"))
 
-from detector_errors import wander  # noqa: E402
-from estimate_noise import MEDIAPIPE_LIKE  # noqa: E402
-from pages import make_table, replace_part  # noqa: E402
-from true_steps import Recording, read_recordings  # noqa: E402
+from detector_errors import wander
+from estimate_noise import MEDIAPIPE_LIKE
+from pages import ROOT, make_table, replace_part
+from true_steps import Recording, read_recordings
 
-from flowpose.arrays import Joints3D  # noqa: E402
-from flowpose.geometry.camera import PinholeCamera, solve_translation  # noqa: E402
-from flowpose.geometry.frames import FramesHeader, VideoInfo  # noqa: E402
-from flowpose.geometry.joint_angles import joint_angles  # noqa: E402
-from flowpose.geometry.skeletons import HEAD, HIPS, LIMBS, NECK  # noqa: E402
-from flowpose.geometry.vectors import norm, root_relative  # noqa: E402
-from flowpose.pose.comparison import compare_poses  # noqa: E402
-from flowpose.pose.refinement.initialisation import compute_height_scale  # noqa: E402
-from flowpose.settings import PoseSettings  # noqa: E402
-from flowpose.stages.refine_pose import refine_pose  # noqa: E402
-from flowpose.types.first_estimate import FirstEstimate  # noqa: E402
-from flowpose.types.flow import TRACK_STEPS, JointFlow  # noqa: E402
-from flowpose.types.pose import Keypoints, Pose  # noqa: E402
+from flowpose.arrays import Joints3D
+from flowpose.geometry.camera import PinholeCamera, solve_translation
+from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.geometry.joint_angles import joint_angles
+from flowpose.geometry.skeletons import HEAD, HIPS, LIMBS, NECK
+from flowpose.geometry.vectors import norm, root_relative
+from flowpose.pose.comparison import compare_poses
+from flowpose.pose.refinement.initialisation import compute_height_scale
+from flowpose.settings import PoseSettings
+from flowpose.stages.refine_pose import refine_pose
+from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.flow import TRACK_STEPS, JointFlow
+from flowpose.types.pose import Keypoints, Pose
 
 # Every second frame of so many seconds is filmed, to save time.
 FRAME_STEP = 2
@@ -226,7 +225,7 @@ def main() -> None:
     text = make_table(["", *table.columns], rows)
     print(text)
     if args.write:
-        page = _ROOT / "docs" / "exports.md"
+        page = ROOT / "docs" / "exports.md"
         text += "\n\n`make results-limbs` writes this table. Add `MOCAP=<folder>`."
         page.write_text(replace_part(page.read_text(), "make results-limbs: errors", text))
 

@@ -284,7 +284,7 @@ def test_few_frames_of_a_jump_and_unknown_joints_give_no_jump(n_frames):
 def test_captured_jumps_are_found_after_the_refinement():
     recordings = read_recordings(MOCAP, "training")
     chosen = [r for r in recordings if r.name in ("105_48", "118_13", "118_21", "16_06")]
-    table = pd.DataFrame(row for r in chosen for row in check(r, 30, feet=True))
+    table = pd.DataFrame(row for r in chosen for row in check(r, None, 30, feet=True))
     assert (table["jumps"].sum(), table["missed"].sum()) == (4, 0) and "false" not in table
     assert table["flight time (ms)"].abs().mean() < 40
 
