@@ -44,52 +44,42 @@ def train(
     with DiskCache(options.output) as cache:
         if not options.is_finished:
             forward.prepare(_show(pairs, options), cache)
-        return _take_steps(forward, pairs, make_target, settings, options)
+
+        model, checkpoint = forward.model, options.resume_from
+        device = next(model.parameters()).device
+        earlier_losses = checkpoint.losses if checkpoint else []
+        steps = range(len(earlier_losses), settings.epochs * len(pairs))
+        log = LossLog(pairs, earlier_losses, options)
+        # The fused version rounds differently from the authors' code.
+        adam = torch.optim.Adam(model.parameters(), settings.learning_rate, fused=False)
+
+        def load_example(step: int) -> tuple[int, tuple[Tensor, ...], Tensor]:
+            t = pairs[step % len(pairs)]
+            target = make_target(t).astype(forward.dtype, copy=False)
+            return t, forward.load(t), upload(target, device).permute(2, 0, 1)[None]
+
+        if checkpoint:
+            checkpoint.restore(model, adam)
+
+        examples = prefetch_map(load_example, steps, threads=1)
+        for step, (t, inputs, target) in zip(log.show(steps), examples, strict=True):
+            adam.zero_grad()
+            loss = _LOSSES[settings.loss](forward.predict(t, inputs).to(target.dtype), target)
+            if loss.requires_grad:
+                loss.backward()
+            adam.step()
+            log.add(loss.detach())
+            if (step + 1) % len(pairs) == 0:
+                log.check_weights(model)
+                if step < len(pairs) and any(log.losses):
+                    check_gradients(model, adam)
+                # After the last step, only the weights are needed.
+                optimizer = adam.state_dict() if step != steps[-1] else {}
+                options.save(Checkpoint(model.state_dict(), log.losses, optimizer))
+    model.eval()
+    return np.reshape(log.losses, (settings.epochs, len(pairs)))
 
 
 def _show(pairs: Sequence[int], options: TrainingOptions) -> Iterator[int]:
     """Yield the pairs. Their progress bar appears only if somebody asks for them."""
     yield from options.progress(pairs)
-
-
-def _take_steps(
-    forward: ForwardPass,
-    pairs: Sequence[int],
-    make_target: Callable[[int], Flow],
-    settings: FinetuningSettings,
-    options: TrainingOptions,
-) -> Losses:
-    """Take the steps that the checkpoint lacks."""
-    model, checkpoint = forward.model, options.resume_from
-    device = next(model.parameters()).device
-    earlier_losses = checkpoint.losses if checkpoint else []
-    steps = range(len(earlier_losses), settings.epochs * len(pairs))
-    log = LossLog(pairs, earlier_losses, options)
-    # The fused version rounds differently from the authors' code.
-    adam = torch.optim.Adam(model.parameters(), settings.learning_rate, fused=False)
-
-    def load_example(step: int) -> tuple[int, tuple[Tensor, ...], Tensor]:
-        t = pairs[step % len(pairs)]
-        target = make_target(t).astype(forward.dtype, copy=False)
-        return t, forward.load(t), upload(target, device).permute(2, 0, 1)[None]
-
-    if checkpoint:
-        checkpoint.restore(model, adam)
-
-    examples = prefetch_map(load_example, steps, threads=1)
-    for step, (t, inputs, target) in zip(log.show(steps), examples, strict=True):
-        adam.zero_grad()
-        loss = _LOSSES[settings.loss](forward.predict(t, inputs).to(target.dtype), target)
-        if loss.requires_grad:
-            loss.backward()
-        adam.step()
-        log.add(loss.detach())
-        if (step + 1) % len(pairs) == 0:
-            log.check_weights(model)
-            if step < len(pairs) and any(log.losses):
-                check_gradients(model, adam)
-            # After the last step, only the weights are needed.
-            optimizer = adam.state_dict() if step != steps[-1] else {}
-            options.save(Checkpoint(model.state_dict(), log.losses, optimizer))
-    model.eval()
-    return np.reshape(log.losses, (settings.epochs, len(pairs)))
