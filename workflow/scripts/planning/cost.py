@@ -41,15 +41,6 @@ _MAX_CPU_PX = 1e10
 _STEP_WEIGHT = 4
 # The threads of the rules with a network.
 _THREADS = 4
-_IMAGE_RULES = ("extract_frames", "extract_crops")
-_LARGE_RULES = (
-    *_IMAGE_RULES,
-    "estimate_flow",
-    "import_flow",
-    "adapt_flow",
-    "finetune",
-    "export_flow",
-)
 
 
 @dataclass(frozen=True)
@@ -59,12 +50,12 @@ class Extent:
     Attributes:
         n_pairs: Its pairs of frames.
         frame_px: The pixels of a frame.
-        video_px: Those of the video.
+        crop_px: Those of a zoomed crop of the person.
     """
 
     n_pairs: int
     frame_px: int
-    video_px: int
+    crop_px: float
 
 
 @dataclass(frozen=True)
@@ -77,6 +68,7 @@ class Work:
         network_px: The pixels that a network processes in these steps and flows.
         output_bytes: The size of its large outputs.
         scratch_bytes: The size of a file that it needs only while it runs.
+        is_extraction: Whether it only decodes the video, and so waits for no network.
     """
 
     steps: int = 0
@@ -84,6 +76,7 @@ class Work:
     network_px: float = 0
     output_bytes: float = 0
     scratch_bytes: float = 0
+    is_extraction: bool = False
 
 
 class Cost:
@@ -110,14 +103,13 @@ class Cost:
         self.pairs: dict[str, int] = {}
         self.work: dict[Job, Work] = {}
         # The job that joins windows stands for them.
-        jobs = (job.same_as if job.rule == "join_flow" else job for job in jobs)
-        large = [job for job in jobs if job.rule in _LARGE_RULES and "window" not in job.options]
+        jobs = (job.same_as if "windows" in job.inputs else job for job in jobs)
+        large = [job for job in jobs if job.rule in _ESTIMATES and "window" not in job.options]
         self.is_unknown = bool(large) and find_spec("av") is None
         for job in large:
             if extent := measure_frames(job.sequence.entry["video"], job.sequence.settings):
                 self.pairs[job.sequence.name] = extent.n_pairs
-                estimate = _estimate_finetuning if job.is_finetuning else _estimate_work
-                self.work[job] = estimate(job, extent)
+                self.work[job] = _ESTIMATES[job.rule](job, extent)
         self._on_gpu = has_gpu and any(job.runs_network for job in self.work)
 
     @property
@@ -129,7 +121,7 @@ class Cost:
         for job, work in self.work.items():
             sequence, output = job.sequence, Path(job.outputs[0])
             # While the networks wait for the GPU, the frames of all videos are extracted.
-            runs_ahead = job.rule in _IMAGE_RULES and self._on_gpu and not self._is_cluster
+            runs_ahead = work.is_extraction and self._on_gpu and not self._is_cluster
             if not self._dataset.keeps(output.stem) and not runs_ahead:
                 # The variants of an ablation work on a sequence together.
                 temporary[sequence.name] += work.output_bytes
@@ -237,7 +229,8 @@ def measure_frames(video: str, settings: Settings) -> Extent | None:
         used = select_indices(frames, np.arange(n_frames) / (settings.fps or fps))
         view = CropTransform.from_video_size(size, crop, frames.width, frames.max_side)
         if len(used) > 2:
-            return Extent(len(used) - 1, math.prod(view.size), math.prod(size))
+            frame_px = math.prod(view.size)
+            return Extent(len(used) - 1, frame_px, min(frame_px, _CROP_FRACTION * math.prod(size)))
     return None
 
 
@@ -271,30 +264,35 @@ def has_checkpoint(job: Job) -> bool:
     return job.is_finetuning and Path(job.outputs[0].replace(".new.pt", ".checkpoint")).exists()
 
 
-def _estimate_work(job: Job, extent: Extent) -> Work:
-    """Estimate the cost of frames, crops, a flow or its export."""
-    sequence, name = job.sequence, Path(job.outputs[0]).name
-    n_pairs = len(select_pairs(extent.n_pairs, held_out=name.startswith("network_")))
-    input_px: float = extent.frame_px
-    if job.rule in ("extract_crops", "adapt_flow"):
-        input_px = min(extent.frame_px, _CROP_FRACTION * extent.video_px)
-    if job.rule in _IMAGE_RULES:
-        is_jpeg = sequence.settings.frames.jpeg and not Path(sequence.entry["video"]).is_dir()
-        bytes_per_px = _JPEG_BYTES if is_jpeg and job.rule == "extract_frames" else _FRAME_BYTES
-        return Work(output_bytes=(n_pairs + 1) * input_px * bytes_per_px)
+def _estimate_frames(job: Job, extent: Extent) -> Work:
+    is_jpeg = job.sequence.settings.frames.jpeg and not Path(job.inputs["video"]).is_dir()
+    frame_bytes = extent.frame_px * (_JPEG_BYTES if is_jpeg else _FRAME_BYTES)
+    return Work(output_bytes=(extent.n_pairs + 1) * frame_bytes, is_extraction=True)
 
-    if job.rule == "export_flow":
-        kind = "uncompressed" if name == "flo" else "other"
-    elif job.options["stage"] == "paper_estimate_flow":
-        kind = "float32" if sequence.has_true_flow else "paper"
+
+def _estimate_crops(_: Job, extent: Extent) -> Work:
+    crop_bytes = extent.crop_px * _FRAME_BYTES
+    return Work(output_bytes=(extent.n_pairs + 1) * crop_bytes, is_extraction=True)
+
+
+def _estimate_flow(job: Job, extent: Extent) -> Work:
+    held_out = Path(job.outputs[0]).name.startswith("network_")
+    n_pairs = len(select_pairs(extent.n_pairs, held_out=held_out))
+    if job.options["stage"] == "paper_estimate_flow":
+        kind = "float32" if job.sequence.has_true_flow else "paper"
     else:
-        kind = "network" if sequence.settings.flow.is_network else "other"
+        kind = "network" if job.sequence.settings.flow.is_network else "other"
     flows = n_pairs if job.runs_network else 0
+    input_px = extent.crop_px if "crops" in job.inputs else extent.frame_px
     return Work(0, flows, flows * input_px, n_pairs * extent.frame_px * _FLOW_BYTES[kind])
 
 
+def _estimate_export(job: Job, extent: Extent) -> Work:
+    kind = "uncompressed" if job.options["format"] == "flo" else "other"
+    return Work(output_bytes=extent.n_pairs * extent.frame_px * _FLOW_BYTES[kind])
+
+
 def _estimate_finetuning(job: Job, extent: Extent) -> Work:
-    """Estimate the cost of a finetuning."""
     settings, n_pairs = job.sequence.settings.finetuning, extent.n_pairs
     if job.options["stage"] == "finetune":
         n_pairs -= len(select_held_out(n_pairs))
@@ -305,6 +303,18 @@ def _estimate_finetuning(job: Job, extent: Extent) -> Work:
     scratch_bytes = _ENCODED_BYTES * n_pairs * is_encoded + _OWN_FLOW_BYTES * flows
     network_px = (_STEP_WEIGHT * steps + flows) * extent.frame_px
     return Work(steps, flows, network_px, _WEIGHTS_BYTES, scratch_bytes * extent.frame_px)
+
+
+# The rules whose results are large or take long, and what each of them costs.
+_ESTIMATES = {
+    "extract_frames": _estimate_frames,
+    "extract_crops": _estimate_crops,
+    "estimate_flow": _estimate_flow,
+    "import_flow": _estimate_flow,
+    "adapt_flow": _estimate_flow,
+    "finetune": _estimate_finetuning,
+    "export_flow": _estimate_export,
+}
 
 
 def _format_gb(n_bytes: float) -> str:
