@@ -1,5 +1,7 @@
 """Estimate the dense flow: the first one, or that of a finetuned network."""
 
+from contextlib import ExitStack
+
 from jobs import get_device, job, progress
 from flowpose.flow.opening import open_estimator, open_network
 from flowpose.flow.pairs import select_pairs
@@ -14,32 +16,28 @@ flow, device = FlowSettings(**snakemake.params.settings["flow"]), get_device(sna
 weights, threads = inputs.get("weights") or None, snakemake.threads
 is_exact = options["stage"] == "paper_estimate_flow"
 
-with job(snakemake) as provenance:
+with job(snakemake) as provenance, open_frames(inputs.frames) as frames, ExitStack() as stack:
+    held_out = wildcards.flow.startswith("network_")
+    pairs = select_pairs(len(frames) - 1, wildcards.get("window"), held_out=held_out)
     if is_exact:
-        opened = open_network(flow, weights, device, threads)
+        # This imports PyTorch, which the other stage may not need.
+        from flowpose.stages.paper_estimate_flow import paper_estimate_flow
+        from flowpose.storage.pose_file import read_first_estimate
+
+        estimator = stack.enter_context(open_network(flow, weights, device, threads))
+        first = read_first_estimate(inputs.estimate, inputs.keypoints)
+        person = None if options["has_true_flow"] else first
+        flows = paper_estimate_flow(frames, estimator, person, pairs)
     else:
-        int8 = read_int8_raft(inputs.int8) if inputs.int8 else None
-        opened = open_estimator(flow, weights, int8, device, threads)
-
-    with opened as estimator, open_frames(inputs.frames) as frames:
-        held_out = wildcards.flow.startswith("network_")
-        pairs = select_pairs(len(frames) - 1, wildcards.get("window"), held_out=held_out)
-        if is_exact:
-            # This imports PyTorch, which the other stage may not need.
-            from flowpose.stages.paper_estimate_flow import paper_estimate_flow
-            from flowpose.storage.pose_file import read_first_estimate
-
-            first = read_first_estimate(inputs.estimate, inputs.keypoints)
-            person = None if options["has_true_flow"] else first
-            flows = paper_estimate_flow(frames, estimator, person, pairs)
-        else:
-            flows = estimate_flow(frames, estimator, pairs, backward=options.get("backward", True))
-        write_flows(
-            snakemake.output[0],
-            progress(snakemake, "pair", len(pairs))(flows),
-            provenance,
-            pairs=pairs,
-            lossless=is_exact,
-            precision=estimator.precision,
-            device=estimator.device,
-        )
+        int8 = read_int8_raft(inputs.int8) if inputs.get("int8") else None
+        estimator = stack.enter_context(open_estimator(flow, weights, int8, device, threads))
+        flows = estimate_flow(frames, estimator, pairs, backward=options.get("backward", True))
+    write_flows(
+        snakemake.output[0],
+        progress(snakemake, "pair", len(pairs))(flows),
+        provenance,
+        pairs=pairs,
+        lossless=is_exact,
+        precision=estimator.precision,
+        device=estimator.device,
+    )

@@ -22,20 +22,16 @@ from planning.given_files import suggest_path
 
 # The downloads of ptlflow's named checkpoints. No download of a config can have this name.
 CHECKPOINTS = f"{DOWNLOADS}/ptlflow.checkpoints"
-# These only load a network. Finetunings read the result of `estimate_flow`, so the version stands
-# for them in its key, too.
+# These only load a network, or the pose of the exact mode. Finetunings read the result of
+# `estimate_flow`, so the version stands for them in its key, too.
 _LOADERS = (
     "flowpose._utils.devices",
     "flowpose.flow.ptlflow_models",
     "flowpose.flow.raft.weights",
     "flowpose.flow.user_module",
     "flowpose.flow.weight_files",
+    "flowpose.storage.pose_file",
 )
-# What a rule's script imports only for the paper's stage.
-_OF_PAPER = {
-    "estimate_flow": ("flowpose.stages.paper_estimate_flow", "flowpose.storage.pose_file"),
-    "refine_pose": ("flowpose.stages.paper_refine_pose",),
-}
 
 
 def check_networks(networks: Iterable[FlowSettings], uses_conda: bool) -> None:
@@ -83,7 +79,9 @@ def digest_step_code(stage: str, flow: FlowSettings | None, uses_conda: bool) ->
         # The adaptation always needs dense inverse search, for the backward flow.
         needed += ("dis",) if stage == "adapt_flow" else ()
         others = {name for item in FLOW_KINDS for name in item.imported_modules} - set(needed)
-        unused = *(f"flowpose.flow.{name}" for name in sorted(others)), *_OF_PAPER.get(stage, ())
+        unused = tuple(f"flowpose.flow.{name}" for name in sorted(others))
+        # The script may also import the paper's stage.
+        unused += (f"flowpose.stages.paper_{stage}",)
         # `open_network` imports the network by its name, which no digest can follow.
         modules = [f"flowpose.flow.{name}" for name in needed]
         if stage == "estimate_flow":
