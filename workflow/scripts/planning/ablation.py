@@ -39,6 +39,7 @@ class Row:
         label: See `flowpose.metrics.summary_tables.Variant`.
         network: The name of its flow network.
         estimator: The name of its pose estimator.
+        has_flow: Whether it has a flow to score. The control has none.
     """
 
     name: str
@@ -48,6 +49,7 @@ class Row:
     label: str | None = None
     network: str = ""
     estimator: str = ""
+    has_flow: bool = True
 
 
 def expand_variants(
@@ -81,7 +83,7 @@ def expand_variants(
         if config and config.control and config.cycles and not config.pose.smooth:
             configs[locate_control(method)] = model.parse_changed(keys, _CONTROL_KEYS[config.mode])
     if CONTROL in configs and WITHOUT_FLOW not in base.ablation:
-        rows[WITHOUT_FLOW] = Row(WITHOUT_FLOW, CONTROL, 1, CONFIGURED, WITHOUT_FLOW)
+        rows[WITHOUT_FLOW] = Row(WITHOUT_FLOW, CONTROL, 1, CONFIGURED, WITHOUT_FLOW, has_flow=False)
     for name, variant in base.ablation.items():
         where = f"ablation.{name}"
         folder = "ablation/" + re.sub(r"[^\w.-]+", "-", name).strip("-.")
@@ -136,7 +138,7 @@ def _name_rows(rows: list[Row], configs: Mapping[str, Config]) -> list[Row]:
         config = configs[row.variant]
         names = {"network": name_network(config), "estimator": name_estimator(config)}
         names |= {part[0]: given[part] for part in _identify_parts(config) & given.keys()}
-        if row.variant == CONTROL:
+        if not row.has_flow:
             names["network"] = ""
         if parts[row.name] and parts[row.name] <= given.keys():
             names["label"] = ""

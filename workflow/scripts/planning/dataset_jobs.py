@@ -4,7 +4,6 @@ import sys
 from pathlib import Path
 
 from flowpose.pipeline import name_method
-from planning.ablation import CONTROL
 from planning.code_digest import digest_code
 from planning.dataset import Dataset
 from planning.given_files import digest_file, exit_on_input_error
@@ -101,11 +100,10 @@ def ablation(dataset: Dataset) -> Job | None:
         for name in dataset.reported:
             sequence = dataset.sequence(f"{row.variant}/{name}")
             inputs["poses"].append(sequence.pose_scores)
-            if row.variant != CONTROL:
+            if row.has_flow:
                 inputs["flows"] += [sequence.flow_scores[0], sequence.flow_scores[row.cycle]]
         fields = {name: value for name, value in vars(row).items() if name != "variant"}
-        method = name_method(dataset.variants[row.variant])
-        rows.append(fields | {"method": method, "is_control": row.variant == CONTROL})
+        rows.append(fields | {"method": name_method(dataset.variants[row.variant])})
     outputs = [f"{dataset.folder}/ablation{suffix}" for suffix in _FORMATS]
     options = {"contents": dataset.describe_tables(), "rows": rows}
     return Job("ablation", outputs, inputs, options=options)

@@ -113,16 +113,16 @@ def list_variants(
     """Group the flat lists of a rule's input files by row and sequence.
 
     Args:
-        rows: The fields of each `Variant`, with `is_control` in place of `files`.
+        rows: The fields of each `Variant`, with `has_flow` in place of `files`.
         poses: The pose_scores.h5 of all sequences of a row, then those of the next one.
-        flows: The flow_scores_k.h5 before and after, in the same order. A control has none.
+        flows: The flow_scores_k.h5 before and after, in the same order, if a row has a flow.
 
     Returns:
         The rows for `build_ablation_table`.
     """
     pose_files, flow_files, variants = iter(poses), iter(flows), []
     for row in map(dict, rows):
-        n_flows = 0 if row.pop("is_control") else 2
+        n_flows = 2 if row.pop("has_flow") else 0
         files = {
             name: MetricFiles(next(pose_files), list(islice(flow_files, n_flows)))
             for name in sequences
