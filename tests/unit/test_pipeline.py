@@ -13,33 +13,32 @@ def plan(**values):
 
 
 def inputs(**values):
-    return {name: [*step.inputs.values()] for name, step in plan(**values).steps.items()}
+    return {name: " ".join(step.inputs.values()) for name, step in plan(**values).steps.items()}
 
 
 def test_the_next_cycle_takes_the_adapted_flow_and_the_finetuned_network():
     found = inputs(cycles=2, **FINETUNED)
-    assert found["pose_2"] == ["flow_1"] and found["flow_2"] == ["flow_1", "pose_2", "weights_1"]
+    assert found["pose_2"] == "pose_0 keypoints flow_1"
+    assert found["flow_2"] == "crops pose_0 pose_2 flow_1 weights_1 weights_1.int8"
     # The adapted flow does not wait for the finetuning of its own cycle.
-    assert found["flow_1"] == ["flow_0", "pose_1", "weights_0"]
+    assert found["flow_1"] == "crops pose_0 pose_1 flow_0 weights_0 weights_0.int8"
     assert plan(**FINETUNED).network_flows == ["flow_0", "network_flow_1"]
     assert set(plan().steps) == {"flow_0", "pose_1", "flow_1"}
 
 
 def test_the_paper_begins_with_the_finetuning_and_refines_no_last_pose():
     assert inputs(mode="paper") == {
-        "flow_0": ["weights_0"],
-        "weights_1": ["weights_0", "pose_0", "flow_0"],
-        "flow_1": ["weights_1"],
-        "pose_1": ["flow_1"],
-        "weights_2": ["weights_1", "pose_1", "flow_1"],
-        "flow_2": ["weights_2"],
+        "flow_0": "frames weights_0",
+        "weights_1": "frames weights_0 pose_0 flow_0",
+        "flow_1": "frames weights_1",
+        "pose_1": "pose_0 keypoints flow_1",
+        "weights_2": "frames weights_1 pose_1 flow_1",
+        "flow_2": "frames weights_2",
     }
     assert plan(mode="paper").poses == ["pose_0", "pose_1", "pose_1"]
     # With BatchNorm in training mode, the finetuning estimates its own flow.
-    assert inputs(mode="paper", finetuning={"mode": "exact"})["weights_1"] == [
-        "weights_0",
-        "pose_0",
-    ]
+    exact = inputs(mode="paper", finetuning={"mode": "exact"})
+    assert exact["weights_1"] == "frames weights_0 pose_0"
 
 
 def test_a_single_cycle_of_the_paper_refines_the_pose():
@@ -48,7 +47,8 @@ def test_a_single_cycle_of_the_paper_refines_the_pose():
 
 def test_a_sparse_first_cycle_needs_no_dense_flow_and_dis_no_weights():
     found = inputs(preset="video", cycles=2)
-    assert (found["flow_0"], found["pose_1"], found["pose_2"]) == ([], [], ["flow_1"])
+    assert (found["flow_0"], found["pose_1"]) == ("frames", "pose_0 keypoints")
+    assert found["pose_2"] == "pose_0 keypoints flow_1"
 
 
 def test_without_adaptation_all_cycles_have_the_first_flow():

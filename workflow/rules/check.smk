@@ -1,4 +1,5 @@
 # The check of Human3.6M: the errors of the first estimates, before a network runs.
+# planning/dataset_jobs.py lists its inputs.
 CHECK = multiext(f"{TABLES}/check", ".csv", ".md")
 CHECK_LOG = f"{FOLDER}/logs/{DATASET}/check_data.log"
 LABELS_LOG = f"{dataset.labels}/logs/make_labels.log"

@@ -85,8 +85,8 @@ def list_targets():
 
 
 # --- Inputs and parameters ---
-# planning/sequence_jobs.py and dataset_jobs.py list the inputs and settings of the job that makes
-# each file; motion and views have modules of their own. A rule names its first output to get them.
+# A rule names its first output to get the inputs and settings of its job. They are listed in one
+# Python file, which each file of rules names at its top.
 
 
 def job_of(output, wildcards):

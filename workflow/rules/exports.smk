@@ -1,4 +1,5 @@
 # Files for other tools, made where the config's `exports` lists them, or by name.
+# planning/sequence_jobs.py lists the inputs of each rule.
 from planning.sequence_jobs import WRITERS
 
 FOLDERS = ["openpose", "flow/flo", "flow/kitti", "whole_flow/flo", "whole_flow/kitti"]

@@ -1,4 +1,5 @@
 # Figures of each sequence, and one of both methods.
+# planning/sequence_jobs.py lists the inputs of a sequence's rules, and dataset_jobs.py the others.
 
 EXPORTS["figure.png"] = [f"{RESULTS}/figure.png"]
 

@@ -1,4 +1,5 @@
 # Videos, estimates and ground truth of any format become HDF5 files of the frames that are used.
+# planning/sequence_jobs.py lists the inputs of each rule, and dataset_jobs.py those of the last one.
 
 
 rule find_people:

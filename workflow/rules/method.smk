@@ -1,4 +1,5 @@
 # What our method adds to the steps of paper.smk: it adapts the flow to the pose, on zoomed crops.
+# flowpose/pipeline.py lists all inputs of the flows, and planning/sequence_jobs.py the others.
 from flowpose._utils.memory import PROCESS_MB
 
 ADAPTED_FLOW = f"{CACHE}/flow_{{cycle}}{WINDOW}.h5"

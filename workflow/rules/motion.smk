@@ -1,4 +1,5 @@
 # An application: what a person does, with a video and a page that show it. See docs/motion.md.
+# planning/motion_jobs.py lists the inputs of each rule.
 from flowpose.motion.announcement import announce_motion
 from planning.motion_jobs import list_joined
 from planning.sequence_jobs import WRITERS

@@ -1,5 +1,6 @@
 # The three steps of the paper: estimate the flow, finetune the network, and refine the pose.
 # Our method takes the same steps with stages of its own; method.smk has what it adds.
+# flowpose/pipeline.py lists all inputs of these three rules.
 #
 # CACHE is results/<dataset>/{sequence}. Below, k is the cycle. pose_0.h5 is the estimated pose, and
 # weights_0.pt stands for the file of `flow.weights`. A job runs again only if its key changes: a hash
@@ -14,6 +15,7 @@ rule estimate_flow:
 
     Reads frames.h5 and weights_k.pt. The exact mode also reads pose_0.h5 and keypoints.h5,
     to round the flow far from the person. It does not round if the sequence has a true flow.
+    Unless `flow.precision` is exact, our method needs RAFT in int8, too: see `compile_raft`.
     Writes flow_k.h5. For k > 0, our method writes network_flow_k.h5, as its flow_k.h5 is the adapted one.
     Its settings are `model`, `iterations` and `precision` of the section `flow`.
     """

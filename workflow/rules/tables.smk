@@ -1,4 +1,5 @@
 # Errors of each frame and joint, and their means in tables.
+# planning/sequence_jobs.py lists the inputs of a sequence's rules, and dataset_jobs.py the others.
 
 EXPORTS["table.csv"] = [f"{FOLDER}/table.csv"]
 

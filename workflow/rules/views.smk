@@ -1,4 +1,5 @@
-# An application: one pose from several cameras. See docs/views.md, and planning/views.
+# An application: one pose from several cameras. See docs/views.md.
+# planning/views/dataset.py lists the inputs of its rule.
 # All later rules read the fused pose, and the frames, the flow and the truth of the first view.
 # Each view also gets its own pose, which is of use if the views do not fit.
 FURTHER_TARGETS += [

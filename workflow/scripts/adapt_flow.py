@@ -18,7 +18,7 @@ with (
     open_estimator(
         flow,
         inputs.get("weights") or None,
-        read_int8_raft(inputs.int8) if inputs.int8 else None,
+        read_int8_raft(inputs.int8) if inputs.get("int8") else None,
         device,
         snakemake.threads,
     ) as estimator,

@@ -22,7 +22,7 @@ with (
         refined = paper_refine_pose(first, flows, PaperSettings(**settings["paper"]), bar)
     else:
         # The job's own path of other weights for the network.
-        network = inputs.network or settings["pose"]["network"]
+        network = inputs.get("network") or settings["pose"]["network"]
         refined = refine_pose(
             first,
             PoseSettings(**settings["pose"] | {"network": network}),

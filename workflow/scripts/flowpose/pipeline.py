@@ -1,16 +1,19 @@
-"""The order of the method's stages: which result is made from which.
+"""The steps of both methods, each with all of its inputs.
 
 The rules of the workflow and the Python API both follow this plan, so it is their only wiring.
-Results have the names of their files, such as `pose_1`. Two are given: `pose_0` is the first
-estimate, and `weights_0` is the network before any finetuning. Stages also
-read the frames and the first estimate, which are the same in every cycle. `compile_raft` is no
-step: it gives another form of a checkpoint, which a stage may use in place of it.
+Results have the names of their files, such as `pose_1`. `pose_0` is the first estimate, and
+`weights_1.int8` is what `compile_raft` makes of `weights_1`. Three names stand for files of the
+config: `weights_0` for `flow.weights`, `flow_folder` for the folder in `flow.model`, and
+`depth_network` for `pose.network`.
 """
 
 from dataclasses import dataclass, field
 from typing import Any
 
 from flowpose.settings import FlowSettings, Settings
+
+_FRAMES = {"frames": "frames"}
+_FIRST_ESTIMATE = {"estimate": "pose_0", "keypoints": "keypoints"}
 
 
 @dataclass(frozen=True)
@@ -19,7 +22,7 @@ class Step:
 
     Attributes:
         stage: The name of its function in `flowpose.stages`.
-        inputs: The results that it reads, by their role.
+        inputs: All that it reads, by their role.
         settings: The values of the keys on which its result depends.
         options: The further arguments of its stage.
     """
@@ -40,7 +43,6 @@ class Plan:
         flows: The flow of each cycle.
         network_flows: The network's own flow in each cycle, if our method finetunes it.
         as_paper: Whether the first estimate and the scores follow the authors' code.
-        allows_int8: Whether RAFT may run in int8 on a CPU.
     """
 
     steps: dict[str, Step]
@@ -48,20 +50,22 @@ class Plan:
     flows: list[str] = field(default_factory=lambda: ["flow_0"])
     network_flows: list[str] = field(default_factory=list)
     as_paper: bool = False
-    allows_int8: bool = True
 
 
-def make_plan(settings: Settings) -> Plan:
+def make_plan(settings: Settings, *, allows_int8: bool = True) -> Plan:
     """Plan the cycles of the method. A step runs only if somebody asks for its result.
+
+    Args:
+        allows_int8: Whether our method may run RAFT in int8 on a CPU. The paper's never does.
 
     Examples:
         >>> for result, step in make_plan(Settings.parse({})).steps.items():
         ...     print(result, "=", step.stage, list(step.inputs.values()))
-        flow_0 = estimate_flow ['weights_0']
-        pose_1 = refine_pose ['flow_0']
-        flow_1 = adapt_flow ['flow_0', 'pose_1', 'weights_0']
+        flow_0 = estimate_flow ['frames', 'weights_0', 'weights_0.int8']
+        pose_1 = refine_pose ['pose_0', 'keypoints', 'flow_0']
+        flow_1 = adapt_flow ['crops', 'pose_0', 'pose_1', 'flow_0', 'weights_0', 'weights_0.int8']
     """
-    return _plan_paper(settings) if settings.mode == "paper" else _plan_ours(settings)
+    return _plan_paper(settings) if settings.mode == "paper" else _plan_ours(settings, allows_int8)
 
 
 def name_method(settings: Settings) -> str:
@@ -71,7 +75,7 @@ def name_method(settings: Settings) -> str:
     return f"{name} ({settings.finetuning.mode})" if is_finetuned else name
 
 
-def _plan_ours(settings: Settings) -> Plan:
+def _plan_ours(settings: Settings, allows_int8: bool) -> Plan:
     """Our method. A cycle begins with the pose, because the refined pose is the better guide."""
     estimator, crop_estimator = map(select_estimator, (settings.flow, settings.flow.for_crops))
     refinement = settings.model_dump(include={"pose", "height"})
@@ -79,24 +83,31 @@ def _plan_ours(settings: Settings) -> Plan:
     finetuning = estimator | {"finetuning": settings.finetuning.model_dump(exclude=of_paper)}
     if settings.finetuning.mode == "exact":
         finetuning["flow"] = finetuning["flow"] | {"precision": "exact"}
-    weights = {"weights": "weights_0"}
-    plan = Plan({"flow_0": _plan_first_flow(settings.flow, "estimate_flow", estimator)})
+    weights = "weights_0"
+    inputs = _FRAMES | _list_network(settings.flow, weights, allows_int8)
+    plan = Plan({"flow_0": _plan_import(settings.flow) or Step("estimate_flow", inputs, estimator)})
     if settings.flow.adaptation == "finetune":
         plan.network_flows.append("flow_0")
 
     for k in range(1, settings.cycles + 1):
-        pose, flow, finetuned = f"pose_{k}", plan.flows[-1], f"weights_{k}"
-        is_dense = not settings.pose.smooth and (k > 1 or settings.pose.flow == "dense")
-        plan.steps[pose] = Step("refine_pose", {"flow": flow} if is_dense else {}, refinement)
+        pose, flow = f"pose_{k}", plan.flows[-1]
+        inputs = dict(_FIRST_ESTIMATE)
+        if not settings.pose.smooth and (k > 1 or settings.pose.flow == "dense"):
+            inputs["flow"] = flow
+        if isinstance(settings.pose.network, str):
+            inputs["network"] = "depth_network"
+        plan.steps[pose] = Step("refine_pose", inputs, refinement)
         if settings.flow.adaptation != "none":
-            inputs = {"flow": flow, "pose": pose}
-            inputs |= weights if settings.flow.for_crops.is_network else {}
+            inputs = {"crops": "crops", "estimate": "pose_0", "pose": pose, "flow": flow}
+            inputs |= _list_network(settings.flow.for_crops, weights, allows_int8)
             flow = f"flow_{k}"
             plan.steps[flow] = Step("adapt_flow", inputs, crop_estimator)
         if settings.flow.adaptation == "finetune":
-            plan.steps[finetuned] = Step("finetune", weights | {"flow": flow}, finetuning)
-            weights = {"weights": finetuned}
-            plan.steps[f"network_flow_{k}"] = Step("estimate_flow", weights, estimator)
+            inputs = _FRAMES | {"weights": weights, "flow": flow}
+            weights = f"weights_{k}"
+            plan.steps[weights] = Step("finetune", inputs, finetuning)
+            inputs = _FRAMES | _list_network(settings.flow, weights, allows_int8)
+            plan.steps[f"network_flow_{k}"] = Step("estimate_flow", inputs, estimator)
             plan.network_flows.append(f"network_flow_{k}")
         plan.poses.append(pose)
         plan.flows.append(flow)
@@ -108,34 +119,45 @@ def _plan_paper(settings: Settings) -> Plan:
     estimator = select_estimator(settings.flow)
     finetuning = estimator | settings.model_dump(include={"finetuning"})
     refinement = settings.model_dump(include={"paper"})
-    # In the fast mode, both methods can have the same first flow.
-    stage = "paper_estimate_flow" if settings.finetuning.mode == "exact" else "estimate_flow"
-    # Only our method reads the backward flow, and it may share no other flow than the first.
-    options = {"backward": False} if stage == "estimate_flow" else {}
-    first_flow = _plan_first_flow(settings.flow, stage, estimator)
-    plan = Plan({"flow_0": first_flow}, as_paper=True, allows_int8=False)
+    if settings.finetuning.mode == "exact":
+        stage, images, options = "paper_estimate_flow", _FRAMES | _FIRST_ESTIMATE, {}
+    else:
+        # Both methods can have the same first flow. Only ours reads the backward flow of others.
+        stage, images, options = "estimate_flow", _FRAMES, {"backward": False}
+    inputs = images | _list_network(settings.flow, "weights_0", allows_int8=False)
+    first_flow = _plan_import(settings.flow) or Step(stage, inputs, estimator)
+    plan = Plan({"flow_0": first_flow}, as_paper=True)
 
     for k in range(1, settings.cycles + 1):
         pose, flow, finetuned = plan.poses[-1], f"flow_{k}", f"weights_{k}"
-        inputs = {"weights": f"weights_{k - 1}", "pose": pose}
+        inputs = _FRAMES | {"weights": f"weights_{k - 1}", "pose": pose}
         if settings.finetuning.batch_norm == "frozen":
             inputs["flow"] = plan.flows[-1]
         plan.steps[finetuned] = Step("paper_finetune", inputs, finetuning)
-        plan.steps[flow] = Step(stage, {"weights": finetuned}, estimator, options)
+        plan.steps[flow] = Step(stage, images | {"weights": finetuned}, estimator, options)
         # The paper ends with a finetuning, but a single cycle should improve the pose, too.
         if k < settings.cycles or k == 1:
-            pose = f"pose_{k}"
-            plan.steps[pose] = Step("paper_refine_pose", {"flow": flow}, refinement)
+            pose, inputs = f"pose_{k}", _FIRST_ESTIMATE | {"flow": flow}
+            plan.steps[pose] = Step("paper_refine_pose", inputs, refinement)
         plan.poses.append(pose)
         plan.flows.append(flow)
     return plan
 
 
-def _plan_first_flow(flow: FlowSettings, stage: str, settings: dict[str, Any]) -> Step:
-    """The step of a method's stage for the flow, unless a folder has the flow already."""
-    if flow.folder:
-        return Step("import_flow", {}, select_estimator(flow))
-    return Step(stage, {"weights": "weights_0"} if flow.is_network else {}, settings)
+def _plan_import(flow: FlowSettings) -> Step | None:
+    """The step of the first flow, if a folder has it already."""
+    inputs = {"estimate": "pose_0", "folder": "flow_folder"}
+    return Step("import_flow", inputs, select_estimator(flow)) if flow.folder else None
+
+
+def _list_network(flow: FlowSettings, weights: str, allows_int8: bool) -> dict[str, str]:
+    """The inputs from which a step loads its network, if it has one."""
+    if not flow.is_network:
+        return {}
+    if allows_int8 and flow.precision != "exact":
+        # A GPU does not use int8. It is an input anyway, so that the key is the same everywhere.
+        return {"weights": weights, "int8": f"{weights}.int8"}
+    return {"weights": weights}
 
 
 def select_estimator(flow: FlowSettings) -> dict[str, Any]:

@@ -70,8 +70,8 @@ def compile_raft(dataset: Dataset, name: str) -> Job | None:
     output = f"{dataset.folder}/{name}"
     for variant in dataset.variants:
         sequence = dataset.sequence(f"{variant}/{next(iter(dataset.sequences))}")
-        if sequence.settings.flow.weights_file and sequence.int8_file("weights_0") == output:
-            return plan_compilation(sequence, "weights_0", output)
+        if sequence.settings.flow.weights_file and sequence.file("weights_0.int8") == output:
+            return plan_compilation(sequence, "weights_0")
     return None
 
 

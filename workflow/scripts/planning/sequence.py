@@ -56,7 +56,8 @@ class Sequence:
     @cached_property
     def plan(self) -> Plan:
         """The steps of its method."""
-        return make_plan(self.settings)
+        # With `mode: both`, our method has the first flow of the paper's.
+        return make_plan(self.settings, allows_int8=not self.config["with_paper"])
 
     @property
     def recordings(self) -> list["Sequence"]:
@@ -70,11 +71,22 @@ class Sequence:
             result: A name in the plan, or that of another HDF5 file, such as `frames`.
 
         Returns:
-            Its path. For a network that needs no file of weights, `weights_0` is an empty list.
+            Its path, or an empty list for weights that need no file.
         """
-        if result == "weights_0":
-            return locate_weights(self.settings.flow) or []
-        return f"{self.cache}/{result}{'.pt' if result.startswith('weights_') else '.h5'}"
+        flow, network = self.settings.flow, self.settings.pose.network
+        match result:
+            case "weights_0":
+                return locate_weights(flow) or []
+            case "weights_0.int8":
+                # All sequences share it. But the variants of an ablation may have other weights.
+                digest = hashlib.sha256(flow.weights.encode()).hexdigest()[:8]
+                return f"{locate_dataset(self.config)}/weights_0.{digest}.int8.h5"
+            case "flow_folder":
+                return self.flow_folder
+            case "depth_network":
+                return network if isinstance(network, str) else []
+        is_checkpoint = result.removeprefix("weights_").isdecimal()
+        return f"{self.cache}/{result}{'.pt' if is_checkpoint else '.h5'}"
 
     @cached_property
     def poses(self) -> list[str]:
@@ -105,17 +117,6 @@ class Sequence:
         """Locate the weights_k.h5 of each finetuning."""
         weights = (self.file(name) for name in self.plan.steps if name.startswith("weights_"))
         return [path.removesuffix(".pt") + ".h5" for path in weights]
-
-    def int8_file(self, checkpoint: str) -> str:
-        """Locate the result of `compile_raft` for a checkpoint of the plan, such as `weights_1`.
-
-        All sequences share that of `flow.weights`.
-        """
-        if checkpoint != "weights_0":
-            return self.file(checkpoint).removesuffix(".pt") + ".int8.h5"
-        # The variants of an ablation may have other weights.
-        digest = hashlib.sha256(self.settings.flow.weights.encode()).hexdigest()[:8]
-        return f"{locate_dataset(self.config)}/weights_0.{digest}.int8.h5"
 
     # --- The user's files ---
 
@@ -194,11 +195,6 @@ class Sequence:
     def select(self, *keys: str) -> dict[str, Any]:
         """Get the values of some top-level settings."""
         return self.settings.model_dump(mode="json", include=set(keys))
-
-    def depth_network(self) -> Any:
-        """Locate the weights of the network for the depth. An empty list stands for ours."""
-        network = self.settings.pose.network
-        return network if isinstance(network, str) else []
 
     @cached_property
     def unused_modules(self) -> tuple[str, ...]:

@@ -105,10 +105,12 @@ def _with_sources(job: Job, sequence: Sequence, *kinds: str) -> Job:
 # --- paper.smk and method.smk ---
 
 
-def _plan_step(sequence: Sequence, result: str, outputs: list[str]) -> Job:
-    """Describe a step of `flowpose.pipeline`, with the flows, poses and weights that it reads."""
-    step = sequence.plan.steps[result]
+def _plan_step(sequence: Sequence, result: str, *suffixes: str) -> Job | None:
+    """Describe a step of `flowpose.pipeline`, which lists all its inputs, if the plan has it."""
+    if not (step := sequence.plan.steps.get(result)):
+        return None
     inputs = {role: sequence.file(name) for role, name in step.inputs.items()}
+    outputs = [f"{sequence.cache}/{result}{suffix}" for suffix in suffixes]
     # A rule runs our stage or the paper's.
     rule, options = step.stage.removeprefix("paper_"), {"stage": step.stage} | step.options
     job = Job(rule, outputs, inputs, step.settings, options, sequence=sequence)
@@ -117,27 +119,7 @@ def _plan_step(sequence: Sequence, result: str, outputs: list[str]) -> Job:
         job.environment = job.flow.kind.environment
     elif step.stage == "paper_refine_pose":
         job.environment = "torch"
-    return job
-
-
-def _plan_flow(sequence: Sequence, result: str) -> Job:
-    """Describe `estimate_flow`, `import_flow` or `adapt_flow` for all pairs of frames."""
-    step = sequence.plan.steps[result]
-    job = _plan_step(sequence, result, [f"{sequence.cache}/{result}.h5"])
-    if step.stage == "import_flow":
-        job.inputs |= {"estimate": sequence.file("pose_0"), "folder": sequence.flow_folder}
-        return job
-    # With `mode: both`, our method has the first flow of the paper's.
-    allows_int8 = sequence.plan.allows_int8 and not sequence.config["with_paper"]
-    # A GPU does not use them. They are an input anyway, so that the key is the same everywhere.
-    is_compiled = allows_int8 and "weights" in step.inputs and job.flow.precision != "exact"
-    job.inputs["int8"] = sequence.int8_file(step.inputs["weights"]) if is_compiled else []
-    if step.stage == "adapt_flow":
-        job.inputs |= {"estimate": sequence.file("pose_0"), "crops": sequence.file("crops")}
-        return job
-    job.inputs["frames"] = sequence.file("frames")
     if step.stage == "paper_estimate_flow":
-        job.inputs |= _first_estimate(sequence)
         job.options["has_true_flow"] = sequence.has_true_flow
     return job
 
@@ -145,10 +127,9 @@ def _plan_flow(sequence: Sequence, result: str) -> Job:
 @makes(r"((?:network_)?flow_\d+)(\.\d+_of_\d+)?\.h5")
 def estimate_flow(sequence: Sequence, result: str, window: str | None) -> Job | None:
     """Also the other rules of a flow. It has the same key with any number of windows."""
-    windows = name_windows(sequence.config)
-    if result not in sequence.plan.steps or (window and window not in windows):
+    whole, windows = _plan_step(sequence, result, ".h5"), name_windows(sequence.config)
+    if not whole or (window and window not in windows):
         return None
-    whole = _plan_flow(sequence, result)
     if window:
         outputs = [f"{sequence.cache}/{result}{window}.h5"]
         return replace(whole, outputs=outputs, options=whole.options | {"window": window})
@@ -160,13 +141,8 @@ def estimate_flow(sequence: Sequence, result: str, window: str | None) -> Job | 
 
 @makes(r"(weights_\d+)\.new\.(?:pt|h5)")
 def finetune(sequence: Sequence, result: str) -> Job | None:
-    """Beside the frames, it reads what the docstring of its rule lists."""
-    if result not in sequence.plan.steps:
-        return None
-    outputs = [f"{sequence.cache}/{result}.new.pt", f"{sequence.cache}/{result}.new.h5"]
-    job = _plan_step(sequence, result, outputs)
-    job.inputs["frames"] = sequence.file("frames")
-    return job
+    """Its results are the weights and the losses, under temporary names."""
+    return _plan_step(sequence, result, ".new.pt", ".new.h5")
 
 
 @makes(r"(weights_\d+)\.(?:pt|h5)")
@@ -182,11 +158,7 @@ def replace_weights(sequence: Sequence, result: str) -> Job | None:
 @makes(r"(pose_[1-9]\d*)\.h5")
 def refine_pose(sequence: Sequence, result: str) -> Job | None:
     """Each cycle starts from the first estimate."""
-    if result not in sequence.plan.steps:
-        return None
-    job = _plan_step(sequence, result, [f"{sequence.cache}/{result}.h5"])
-    job.inputs |= _first_estimate(sequence) | {"network": sequence.depth_network()}
-    return job
+    return _plan_step(sequence, result, ".h5")
 
 
 @makes(r"crops\.h5")
@@ -199,15 +171,13 @@ def extract_crops(sequence: Sequence) -> Job:
 @makes(r"(weights_[1-9]\d*)\.int8\.h5")
 def compile_raft(sequence: Sequence, result: str) -> Job | None:
     """For finetuned weights. `flow.weights` is compiled once for the whole data set."""
-    if result not in sequence.plan.steps:
-        return None
-    return plan_compilation(sequence, result, f"{sequence.cache}/{result}.int8.h5")
+    return plan_compilation(sequence, result) if result in sequence.plan.steps else None
 
 
-def plan_compilation(sequence: Sequence, weights: str, output: str) -> Job:
+def plan_compilation(sequence: Sequence, weights: str) -> Job:
     """Describe `compile_raft` for weights of a sequence, such as `weights_0`."""
     settings = {"flow": {"model": sequence.settings.flow.network.model}}
-    inputs = {"weights": sequence.file(weights)}
+    inputs, output = {"weights": sequence.file(weights)}, sequence.file(f"{weights}.int8")
     return Job("compile_raft", [output], inputs, settings, environment="torch")
 
 

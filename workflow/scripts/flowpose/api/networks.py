@@ -49,7 +49,7 @@ def load_estimator(
             network is None, f"flow.{name}", f"it is {flow.model}, but a network was given", remedy
         )
         check(not flow.folder, "flow.crop_model", "must be set, as flow.model is a folder")
-    elif flow.precision != "exact" and make_plan(settings).allows_int8 and not uses_gpu(device):
+    elif flow.precision != "exact" and not (make_plan(settings).as_paper or uses_gpu(device)):
         int8 = _compile_raft(weights, flow.model)
     return open_estimator(flow, weights, int8, device, count_threads())
 

@@ -180,7 +180,9 @@ def chain_stages(clip: Clip) -> Callable[[str], Any]:
     def compute(name: str) -> Any:
         if name not in results:
             step = plan.steps[name]
-            inputs = {role: compute(source) for role, source in step.inputs.items()}
+            # The clip has the other inputs.
+            roles = [role for role in step.inputs if role in ("weights", "pose", "flow")]
+            inputs = {role: compute(step.inputs[role]) for role in roles}
             results[name] = steps[step.stage](**inputs)
         return results[name]
 

@@ -156,7 +156,7 @@ def fuse_views(sequence: Sequence) -> Job | None:
         "keypoints": [view.file("keypoints") for view in views],
         "poses": [view.poses[-1] for view in views],
         "calibration": sequence.calibration(),
-        "network": sequence.depth_network(),
+        "network": sequence.file("depth_network"),
     }
     for n, view in enumerate(views):
         if not (view.settings.estimates.pose or view.settings.estimates.keypoints):
