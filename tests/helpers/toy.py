@@ -5,6 +5,7 @@ import re
 import shutil
 from collections import Counter
 from dataclasses import dataclass
+from functools import reduce
 from pathlib import Path
 
 import cv2
@@ -66,11 +67,7 @@ PAPER_CONFIG = CONFIG | {
 }
 
 # Two sequences at the same time, with one thread each, are faster than one with two threads.
-NETWORK_RULES = (
-    "estimate_flow",
-    "adapt_flow",
-    "finetune",
-)
+NETWORK_RULES = ("estimate_flow", "adapt_flow", "finetune")
 ONE_THREAD = ["--set-threads", *(f"{rule}=1" for rule in NETWORK_RULES)]
 
 
@@ -100,6 +97,12 @@ class Project:
     def write_config(self, config: dict) -> None:
         (self.folder / "config" / "toy.yaml").write_text(yaml.safe_dump(config, sort_keys=False))
 
+    def set(self, key: str, value) -> None:
+        """Set a key of the config, such as `sequences.right.video`."""
+        config, (*sections, last) = self.config, key.split(".")
+        reduce(lambda parent, name: parent.setdefault(name, {}), sections, config)[last] = value
+        self.write_config(config)
+
     def snakemake(
         self, *arguments: str, target: str | list[str] = TABLE, fork_jobs: bool = True
     ) -> Run:
@@ -122,11 +125,9 @@ class Project:
         assert old in text, f"{file} has no {old!r}"
         path.write_text(text.replace(old, new, 1))
 
-    def keep_only(self, sequence: str) -> None:
+    def keep_only(self, *names: str) -> None:
         """Remove the other sequences from the config."""
-        config = self.config
-        config["sequences"] = {sequence: config["sequences"][sequence]}
-        self.write_config(config)
+        self.set("sequences", {name: self.config["sequences"][name] for name in names})
 
     def copy(self, folder: Path) -> "Project":
         shutil.copytree(self.folder, folder)

@@ -1,7 +1,6 @@
 """Fixtures with the finished toy project. It is run once, and copied for tests that change it."""
 
 import signal
-from pathlib import Path
 
 import pytest
 from filelock import FileLock
@@ -13,24 +12,19 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 
 @pytest.fixture(scope="session")
 def finished(tmp_path_factory, shared_folder) -> Project:
-    """A project with its table and pictures. All workers share it.
+    """A project with its table, pictures and report. All workers share it.
 
     Copy it before you change it or run anything in it, as other workers may copy it at any time.
     """
     project = Project(shared_folder / "finished")
     with FileLock(shared_folder / "finished.lock"):
         if not project.folder.exists():
-            finish(tmp_path_factory.mktemp("finished") / "project").rename(project.folder)
+            new = new_project(tmp_path_factory.mktemp("finished") / "project", CONFIG)
+            write_inputs(new.folder / "inputs")
+            run = new.snakemake("--report", "report.zip", "--report-after-run", target="all")
+            assert run.ok, run.text
+            new.folder.rename(project.folder)
     return project
-
-
-def finish(folder: Path) -> Path:
-    """Create the toy project in a new folder, and run it."""
-    project = new_project(folder, CONFIG)
-    write_inputs(folder / "inputs")
-    run = project.snakemake(target="all")
-    assert run.ok, run.text
-    return folder
 
 
 @pytest.fixture

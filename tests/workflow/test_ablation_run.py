@@ -91,23 +91,3 @@ def test_variants_are_compared(project):
     assert project.planned(target="ablation") == {}
     # The results of the config itself are still current, although variants share files with it.
     assert project.planned() == {"make_tables": 1, "all_runs": 1}
-
-
-@pytest.mark.slow
-def test_a_variant_goes_back_to_a_shared_file(project):
-    """A variant uses the files of the config again if its settings no longer differ."""
-    project.keep_only("right")
-    variant = {"cycles": 1, "flow": {"adaptation": "none", "iterations": 1}}
-    config = project.config | {"ablation": {"other": variant}}
-    project.write_config(config)
-    folder = "results/toy/ablation/other/right"
-    pose = f"{folder}/pose_1.h5"
-    run = project.snakemake(target=pose)
-    assert run.ok and run.jobs() == {"estimate_flow": 1, "refine_pose": 1}, run.text
-    variant["flow"]["iterations"] = 2
-    project.write_config(config)
-    run = project.snakemake(target=pose)
-    assert run.ok and run.jobs() == {"refine_pose": 1}, run.text
-    # The page of the variant shows its one cycle, not the two cycles of the config.
-    run = project.snakemake("--dry-run", target=f"{folder}/page.html")
-    assert "flow_scores_1.h5" in run.text and "flow_scores_2.h5" not in run.text

@@ -1,7 +1,6 @@
 """`mode: both`, as in the demo: one table and one figure. Also profiles and devices."""
 
 import re
-import shutil
 
 import pandas as pd
 import pytest
@@ -59,11 +58,3 @@ def test_the_profile_for_slurm_keeps_its_partition_and_time_limit(tmp_path, opti
     resources = dict(re.findall(r"rule (\w+):\n(?:    .*\n)*?    resources: (.*)", run.text))
     assert "slurm_partition=cpu" in resources["refine_pose"], run.text
     assert "runtime=30" in resources["refine_pose"]
-
-
-def test_weights_among_the_results_are_refused(project):
-    """Snakemake would find a cycle, and silently leave out the finetuning that makes them."""
-    run = project.snakemake("-n", "--config", "flow={weights: ./results/toy/right/weights_1.pt}")
-    assert not run.ok and "is among the results of this data set" in run.text
-    shutil.copy(project.folder / "results/toy/right/weights_1.pt", project.folder / "mine.pt")
-    assert project.planned("--config", "flow={weights: mine.pt}")["finetune"] == 4

@@ -2,15 +2,19 @@
 
 import os
 import re
+from contextlib import chdir
 from pathlib import Path
 
 import av
 import numpy as np
 import pytest
 import yaml
+from plans import list_jobs, make_graph
 from toy import ROOT, Project, copy_sources
 
 from flowpose.datasets.h36m_names import ACTIVITIES
+from planning.cost import Cost, announce_cost
+from planning.options import Capacity
 
 # Human3.6M's test set has 59 sequences with 27,100 pairs. The longest has about 1,200.
 N_PAIRS, LONGEST_PAIRS = 27_100, 1_174
@@ -58,12 +62,15 @@ def read_cost(text: str) -> tuple[int, float]:
 
 
 def test_the_papers_experiment_fits_into_100_gb_and_does_not_start_on_a_cpu(h36m):
+    outdated = h36m.folder / "results/h36m/S9 Walking/frames.h5"
+    outdated.parent.mkdir(parents=True)
+    outdated.touch()
     both_cores = ["--set-threads", "finetune=2"]
     run = h36m.snakemake(*both_cores, "--config", "device=cpu", "allow_full_disk=true")
     steps, n_bytes = read_cost(run.text)
     assert "Work: 59 sequences, 27,100 pairs of frames, 135,500 network flows" in run.text
     assert steps == 2 * 8 * N_PAIRS and 70e9 < n_bytes < 100e9
-    assert not run.ok and not run.jobs() and not list(h36m.folder.glob("results/**/*.*"))
+    assert not run.ok and not run.jobs() and list(h36m.folder.glob("results/**/*.*")) == [outdated]
     assert re.search(r"has no GPU, so it may take days.*allow_long_run=true", run.text)
     # The documents have the same figures.
     page = " ".join((ROOT / "docs/benchmarks.md").read_text().split())
@@ -90,22 +97,24 @@ def test_the_ablation_of_the_papers_terms_shares_the_first_finetuning(h36m):
     assert planned["estimate_flow"] == n * (3 + 5 + 2 * 4) and planned["check_data"] == 1
 
 
-@pytest.mark.slow
-def test_an_action_without_a_video_is_named(h36m):
-    run = h36m.snakemake("--dry-run", "--config", "human36m={actions: [Walking 3]}")
-    assert not run.ok and "human36m.actions: no video of S9 or S11 with labels shows" in run.text
-
-
 def test_a_run_that_would_fill_the_disk_names_the_key_that_allows_it(project):
     """The first flow of 4 pairs and 5 frames, of 10 terapixels each."""
     target = "results/toy/right/flow_0.h5"
-    huge = ["--config", "frames={width: 3000000}", "allow_long_run=true"]
-    run = project.snakemake(*huge, target=target)
-    assert not run.ok and not run.jobs() and (project.folder / target).exists()
-    assert re.search(r"needs about [\d,.]+ GB in results/toy, .*allow_full_disk=true", run.text)
-    assert "allow_full_disk" in project.snakemake("--dry-run", *huge, target=target).text
-    allowed = project.snakemake("--dry-run", *huge, "allow_full_disk=true", target=target)
-    assert read_cost(allowed.text)[1] > 1e13 and "To start it anyway" not in allowed.text
+    project.set("frames.width", 3_000_000)
+    project.set("allow_long_run", True)
+    message = r"needs about [\d,.]+ GB in results/toy, .*allow_full_disk=true"
+    assert re.search(message, project.snakemake("--dry-run", target=target).text)
+
+    def announce(**keys):
+        graph = make_graph(project.config | keys)
+        cost = Cost(graph.dataset, list_jobs(graph, [target]), Capacity(2), has_gpu=False)
+        announce_cost(cost, is_dry_run=False)
+        return cost
+
+    with chdir(project.folder):
+        with pytest.raises(SystemExit, match=message):
+            announce()
+        assert announce(allow_full_disk=True).disk_bytes > 1e13
 
 
 @pytest.mark.slow

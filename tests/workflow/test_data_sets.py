@@ -3,7 +3,7 @@
 import pandas as pd
 import pytest
 import yaml
-from toy import TABLE
+from toy import TABLE, Project
 
 pytestmark = pytest.mark.slow
 
@@ -29,11 +29,7 @@ def add_another(project):
 
 def run_another(project, *arguments, target=TABLE):
     """Run the workflow with the config of the other data set."""
-    project.configfile = "config/another.yaml"
-    try:
-        return project.snakemake(*arguments, target=target)
-    finally:
-        project.configfile = "config/toy.yaml"
+    return Project(project.folder, "config/another.yaml").snakemake(*arguments, target=target)
 
 
 def test_a_data_set_that_fails_leaves_the_tables_of_others(project):
@@ -88,14 +84,6 @@ def test_a_data_set_that_is_removed_leaves_the_table(two, tmp_path):
     (project.folder / "results" / "another" / "table.csv").unlink()
     run = project.snakemake(target=ALL_RUNS)
     assert run.ok and run.jobs() == {"all_runs": 1}, run.text
-    assert set(pd.read_csv(project.folder / ALL_RUNS)["dataset"]) == {"toy"}
-
-
-def test_a_table_that_is_none_is_named(two, tmp_path):
-    project = two.copy(tmp_path / "project")
-    (project.folder / "results" / "another" / "table.csv").write_text("a,b\n1,2\n")
-    run = project.snakemake(target=ALL_RUNS)
-    assert run.ok and "results/another/table.csv: not a flowpose table" in run.text
     assert set(pd.read_csv(project.folder / ALL_RUNS)["dataset"]) == {"toy"}
 
 

@@ -36,13 +36,9 @@ def with_folder(finished, tmp_path_factory) -> Project:
     project = finished.copy(tmp_path_factory.mktemp("folder") / "project")
     pixels = np.load(project.folder / "inputs" / "estimates.npz")["image_px"][1]
     write_openpose(project.folder / FOLDER, convert_joints(pixels, MEDIAPIPE_33, METRO_14))
-    config = project.config
-    sequence = config["sequences"]["right"]
-    sequence["estimates"] = {
-        "pose": {"format": "mediapipe"} | sequence["estimates"],
-        "keypoints": {"format": "openpose", "folder": FOLDER},
-    }
-    project.write_config(config)
+    pose = {"format": "mediapipe"} | project.config["sequences"]["right"]["estimates"]
+    keypoints = {"format": "openpose", "folder": FOLDER}
+    project.set("sequences.right.estimates", {"pose": pose, "keypoints": keypoints})
     run = project.snakemake(target=CROPS)
     assert run.ok and run.jobs()["assemble_estimates"] == 1, run.text
     return project
@@ -84,12 +80,6 @@ def test_results_outlive_the_folder_they_came_from(project):
     assert state(project) == ""
 
 
-def use_folder(project, folder):
-    config = project.config
-    config["sequences"]["right"]["estimates"]["keypoints"]["folder"] = folder
-    project.write_config(config)
-
-
 @pytest.mark.parametrize("flat", [False, True])
 def test_a_folder_is_fetched(project, flat):
     """The folder may be part of the archive, or its whole content."""
@@ -100,10 +90,8 @@ def test_a_folder_is_fetched(project, flat):
     downloaded = "resources/downloads/op" + ("" if flat else "/openpose")
     with serving() as server:
         server.files["/keypoints.zip"] = Path(archive).read_bytes()
-        config = project.config
-        config["downloads"] = {"op": {"url": server.url("/keypoints.zip")}}
-        project.write_config(config)
-        use_folder(project, downloaded)
+        project.set("downloads.op.url", server.url("/keypoints.zip"))
+        project.set("sequences.right.estimates.keypoints.folder", downloaded)
         run = project.snakemake(target="fetch")
     assert run.ok and run.jobs()["unpack_download"] == 1, run.text
     assert len(list((project.folder / downloaded).glob("*.json"))) == N_FRAMES

@@ -111,9 +111,9 @@ def test_these_are_the_documented_commands():
     assert recipe.splitlines()[1:] == commands
 
 
-def test_all_missing_licensed_files_are_named_before_any_download(folder, server):
-    failed = run(folder, PAPER)
-    assert not failed.ok and not server.requests
+def test_all_missing_licensed_files_are_named_by_the_planning(folder):
+    failed = run(folder, PAPER, "-n")
+    assert not failed.ok
     assert (
         f"human36m: these files are missing in {folder}:\n"
         "    data/h36m/S9/Videos/*.60457274.mp4\n"
@@ -129,6 +129,8 @@ def test_all_missing_licensed_files_are_named_before_any_download(folder, server
 
 @pytest.mark.slow
 def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
+    # Nothing is downloaded while the licensed files are missing.
+    assert not run(folder, PAPER).ok and not server.requests
     errors = write_licensed_files(folder)
     for name in ("metro", "dcpose"):
         move_to_drive(server, folder / f"{name}_estimates_h36m", DOWNLOADS[name]["gdrive"])

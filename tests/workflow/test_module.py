@@ -68,13 +68,11 @@ def test_results_are_current_in_a_module(finished, tmp_path):
     """The profile of the user's workflow decides which changes re-run jobs."""
     folder = without_sources(finished, tmp_path / "user", "profiles")
     project = deploy(folder, repr(str(SNAKEFILE)), CONFIG)
-    truth = "results/toy/right/truth.h5"
-    run = project.snakemake("--forcerun", "flowpose_assemble_truth", target=truth)
-    assert run.ok, run.text
-    assert project.planned(target=truth) == {}
+    summary, report = "results/toy/summary.tex", ["--report", "report.zip", "--report-after-run"]
+    run = project.snakemake(*report, "--forcerun", "flowpose_make_tables", target=summary)
+    assert run.ok and run.jobs() == {"flowpose_make_tables": 1}, run.text
+    assert project.planned(target=summary) == {}
     # The report of the user's workflow must not have the introduction of flowpose.
-    run = project.snakemake("--report", "report.zip", target="results/toy/summary.tex")
-    assert run.ok, run.text
     with zipfile.ZipFile(folder / "report.zip") as archive:
         page = archive.read("report/report.html").decode()
     assert "Means over the sequences before and after" in page

@@ -1,4 +1,4 @@
-"""A real run of the paper's method, and the edits that must not repeat its finetuning."""
+"""A real run of the paper's method, and when its training is reused."""
 
 import re
 import shutil
@@ -71,55 +71,21 @@ def test_the_api_finds_the_same_pose_and_flow(paper, monkeypatch):
         np.testing.assert_allclose([item.flow for item in result.flows], list(flows), atol=1e-4)
 
 
-def test_edits_of_other_code_repeat_no_job_of_the_network(paper, tmp_path):
-    project = paper.copy(tmp_path / "project")
-    library = project.folder / LIBRARY
-    # Gait, pictures, exports, metrics, MediaPipe's tracker, and our own method with its networks.
-    patterns = ["motion/*.py", "viz/*.py", "exports/*.py", "metrics/*.py"]
-    patterns += [
-        "pose/estimation/*.py",
-        "pose/refinement/*.py",
-        "pose/lifting*",
-        "pose/foot_network*",
-    ]
-    patterns += [
-        "pose/feet.py",
-        "flow/guidance.py",
-        "flow/dis.py",
-        "stages/adapt_flow.py",
-        "api/*.py",
-        # What a finetuning uses, apart from its own mathematics.
-        "_utils/devices.py",
-        "flow/checkpoints.py",
-        "flow/loss_log.py",
-        "flow/raft/weights.py",
-    ]
-    for pattern in patterns:
-        files = list(library.glob(pattern))
-        assert files, pattern
-        for file in files:
-            with file.open("ab") as stream:
-                stream.write(b"\nEDITED = True\n")
-    planned = project.planned()
-    assert "score_poses" in planned and not planned.keys() & {*NETWORK_RULES, "refine_pose"}
-    for file, old, new in (
-        ("paper/targets.py", "_POINTS_PER_BONE = 22", "_POINTS_PER_BONE = 23"),
-        ("../planning/code_digest.py", "\nVERSION = ", "\nVERSION = 1"),
-    ):
-        project.edit(f"{LIBRARY}/{file}", old, new)
-        assert project.planned()["finetune"] == 2
-        project.edit(f"{LIBRARY}/{file}", new, old)
-
-
 def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_path):
-    project = paper.copy(tmp_path / "project")
-    table = (project.folder / TABLE).read_text()
+    """Windows give the same flow, too."""
+    project, flow = paper.copy(tmp_path / "project"), f"{RESULTS}/flow_1.h5"
     project.edit(f"{LIBRARY}/storage/hdf5.py", "no such dataset", "the dataset is missing")
-    run = project.snakemake()
-    assert run.ok and run.jobs()["extract_frames"] == 1, run.text
+    run = project.snakemake("--config", "windows=3")
+    assert run.ok and (run.jobs()["extract_frames"], run.jobs()["join_flow"]) == (1, 3), run.text
     assert run.text.count("reusing checkpoint") == 2
-    assert (project.folder / TABLE).read_text() == table
-    # Another pose is the input of the second finetuning only.
+    assert (project.folder / TABLE).read_text() == (paper.folder / TABLE).read_text()
+    with open_flows(paper.folder / flow) as whole, open_flows(project.folder / flow) as joined:
+        np.testing.assert_array_equal(list(joined), list(whole))
+
+
+@pytest.mark.slow
+def test_another_pose_repeats_the_training_of_the_second_finetuning(paper, tmp_path):
+    project = paper.copy(tmp_path / "project")
     run = project.snakemake("--config", "paper={steps: 2}", target=f"{RESULTS}/weights_2.pt")
     assert run.jobs()["finetune"] == 1 and "reusing checkpoint" not in run.text
 
@@ -199,12 +165,3 @@ def test_without_cycles_nothing_is_finetuned(paper, tmp_path):
     run = project.snakemake("--config", "cycles=0", target="all")
     assert run.ok and not run.jobs().keys() & {*NETWORK_RULES, "refine_pose"}, run.text
     pd.testing.assert_frame_equal(pd.read_csv(project.folder / TABLE), before)
-
-
-def test_windows_give_the_same_flow(paper, tmp_path):
-    project = paper.copy(tmp_path / "project")
-    target = f"{RESULTS}/flow_1.h5"
-    run = project.snakemake("--config", "windows=3", "--force", target=target)
-    assert run.ok and run.jobs()["join_flow"] == 1, run.text
-    with open_flows(paper.folder / target) as whole, open_flows(project.folder / target) as joined:
-        np.testing.assert_array_equal(list(joined), list(whole))

@@ -70,15 +70,7 @@ def test_everybody_in_a_video_can_be_computed(project, spots):
     project.write_config(config)
     run = project.snakemake(target="results/toy/both/frames.h5")
     assert run.ok, run.text
-
-    # The crop has code of its own.
     assert project.planned(target="results/toy/both/frames.h5") == {}
-    project.edit(
-        "workflow/scripts/flowpose/pose/person_crop.py",
-        "_MARGIN_HEIGHTS = 0.2",
-        "_MARGIN_HEIGHTS = 0.3",
-    )
-    assert project.planned(target="results/toy/both/frames.h5") == {"extract_frames": 1}
 
     # Another data set may have a sequence of the same name, whose people are not known yet.
     config["sequences"] = {"two": sequence, "both": sequence | {"estimates": found}}

@@ -9,16 +9,6 @@ from toy_jobs import ALL_POSES, EDITS, FINETUNING, OF_ONE_ESTIMATE
 LIBRARY = "workflow/scripts/flowpose"
 
 
-def set_key(project, path: str, value) -> None:
-    config = project.config
-    *parents, key = path.split(".")
-    node = config
-    for parent in parents:
-        node = node.setdefault(parent, {})
-    node[key] = value
-    project.write_config(config)
-
-
 def test_the_jobs_with_new_keys_run(project):
     """Here the code, and an input with an old date. test_changes.py has all other changes."""
     project.edit(f"{LIBRARY}/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 100")
@@ -60,11 +50,11 @@ def test_edits_that_change_no_result(project):
     for file, old, new, _ in EDITS:
         project.edit(f"{LIBRARY}/{file}", old, new)
         project.edit(f"{LIBRARY}/{file}", new, old)
-    set_key(project, "device", "cuda")
-    set_key(project, "allow_missing", True)
+    project.set("device", "cuda")
+    project.set("allow_missing", True)
     # The order of keys in the config.
     truth = project.config["sequences"]["right"]["truth"]
-    set_key(project, "sequences.right.truth", dict(reversed(truth.items())))
+    project.set("sequences.right.truth", dict(reversed(truth.items())))
     assert project.planned() == {}
 
 
@@ -74,7 +64,7 @@ def test_a_copy_with_other_dates_is_as_the_original(project):
     for n, path in enumerate(sorted(files)):
         os.utime(path, (2e9 - n, 2e9 - n))
     assert project.planned(target="all") == {}
-    set_key(project, "pose.repair", False)
+    project.set("pose.repair", False)
     assert project.planned() == ALL_POSES
 
 
@@ -84,15 +74,14 @@ def test_planning_writes_no_records_of_snakemake(project):
     assert not list(project.folder.glob(".snakemake/metadata/*"))
 
 
-def test_inputs_beside_the_results(project):
-    (project.folder / "inputs").rename(project.folder / "results" / "inputs")
-    config = (project.folder / "config" / "toy.yaml").read_text()
-    (project.folder / "config" / "toy.yaml").write_text(
-        config.replace("inputs/", "results/inputs/")
-    )
-    set_key(project, "sequences.right.truth.file", "results/inputs/thruth.npz")
+def test_a_job_that_failed_with_new_settings_is_tried_again(project):
+    """Snakemake has deleted its old result. The files of later jobs must not pass for current."""
+    project.keep_only("right")
+    project.set("pose.repair", False)
+    (project.folder / "results/toy/right/pose_1.h5").unlink()
     run = project.snakemake("--dry-run")
-    assert "thruth.npz: no such file or folder (did you mean results/inputs/truth.npz?)" in run.text
+    assert "pose.repair changed from true to false: 2 finetunings and " in run.text
+    assert (run.jobs()["refine_pose"], run.jobs()["make_tables"]) == (2, 1)
 
 
 @pytest.mark.parametrize(
@@ -103,12 +92,12 @@ def test_inputs_beside_the_results(project):
     ],
 )
 def test_a_mistyped_path_is_an_error_also_if_there_are_results(project, key, path, deleted):
-    """This is so even if the correct file was deleted after its use."""
+    """This is so even with --keep-going, and if the correct file was deleted after its use."""
     if deleted:
         shutil.rmtree(project.folder / "inputs")
-    set_key(project, key, path)
-    run = project.snakemake("--dry-run")
-    assert not run.ok
+    project.set(key, path)
+    run = project.snakemake("--dry-run", "--keep-going")
+    assert not run.ok and "Traceback" not in run.text
     assert f": {path}: no such file or folder (" in run.text
 
 
@@ -130,8 +119,8 @@ def test_removed_files(project):
 def test_removed_file_that_is_needed_again(project):
     """A deleted file is made again if a job that must run needs it."""
     (project.folder / "results" / "toy" / "right" / "flow_0.h5").unlink()
-    set_key(project, "sequences.right.truth.camera", "left")
-    set_key(project, "finetuning.epochs", 3)
+    project.set("sequences.right.truth.camera", "left")
+    project.set("finetuning.epochs", 3)
     planned = project.planned()
     # The first flow, and those of the four finetuned networks.
     assert (planned["assemble_truth"], planned["estimate_flow"]) == (1, 5)

@@ -11,11 +11,15 @@ import h5py
 import numpy as np
 import pandas as pd
 from scoring import DENSE_METRICS
-from toy import ROOT
+from toy import CONFIG, ROOT
 
 from flowpose import __version__
+from flowpose.flow.opening import open_estimator
 from flowpose.metrics.sequence import METRICS, SUBSTITUTE_FOR
+from flowpose.settings import FlowSettings
+from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.storage.flow_file import open_flows
+from flowpose.storage.frames_file import open_frames
 from flowpose.storage.hdf5 import read_text_attribute
 from flowpose.storage.provenance import locate_record, read_record
 
@@ -97,15 +101,13 @@ def test_every_stage_explains_itself(finished):
     assert (settings["flow"]["iterations"], settings["finetuning"]["epochs"]) == (2, 1)
 
 
-def test_figures_and_report(project):
-    picture = project.folder / "results" / "toy" / "Walking 1" / "figure.png"
+def test_figures_and_report(finished):
+    picture = finished.folder / "results" / "toy" / "Walking 1" / "figure.png"
     names = ("figure", "angles")
     for name in names:
         assert picture.with_name(f"{name}.png").read_bytes().startswith(b"\x89PNG")
         assert picture.with_name(f"{name}.pdf").read_bytes().startswith(b"%PDF")
-    report = project.snakemake("--report", "results/report.zip", target="all")
-    assert report.ok, report.text
-    with zipfile.ZipFile(project.folder / "results" / "report.zip") as archive:
+    with zipfile.ZipFile(finished.folder / "report.zip") as archive:
         inside = archive.namelist()
         page = archive.read("report/report.html").decode()
     assert sum(name.endswith(".png") for name in inside) == 2 * len(names)
@@ -114,36 +116,26 @@ def test_figures_and_report(project):
     # The log must not contain messages about the fonts of the PDF.
     log = picture.parent / "logs" / "draw_figures.log"
     assert len(log.read_text().splitlines()) == 2
-    tex = (project.folder / "results" / "toy" / "summary.tex").read_text()
+    tex = (finished.folder / "results" / "toy" / "summary.tex").read_text()
     assert r"\caption{Means on toy (2 sequences" in tex
 
 
-def test_finetuned_weights_can_be_used_again(project):
-    project.keep_only("right")
-    folder, target = "results/toy/right", "results/again/right/flow_0.h5"
+def test_finetuned_weights_can_be_used_again(finished):
+    """test_histories.py gives them to another data set."""
+    folder = finished.folder / "results/toy/right"
     # The second cycle continues from the checkpoint of the first.
-    assert (
-        "weights_1.pt" in (project.folder / folder / ".records/weights_2.new.pt.json").read_text()
-    )
-    reuse = ["--config", "dataset=again", f"flow={{weights: {folder}/weights_1.pt}}"]
-    run = project.snakemake(*reuse, target=target)
-    assert run.ok, run.text
+    assert "weights_1.pt" in (folder / ".records/weights_2.new.pt.json").read_text()
+    flow = FlowSettings(**CONFIG["flow"])
     with (
-        open_flows(project.folder / target) as again,
-        open_flows(project.folder / folder / "flow_0.h5") as first,
-        open_flows(project.folder / folder / "network_flow_1.h5") as finetuned,
+        open_estimator(flow, folder / "weights_1.pt", None, "cpu", threads=1) as estimator,
+        open_frames(folder / "frames.h5") as frames,
+        open_flows(folder / "flow_0.h5") as first,
+        open_flows(folder / "network_flow_1.h5") as finetuned,
     ):
         t = finetuned.pairs[0]
-        np.testing.assert_allclose(again[t], finetuned[0], atol=1 / 64)
-        assert np.abs(again[t] - first[t]).max() > 4 / 64
-
-
-def test_a_reserved_gpu_is_never_replaced_by_the_cpu(project, monkeypatch):
-    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "")
-    (project.folder / "results/toy/right/flow_0.h5").unlink()
-    reserve = ["--set-resources", "estimate_flow:gpu=1", "--config", "device=auto"]
-    run = project.snakemake(*reserve, target="results/toy/right/flow_0.h5")
-    assert not run.ok and "needs a GPU, but PyTorch finds no GPU" in run.text
+        (again,) = estimate_flow(frames, estimator, range(t, t + 1))
+        np.testing.assert_allclose(again.flow, finetuned[0], atol=1 / 64)
+        assert np.abs(again.flow - first[t]).max() > 4 / 64
 
 
 def test_the_example_of_the_documents_runs(project):

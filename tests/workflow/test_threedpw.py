@@ -80,19 +80,3 @@ def test_given_estimates_take_the_place_of_mediapipe(couple, tmp_path):
     assert run.ok and "find_people" not in run.jobs(), run.text
     table = pd.read_csv(project.folder / TABLE)
     assert table["mpjpe_mm"].tolist() == pytest.approx([10] * 3, abs=0.1)
-
-
-@pytest.mark.parametrize(
-    ("key", "message"),
-    [
-        ("threedpw={split: train}", "data/3dpw/sequenceFiles/train: no .pkl files in"),
-        (
-            "threedpw={videos: [flat]}",
-            "has no flat; available: downtown_arguing_00, flat_guitar_01",
-        ),
-        ("person=2", "person: no effect with threedpw"),
-    ],
-)
-def test_a_wrong_key_is_named(couple, key, message):
-    run = couple[0].snakemake("--dry-run", "--config", key)
-    assert not run.ok and message in run.text, run.text

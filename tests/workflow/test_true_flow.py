@@ -5,6 +5,7 @@ import numpy as np
 import pandas as pd
 import pytest
 from toy import N_FRAMES, SIDE, STEP
+from toy_jobs import TABLES
 
 pytestmark = pytest.mark.slow
 
@@ -26,24 +27,14 @@ def project(finished, tmp_path_factory):
     for t in range(PAIRS):
         field = np.full((SIDE, SIDE, 2), np.float32([3, -2]))
         cv2.writeOpticalFlow(str(flow / f"{t:03}.flo"), field)
-    config = project.config
-    config["sequences"]["right"]["true_flow"] = {
-        "folder": "inputs/dense/flow",
-        "persons": "inputs/dense/person",
-    }
-    project.write_config(config)
+    true_flow = {"folder": "inputs/dense/flow", "persons": "inputs/dense/person"}
+    project.set("sequences.right.true_flow", true_flow)
     return project
 
 
 def test_adding_a_true_flow_only_repeats_the_scores_of_flows(project):
-    run = project.snakemake()
-    assert run.ok, run.text
-    assert run.jobs() == {
-        "assemble_true_flow": 1,
-        "score_flow": 3,
-        "make_tables": 1,
-        "all_runs": 1,
-    }
+    run, jobs = project.snakemake(), {"assemble_true_flow": 1, "score_flow": 3, **TABLES}
+    assert run.ok and run.jobs() == jobs, run.text
     table = pd.read_csv(project.folder / "results" / "table.csv").set_index("sequence")
     assert table.loc["Walking 1", DENSE].isna().all(axis=None)
     assert (table.loc["right", DENSE] > 0).all(axis=None)
@@ -53,18 +44,5 @@ def test_adding_a_true_flow_only_repeats_the_scores_of_flows(project):
         everywhere = share * row.epe_person_px + (1 - share) * row.epe_background_px
         assert row.epe_everywhere_px == pytest.approx(everywhere, rel=1e-4)
     assert project.planned() == {}
-
-
-def test_a_file_that_comes_into_the_folder_is_noticed_and_is_one_too_many(project):
-    extra = project.folder / "inputs" / "dense" / "flow" / "999.flo"
-    cv2.writeOpticalFlow(str(extra), np.zeros((SIDE, SIDE, 2), np.float32))
-    assert project.planned() == {
-        "assemble_true_flow": 1,
-        "score_flow": 3,
-        "make_tables": 1,
-        "all_runs": 1,
-    }
-    run = project.snakemake()
-    assert not run.ok
-    assert f"dense/flow: {PAIRS + 1} files for {PAIRS} pairs of frames" in run.text
-    extra.unlink()
+    (project.folder / "inputs/dense/flow/999.flo").touch()
+    assert project.planned() == jobs

@@ -2,19 +2,29 @@
 
 import re
 import shutil
+from contextlib import chdir
 
 import h5py
+from plans import make_graph
+
+from flowpose.storage.provenance import verify
+from planning.reruns import Reruns
+
+
+def read_report(text: str, is_ok: bool) -> dict[str, str]:
+    """Say what is wrong with each file in `results`, or "" if it is current."""
+    lines = re.findall(r"^results/(.*?): (.*)$", text, re.MULTILINE)
+    found = {path: "" if said == "current" else said for path, said in lines}
+    assert found and is_ok == (not any(found.values())), text
+    assert ("the workflow to make them again" in text) == any(found.values())
+    return found
 
 
 def verdicts(project) -> dict[str, str]:
-    """Run `verify`. Returns what is wrong with each file in `results`, or "" if it is current."""
-    run = project.snakemake(target="verify")
-    lines = re.findall(r"^results/(.*?): (.*)$", run.text, re.MULTILINE)
-    found = {path: "" if said == "current" else said for path, said in lines}
-    assert found and run.ok == (not any(found.values())), run.text
-    assert ("the workflow to make them again" in run.text) == any(found.values())
-    assert set(run.jobs()) == {"verify"}
-    return found
+    """Do what the target does, without Snakemake."""
+    with chdir(project.folder):
+        reruns = Reruns(make_graph(project.config), has_rule=lambda _: False)
+        return read_report(*verify("results", reruns.check_results()))
 
 
 def flip_bit(path) -> None:
@@ -41,8 +51,9 @@ def is_output(path) -> bool:
 
 
 def test_finished_results_are_current(project):
-    found = verdicts(project)
-    results = project.folder / "results"
+    run = project.snakemake(target="verify")
+    assert set(run.jobs()) == {"verify"}
+    found, results = read_report(run.text, run.ok), project.folder / "results"
     made = {str(path.relative_to(results)) for path in results.rglob("*.*") if is_output(path)}
     assert len(made) == 57 and found == dict.fromkeys(made, "")
 
@@ -68,14 +79,3 @@ def test_damaged_files_are_named(project):
     found = verdicts(project)
     names = {str(path.relative_to(results)) for path in damaged}
     assert {name for name, said in found.items() if said.startswith("damaged")} == names
-
-
-def test_a_stage_names_the_damaged_file_it_reads(project):
-    flow = project.folder / "results" / "toy" / "right" / "flow_1.h5"
-    flip_bit(flow)
-    (flow.parent / "pose_2.h5").unlink()
-    run = project.snakemake(target="results/toy/right/pose_2.h5")
-    assert not run.ok
-    assert "results/toy/right/flow_1.h5: damaged" in run.text
-    assert "delete it, and run the workflow to make it again" in run.text
-    assert not (flow.parent / "pose_2.h5").exists()

@@ -8,7 +8,7 @@ import pytest
 import torch
 from guided_scene import make_scene
 from malicious_pickle import Command
-from one_convolution import make_network
+from one_convolution import OneConvolution, make_network
 from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose.flow import checkpoints
@@ -20,6 +20,7 @@ from flowpose.flow.checkpoints import (
     compute_fingerprints,
     resumable_training,
 )
+from flowpose.flow.custom_network import CustomNetwork
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.settings import FinetuningSettings
 from flowpose.stages.finetune import finetune
@@ -63,7 +64,7 @@ class Steps:
     ("mode", "build", "batch_norm"),
     [
         ("fast", raft_small, "frozen"),
-        ("exact", raft_small, "train"),
+        ("exact", OneConvolution, "train"),
         # Only the large RAFT has BatchNorm.
         pytest.param("fast", raft_large, "frozen", marks=pytest.mark.slow),
         pytest.param("fast", raft_large, "train", marks=pytest.mark.slow),
@@ -79,7 +80,8 @@ def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build
         torch.manual_seed(0)
         model = build().eval().to(device)
         options = TrainingOptions(progress=steps, **options)
-        losses = run_finetuning(mode, RaftNetwork(model, 1), options, batch_norm=batch_norm)
+        network = CustomNetwork(model) if build is OneConvolution else RaftNetwork(model, 1)
+        losses = run_finetuning(mode, network, options, batch_norm=batch_norm)
         return model.state_dict(), losses
 
     whole = run(Steps())

@@ -6,6 +6,7 @@ import pytest
 
 from flowpose.errors import InputError
 from flowpose.metrics import sequence_table
+from flowpose.metrics.dataset_tables import join_runs
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.sequence import METRICS, SUBSTITUTE_FOR, MetricFiles, read_sequence_metrics
 from flowpose.metrics.sequence_table import (
@@ -112,6 +113,16 @@ def test_metrics_without_ground_truth_are_shown_if_one_sequence_has_none(metric_
     assert metric_columns(table) == [metric.name for metric in METRICS]
     assert table["pose_jerk_m_s3"].tolist() == [4, 4, 4]
     assert table["mpjpe_mm"].tolist()[::2] == [4, 4] and np.isnan(table["mpjpe_mm"][1])
+
+
+def test_a_table_that_is_none_is_named_and_left_out_of_all_runs(metric_files, tmp_path, caplog):
+    own, other, joined = (tmp_path / f"{name}.csv" for name in ("own", "other", "all"))
+    table = build_table("mine", {"walk": metric_files("walk", poses=[4], flows=[4])})
+    write_table(table, own, tmp_path / "own.md")
+    other.write_text("a,b\n1,2\n")
+    join_runs(own, [other], [joined, tmp_path / "all.md"])
+    assert f"{other}: not a flowpose table" in caplog.text
+    assert set(pd.read_csv(joined)["dataset"]) == {"mine"}
 
 
 def test_tables_of_data_sets_with_and_without_truth_are_joined(metric_files, tmp_path):

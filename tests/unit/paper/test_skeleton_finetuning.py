@@ -3,18 +3,21 @@ import copy
 import numpy as np
 import pytest
 import torch
-from exact_raft import estimate_flow, finetune_toward
+from exact_raft import finetune_toward
 from hypothesis import assume, given
 from hypothesis import strategies as st
+from one_convolution import OneConvolution
 from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose.flow.checkpoints import TrainingOptions
+from flowpose.flow.custom_network import CustomNetwork
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.flow.tensors import as_images
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14
 from flowpose.paper.targets import draw_skeleton_target, draw_target
 from flowpose.settings import FinetuningSettings
+from flowpose.stages.paper_estimate_flow import paper_estimate_flow
 from flowpose.stages.paper_finetune import paper_finetune
 from flowpose.types.pose import Pose
 
@@ -157,19 +160,18 @@ LOSSES = {
 @pytest.mark.parametrize("loss", LOSSES)
 def test_each_pair_gets_the_motion_of_its_own_skeleton(device, rng, loss):
     """The first losses are the distances of the flows from themselves with the skeleton over it."""
-    torch.manual_seed(0)
-    model = raft_small().to(device)
+    network = CustomNetwork(OneConvolution().to(device))
     frames = rng.integers(0, 255, (4, SIDE, SIDE, 3), np.uint8)
     joints = rng.uniform(40, 90, (14, 2)) + np.array([[0, 0], [2, 1], [-3, 6], [9, -4]])[:, None]
     pose = Pose(np.zeros((4, 14, 3)), np.zeros((4, 3)), joints)
     expected = [
         LOSSES[loss](np.abs(draw_skeleton_target(flow, *joints[t : t + 2], 4) - flow)).mean()
-        for t, flow in enumerate(estimate_flow(model, frames, iterations=1))
+        for t, flow in enumerate(paper_estimate_flow(frames, network))
     ]
     settings = FinetuningSettings(
         mode="exact", epochs=1, learning_rate=1e-12, loss=loss, limb_width="8 px"
     )
-    losses = paper_finetune(frames, pose, RaftNetwork(model, 1), settings, TrainingOptions())
+    losses = paper_finetune(frames, pose, network, settings, TrainingOptions())
     np.testing.assert_allclose(losses, [expected], rtol=1e-3)
 
 

@@ -1,46 +1,38 @@
-"""Errors in the config end a run at once. The message names the key and the allowed values."""
+"""A config that does not fit its files ends the planning. The message names the key."""
 
-import shutil
+import re
+from pathlib import Path
 
 import pytest
+import yaml
+from plans import list_jobs, make_graph
+from test_settings import nested
+from toy import CONFIG, ROOT, TABLE, VIDEOS
 
-# Each config has several errors, and all of them must be reported in one run. The unit tests of the
-# settings have the other messages.
-CONFIGS = {
-    "keys and values": [
-        ("cycels", 2, "cycels: unknown key; allowed: "),
-        ("cycles", -1, "cycles: expected an integer of at least 0, found -1"),
-        ("sequences.right.video", ..., "sequences.right.video: this key must be set"),
-    ],
-    "a download": [
-        ("flow.weights", "resources/downloads/rft/a.pth", "rft/a.pth: no such file or folder (")
-    ],
-}
+from flowpose.errors import InputError
+from flowpose.settings import merge
+from planning.reruns import Reruns
 
 
-@pytest.mark.parametrize("wrong", CONFIGS.values(), ids=CONFIGS)
-def test_refused(project, wrong):
-    config = project.config
-    for path, value, _ in wrong:
-        *parents, key = path.split(".")
-        node = config
-        for parent in parents:
-            node = node.setdefault(parent, {})
-        if value is ...:
-            del node[key]
-        else:
-            node[key] = value
-    project.write_config(config)
-    run = project.snakemake("--dry-run")
-    assert not run.ok
-    for *_, message in wrong:
-        assert message in run.text
-    assert "Traceback" not in run.text
+@pytest.fixture(autouse=True)
+def inputs(tmp_path, monkeypatch):
+    """The files of the toy project. The planning does not open them."""
+    monkeypatch.chdir(tmp_path)
+    others = "metro.npz dcpose.json estimates.npz truth.npz raft.pth"
+    touch(*(f"inputs/{name}" for name in (*VIDEOS.values(), *others.split())))
 
 
-def test_the_check_says_what_it_is_for(project):
-    run = project.snakemake("--dry-run", target="check")
-    assert not run.ok and "check: this target is for Human3.6M (add --configfile" in run.text
+def touch(*paths):
+    for path in map(Path, paths):
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.touch()
+
+
+def plan(config, target=TABLE):
+    """List the rules that lead to a target, after asking for their inputs as Snakemake does."""
+    graph = make_graph(config)
+    reruns = Reruns(graph, has_rule=lambda _: False)
+    return [job.rule for job in list_jobs(graph, [target]) if reruns.list_inputs(job)]
 
 
 @pytest.mark.parametrize(
@@ -48,32 +40,58 @@ def test_the_check_says_what_it_is_for(project):
     [
         ("sequences.right.video", "inputs/rihgt.avi", "inputs/right.avi"),
         ("sequences.right.true_flow.folder", "input/flow", "inputs"),
+        ("sequences.right.truth.file", "results/inputs/thruth.npz", "results/inputs/truth.npz"),
+        ("flow.weights", "resources/downloads/rft/a.pth", "resources/downloads/raft"),
     ],
 )
-def test_a_path_that_leads_nowhere_ends_the_plan(project, key, path, nearby):
-    """Even --keep-going does not help, but targets that do not need this file can be planned."""
-    shutil.rmtree(project.folder / "results")
-    config = project.config
-    *parents, last = key.split(".")
-    node = config
-    for parent in parents:
-        node = node.setdefault(parent, {})
-    node[last] = path
-    project.write_config(config)
-    run = project.snakemake("--dry-run", "--keep-going")
+def test_a_path_that_leads_nowhere_ends_the_plan(key, path, nearby):
+    """Targets that do not need this file can be planned."""
+    touch(nearby)
+    config = merge(CONFIG, nested(key, path))
     message = f"{key}: {path}: no such file or folder (did you mean {nearby}?)"
-    assert not run.ok and message in run.text
-    assert project.planned(target="results/toy/Walking 1/truth.h5") == {
-        "extract_frames": 1,
-        "assemble_truth": 1,
-    }
+    with pytest.raises(SystemExit, match=re.escape(message)):
+        plan(config)
+    assert plan(config, "results/toy/Walking 1/truth.h5") == ["assemble_truth", "extract_frames"]
 
 
-def test_a_folder_of_videos_is_not_a_video(project):
-    project.configfile = None
-    run = project.snakemake("--dry-run", "--config", "video=inputs", target="all")
-    assert (
-        not run.ok
-        and "video: inputs: a folder without images (for all videos in it: --config videos="
-        in run.text
+def test_the_check_says_what_it_is_for():
+    with pytest.raises(SystemExit, match=r"check: this target is for Human3.6M \(add --configfile"):
+        plan(CONFIG, "results/toy/check.csv")
+
+
+def test_a_folder_of_videos_is_not_a_video():
+    message = "video: inputs: a folder without images (for all videos in it: --config videos="
+    with pytest.raises(InputError, match=re.escape(message)):
+        plan({"video": "inputs"})
+
+
+def test_weights_among_the_results_are_refused():
+    """Snakemake would find a cycle, and silently leave out the finetuning that makes them."""
+    with pytest.raises(InputError, match="is among the results of this data set"):
+        plan(merge(CONFIG, nested("flow.weights", "./results/toy/right/weights_1.pt")))
+
+
+@pytest.mark.parametrize(
+    ("keys", "message"),
+    [
+        ({"threedpw": {"split": "train"}}, "data/3dpw/sequenceFiles/train: no .pkl files in"),
+        ({"threedpw": {"videos": ["flat"]}}, "has no flat; available: downtown_00, flat_guitar_01"),
+        ({"threedpw": {}, "person": 2}, "person: no effect with threedpw"),
+    ],
+)
+def test_a_wrong_key_of_3dpw_is_named(keys, message):
+    touch(
+        *(f"data/3dpw/sequenceFiles/test/{name}.pkl" for name in ("downtown_00", "flat_guitar_01"))
     )
+    with pytest.raises(InputError, match=message):
+        plan({"dataset": "3dpw"} | keys)
+
+
+def test_an_action_of_human36m_without_a_video_is_named():
+    touch(*(f"data/h36m/{subject}/Videos/Walking.60457274.mp4" for subject in ("S9", "S11")))
+    touch("data/h36m/data_3d_h36m.npz", "data/h36m/data_2d_h36m_gt.npz")
+    config = yaml.safe_load((ROOT / "config/h36m.yaml").read_text())
+    with pytest.raises(
+        SystemExit, match=r"human36m.actions: no video of S9 or S11 with labels shows"
+    ):
+        plan(merge(config, nested("human36m.actions", ["Walking 3"])))

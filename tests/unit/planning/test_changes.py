@@ -10,8 +10,9 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from plans import list_jobs, make_graph
 from test_settings import nested
-from toy import CONFIG, ROOT, TABLE, write_inputs
+from toy import CONFIG, NETWORK_RULES, PAPER_CONFIG, ROOT, TABLE, write_inputs
 from toy_jobs import (
     ALL_FLOWS,
     ALL_POSES,
@@ -25,8 +26,7 @@ from toy_jobs import (
 
 from flowpose.settings import merge
 from planning import code_digest
-from planning.dataset import Dataset
-from planning.graph import Graph
+from planning.motion_jobs import measure_motion
 
 NEW_VIDEO = OF_ONE_ESTIMATE | {"extract_frames": 1, "assemble_truth": 1, "estimate_flow": 3}
 
@@ -70,14 +70,10 @@ def edit(originals, monkeypatch):
     forget()
 
 
-def list_keys(changes=None, targets=(TABLE,)):
+def list_keys(changes=None, targets=(TABLE,), config=CONFIG):
     """Give the rule and the key of each job that leads to some targets, by its first output."""
-    graph, paths, keys = Graph(Dataset(merge(CONFIG, changes or {}))), list(targets), {}
-    while paths:
-        if (job := graph.job(paths.pop())) and job.outputs[0] not in keys:
-            keys[job.outputs[0]] = job.rule, graph.keys.key(job)
-            paths += job.files.values()
-    return keys
+    graph = make_graph(merge(config, changes or {}))
+    return {job.outputs[0]: (job.rule, graph.keys.key(job)) for job in list_jobs(graph, targets)}
 
 
 def count_new(before, after):
@@ -109,6 +105,29 @@ def test_edited_code(edit, file, old, new, jobs):
     before = list_keys()
     edit(file, old, new)
     assert count_new(before, list_keys()) == jobs
+
+
+def test_edits_of_other_code_repeat_no_job_of_the_papers_network(edit, originals):
+    # Gait, pictures, exports, metrics, MediaPipe's tracker, and our own method with its networks.
+    patterns = """motion/* viz/* exports/* metrics/* pose/estimation/* pose/refinement/* api/*
+        pose/lifting pose/foot_network pose/feet flow/guidance flow/dis stages/adapt_flow"""
+    # What a finetuning uses, apart from its own mathematics.
+    patterns += " _utils/devices flow/checkpoints flow/loss_log flow/raft/weights"
+    before = list_keys(config=PAPER_CONFIG)
+    for pattern in patterns.split():
+        files = list(originals.glob(f"scripts/flowpose/{pattern}.py"))
+        assert files, pattern
+        for file in files:
+            edit(file, "", "EDITED = True\n")
+    jobs = count_new(before, list_keys(config=PAPER_CONFIG))
+    assert "score_poses" in jobs and not jobs.keys() & {*NETWORK_RULES, "refine_pose"}
+    edit("paper/targets.py", "_POINTS_PER_BONE = 22", "_POINTS_PER_BONE = 23")
+    assert count_new(before, list_keys(config=PAPER_CONFIG))["finetune"] == 4
+
+
+def test_another_pose_is_an_input_of_the_papers_second_finetuning_only():
+    before, after = (list_keys(keys, config=PAPER_CONFIG) for keys in ({}, {"paper": {"steps": 2}}))
+    assert count_new(before, after)["finetune"] == len(CONFIG["sequences"])
 
 
 def test_plot_style(edit):
@@ -153,6 +172,21 @@ def test_a_video_counts_by_its_content_and_not_by_its_name(inputs):
 def test_added_sequence():
     changes = nested("sequences.again", CONFIG["sequences"]["right"])
     assert count_new(list_keys(), list_keys(changes)) == NEW_VIDEO
+
+
+def test_a_variant_goes_back_to_a_shared_file():
+    """A variant uses the files of the config again if its settings no longer differ."""
+    apart, alike = (
+        nested("ablation.other", {"cycles": 1, "flow": {"adaptation": "none", "iterations": n}})
+        for n in (1, CONFIG["flow"]["iterations"])
+    )
+    own, pose = list_keys(), ["results/toy/ablation/other/right/pose_1.h5"]
+    assert count_new(own, list_keys(apart, pose)) == {"estimate_flow": 1, "refine_pose": 1}
+    assert count_new(own | list_keys(apart, pose), list_keys(alike, pose)) == {"refine_pose": 1}
+    # The page of the variant shows its one cycle, not the two cycles of the config.
+    sequence = make_graph(CONFIG | alike).dataset.sequence("ablation/other/right")
+    scores = measure_motion(sequence, "page.html").inputs["flow_scores"]
+    assert [Path(path).name for path in scores] == ["flow_scores_0.h5", "flow_scores_1.h5"]
 
 
 def test_two_results_of_one_job_are_different_inputs():
