@@ -22,7 +22,7 @@ class Step:
 
     Attributes:
         stage: The name of its function in `flowpose.stages`.
-        inputs: All that it reads, by their role.
+        inputs: All the results and files that it reads, by their role.
         settings: The values of the keys on which its result depends.
         options: The further arguments of its stage.
     """
@@ -122,7 +122,7 @@ def _plan_paper(settings: Settings) -> Plan:
     if settings.finetuning.mode == "exact":
         stage, images, options = "paper_estimate_flow", _FRAMES | _FIRST_ESTIMATE, {}
     else:
-        # Both methods can have the same first flow. Only ours reads the backward flow of others.
+        # The first flow can be that of our method. The later ones need no backward flow.
         stage, images, options = "estimate_flow", _FRAMES, {"backward": False}
     inputs = images | _list_network(settings.flow, "weights_0", allows_int8=False)
     first_flow = _plan_import(settings.flow) or Step(stage, inputs, estimator)
