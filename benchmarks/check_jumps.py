@@ -81,7 +81,12 @@ MARGIN_S = 1.2
 # A gap lasts between these times. A cut leaves at least the first of them of the flight.
 GAP_S = 0.1, 1.0
 SLOWDOWNS = 2, 3, 4, 6, 8
-FAULTS = {"gap": "a jump with a gap", "cut": "a jump that is cut off", "slow": "a slowed jump"}
+FAULTS = {
+    "gap": "a jump with a gap",
+    "cut": "a jump that is cut off",
+    "slow": "a slowed jump",
+    "slow cut": "a slowed jump that is cut off",
+}
 
 
 def film(
@@ -287,16 +292,17 @@ def draw_fault(
 ) -> tuple[float, float, tuple[float, float], int]:
     """Return the start and end of a video in s, a gap in s after its start, and its slowdown."""
     start, end = max(jump.take_off - MARGIN_S, 0), min(jump.landing + MARGIN_S, duration)
+    slowdown = int(rng.choice(SLOWDOWNS)) if "slow" in fault else 1
     if fault == "slow":
-        return start, end, (0, 0), int(rng.choice(SLOWDOWNS))
+        return start, end, (0, 0), slowdown
     if fault == "gap":
         length = rng.uniform(*GAP_S)
         lost = rng.uniform(jump.take_off, jump.landing) - rng.uniform(0, length) - start
         return start, end, (max(lost, GAP_S[0]), min(lost + length, end - start - GAP_S[0])), 1
     cut = rng.uniform(0, jump.landing - jump.take_off - GAP_S[0])
     if rng.random() < 0.5:
-        return jump.take_off + cut, end, (0, 0), 1
-    return start, jump.landing - cut, (0, 0), 1
+        return jump.take_off + cut, end, (0, 0), slowdown
+    return start, jump.landing - cut, (0, 0), slowdown
 
 
 def summarise(rows: list[dict]) -> str:

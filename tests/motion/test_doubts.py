@@ -31,7 +31,8 @@ def walking():
 
 def find_doubts(legs, walks, readings=()):
     seen = np.ones(len(legs.time), bool)
-    coverage = Coverage(np.pad(legs.time, (1, 2), "edge"), float(legs.time[-1]), seen, ~seen)
+    edges = np.pad(legs.time, (1, 2), "edge")
+    coverage = Coverage(edges, float(legs.time[-1]), seen, ~seen, ~seen)
     return check_steps(walks, list(readings), [], legs, coverage, 2 * seen)
 
 

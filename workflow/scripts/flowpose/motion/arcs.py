@@ -19,7 +19,7 @@ from flowpose.geometry.vectors import norm
 from flowpose.motion.turning_points import find_turns
 from flowpose.pose.ground import compute_centre_of_mass
 
-_WRISTS = METRO_14.sides("wrist")
+WRISTS = METRO_14.sides("wrist")
 # The centre of mass rises and sinks by at least this much.
 _MIN_STROKE_M = 0.04
 # The joints are interpolated at so many times in each half of an arc.
@@ -28,6 +28,8 @@ _N_SAMPLES = 200
 _MIN_CONTACT_FRACTION = 0.25
 # A joint may carry the body if it moves by less than this fraction of its fall.
 _SUPPORT_FRACTION = 0.3
+# Gaps in up to this fraction of an arc do not change its acceleration.
+_MAX_GAP_FRACTION = 0.2
 
 
 class Half(NamedTuple):
@@ -42,7 +44,7 @@ class Half(NamedTuple):
         ankle_clearance: How much higher the lower ankle is at the apex than on the ground.
         sole_clearance: The same for the lowest heel or toe. NaN if the pose has no feet.
         push: How much higher the hips are above the lower ankle when fastest than in the valley.
-        is_supported: Whether a leg, the trunk or both hands rest from there to the apex.
+        is_supported: Whether a leg, the trunk or the hands rest, and so may carry the body.
         left_above_right: The difference between the heights of the ankles in the valley.
     """
 
@@ -68,7 +70,7 @@ class Arc:
             gravity. It is 1 in a flight, and 1 / n² if that is slowed n times.
         residual_fraction: The RMS distance of the path from the parabola, divided by its height.
         hip_height: The height of the hips in m as a function of the time in s.
-        is_seen: False if the pose is interpolated in a part of it.
+        is_seen: False if the pose is interpolated in much of it.
     """
 
     apex: float
@@ -102,8 +104,14 @@ def find_arcs(joints: Points3D, time: Times, estimated: FrameMask) -> list[Arc]:
                 frames = slice(first, last + 1)
                 cuts = first == run.start, last == run.stop - 1
                 arc = _measure_arc(joints[frames], height[frames], time[frames], cuts)
-                arcs.append(replace(arc, is_seen=bool(estimated[frames].all())))
+                arcs.append(replace(arc, is_seen=_is_seen(arc, time[frames], estimated[frames])))
     return arcs
+
+
+def _is_seen(arc: Arc, time: Values, estimated: FrameMask) -> bool:
+    """Return whether few frames between the fastest moments of an arc are interpolated."""
+    is_inside = (time >= arc.apex - arc.up.duration) & (time <= arc.apex + arc.down.duration)
+    return bool((is_inside & ~estimated).sum() <= _MAX_GAP_FRACTION * is_inside.sum())
 
 
 def _measure_arc(joints: Points3D, height: Values, time: Values, cuts: tuple[bool, bool]) -> Arc:
@@ -143,6 +151,8 @@ def _measure_half(joints: Points3D, height: Values, time: Values, ends_track: bo
 
     leg = joints[:, HIPS, 1].mean(1) - joints[:, ANKLES, 1].min(1)
     rests = norm(np.ptp(joints[: fastest + 1], axis=0)) < _SUPPORT_FRACTION * fall
+    # Hands on a bar stray in depth, so only their height counts.
+    hangs = np.ptp(joints[:, WRISTS, 1].mean(1)) < _SUPPORT_FRACTION * np.ptp(height)
     return Half(
         valley=float(time[-1]),
         duration=float(abs(time[fastest] - time[0])),
@@ -152,6 +162,6 @@ def _measure_half(joints: Points3D, height: Values, time: Values, ends_track: bo
         ankle_clearance=measure_clearance(joints[:, ANKLES]),
         sole_clearance=measure_clearance(joints[:, len(METRO_14) :]),
         push=float(leg[fastest] - leg[-1]),
-        is_supported=bool(rests[[*ANKLES, *KNEES, *HIPS, NECK]].any() or rests[_WRISTS].all()),
+        is_supported=bool(rests[[*ANKLES, *KNEES, *HIPS, NECK]].any() or hangs),
         left_above_right=float(np.diff(joints[-1, ANKLES, 1])[0]),
     )

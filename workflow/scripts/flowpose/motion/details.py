@@ -66,14 +66,23 @@ def describe_doubts(doubts: list[Doubt], count: str) -> str:
         >>> describe_doubts(doubts, "steps")
         'why (1.0 to 2.0, 7.0 s)'
     """
-    stretches: dict[str, list[list[float]]] = {}
+    by_reason: dict[str, list[Doubt]] = {}
     for doubt in (doubt for doubt in doubts if doubt.count == count):
-        known = stretches.setdefault(doubt.reason, [])
-        if known and doubt.start <= known[-1][1] + _MAX_DOUBT_GAP_S:
-            known[-1][1] = max(known[-1][1], doubt.end)
+        by_reason.setdefault(doubt.reason, []).append(doubt)
+    return "; ".join(
+        f"{reason} ({list_times(join_stretches(alike))} s)" for reason, alike in by_reason.items()
+    )
+
+
+def join_stretches(doubts: list[Doubt]) -> list[list[float]]:
+    """Return the starts and the ends of doubts in s, in order. Near ones are joined."""
+    stretches: list[list[float]] = []
+    for doubt in sorted(doubts, key=lambda doubt: doubt.start):
+        if stretches and doubt.start <= stretches[-1][1] + _MAX_DOUBT_GAP_S:
+            stretches[-1][1] = max(stretches[-1][1], doubt.end)
         else:
-            known.append([doubt.start, doubt.end])
-    return "; ".join(f"{reason} ({list_times(times)} s)" for reason, times in stretches.items())
+            stretches.append([doubt.start, doubt.end])
+    return stretches
 
 
 def describe_jump_doubts(jumps: list[Jump]) -> str:

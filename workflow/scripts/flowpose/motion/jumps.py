@@ -5,25 +5,26 @@ not depend on these times: the arc must have the acceleration of gravity, and th
 """
 
 from dataclasses import dataclass, replace
-from typing import NamedTuple
 
 import numpy as np
 from scipy.constants import g
 
 from flowpose.arrays import FrameMask, Points3D, Times, Values
-from flowpose.geometry.interpolation import find_runs
-from flowpose.geometry.vectors import norm
 from flowpose.motion.arcs import Arc, Half
+from flowpose.motion.candidates import CUT, Candidate, find_unseen_flights
 from flowpose.motion.gait import Walk
 from flowpose.motion.repetitions import Exercise
 from flowpose.motion.slow_motion import is_slowed_jump
 from flowpose.motion.turning_points import find_turns
-from flowpose.pose.ground import HORIZONTAL, compute_centre_of_mass
+from flowpose.pose.ground import compute_centre_of_mass
 
-# At its fastest moments, the body is this far below the height at which the toes leave the ground.
-_CONTACT_M = 0.02
+# These two are fitted to motion capture. At its fastest moments, the body is this far below the
+# height at which the toes leave the ground. Smoothing moves those moments this far toward the apex.
+_CONTACT_M, _SMOOTHING_S = 0.035, 0.01
 # A shorter flight cannot be told from a bounce on the toes. Its height is below 3 cm.
 _MIN_FLIGHT_S = 0.15
+# But from this time on, it raises a doubt if the feet rise.
+_MIN_BOUNCE_S = 0.1
 # Without a flight, nobody falls freely for so long.
 _CLEAR_FLIGHT_S = 0.2
 # The body is in free fall if it has at least this fraction of the acceleration of gravity.
@@ -44,12 +45,8 @@ _OTHER_LEVEL_M = 0.15
 _MARGIN_S = 1.2
 # The frames this long before and after a flight decide its times.
 _CONTACT_MARGIN_S = 0.15
-# A gap may hide a flight if the body rises or sinks this fast, within this time of the gap.
-_CROUCH_SPEED_M_S, _CROUCH_S = 0.5, 0.5
-# In a walk or a run, and at the ends of a track, only the speed of a take-off shows a jump.
-_TAKE_OFF_SPEED_M_S = 0.9
-# The ground may seem to have this slope. Then a sprinter rises as fast as a jumper.
-_MAX_SLOPE = 0.1
+# A jump explains the motion this long beyond its flight, and the arms' swing beyond its crouches.
+_CROUCH_S = 0.5
 # An exercise is made of pairs of jumps if at least this fraction of its repetitions has two.
 _MIN_PAIRS_FRACTION = 0.25
 # In a burpee, the neck gets lower than this fraction of its upright height. A squat stays higher.
@@ -58,11 +55,8 @@ _BURPEE_NECK_FRACTION = 0.45
 _MIN_CROUCH_M, _STANDING_FRACTION = 0.04, 0.8
 # A crouch is searched in so many frames, so that the cost of a jump does not grow with the video.
 _MAX_CROUCH_FRAMES = 500
-# A flight that the video cuts off has its top speed within this time of the cut.
-_EDGE_S = 0.35
 
 WRONG_GRAVITY = "the body does not fall with the acceleration of gravity"
-_CUT = "a jump is cut off"
 
 
 @dataclass(frozen=True)
@@ -91,14 +85,6 @@ class Jump:
     def flight_time(self) -> float:
         """The time in the air in s."""
         return self.landing - self.take_off
-
-
-class Candidate(NamedTuple):
-    """A stretch that may have a jump which is not counted. Times are in s."""
-
-    start: float
-    end: float
-    reason: str
 
 
 def find_jumps(
@@ -132,27 +118,30 @@ def find_jumps(
             continue
         jump = _measure_flight(arc)
         is_low = jump.height < _MAX_STEP_HEIGHT_M
-        if jump.flight_time < _MIN_FLIGHT_S or (is_low and _changes_feet(arc)):
+        if jump.flight_time < _MIN_BOUNCE_S or (is_low and _changes_feet(arc)):
             continue
         valleys = np.searchsorted(time, [arc.up.valley, arc.down.valley])
+        is_step = is_low and walking[np.searchsorted(time, arc.apex)]
+        flies = _lifts_feet(arc) and not is_step
         if len(arc.whole_halves) < 2:
-            reason = _CUT
+            reason, flies = CUT, False
         elif not feet_seen[valleys].any():
-            reason = "the body seems to fly, but the feet are not seen"
-        elif not _lifts_feet(arc) or (is_low and walking[np.searchsorted(time, arc.apex)]):
+            reason, flies = "the body seems to fly, but the feet are not seen", False
+        elif not flies or jump.flight_time < _MIN_FLIGHT_S:
             reason = "a bounce may be a low jump"
         else:
             start, end = _find_crouches(centre[:, 1], time, *valleys)
             doubt = _check_visibility(jump, time, feet_seen, estimated) or jump.doubt
             jumps.append(replace(jump, start=start, end=end, doubt=doubt))
             continue
-        if jump.flight_time >= _CLEAR_FLIGHT_S:
+        if flies or jump.flight_time >= _CLEAR_FLIGHT_S:
             candidates.append(Candidate(jump.take_off, jump.landing, reason))
-
-    velocity = np.gradient(centre, time, axis=0) if len(time) > 1 else 0 * centre
-    speed = np.abs(velocity[:, 1]) - _MAX_SLOPE * norm(velocity * HORIZONTAL)
-    speed[~estimated | is_near(jumps, time, _CROUCH_S)] = 0
-    return jumps, candidates + _find_unseen_flights(speed, time, estimated, walking)
+    if len(time) > 1:
+        unexplained = estimated & ~is_near(jumps, time, _CROUCH_S)
+        for start, end, _ in candidates:
+            unexplained[slice(*np.searchsorted(time, [start - _CROUCH_S, end + _CROUCH_S]))] = False
+        candidates += find_unseen_flights(joints, time, estimated, unexplained, walking)
+    return jumps, candidates
 
 
 def is_near(jumps: list[Jump], time: Times, margin_s: float = _MARGIN_S) -> FrameMask:
@@ -225,7 +214,7 @@ def _time_half(half: Half, acceleration: float) -> float:
     """Return the time in s between the apex and the ground, for an acceleration in m/s²."""
     # The fastest moment gives its time from the apex twice: by when it is, and by its speed.
     duration = (half.duration + half.speed / acceleration) / 2
-    return max(duration - _CONTACT_M / (acceleration * duration), 0)
+    return max(duration + _SMOOTHING_S - _CONTACT_M / (acceleration * duration), 0)
 
 
 def _changes_feet(arc: Arc) -> bool:
@@ -260,23 +249,3 @@ def _check_visibility(jump: Jump, time: Times, feet_seen: FrameMask, estimated: 
     if not estimated[is_near([jump], time, _CONTACT_MARGIN_S)].all():
         return "the person is not visible during part of the flight"
     return "" if feet_seen[is_near([jump], time)].all() else "the feet are not always visible"
-
-
-def _find_unseen_flights(
-    speed: Values, time: Times, estimated: FrameMask, walking: FrameMask
-) -> list[Candidate]:
-    """Find the gaps and the ends of a track next to which the body rises or sinks fast.
-
-    `speed` is the vertical speed in m/s. It is 0 in the gaps, and where a known jump explains it.
-    """
-    speed = np.nan_to_num(speed)
-    is_fast = speed > np.where(walking, _TAKE_OFF_SPEED_M_S, _CROUCH_SPEED_M_S)
-    candidates = []
-    for gap in find_runs(~estimated):
-        start, end = time[gap][[0, -1]].tolist()
-        if is_fast[(time > start - _CROUCH_S) & (time < end + _CROUCH_S)].any():
-            candidates.append(Candidate(start, end, "the person is not seen, and may be jumping"))
-    for edge in time[[0, -1]].tolist():
-        if (speed[np.abs(time - edge) < _EDGE_S] > _TAKE_OFF_SPEED_M_S).any():
-            candidates.append(Candidate(edge, edge, _CUT))
-    return candidates

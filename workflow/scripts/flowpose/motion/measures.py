@@ -31,7 +31,7 @@ from flowpose.motion.gait import SIDES, Walk, find_walks
 from flowpose.motion.jumps import Jump, accompanies_jumps, find_jumps, includes_jumps, is_jumping
 from flowpose.motion.phases import Legs, Swing, estimate_phases
 from flowpose.motion.repetitions import Exercise, Repetition, find_exercises, is_during
-from flowpose.motion.slow_motion import estimate_slowdown
+from flowpose.motion.slow_motion import SLOW_MOTION, estimate_slowdown
 from flowpose.motion.uncounted import Uncounted, find_uncounted
 from flowpose.pose.comparison import PoseComparison
 from flowpose.pose.ground import HORIZONTAL, get_both_sides
@@ -165,8 +165,7 @@ def measure_motion(pose: PoseComparison) -> Motion:
     doubts += [Doubt("jumps", *candidate, 1) for candidate in candidates]
     slowdown = estimate_slowdown(arcs, walks, joints, time, len(jumps))
     if slowdown > 1:
-        reason = f"the video seems to be slowed about {slowdown} times"
-        doubts += [Doubt(count, time[0], time[-1], reason, np.inf) for count in COUNTS]
+        doubts += [Doubt(count, time[0], time[-1], SLOW_MOTION, np.inf) for count in COUNTS]
 
     return Motion(
         time=time,

@@ -34,6 +34,8 @@ _RUNNING_STEP_S = 0.36
 # No runner's step takes longer.
 _MAX_RUNNING_STEP_S = 0.55
 
+SLOW_MOTION = "the video seems to be in slow motion"
+
 
 def is_slowed_jump(arc: Arc) -> bool:
     """Tell whether an arc has the shape of a jump, but far too little acceleration."""

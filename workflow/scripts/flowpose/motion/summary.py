@@ -6,11 +6,12 @@ from typing import NamedTuple
 
 import numpy as np
 
-from flowpose.motion.details import list_details, list_times, name_exercise
+from flowpose.motion.details import join_stretches, list_details, list_times, name_exercise
 from flowpose.motion.doubts import CHECK_OVERLAY, COUNTS, Count, Doubt
 from flowpose.motion.gait import SIDES
 from flowpose.motion.jumps import WRONG_GRAVITY
 from flowpose.motion.measures import Invisibility, Motion
+from flowpose.motion.slow_motion import SLOW_MOTION
 from flowpose.motion.tables import build_tables, compute_totals, find_asymmetries, split_column
 
 MAX_WORDS, MAX_CAVEATS = 80, 3
@@ -133,8 +134,7 @@ def _list_caveats(motion: Motion, totals: _Totals) -> Iterator[str]:
             f"to the rate of the recording, probably {motion.slowdown * motion.fps:.0f}."
         )
     yield from motion.warnings
-    if motion.slowdown == 1:
-        yield from _list_doubts(motion, totals)
+    yield from _list_doubts(motion, totals)
 
     coverage = motion.coverage
     if stretches := coverage.implausible:
@@ -170,19 +170,22 @@ def _list_caveats(motion: Motion, totals: _Totals) -> Iterator[str]:
 
 def _list_doubts(motion: Motion, totals: _Totals) -> Iterator[str]:
     """Yield the main reason for each uncertain count, and why a height of a jump is uncertain."""
+    doubts = [doubt for doubt in motion.doubts if doubt.reason != SLOW_MOTION]
     counts_by_reason: dict[str, list[Count]] = {}
     for count in sorted(COUNTS, key=lambda count: not totals[count]):
         errors: dict[str, float] = {}
-        for doubt in (doubt for doubt in motion.doubts if doubt.count == count):
+        for doubt in (doubt for doubt in doubts if doubt.count == count):
             errors[doubt.reason] = errors.get(doubt.reason, 0) + doubt.error
         if errors:
             counts_by_reason.setdefault(max(errors, key=errors.__getitem__), []).append(count)
     for reason, counts in counts_by_reason.items():
-        doubts = [d for d in motion.doubts if d.reason == reason and d.count in counts]
-        start, end = min(d.start for d in doubts), max(d.end for d in doubts)
+        main = [d for d in doubts if (d.reason, d.count) == (reason, counts[0])]
+        first, *others = join_stretches(main)
+        times = f"{list_times([first])} s{', and later' if others else ''}"
         subject = f"The number of {counts[0]} is" if len(counts) == 1 else "The counts are"
-        yield f"{subject} uncertain: {reason} ({list_times([[start, end]])} s). {doubts[0].advice}"
-    for reason, n in Counter(jump.doubt for jump in motion.jumps if jump.doubt).most_common(1):
+        yield f"{subject} uncertain: {reason} ({times}). {main[0].advice}"
+    reasons = Counter(jump.doubt for jump in motion.jumps if jump.doubt and motion.slowdown == 1)
+    for reason, n in reasons.most_common(1):
         advice = "Check the settings height and fps." if reason == WRONG_GRAVITY else CHECK_OVERLAY
         subject = "The height of a jump is" if n == 1 else f"The heights of {n} jumps are"
         yield f"{subject} uncertain: {reason}. {advice}"

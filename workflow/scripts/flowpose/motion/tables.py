@@ -6,7 +6,7 @@ import pandas as pd
 from flowpose.motion.cycles import list_cycles, tabulate_turning_points
 from flowpose.motion.doubts import COUNTS
 from flowpose.motion.gait import SIDES, Asymmetry, Walk, compare_sides
-from flowpose.motion.jumps import Jump
+from flowpose.motion.jumps import WRONG_GRAVITY, Jump
 from flowpose.motion.measures import Motion
 from flowpose.motion.repetitions import Exercise
 
@@ -65,7 +65,9 @@ def compute_totals(motion: Motion) -> dict[str, float]:
     if any(jump.doubt for jump in motion.jumps):
         totals["jumps uncertain"] = 1
     if motion.jumps:
-        totals["flight time (s)"] = tables["jumps"]["flight time (s)"].mean()
+        # A slowed replay among other jumps would spoil the mean.
+        timed = [jump for jump in motion.jumps if jump.doubt != WRONG_GRAVITY] or motion.jumps
+        totals["flight time (s)"] = np.mean([jump.flight_time for jump in timed])
         totals["jump height (m)"] = tables["jumps"]["height (m)"].mean()
         totals["highest jump (m)"] = tables["jumps"]["height (m)"].max()
     if motion.repetitions:
