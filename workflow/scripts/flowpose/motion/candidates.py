@@ -13,7 +13,7 @@ from flowpose.motion.arcs import WRISTS
 from flowpose.pose.ground import HORIZONTAL, compute_centre_of_mass
 
 # A gap may hide a flight if the body rises or sinks this fast, within this time of the gap.
-_CROUCH_SPEED_M_S, _CROUCH_S = 0.5, 0.5
+_CROUCH_SPEED_M_S, _CROUCH_S = 0.35, 0.5
 # In a walk or a run, and at the ends of a track, only the speed of a take-off shows a jump.
 _TAKE_OFF_SPEED_M_S = 0.9
 # A flight that the video cuts off has its top speed within this time of the cut.
@@ -82,8 +82,9 @@ def _find_floating(
         follows = sign * rise_of_ankles > _FOLLOWING_FRACTION * np.abs(rise)[:, None]
         for run in find_runs(unexplained & (sign * rise > 0) & follows.all(1)):
             distance = np.ptp(height[run])
-            # Arms that swing may move against the body, but hands on a bar do not move at all.
-            hangs = np.ptp(joints[run, WRISTS, 1].mean(1)) < _FOLLOWING_FRACTION * distance
+            # Arms that swing may move against the body for a moment, but hands on a bar stay.
+            around = slice(max(2 * run.start - run.stop, 0), 2 * run.stop - run.start)
+            hangs = np.ptp(joints[around, WRISTS, 1].mean(1)) < _FOLLOWING_FRACTION * distance
             if distance > _MIN_FLIGHT_M and not hangs:
                 start, end = time[run][[0, -1]].tolist()
                 yield Candidate(start, end, "both feet seem to leave the ground")

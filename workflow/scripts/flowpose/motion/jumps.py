@@ -45,7 +45,7 @@ _OTHER_LEVEL_M = 0.15
 _MARGIN_S = 1.2
 # The frames this long before and after a flight decide its times.
 _CONTACT_MARGIN_S = 0.15
-# A jump explains the motion this long beyond its flight, and the arms' swing beyond its crouches.
+# A crouch reaches this far into the standing before and after it, for the swing of the arms.
 _CROUCH_S = 0.5
 # An exercise is made of pairs of jumps if at least this fraction of its repetitions has two.
 _MIN_PAIRS_FRACTION = 0.25
@@ -137,9 +137,9 @@ def find_jumps(
         if flies or jump.flight_time >= _CLEAR_FLIGHT_S:
             candidates.append(Candidate(jump.take_off, jump.landing, reason))
     if len(time) > 1:
-        unexplained = estimated & ~is_near(jumps, time, _CROUCH_S)
+        unexplained = estimated & ~is_near(jumps, time, _CONTACT_MARGIN_S)
         for start, end, _ in candidates:
-            unexplained[slice(*np.searchsorted(time, [start - _CROUCH_S, end + _CROUCH_S]))] = False
+            unexplained &= (time < start - _CONTACT_MARGIN_S) | (time > end + _CONTACT_MARGIN_S)
         candidates += find_unseen_flights(joints, time, estimated, unexplained, walking)
     return jumps, candidates
 
