@@ -217,21 +217,16 @@ def _name_joints(angles: list[str]) -> str:
     )
 
 
-def _describe_visibility(motion: Motion) -> list[str]:
-    """Return the sentence about the limbs that are often invisible, if there are any."""
-    clauses = []
+def _describe_visibility(motion: Motion) -> Iterator[str]:
+    """Yield a caveat for the legs and one for the arms, if they are often invisible."""
     for limb in ("leg", "arm"):
         right, left = (_explain_invisibility(motion.invisibility[side, limb]) for side in SIDES)
         if right == left:
             reasons = {f"{limb}s are": right}
         else:
             reasons = {f"right {limb} is": right, f"left {limb} is": left}
-        clauses += [f"the {subject} {reason}" for subject, reason in reasons.items() if reason]
-    if not clauses:
-        return []
-    # Four clauses would not leave room for the results.
-    reasons_text = "; ".join(clauses[:2]).capitalize()
-    return [f"{reasons_text}. For the missing angles, film from another place."]
+        if clauses := [f"the {subject} {reason}" for subject, reason in reasons.items() if reason]:
+            yield f"{'; '.join(clauses).capitalize()}. For all angles, film from another place."
 
 
 def _explain_invisibility(limb: Invisibility) -> str:
