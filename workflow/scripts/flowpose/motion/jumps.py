@@ -20,7 +20,10 @@ from flowpose.pose.ground import compute_centre_of_mass
 
 # These two are fitted to motion capture. At its fastest moments, the body is this far below the
 # height at which the toes leave the ground. Smoothing moves those moments this far toward the apex.
-_CONTACT_M, _SMOOTHING_S = 0.035, 0.01
+_CONTACT_M, _SMOOTHING_S = 0.06, 0.025
+# A fastest moment gives its time from the apex twice: by when it is, and by its speed. The speed
+# depends more on the flow and the smoothing, so it has only this weight.
+_SPEED_WEIGHT = 0.25
 # A shorter flight cannot be told from a bounce on the toes. Its height is below 3 cm.
 _MIN_FLIGHT_S = 0.15
 # But from this time on, it raises a doubt if the feet rise.
@@ -212,9 +215,10 @@ def _measure_flight(arc: Arc) -> Jump:
 
 def _time_half(half: Half, acceleration: float) -> float:
     """Return the time in s between the apex and the ground, for an acceleration in m/s²."""
-    # The fastest moment gives its time from the apex twice: by when it is, and by its speed.
-    duration = (half.duration + half.speed / acceleration) / 2
-    return max(duration + _SMOOTHING_S - _CONTACT_M / (acceleration * duration), 0)
+    duration = (1 - _SPEED_WEIGHT) * half.duration + _SPEED_WEIGHT * half.speed / acceleration
+    # In slow motion, all times are longer by this factor.
+    smoothing = _SMOOTHING_S * np.sqrt(g / acceleration)
+    return float(max(duration + smoothing - _CONTACT_M / (acceleration * duration), 0))
 
 
 def _changes_feet(arc: Arc) -> bool:
