@@ -39,7 +39,7 @@ def project(tmp_path_factory, downloads, shared_folder):
         shutil.copy(downloads(VIDEOS.format("MultiPerson", name)), project.folder)
     run = project.snakemake(*CONFIG, target="all")
     assert run.ok, run.text
-    assert "The view cam04 begins" in run.text
+    assert "The view cam04 begins" in (project.folder / RESULTS / "motion.md").read_text()
     return project
 
 

@@ -143,7 +143,7 @@ def measure_motion(clip: Clip, pose: Pose) -> Result:
 
     Examples:
         >>> angles = flowpose.measure_motion(clip, pose).angles
-        >>> bool(0 < angles["left knee flexion"].mean() < 90)
+        >>> bool(0 < angles["left shoulder elevation"].mean() < 90)
         True
     """
     return Result(pose, *compare_and_measure(clip, pose))
