@@ -123,7 +123,7 @@ def find_jumps(
         is_low = jump.height < _MAX_STEP_HEIGHT_M
         if jump.flight_time < _MIN_BOUNCE_S or (is_low and _changes_feet(arc)):
             continue
-        valleys = np.searchsorted(time, [arc.up.valley, arc.down.valley])
+        valleys = np.searchsorted(time, [arc.up.valley, arc.down.valley]).tolist()
         is_step = is_low and walking[np.searchsorted(time, arc.apex)]
         flies = _lifts_feet(arc) and not is_step
         if len(arc.whole_halves) < 2:
