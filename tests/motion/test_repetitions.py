@@ -341,7 +341,7 @@ def test_arms_that_keep_time_with_most_hops_but_miss_some_are_doubted():
     joints[..., 1] -= 0.15 * np.sin(np.pi * np.arange(len(joints)) / FPS)[:, None] ** 2
     motion = measure(joints)
     assert len(motion.repetitions) == 8
-    assert [d.reason for d in motion.doubts] == [
+    assert [d.reason for d in motion.doubts if d.count != "jumps"] == [
         "the repetitions do not have the period of the body"
     ]
 
@@ -369,7 +369,11 @@ def test_a_body_that_only_bobs_has_a_rhythm_that_is_not_counted():
     motion = measure(joints)
     assert [(other.part, round(other.period, 1)) for other in motion.uncounted] == [("body", 1.0)]
     assert "The motion from 0.0 to 7.0 s repeats every 1.00 s." in describe_motion(motion).summary
-    assert [doubt.reason for doubt in motion.doubts] == ["a rhythmic motion is not counted"]
+    reasons = {doubt.count: doubt.reason for doubt in motion.doubts}
+    assert reasons == {
+        "repetitions": "a rhythmic motion is not counted",
+        "jumps": "both feet seem to leave the ground",
+    }
 
 
 @pytest.mark.parametrize("hidden_s", [slice(0, 12), slice(8, 21)], ids=["before", "after"])
