@@ -26,7 +26,9 @@ CONFIG = {
 
 def introduction(**changes):
     """The text without its tags; what is wrong in it raises."""
-    text = Template(TEXT.read_text()).render(snakemake=SimpleNamespace(config=CONFIG | changes))
+    # These are the options of Snakemake.
+    template = Template(TEXT.read_text(), trim_blocks=True, lstrip_blocks=True)
+    text = template.render(snakemake=SimpleNamespace(config=CONFIG | changes))
     settings = {"halt_level": 2, "report_level": 2}
     return publish_parts(text, writer="pseudoxml", settings_overrides=settings)["whole"]
 
@@ -35,3 +37,7 @@ def test_names_that_end_in_an_underscore_are_not_links():
     # What a folder's name cannot have becomes one.
     text = introduction(dataset="my_", sequences={"clip _1_": {}, "läufer_": {}})
     assert "flowpose on my_" in text and "2 sequences: clip _1_, läufer_." in text
+
+
+def test_the_data_and_the_settings_are_items_of_a_list():
+    assert introduction().count("<list_item>") == 5
