@@ -67,7 +67,7 @@ def compute_totals(motion: Motion) -> dict[str, float]:
     if motion.jumps:
         # A slowed replay among other jumps would spoil the mean.
         timed = [jump for jump in motion.jumps if jump.doubt != WRONG_GRAVITY] or motion.jumps
-        totals["flight time (s)"] = np.mean([jump.flight_time for jump in timed])
+        totals["flight time (s)"] = float(np.mean([jump.flight_time for jump in timed]))
         totals["jump height (m)"] = tables["jumps"]["height (m)"].mean()
         totals["highest jump (m)"] = tables["jumps"]["height (m)"].max()
     if motion.repetitions:
