@@ -83,9 +83,9 @@ def test_a_body_that_flips_is_named():
 
 
 def test_angles_that_this_view_does_not_show_are_named(walk):
-    bends = {"right knee flexion": 1, "left knee flexion": 0.5, "left elbow flexion": 0.3}
+    flexions = {"right knee flexion": 1, "left knee flexion": 0.5, "left elbow flexion": 0.3}
     summary, details = describe_motion(
-        replace(walk, unknown_bends=bends | {"right elbow flexion": 0.1})
+        replace(walk, unknown_flexions=flexions | {"right elbow flexion": 0.1})
     )
     assert "does not show the bend of the knees and the left elbow," in summary[1]
     assert "right elbow flexion 10 %" in " ".join(details)

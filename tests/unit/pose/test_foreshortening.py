@@ -12,7 +12,7 @@ from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK
 from flowpose.geometry.vectors import normalize
 from flowpose.motion.measures import measure_motion
 from flowpose.pose.comparison import compare_poses
-from flowpose.pose.foreshortening import find_unknown_bends, straighten_limbs
+from flowpose.pose.foreshortening import find_unknown_flexions, straighten_limbs
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
 
@@ -75,29 +75,29 @@ def test_a_deep_bend_of_a_limb_that_is_held_out_keeps_its_peak(flexion):
     [(15, 0, False), (25, 0, True), (45, 0, True), (65, 0, False), (25, 75, False)],
 )
 def test_a_slight_bend_is_known_only_from_the_side(flexion, turn, is_unknown):
-    unknown = find_unknown_bends(make_person(flexion, turn=turn), TIME, ALL_SEEN)
+    unknown = find_unknown_flexions(make_person(flexion, turn=turn), TIME, ALL_SEEN)
     assert (unknown == is_unknown).all()
 
 
 def test_a_bend_of_62_degrees_needs_the_pictures_evidence_in_a_wide_stance():
     """The network bends such limbs so far. But it cannot make them shorter for a while."""
     held, once = (make_person(62 * share, abduction=45) for share in (1, ONCE.round()))
-    assert find_unknown_bends(held, TIME, ALL_SEEN).all()
-    assert not find_unknown_bends(once, TIME, ALL_SEEN).any()
+    assert find_unknown_flexions(held, TIME, ALL_SEEN).all()
+    assert not find_unknown_flexions(once, TIME, ALL_SEEN).any()
 
 
 def test_a_deep_squat_from_the_front_keeps_all_its_angles():
-    assert not find_unknown_bends(make_person(100 * ONCE), TIME, ALL_SEEN).any()
+    assert not find_unknown_flexions(make_person(100 * ONCE), TIME, ALL_SEEN).any()
 
 
 def test_a_shallow_squat_from_the_front_gets_no_range_that_is_too_small():
-    assert find_unknown_bends(make_person(45 * ONCE), TIME, ALL_SEEN).all()
+    assert find_unknown_flexions(make_person(45 * ONCE), TIME, ALL_SEEN).all()
 
 
 def test_a_guessed_bend_takes_away_nothing_that_is_seen():
     seen = ALL_SEEN.copy()
     seen[np.ix_(ONCE > 0, LIMBS[:, 2].ravel())] = False
-    assert not find_unknown_bends(make_person(45 * ONCE), TIME, seen).any()
+    assert not find_unknown_flexions(make_person(45 * ONCE), TIME, seen).any()
 
 
 def test_a_joint_that_was_never_detected_changes_only_its_own_limb():
@@ -112,7 +112,7 @@ def test_a_joint_that_was_never_detected_changes_only_its_own_limb():
 def test_curls_keep_their_angles_without_the_hips():
     joints, seen = make_person(100 * ONCE), ALL_SEEN.copy()
     joints[:, LIMBS[0]], seen[:, LIMBS[0]] = np.nan, False
-    assert not find_unknown_bends(joints, TIME, seen).any()
+    assert not find_unknown_flexions(joints, TIME, seen).any()
 
 
 def test_the_straightening_begins_gradually():
@@ -148,8 +148,8 @@ def test_the_motion_says_which_angles_this_view_does_not_show():
     """Without the check, this doll's straight knee would have 60 degrees."""
     pose, _ = refine_doll("warrior", holds=True)
     motion = measure_motion(pose)
-    assert motion.unknown_bends == {"right knee flexion": 1}
+    assert motion.unknown_flexions == {"right knee flexion": 1}
     assert np.isnan(motion.angles["right knee flexion"]).all()
     assert np.isfinite(motion.angles["right hip flexion"]).all()
     # The depth of another tool or of a second camera is not doubted.
-    assert measure_motion(replace(pose, is_lifted=False)).unknown_bends == {}
+    assert measure_motion(replace(pose, is_lifted=False)).unknown_flexions == {}

@@ -43,9 +43,9 @@ def list_details(motion: Motion) -> list[str]:
         sentences += _describe_symmetry(motion)
     if any(walk.ground_moves for walk in motion.walks):
         sentences.append("The ground or the camera moves, so the speed is measured at the feet.")
-    if motion.unknown_bends:
+    if motion.unknown_flexions:
         parts = ", ".join(
-            f"{name} {100 * part:.0f} %" for name, part in motion.unknown_bends.items()
+            f"{name} {100 * part:.0f} %" for name, part in motion.unknown_flexions.items()
         )
         sentences.append(
             f"Frames left out, as a slight bend toward the camera is not seen: {parts}."

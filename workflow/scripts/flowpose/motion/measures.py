@@ -101,7 +101,7 @@ class Motion:
         warnings: Why these may not fit, in sentences.
         slowdown: How many times the video seems to be slowed. It is 1 if nothing shows that.
         fps: The frame rate of the video in Hz.
-        unknown_bends: For each angle of a knee or an elbow, the fraction of the frames in which it
+        unknown_flexions: For each knee and elbow, the fraction of the frames in which its angle
             is left out because this view does not show the bend. Angles without any are not listed.
     """
 
@@ -121,7 +121,7 @@ class Motion:
     camera_tilt: float = 0.0
     slowdown: int = 1
     fps: float = np.nan
-    unknown_bends: dict[str, float] = field(default_factory=dict)
+    unknown_flexions: dict[str, float] = field(default_factory=dict)
 
     @property
     def repetitions(self) -> list[Repetition]:
@@ -184,7 +184,7 @@ def measure_motion(pose: PoseComparison) -> Motion:
         slowdown=slowdown,
         fps=pose.header.video.fps,
         camera_tilt=float(np.degrees(np.arccos(np.clip(-pose.up[1], -1, 1)))),
-        unknown_bends=_measure_unknown_bends(pose),
+        unknown_flexions=_measure_unknown_flexions(pose),
     )
 
 
@@ -317,9 +317,9 @@ def _find_usable_joints(pose: PoseComparison, joints: Points3D, walks: list[Walk
     return usable
 
 
-def _measure_unknown_bends(pose: PoseComparison) -> dict[str, float]:
+def _measure_unknown_flexions(pose: PoseComparison) -> dict[str, float]:
     """Measure how often each angle is left out because this view does not show its bend."""
-    fractions = pose.unknown_bends.mean(0)
+    fractions = pose.unknown_flexions.mean(0)
     return {
         name: fraction
         for name, (_, joint) in _REPORTED_ANGLES.items()

@@ -157,13 +157,13 @@ def _list_caveats(motion: Motion, totals: _Totals) -> Iterator[str]:
             "Select it with frames.start and frames.end."
         )
     yield from _list_caveats_of_lengths(motion, totals)
-    bends = [
-        name for name, part in motion.unknown_bends.items() if part >= _OFTEN_INVISIBLE_FRACTION
+    flexions = [
+        name for name, part in motion.unknown_flexions.items() if part >= _OFTEN_INVISIBLE_FRACTION
     ]
-    if bends:
+    if flexions:
         yield (
-            f"This view does not show the bend of {_name_joints(bends)}, so angles are left out. "
-            "Film from the side."
+            f"This view does not show the bend of {_name_joints(flexions)}, "
+            "so angles are left out. Film from the side."
         )
     yield from _describe_visibility(motion)
 

@@ -22,7 +22,7 @@ from flowpose.geometry.frames import FramesHeader, is_in_image
 from flowpose.geometry.joint_angles import ANGLES, joint_angles, unwrap_degrees
 from flowpose.geometry.skeletons import HIPS, LIMBS, METRO_14, WITH_FEET, Skeleton
 from flowpose.geometry.vectors import mask_points, transform_points
-from flowpose.pose.foreshortening import find_unknown_bends
+from flowpose.pose.foreshortening import find_unknown_flexions
 from flowpose.pose.ground import add_world_frame
 from flowpose.pose.visibility import find_visible_joints
 from flowpose.types.camera import CameraEstimate
@@ -135,12 +135,12 @@ class PoseComparison:
         return find_visible_joints(joints, time, observable, self.confidence, self.residual)
 
     @cached_property
-    def unknown_bends(self) -> JointMask:
+    def unknown_flexions(self) -> JointMask:
         """The mask of the visible knees and elbows whose flexion this view does not show."""
         unknown = np.zeros_like(self.visible)
         if self.is_lifted:
             joints, time = self._joints_from_camera, self.header.time
-            unknown[:, LIMBS[:, 1]] = find_unknown_bends(joints, time, self.visible)
+            unknown[:, LIMBS[:, 1]] = find_unknown_flexions(joints, time, self.visible)
         return unknown
 
     @property
@@ -168,7 +168,7 @@ class PoseComparison:
 
         Returns:
             The result of `joint_angles` in degrees, unwrapped over time. The other angles are NaN,
-            and so is the flexion of the `unknown_bends`.
+            and so is the flexion of the `unknown_flexions`.
         """
         # The arms need only the rough direction of the trunk, for which inferred hips will do.
         usable = self.visible.copy()
@@ -181,7 +181,7 @@ class PoseComparison:
             joints = mask_points(pose.joints_3d[block], usable[block])
             for name, values in joint_angles(joints, self.up).items():
                 angles[name][block] = np.where(valid[block], values, np.nan)
-        angles["flexion"][self.unknown_bends] = np.nan
+        angles["flexion"][self.unknown_flexions] = np.nan
         for values in angles.values():
             for joint in np.flatnonzero(np.isfinite(values).any(0)):
                 values[:, joint] = unwrap_degrees(values[:, joint])

@@ -96,7 +96,7 @@ def straighten_limbs(joints: Points3D, time: Times, seen: JointMask) -> Points3D
     return straightened
 
 
-def find_unknown_bends(joints: Points3D, time: Times, seen: JointMask) -> _LimbMask:
+def find_unknown_flexions(joints: Points3D, time: Times, seen: JointMask) -> _LimbMask:
     """Find the knees and elbows that are bent in a lifted pose, but might as well be straight.
 
     Args:
