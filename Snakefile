@@ -13,14 +13,14 @@ sys.path.insert(0, str(HOME / "workflow" / "scripts"))
 # Searching Snakemake's own modules for garbage would take a tenth of the planning.
 gc.freeze()
 
-from planning.configuration import locate_demo_files
+from planning.configuration import Config, locate_demo_files
+from planning.dataset import Dataset
 from planning.given_files import exit_on_input_error
 from planning.networks import check_networks
 from planning.options import deploys_software, has_default_storage
-from planning.views.dataset import Dataset
 
 # A config without videos of its own changes the demo.
-if not Dataset.config_class.names_videos(config):
+if not Config.names_videos(config):
     DEMO = Path("config/config.yaml")
 
     configfile: str(DEMO if DEMO.exists() else HOME / DEMO)
@@ -48,7 +48,6 @@ include: "workflow/rules/method.smk"
 include: "workflow/rules/tables.smk"
 include: "workflow/rules/figures.smk"
 include: "workflow/rules/motion.smk"
-include: "workflow/rules/views.smk"
 include: "workflow/rules/exports.smk"
 
 

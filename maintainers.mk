@@ -6,8 +6,8 @@ PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadsco
 RENDER := PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python
 
 .PHONY: test test-shapes test-slow test-histories test-slurm test-browser test-pythons test-conda unit golden faults
-.PHONY: lint lint-python lint-workflow bench scenes takes docs api-docs lock
-.PHONY: results-demo results-paper results-clips results-scenes results-views results-limbs results-jumps
+.PHONY: lint lint-python lint-workflow bench scenes docs api-docs lock
+.PHONY: results-demo results-paper results-clips results-scenes results-limbs results-jumps
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
@@ -44,8 +44,8 @@ test-conda: .venv/dev
 
 # The tests of the library alone, without runs of the workflow.
 unit: .venv/dev
-	$(BIN)/python -m pytest $(PARALLEL) -m "not slow" tests/unit tests/motion tests/views \
-	  --ignore tests/motion/test_motion_run.py --ignore tests/views/test_views_run.py
+	$(BIN)/python -m pytest $(PARALLEL) -m "not slow" tests/unit tests/motion \
+	  --ignore tests/motion/test_motion_run.py
 
 lint: lint-python lint-workflow api-docs
 
@@ -85,10 +85,6 @@ endif
 scenes: .venv/scenes/installed
 	$(RENDER) benchmarks/scenes/render.py
 
-# Render motions that three cameras film to data/takes.
-takes: .venv/scenes/installed
-	$(RENDER) benchmarks/scenes/render_takes.py
-
 # Write what follows from the code: the schema, the tables of keys, formats and metrics, and the pictures of the rules.
 docs: .venv/workflow
 	PYTHONPATH=workflow/scripts $(BIN)/python docs/generate.py
@@ -112,11 +108,6 @@ results-scenes: data/scenes
 	  --config dataset=scenes-crops "flow={model: dis, crop_model: raft_large}"
 	$(WRITE_TABLES) scenes
 
-results-views: data/takes
-	$(SNAKEMAKE) --configfile config/demo_views.yaml
-	PYTHONPATH=workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python benchmarks/check_views.py
-	$(WRITE_TABLES) views
-
 # MOCAP is a folder of motion capture like resources/mocap/feet, which is only a sample.
 NEEDS_MOCAP = $(if $(MOCAP),,$(error name the motion capture: make $@ MOCAP=<folder>))
 
@@ -125,9 +116,6 @@ results-limbs: .venv/dev
 
 results-jumps: .venv/dev
 	$(NEEDS_MOCAP)OMP_NUM_THREADS=1 $(BIN)/python benchmarks/check_jumps.py $(MOCAP) --write
-
-data/takes:
-	$(MAKE) takes
 
 data/scenes:
 	$(MAKE) scenes

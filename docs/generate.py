@@ -24,7 +24,7 @@ from flowpose.pipeline import make_plan
 from flowpose.settings import Settings, VideoSettings
 from flowpose.settings.merging import flatten
 from flowpose.settings.presets import choose_defaults
-from planning.views.configuration import Config, SequenceEntry
+from planning.configuration import Config, SequenceEntry
 
 # The picture of each mode.
 PICTURES = {"ours": ROOT / "docs/rules.dot", "paper": ROOT / "docs/rules_paper.dot"}

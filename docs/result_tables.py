@@ -1,6 +1,6 @@
 """Write the results of an experiment into the documents: `make results-demo`, and so on.
 
-python docs/result_tables.py demo|paper|clips|scenes|views
+python docs/result_tables.py demo|paper|clips|scenes
 """
 
 import sys
@@ -100,35 +100,6 @@ def describe_clips() -> Iterator[Part]:
     yield "docs/motion.md", "ranges", tabulate_ranges(angles)
 
 
-def describe_views() -> Iterator[Part]:
-    """Several views, in the demo and in the rendered takes."""
-    names = ("mpjpe_mm", "pa_mpjpe_mm", "path_mm", "accel_m_s2", "flexion_deg")
-    demo = read_table("demo-views").xs(1, level="cycle").drop("mean")
-    yield "docs/views.md", "demo", tabulate_metrics(dict(demo.iterrows()), names)
-
-    takes = pd.read_csv(ROOT / "results/views/takes.csv")
-    means = takes.groupby("method", sort=False)[list(names)].mean()
-    yield "docs/views.md", "poses", tabulate_metrics(dict(means.iterrows()), names)
-
-    errors = takes.pivot(index=["take", "pair"], columns="method", values="pa_mpjpe_mm")
-    pairs = takes[takes["method"] == "two views"].set_index(["take", "pair"]).join(errors)
-    heading = ["take", "PA-MPJPE, one view (mm)", "two views (mm)", "rotation error (degrees)"]
-    heading += ["offset error (frames)", "pairs that needed `offset`"]
-    columns = ["one view", "two views", "rotation_deg", "offset_frames"]
-    rows = (
-        [
-            take,
-            *(
-                ", ".join(f"{x:.{n}f}" for x in rows[name])
-                for name, n in zip(columns, (0, 0, 1, 1), strict=True)
-            ),
-            str(rows["asked"].sum()),
-        ]
-        for take, rows in pairs.groupby("take")
-    )
-    yield "docs/views.md", "pairs", make_table(heading, rows)
-
-
 def read_angles(clip: str) -> list[dict[str, np.ndarray]]:
     """Compute the true, the estimated and the refined joint angles of a clip, in degrees."""
     folder = ROOT / "results/evidence" / clip / "cache"
@@ -170,7 +141,6 @@ EXPERIMENTS = {
     "paper": describe_paper,
     "clips": describe_clips,
     "scenes": describe_scenes,
-    "views": describe_views,
 }
 
 

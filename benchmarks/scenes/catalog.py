@@ -39,28 +39,3 @@ SCENES = (
     Scene("jacks", WOMAN, Outfit("stripes", "plain"), 10, 7.5, 2.6, 0.4, 0, fps=15),
     Scene("turn", HEAVY_MAN, Outfit("plain", "checks"), 140, 6.0, 2.0, 0.0, 4, fps=10),
 )
-
-
-@dataclass(frozen=True)
-class Take:
-    """One motion that three cameras film. It has this name in resources/mocap/takes.npz, too."""
-
-    name: str
-    phenotype: dict[str, float]
-    outfit: Outfit
-
-
-TAKES = (
-    Take("walk", MAN, Outfit("checks", "plain", long_sleeves=True)),
-    Take("squat", WOMAN, Outfit("plain", "plain", shorts=True)),
-    Take("box", THIN_MAN, Outfit("print", "plain", shorts=True)),
-    Take("dance", WOMAN, Outfit("stripes", "plain")),
-    Take("lift", HEAVY_WOMAN, Outfit("plain", "plain")),
-    Take("jacks", HEAVY_MAN, Outfit("stripes", "plain")),
-    Take("stroll", WOMAN, Outfit("print", "plain")),
-    Take("lunge", MAN, Outfit("plain", "plain", shorts=True)),
-    Take("kick", THIN_MAN, Outfit("checks", "plain")),
-    Take("sit", HEAVY_MAN, Outfit("plain", "plain", long_sleeves=True)),
-    Take("hop", MAN, Outfit("stripes", "plain", shorts=True)),
-    Take("chores", HEAVY_WOMAN, Outfit("checks", "plain")),
-)

@@ -1,26 +1,30 @@
 """Render the scenes with their ground truth. See README.md in this folder."""
 
+import argparse
+import zlib
+from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
 import cv2
 import numpy as np
 from catalog import SCENES, Scene
+from clothing import Appearance
 from ground_truth import compute_ground_truth
-from jaxtyping import UInt8
-from rasterizer import Camera
-from rendering import (
-    LOOK_AT_HEIGHT_M,
-    Person,
-    interpolate_motion,
-    main,
-    make_rng,
-    to_frame,
-    write_joints,
-)
+from jaxtyping import Float, Int, UInt8
+from rasterizer import Camera, rasterize
 from room import draw_room, make_room_texture
+from scipy.interpolate import CubicSpline
 from scipy.spatial.transform import Rotation
-from skinning import pose_body
+from skinning import MOCAP_JOINTS, compute_normals, load_body, measure_leg_ratio, pose_body
 
+MOCAP_FILE = Path(__file__).parents[2] / "resources" / "mocap" / "scenes.npz"
+MOCAP_HZ = 30
+# The motion capture has this many frames before and after a video, for the exposure and the spline.
+MOCAP_MARGIN_FRAMES = 3
+NOISE_GREY_LEVELS = 1.5
+AMBIENT_LIGHT = 0.55
+DIFFUSE_LIGHT = 0.55
+LOOK_AT_HEIGHT_M = 0.95
 FRAME_COUNT = 12
 SIZE_PX = (512, 384)
 FOCAL_PX = 560.0
@@ -28,14 +32,51 @@ EXPOSURE_S = 1 / 60
 SUBFRAME_COUNT = 13
 
 
+class Person:
+    """A dressed body, and its motion capture in m, scaled to the length of its legs."""
+
+    def __init__(self, scene: Scene, rng: np.random.Generator) -> None:
+        self.appearance = Appearance(load_body(scene.phenotype), scene.outfit, rng)
+        self.body = self.appearance.dress()
+        mocap = np.load(MOCAP_FILE)[scene.name] / 1000
+        self.mocap = mocap * measure_leg_ratio(self.body, mocap[0])
+
+    def draw(
+        self,
+        vertices: Float[np.ndarray, "V 3"],
+        camera: Camera,
+        pixels: Float[np.ndarray, "N 2"],
+        light: Float[np.ndarray, "3"],
+    ) -> tuple[Int[np.ndarray, "M"], Float[np.ndarray, "M 3"]]:
+        """Return the indices of the pixels that the posed body covers, and their RGB from 0 to 1.
+
+        The vertices are in the world, m. `light` points toward the lamp.
+        """
+        fragments = rasterize(vertices, self.body.faces, camera, pixels)
+        normals = fragments.interpolate(compute_normals(vertices, self.body.faces))
+        shading = AMBIENT_LIGHT + DIFFUSE_LIGHT * np.maximum(normals @ light, -0.2)
+        albedo = self.appearance.paint(fragments.interpolate(self.appearance.attributes))
+        return fragments.index, albedo * shading[:, None]
+
+    def compute_joints(self, mocap: Float[np.ndarray, "T 18 3"]) -> Float[np.ndarray, "T 14 3"]:
+        """Pose the body like motion capture, and return its METRO_14 joints, m."""
+        body = self.body
+        heads = np.array([pose_body(body, pose)[1] for pose in mocap])
+        limbs = heads[:, [body.find_bone(joint) for joint in MOCAP_JOINTS[:12]]]
+        neck = limbs[:, 8:10].mean(1, keepdims=True)
+        # The head's bone starts between the ears, where flowpose has its joint.
+        return np.concatenate([limbs, neck, heads[:, [body.bone_names.index("head")]]], 1)
+
+
 class Shot:
     """A scene as a function of time, in s from the middle of the video."""
 
     def __init__(self, scene: Scene) -> None:
         self.scene = scene
-        self.rng = make_rng(scene.name)
+        # Seeded by the name, so that a new scene does not change the others.
+        self.rng = np.random.default_rng(zlib.crc32(scene.name.encode()))
         self.times = (np.arange(FRAME_COUNT) - (FRAME_COUNT - 1) / 2) / scene.fps
-        self.person = Person(scene, "scenes.npz", self.rng)
+        self.person = Person(scene, self.rng)
         self.room_texture = make_room_texture(self.rng)
         light = np.array([self.rng.uniform(-1, 1), 1, 1])
         self.light = light / np.linalg.norm(light)
@@ -46,7 +87,8 @@ class Shot:
         yaw = np.arctan2(left[2], left[0]) + np.radians(scene.azimuth_deg)
         mocap = mocap - middle[2:4].mean(0) * [1, 0, 1]
         mocap = mocap @ Rotation.from_euler("y", yaw).as_matrix().T
-        self.motion = interpolate_motion(mocap, self.times[0])
+        mocap_times = self.times[0] + (np.arange(len(mocap)) - MOCAP_MARGIN_FRAMES) / MOCAP_HZ
+        self.motion = CubicSpline(mocap_times, mocap)
 
     def move_camera(self, time: float) -> Camera:
         """Return the camera at a time in s."""
@@ -64,7 +106,8 @@ class Shot:
         steps = np.arange(SUBFRAME_COUNT)[:, None] * [1, 3, 9]
         samples = (steps % SUBFRAME_COUNT + 0.5) / SUBFRAME_COUNT - 0.5
         image = sum(self._draw(time + EXPOSURE_S * at[0], at[1:]) for at in samples) / len(samples)
-        return to_frame(image, self.rng.standard_normal(image.shape), SIZE_PX)
+        image = 255 * image + NOISE_GREY_LEVELS * self.rng.standard_normal(image.shape)
+        return image.clip(0, 255).round().astype(np.uint8).reshape(*SIZE_PX[::-1], 3)
 
     def _draw(self, time: float, offset_px: np.ndarray) -> np.ndarray:
         camera = self.move_camera(time)
@@ -74,6 +117,27 @@ class Shot:
         image = draw_room(self.room_texture, camera, pixels)
         image[covered] = colours
         return image
+
+
+def write_joints(path: Path, joints: Float[np.ndarray, "T 14 3"], cameras: list[Camera]) -> None:
+    """Write true joints to an npz file in the format `multiview` (resources/demo/README.md).
+
+    The joints are in the world, m, and each frame has its own camera. The format has fixed
+    cameras, so the joints are stored in camera coordinates.
+    """
+    local = [camera.transform(pose) for camera, pose in zip(cameras, joints, strict=True)]
+    (x, y), focal = cameras[0].principal_point, cameras[0].focal_px
+    np.savez(
+        path,
+        cameras=["camera"],
+        joints_world_mm=1000 * np.array(local),
+        K=[[[focal, 0, x], [0, focal, y], [0, 0, 1]]],
+        R=[np.eye(3)],
+        t_mm=np.zeros((1, 3)),
+        distortion=np.zeros((1, 4)),
+        video_to_calibration_scale=np.ones(1),
+        video_to_calibration_offset_px=np.zeros((1, 2)),
+    )
 
 
 def write_scene(scene: Scene, folder: Path) -> None:
@@ -101,5 +165,21 @@ def write_scene(scene: Scene, folder: Path) -> None:
     write_joints(folder / "joints.npz", shot.person.compute_joints(mocap), cameras)
 
 
+def main() -> None:
+    """Render the scenes that the command line names, one per core."""
+    names = [scene.name for scene in SCENES]
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("output", nargs="?", type=Path, default=Path("data/scenes"))
+    parser.add_argument("--only", nargs="+", choices=names, default=names, help="render only these")
+    arguments = parser.parse_args()
+    scenes = [scene for scene in SCENES if scene.name in arguments.only]
+    folders = [arguments.output / scene.name for scene in scenes]
+    with ProcessPoolExecutor() as pool:
+        # anny writes its cache on first use. Only one process should do that.
+        pool.submit(load_body, scenes[0].phenotype).result()
+        for folder, _ in zip(folders, pool.map(write_scene, scenes, folders), strict=True):
+            print(folder, flush=True)
+
+
 if __name__ == "__main__":
-    main(__doc__, SCENES, write_scene, Path("data/scenes"))
+    main()

@@ -85,5 +85,5 @@ def draw_results(folder, files):
     pose = read_pose_comparison(files["poses"][0], files["poses"][-1])
     page, overlay = folder / "page.html", folder / "overlay.mp4"
     options = {"title": TITLE, "further_targets": {}, "evaluation": read_evaluation(**files)}
-    draw_page(page, overlay, pose, measure_motion(pose), [video], **options)
+    draw_page(page, overlay, pose, measure_motion(pose), video, **options)
     return page

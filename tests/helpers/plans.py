@@ -2,10 +2,10 @@
 
 from collections.abc import Iterable
 
+from planning.dataset import Dataset
 from planning.given_files import check_same_video, recall_files
 from planning.graph import Graph
 from planning.job import Job
-from planning.views.dataset import Dataset
 
 
 def make_graph(config: dict) -> Graph:

@@ -166,7 +166,7 @@ def write_results(folder, pose, video):
     write_motion(folder / "motion.csv", folder / "motion.md", motion, "a")
     write_motion_overview(folder / "all.csv", folder / "all.md", {"a": folder / "motion.csv"}, "a")
     paths = folder / "page.html", folder / "overlay.mp4"
-    page.draw_page(*paths, pose, motion, [VideoSource(video)], title="a", further_targets={})
+    page.draw_page(*paths, pose, motion, VideoSource(video), title="a", further_targets={})
     assert not re.search(r"\b(nan|inf)\b", (folder / "motion.md").read_text())
     assert len(" ".join(describe_motion(motion).summary).split()) <= 80
 

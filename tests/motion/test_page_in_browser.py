@@ -126,8 +126,8 @@ def test_the_page_of_the_motion_has_video_and_curves_at_the_same_time(
 ):
     """Also on a phone, and in slow motion. The first squat is deepest after 1 s."""
     pose, overlay, path = filmed(*squats(2, fps)), tmp_path / "overlay.mp4", tmp_path / "page.html"
-    videos = [VideoSource(black_video(tmp_path, pose))]
-    draw_page(path, overlay, pose, measure_motion(pose), videos, title="<b>", further_targets={})
+    video = VideoSource(black_video(tmp_path, pose))
+    draw_page(path, overlay, pose, measure_motion(pose), video, title="<b>", further_targets={})
     overlay.unlink()
     page, errors = browser.new_page(viewport={"width": width, "height": 800}, offline=True), []
     page.on("pageerror", lambda error: errors.append(error))

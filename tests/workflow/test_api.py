@@ -1,7 +1,6 @@
 """The public API: its examples on the demo's clip, and its agreement with the workflow."""
 
 import doctest
-import os
 import subprocess
 import sys
 from importlib import import_module
@@ -42,28 +41,15 @@ def demo(tmp_path_factory, downloads, shared_folder):
         clip = flowpose.estimate_pose(video, frames=FRAMES)
         flows = flowpose.estimate_flow(clip)
         names = {"flowpose": flowpose, "video": video, "weights": folder / "raft.pth"}
-        names["other_video"] = downloads(CLIP.replace("cam01", "cam04"))
         yield names | {"clip": clip, "flows": flows, "pose": flowpose.refine_pose(clip, flows)}
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["api.clip", "api.steps", "motion.api", "views.api"])
+@pytest.mark.parametrize("name", ["api.clip", "api.steps", "motion.api"])
 def test_the_examples_run(demo, name):
     module = import_module(f"flowpose.{name}")
     result = doctest.testmod(module, extraglobs=demo, optionflags=doctest.ELLIPSIS)
     assert result.attempted and not result.failed
-
-
-@pytest.mark.parametrize(
-    ("videos", "message"),
-    [
-        ("a.mp4", "expected a list of two or more"),
-        ([__file__, "b.mp4"], "b.mp4: no such file"),
-    ],
-)
-def test_process_views_checks_all_videos_first(videos, message):
-    with pytest.raises(flowpose.InputError, match=message):
-        flowpose.process_views(videos)
 
 
 def assert_same(result, folder: Path, cycle: int) -> None:
@@ -154,23 +140,6 @@ def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
     assert len(pd.read_csv("my.csv")) >= len(result.time)
     with pytest.raises(flowpose.InputError, match=r"pose.xlsx: unknown format .*\.trc"):
         result.save("pose.xlsx")
-    with pytest.raises(flowpose.InputError, match="only the result of process_views has a calib"):
-        result.save("calibration.toml")
-
-
-@pytest.mark.slow
-def test_the_steps_work_without_the_applications(demo):
-    code = f"""
-import sys
-# An import of a module that is None fails.
-sys.modules |= dict.fromkeys(["flowpose.motion", "flowpose.views"])
-from flowpose import adapt_flow, estimate_flow, estimate_pose, finetune, refine_pose
-clip = estimate_pose({str(demo["video"])!r}, frames={FRAMES})
-flows = estimate_flow(clip)
-assert len(adapt_flow(clip, flows, refine_pose(clip, flows))) == 4
-"""
-    environment = os.environ | {"PYTHONPATH": str(ROOT / "workflow" / "scripts")}
-    subprocess.run([sys.executable, "-c", code], env=environment, check=True)
 
 
 @pytest.mark.parametrize(

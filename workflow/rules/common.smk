@@ -68,7 +68,7 @@ def list_targets():
     """The files of a run without a target."""
     names = [
         f"{variant}/{name}".lstrip("/")
-        for name in dataset.reported
+        for name in dataset.sequences
         for variant in dataset.methods
     ]
     targets = []
@@ -190,7 +190,7 @@ def threads_of_video(wildcards):
 
 def in_order(wildcards):
     """A priority below 1. If files are deleted after their use, it finishes one sequence at a time."""
-    if all(config["keep"].values()) or not dataset.entry(Path(wildcards.sequence).name):
+    name = Path(wildcards.sequence).name
+    if all(config["keep"].values()) or name not in RANKS:
         return 0
-    first_view = dataset.sequence(wildcards.sequence).recordings[0]
-    return 1 - (RANKS[first_view.name] + 1) / len(RANKS)
+    return 1 - (RANKS[name] + 1) / len(RANKS)

@@ -34,7 +34,7 @@ rule draw_figures:
         "../scripts/draw_figures.py"
 
 
-if len(dataset.methods) > 1 and dataset.reported:
+if len(dataset.methods) > 1 and dataset.sequences:
     EXPORTS["figure.png"].append(f"{TABLES}/figure.png")
 
     rule draw_methods:

@@ -4,7 +4,7 @@ from flowpose.motion.announcement import announce_motion
 from planning.motion_jobs import list_joined
 from planning.sequence_jobs import WRITERS
 
-ONLY_SEQUENCE = dataset.reported if len(dataset.reported) == 1 else []
+ONLY_SEQUENCE = list(dataset.sequences) if len(dataset.sequences) == 1 else []
 ANNOUNCEMENTS.append(lambda: announce_motion(Path(TABLES, *ONLY_SEQUENCE), STARTED))
 
 PAGE = report(

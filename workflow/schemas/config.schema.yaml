@@ -833,11 +833,6 @@ $defs:
         description: '`true` leaves out three recordings of S9 whose labels are shifted'
         title: Without Shifted
         type: boolean
-      as_views:
-        default: false
-        description: '`true` uses the cameras as [views](../docs/views.md#human36m) of one sequence'
-        title: As Views
-        type: boolean
     title: Human36m
     type: object
   Keep:
@@ -996,7 +991,7 @@ $defs:
     type: object
   SequenceEntry:
     additionalProperties: false
-    description: A video or several views, with their ground truth and their own settings.
+    description: A video with its ground truth. The settings that it has replace those of the config.
     properties:
       fps:
         anyOf:
@@ -1080,13 +1075,10 @@ $defs:
       estimates:
         $ref: '#/$defs/EstimateSettings'
       video:
-        anyOf:
-        - pattern: ^[^{}]+$
-          type: string
-        - type: 'null'
-        default: null
         description: a video, or a folder of numbered images
+        pattern: ^[^{}]+$
         title: Video
+        type: string
       truth:
         anyOf:
         - additionalProperties: false
@@ -1269,39 +1261,8 @@ $defs:
         default: null
         description: label for the table
         title: Action
-      offset:
-        anyOf:
-        - type: number
-        - items:
-            anyOf:
-            - type: number
-            - type: 'null'
-          type: array
-        - type: 'null'
-        default: null
-        description: 'with `views`: the time in the first video at which the second one begins, in seconds.
-          It must be accurate to within 0.2 s. For more views, a list. `null` estimates it'
-        title: Offset
-      calibration:
-        anyOf:
-        - pattern: ^[^{}]+$
-          type: string
-        - type: 'null'
-        default: null
-        description: 'with `views`: a Pose2Sim or Anipose `.toml` file. `null` estimates the cameras'
-        title: Calibration
-      views:
-        anyOf:
-        - items:
-            pattern: ^[^{}]+$
-            type: string
-          minItems: 2
-          type: array
-        - type: 'null'
-        default: null
-        description: 'instead of `video`, [several views](../docs/views.md) of one person: videos, or
-          the names of other sequences'
-        title: Views
+    required:
+    - video
     title: SequenceEntry
     type: object
   ThreeDpw:
@@ -1455,7 +1416,7 @@ properties:
   preset:
     default: none
     description: '`video` gives [the defaults for own videos](#the-preset-for-own-videos). It is the default
-      with `video`, `videos` or `views`, without `dataset`, and in Python'
+      with `video` or `videos`, without `dataset`, and in Python'
     enum:
     - video
     - none
@@ -1632,37 +1593,5 @@ properties:
     - $ref: '#/$defs/ThreeDpw'
     - type: 'null'
     default: null
-  offset:
-    anyOf:
-    - type: number
-    - items:
-        anyOf:
-        - type: number
-        - type: 'null'
-      type: array
-    - type: 'null'
-    default: null
-    description: 'with `views`: the time in the first video at which the second one begins, in seconds.
-      It must be accurate to within 0.2 s. For more views, a list. `null` estimates it'
-    title: Offset
-  calibration:
-    anyOf:
-    - pattern: ^[^{}]+$
-      type: string
-    - type: 'null'
-    default: null
-    description: 'with `views`: a Pose2Sim or Anipose `.toml` file. `null` estimates the cameras'
-    title: Calibration
-  views:
-    anyOf:
-    - items:
-        pattern: ^[^{}]+$
-        type: string
-      minItems: 2
-      type: array
-    - type: 'null'
-    default: null
-    description: videos of one person from [several static cameras](../docs/views.md)
-    title: Views
 title: Config
 type: object

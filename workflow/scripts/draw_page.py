@@ -15,15 +15,14 @@ with job(snakemake):
         evaluation = read_evaluation(
             poses, inputs.truth, inputs.pose_scores, inputs.flow_scores, inputs.flows
         )
-    videos = [
-        VideoSource(path, snakemake.threads, fps, progress(snakemake, "frame"))
-        for path, fps in zip(inputs.videos, options["fps"], strict=True)
-    ]
+    video = VideoSource(
+        inputs.video, snakemake.threads, options["fps"], progress(snakemake, "frame")
+    )
     draw_page(
         *snakemake.output,
         pose,
         measure_motion(pose),
-        videos,
+        video,
         title=snakemake.wildcards.sequence,
         further_targets=options["further_targets"],
         evaluation=evaluation,

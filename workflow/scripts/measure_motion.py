@@ -18,9 +18,8 @@ with job(snakemake):
     motion = measure_motion(pose)
     write_motion(output.csv, output.md, motion, title)
     if output.page:
-        videos = [
-            VideoSource(path, snakemake.threads, fps, progress(snakemake, "frame"))
-            for path, fps in zip(inputs.videos, options["fps"], strict=True)
-        ]
+        video = VideoSource(
+            inputs.video, snakemake.threads, options["fps"], progress(snakemake, "frame")
+        )
         further = options["further_targets"]
-        draw_page(*output.page, pose, motion, videos, title=title, further_targets=further)
+        draw_page(*output.page, pose, motion, video, title=title, further_targets=further)

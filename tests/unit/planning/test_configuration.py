@@ -1,7 +1,6 @@
 """The keys that only the workflow has. tests/unit/test_settings.py tests those of the method."""
 
 import copy
-from importlib import import_module
 from pathlib import Path
 
 import jsonschema
@@ -52,8 +51,7 @@ def test_configs_of_this_repository_fit_the_model_and_its_schema(name, tmp_path,
     # The sequences of 3DPW are listed from its labels.
     monkeypatch.chdir(tmp_path)
     mini_3dpw.write_pickle(tmp_path / "data/3dpw/sequenceFiles/test/walk.pkl", {})
-    # Some of them have several views.
-    assert import_module("planning.views.dataset").Dataset(load(name)).variants
+    assert Dataset(load(name)).variants
     schema = yaml.safe_load((ROOT / "workflow/schemas/config.schema.yaml").read_text())
     jsonschema.validate(load(name), schema)
     with pytest.raises(jsonschema.ValidationError):

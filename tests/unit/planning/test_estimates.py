@@ -188,4 +188,4 @@ def test_other_weights_are_another_network():
 def test_a_sequence_that_one_row_lacks_is_left_out_of_all():
     touch("mine/a.npz")
     dataset = Dataset(VIDEOS | {"allow_missing": True, "ablation": {"a": {"estimates": MINE}}})
-    assert dataset.reported == ["a"] and "mine/b.npz" in dataset.missing["b"]
+    assert list(dataset.sequences) == ["a"] and "mine/b.npz" in dataset.missing["b"]

@@ -16,10 +16,9 @@ from test_settings import nested
 from flowpose.errors import InputError
 from flowpose.settings import merge
 from planning import threedpw
-from planning.configuration import Variant
+from planning.configuration import Config, SequenceEntry, Variant
+from planning.dataset import Dataset
 from planning.graph import Graph
-from planning.views.configuration import Config, SequenceEntry
-from planning.views.dataset import Dataset
 
 GIVEN = {"format": "npz", "file": "walk.npz"}
 CAMERAS = ["60457274", "54138969"]
@@ -30,13 +29,10 @@ DATA_SETS = {
             "walk": {"video": "a.mp4", "estimates": GIVEN, "fps": 50, "frames": {"rate": 5}}
         }
     },
-    "a sequence with views": {"sequences": {"walk": {"views": ["a.mp4", "b.mp4"]}}},
     "video": {"video": "a.mp4"},
     "videos": {"videos": "videos"},
-    "views": {"views": ["a.mp4", "b.mp4"]},
     "Human3.6M": {"human36m": {}},
     "Human3.6M from raw files": {"human36m": {"raw": {"S9": "raw"}}},
-    "Human3.6M as views": {"human36m": {"cameras": CAMERAS, "as_views": True}},
     "3DPW": {"threedpw": {}},
 }
 OTHER_MODEL = {"dis": "raft_large", "raft_large": "dis"}
@@ -45,7 +41,6 @@ VALUES = {
     "ablation": {"row": {"cycles": 3}},
     "action": "Walking",
     "cache_folder": "other",
-    "calibration": "cameras.toml",
     "compared_with": "as estimated",
     "crop": [0, 0, 64, 64],
     "dataset": "other",
@@ -77,7 +72,6 @@ VALUES = {
     "intrinsics": [500, 500, 100, 100],
     "mediapipe_model": "other.tflite",
     "metrics": ["epe_px"],
-    "offset": 1.5,
     "person": 2,
     "pose.smooth": "gaussian",
     "published.epe_px": [3, 2, 1],
@@ -91,7 +85,6 @@ VALUES = {
     "truth": {"format": "annotated", "file": "truth.npz"},
     "video": "c.mp4",
     "videos": "other",
-    "views": ["c.mp4", "d.mp4"],
 }
 # These decide what runs, and where. They must not change the key of any result.
 WITHOUT_EFFECT = (
@@ -117,15 +110,13 @@ AFTER = {
     "dataset": "",
     "compared_with": "",
     "truth": r"truth" + SCORES,
-    "flow": r"(network_)?flow_\d|weights_.*|pose_[1-9]|fused_pose" + SCORES,
+    "flow": r"(network_)?flow_\d|weights_.*|pose_[1-9]" + SCORES,
     # It decides the default of `frames.jpeg`.
     "finetuning.mode": ".*",
     "finetuning": r"flow_[1-9]|weights_[1-9]|pose_[1-9]" + SCORES,
-    "pose": r"flow_[1-9]|pose_[1-9]|fused_pose" + SCORES,
-    "height": r"flow_[1-9]|pose_[1-9]|fused_pose" + SCORES,
+    "pose": r"flow_[1-9]|pose_[1-9]" + SCORES,
+    "height": r"flow_[1-9]|pose_[1-9]" + SCORES,
     "paper": r"flow_2|weights_2|pose_1" + SCORES,
-    "offset": r"fused_pose|flow_scores_1|pose_scores|figure",
-    "calibration": r"fused_pose|flow_scores_1|pose_scores|figure",
 }
 
 
@@ -191,7 +182,7 @@ def list_keys_of_results(values):
     """Compute the key of each result that leads to a table, a figure or an export of the flow."""
     dataset, keys = Dataset(values), {}
     paths = [f"{dataset.folder}/{name}.csv" for name in ("table", "ablation")]
-    for name in dataset.reported:
+    for name in dataset.sequences:
         paths += [f"{dataset.folder}/{name}/{file}" for file in ("figure.png", "whole_flow/flo")]
     graph = Graph(dataset)
     while paths:
@@ -219,9 +210,6 @@ def try_keys(values):
 def test_a_key_changes_the_results_that_depend_on_it_or_is_refused(files):
     wrong, is_accepted = defaultdict(list), defaultdict(bool)
     for (name, data_set), mode in product(DATA_SETS.items(), ("ours", "paper")):
-        # The paper's method has only one view.
-        if mode == "paper" and "views" in name:
-            continue
         for prefix, key, old, new in try_keys({"dataset": "mine", "mode": mode} | data_set):
             is_accepted[prefix + key] |= new is not None
             # What `allow_missing` changes depends on the files.

@@ -177,4 +177,4 @@ def test_a_missing_video_is_left_out_also_if_the_videos_are_beside_the_results(t
     (tmp_path / "walks/a.mp4").touch()
     sequences = {name: {"video": f"{tmp_path}/walks/{name}.mp4"} for name in "ab"}
     config = {"results": str(tmp_path), "dataset": "walks", "allow_missing": True}
-    assert Dataset(config | {"sequences": sequences}).reported == ["a"]
+    assert list(Dataset(config | {"sequences": sequences}).sequences) == ["a"]

@@ -1,7 +1,5 @@
 """The terms of the energy of a 3D pose, their derivatives, and its minimum."""
 
-from dataclasses import replace
-
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
@@ -18,8 +16,8 @@ TIME = np.array([0, 0.1, 0.14, 0.3])
 TERMS = ("prior", "keypoints", "flow", "bones", "contact", "acceleration", "rotation")
 
 
-@pytest.fixture(params=[1, 2], ids=["one camera", "two cameras"])
-def energy(request, rng, body):
+@pytest.fixture
+def energy(rng, body):
     """An energy in which nothing fits, so that some residuals of each term are beyond 1."""
     camera = PinholeCamera(rng.uniform(300, 320, (T, 2)), rng.uniform(90, 110, (T, 2)))
     joints = body + 0.1 * rng.normal(size=(T, 14, 3))
@@ -34,10 +32,7 @@ def energy(request, rng, body):
         rng.uniform(0, 1, (T - 1, 14)),
         rng.uniform(0, 1, (T - 1, 2)),
     )
-    weights, extrinsics = rng.uniform(0.3, 1, (T, 14)), np.eye(4)
-    extrinsics[:3] = np.c_[Rotation.from_rotvec([0.1, 1.2, 0]).as_matrix(), [-2.5, 0, 3]]
-    further = [replace(observations, extrinsics=extrinsics)] * (request.param - 1)
-    return PoseEnergy(joints, root, observations, camera, weights, CONFIG, further)
+    return PoseEnergy(joints, root, observations, camera, rng.uniform(0.3, 1, (T, 14)), CONFIG)
 
 
 @pytest.fixture

@@ -11,7 +11,6 @@ ROOT = Path(__file__).parents[3]
 sys.path.insert(0, str(ROOT / "benchmarks" / "scenes"))
 
 import render  # noqa: E402
-import rendering  # noqa: E402
 from catalog import SCENES  # noqa: E402
 from ground_truth import compute_ground_truth  # noqa: E402
 from rasterizer import Camera, rasterize  # noqa: E402
@@ -104,7 +103,7 @@ def test_the_workflow_reads_the_joints_of_a_moving_camera(tmp_path):
     joints = np.random.default_rng(0).normal(size=(2, 14, 3))
     rotation, size = CAMERA.rotation, render.SIZE_PX
     cameras = [Camera(rotation, np.array([x, 1, 9]), render.FOCAL_PX, size) for x in (0, 1)]
-    rendering.write_joints(tmp_path / "joints.npz", joints, cameras)
+    render.write_joints(tmp_path / "joints.npz", joints, cameras)
     labels = read_multiview(tmp_path / "joints.npz", "camera")
     np.testing.assert_allclose(labels.joints_2d[1], cameras[1].project(joints[1]))
 
@@ -114,7 +113,7 @@ def test_the_config_and_the_motion_capture_fit_the_scenes():
     rates = {name: keys.get("fps", config["fps"]) for name, keys in config["sequences"].items()}
     assert rates == {scene.name: scene.fps for scene in SCENES}
     assert config["focal_length"] == f"{render.FOCAL_PX:g} px"
-    with np.load(rendering.MOCAP_FOLDER / "scenes.npz") as mocap:
+    with np.load(render.MOCAP_FILE) as mocap:
         for name, fps in rates.items():
-            span = (render.FRAME_COUNT - 1) * rendering.MOCAP_HZ / fps + 1
-            assert len(mocap[name]) == span + 2 * rendering.MOCAP_MARGIN_FRAMES
+            span = (render.FRAME_COUNT - 1) * render.MOCAP_HZ / fps + 1
+            assert len(mocap[name]) == span + 2 * render.MOCAP_MARGIN_FRAMES

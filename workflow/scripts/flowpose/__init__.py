@@ -1,7 +1,6 @@
 """flowpose: optical flow and 3D human pose from one video, each improved by the other.
 
-`process_video` does everything for one video, and `process_views` for several of one person. The
-other functions are their steps.
+`process_video` does everything for one video. The other functions are its steps.
 """
 
 from importlib import import_module
@@ -25,7 +24,6 @@ if TYPE_CHECKING:
     from flowpose.settings import Settings
     from flowpose.types.flow import FlowResult
     from flowpose.types.pose import Pose
-    from flowpose.views.api import process_views
 
 __all__ = [
     "Clip",
@@ -44,7 +42,6 @@ __all__ = [
     "mpjpe",
     "pa_mpjpe",
     "process_video",
-    "process_views",
     "refine_pose",
 ]
 # Names are imported on first use: PyTorch takes seconds, and Snakemake plans without NumPy.
@@ -61,7 +58,6 @@ _MODULES = {
     "mpjpe": "metrics.pose",
     "pa_mpjpe": "metrics.pose",
     "process_video": "motion.api",
-    "process_views": "views.api",
 }
 
 

@@ -52,14 +52,11 @@ class Row:
     has_flow: bool = True
 
 
-def expand_variants(
-    values: Mapping[str, Any], model: type[Config] = Config
-) -> tuple[dict[str, Config], list[Row]]:
+def expand_variants(values: Mapping[str, Any]) -> tuple[dict[str, Config], list[Row]]:
     """Make a config for each variant, from the keys `mode`, `control` and `ablation`.
 
     Args:
         values: The config without defaults, because these depend on the `mode` of a variant.
-        model: The class that validates it.
 
     Returns:
         Each config by the folder of its variant, the config itself first; and the table's rows.
@@ -70,18 +67,18 @@ def expand_variants(
     """
     configs, paper_values = {}, None
     if values.get("mode") == "both":
-        paper_values = model.spell_out(_select_keys(values, model, "paper", other="ours"))
-        configs[PAPER] = model.parse(paper_values)
-        values = _select_keys(values, model, "ours", other="paper")
+        paper_values = Config.spell_out(_select_keys(values, "paper", other="ours"))
+        configs[PAPER] = Config.parse(paper_values)
+        values = _select_keys(values, "ours", other="paper")
         values = merge(values, _select_first_estimate(configs[PAPER]))
-    configs = {"": model.read(values)} | configs
+    configs = {"": Config.read(values)} | configs
     base = configs[""]
     rows = {ESTIMATED: Row(ESTIMATED, "", 0, None)}
     rows[CONFIGURED] = Row(CONFIGURED, "", base.cycles, ESTIMATED, "")
-    for method, keys in (("", model.spell_out(values)), (PAPER, paper_values)):
+    for method, keys in (("", Config.spell_out(values)), (PAPER, paper_values)):
         config = configs.get(method)
         if config and config.control and config.cycles and not config.pose.smooth:
-            configs[locate_control(method)] = model.parse_changed(keys, _CONTROL_KEYS[config.mode])
+            configs[locate_control(method)] = Config.parse_changed(keys, _CONTROL_KEYS[config.mode])
     if CONTROL in configs and WITHOUT_FLOW not in base.ablation:
         rows[WITHOUT_FLOW] = Row(WITHOUT_FLOW, CONTROL, 1, CONFIGURED, WITHOUT_FLOW, has_flow=False)
     for name, variant in base.ablation.items():
@@ -93,13 +90,13 @@ def expand_variants(
         changes = variant.model_dump(exclude_unset=True, exclude={"compared_with"})
         if parts := changes.pop("estimates", None):
             changes |= _change_estimates(base, parts)
-        inherited = model.spell_out(values)
+        inherited = Config.spell_out(values)
         if changes.get("mode", base.mode) != base.mode:
             inherited = paper_values or without(inherited, _SCHEDULE_KEYS)
         # All rows have the same frames.
         inherited = merge(inherited, {"frames": {"jpeg": base.frames.jpeg}})
         try:
-            configs[folder] = model.parse_changed(without(inherited, ["ablation"]), changes)
+            configs[folder] = Config.parse_changed(without(inherited, ["ablation"]), changes)
         except InputError as error:
             lines = (f"{where}.{line}" for line in str(error).splitlines())
             raise InputError("\n".join(lines)) from error
@@ -180,12 +177,10 @@ def _change_estimates(config: Config, parts: Mapping[str, Any]) -> dict[str, Any
     return {"estimates": config.estimates.model_dump() | parts}
 
 
-def _select_keys(
-    values: Mapping[str, Any], model: type[Config], mode: str, other: str
-) -> dict[str, Any]:
+def _select_keys(values: Mapping[str, Any], mode: str, other: str) -> dict[str, Any]:
     """Give one of both methods its keys. One that neither of them uses stays, to be refused."""
     unused, unused_by_other = (
-        model.complete(model.spell_out(values) | {"mode": name}).find_unused_keys()
+        Config.complete(Config.spell_out(values) | {"mode": name}).find_unused_keys()
         for name in (mode, other)
     )
     of_other = [name for name in unused if not unused_by_other.keys() & {name, name.split(".")[0]}]

@@ -33,11 +33,12 @@ from planning.code_digest import SCRIPTS
 from planning.human36m import PAPER_ESTIMATES
 from planning.named_videos import (
     sequence_from_video,
-    sequence_name,
     sequences_from_folder,
     sequences_from_table,
 )
 
+# The keys that name videos. A config has one of them.
+SOURCES = ("video", "videos", "sequences", "human36m", "threedpw")
 _DEMO_FILES = "resources/demo"
 _VIDEO_PRESET = Preset(
     {"preset": "video"},
@@ -213,8 +214,6 @@ class Variant(Model):
 class Config(Settings):
     """A config of flowpose. config/README.md explains its keys."""
 
-    # The keys that name videos. A config has one of them.
-    SOURCES: ClassVar[tuple[str, ...]] = ("video", "videos", "sequences", "human36m", "threedpw")
     PRESETS: ClassVar[tuple[Preset, ...]] = (*Settings.PRESETS, _VIDEO_PRESET)
 
     mode: Literal["ours", "paper", "both"] = key(
@@ -272,7 +271,7 @@ class Config(Settings):
     @classmethod
     def names_videos(cls, values: Mapping[str, Any]) -> bool:
         """Tell whether a user's keys say what to work on. If not, they only change the demo."""
-        return any(values.get(name) is not None for name in cls.SOURCES)
+        return any(values.get(name) is not None for name in SOURCES)
 
     @classmethod
     def read(cls, values: Mapping[str, Any]) -> Self:
@@ -289,7 +288,7 @@ class Config(Settings):
                 has one line.
         """
         config = cls.parse(cls.spell_out(values))
-        problem = f"one of {', '.join(cls.SOURCES)} must be set"
+        problem = f"one of {', '.join(SOURCES)} must be set"
         has_videos = config.sequences or config.human36m or config.threedpw
         check(has_videos, "config", problem, "such as --config video=my.mp4")
         problems = []
@@ -314,8 +313,8 @@ class Config(Settings):
         """
         # `human36m: {}` is valid: all its keys have defaults.
         sections = [name for name in ("human36m", "threedpw") if values.get(name) is not None]
-        sources = [name for name in cls.SOURCES if values.get(name) or name in sections]
-        problem = f"only one of {', '.join(cls.SOURCES)} may be set"
+        sources = [name for name in SOURCES if values.get(name) or name in sections]
+        problem = f"only one of {', '.join(SOURCES)} may be set"
         check(len(sources) < 2, " and ".join(sources), problem)
         is_own = set(sources) - {"sequences", *sections} or "dataset" not in values
         spelled_out = {"preset": "video" if is_own else "none", **values}
@@ -323,7 +322,7 @@ class Config(Settings):
         readers = {
             "video": sequence_from_video,
             "videos": sequences_from_folder,
-            "sequences": lambda path: sequences_from_table(path, cls.SOURCES, cls.name_row),
+            "sequences": sequences_from_table,
         }
         for name in sources:
             # The model checks values that are not text.
@@ -336,11 +335,6 @@ class Config(Settings):
         if "human36m" in sources and has_parts:
             spelled_out["estimates"] = PAPER_ESTIMATES | estimates
         return spelled_out
-
-    @classmethod
-    def name_row(cls, cells: Mapping[str, str]) -> str:
-        """Name a row of a table of sequences after its video."""
-        return sequence_name(cells.get("video", ""))
 
     def find_unused_keys(self) -> dict[str, str]:
         """Add the keys that have no effect in the chosen method, or with this data set."""

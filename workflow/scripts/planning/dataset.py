@@ -12,7 +12,7 @@ from flowpose.pipeline import make_plan, name_method
 from flowpose.settings import DETECTOR, DOWNLOADS, EstimateSettings, FlowSettings, Settings
 from flowpose.settings.merging import flatten
 from planning.ablation import PAPER, expand_variants, locate_control
-from planning.configuration import Config
+from planning.configuration import SOURCES
 from planning.failures import recall_failures
 from planning.given_files import was_read
 from planning.human36m import (
@@ -53,8 +53,6 @@ class Dataset:
         missing: Those that `allow_missing` and `skip_failed` leave out, with the reason.
     """
 
-    config_class = Config
-
     def __init__(
         self,
         values: Mapping[str, Any],
@@ -63,7 +61,7 @@ class Dataset:
         uses_conda: bool = False,
     ) -> None:
         self.is_module, self.has_storage, self.uses_conda = is_module, has_storage, uses_conda
-        self.variants, self.ablation_rows = expand_variants(values, self.config_class)
+        self.variants, self.ablation_rows = expand_variants(values)
         base = self.variants[""]
         self.methods = {name: self.variants[name] for name in (PAPER, "") if name in self.variants}
         controls = {name: locate_control(name) for name in self.methods}
@@ -96,11 +94,6 @@ class Dataset:
             self._leave_out(self._find_missing())
         if base.skip_failed:
             self._leave_out(recall_failures(self.folder))
-
-    @property
-    def reported(self) -> list[str]:
-        """The sequences that have a row in the tables."""
-        return list(self.sequences)
 
     def keeps(self, result: str) -> bool:
         """Tell whether a result, such as `flow_0`, stays after its last use; see the key `keep`."""
@@ -166,7 +159,7 @@ class Dataset:
         keys = {text: key for key, text in texts if is_named_by(path, text)}
         key = keys[max(keys, key=len)]
         # `video` and the like have been turned into sequences.
-        sources = [name for name in self.config_class.SOURCES if self.config[name]]
+        sources = [name for name in SOURCES if self.config[name]]
         return (
             sources[0]
             if key.startswith("sequences.") and sources[0] not in ("videos", "sequences")
@@ -207,17 +200,16 @@ class Dataset:
     def describe_tables(self) -> dict[str, Any]:
         """List what the tables show apart from the scores: the fields of `TableContents`."""
         config, published = self.config, self.methods.get(PAPER, self.methods[""]).published
-        entries = {name: self.entry(name) for name in self.reported}
         by_column = {"mpjpe_mm": published.mpjpe_mm, "epe_reference": published.epe_px}
         return {
             "dataset": config["dataset"],
             "methods": {name_method(method): method.cycles for method in self.methods.values()},
-            "sequences": self.reported,
+            "sequences": list(self.sequences),
             "missing": self.missing,
             "left_out": self.left_out,
             "recordings": {
                 name: [entry.get("subject") or "", entry.get("action") or ""]
-                for name, entry in entries.items()
+                for name, entry in self.sequences.items()
                 if entry.get("subject") or entry.get("action")
             },
             "published": by_column,
@@ -233,10 +225,6 @@ class Dataset:
             "metrics": config["metrics"],
         }
 
-    def find_affected(self, reasons: Mapping[str, str]) -> dict[str, str]:
-        """Given why some sequences have no results, say the same of all that depend on them."""
-        return dict(reasons)
-
     def check_human36m(self) -> None:
         """Check that all files of Human3.6M exist which the workflow cannot download.
 
@@ -244,7 +232,7 @@ class Dataset:
             InputError: Files are missing, or an action has no video. The message names them all.
         """
         human36m = self.config["human36m"]
-        missing = self._find_missing_videos()
+        missing = find_missing_videos(human36m)
         # In a module, the user's own rules may make the other files.
         if not self.is_module:
             labels = human36m["raw"].values() or [human36m["labels_3d"], human36m["labels_2d"]]
@@ -294,10 +282,6 @@ class Dataset:
             flow_folder=fill_placeholders(flows, name, entry, where) if entry else "",
             config=self.config,
         )
-
-    def _find_missing_videos(self) -> list[str]:
-        """List the videos of Human3.6M that should exist, and do not."""
-        return find_missing_videos(self.config["human36m"])
 
     def _check_weights(self) -> None:
         """Refuse weights that this run may write: Snakemake would drop their finetuning."""

@@ -85,7 +85,7 @@ def make_tables(dataset: Dataset) -> Job:
     inputs["controls"] = [
         dataset.sequence(f"{variant}/{name}").pose_scores
         for variant in dataset.controls.values()
-        for name in dataset.reported
+        for name in dataset.sequences
     ]
     return Job("make_tables", outputs, inputs, options={"contents": dataset.describe_tables()})
 
@@ -97,7 +97,7 @@ def ablation(dataset: Dataset) -> Job | None:
         return None
     inputs, rows = _list_check(dataset) | {"poses": [], "flows": []}, []
     for row in dataset.ablation_rows:
-        for name in dataset.reported:
+        for name in dataset.sequences:
             sequence = dataset.sequence(f"{row.variant}/{name}")
             inputs["poses"].append(sequence.pose_scores)
             if row.has_flow:
@@ -112,9 +112,10 @@ def ablation(dataset: Dataset) -> Job | None:
 @makes(r"figure\.(?:png|pdf)")
 def draw_methods(dataset: Dataset) -> Job | None:
     """The example is the first sequence: before the paper's method, and after each method."""
-    if len(dataset.methods) < 2 or not dataset.reported:
+    if len(dataset.methods) < 2 or not dataset.sequences:
         return None
-    paper, ours = (dataset.sequence(f"{name}/{dataset.reported[0]}") for name in dataset.methods)
+    first = next(iter(dataset.sequences))
+    paper, ours = (dataset.sequence(f"{name}/{first}") for name in dataset.methods)
     inputs = _list_scores(dataset) | {
         "frames": paper.file("frames"),
         "truth": paper.file("truth"),
@@ -141,7 +142,7 @@ def all_runs(dataset: Dataset) -> Job:
 
 def _list_scores(dataset: Dataset) -> dict[str, list[str]]:
     """List the scores of each sequence of the first method, then those of the second."""
-    names = (f"{variant}/{name}" for variant in dataset.methods for name in dataset.reported)
+    names = (f"{variant}/{name}" for variant in dataset.methods for name in dataset.sequences)
     sequences = list(map(dataset.sequence, names))
     return {
         "poses": [sequence.pose_scores for sequence in sequences],

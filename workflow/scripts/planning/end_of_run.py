@@ -36,7 +36,7 @@ def list_further_targets(config: dict[str, Any], sequence: str) -> dict[str, str
 def describe_results(dataset: Dataset, since: float) -> str:
     """Say where the results of the run that began at this time are, and how to get more."""
     lines = [f"Results: {dataset.folder} (see docs/results.md)"]
-    further = list_further_targets(dataset.config, next(iter(dataset.reported), ""))
+    further = list_further_targets(dataset.config, next(iter(dataset.sequences), ""))
     table = Path(dataset.folder, "table.csv")
     if further and not (table.exists() and table.stat().st_mtime >= since):
         lines.append("For more, add one of these targets to the same command, before --config:")
@@ -88,7 +88,7 @@ def report_failures(dataset: Dataset, unfinished: Iterable[Job], since: float) -
     # They may only have been interrupted. So they are skipped only if the user asks for that anew.
     if not config["skip_failed"]:
         reasons |= {job.sequence.name: f"{job.rule} {_SILENT}" for job in silent}
-    if reasons and set(dataset.reported) - dataset.find_affected(reasons).keys():
+    if reasons and dataset.sequences.keys() - reasons.keys():
         # A full disk must not hide the errors of the jobs.
         with suppress(FlowposeError):
             skipped = recall_failures(dataset.folder) if config["skip_failed"] else {}

@@ -57,8 +57,8 @@ def _draw_page(sequence: Sequence) -> Job:
 
 def _with_videos(job: Job, sequence: Sequence) -> Job:
     """Add what a job needs for the page and the overlay."""
-    job.inputs["videos"] = [recording.video() for recording in sequence.recordings]
-    job.options["fps"] = [recording.settings.fps for recording in sequence.recordings]
+    job.inputs["video"] = sequence.video()
+    job.options["fps"] = sequence.settings.fps
     job.paths["further_targets"] = list_further_targets(sequence.config, sequence.title)
     return job
 
@@ -72,7 +72,7 @@ def all_motions(dataset: Dataset) -> Job:
         if not dataset.entry(path.parent.name) and path.parent.name not in dataset.missing
     ]
     names = ("motion.csv", "motion.md", "all_motions.csv", "all_motions.md")
-    inputs = {"tables": [f"{dataset.folder}/{name}/motion.csv" for name in dataset.reported]}
+    inputs = {"tables": [f"{dataset.folder}/{name}/motion.csv" for name in dataset.sequences]}
     job = Job("all_motions", [f"{dataset.folder}/{name}" for name in names], inputs)
     job.options = {
         "dataset": dataset.config["dataset"],

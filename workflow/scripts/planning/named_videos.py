@@ -3,7 +3,6 @@
 import csv
 import re
 import unicodedata
-from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -48,16 +47,10 @@ def sequences_from_folder(folder: str) -> dict[str, dict[str, Any]]:
     return sequences
 
 
-def sequences_from_table(
-    table: str, columns: Collection[str], name_row: Callable[[Mapping[str, str]], str]
-) -> dict[str, dict[str, Any]]:
+def sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
     """Read the sequences of a table, whose columns are keys of a sequence, separated by tabs.
 
     Nested keys have dots: `estimates.file`. Lists are written as in YAML. Empty cells are ignored.
-
-    Args:
-        columns: The columns that can name videos. It must have one of them.
-        name_row: Makes a name from the cells of a row that has none.
 
     Raises:
         InputError: The table is not valid.
@@ -68,14 +61,14 @@ def sequences_from_table(
     with Path(table).open(encoding="utf-8-sig", errors="replace", newline="") as file:
         rows = csv.DictReader(file, dialect="excel-tab")
         remedy = "save it as text in UTF-8, with tabs between the columns"
-        check(set(columns) & set(rows.fieldnames or ()), table, "no column video", remedy)
+        check("video" in (rows.fieldnames or ()), table, "no column video", remedy)
         for row in rows:
             where = f"{table}, line {rows.line_num}"
             check(None not in row, where, "more cells than the header has columns")
             cells = {column: cell.strip() for column, cell in row.items() if cell and cell.strip()}
             if not cells:
                 continue
-            name = cells.pop("sequence", "") or name_row(cells)
+            name = cells.pop("sequence", "") or sequence_name(cells.get("video", ""))
             check(name not in sequences, where, f"duplicate sequence {name!r}", "rename one")
             sequences[name] = {}
             for column, cell in cells.items():

@@ -59,11 +59,6 @@ class Sequence:
         # With `mode: both`, our method has the first flow of the paper's.
         return make_plan(self.settings, allows_int8=not self.config["with_paper"])
 
-    @property
-    def recordings(self) -> list["Sequence"]:
-        """The sequences of the videos that show its pose."""
-        return [self]
-
     def file(self, result: str) -> Any:
         """Locate a result. If an earlier variant has the same one, `Graph.share` takes that.
 

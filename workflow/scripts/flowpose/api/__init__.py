@@ -2,8 +2,8 @@
 
 Settings are the keys of a config (config/README.md), with the same names and defaults. The pose
 needs little memory. But the frames and dense flows of a minute take about 2 GB: use the workflow
-for long videos. In the examples, `video` and `other_video` are two views of the demo's clip, and
-`weights` is a checkpoint of the small RAFT.
+for long videos. In the examples, `video` is the demo's clip, and `weights` is a checkpoint of the
+small RAFT.
 
 Each application adds its part in its own api.py. `import flowpose` gives all names.
 """

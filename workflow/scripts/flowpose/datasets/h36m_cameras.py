@@ -1,7 +1,7 @@
 """Human3.6M's calibrated cameras.
 
 They compute in float32, to reproduce the labels of VideoPose3D exactly (docs/paper.md, 11). That is
-why they do not use `project_with_distortion`, which rounds differently.
+why they do not use OpenCV's `projectPoints`, which rounds differently.
 """
 
 from collections.abc import Sequence

@@ -5,12 +5,12 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+import cv2
 import numpy as np
 
 from flowpose.arrays import File, Joints3D
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.formats import reader
-from flowpose.geometry.calibration import DISTORTION_LENGTHS, project_with_distortion
 from flowpose.geometry.skeletons import METRO_14, Skeleton, convert_joints, find_skeleton
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.readers.npz import get_numbers, get_strings, make_camera_reader, read_npz
@@ -140,11 +140,13 @@ def _project_to_camera(world_mm: Joints3D, calibration: File, camera: str, sourc
     camera_mm = world_mm @ read_finite("R", 3, 3).T + read_finite("t_mm", 3)
     distortion = read_finite("distortion", "n")
     check(
-        len(distortion) in DISTORTION_LENGTHS,
+        len(distortion) in (4, 5, 8, 12, 14),
         f"{calibration}: distortion",
         f"expected 4, 5, 8, 12 or 14 coefficients, found {len(distortion)}",
     )
-    calibration_px = project_with_distortion(camera_mm, read_finite("K", 3, 3), distortion)
+    points, matrix = camera_mm.reshape(-1, 1, 3), read_finite("K", 3, 3)
+    pixels, _ = cv2.projectPoints(points, np.zeros(3), np.zeros(3), matrix, distortion)
+    calibration_px = pixels.reshape(*camera_mm.shape[:2], 2)
     # The video may be a cropped and scaled copy of the one that was calibrated.
     scale = read_finite("video_to_calibration_scale")
     offset = read_finite("video_to_calibration_offset_px", 2)

@@ -7,9 +7,8 @@ from typing import Any
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File, JointMask, Points2D
+from flowpose.arrays import File, Points2D
 from flowpose.geometry.camera import get_focal_length, get_principal_point
-from flowpose.geometry.frames import is_in_image
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import COCO_17, HIPS, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points
@@ -113,12 +112,12 @@ def write_openpose(path: File, pose: PoseComparison) -> None:
     used, frames = header.index.astype(float), np.arange(header.video.n_frames, dtype=float)
     joints_2d = resample_cubic(pose.after.joints_2d.astype(float), used, frames)
     # In a skipped frame, a joint has to be visible both before and after.
-    visible = resample_linear(_find_visible_in_video(pose).astype(float), used, frames, 0)
+    visible = resample_linear(pose.visible.astype(float), used, frames, 0)
     with atomic_write(path) as temporary:
-        write_openpose_frames(temporary, mask_points(joints_2d, visible == 1), pose.skeleton)
+        _write_openpose_frames(temporary, mask_points(joints_2d, visible == 1), pose.skeleton)
 
 
-def write_openpose_frames(folder: Path, joints_2d: Points2D, skeleton: Skeleton) -> None:
+def _write_openpose_frames(folder: Path, joints_2d: Points2D, skeleton: Skeleton) -> None:
     """Create a folder with a file of OpenPose's BODY_25 for each frame, numbered from 0.
 
     Args:
@@ -145,7 +144,7 @@ def write_coco(path: File, pose: PoseComparison) -> None:
     It lists only the frames that were used, because an image without an annotation counts as
     empty. Image ids are frame numbers. Keypoints that are not visible are not labelled.
     """
-    points = mask_points(pose.after.joints_2d.astype(float), _find_visible_in_video(pose))
+    points = mask_points(pose.after.joints_2d.astype(float), pose.visible)
     points = convert_joints(points, METRO_14, COCO_17)
     video = pose.header.video
     width, height = video.size
@@ -165,11 +164,6 @@ def write_coco(path: File, pose: PoseComparison) -> None:
         "categories": [{"id": _COCO_PERSON_ID, "name": "person", "keypoints": names}],
     }
     write_text(path, json.dumps(content))
-
-
-def _find_visible_in_video(pose: PoseComparison) -> JointMask:
-    """Return the visible joints, without those that are only in the images of further views."""
-    return pose.visible & is_in_image(pose.after.joints_2d, pose.header.video.size)
 
 
 def _make_coco_annotation(

@@ -1,6 +1,6 @@
 """The public API for the motion in one video. `flowpose.api` has the steps before it."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -10,7 +10,6 @@ import pandas as pd
 from flowpose.api.clip import Clip, estimate_pose
 from flowpose.api.steps import chain_stages
 from flowpose.arrays import File, Times
-from flowpose.errors import check
 from flowpose.flow.opening import Module
 from flowpose.motion import measures
 from flowpose.motion.doubts import Doubt
@@ -20,7 +19,6 @@ from flowpose.pipeline import make_plan
 from flowpose.pose.comparison import PoseComparison, compare_poses, to_single_precision
 from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose
-from flowpose.types.views import FittedView
 
 
 @dataclass(frozen=True)
@@ -57,24 +55,16 @@ class Result:
         """When and why a count may be wrong. Each has a `count`, `start`, `end` and `reason`."""
         return self.motion.doubts
 
-    @property
-    def views(self) -> Sequence[FittedView]:
-        """After `process_views`: the offset, the camera and the reprojection error of each view."""
-        return self.comparison.views
-
     def save(self, path: File) -> None:
         """Write the pose in the format that the suffix names (docs/exports.md).
 
         Args:
             path: Ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh`, `.coco.json` or `.mot`. The
                 last needs the package opensim, and also writes the model, with the suffix `.osim`.
-                After `process_views`, `.toml` writes the cameras for Pose2Sim and Anipose.
 
         Raises:
             InputError: The suffix is unknown, or its format needs a missing package or joints.
         """
-        is_calibration = Path(path).suffix == ".toml"
-        check(not is_calibration, path, "only the result of process_views has a calibration")
         export_pose(Path(path), self.comparison)
 
 
@@ -149,10 +139,8 @@ def measure_motion(clip: Clip, pose: Pose) -> Result:
     return Result(pose, *compare_and_measure(clip, pose))
 
 
-def compare_and_measure(
-    clip: Clip, pose: Pose, views: Sequence[FittedView] = ()
-) -> tuple[PoseComparison, measures.Motion]:
-    """Compute the `comparison` and the `motion` of a `Result`. A fused pose needs its views."""
+def compare_and_measure(clip: Clip, pose: Pose) -> tuple[PoseComparison, measures.Motion]:
+    """Compute the `comparison` and the `motion` of a `Result`."""
     poses = to_single_precision(clip.pose), to_single_precision(pose)
-    comparison = compare_poses(*poses, clip.header, views)
+    comparison = compare_poses(*poses, clip.header)
     return comparison, measures.measure_motion(comparison)

@@ -13,7 +13,6 @@ from flowpose.motion.measures import Motion
 from flowpose.motion.repetitions import Exercise
 from flowpose.motion.tables import build_tables, find_asymmetries, split_column
 from flowpose.types.camera import CameraEstimate
-from flowpose.types.views import FittedView
 
 # Doubts for the same reason are one stretch if they are no further apart than this.
 _MAX_DOUBT_GAP_S = 2.0
@@ -21,11 +20,6 @@ _MAX_DOUBT_GAP_S = 2.0
 _MAX_TURNING_ANGLES = 4
 # The name of a body part for both sides.
 _BOTH_SIDES = {"leg": "legs", "arm": "arms", "foot": "feet", "trunk": "trunk"}
-_OFFSET_SOURCES = {
-    "postures": "estimated from the poses",
-    "sound": "estimated from the audio",
-    "given": "refined from the given offset",
-}
 
 
 def list_details(motion: Motion) -> list[str]:
@@ -54,8 +48,7 @@ def list_details(motion: Motion) -> list[str]:
         "Ranges of motion are usually 5 to 15 degrees off, and more often too small than too "
         "large. In fast or unusual motions, they may be 20 degrees off."
     )
-    cameras = _describe_views(motion.views) if motion.views else _describe_camera(motion.camera)
-    return sentences + cameras
+    return sentences + _describe_camera(motion.camera)
 
 
 def describe_doubts(doubts: list[Doubt], count: str) -> str:
@@ -169,25 +162,3 @@ def _describe_camera(camera: CameraEstimate) -> list[str]:
             f"give or take {100 * camera.focal_length_error:.0f} %."
         )
     return sentences
-
-
-def _describe_views(views: Sequence[FittedView]) -> list[str]:
-    """Say where the cameras are in time and in space, and how well the pose fits them.
-
-    There is a sentence for each further view and one with the reprojection errors.
-    """
-    first, sentences = views[0], []
-    for view in views[1:]:
-        when = f"{abs(view.offset):.3f} s {'before' if view.offset < 0 else 'after'} {first.name}"
-        who = f"person {view.person} of its people.png" if view.person > 1 else "the person"
-        sentences.append(
-            f"The view {view.name} begins {when} ({_OFFSET_SOURCES[view.offset_source]}). "
-            f"It sees {who} from {view.start:.1f} to {view.end:.1f} s, "
-            f"at an angle of {view.angle:.0f} degrees to {first.name}."
-        )
-    errors = (
-        f"{view.reprojection_error_px:.1f} px ({1000 * view.reprojection_error_m:.0f} mm) "
-        f"in {view.name}"
-        for view in views
-    )
-    return [*sentences, f"The reprojection error is {', '.join(errors)}."]

@@ -50,7 +50,7 @@ JointCurves = Float[np.ndarray, "15 T"]
 
 @dataclass(frozen=True)
 class Evaluation:
-    """The ground truth, the scores and the flows of a sequence, or of its first view.
+    """The ground truth, the scores and the flows of a sequence.
 
     Attributes:
         truth: The true joints; NaN where they are not known.

@@ -3,7 +3,6 @@
 tables.py tabulates the result, and summary.py and details.py describe it in words.
 """
 
-from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -36,7 +35,6 @@ from flowpose.motion.uncounted import Uncounted, find_uncounted
 from flowpose.pose.comparison import PoseComparison
 from flowpose.pose.ground import HORIZONTAL, get_both_sides
 from flowpose.types.camera import CameraEstimate
-from flowpose.types.views import FittedView
 
 # The clinical name of each reported angle, with its angle and joint in `joint_angles`.
 _REPORTED_ANGLES = {
@@ -97,8 +95,6 @@ class Motion:
         camera: How the camera moves, and its focal length if that was estimated.
         camera_tilt: The angle between the vertical and the camera's own up, in degrees.
         guessed_settings: Which of the config keys `height` and `focal_length` had to be guessed.
-        views: The cameras, if the pose comes from several.
-        warnings: Why these may not fit, in sentences.
         slowdown: How many times the video seems to be slowed. It is 1 if nothing shows that.
         fps: The frame rate of the video in Hz.
         unknown_flexions: For each knee and elbow, the fraction of the frames in which its angle
@@ -116,8 +112,6 @@ class Motion:
     invisibility: dict[tuple[str, str], Invisibility]
     camera: CameraEstimate
     guessed_settings: list[str]
-    views: Sequence[FittedView] = ()
-    warnings: tuple[str, ...] = ()
     camera_tilt: float = 0.0
     slowdown: int = 1
     fps: float = np.nan
@@ -179,8 +173,6 @@ def measure_motion(pose: PoseComparison) -> Motion:
         invisibility=_measure_invisibility(pose),
         camera=pose.camera,
         guessed_settings=_list_guessed_settings(pose),
-        views=pose.views,
-        warnings=pose.warnings,
         slowdown=slowdown,
         fps=pose.header.video.fps,
         camera_tilt=float(np.degrees(np.arccos(np.clip(-pose.up[1], -1, 1)))),
@@ -190,12 +182,11 @@ def measure_motion(pose: PoseComparison) -> Motion:
 
 def _list_guessed_settings(pose: PoseComparison) -> list[str]:
     """List the config keys on which lengths depend, and which were neither given nor measured."""
-    video, views = pose.header.video, pose.views
+    video = pose.header.video
     is_estimated_well = (pose.camera.focal_length_error or np.inf) <= _GOOD_FOCAL_LENGTH_ERROR
     is_known = {
         "height": pose.height is not None,
-        # A second camera sees how far the person moves in depth.
-        "focal_length": video.focal_length or video.intrinsics or is_estimated_well or views,
+        "focal_length": video.focal_length or video.intrinsics or is_estimated_well,
     }
     return [name for name in is_known if not is_known[name]]
 

@@ -1,8 +1,6 @@
 """The video of a sequence with its pose, and with an evaluation also with its flow."""
 
-import math
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from collections.abc import Iterator
 from itertools import chain, combinations
 from typing import TYPE_CHECKING
 
@@ -10,13 +8,11 @@ import cv2
 import numpy as np
 from jaxtyping import Bool, Float
 
-from flowpose.arrays import File, JointMask, Pixels, Points2D, RgbImage, Size, Times
+from flowpose.arrays import File, JointMask, Pixels, Points2D, RgbImage
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, is_in_image
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import FLOW_BONES, HIPS, WITH_FEET
 from flowpose.pose.comparison import PoseComparison
-from flowpose.types.views import FittedView
-from flowpose.video.decoding import probe_video
 from flowpose.video.encoding import compute_slowdown, create_video
 from flowpose.video.source import VideoSource
 from flowpose.viz import palette
@@ -27,8 +23,6 @@ if TYPE_CHECKING:
 
 # The longer side of the video: about as large as the page shows it. More takes longer to encode.
 _MAX_SIDE_PX = 720
-# Each of several views is smaller: 605 px of two, and 509 px of four.
-_SHRINKING_EXPONENT = 0.25
 # OpenCV's face and scale for labels.
 _FONT = cv2.FONT_HERSHEY_SIMPLEX, 0.6
 # Frames are skipped as long as the playback keeps this rate, which looks fluid.
@@ -54,14 +48,12 @@ def write_overlay(
     pose: PoseComparison,
     *,
     title: str,
-    further_videos: Sequence[VideoSource] = (),
     evaluation: "Evaluation | None" = None,
 ) -> None:
     """Write overlay.mp4: the video with the visible joints of the refined pose.
 
-    A video with a high frame rate is played in slow motion. Several views are side by side, and
-    `further_videos` has those after the first. An evaluation adds the first estimate, the ground
-    truth and the flows of the first view.
+    A video with a high frame rate is played in slow motion. An evaluation adds the first estimate,
+    the ground truth and the flows.
 
     Raises:
         InputError: The video is missing, or is not the one that the pose was estimated from.
@@ -78,19 +70,10 @@ def write_overlay(
 
     joints = _resample_joints(pose.after.joints_2d, header, frames)
     visible = resample_linear(pose.visible.astype(float), header.time, time) >= 0.5
-    max_side = round(_MAX_SIDE_PX / (1 + len(further_videos)) ** _SHRINKING_EXPONENT)
-    # A joint may be visible in another view only.
-    in_image = is_in_image(joints, info.size)
-    images = _draw_frames(video, info, frames, joints, visible & in_image, max_side)
+    images = _draw_frames(video, info, frames, joints, visible & is_in_image(joints, info.size))
     if evaluation:
         images = _add_compared_poses(images, evaluation, pose, frames)
-    if further_videos:
-        views = zip(further_videos, pose.views[1:], strict=True)
-        others = [_draw_view(source, view, pose, time, visible, max_side) for source, view in views]
-        names = [view.name for view in pose.views]
-        images = (_make_mosaic(tiles, names) for tiles in zip(images, *others, strict=False))
-    if evaluation:
-        images = _add_flows(images, evaluation, header, frames, max_side // 2)
+        images = _add_flows(images, evaluation, header, frames, _MAX_SIDE_PX // 2)
 
     first = next(images)
     size = first.shape[1], first.shape[0]
@@ -109,72 +92,19 @@ def _resample_joints(
     return resample_cubic(joints, header.time, np.interp(frames, header.index, header.time))
 
 
-def _choose_size(info: VideoInfo, max_side: int) -> Size:
-    """Return the size to which a video is scaled, px. H.264 needs even sides."""
-    width, height = CropTransform.from_video_size(info.size, None, None, max_side, info.aspect).size
-    return width - width % 2, height - height % 2
-
-
 def _draw_frames(
-    video: VideoSource,
-    info: VideoInfo,
-    frames: range,
-    joints: Points2D,
-    visible: JointMask,
-    max_side: int,
+    video: VideoSource, info: VideoInfo, frames: range, joints: Points2D, visible: JointMask
 ) -> Iterator[RgbImage]:
     """Yield frames of a video with their joints, which are in px of the video."""
-    size = _choose_size(info, max_side)
+    width, height = CropTransform.from_video_size(
+        info.size, None, None, _MAX_SIDE_PX, info.aspect
+    ).size
+    # H.264 needs even sides.
+    size = width - width % 2, height - height % 2
     for t, image in enumerate(video.read_images(info, frames, size)):
         if visible[t].any():
             _draw_skeleton(image, (joints[t] + 0.5) * size / info.size - 0.5, visible[t])
         yield image
-
-
-def _draw_view(
-    video: VideoSource,
-    view: FittedView,
-    pose: PoseComparison,
-    time: Times,
-    visible: JointMask,
-    max_side: int,
-) -> Iterator[RgbImage]:
-    """Yield a further view's nearest frame at each time of the first; black if it has none."""
-    whole = probe_video(video.file, video.threads, video.fps)
-    # The last frame of a probed video may turn out to be damaged.
-    own_time = whole.time[:-1] + view.offset
-    nearest = np.interp(time, own_time, range(len(own_time))).round().astype(int)
-    is_filming = np.abs(own_time[nearest] - time) < 2 / whole.video.fps
-    step = max(1, int(np.median(np.diff(time)) * whole.video.fps))
-    frames = range(int(nearest[0]), int(nearest[-1]) + 1, step)
-
-    frame_time = own_time[frames]
-    points = resample_linear(pose.after.joints_3d, pose.header.time, frame_time)
-    joints = view.calibration.project(points)
-    visible = resample_linear(visible.astype(float), time, frame_time) >= 0.5
-    visible &= view.calibration.is_in_image(points)
-    images = _draw_frames(
-        replace(video, progress=iter), whole.video, frames, joints, visible, max_side
-    )
-    shown, image = 0, next(images)
-    for wanted, has_frame in zip((nearest - frames.start) // step, is_filming, strict=True):
-        while shown < wanted:
-            shown, image = shown + 1, next(images)
-        yield image if has_frame else np.zeros_like(image)
-
-
-def _make_mosaic(tiles: Sequence[RgbImage], names: Sequence[str]) -> RgbImage:
-    """Put images with their names into the grid that is nearest to a square."""
-    height, width, _ = np.max([tile.shape for tile in tiles], axis=0)
-    grids = [(math.ceil(len(tiles) / columns), columns) for columns in range(1, len(tiles) + 1)]
-    rows, columns = min(grids, key=lambda grid: max(grid[0] * height, grid[1] * width))
-    mosaic = np.zeros((rows * height, columns * width, 3), np.uint8)
-    for n, (tile, name) in enumerate(zip(tiles, names, strict=True)):
-        top = n // columns * height + (height - tile.shape[0]) // 2
-        left = n % columns * width + (width - tile.shape[1]) // 2
-        mosaic[top : top + tile.shape[0], left : left + tile.shape[1]] = tile
-        _draw_label(mosaic[top:, left:], name)
-    return mosaic
 
 
 def _draw_label(image: RgbImage, text: str, colour: str = WHITE, line: int = 0) -> None:
@@ -209,8 +139,7 @@ def _add_compared_poses(
     }
     for t, image in enumerate(images):
         scale = np.divide(image.shape[1::-1], pose.header.video.size)
-        # In a mosaic, the first line has the name of the view.
-        for line, ((label, colour), joints) in enumerate(poses.items(), 1 if pose.views else 0):
+        for line, ((label, colour), joints) in enumerate(poses.items()):
             points = (joints[t] + 0.5) * scale - 0.5
             draw_lines(image, points[bones], colour, 1)
             draw_lines(image, points[:, None], colour, 4)

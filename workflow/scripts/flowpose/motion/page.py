@@ -4,7 +4,7 @@ import base64
 import html
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -39,7 +39,7 @@ def draw_page(
     overlay: File,
     pose: PoseComparison,
     motion: Motion,
-    videos: Sequence[VideoSource],
+    video: VideoSource,
     *,
     title: str,
     further_targets: Mapping[str, str],
@@ -47,15 +47,14 @@ def draw_page(
 ) -> None:
     """Write overlay.mp4, and then page.html, which needs no network.
 
-    Both must be in the same folder. `videos` has the original video of each view. `further_targets`
+    Both must be in the same folder. `further_targets`
     describes the results that the workflow makes on request, by their paths. An evaluation adds the
     first estimate of `pose`, the ground truth, the flows and the errors.
 
     Raises:
         InputError: A video is missing, or is not the one that the pose was estimated from.
     """
-    first, *others = videos
-    write_overlay(overlay, first, pose, title=title, further_videos=others, evaluation=evaluation)
+    write_overlay(overlay, video, pose, title=title, evaluation=evaluation)
     data = _collect_data(pose, motion, evaluation)
     description = describe_motion(motion)
     tables = ""

@@ -133,7 +133,6 @@ def _list_caveats(motion: Motion, totals: _Totals) -> Iterator[str]:
             f"This looks like slow motion, by a factor of about {motion.slowdown}. If so, set fps "
             f"to the rate of the recording, probably {motion.slowdown * motion.fps:.0f}."
         )
-    yield from motion.warnings
     yield from _list_doubts(motion, totals)
 
     coverage = motion.coverage

@@ -1,6 +1,5 @@
 """A pose before and after the refinement, as exports and motion measures need it."""
 
-from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 
@@ -16,7 +15,6 @@ from flowpose.arrays import (
     Transform,
     Weights,
 )
-from flowpose.geometry.calibration import Calibration
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, is_in_image
 from flowpose.geometry.joint_angles import ANGLES, joint_angles, unwrap_degrees
@@ -27,7 +25,6 @@ from flowpose.pose.ground import add_world_frame
 from flowpose.pose.visibility import find_visible_joints
 from flowpose.types.camera import CameraEstimate
 from flowpose.types.pose import Pose
-from flowpose.types.views import FittedView
 
 # Angles are computed for this many frames at a time, so that a long video needs little memory.
 _BLOCK_FRAMES = 2000
@@ -46,20 +43,12 @@ class VideoPose:
     joints_2d: Points2D
 
     @classmethod
-    def from_pose(
-        cls, pose: Pose, header: FramesHeader, camera: Calibration | None = None
-    ) -> "VideoPose":
-        """Convert a pose from the frames to the video. Its feet, if any, follow its joints.
-
-        Args:
-            camera: The camera that projects its feet, if it is not that of the header.
-        """
+    def from_pose(cls, pose: Pose, header: FramesHeader) -> "VideoPose":
+        """Convert a pose from the frames to the video. Its feet, if any, follow its joints."""
         joints_3d = pose.joints_and_feet
         joints_2d = np.empty_like(joints_3d[..., :2])
         joints_2d[:, : len(METRO_14)] = header.crop.to_video(pose.joints_2d)
-        if camera is not None and pose.feet is not None:
-            joints_2d[:, len(METRO_14) :] = camera.project(joints_3d[:, len(METRO_14) :])
-        elif pose.feet is not None:
+        if pose.feet is not None:
             feet = pose.in_moving_camera().joints_and_feet[:, len(METRO_14) :]
             if pose.camera_estimate is not None:
                 header = pose.camera_estimate.apply_focal_length(header)
@@ -84,9 +73,6 @@ class PoseComparison:
         ends_at_crossing: Whether the person cannot be told from another one after the last frame.
         trimmed_frames: How many frames without the person were left out at each end; see `Pose`.
         n_other_people: How many other people were tracked in the video.
-        views: The cameras, if the refined pose comes from several. Then a joint counts as
-            estimated, inside the image and visible if it is so in any of them.
-        warnings: Why these cameras may not fit; see `Pose`.
         is_lifted: Whether the refined pose has its depth from MediaPipe or our network alone.
     """
 
@@ -103,8 +89,6 @@ class PoseComparison:
     ends_at_crossing: bool = False
     trimmed_frames: tuple[int, int] = (0, 0)
     n_other_people: int = 0
-    views: Sequence[FittedView] = ()
-    warnings: tuple[str, ...] = ()
     is_lifted: bool = False
 
     @property
@@ -125,7 +109,7 @@ class PoseComparison:
     @cached_property
     def in_image(self) -> JointMask:
         """The mask of the refined joints that are inside the image."""
-        return _find_joints_in_images(self.after, self.header, self.views)
+        return is_in_image(self.after.joints_2d, self.header.video.size)
 
     @cached_property
     def visible(self) -> JointMask:
@@ -188,22 +172,19 @@ class PoseComparison:
         return angles
 
 
-def compare_poses(
-    estimate: Pose, refined: Pose, header: FramesHeader, views: Sequence[FittedView] = ()
-) -> PoseComparison:
+def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseComparison:
     """Combine the initial and the refined pose of a sequence, in the coordinates of the video.
 
     Args:
         refined: The refined pose. If it has no world frame yet, that is found here.
-        views: The cameras, if the refined pose comes from several.
     """
-    after = VideoPose.from_pose(refined, header, views[0].calibration if views else None)
+    after = VideoPose.from_pose(refined, header)
     before = after if estimate is refined else VideoPose.from_pose(estimate, header)
     camera = refined.camera_estimate or CameraEstimate()
     if camera.motion != "rests" and estimate.camera_estimate is None:
         before = replace(before, joints_3d=estimate.move(camera).joints_and_feet)
-    estimated = (refined if views else estimate).estimated
-    observable = _find_joints_in_images(after, header, views) & estimated[:, None]
+    estimated = estimate.estimated
+    observable = is_in_image(after.joints_2d, header.video.size) & estimated[:, None]
     confidence = np.nan if refined.confidence is None else refined.confidence
     confidence = np.where(observable, confidence, 0)
     if refined.camera_to_world is None:
@@ -223,9 +204,7 @@ def compare_poses(
         refined.ends_at_crossing,
         refined.trimmed_frames,
         refined.n_other_people,
-        views,
-        refined.warnings,
-        is_lifted=estimate.needs_lifting and not views,
+        is_lifted=estimate.needs_lifting,
     )
 
 
@@ -235,14 +214,3 @@ def to_single_precision(pose: Pose) -> Pose:
     arrays = {name: getattr(pose, name) for name in names if getattr(pose, name) is not None}
     single = {name: array.astype(np.float32) for name, array in arrays.items()}
     return replace(pose, fused_2d=None, **single)
-
-
-def _find_joints_in_images(
-    pose: VideoPose, header: FramesHeader, views: Sequence[FittedView]
-) -> JointMask:
-    """Return which joints are inside the video's images, or inside those of a further view."""
-    inside = is_in_image(pose.joints_2d, header.video.size)
-    for view in views[1:]:
-        is_filming = (header.time >= view.start) & (header.time <= view.end)
-        inside |= is_filming[:, None] & view.calibration.is_in_image(pose.joints_3d)
-    return inside

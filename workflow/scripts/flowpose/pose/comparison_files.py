@@ -4,7 +4,6 @@ from flowpose.arrays import File
 from flowpose.pose.comparison import PoseComparison, compare_poses, to_single_precision
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import read_pose
-from flowpose.storage.views_file import read_views
 
 
 def read_pose_comparison(before: File, after: File) -> PoseComparison:
@@ -14,10 +13,10 @@ def read_pose_comparison(before: File, after: File) -> PoseComparison:
 
     Args:
         before: pose_0.h5, which also has the header of the frames.
-        after: The last pose_k.h5, or fused_pose.h5.
+        after: The last pose_k.h5.
 
     Raises:
         InputError: A file is missing or damaged.
     """
     estimate, refined = (to_single_precision(read_pose(path)) for path in (before, after))
-    return compare_poses(estimate, refined, read_header(before), read_views(after))
+    return compare_poses(estimate, refined, read_header(before))

@@ -34,7 +34,7 @@ class Settings(VideoSettings):
     preset: Literal["video", "none"] = key(
         "none",
         "`video` gives [the defaults for own videos](#the-preset-for-own-videos). It is the "
-        "default with `video`, `videos` or `views`, without `dataset`, and in Python",
+        "default with `video` or `videos`, without `dataset`, and in Python",
     )
     mode: Literal["ours", "paper"] = key(
         "ours",

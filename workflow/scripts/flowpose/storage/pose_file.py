@@ -34,12 +34,12 @@ def write_pose(
 ) -> None:
     """Write pose_k.h5. It may keep a copy of the header, because frames.h5 may be deleted."""
     with create(path, provenance) as h5:
-        add_pose(h5, refined)
+        _add_pose(h5, refined)
         if header is not None:
             add_header(h5, header)
 
 
-def add_pose(h5: h5py.File, refined: RefinedPose) -> None:
+def _add_pose(h5: h5py.File, refined: RefinedPose) -> None:
     """Store a pose in a file, so that `read_pose` and `read_repairs` can read it."""
     pose = refined.pose
     for name in ("joints_3d", "joints_2d", "fused_2d", "feet", "confidence"):
@@ -51,8 +51,6 @@ def add_pose(h5: h5py.File, refined: RefinedPose) -> None:
     h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
     h5.attrs["ends_at_crossing"] = pose.ends_at_crossing
     h5.attrs.update(trimmed_frames=pose.trimmed_frames, n_other_people=pose.n_other_people)
-    if pose.warnings:
-        write_text_attribute(h5, "warnings", "\n".join(pose.warnings))
     if pose.residual is not None:
         add(h5, "residual", pose.residual, axes="frame joint", unit="m", joints=METRO_14.joints)
     if pose.ankle_flow is not None:
@@ -86,7 +84,6 @@ def read_pose(path: File) -> Pose:
         InputError: The file is missing or damaged, or an array has the wrong shape.
     """
     with open_file(path) as h5:
-        warnings = read_text_attribute(h5, "warnings") if "warnings" in h5.attrs else ""
         return read_fields(
             h5,
             Pose,
@@ -99,7 +96,6 @@ def read_pose(path: File) -> Pose:
             trimmed_frames=tuple(map(int, h5.attrs.get("trimmed_frames", (0, 0)))),
             n_other_people=int(h5.attrs.get("n_other_people", 0)),
             height=float(h5.attrs["height_m"]) if "height_m" in h5.attrs else None,
-            warnings=tuple(warnings.splitlines()),
         )
 
 

@@ -54,7 +54,6 @@ class Pose:
         trimmed_frames: How many of the frames that the settings select were left out before the
             first frame and after the last one, because the person is not found in them.
         n_other_people: How many other people were tracked in the video.
-        warnings: Why the views of a fused pose may not fit, in sentences for its summary.
     """
 
     joints_3d: Joints3D
@@ -76,7 +75,6 @@ class Pose:
     ends_at_crossing: bool = False
     trimmed_frames: tuple[int, int] = (0, 0)
     n_other_people: int = 0
-    warnings: tuple[str, ...] = ()
 
     @property
     def joints_camera(self) -> Joints3D:

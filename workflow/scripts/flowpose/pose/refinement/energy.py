@@ -15,7 +15,6 @@ Given:
              a velocity, and DD f an acceleration. So the sigmas hold for any frame rate.
 
 Keypoints, flow, their weights and the foot contacts are measured in the images (`Observations`).
-If further cameras see the person, each adds the terms keypoints and flow with its own proj and s.
 
 The energy is the sum of huber(e) over every component e of these residuals:
 
@@ -38,8 +37,7 @@ frames: a variable, a projected joint, the length of a bone, or the position of 
 normal equations are banded, and follow from the small Jacobian of each frame's features.
 """
 
-from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import cached_property
 from itertools import combinations_with_replacement
 from typing import NamedTuple
@@ -49,11 +47,11 @@ from jaxtyping import Float
 from scipy.ndimage import gaussian_filter1d, minimum_filter1d, uniform_filter1d
 from scipy.spatial.transform import Rotation
 
-from flowpose.arrays import Joints2D, Joints3D, Times, Transform, Vectors, Weights
+from flowpose.arrays import Joints2D, Joints3D, Times, Vectors, Weights
 from flowpose.geometry.camera import MIN_DEPTH_M, PinholeCamera
 from flowpose.geometry.interpolation import low_pass
 from flowpose.geometry.skeletons import ANKLES, LENGTH_BONES, METRO_14
-from flowpose.geometry.vectors import is_finite, norm, transform_points
+from flowpose.geometry.vectors import is_finite, norm
 from flowpose.settings import EnergySettings
 
 # The unit of time in all velocities and accelerations: one frame at 10 Hz.
@@ -103,8 +101,7 @@ _JOINTS = slice(0, 3 * _N_JOINTS)
 _VARIABLES = slice(0, N_VARIABLES)
 _LENGTHS = slice(N_VARIABLES, N_VARIABLES + len(LENGTH_BONES))
 _ANKLES = slice(_LENGTHS.stop, _LENGTHS.stop + 3 * len(ANKLES))
-# The projected joints come last, camera by camera.
-_PROJECTED = slice(_ANKLES.stop, None)
+_PROJECTED = slice(_ANKLES.stop, _ANKLES.stop + 2 * _N_JOINTS)
 # The derivatives of X + r, and of the bones' vectors, by a frame's variables: (14 or 15, 3, 45).
 _D_POSITIONS = np.kron(np.c_[np.eye(_N_JOINTS), np.ones(_N_JOINTS)], np.eye(3)).reshape(
     _N_JOINTS, 3, N_VARIABLES
@@ -117,7 +114,7 @@ _Stencil = Float[np.ndarray, "n width"]
 
 @dataclass(frozen=True)
 class Observations:
-    """What one camera has measured in the images of T frames.
+    """What was measured in the images of T frames.
 
     Attributes:
         time: The time of each frame, s.
@@ -127,8 +124,6 @@ class Observations:
         flow_weights: The reliability of that flow, 0 to 1; 0 where it is unknown.
         foot_contact: How certain it is that the right and the left foot are on the ground from
             frame t to t+1, 0 to 1.
-        extrinsics: The rigid transform from the axes of the pose to those of the camera, shape
-            (4, 4). Only a further camera needs it.
     """
 
     time: Times
@@ -137,7 +132,6 @@ class Observations:
     joint_flow: Float[np.ndarray, "T-1 14 2"]
     flow_weights: Float[np.ndarray, "T-1 14"]
     foot_contact: Float[np.ndarray, "T-1 2"]
-    extrinsics: Transform = field(default_factory=lambda: np.eye(4))
 
     def select_frames(self, frames: slice) -> "Observations":
         """Select consecutive frames and their pairs. The slice needs a start and a stop."""
@@ -149,7 +143,6 @@ class Observations:
             joint_flow=self.joint_flow[pairs],
             flow_weights=self.flow_weights[pairs],
             foot_contact=self.foot_contact[pairs],
-            extrinsics=self.extrinsics,
         )
 
 
@@ -204,8 +197,6 @@ class PoseEnergy:
         root: r0, the estimated root translation, m, shape (T, 3).
         prior_weights: The reliability of each estimated joint, shape (T, 14). It is 1, or less
             where the estimate was interpolated or repaired.
-        further_views: What other cameras have observed at the same times, converted to the px of
-            `camera`. Their foot contacts are not used.
 
     Attributes:
         initial_variables: X0 and r0 as variables, shape (T, 45).
@@ -219,22 +210,18 @@ class PoseEnergy:
         camera: PinholeCamera,
         prior_weights: Weights,
         config: EnergySettings,
-        further_views: Sequence[Observations] = (),
     ) -> None:
         self.initial_variables = np.concatenate([joints.reshape(-1, 3 * _N_JOINTS), root], axis=1)
         self._prior_joints = joints
         self._camera = camera
-        self._views = [observations, *further_views]
-        # These two, and their factors, have the joints of one camera after those of the other.
-        self._keypoints = np.nan_to_num(np.hstack([view.keypoints for view in self._views]))
-        self._joint_flow = np.hstack([view.joint_flow for view in self._views])
+        self._keypoints = np.nan_to_num(observations.keypoints)
+        self._joint_flow = observations.joint_flow
 
         time = observations.time
         inv_dt = TIME_UNIT_S / np.diff(time)[:, None]  # (T-1, 1)
-        keypoint_factors, flow_factors = zip(
-            *(_compute_image_factors(view, camera, root, inv_dt, config) for view in self._views),
-            strict=True,
-        )
+        m_per_px = np.maximum(root[:, None, 2:], MIN_DEPTH_M) / camera.focal[:, None]  # s
+        confidence = np.where(is_finite(observations.keypoints), observations.confidence, 0)
+        flow_sigma = _compute_flow_sigma(observations, m_per_px, inv_dt, config)
         contact_sigma = _compute_contact_sigma(observations, config)
         bone_sigma = np.where(_IS_TRUNK, config.sigma_trunk_m, config.sigma_bone_m)
         self._second_derivative = _build_second_derivative(inv_dt)
@@ -245,9 +232,6 @@ class PoseEnergy:
             time,
         )
         acceleration_sigma = _compute_acceleration_sigma(joints, root, inv_dt, config)
-        # A second camera measures the depth as well as the other two axes.
-        for further in further_views:
-            acceleration_sigma[further.confidence[1:-1].any(1), -1] = config.sigma_root_xy_m
         # The expected acceleration lacks the sharpest peaks. With a larger sigma there, prior and
         # keypoints restore them. Unlike the speed, this part does not grow with the noise.
         expected_rms = np.sqrt(_measure_power(self._expected_acceleration, time))
@@ -255,8 +239,8 @@ class PoseEnergy:
         # The constant factor of each residual: its weight, s and 1 / dt, divided by its sigma.
         self._factors = {
             "prior": prior_weights[..., None] / config.sigma_prior_m,
-            "keypoints": np.hstack(keypoint_factors),
-            "flow": np.hstack(flow_factors),
+            "keypoints": confidence[..., None] / config.sigma_keypoint_m * m_per_px,
+            "flow": (observations.flow_weights * inv_dt / flow_sigma)[..., None] * m_per_px[:-1],
             "bones": inv_dt / bone_sigma,
             "contact": (observations.foot_contact * inv_dt / contact_sigma)[..., None],
             "acceleration": 1 / acceleration_sigma,
@@ -267,12 +251,7 @@ class PoseEnergy:
         """Compute the residuals for the variables X and r (m, shape (T, 45)) and the rotation R."""
         joints, root = split_variables(variables)
         joints_camera = joints + root[:, None]
-        projected = np.hstack(
-            [
-                self._camera.project(transform_points(joints_camera, view.extrinsics))
-                for view in self._views
-            ]
-        )
+        projected = self._camera.project(joints_camera)
         acceleration = _apply_stencil(self._second_derivative, variables)
         errors = {
             "prior": joints - self._prior_joints @ rotation.as_matrix().T,
@@ -338,7 +317,7 @@ class PoseEnergy:
             "contact": (_ANKLES, difference),
             "acceleration": (_VARIABLES, self._second_derivative),
         }
-        gradient = np.zeros((n_frames, _PROJECTED.start + self._keypoints[0].size))
+        gradient = np.zeros((n_frames, _PROJECTED.stop))
         hessian = np.zeros((3, *gradient.shape))
         for term, (features, stencil) in terms.items():
             n, width = stencil.shape
@@ -353,40 +332,18 @@ class PoseEnergy:
     def _differentiate_features(self, variables: Variables) -> Float[np.ndarray, "T others 45"]:
         """Compute each frame's Jacobian of the features that are not variables themselves."""
         joints, root = split_variables(variables)
-        d_projected = [
-            self._camera.jacobian(transform_points(joints + root[:, None], view.extrinsics))
-            @ (view.extrinsics[:3, :3] @ _D_POSITIONS)
-            for view in self._views
-        ]
+        d_projected = self._camera.jacobian(joints + root[:, None]) @ _D_POSITIONS
         # The gradient of a vector's length is its direction.
         bones = _BONE_MATRIX @ joints
         d_lengths = (bones / _compute_lengths(bones)[..., None])[:, :, None] @ _D_BONES
         d_ankles = np.tile(_D_POSITIONS[ANKLES], (len(joints), 1, 1, 1))
-        parts = (d_lengths, d_ankles, *d_projected)
+        parts = (d_lengths, d_ankles, d_projected)
         return np.hstack([part.reshape(len(joints), -1, N_VARIABLES) for part in parts])
 
 
 def split_variables(variables: Variables) -> tuple[Joints3D, Vectors]:
     """Split variables (T, 45) into the joints X (T, 14, 3) and the root r (T, 3), all in m."""
     return variables[:, :-3].reshape(-1, _N_JOINTS, 3), variables[:, -3:]
-
-
-def _compute_image_factors(
-    observations: Observations,
-    camera: PinholeCamera,
-    root: Vectors,
-    inv_dt: Float[np.ndarray, "T-1 1"],
-    config: EnergySettings,
-) -> tuple[Joints2D, Float[np.ndarray, "T-1 14 2"]]:
-    """Compute the constant factors of a camera's residuals: of its keypoints, and of its flow."""
-    depth = transform_points(root[:, None], observations.extrinsics)[..., 2:]
-    m_per_px = np.maximum(depth, MIN_DEPTH_M) / camera.focal[:, None]  # s in x and y
-    confidence = np.where(is_finite(observations.keypoints), observations.confidence, 0)
-    flow_sigma = _compute_flow_sigma(observations, m_per_px, inv_dt, config)
-    return (
-        confidence[..., None] / config.sigma_keypoint_m * m_per_px,
-        (observations.flow_weights * inv_dt / flow_sigma)[..., None] * m_per_px[:-1],
-    )
 
 
 def _compute_flow_sigma(

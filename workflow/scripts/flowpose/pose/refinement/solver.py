@@ -1,6 +1,5 @@
 """Minimising the energy of a pose sequence by the Levenberg-Marquardt method."""
 
-from collections.abc import Sequence
 from contextlib import suppress
 
 import numpy as np
@@ -52,7 +51,6 @@ def minimise_energy(
     *,
     prior_weights: Weights,
     config: EnergySettings,
-    further_views: Sequence[Observations] = (),
     progress: Progress = iter,
 ) -> tuple[Joints3D, Vectors, Values]:
     """Find the pose sequence with the lowest `PoseEnergy`, in overlapping windows if it is long.
@@ -61,7 +59,6 @@ def minimise_energy(
         joints: The estimated joints relative to the root, m, shape (T, 14, 3).
         root: The estimated root translation, m, shape (T, 3).
         prior_weights: The reliability of each estimated joint, 0 to 1, shape (T, 14).
-        further_views: What other cameras have observed at the same times; see `PoseEnergy`.
 
     Returns:
         The refined joints, the refined root translation, and the energy of the first window at
@@ -81,7 +78,6 @@ def minimise_energy(
             camera.select_frames(window),
             prior_weights[window],
             config,
-            [view.select_frames(window) for view in further_views],
         )
         variables, history = _run_levenberg_marquardt(energy)
         # The weight rises from almost 0 at both ends of the window to 1 after the overlap.

@@ -1,1 +1,0 @@
-"""The planning of sequences with several views. It extends the other modules of `planning`."""
