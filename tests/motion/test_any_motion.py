@@ -29,7 +29,7 @@ from flowpose.video.source import VideoSource
 pytestmark = pytest.mark.filterwarnings("error")
 
 FPS = 30
-EXPORTS = [name for name, writer in (POSE_WRITERS | MOTION_WRITERS).items() if not writer.package]
+EXPORTS = [*POSE_WRITERS, *MOTION_WRITERS]
 FRACTIONS = st.integers(0, 20).map(lambda n: n / 20)
 JOINTS = st.sampled_from([[0], ANKLES, [0, 1, 4, 5], [6, 7, 10, 11], HIPS, [12, 13], range(18)])
 
@@ -197,8 +197,6 @@ def test_any_order_of_the_feet_has_a_page(tmp_path, monkeypatch, swings, start, 
 @pytest.mark.slow
 @settings(max_examples=5, suppress_health_check=list(HealthCheck))
 @given(joints=MOTIONS, flaws=SOME_FLAWS)
-def test_any_motion_has_an_overlay_and_files_for_opensim(tmp_path, joints, flaws):
+def test_any_motion_has_an_overlay(tmp_path, joints, flaws):
     pose = film(joints[:20], **flaws)
     write_results(tmp_path, pose, black_video(tmp_path, pose))
-    with suppress(InputError):
-        export_pose(tmp_path / "pose.mot", pose)

@@ -67,18 +67,16 @@ def test_markers_are_lowest_at_the_true_time(tmp_path, first, start_s):
 
 
 @pytest.mark.skipif(sys.version_info >= (3, 14), reason="opensim has no wheels for this Python")
-def test_opensim_reads_the_times_of_c3d_in_trc_and_mot(tmp_path):
+def test_opensim_reads_the_times_of_c3d_in_trc(tmp_path):
     import opensim
 
     pose = film_squat(150, 4.007)
-    for name in ("pose.trc", "pose.c3d", "pose.mot", "pose.bvh"):
+    for name in ("pose.trc", "pose.c3d", "pose.bvh"):
         export_pose(tmp_path / name, pose)
     time, _ = read_with_ezc3d(tmp_path / "pose.c3d", 0)
     markers = opensim.TimeSeriesTableVec3(str(tmp_path / "pose.trc"))
-    motion = opensim.TimeSeriesTable(str(tmp_path / "pose.mot"))
-    for table in (markers, motion):
-        np.testing.assert_allclose(table.getIndependentColumn(), time, atol=1e-5)
-    height = motion.getDependentColumn("pelvis_ty").to_numpy()
+    np.testing.assert_allclose(markers.getIndependentColumn(), time, atol=1e-5)
+    height = markers.flatten().getDependentColumn("r_hip_2").to_numpy()
     assert find_lowest(time, height) == pytest.approx(5.007, abs=0.005)
     # The tool that scales a model has a reader of its own.
     assert opensim.MarkerData(str(tmp_path / "pose.trc")).getStartFrameTime() == time[0]

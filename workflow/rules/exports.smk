@@ -19,7 +19,7 @@ rule export_pose:
         export=any_of(name for name in WRITERS if name not in FOLDERS + JOINED),
     priority: POSE_PRIORITY
     conda:
-        environment_of(EXPORT)
+        ENVIRONMENT
     params:
         **key_and_settings(EXPORT),
     script:

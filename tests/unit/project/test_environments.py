@@ -40,14 +40,6 @@ def test_conda_environments_have_what_scripts_need(file, without):
     assert pins <= ALL
 
 
-def test_the_environment_of_opensim_adds_only_the_tested_version():
-    base, extended = (
-        set(yaml.safe_load((ENVS / file).read_text())["dependencies"][-1]["pip"])
-        for file in ("base.yaml", "opensim.yaml")
-    )
-    assert extended == base | {f"opensim=={dict(locked('requirements-dev.txt'))['opensim']}"}
-
-
 def test_ptlflow_adds_the_same_packages_with_conda_and_with_make_and_replaces_none():
     torch, extended = (
         set(yaml.safe_load((ENVS / file).read_text())["dependencies"][-1]["pip"])

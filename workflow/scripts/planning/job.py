@@ -24,7 +24,6 @@ class Job:
         paths: Further options that only name files. They are not part of its key.
         code: The digest of each of its modules. By default, these are all that its script imports.
         environment: The name of its conda environment.
-        package: An optional package that it needs.
         same_as: Another job that would give the same results, and whose key this one has.
         sequence: Its `Sequence`, unless it is a job of the whole data set.
     """
@@ -37,7 +36,6 @@ class Job:
     paths: dict[str, str] = field(default_factory=dict)
     code: dict[str, str] | None = None
     environment: str = "base"
-    package: str | None = None
     same_as: "Job | None" = None
     sequence: Sequence | None = None
 

@@ -36,8 +36,8 @@ def measure_motion(sequence: Sequence, name: str) -> Job | None:
     writers = [WRITERS[name] for name in joined if name not in _PAGE]
     outputs = [f"{sequence.folder}/{name}" for name in names]
     job = Job("measure_motion", outputs, before_and_after(sequence))
-    job.options = {"title": sequence.title, "writers": [writer.function for writer in writers]}
-    job.code = digest_code("measure_motion.py", *(writer.module for writer in writers))
+    job.options = {"title": sequence.title, "writers": writers}
+    job.code = digest_code("measure_motion.py", *(writer.partition(":")[0] for writer in writers))
     return _with_videos(job, sequence) if joined else job
 
 

@@ -2,12 +2,10 @@
 
 import json
 import os
-import sys
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import suppress
 from functools import cache
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
@@ -111,10 +109,7 @@ class Reruns:
         }
 
     def _require_inputs(self, job: Job) -> None:
-        """End the run if a job lacks a file or a package. Snakemake would keep its old results."""
-        if job.package and not (self._dataset.uses_conda or find_spec(job.package)):
-            remedy = f"run pip install {job.package}; see docs/exports.md"
-            sys.exit(f"{Path(job.outputs[0]).name}: needs the package {job.package} ({remedy})")
+        """End the run if a job lacks a file. Snakemake would keep its old results."""
         # Earlier jobs come first: a mistyped path there is why this job needs its files again.
         for path, maker in self._list_makers(job).items():
             if not (self.is_finished(maker) and Path(path).exists()):

@@ -234,15 +234,12 @@ def draw_figures(sequence: Sequence) -> Job:
 
 @makes(r"(pose\.[\w.]+)")
 def export_pose(sequence: Sequence, name: str) -> Job | None:
-    """Some formats need another file beside them."""
+    """Its code is that of its format."""
     if not (writer := WRITERS.get(name)):
         return None
-    inputs = before_and_after(sequence)
-    inputs["companion"] = f"{sequence.folder}/{writer.companion}" if writer.companion else []
-    job = Job("export_pose", [f"{sequence.folder}/{name}"], inputs, package=writer.package)
-    job.options = {"writer": writer.function}
-    job.code = digest_code("export_pose.py", writer.module)
-    job.environment = writer.package or "base"
+    job = Job("export_pose", [f"{sequence.folder}/{name}"], before_and_after(sequence))
+    job.options = {"writer": writer}
+    job.code = digest_code("export_pose.py", writer.partition(":")[0])
     return job
 
 

@@ -59,11 +59,10 @@ class Result:
         """Write the pose in the format that the suffix names (docs/exports.md).
 
         Args:
-            path: Ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh`, `.coco.json` or `.mot`. The
-                last needs the package opensim, and also writes the model, with the suffix `.osim`.
+            path: Ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh` or `.coco.json`.
 
         Raises:
-            InputError: The suffix is unknown, or its format needs a missing package or joints.
+            InputError: The suffix is unknown, or its format needs joints that are missing.
         """
         export_pose(Path(path), self.comparison)
 

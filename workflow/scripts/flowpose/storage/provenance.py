@@ -27,7 +27,6 @@ _PACKAGES = (
     "h5py",
     "opencv-python-headless",
     "pillow",
-    "opensim",
 )
 
 
