@@ -47,7 +47,6 @@ include: "workflow/rules/paper.smk"
 include: "workflow/rules/method.smk"
 include: "workflow/rules/tables.smk"
 include: "workflow/rules/figures.smk"
-include: "workflow/rules/motion.smk"
 include: "workflow/rules/exports.smk"
 
 

@@ -7,7 +7,7 @@ RENDER := PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/pyth
 
 .PHONY: test test-shapes test-slow test-histories test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow bench scenes docs api-docs lock
-.PHONY: results-demo results-paper results-clips results-scenes results-limbs results-jumps
+.PHONY: results-demo results-paper results-clips results-scenes results-limbs
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
@@ -44,8 +44,7 @@ test-conda: .venv/dev
 
 # The tests of the library alone, without runs of the workflow.
 unit: .venv/dev
-	$(BIN)/python -m pytest $(PARALLEL) -m "not slow" tests/unit tests/motion \
-	  --ignore tests/motion/test_motion_run.py
+	$(BIN)/python -m pytest $(PARALLEL) -m "not slow" tests/unit
 
 lint: lint-python lint-workflow api-docs
 
@@ -113,9 +112,6 @@ NEEDS_MOCAP = $(if $(MOCAP),,$(error name the motion capture: make $@ MOCAP=<fol
 
 results-limbs: .venv/dev
 	$(NEEDS_MOCAP)OMP_NUM_THREADS=1 $(BIN)/python benchmarks/check_limbs.py $(MOCAP) --write
-
-results-jumps: .venv/dev
-	$(NEEDS_MOCAP)OMP_NUM_THREADS=1 $(BIN)/python benchmarks/check_jumps.py $(MOCAP) --write
 
 data/scenes:
 	$(MAKE) scenes

@@ -3,7 +3,7 @@
     python benchmarks/check_body.py FOLDER
 
 FOLDER has motion capture like resources/mocap/feet. It has nobody on a machine, so these motions
-are a doll's. All get the errors of training/detector_errors.py. The results are in the docs.
+are a doll's. All get the errors of detector_errors.py. The results are in the docs.
 """
 
 import argparse
@@ -16,17 +16,16 @@ import numpy as np
 import pandas as pd
 from scipy.spatial.transform import Rotation
 
-_ROOT = Path(__file__).parents[1]
-sys.path[:0] = [str(_ROOT / "training"), str(_ROOT / "workflow" / "scripts")]
+sys.path.insert(0, str(Path(__file__).parents[1] / "workflow" / "scripts"))
 
-from detector_errors import BIAS_M, DRIFT_M, JITTER_M, see_legs, wander  # noqa: E402
-from true_steps import Recording, read_recordings  # noqa: E402
+from detector_errors import BIAS_M, DRIFT_M, JITTER_M, see_legs, wander
+from mocap import Recording, read_recordings
 
-from flowpose.arrays import Points3D  # noqa: E402
-from flowpose.geometry.skeletons import ANKLE_OF, HEAD, HIPS, LIMBS, MIRRORED, NECK, WITH_FEET  # noqa: E402
-from flowpose.geometry.vectors import norm, root_relative  # noqa: E402
-from flowpose.pose.flips import find_flipped_frames, undo_depth_flips  # noqa: E402
-from flowpose.pose.ground import estimate_camera_to_world  # noqa: E402
+from flowpose.arrays import Points3D
+from flowpose.geometry.skeletons import ANKLE_OF, HEAD, HIPS, LIMBS, MIRRORED, NECK, WITH_FEET
+from flowpose.geometry.vectors import norm, root_relative
+from flowpose.pose.flips import find_flipped_frames, undo_depth_flips
+from flowpose.pose.ground import estimate_camera_to_world
 
 FPS = 30
 # The drift is white noise that is smoothed by this much.
@@ -127,7 +126,7 @@ def film(rng: np.random.Generator, joints: Points3D, camera: str) -> tuple[Point
     joints = (joints - middle) @ turn.T
     errors = DRIFT_M * wander(rng, joints.shape, DRIFT_SIGMA_S)
     errors += rng.normal(0, BIAS_M, joints.shape[1:]) + rng.normal(0, JITTER_M, joints.shape)
-    legs = see_legs(rng, joints[:, LIMBS[0]]).joints
+    legs = see_legs(rng, joints[:, LIMBS[0]])
     seen = joints + errors + (legs[:, 0] - joints[:, HIPS]).mean(1, keepdims=True)
     seen[:, LIMBS[0]] = legs
     seen[:, 14:] = seen[:, ANKLE_OF] + joints[:, 14:] - joints[:, ANKLE_OF] + errors[:, 14:] / 3

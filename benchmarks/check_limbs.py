@@ -14,15 +14,17 @@ from pathlib import Path
 
 import numpy as np
 import pandas as pd
-from check_counts import FPS, IMAGE_SIZE
 from scipy.spatial.transform import Rotation
 
-sys.path.extend(str(Path(__file__).parents[1] / folder) for folder in ("tests/helpers", "docs"))
+sys.path.extend(
+    str(Path(__file__).parents[1] / folder)
+    for folder in ("workflow/scripts", "tests/helpers", "docs")
+)
 
 from detector_errors import wander
 from estimate_noise import MEDIAPIPE_LIKE
+from mocap import Recording, read_recordings
 from pages import ROOT, make_table, replace_part
-from true_steps import Recording, read_recordings
 
 from flowpose.arrays import Joints3D
 from flowpose.geometry.camera import PinholeCamera, solve_translation
@@ -38,6 +40,8 @@ from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 from flowpose.types.pose import Keypoints, Pose
 
+FPS = 30
+IMAGE_SIZE = 1920, 1080
 # Every second frame of so many seconds is filmed, to save time.
 FRAME_STEP = 2
 DURATION_S = 4

@@ -20,7 +20,6 @@ from flowpose.storage.truth_file import read_truth
 Part = tuple[str, str, str]
 
 _MAIN_METRICS = ("mpjpe_mm", "pa_mpjpe_mm", "path_mm", "accel_mm", "flexion_deg", "epe_px")
-_CLIPS_WITH_MARKERS = ("walk", "stool")
 
 
 def read_table(dataset: str) -> pd.DataFrame:
@@ -95,9 +94,8 @@ def describe_clips() -> Iterator[Part]:
     variants = {str(name): row for name, row in ablation.iterrows()}
     yield "docs/method.md", "ablation", tabulate_metrics(variants, [*names, "accel_mm"])
 
-    angles = {clip: read_angles(clip) for clip in clips if clip != "mean"}
-    yield "docs/exports.md", "angles", tabulate_angle_errors(list(angles.values()))
-    yield "docs/motion.md", "ranges", tabulate_ranges(angles)
+    angles = [read_angles(clip) for clip in clips if clip != "mean"]
+    yield "docs/exports.md", "angles", tabulate_angle_errors(angles)
 
 
 def read_angles(clip: str) -> list[dict[str, np.ndarray]]:
@@ -123,17 +121,6 @@ def tabulate_angle_errors(clips: list[list[dict[str, np.ndarray]]]) -> str:
         for k, title in ((1, "as estimated"), (2, "refined"))
     )
     return make_table(["", *map(" ".join, columns)], rows)
-
-
-def tabulate_ranges(angles: dict[str, list[dict[str, np.ndarray]]]) -> str:
-    """Make the table of the range of flexion on the right and the left side, in degrees."""
-    rows = []
-    for clip in _CLIPS_WITH_MARKERS:
-        for joint in ("knee", "hip"):
-            sides = [METRO_14.index[f"{side}_{joint}"] for side in "rl"]
-            ranges = (np.ptp(pose["flexion"][:, sides], axis=0) for pose in angles[clip])
-            rows.append([f"{clip}, {joint}s", *(f"{a:.0f}, {b:.0f}" for a, b in ranges)])
-    return make_table(["", "markers", "as estimated", "refined"], rows)
 
 
 EXPERIMENTS = {

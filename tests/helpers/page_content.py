@@ -10,7 +10,6 @@ from flowpose.metrics.flow import FLOW_METRICS, write_flow_scores
 from flowpose.metrics.metric import MetricValues
 from flowpose.metrics.pose import score_poses, write_pose_scores
 from flowpose.motion.evaluation import read_evaluation
-from flowpose.motion.measures import measure_motion
 from flowpose.motion.page import draw_page
 from flowpose.pose.comparison_files import read_pose_comparison
 from flowpose.storage.flow_file import write_flows
@@ -35,7 +34,7 @@ def centered_pose(joints, missing=()):
 
 
 def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, crop=WHOLE_IMAGE):
-    """Write the results for every second frame of a video. Return the files for `read_evaluation`.
+    """Write the results for every second frame of a video. Return their files by name.
 
     The poses have neither feet nor a world frame. The legs were repaired in frame 3. The first flow
     is 5 px to the right. The last is 5 px to the left, except in pair 1, where it is 0.
@@ -78,12 +77,22 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
     return files
 
 
+def evaluate(files):
+    """Read the evaluation of these files."""
+    others = {name: path for name, path in files.items() if name != "poses"}
+    return read_evaluation(files["poses"][-1], **others)
+
+
+def write_grey_video(folder):
+    images = np.full((2 * N, HEIGHT, WIDTH, 3), GREY, np.uint8)
+    return VideoSource(write_video(folder / "walk.avi", images, "ffv1", fps=20))
+
+
 def draw_results(folder, files):
     """Write overlay.mp4 and page.html for these files and a grey video. Return the page's path."""
-    images = np.full((2 * N, HEIGHT, WIDTH, 3), GREY, np.uint8)
-    video = VideoSource(write_video(folder / "walk.avi", images, "ffv1", fps=20))
     pose = read_pose_comparison(files["poses"][0], files["poses"][-1])
     page, overlay = folder / "page.html", folder / "overlay.mp4"
-    options = {"title": TITLE, "further_targets": {}, "evaluation": read_evaluation(**files)}
-    draw_page(page, overlay, pose, measure_motion(pose), video, **options)
+    draw_page(
+        page, overlay, pose, write_grey_video(folder), title=TITLE, evaluation=evaluate(files)
+    )
     return page

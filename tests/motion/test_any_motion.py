@@ -5,23 +5,19 @@ from contextlib import suppress
 
 import numpy as np
 import pytest
-from hypothesis import HealthCheck, example, given, settings
+from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from puppet import SIZE, black_video, puppet
 from stepper import on_treadmill, stepping
 
 from flowpose.errors import InputError
-from flowpose.exports.writers import POSE_WRITERS
+from flowpose.exports.writers import POSE_WRITERS, export_pose
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, METRO_14
-from flowpose.motion import measures, page
-from flowpose.motion.exports.writers import MOTION_WRITERS, export_pose
-from flowpose.motion.measures import measure_motion
-from flowpose.motion.phases import Phase, Phases
-from flowpose.motion.report import write_motion, write_motion_overview
-from flowpose.motion.summary import describe_motion
+from flowpose.motion import page
+from flowpose.motion.summary import summarise
 from flowpose.pose.comparison import compare_poses, to_single_precision
 from flowpose.types.pose import Pose
 from flowpose.video.source import VideoSource
@@ -29,7 +25,6 @@ from flowpose.video.source import VideoSource
 pytestmark = pytest.mark.filterwarnings("error")
 
 FPS = 30
-EXPORTS = [*POSE_WRITERS, *MOTION_WRITERS]
 FRACTIONS = st.integers(0, 20).map(lambda n: n / 20)
 JOINTS = st.sampled_from([[0], ANKLES, [0, 1, 4, 5], [6, 7, 10, 11], HIPS, [12, 13], range(18)])
 
@@ -114,7 +109,6 @@ def film(
         missing=tuple(np.flatnonzero(missing).tolist()),
         feet=joints[:, len(METRO_14) :] - joints[:, ANKLE_OF] if has_feet else None,
         confidence=confidence if has_feet else confidence[:, : len(METRO_14)],
-        trimmed_frames=(first, n - 1 - int(rows[-1])),
     )
     pose = to_single_precision(pose)
     return compare_poses(pose, pose, header)
@@ -131,44 +125,18 @@ FLAWS = {
     "lower": st.sampled_from([0.9, 1.5, -1.5, 5]),
     "noise": st.sampled_from([0.005, 0.02, 0.1]),
 }
-# With more flaws at once, hardly anything would be counted.
+# With more flaws at once, hardly anything would be visible.
 SOME_FLAWS = st.lists(
     st.one_of(st.tuples(st.just(name), FLAWS[name]) for name in FLAWS), max_size=3
 ).map(dict)
-# For each swing: its frames, what follows it and for how many frames, and whether it is the left.
-SWINGS = st.lists(
-    st.tuples(
-        st.sampled_from([12, 2, 5, 30]),
-        st.sampled_from([Phase.DOUBLE_SUPPORT, Phase.FLIGHT, Phase.NO_GAIT]),
-        st.sampled_from([4, 0, 1, 12]),
-        st.booleans(),
-    ),
-    min_size=3,
-    max_size=9,
-)
-# With the step that closes this walk, one foot lands twice, and neither contact has an end.
-STUMBLE = [(14, Phase.DOUBLE_SUPPORT, 4, foot == "l") for foot in "lrrlr"]
-
-
-def make_phases(swings, start):
-    """What the model of the feet gives if it is sure of these swings, from this frame on."""
-    frames = [(Phase.NO_GAIT, False)] * 5
-    for n_swing, phase, n_after, is_left in swings:
-        halves = [Phase.EARLY_SWING] * (n_swing // 2) + [Phase.LATE_SWING] * (n_swing // 2)
-        frames += [(each, is_left) for each in halves + [phase] * n_after]
-    phases, is_left = np.transpose((frames + frames[:5])[start:])
-    return Phases(np.arange(len(phases)) / FPS, np.eye(len(Phase))[phases], 1.0 * is_left)
 
 
 def write_results(folder, pose, video):
-    """Write the tables and the page, and check that they show no NaN."""
-    motion = measure_motion(pose)
-    write_motion(folder / "motion.csv", folder / "motion.md", motion, "a")
-    write_motion_overview(folder / "all.csv", folder / "all.md", {"a": folder / "motion.csv"}, "a")
+    """Write the page, and check its summary."""
     paths = folder / "page.html", folder / "overlay.mp4"
-    page.draw_page(*paths, pose, motion, VideoSource(video), title="a", further_targets={})
-    assert not re.search(r"\b(nan|inf)\b", (folder / "motion.md").read_text())
-    assert len(" ".join(describe_motion(motion).summary).split()) <= 80
+    page.draw_page(*paths, pose, VideoSource(video), title="a")
+    sentences = summarise(pose)
+    assert len(sentences) <= 3 and not re.search(r"\b(nan|inf)\b", " ".join(sentences))
 
 
 @settings(max_examples=10, suppress_health_check=list(HealthCheck))
@@ -177,21 +145,9 @@ def test_any_motion_has_a_summary_a_page_and_exports(tmp_path, monkeypatch, join
     pose = film(joints, **flaws)
     monkeypatch.setattr(page, "write_overlay", lambda path, *_, **__: path.write_bytes(b""))
     write_results(tmp_path, pose, tmp_path / "unused.mp4")
-    for name in EXPORTS:
+    for name in POSE_WRITERS:
         with suppress(InputError):
             export_pose(tmp_path / name, pose)
-
-
-@settings(max_examples=6, suppress_health_check=list(HealthCheck))
-@given(swings=SWINGS, start=st.integers(0, 8), length=st.sampled_from([0.3, 0.0]))
-@example(swings=STUMBLE, start=0, length=0.3)
-def test_any_order_of_the_feet_has_a_page(tmp_path, monkeypatch, swings, start, length):
-    """A real detector's errors make the model of the feet see what no doll does."""
-    phases = make_phases(swings, start)
-    monkeypatch.setattr(measures, "estimate_phases", lambda _: phases)
-    monkeypatch.setattr(page, "write_overlay", lambda path, *_, **__: path.write_bytes(b""))
-    pose = film(walk([(length, 0.6, 0.08)] * 22, treadmill=True)[: len(phases.time)])
-    write_results(tmp_path, pose, tmp_path / "unused.mp4")
 
 
 @pytest.mark.slow

@@ -18,6 +18,8 @@ from page_content import (
     N,
     centered_pose,
     draw_results,
+    evaluate,
+    write_grey_video,
     write_results,
 )
 from scipy.spatial.transform import Rotation
@@ -27,8 +29,8 @@ import flowpose
 from flowpose.errors import InputError
 from flowpose.geometry.frames import TrackingCrop
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.motion.evaluation import read_evaluation
 from flowpose.motion.overlay import write_overlay
+from flowpose.motion.page import draw_page
 from flowpose.pose.comparison_files import read_pose_comparison
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
@@ -49,7 +51,7 @@ def results(tmp_path, walk, provenance):
 
 def read_curves(files, **changes):
     """The curves of each chart by its title, with a row for each frame."""
-    errors = replace(read_evaluation(**files), **changes).compute_errors()
+    errors = replace(evaluate(files), **changes).compute_errors()
     return {metric.title: {k: v.T for k, v in curves.items()} for metric, curves in errors}
 
 
@@ -103,7 +105,7 @@ def test_remarks_say_what_was_done(results, walk):
     keypoints[1, 1] = keypoints[2] = pose[2, 2] = True
     outliers[2, [6, 13]] = outliers[3, 0] = True
     repairs = Repairs(keypoints, pose, outliers)
-    evaluation = replace(read_evaluation(**results(walk)), repairs=repairs)
+    evaluation = replace(evaluate(results(walk)), repairs=repairs)
     assert evaluation.describe_frames(np.array([True, True, True, False])) == [
         "",
         "left and right keypoints repaired: legs",
@@ -124,14 +126,24 @@ def test_the_angle_charts_have_the_truth_and_the_first_estimate(results, walk, t
     assert not re.search("https?:", page.read_text())
 
 
+def test_the_first_estimate_is_shown_without_an_evaluation(results, walk, tmp_path):
+    pose = read_pose_comparison(*results(walk)["poses"])
+    page, overlay = tmp_path / "page.html", tmp_path / "overlay.mp4"
+    draw_page(page, overlay, pose, write_grey_video(tmp_path), title="")
+    lines = read_data(page)["angles"]["Trunk lean right"]
+    assert [line["series"] for line in lines] == ["before", "after"]
+    x, y = pose.before.joints_2d[0, METRO_14.index["r_wrist"]].round().astype(int)
+    np.testing.assert_allclose(decode(overlay, range(1))[1][0, y, x], to_rgb(YELLOW), atol=45)
+
+
 def test_the_true_lean_does_not_turn_with_the_camera(results, walk):
     files = results(walk)
-    evaluation, pose = read_evaluation(**files), read_pose_comparison(*files["poses"])
+    evaluation, pose = evaluate(files), read_pose_comparison(*files["poses"])
     rotation = Rotation.from_rotvec(np.outer(TIME, [0, 0, 1])).as_matrix()
     truth = replace(evaluation.truth, joints_3d=walk @ rotation, moving_camera=True)
     filmed = replace(pose, camera=replace(pose.camera, rotation=rotation))
-    actual = replace(evaluation, truth=truth).compute_angles(filmed)["truth"]
-    expected = evaluation.compute_angles(pose)["truth"]
+    actual = replace(evaluation, truth=truth).compute_true_angles(filmed)
+    expected = evaluation.compute_true_angles(pose)
     np.testing.assert_allclose(actual["trunk lean right"], expected["trunk lean right"], atol=1e-3)
 
 

@@ -11,7 +11,7 @@ import pytest
 from puppet import filmed, squats
 
 from flowpose.errors import InputError
-from flowpose.motion.exports.writers import export_pose
+from flowpose.exports.writers import export_pose
 
 FPS = 60
 

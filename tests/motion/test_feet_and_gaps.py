@@ -6,20 +6,20 @@ import numpy as np
 import pandas as pd
 import pytest
 from bvh_reader import read_back
+from mocap import read_recordings
 from puppet import SIZE, black_video, filmed, find_visible, puppet, squats
-from true_steps import read_recordings
 from video_files import decode
 
 from flowpose.exports.pose_formats import (
     write_csv,
 )
+from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import HIPS, WITH_FEET
 from flowpose.motion.exports.bvh import write_bvh
 from flowpose.motion.exports.markers import write_trc
 from flowpose.motion.exports.trajectories import make_markers
-from flowpose.motion.measures import measure_motion
 from flowpose.motion.overlay import write_overlay
-from flowpose.motion.summary import describe_motion
+from flowpose.motion.summary import summarise
 from flowpose.video.source import VideoSource
 
 INDEX = WITH_FEET.index
@@ -51,26 +51,19 @@ def test_legs_below_the_image_have_no_angles_and_no_markers(tmp_path):
     assert np.flatnonzero(empty[2::3]).tolist() == [0, 1, 4, 5, 14, 15, 16, 17]
     nodes = read_back(tmp_path / "bvh", len(time))
     assert np.ptp(nodes["LeftFoot"] - nodes["Hips"], axis=0).max() < 1e-4
-    motion = measure_motion(pose)
-    assert (
-        describe_motion(motion).summary[-1].startswith("The legs are not in the picture.")
-        and not motion.repetitions
-    )
+    assert summarise(pose)[-1] == "The legs are not visible from 0.0 to 4.0 s."
 
 
 def test_a_hidden_joint_leaves_a_gap_unless_it_is_short():
     joints, time = squats(2)
     confidence = np.ones(joints.shape[:2])
     confidence[10:14, INDEX["l_ankle"]] = confidence[60:108, INDEX["l_ankle"]] = 0.3
-    motion = measure_motion(filmed(joints, time, confidence))
-    gaps = {
-        name: np.flatnonzero(np.isnan(angles)).tolist() for name, angles in motion.angles.items()
-    }
+    pose = filmed(joints, time, confidence)
+    angles = name_angles(pose.angles(pose.after))
+    gaps = {name: np.flatnonzero(np.isnan(angle)).tolist() for name, angle in angles.items()}
     assert gaps.pop("left knee flexion") == gaps.pop("left ankle dorsiflexion") == [*range(60, 108)]
     assert not any(gaps.values())
-    assert (
-        describe_motion(motion).summary[-1].startswith("The left leg is hidden 40 % of the time.")
-    )
+    assert summarise(pose)[-1] == "The left leg is not visible from 2.0 to 3.6 s."
 
 
 @pytest.mark.parametrize(("fps", "n_frames"), [(30, 9), (60, 5), (240, 9)])
@@ -93,15 +86,13 @@ def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, 
     assert colour("l_knee", "l_ankle").max() < 10
 
 
-def test_angles_counts_and_markers_leave_out_an_impossible_leg():
+def test_angles_and_markers_leave_out_an_impossible_leg():
     joints, time = squats(4)
     wrong = joints.copy()
     wrong[60:120] = puppet([[-150, 0]], 0) + joints[60:120, HIPS].mean(1, keepdims=True)
     pose = filmed(wrong, time)
-    motion = measure_motion(pose)
-    flexion = motion.angles["right hip flexion"]
+    flexion = name_angles(pose.angles(pose.after))["right hip flexion"]
     assert np.isnan(flexion[60:120]).all() and np.nanmax(flexion) - np.nanmin(flexion) < 66
-    assert [r.peak_frame for r in motion.repetitions] == [30, 150, 210]
     assert np.isnan(make_markers(pose, "a.trc")[60:120, INDEX["r_knee"]]).all()
 
 

@@ -10,7 +10,6 @@ from page_content import EPE, TITLE, draw_results, write_results
 from puppet import black_video, filmed, squats
 
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.motion.measures import measure_motion
 from flowpose.motion.page import draw_page
 from flowpose.video.source import VideoSource
 
@@ -94,11 +93,11 @@ def chart_values(page, panel):
 
 def test_the_errors_follow_the_video_and_the_selected_joint(opened, walk):
     page = opened(walk, walk)
-    assert page.title() == TITLE
+    assert page.title() == TITLE and page.is_hidden("#hint")
     click_on_frame(page, 3)
     assert page.evaluate("video.currentTime") == pytest.approx(0.3, abs=0.01)
     assert page.inner_text("#remark") == "frame 6 · left and right keypoints repaired: legs"
-    assert page.evaluate("errorCharts[0].marks.map(([seconds]) => seconds)") == [0.3]
+    assert page.evaluate("errorCharts[0].marks") == [0.3]
     assert float(chart_values(page, 4)[0]) == pytest.approx(EPE[3].mean())
     page.select_option("#joint", "left wrist")
     assert chart_values(page, 4) == ["3.110", "1.555"]
@@ -121,20 +120,18 @@ def test_without_a_truth_nothing_is_made_up(opened, walk):
 
 
 @pytest.mark.parametrize(("width", "fps"), [(1400, 30), (360, 120)])
-def test_the_page_of_the_motion_has_video_and_curves_at_the_same_time(
-    browser, tmp_path, width, fps
-):
+def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width, fps):
     """Also on a phone, and in slow motion. The first squat is deepest after 1 s."""
     pose, overlay, path = filmed(*squats(2, fps)), tmp_path / "overlay.mp4", tmp_path / "page.html"
     video = VideoSource(black_video(tmp_path, pose))
-    draw_page(path, overlay, pose, measure_motion(pose), video, title="<b>", further_targets={})
+    draw_page(path, overlay, pose, video, title="<b>")
     overlay.unlink()
     page, errors = browser.new_page(viewport={"width": width, "height": 800}, offline=True), []
     page.on("pageerror", lambda error: errors.append(error))
     page.goto(path.as_uri())
     page.wait_for_function("video.readyState >= 2")
-    assert page.inner_text("h1") == "<b>" and page.inner_text("li").startswith("2 repetitions")
-    assert "This covers 0.0 to" in page.inner_text("main")
+    assert page.inner_text("h1") == "<b>"
+    assert "It covers 0.0 to 4.0 s" in page.inner_text("#summary") and page.is_visible("#hint")
     assert "Before and after" not in page.inner_text("body")
     assert page.evaluate("document.documentElement.scrollWidth") <= width
     knee = page.locator("canvas").first

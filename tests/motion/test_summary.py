@@ -1,91 +1,87 @@
-"""The summary is short, has the results first, and then the caveats that matter most."""
+"""The sentences at the top of the page."""
 
-import re
 from dataclasses import replace
 
+import numpy as np
 import pytest
-from jumper import jumping
 from puppet import filmed, squats
-from test_coverage import walking
 
-from flowpose.motion.doubts import COUNTS, Doubt
-from flowpose.motion.measures import measure_motion
-from flowpose.motion.summary import describe_motion
+from flowpose.geometry.skeletons import WITH_FEET
+from flowpose.motion.summary import summarise
 
-REASON = "the repetitions have the period of the steps next to them"
-WARNING = (
-    "a and b may not show the same motion: the mirror image of one fits better, as if it came "
-    "from a selfie camera. Check the videos."
-)
+FPS = 30
+JOINTS, TIME = squats(3, FPS)
 
 
-@pytest.fixture(scope="module")
-def walk():
-    return measure_motion(replace(filmed(*walking(8)), height=1.7))
+def hide(**stretches):
+    """Film the squats. The detector is unsure of each named joint in these seconds."""
+    confidence = np.ones(JOINTS.shape[:2])
+    for joint, seconds in stretches.items():
+        for start, end in seconds:
+            confidence[round(start * FPS) : round(end * FPS), WITH_FEET.index[joint]] = 0.1
+    return filmed(JOINTS, TIME, confidence)
 
 
-def count_words(sentences):
-    return len(" ".join(sentences).split())
-
-
-def test_a_sure_result_is_one_sentence(walk):
-    assert len(describe_motion(walk).summary) == 1
-
-
-def test_the_three_most_important_caveats_are_shown_and_the_details_have_the_others(walk):
-    doubts = [Doubt("steps", 1, 1, "minor", 0.5), Doubt("steps", 2, 3, "major", 2)]
-    coverage = replace(walk.coverage, n_other_people=1)
-    motion = replace(
-        walk, doubts=doubts, coverage=coverage, guessed_settings=["height"], camera_tilt=30
-    )
-    (result, *caveats), details = describe_motion(motion)
-    assert result.startswith("Perhaps 8 steps: ")
-    assert caveats == [
-        "The number of steps is uncertain: major (2.0 to 3.0 s). Check this in overlay.mp4.",
-        "The video has several people. To measure another, see people.png and set person.",
-        "Lengths and speed may be 10 to 20 % off. Set height.",
+def test_a_pose_without_gaps_has_two_sentences():
+    assert summarise(hide()) == [
+        "This page shows the person in the given estimates.",
+        "It covers 0.0 to 6.0 s of the video's 6.0 s.",
     ]
-    assert "tilted by 30 degrees" in details[0] and "minor (1.0 s)" in " ".join(details)
 
 
-@pytest.mark.parametrize(("error", "words"), [(8, "Perhaps 8"), (9, "An unknown number of")])
-def test_a_count_is_left_out_if_its_error_exceeds_it(walk, error, words):
-    summary, _ = describe_motion(replace(walk, doubts=[Doubt("steps", 1, 2, "why", error)]))
-    assert summary[0].startswith(f"{words} steps: ")
+@pytest.mark.parametrize(
+    ("n_others", "end"),
+    [
+        (0, "people.png."),
+        (1, "people.png, which has one other person (choose with person=N)."),
+        (3, "people.png, which has 3 other people (choose with person=N)."),
+    ],
+)
+def test_a_tracked_person_is_named_by_their_number(n_others, end):
+    pose = replace(hide(), person=2, n_other_people=n_others)
+    assert summarise(pose)[0] == f"This page shows person 2 in {end}"
 
 
-@pytest.mark.parametrize("changes", [{}, {"warnings": (WARNING,)}, {"slowdown": 4}])
-def test_all_results_and_the_first_caveat_fit_into_80_words(walk, changes):
-    motion = replace(
-        walk,
-        jumps=measure_motion(filmed(*jumping(0.2, 0.4))).jumps,
-        exercises=measure_motion(filmed(*squats(2))).exercises,
-        doubts=[Doubt(count, 1, 2, REASON, 99) for count in COUNTS],
-        guessed_settings=["height", "focal_length"],
-        camera_tilt=30,
-        **changes,
+def test_a_short_track_has_the_seconds_of_its_video():
+    pose = hide()
+    header = pose.header
+    video = replace(header.video, n_frames=20 * FPS)
+    later = replace(header, index=header.index + 4 * FPS, time=header.time + 4, video=video)
+    assert summarise(replace(pose, header=later, ends_at_crossing=True))[1] == (
+        "It covers 4.0 to 10.0 s of the video's 20.0 s, "
+        "and ends where this person cannot be told from another one."
     )
-    summary, _ = describe_motion(motion)
-    assert count_words(summary) <= 80
-    assert all(
-        count in line for count, line in zip(("jumps", "rep", "steps"), summary, strict=False)
+
+
+def test_limbs_are_not_called_hidden_while_the_person_is_away():
+    pose = replace(hide(r_wrist=[(4, 5)]), estimated=(TIME < 0.5) | (TIME >= 2))
+    assert summarise(pose)[2] == (
+        "The pose is missing from 0.5 to 2.0 s; the right arm is not visible from 4.0 to 5.0 s."
     )
-    first = {"warnings": WARNING, "slowdown": "slow motion"}.get(next(iter(changes), ""), REASON)
-    assert first in " ".join(summary)
 
 
-def test_a_body_that_flips_is_named():
-    joints, time = squats(1)
-    joints = joints[[0] * len(time)]
+def test_two_gaps_are_listed_and_more_are_counted():
+    two, three = [(1, 2), (3, 4)], [(0.5, 1), (2, 3), (5, 5.5)]
+    assert summarise(hide(r_ankle=two, l_knee=two, l_elbow=three))[2] == (
+        "The legs are not visible from 1.0 to 2.0 s and from 3.0 to 4.0 s; "
+        "the left arm is not visible 3 times between 0.5 and 5.5 s."
+    )
+
+
+@pytest.mark.parametrize(("n_frames", "n_sentences"), [(6, 2), (9, 3)])
+def test_a_gap_of_less_than_a_quarter_of_a_second_is_not_mentioned(n_frames, n_sentences):
+    estimated = np.ones(len(TIME), bool)
+    estimated[40 : 40 + n_frames] = False
+    assert len(summarise(replace(hide(), estimated=estimated))) == n_sentences
+
+
+def test_a_body_that_flips_has_no_pose():
+    joints = JOINTS[[0] * 61]
     joints[40:] *= [-1, 1, -1]
-    _, caveat, *_ = describe_motion(measure_motion(filmed(joints, time))).summary
-    assert re.match(r"The pose flips or is implausible from 1\.[0123] to 2\.0 s", caveat)
+    start, end = summarise(filmed(joints, TIME[:61]))[2].split(" to ")
+    assert start[:-1] == "The pose is missing from 1." and start[-1] in "0123" and end == "2.0 s."
 
 
-def test_angles_that_this_view_does_not_show_are_named(walk):
-    flexions = {"right knee flexion": 1, "left knee flexion": 0.5, "left elbow flexion": 0.3}
-    summary, details = describe_motion(
-        replace(walk, unknown_flexions=flexions | {"right elbow flexion": 0.1})
-    )
-    assert "does not show the bend of the knees and the left elbow," in summary[1]
-    assert "right elbow flexion 10 %" in " ".join(details)
+def test_a_video_without_anybody_says_so():
+    nobody = replace(hide(), estimated=np.zeros(len(TIME), bool))
+    assert summarise(nobody) == ["Nobody was found in the video's 6.0 s."]

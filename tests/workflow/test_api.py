@@ -130,7 +130,7 @@ def test_flows_of_another_estimator_need_no_forward_backward_errors(demo):
 
 
 def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
-    result = flowpose.measure_motion(demo["clip"], demo["pose"])
+    result = flowpose.Result(demo["clip"], demo["pose"])
     result.save("pose.npz")
     with np.load("pose.npz") as saved:
         np.testing.assert_allclose(

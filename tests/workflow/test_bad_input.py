@@ -13,7 +13,6 @@ from toy import TABLE, VIDEOS
 from toy_jobs import TABLES
 
 from flowpose.metrics.dataset_tables import TableContents, make_tables
-from planning.motion_jobs import all_motions
 
 # What the first job of these sequences does instead of its work.
 FAULTS = {
@@ -138,9 +137,6 @@ def test_sequences_whose_files_are_missing_are_left_out_by_a_key(project):
     assert table.loc["right", "mpjpe_mm"].notna().all()
     for name, file in (("no video", "no.avi"), ("no truth", "no.npz")):
         assert table.loc[name, "missing"].startswith(f"inputs/{file}: no such file or folder")
-    with chdir(project.folder):
-        motions = all_motions(make_graph(project.config | {"allow_missing": True}).dataset)
-    assert motions.options["missing"] == ["no video", "no truth"]
     text = (project.folder / "results/toy/table.md").read_text()
     assert text.startswith("**INCOMPLETE, without no video, no truth**\n")
 
@@ -151,7 +147,7 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     data = dict(np.load(path))
     np.savez(path, **data | {"world_m": without_person(data["world_m"])})
     project.set("ablation", {"one cycle": {"cycles": 1}})
-    targets = [TABLE, "ablation", "all_runs", "results/toy/motion.csv"]
+    targets = [TABLE, "ablation", "all_runs"]
     assert not project.snakemake(target=targets).ok
     assert project.snakemake("--config", "skip_failed=true", target=targets).ok
     results = project.folder / "results"
@@ -160,7 +156,7 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     assert "estimates in 1 of the 5 frames" in table.loc["right", "missing"]
     tables = [*results.glob("[!.]*.*"), *results.glob("toy/[!.]*.*")]
     tables.remove(results / "toy" / "failed.json")
-    assert len(tables) == 16
+    assert len(tables) == 12
     for file in tables:
         assert re.search("INCOMPLETE, without (toy/)?right", file.read_text().splitlines()[0]), file
     assert pd.read_csv(results / "toy" / "ablation.csv")["n_sequences"].tolist() == [1] * 3

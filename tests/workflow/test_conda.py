@@ -44,9 +44,7 @@ def run_bare(folder, *arguments) -> Run:
 
 
 def test_a_bare_snakemake_makes_the_same_table_and_explains_failures(folder, finished):
-    project = new_project(
-        folder / "project", CONFIG | {"exports": ["table.csv", "page.html", "motion.csv"]}
-    )
+    project = new_project(folder / "project", CONFIG | {"exports": ["table.csv", "page.html"]})
     write_inputs(project.folder / "inputs")
     run = run_bare(folder)
     assert run.ok and "Results: results/toy" in run.text, run.text

@@ -1,7 +1,6 @@
 # What several files of rules use.
 import time
 
-from flowpose.errors import check
 from flowpose.settings import DOWNLOADS
 from planning.dataset import any_of
 from planning.gpus import has_gpu
@@ -48,15 +47,6 @@ reruns = Reruns(
 WINDOW = "{window}" if name_windows(config) else ""
 RANKS = {name: n for n, name in enumerate(dataset.sequences)}
 
-# The files of rules add to these. The paths that each name in `exports` stands for:
-EXPORTS = {}
-# The exports that an application writes with a job of its own.
-JOINED = []
-# Further files for a run without a target.
-FURTHER_TARGETS = []
-# Functions that give paragraphs for the end of a run.
-ANNOUNCEMENTS = []
-
 
 wildcard_constraints:
     sequence=dataset.sequence_pattern(),
@@ -66,22 +56,19 @@ wildcard_constraints:
 
 def list_targets():
     """The files of a run without a target."""
-    names = [
-        f"{variant}/{name}".lstrip("/")
-        for name in dataset.sequences
-        for variant in dataset.methods
+    exports = config["exports"]
+    titles = [
+        Path(variant, name) for name in dataset.sequences for variant in dataset.methods
     ]
-    targets = []
-    for export in config["exports"]:
-        with exit_on_input_error():
-            check(
-                export in EXPORTS,
-                "exports",
-                f"expected one of {', '.join(EXPORTS)}, found {export!r}",
-            )
-        for path in EXPORTS[export]:
-            targets += expand(path, sequence=names) if "{sequence}" in path else [path]
-    return targets + FURTHER_TARGETS
+    of_sequence = [export for export in exports if export != "table.csv"]
+    targets = expand(f"{RESULTS}/{{export}}", sequence=titles, export=of_sequence)
+    if "table.csv" in exports:
+        targets.append(f"{FOLDER}/table.csv")
+    if "figure.png" in exports and config["with_paper"] and titles:
+        targets.append(f"{TABLES}/figure.png")
+    if config["ablation"]:
+        targets.append(f"{TABLES}/ablation.csv")
+    return targets
 
 
 # --- Inputs and parameters ---

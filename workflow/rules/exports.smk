@@ -1,10 +1,8 @@
 # Files for other tools, made where the config's `exports` lists them, or by name.
 # planning/sequence_jobs.py lists the inputs of each rule.
-from planning.sequence_jobs import WRITERS
+from flowpose.exports.writers import POSE_WRITERS
 
-FOLDERS = ["openpose", "flow/flo", "flow/kitti", "whole_flow/flo", "whole_flow/kitti"]
 EXPORT = f"{RESULTS}/{{export}}"
-EXPORTS |= {name: [f"{RESULTS}/{name}"] for name in [*WRITERS, *FOLDERS]}
 
 
 rule export_pose:
@@ -16,7 +14,7 @@ rule export_pose:
     log:
         f"{LOGS}/export_pose.{{export}}.log",
     wildcard_constraints:
-        export=any_of(name for name in WRITERS if name not in FOLDERS + JOINED),
+        export=any_of(name for name in POSE_WRITERS if name != "openpose"),
     priority: POSE_PRIORITY
     conda:
         ENVIRONMENT

@@ -1,7 +1,5 @@
-# Figures of each sequence, and one of both methods.
+# The figures and the page of each sequence, and a figure of both methods.
 # planning/sequence_jobs.py lists the inputs of a sequence's rules, and dataset_jobs.py the others.
-
-EXPORTS["figure.png"] = [f"{RESULTS}/figure.png"]
 
 
 rule draw_figures:
@@ -34,8 +32,33 @@ rule draw_figures:
         "../scripts/draw_figures.py"
 
 
-if len(dataset.methods) > 1 and dataset.sequences:
-    EXPORTS["figure.png"].append(f"{TABLES}/figure.png")
+rule draw_page:
+    """The video with the poses, and a page with it and with the angles and errors over time."""
+    input:
+        inputs_of(f"{RESULTS}/page.html"),
+    output:
+        report(
+            f"{RESULTS}/page.html",
+            caption="../report/page.rst",
+            category="Pages",
+            labels={"sequence": "{sequence}"},
+        ),
+        f"{RESULTS}/overlay.mp4",
+    log:
+        f"{LOGS}/draw_page.log",
+    benchmark:
+        f"{LOGS}/page.benchmark.tsv"
+    priority: in_order
+    conda:
+        ENVIRONMENT
+    threads: threads_of_video
+    params:
+        **key_and_settings(f"{RESULTS}/page.html"),
+    script:
+        "../scripts/draw_page.py"
+
+
+if config["with_paper"] and dataset.sequences:
 
     rule draw_methods:
         """The first estimate and both methods in one figure."""

@@ -60,10 +60,10 @@ onsuccess:
     if not config["skip_failed"]:
         forget_failures(TABLES)
     if Path(TABLES).exists():
-        paragraphs = [describe_results(dataset, STARTED)]
-        paragraphs += [text for announce in ANNOUNCEMENTS for text in announce()]
         # At the exit, so that it comes after Snakemake's own last lines.
-        atexit.register(print, "\n" + "\n\n".join(paragraphs), file=sys.stderr)
+        atexit.register(
+            print, f"\n{describe_results(dataset, STARTED)}", file=sys.stderr
+        )
 
 
 onerror:

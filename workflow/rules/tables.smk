@@ -1,8 +1,6 @@
 # Errors of each frame and joint, and their means in tables.
 # planning/sequence_jobs.py lists the inputs of a sequence's rules, and dataset_jobs.py the others.
 
-EXPORTS["table.csv"] = [f"{FOLDER}/table.csv"]
-
 
 rule score_poses:
     """How far the poses of all cycles are from the ground truth and the detections."""
@@ -78,7 +76,6 @@ rule make_tables:
 
 
 if config["ablation"]:
-    FURTHER_TARGETS.append(f"{TABLES}/ablation.csv")
 
     rule ablation:
         """Mean metrics of the variants of the config, and their differences."""

@@ -1508,7 +1508,22 @@ properties:
     - figure.png
     description: the [files](../docs/exports.md) that a run without a target makes
     items:
-      minLength: 1
+      enum:
+      - table.csv
+      - figure.png
+      - page.html
+      - overlay.mp4
+      - pose.npz
+      - pose.csv
+      - pose.trc
+      - pose.c3d
+      - pose.bvh
+      - pose.coco.json
+      - openpose
+      - flow/flo
+      - flow/kitti
+      - whole_flow/flo
+      - whole_flow/kitti
       type: string
     title: Exports
     type: array

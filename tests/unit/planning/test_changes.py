@@ -26,7 +26,7 @@ from toy_jobs import (
 
 from flowpose.settings import merge
 from planning import code_digest
-from planning.motion_jobs import measure_motion
+from planning.sequence_jobs import draw_page
 
 NEW_VIDEO = OF_ONE_ESTIMATE | {"extract_frames": 1, "assemble_truth": 1, "estimate_flow": 3}
 
@@ -108,7 +108,7 @@ def test_edited_code(edit, file, old, new, jobs):
 
 
 def test_edits_of_other_code_repeat_no_job_of_the_papers_network(edit, originals):
-    # Gait, pictures, exports, metrics, MediaPipe's tracker, and our own method with its networks.
+    # Pictures, exports, metrics, MediaPipe's tracker, and our own method with its networks.
     patterns = """motion/* viz/* exports/* metrics/* pose/estimation/* pose/refinement/* api/*
         pose/lifting pose/foot_network pose/feet flow/guidance flow/dis stages/adapt_flow"""
     # What a finetuning uses, apart from its own mathematics.
@@ -185,7 +185,7 @@ def test_a_variant_goes_back_to_a_shared_file():
     assert count_new(own | list_keys(apart, pose), list_keys(alike, pose)) == {"refine_pose": 1}
     # The page of the variant shows its one cycle, not the two cycles of the config.
     sequence = make_graph(CONFIG | alike).dataset.sequence("ablation/other/right")
-    scores = measure_motion(sequence, "page.html").inputs["flow_scores"]
+    scores = draw_page(sequence).inputs["flow_scores"]
     assert [Path(path).name for path in scores] == ["flow_scores_0.h5", "flow_scores_1.h5"]
 
 

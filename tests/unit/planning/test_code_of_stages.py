@@ -121,10 +121,10 @@ def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_method():
     assert "readers.paper" in modules and not [m for m in modules if m.startswith(ours)]
 
 
-def test_gait_pictures_and_exports_do_not_reach_our_adaptation_through_the_pose():
+def test_pictures_and_exports_do_not_reach_our_adaptation_through_the_pose():
     modules = list_modules("refine_pose") | list_modules("extract_crops")
     modules |= list_modules("assemble_estimates")
-    late = ("motion.gait", "motion.measures", "viz.", "exports.", "video.encoding")
+    late = ("viz.", "exports.", "video.encoding")
     assert "pose.lifting" in modules and not [m for m in modules if m.startswith(late)]
 
 

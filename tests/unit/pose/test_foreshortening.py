@@ -10,7 +10,6 @@ from scipy.spatial.transform import Rotation
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK
 from flowpose.geometry.vectors import normalize
-from flowpose.motion.measures import measure_motion
 from flowpose.pose.comparison import compare_poses
 from flowpose.pose.foreshortening import find_unknown_flexions, straighten_limbs
 from flowpose.settings import PoseSettings
@@ -136,20 +135,17 @@ def test_the_limbs_of_a_wide_stance_are_straight_or_left_out():
     assert np.isfinite(flexion).mean() >= 0.75
 
 
-def test_squats_from_the_front_keep_their_count_and_their_range():
+def test_squats_from_the_front_keep_their_range():
     pose, truth = refine_doll("squat", holds=False)
-    motion = measure_motion(pose)
-    assert len(motion.repetitions) == 2
-    true_range = np.ptp(flexion_of(truth)[:, 0, 0])
-    assert np.ptp(motion.angles["right knee flexion"]) == pytest.approx(true_range, abs=15)
+    flexion = pose.angles(pose.after)["flexion"][:, KNEES[0]]
+    assert np.ptp(flexion) == pytest.approx(np.ptp(flexion_of(truth)[:, 0, 0]), abs=15)
 
 
-def test_the_motion_says_which_angles_this_view_does_not_show():
+def test_an_angle_that_this_view_does_not_show_is_left_out():
     """Without the check, this doll's straight knee would have 60 degrees."""
     pose, _ = refine_doll("warrior", holds=True)
-    motion = measure_motion(pose)
-    assert motion.unknown_flexions == {"right knee flexion": 1}
-    assert np.isnan(motion.angles["right knee flexion"]).all()
-    assert np.isfinite(motion.angles["right hip flexion"]).all()
-    # The depth of another tool or of a second camera is not doubted.
-    assert measure_motion(replace(pose, is_lifted=False)).unknown_flexions == {}
+    assert np.flatnonzero(pose.unknown_flexions.any(0)).tolist() == [KNEES[0]]
+    flexion = pose.angles(pose.after)["flexion"]
+    assert np.isnan(flexion[:, KNEES[0]]).all() and np.isfinite(flexion[:, HIPS[0]]).all()
+    # The depth of another tool is not doubted.
+    assert not replace(pose, is_lifted=False).unknown_flexions.any()

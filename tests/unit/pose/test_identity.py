@@ -173,10 +173,7 @@ def test_mediapipe_slides_to_the_next_person_but_the_pose_ends(downloads, tmp_pa
     assert estimate.pose.ends_at_crossing and 1 < estimate.header.time[-1] < 1.6
 
     write_pose(tmp_path / "pose_0.h5", RefinedPose(estimate.pose), provenance)
-    pose, n_used = read_pose(tmp_path / "pose_0.h5"), len(estimate.header.index)
-    assert pose.n_other_people == 1 and pose.trimmed_frames == (0, len(people.searched) - n_used)
+    pose = read_pose(tmp_path / "pose_0.h5")
+    assert (pose.person, pose.n_other_people, pose.ends_at_crossing) == (tracks.person, 1, True)
     glimpse = people.select_rows(man | (copy & (np.cumsum(copy) < 8)))
     assert glimpse.count_others(tracks.person) == 0
-    for frames in ({"count": 10}, {"end": 1.0}):
-        part = settings.model_copy(update={"frames": settings.frames.model_copy(update=frames)})
-        assert assemble_estimates(Sources(tracks, tracks), part).pose.trimmed_frames == (0, 0)

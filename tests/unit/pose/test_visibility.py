@@ -9,7 +9,7 @@ from puppet import detected, find_visible, puppet, squats
 from walker import JointFlow, walker
 
 from flowpose.exports.pose_formats import write_coco, write_openpose
-from flowpose.geometry.skeletons import ANKLES, COCO_17, WITH_FEET
+from flowpose.geometry.skeletons import COCO_17, WITH_FEET
 from flowpose.pose.comparison_files import read_pose_comparison
 from flowpose.readers.keypoints import BODY_25
 from flowpose.storage.pose_file import write_pose
@@ -92,12 +92,11 @@ def test_the_evidence_of_the_refinement_reaches_the_exports(tmp_path, provenance
     """The right ankle is far from its keypoint."""
     joints, time = squats(1)
     pose, _, header = detected(joints, time)
-    residual, flow = np.zeros((len(time), 14)), np.full((len(time), 2), 0.25)
+    residual = np.zeros((len(time), 14))
     residual[:, ANKLE] = 0.3
-    pose = replace(pose, residual=residual, ankle_flow=flow)
+    pose = replace(pose, residual=residual)
     write_pose(tmp_path / "pose.h5", RefinedPose(pose), provenance, header)
     pose = read_pose_comparison(tmp_path / "pose.h5", tmp_path / "pose.h5")
-    np.testing.assert_array_equal(pose.ankle_flow, flow)
 
     write_coco(tmp_path / "coco.json", pose)
     write_openpose(tmp_path / "openpose", pose)
@@ -107,7 +106,7 @@ def test_the_evidence_of_the_refinement_reaches_the_exports(tmp_path, provenance
         assert [keypoints[3 * ankle + 2] > 0 for ankle in skeleton.sides("ankle")] == [False, True]
 
 
-def test_the_refinement_keeps_its_residuals_and_the_flow_at_the_ankles():
+def test_the_refinement_keeps_its_residuals():
     """For three frames, the keypoint of a wrist is 0.5 m too high."""
     scene = walker()
     pixels, wrist = scene.pixels, WITH_FEET.index["r_wrist"]
@@ -116,6 +115,3 @@ def test_the_refinement_keeps_its_residuals_and_the_flow_at_the_ankles():
     pose = scene.refined(scene.estimate(), keypoints, JointFlow(scene.pixels), repair=False).pose
     np.testing.assert_allclose(pose.residual[8:11, wrist], 0.5, atol=0.05)
     assert np.delete(pose.residual, wrist, axis=1).max() < 0.04
-    rays = scene.camera.unproject(scene.pixels[:, ANKLES])
-    speed = 5 * np.linalg.norm(np.gradient(rays, scene.time, axis=0), axis=-1)
-    assert speed.max() > 1.5 and np.median(np.abs(pose.ankle_flow - speed)) < 0.1

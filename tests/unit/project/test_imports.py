@@ -16,9 +16,6 @@ def test_no_job_imports_what_plans():
 def test_planning_needs_only_what_comes_with_snakemake():
     """With --sdm conda, the packages of the jobs are not installed beside Snakemake."""
     modules = ", ".join(f"planning.{path.stem}" for path in SCRIPTS.glob("planning/[!_]*.py"))
-    # The rules of the applications import these.
-    modules += ", flowpose.motion.exports.writers"
-    modules += ", flowpose.motion.announcement"
     # An import of a module that is None fails.
     blocked = ["numpy", "pandas", "h5py", "PIL", "cv2", "torch", "jaxtyping", "tqdm", "filelock"]
     blocked += ["av", "scipy"]

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from flowpose.errors import InputError
     from flowpose.flow.raft.weights import load_raft
     from flowpose.metrics.pose import mpjpe, pa_mpjpe
-    from flowpose.motion.api import Result, VideoResult, measure_motion, process_video
+    from flowpose.motion.api import Result, VideoResult, process_video
     from flowpose.settings import Settings
     from flowpose.types.flow import FlowResult
     from flowpose.types.pose import Pose
@@ -38,7 +38,6 @@ __all__ = [
     "estimate_pose",
     "finetune",
     "load_raft",
-    "measure_motion",
     "mpjpe",
     "pa_mpjpe",
     "process_video",
@@ -54,7 +53,6 @@ _MODULES = {
     "Settings": "settings",
     "VideoResult": "motion.api",
     "load_raft": "flow.raft.weights",
-    "measure_motion": "motion.api",
     "mpjpe": "metrics.pose",
     "pa_mpjpe": "metrics.pose",
     "process_video": "motion.api",

@@ -12,6 +12,7 @@ from pydantic import AfterValidator, Field, model_validator
 from flowpose._utils.validation import Model, expects, make_error
 from flowpose.datasets.h36m_names import ACTIVITIES
 from flowpose.errors import InputError, check
+from flowpose.exports.writers import POSE_WRITERS
 from flowpose.settings import (
     ALTERNATIVES,
     DEFAULT_DOWNLOADS,
@@ -45,7 +46,7 @@ _VIDEO_PRESET = Preset(
     {
         "dataset": "video",
         "cache_folder": "cache",
-        "exports": ["pose.npz", "pose.csv", "page.html", "motion.csv", "overlay.mp4"],
+        "exports": ["pose.npz", "pose.csv", "page.html", "overlay.mp4"],
     },
 )
 
@@ -83,6 +84,17 @@ Action = _matching(
     f"one of {', '.join(ACTIVITIES)}, with or without a number",
 )
 Camera = Literal["54138969", "55011271", "58860488", "60457274"]
+Export = Literal[
+    "table.csv",
+    "figure.png",
+    "page.html",
+    "overlay.mp4",
+    *POSE_WRITERS,
+    "flow/flo",
+    "flow/kitti",
+    "whole_flow/flo",
+    "whole_flow/kitti",
+]
 MetricName = _matching(
     f"^({'|'.join(_list_metrics())})$", "the name of a metric in docs/results.md, such as mpjpe_mm"
 )
@@ -232,8 +244,7 @@ class Config(Settings):
     results: Annotated[Folder, AfterValidator(os.path.normpath)] = key(
         "results", "folder for all results"
     )
-    # The rules know the names, and check them.
-    exports: list[Text] = key(
+    exports: list[Export] = key(
         ["table.csv", "figure.png"],
         "the [files](../docs/exports.md) that a run without a target makes",
     )

@@ -4,44 +4,35 @@ import shlex
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
 from flowpose.errors import FlowposeError
 from flowpose.settings import DOWNLOADS
 from planning.dataset import Dataset
 from planning.failures import read_errors, recall_failures, record_failures
 from planning.job import Job
-from planning.sequence import locate_dataset
 
 _SILENT = "did not finish and logged no error"
 
 
-def list_further_targets(config: dict[str, Any], sequence: str) -> dict[str, str]:
-    """List the results that are made only on request, if the config's `exports` lack the table.
-
-    Returns:
-        What each result is, by its path, which is quoted for a shell.
-    """
-    if "table.csv" in config["exports"]:
-        return {}
-    folder = f"{locate_dataset(config)}/{sequence}"
-    targets = {
-        f"{config['results']}/table.csv": "scores of the pose and the flow",
-        f"{folder}/figure.png": "figures of both",
-        f"{folder}/flow/flo": "the dense flow, adapted to the pose",
-    }
-    return {shlex.quote(path): meaning for path, meaning in targets.items()}
-
-
 def describe_results(dataset: Dataset, since: float) -> str:
     """Say where the results of the run that began at this time are, and how to get more."""
+
+    def is_new(path: Path) -> bool:
+        return path.exists() and path.stat().st_mtime >= since
+
+    config, folder = dataset.config, Path(dataset.folder, next(iter(dataset.sequences), ""))
     lines = [f"Results: {dataset.folder} (see docs/results.md)"]
-    further = list_further_targets(dataset.config, next(iter(dataset.sequences), ""))
-    table = Path(dataset.folder, "table.csv")
-    if further and not (table.exists() and table.stat().st_mtime >= since):
+    if "table.csv" not in config["exports"] and not is_new(Path(dataset.folder, "table.csv")):
+        targets = {
+            shlex.quote(f"{config['results']}/table.csv"): "scores of the pose and the flow",
+            shlex.quote(f"{folder}/figure.png"): "figures of both",
+            shlex.quote(f"{folder}/flow/flo"): "the dense flow, adapted to the pose",
+        }
         lines.append("For more, add one of these targets to the same command, before --config:")
-        width = max(map(len, further))
-        lines += [f"    {path:{width}}  {meaning}" for path, meaning in further.items()]
+        width = max(map(len, targets))
+        lines += [f"    {path:{width}}  {meaning}" for path, meaning in targets.items()]
+    if is_new(page := folder / "page.html"):
+        lines.append(f"Open in a browser: {page.resolve().as_uri()}")
     return "\n".join(lines)
 
 

@@ -84,11 +84,11 @@ class JobTable:
         """Register a function for the names that match a regular expression.
 
         It gets a sequence or a data set, and the groups of the pattern. It returns None if the
-        config has no such job. A later function has priority, so that applications can add theirs.
+        config has no such job.
         """
 
         def register(function: Callable) -> Callable:
-            self._functions.insert(0, (re.compile(pattern), function))
+            self._functions.append((re.compile(pattern), function))
             return function
 
         return register

@@ -15,8 +15,6 @@ from planning.sequence import ASSEMBLY_KEYS, FRAME_KEYS, Sequence, name_windows
 
 SEQUENCE_JOBS = JobTable()
 makes = SEQUENCE_JOBS.makes
-# The formats of a pose. An application may add some.
-WRITERS = dict(POSE_WRITERS)
 
 
 # --- inputs.smk ---
@@ -217,10 +215,10 @@ def draw_figures(sequence: Sequence) -> Job:
     names = ("figure.png", "angles.png", "figure.pdf", "angles.pdf")
     inputs = {
         "truth": sequence.file("truth"),
-        "poses": first_and_last(sequence.poses),
+        "poses": _first_and_last(sequence.poses),
         "frames": sequence.file("frames"),
         "true_flow": sequence.true_flow,
-        "flows": first_and_last(sequence.flows),
+        "flows": _first_and_last(sequence.flows),
         "pose_scores": sequence.pose_scores,
         "flow_scores": sequence.flow_scores,
         "losses": sequence.loss_files(),
@@ -229,15 +227,31 @@ def draw_figures(sequence: Sequence) -> Job:
     return Job("draw_figures", outputs, inputs, options={"title": sequence.title})
 
 
+@makes(r"page\.html|overlay\.mp4")
+def draw_page(sequence: Sequence) -> Job:
+    """Without a table or a ground truth, the page does not wait for the dense flow."""
+    inputs = _before_and_after(sequence) | {"video": sequence.video(), "flows": []}
+    has_truth = sequence.entry.get("truth") or sequence.has_true_flow
+    if has_truth or "table.csv" in sequence.config["exports"]:
+        inputs |= {
+            "truth": sequence.file("truth"),
+            "pose_scores": sequence.pose_scores,
+            "flow_scores": _first_and_last(sequence.flow_scores),
+            "flows": _first_and_last(sequence.flows),
+        }
+    outputs = [f"{sequence.folder}/page.html", f"{sequence.folder}/overlay.mp4"]
+    return Job("draw_page", outputs, inputs, sequence.select("fps"), {"title": sequence.title})
+
+
 # --- exports.smk ---
 
 
 @makes(r"(pose\.[\w.]+)")
 def export_pose(sequence: Sequence, name: str) -> Job | None:
     """Its code is that of its format."""
-    if not (writer := WRITERS.get(name)):
+    if not (writer := POSE_WRITERS.get(name)):
         return None
-    job = Job("export_pose", [f"{sequence.folder}/{name}"], before_and_after(sequence))
+    job = Job("export_pose", [f"{sequence.folder}/{name}"], _before_and_after(sequence))
     job.options = {"writer": writer}
     job.code = digest_code("export_pose.py", writer.partition(":")[0])
     return job
@@ -246,7 +260,7 @@ def export_pose(sequence: Sequence, name: str) -> Job | None:
 @makes("openpose")
 def export_openpose(sequence: Sequence) -> Job:
     """Its result is a folder."""
-    return Job("export_openpose", [f"{sequence.folder}/openpose"], before_and_after(sequence))
+    return Job("export_openpose", [f"{sequence.folder}/openpose"], _before_and_after(sequence))
 
 
 @makes(r"(flow|whole_flow)/(flo|kitti)")
@@ -260,12 +274,12 @@ def export_flow(sequence: Sequence, extent: str, file_format: str) -> Job:
     return job
 
 
-def before_and_after(sequence: Sequence) -> dict[str, str | list[str]]:
+def _before_and_after(sequence: Sequence) -> dict[str, str | list[str]]:
     """Locate the first and the last pose."""
     return {"before": sequence.poses[0], "after": sequence.poses[-1]}
 
 
-def first_and_last(files: list[str]) -> list[str]:
+def _first_and_last(files: list[str]) -> list[str]:
     """Select the files of the first and of the last cycle, or the only one."""
     return files if len(files) == 1 else [files[0], files[-1]]
 

@@ -66,8 +66,8 @@ def refine_pose(clip: Clip, flows: Sequence[FlowResult] | None = None) -> Pose:
 
     Examples:
         >>> follow_closely = clip.with_settings(height=1.7, pose={"energy": {"sigma_flow_m": 0.01}})
-        >>> flowpose.refine_pose(follow_closely, flows).height
-        1.7
+        >>> flowpose.refine_pose(follow_closely, flows).joints_3d.shape
+        (5, 14, 3)
     """
     return refine_with_repairs(clip, flows).pose
 

@@ -23,6 +23,19 @@ _GIMBAL_MARGIN_DEG = 20
 _MAX_FROM_FRONTAL_DEG = 30
 # and at least this far from straight up.
 _MIN_FROM_VERTICAL_DEG = 30
+# The clinical name of each angle on the page and in the API, with its angle and its joint.
+_NAMED_ANGLES = {
+    f"{side} {joint} {name}": (angle, f"{side[0]}_{joint}")
+    for joint, name, angle in (
+        ("knee", "flexion", "flexion"),
+        ("hip", "flexion", "flexion"),
+        ("ankle", "dorsiflexion", "flexion"),
+        ("hip", "adduction", "adduction"),
+        ("shoulder", "elevation", "elevation"),
+        ("elbow", "flexion", "flexion"),
+    )
+    for side in ("right", "left")
+} | {"trunk lean forward": ("lean_forward", "neck"), "trunk lean right": ("lean_right", "neck")}
 
 Degrees = Float[np.ndarray, "*n"]
 
@@ -82,6 +95,18 @@ def joint_angles(
         elevation_plane[defined, shoulder] = np.degrees(np.arctan2(x, lateral_sign * z))[defined]
         flexion[:, elbow] = _angle_between(upper_arm, forearm)
     return dict(zip(ANGLES, angles, strict=True))
+
+
+def name_angles(angles: dict[str, Float[np.ndarray, "T J"]]) -> dict[str, Angle]:
+    """Select the main angles from the result of `joint_angles`.
+
+    Returns:
+        Each angle in degrees, shape (T,), by a clinical name such as "left knee flexion".
+    """
+    return {
+        name: angles[angle][:, WITH_FEET.index[joint]].astype(float)
+        for name, (angle, joint) in _NAMED_ANGLES.items()
+    }
 
 
 def unwrap_degrees(angle: Angle) -> Angle:

@@ -1,7 +1,8 @@
-"""The public API for the motion in one video. `flowpose.api` has the steps before it."""
+"""The whole method in one call, and its result."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -10,11 +11,9 @@ import pandas as pd
 from flowpose.api.clip import Clip, estimate_pose
 from flowpose.api.steps import chain_stages
 from flowpose.arrays import File, Times
+from flowpose.exports.writers import export_pose
 from flowpose.flow.opening import Module
-from flowpose.motion import measures
-from flowpose.motion.doubts import Doubt
-from flowpose.motion.exports.writers import export_pose
-from flowpose.motion.tables import compute_totals
+from flowpose.geometry.joint_angles import name_angles
 from flowpose.pipeline import make_plan
 from flowpose.pose.comparison import PoseComparison, compare_poses, to_single_precision
 from flowpose.types.flow import FlowResult
@@ -23,37 +22,37 @@ from flowpose.types.pose import Pose
 
 @dataclass(frozen=True)
 class Result:
-    """What flowpose has measured of one person.
+    """A pose of a clip, with its joint angles and its exports.
 
     Attributes:
-        pose: The refined pose. `pose.joints_camera` has the shape (T, 14, 3), in m.
-        comparison: The pose before and after the refinement, in px of the video and with feet.
-        motion: The angles, walks, jumps and repetitions in detail.
+        clip: The frames and the first estimate; see `estimate_pose`.
+        pose: The result of `refine_pose`. `pose.joints_camera` has the shape (T, 14, 3), in m.
+
+    Examples:
+        >>> angles = flowpose.Result(clip, pose).angles
+        >>> bool(0 < angles["left shoulder elevation"].mean() < 90)
+        True
     """
 
+    clip: Clip
     pose: Pose
-    comparison: PoseComparison
-    motion: measures.Motion
+
+    @cached_property
+    def comparison(self) -> PoseComparison:
+        """The first estimate and this pose, in px of the video and with feet."""
+        poses = to_single_precision(self.clip.pose), to_single_precision(self.pose)
+        return compare_poses(*poses, self.clip.header)
 
     @property
     def time(self) -> Times:
         """The time of each frame, s after the first one of the video."""
-        return self.motion.time
+        return self.clip.header.time
 
     @property
     def angles(self) -> pd.DataFrame:
         """The joint angles in degrees, with a row for each time; NaN if a joint is hidden."""
-        return pd.DataFrame(self.motion.angles, index=pd.Index(self.time, name="time (s)"))
-
-    @property
-    def measures(self) -> dict[str, float]:
-        """The counts of steps, repetitions and jumps, whether these are sure, and their means."""
-        return compute_totals(self.motion)
-
-    @property
-    def doubts(self) -> list[Doubt]:
-        """When and why a count may be wrong. Each has a `count`, `start`, `end` and `reason`."""
-        return self.motion.doubts
+        angles = name_angles(self.comparison.angles(self.comparison.after))
+        return pd.DataFrame(angles, index=pd.Index(self.time, name="time (s)"))
 
     def save(self, path: File) -> None:
         """Write the pose in the format that the suffix names (docs/exports.md).
@@ -69,13 +68,8 @@ class Result:
 
 @dataclass(frozen=True)
 class VideoResult(Result):
-    """The `Result` of all cycles. What the pose did not need is computed when it is first read.
+    """The `Result` of all cycles. What the pose did not need is computed when it is first read."""
 
-    Attributes:
-        clip: The frames and the first estimate.
-    """
-
-    clip: Clip
     _compute: Callable[[str], Any] = field(repr=False)
 
     @property
@@ -99,7 +93,7 @@ def process_video(video: File, **settings: Any) -> VideoResult:
             `pose` and `mode`. A section is a dictionary. config/README.md lists them.
 
     Returns:
-        The refined pose with its angles and measures, and the flow.
+        The refined pose with its angles, and the flow.
 
     Raises:
         InputError: A setting is not valid, or the video is missing, damaged or shows nobody.
@@ -108,8 +102,6 @@ def process_video(video: File, **settings: Any) -> VideoResult:
         >>> result = flowpose.process_video(video, height=1.7, frames={"end": 0.2})
         >>> result.pose.joints_camera.shape
         (6, 14, 3)
-        >>> result.measures["steps"]
-        0
         >>> result.save("pose.trc")
         >>> len(result.flows)
         5
@@ -117,29 +109,4 @@ def process_video(video: File, **settings: Any) -> VideoResult:
     clip = estimate_pose(video, **settings)
     compute = chain_stages(clip)
     pose = compute(make_plan(clip.settings).poses[-1])
-    return VideoResult(pose, *compare_and_measure(clip, pose), clip, compute)
-
-
-def measure_motion(clip: Clip, pose: Pose) -> Result:
-    """Compute the joint angles of a pose, and find its steps and repetitions (docs/motion.md).
-
-    Args:
-        clip: The result of `estimate_pose`.
-        pose: The result of `refine_pose`.
-
-    Returns:
-        The pose with its angles and measures.
-
-    Examples:
-        >>> angles = flowpose.measure_motion(clip, pose).angles
-        >>> bool(0 < angles["left shoulder elevation"].mean() < 90)
-        True
-    """
-    return Result(pose, *compare_and_measure(clip, pose))
-
-
-def compare_and_measure(clip: Clip, pose: Pose) -> tuple[PoseComparison, measures.Motion]:
-    """Compute the `comparison` and the `motion` of a `Result`."""
-    poses = to_single_precision(clip.pose), to_single_precision(pose)
-    comparison = compare_poses(*poses, clip.header)
-    return comparison, measures.measure_motion(comparison)
+    return VideoResult(clip, pose, compute)

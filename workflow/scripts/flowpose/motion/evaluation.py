@@ -1,4 +1,4 @@
-"""What the page and the overlay show of the first estimate, the ground truth and the flow."""
+"""What the page and the overlay show of the ground truth, the errors and the flow."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
@@ -8,12 +8,11 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Angle, File, FrameMask, Joints2D, RgbImage
+from flowpose.arrays import Angle, File, FrameMask, RgbImage
 from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.joint_angles import joint_angles, unwrap_degrees
+from flowpose.geometry.joint_angles import joint_angles, name_angles, unwrap_degrees
 from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.geometry.skeletons import LIMB_GROUPS, METRO_14, Skeleton, convert_joints
-from flowpose.geometry.vectors import mask_points
 from flowpose.metrics.metric import Metric, MetricValues
 from flowpose.metrics.sequence import (
     METRICS_BY_NAME,
@@ -21,7 +20,6 @@ from flowpose.metrics.sequence import (
     SequenceMetrics,
     read_sequence_metrics,
 )
-from flowpose.motion.measures import select_reported_angles
 from flowpose.pose.comparison import PoseComparison
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_repairs
@@ -57,34 +55,21 @@ class Evaluation:
         metrics: The scores before and after the method.
         flows: The first flow_k.h5, and the last if it is another one.
         repairs: What the last refinement has repaired or ignored.
-        is_refined: False if the first estimate is also the last pose.
     """
 
     truth: GroundTruth
     metrics: SequenceMetrics
     flows: Sequence[File]
     repairs: Repairs | None
-    is_refined: bool
 
-    def locate_joints(self, pose: PoseComparison) -> dict[str, Joints2D]:
-        """Return the joints "before" and "truth" in px of the video, if there are any."""
-        joints = {"truth": pose.header.crop.to_video(self.truth.metro_joints_2d())}
-        if self.is_refined:
-            first = pose.before.joints_2d[:, : len(METRO_14)]
-            joints["before"] = mask_points(first, pose.estimated[:, None])
-        return {series: points for series, points in joints.items() if np.isfinite(points).any()}
-
-    def compute_angles(self, pose: PoseComparison) -> dict[str, dict[str, Angle]]:
-        """Return the angles of `Motion` in degrees, for "truth" and "before"."""
+    def compute_true_angles(self, pose: PoseComparison) -> dict[str, Angle]:
+        """Compute the `name_angles` of the truth in degrees, with the vertical of a pose."""
         joints = self.truth.joints_3d
         if self.truth.moving_camera and pose.camera.rotation is not None:
             # The vertical is known in the axes of the first frame.
             joints = joints @ pose.camera.rotation.mT
-        true = select_reported_angles(joint_angles(joints, pose.up))
-        angles = {"truth": {name: unwrap_degrees(angle) for name, angle in true.items()}}
-        if self.is_refined:
-            angles["before"] = select_reported_angles(pose.angles(pose.before))
-        return angles
+        angles = name_angles(joint_angles(joints, pose.up))
+        return {name: unwrap_degrees(angle) for name, angle in angles.items()}
 
     def compute_errors(self) -> Iterator[tuple[Metric, dict[str, JointCurves]]]:
         """Yield each metric that has values, with its curves "before" and, if any, "after"."""
@@ -144,17 +129,18 @@ class Evaluation:
 
 
 def read_evaluation(
-    poses: Sequence[File],
+    pose: File,
     truth: File,
     pose_scores: File,
     flow_scores: Sequence[File],
     flows: Sequence[File],
 ) -> Evaluation:
-    """Read an evaluation. Each list has the first and the last file, or one if they are the same.
+    """Read the evaluation of the last pose_k.h5.
+
+    Each list has the first and the last file, or one if they are the same.
 
     Raises:
         InputError: A file is missing or damaged.
     """
     metrics = read_sequence_metrics(MetricFiles(pose_scores, [*dict.fromkeys(flow_scores)]))
-    repairs, is_refined = read_repairs(poses[-1]), poses[0] != poses[-1]
-    return Evaluation(read_truth(truth), metrics, [*dict.fromkeys(flows)], repairs, is_refined)
+    return Evaluation(read_truth(truth), metrics, [*dict.fromkeys(flows)], read_repairs(pose))

@@ -1,4 +1,4 @@
-"""The video of a sequence with its pose, and with an evaluation also with its flow."""
+"""The video of a sequence with its pose before and after, and with an evaluation also its flow."""
 
 from collections.abc import Iterator
 from itertools import chain, combinations
@@ -11,7 +11,8 @@ from jaxtyping import Bool, Float
 from flowpose.arrays import File, JointMask, Pixels, Points2D, RgbImage
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, is_in_image
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
-from flowpose.geometry.skeletons import FLOW_BONES, HIPS, WITH_FEET
+from flowpose.geometry.skeletons import FLOW_BONES, HIPS, METRO_14, WITH_FEET
+from flowpose.geometry.vectors import mask_points
 from flowpose.pose.comparison import PoseComparison
 from flowpose.video.encoding import compute_slowdown, create_video
 from flowpose.video.source import VideoSource
@@ -29,8 +30,6 @@ _FONT = cv2.FONT_HERSHEY_SIMPLEX, 0.6
 _MIN_PLAYBACK_HZ = 24
 # The width of the lines, relative to the size of the person.
 _LINE_WIDTH_FRACTION = 1 / 120
-# The label and the colour of the thin skeletons. Red and blue are taken by the sides.
-_COMPARED = {"before": ("first estimate", YELLOW), "truth": ("ground truth", GREEN)}
 
 # Each foot is a triangle.
 _FEET = zip(*map(WITH_FEET.sides, ("ankle", "heel", "toe")), strict=True)
@@ -50,10 +49,10 @@ def write_overlay(
     title: str,
     evaluation: "Evaluation | None" = None,
 ) -> None:
-    """Write overlay.mp4: the video with the visible joints of the refined pose.
+    """Write overlay.mp4: the video with the first estimate, and the visible refined joints.
 
-    A video with a high frame rate is played in slow motion. An evaluation adds the first estimate,
-    the ground truth and the flows.
+    A video with a high frame rate is played in slow motion. An evaluation adds the ground truth
+    and the flows.
 
     Raises:
         InputError: The video is missing, or is not the one that the pose was estimated from.
@@ -71,8 +70,8 @@ def write_overlay(
     joints = _resample_joints(pose.after.joints_2d, header, frames)
     visible = resample_linear(pose.visible.astype(float), header.time, time) >= 0.5
     images = _draw_frames(video, info, frames, joints, visible & is_in_image(joints, info.size))
+    images = _add_compared_poses(images, pose, evaluation, frames)
     if evaluation:
-        images = _add_compared_poses(images, evaluation, pose, frames)
         images = _add_flows(images, evaluation, header, frames, _MAX_SIDE_PX // 2)
 
     first = next(images)
@@ -129,13 +128,21 @@ def _draw_skeleton(image: RgbImage, joints: Pixels, visible: Bool[np.ndarray, "J
 
 
 def _add_compared_poses(
-    images: Iterator[RgbImage], evaluation: "Evaluation", pose: PoseComparison, frames: range
+    images: Iterator[RgbImage], pose: PoseComparison, evaluation: "Evaluation | None", frames: range
 ) -> Iterator[RgbImage]:
     """Draw the ground truth and the first estimate as thin lines, with a legend."""
     bones = np.array([HIPS, *FLOW_BONES])
+    # Each has a label and a colour. Orange and blue are taken by the sides.
+    poses = {}
+    if evaluation:
+        poses["ground truth", GREEN] = pose.header.crop.to_video(evaluation.truth.metro_joints_2d())
+    if pose.is_refined:
+        first = pose.before.joints_2d[:, : len(METRO_14)]
+        poses["first estimate", YELLOW] = mask_points(first, pose.estimated[:, None])
     poses = {
-        _COMPARED[series]: _resample_joints(joints, pose.header, frames)
-        for series, joints in evaluation.locate_joints(pose).items()
+        style: _resample_joints(joints, pose.header, frames)
+        for style, joints in poses.items()
+        if np.isfinite(joints).any()
     }
     for t, image in enumerate(images):
         scale = np.divide(image.shape[1::-1], pose.header.video.size)

@@ -1,4 +1,4 @@
-"""A pose before and after the refinement, as exports and motion measures need it."""
+"""A pose before and after the refinement, as exports and pictures need it."""
 
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -67,11 +67,9 @@ class PoseComparison:
             the detector does not have, and 0 outside the image and in frames without an estimate.
         camera_to_world: The world frame of the refined pose; see `Pose`.
         camera: How the camera moves, and the focal length if it was estimated.
-        height: The person's height to which the refined pose was scaled, m; None if it was not.
         residual: The distance of each refined joint from its keypoint; see `Pose`.
-        ankle_flow: The speed of the flow at the ankles; see `Pose`.
         ends_at_crossing: Whether the person cannot be told from another one after the last frame.
-        trimmed_frames: How many frames without the person were left out at each end; see `Pose`.
+        person: The person's number in people.png; see `Pose`.
         n_other_people: How many other people were tracked in the video.
         is_lifted: Whether the refined pose has its depth from MediaPipe or our network alone.
     """
@@ -83,11 +81,9 @@ class PoseComparison:
     confidence: Float[np.ndarray, "T J"]
     camera_to_world: Transform
     camera: CameraEstimate = field(default_factory=CameraEstimate)
-    height: float | None = None
     residual: Weights | None = None
-    ankle_flow: Float[np.ndarray, "T 2"] | None = None
     ends_at_crossing: bool = False
-    trimmed_frames: tuple[int, int] = (0, 0)
+    person: int | None = None
     n_other_people: int = 0
     is_lifted: bool = False
 
@@ -95,6 +91,11 @@ class PoseComparison:
     def skeleton(self) -> Skeleton:
         """The J joints: METRO_14 or WITH_FEET."""
         return WITH_FEET if self.confidence.shape[1] == len(WITH_FEET) else METRO_14
+
+    @property
+    def is_refined(self) -> bool:
+        """False if the first estimate is also the last pose."""
+        return self.before is not self.after
 
     @property
     def joints_world(self) -> Points3D:
@@ -198,11 +199,9 @@ def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseCo
         confidence,
         refined.camera_to_world,
         camera,
-        refined.height,
         refined.residual,
-        refined.ankle_flow,
         refined.ends_at_crossing,
-        refined.trimmed_frames,
+        refined.person,
         refined.n_other_people,
         is_lifted=estimate.needs_lifting,
     )

@@ -1,4 +1,4 @@
-"""Reading the poses of a sequence for exports, measures and pictures."""
+"""Reading the poses of a sequence for exports and pictures."""
 
 from flowpose.arrays import File
 from flowpose.pose.comparison import PoseComparison, compare_poses, to_single_precision
@@ -18,5 +18,6 @@ def read_pose_comparison(before: File, after: File) -> PoseComparison:
     Raises:
         InputError: A file is missing or damaged.
     """
-    estimate, refined = (to_single_precision(read_pose(path)) for path in (before, after))
+    estimate = to_single_precision(read_pose(before))
+    refined = estimate if after == before else to_single_precision(read_pose(after))
     return compare_poses(estimate, refined, read_header(before))

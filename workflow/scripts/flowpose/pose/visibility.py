@@ -1,8 +1,8 @@
-"""Which joints are seen. This one judgement serves angles, counts, exports and the overlay.
+"""Which joints are seen. This one judgement serves angles, exports and the overlay.
 
 A detector is often sure of a joint that it has put on the wrong thing. So a joint must also be
 possible: its bone has the usual length, the body can bend like this, and the refined pose fits its
-keypoint. Nor may the body have flipped between front and back. docs/motion.md lists the limits.
+keypoint. Nor may the body have flipped between front and back. docs/exports.md lists the limits.
 """
 
 import numpy as np

@@ -25,7 +25,6 @@ from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import SparseFlow
 from flowpose.types.people import Tracks
 from flowpose.types.pose import Pose
-from flowpose.video.frame_selection import select_indices
 
 _log = logging.getLogger(__name__)
 
@@ -104,22 +103,14 @@ def _choose_tracked_frames(
 def _describe_track(
     pose: Pose, tracks: Tracks, header: FramesHeader, settings: VideoSettings
 ) -> Pose:
-    """Add what the summary says about a track: how it begins and ends, and who else was found."""
+    """Add what the page says about a track: its number, how it ends, and who else was found."""
     people, track = tracks.people, select_track(tracks, settings.person)
     number, used = int(track.numbers[0]), header.frame_range
     is_at_end = track.frames[-1] < used[-1] + used.step
-    # `count` begins at the person's first frame. So it cuts off nothing before that.
-    selected = select_indices(
-        settings.frames.model_copy(update={"count": None}), people.header.time
-    )
-    before = len(range(selected.start, used.start, used.step))
-    after = len(range(used[-1] + used.step, selected.stop, used.step))
-    if settings.frames.count is not None:
-        after = min(after, settings.frames.count - len(used))
     return replace(
         pose,
         ends_at_crossing=bool(is_at_end and number in track.ending_at_crossing),
-        trimmed_frames=(before, after),
+        person=number,
         n_other_people=people.count_others(number),
     )
 

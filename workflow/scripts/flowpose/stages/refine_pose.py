@@ -8,6 +8,7 @@ from flowpose._utils.streams import Stream
 from flowpose.arrays import FbErrorMap, Flows, Joints3D, Progress, Vectors
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.vectors import norm
 from flowpose.pose.camera.fit import CameraFit
 from flowpose.pose.feet import add_feet
 from flowpose.pose.foot_network import estimate_foot_directions
@@ -16,7 +17,6 @@ from flowpose.pose.ground import add_world_frame
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.initialisation import initialise_pose, scale_pose
 from flowpose.pose.refinement.preparation import (
-    add_evidence,
     add_foot_contact,
     compute_prior_weights,
     repair_estimate,
@@ -102,14 +102,15 @@ def refine_pose(
     if estimate.needs_lifting:
         seen = observations.confidence > 0
         joints = straighten_limbs(joints + root[:, None], time, seen) - root[:, None]
-    pose = _replace_joints(estimate, joints, root, fit.camera, height)
+    pose = _replace_joints(estimate, joints, root, fit.camera)
 
     # 6. Fit the feet. Our network knows the errors of a lifted pose, and corrects only those.
     keypoints = first.keypoints.apply_repairs(repairs)
     network = estimate_foot_directions if estimate.needs_lifting and settings.network else None
     pose = add_feet(pose, keypoints, fit.camera, time, network=network)
     pose = pose.with_detections(keypoints.detected_joints(), observations.confidence)
-    pose = add_evidence(pose, observations, fit.camera, fit.estimate.rotation)
+    offsets = fit.camera.unproject(observations.keypoints) - fit.camera.unproject(pose.joints_2d)
+    pose = replace(pose, residual=norm(offsets) * pose.root_translation[:, 2:])
 
     # 7. Take the camera's motion out of the pose, and find the ground.
     pose = add_world_frame(fit.to_fixed_camera(pose))
@@ -130,12 +131,8 @@ def _get_joint_flow(
     return sample_joint_flow(flows, first.keypoints.detected_joints(), fb_errors)
 
 
-def _replace_joints(
-    estimate: Pose, joints: Joints3D, root: Vectors, camera: PinholeCamera, height: float | None
-) -> Pose:
+def _replace_joints(estimate: Pose, joints: Joints3D, root: Vectors, camera: PinholeCamera) -> Pose:
     """Put the solver's result into the estimate. Its single precision halves the memory."""
     pose = estimate.with_joints(joints.astype(estimate.joints_3d.dtype), root.copy(), camera)
     joints_2d = pose.joints_2d.astype(estimate.joints_2d.dtype)
-    return replace(
-        pose, joints_2d=joints_2d, in_crop_camera=False, needs_lifting=False, height=height
-    )
+    return replace(pose, joints_2d=joints_2d, in_crop_camera=False, needs_lifting=False)

@@ -49,14 +49,11 @@ def _add_pose(h5: h5py.File, refined: RefinedPose) -> None:
     add(h5, "root_translation", pose.root_translation, axes="frame xyz", unit="m")
     add(h5, "estimated", pose.estimated, axes="frame")
     h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
-    h5.attrs["ends_at_crossing"] = pose.ends_at_crossing
-    h5.attrs.update(trimmed_frames=pose.trimmed_frames, n_other_people=pose.n_other_people)
+    h5.attrs.update(ends_at_crossing=pose.ends_at_crossing, n_other_people=pose.n_other_people)
+    if pose.person is not None:
+        h5.attrs["person"] = pose.person
     if pose.residual is not None:
         add(h5, "residual", pose.residual, axes="frame joint", unit="m", joints=METRO_14.joints)
-    if pose.ankle_flow is not None:
-        add(h5, "ankle_flow", pose.ankle_flow, axes="frame right_left", unit="m/s")
-    if pose.height is not None:
-        h5.attrs["height_m"] = pose.height
     if pose.camera_to_world is not None:
         add(h5, "camera_to_world", pose.camera_to_world, axes="row column", unit="1, m")
     if pose.keypoints_with_confidence is not None:
@@ -93,9 +90,8 @@ def read_pose(path: File) -> Pose:
             in_crop_camera=bool(h5.attrs["in_crop_camera"]),
             needs_lifting=bool(h5.attrs["needs_lifting"]),
             ends_at_crossing=bool(h5.attrs.get("ends_at_crossing")),
-            trimmed_frames=tuple(map(int, h5.attrs.get("trimmed_frames", (0, 0)))),
+            person=int(h5.attrs["person"]) if "person" in h5.attrs else None,
             n_other_people=int(h5.attrs.get("n_other_people", 0)),
-            height=float(h5.attrs["height_m"]) if "height_m" in h5.attrs else None,
         )
 
 

@@ -44,15 +44,10 @@ class Pose:
         camera_estimate: How the camera moves, and its estimated focal length. The 3D joints are in
             the axes of the first frame's camera, and the 2D joints in the moving frames. A first
             estimate has none, and is in the axes of each frame's camera.
-        height: The person's height to which the pose was scaled, or which calibrated cameras have
-            measured, m. None if the pose has the size that its estimator has guessed.
         residual: How far each refined joint is from its keypoint, in m at the person, shape
             (T, 14). It is NaN without a keypoint. A first estimate has none.
-        ankle_flow: The speed of the optical flow at the right and the left ankle in m/s, without
-            the camera's rotation, shape (T, 2); NaN where unknown. A first estimate has none.
         ends_at_crossing: Whether the person cannot be told from another one after the last frame.
-        trimmed_frames: How many of the frames that the settings select were left out before the
-            first frame and after the last one, because the person is not found in them.
+        person: The person's number in people.png. None if another tool has found the keypoints.
         n_other_people: How many other people were tracked in the video.
     """
 
@@ -69,11 +64,9 @@ class Pose:
     confidence: Float[np.ndarray, "T J"] | None = None
     camera_to_world: Transform | None = None
     camera_estimate: CameraEstimate | None = None
-    height: float | None = None
     residual: Weights | None = None
-    ankle_flow: Float[np.ndarray, "T 2"] | None = None
     ends_at_crossing: bool = False
-    trimmed_frames: tuple[int, int] = (0, 0)
+    person: int | None = None
     n_other_people: int = 0
 
     @property
@@ -121,7 +114,6 @@ class Pose:
             "fused_2d": "px",
             "confidence": "",
             "residual": "",
-            "ankle_flow": "",
         }
         rounded: dict[str, Any] = {
             name: round_joints(values, unit)

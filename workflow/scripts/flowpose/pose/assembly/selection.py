@@ -62,7 +62,7 @@ def resample_joints(joints: Joints, header: FramesHeader) -> tuple[Joints, Frame
     check_coverage(joints, n_frames - int(missing.sum()), n_frames)
     if missing_frames := header.index[missing].tolist():
         message = "%s: no estimate in %d of %d frames, which are interpolated and not scored: %s"
-        # For an own video, the summary says so.
+        # For an own video, the page says so.
         level = logging.WARNING if joints.is_external else logging.INFO
         _log.log(level, message, source, len(missing_frames), n_frames, missing_frames)
     absent = list(compress(METRO_14.joints, ~has_joint))

@@ -93,37 +93,16 @@ def detect_foot_contact(
         The contact of the right and the left foot from frame t to t+1, 0 to 1, shape (T-1, 2).
     """
     ankles = keypoints[:, ANKLES]
-    after_flow = ankles[:-1] + np.nan_to_num(joint_flow[:, ANKLES])
-    by_flow, by_keypoint = (
-        np.exp(-((measure_speed(ankles, ends, root, camera, time, rotation) / _CONTACT_M_S) ** 2))
-        for ends in (after_flow, ankles[1:])
-    )
-    return np.maximum(flow_weights[:, ANKLES] * by_flow, by_keypoint)
-
-
-def measure_speed(
-    starts: Float[np.ndarray, "T J 2"],
-    ends: Float[np.ndarray, "T-1 J 2"],
-    root: Vectors,
-    camera: PinholeCamera,
-    time: Times,
-    rotation: Rotations | None,
-) -> Float[np.ndarray, "T-1 J"]:
-    """Measure how fast points move across the view, without the rotation of the camera.
-
-    Args:
-        starts: The points in each frame, px, shape (T, J, 2).
-        ends: Where they are in the next frame, px, shape (T-1, J, 2).
-        root: The root translation, m, shape (T, 3). The points are taken to be at its depth.
-        time: The time of each frame, s.
-        rotation: From the axes of each frame to fixed ones, if the camera turns, shape (T, 3, 3).
-
-    Returns:
-        The speeds from frame t to t+1 in m/s, shape (T-1, J).
-    """
     next_camera = camera.select_frames(slice(1, None))
-    if rotation is not None:
-        ends = next_camera.rotate_pixels(ends, rotation[:-1].mT @ rotation[1:])
-    # Unlike px, rays do not change when the crop follows the person.
-    distance = norm(next_camera.unproject(ends) - camera.unproject(starts)[:-1]) * root[:-1, 2:]
-    return distance / np.diff(time)[:, None]
+
+    def measure_contact(ends: Float[np.ndarray, "pairs 2 2"]) -> Float[np.ndarray, "pairs 2"]:
+        if rotation is not None:
+            ends = next_camera.rotate_pixels(ends, rotation[:-1].mT @ rotation[1:])
+        # Unlike px, rays do not change when the crop follows the person.
+        steps = next_camera.unproject(ends) - camera.unproject(ankles)[:-1]
+        speed = norm(steps) * root[:-1, 2:] / np.diff(time)[:, None]
+        return np.exp(-((speed / _CONTACT_M_S) ** 2))
+
+    by_flow = measure_contact(ankles[:-1] + np.nan_to_num(joint_flow[:, ANKLES]))
+    by_keypoint = measure_contact(ankles[1:])
+    return np.maximum(flow_weights[:, ANKLES] * by_flow, by_keypoint)

@@ -96,7 +96,6 @@ def scale_pose(pose: Pose, height: float) -> Pose:
         joints_3d=scale * pose.joints_3d,
         root_translation=scale * pose.root_translation,
         feet=None if pose.feet is None else scale * pose.feet,
-        height=height,
     )
 
 

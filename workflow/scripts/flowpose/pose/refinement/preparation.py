@@ -12,15 +12,13 @@ from flowpose.arrays import (
     Weights,
 )
 from flowpose.geometry.camera import PinholeCamera
-from flowpose.geometry.skeletons import ANKLES, HIPS, swap_permutations
-from flowpose.geometry.vectors import norm
+from flowpose.geometry.skeletons import HIPS, swap_permutations
 from flowpose.pose.flips import undo_depth_flips
 from flowpose.pose.refinement.energy import Observations
 from flowpose.pose.refinement.flow_weights import (
     FlowWeights,
     compute_flow_weights,
     detect_foot_contact,
-    measure_speed,
 )
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers, undo_pose_swaps
 from flowpose.types.camera import Rotations
@@ -32,8 +30,6 @@ from flowpose.types.pose import Keypoints, Pose, Repairs
 UNRELIABLE_PRIOR_WEIGHT = 0.3
 # A lower confidence is raised to this: even an uncertain keypoint tells more than none.
 _MIN_CONFIDENCE = 0.05
-# The flow at an ankle is kept if it has at least this weight.
-_MIN_ANKLE_FLOW_WEIGHT = 0.5
 
 _log = logging.getLogger(__name__)
 
@@ -96,25 +92,6 @@ def add_foot_contact(
         rotation,
     )
     return replace(observations, foot_contact=contact)
-
-
-def add_evidence(
-    pose: Pose, observations: Observations, camera: PinholeCamera, rotation: Rotations | None
-) -> Pose:
-    """Return the pose with `residual` and `ankle_flow`: what measures need of the observations.
-
-    Args:
-        pose: The refined pose in the axes of each frame's camera.
-        rotation: The camera's rotation, shape (T, 3, 3). None if it rests.
-    """
-    root, keypoints = pose.root_translation, observations.keypoints
-    residual = norm(camera.unproject(keypoints) - camera.unproject(pose.joints_2d)) * root[:, 2:]
-    ends = keypoints[:-1, ANKLES] + observations.joint_flow[:, ANKLES]
-    speed = measure_speed(keypoints[:, ANKLES], ends, root, camera, observations.time, rotation)
-    speed[observations.flow_weights[:, ANKLES] < _MIN_ANKLE_FLOW_WEIGHT] = np.nan
-    # Each frame gets the mean of the flows into it and out of it.
-    padded = np.vstack([speed[:1], speed, speed[-1:]])
-    return replace(pose, residual=residual, ankle_flow=(padded[:-1] + padded[1:]) / 2)
 
 
 def compute_prior_weights(estimate: Pose, repairs: Repairs | None) -> Weights:

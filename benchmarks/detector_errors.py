@@ -1,17 +1,15 @@
-"""What a detector and the refinement do to legs, simulated for train_phases.py and for benchmarks.
+"""What a detector and the refinement do to legs, simulated for the benchmarks.
 
 The camera looks along -z. So x and y lie in the image, and z is the depth. The right leg is first.
 """
-
-from typing import NamedTuple
 
 import numpy as np
 from scipy.ndimage import gaussian_filter1d
 from scipy.signal import find_peaks
 
 from flowpose.geometry.vectors import norm
-from flowpose.motion.phases import RATE_HZ
 
+RATE_HZ = 30
 # Standard deviations in m along x, y and z. The drift is that of the refined pose against markers
 # in the clip with the stool. The bias is typical.
 BIAS_M = np.array([0.03, 0.03, 0.05])
@@ -38,15 +36,6 @@ FAULTS = {
 }
 
 
-class SeenLegs(NamedTuple):
-    """Legs with errors. The first three fields are those of `Legs`."""
-
-    joints: np.ndarray  # hips, knees and ankles, m, shape (T, 3, 2, 3)
-    confidence: np.ndarray  # of the ankles, shape (T, 2)
-    flow_speed: np.ndarray  # at the ankles, m/s, shape (T, 2)
-    exchanged: np.ndarray  # whether each leg has the name of the other, shape (T,)
-
-
 def wander(rng: np.random.Generator, shape: tuple[int, ...], sigma_s: float) -> np.ndarray:
     """Sample white noise, smoothed by `sigma_s` along the first axis. Its variance is 1."""
     sigma = sigma_s * RATE_HZ
@@ -54,11 +43,10 @@ def wander(rng: np.random.Generator, shape: tuple[int, ...], sigma_s: float) -> 
     return noise * np.sqrt(2 * np.sqrt(np.pi) * sigma)
 
 
-def see_legs(rng: np.random.Generator, legs: np.ndarray, noise: float = 1.0) -> SeenLegs:
+def see_legs(rng: np.random.Generator, legs: np.ndarray) -> np.ndarray:
     """Add errors to exact legs, as flowpose would find them. Each of `FAULTS` happens by chance.
 
-    `legs` are hips, knees and ankles in m at 30 Hz, shape (T, 3, 2, 3). `noise` is a factor for the
-    bias, the drift and the jitter. 1 is typical of a refined pose.
+    `legs` are hips, knees and ankles in m at 30 Hz, shape (T, 3, 2, 3).
     """
     faults = {name for name, share in FAULTS.items() if rng.random() < share}
     n_frames = len(legs)
@@ -68,8 +56,6 @@ def see_legs(rng: np.random.Generator, legs: np.ndarray, noise: float = 1.0) -> 
     gap = (joints[:, 1:, 1] - joints[:, 1:, 0])[:, :, None]
     overlap = np.exp(-((norm(gap[..., :2]) / _OVERLAP_M) ** 2))
     is_far = gaussian_filter1d(np.sign(gap[:, 1, :, 2]) * [1, -1], 3, axis=0) / 2 + 0.5
-    confidence = 1 - rng.uniform(0, 0.7) * overlap[:, 1] * is_far
-    flow_speed = _see_flow(rng, legs, overlap[:, 1] * is_far)
 
     toward_other = gap * [[1], [-1]] * [1, 1, rng.uniform(0, 0.5)]
     if "feet drawn together" in faults:
@@ -86,7 +72,6 @@ def see_legs(rng: np.random.Generator, legs: np.ndarray, noise: float = 1.0) -> 
         # It often guesses better than its confidence says.
         share = min(rng.uniform(0, 1.6), 1)
         joints[:, 1:] += share * hidden[:, None, :, None] * (guess - joints[:, 1:])
-        confidence *= 1 - rng.uniform(0.4, 0.9) * hidden
     if "outliers" in faults:
         bumps = _during(rng, n_frames, per_s=0.3, seconds=(0.03, 0.13))[:, None]
         joints[:, 2, rng.integers(2)] += bumps * 0.1 * wander(rng, (n_frames, 3), 0.5)
@@ -94,18 +79,15 @@ def see_legs(rng: np.random.Generator, legs: np.ndarray, noise: float = 1.0) -> 
     exchange = _exchange_names(rng, joints, faults)
     axes = [1, 1, rng.integers(2)]
     joints[:, 1:] += exchange[:, None, None, None] * axes * (joints[:, 1:, ::-1] - joints[:, 1:])
-    exchanged = exchange > 0.5
-    for pair in (confidence, flow_speed):
-        pair[exchanged] = pair[exchanged, ::-1]
 
     errors = DRIFT_M * wander(rng, joints.shape, rng.uniform(0.08, 0.3))
     errors += rng.normal(0, BIAS_M, joints.shape[1:]) + rng.normal(0, JITTER_M, joints.shape)
     errors[:, 0] *= _HIP_ERROR_FRACTION
     # Lifting flattens a pose in depth, and a wrong focal length stretches the path.
-    joints[..., 2] *= 1 - min(noise, 1) * rng.uniform(-0.1, 0.35)
-    hips[..., 2] += (hips[..., 2] - hips[0, ..., 2]) * min(noise, 1) * rng.normal(0, 0.12)
-    hips += noise * _PATH_DRIFT_M * wander(rng, hips.shape, rng.uniform(0.2, 0.5))
-    return SeenLegs(hips + joints + noise * errors, confidence, flow_speed, exchanged)
+    joints[..., 2] *= 1 - rng.uniform(-0.1, 0.35)
+    hips[..., 2] += (hips[..., 2] - hips[0, ..., 2]) * rng.normal(0, 0.12)
+    hips += _PATH_DRIFT_M * wander(rng, hips.shape, rng.uniform(0.2, 0.5))
+    return hips + joints + errors
 
 
 def _during(
@@ -137,22 +119,3 @@ def _exchange_names(rng: np.random.Generator, joints: np.ndarray, faults: set[st
     if "names exchanged for a moment" in faults:
         exchange = np.abs(exchange - _during(rng, len(joints), per_s=0.2, seconds=(0.05, 0.25)))
     return gaussian_filter1d(exchange, rng.uniform(0.3, 2))
-
-
-def _see_flow(rng: np.random.Generator, legs: np.ndarray, covered: np.ndarray) -> np.ndarray:
-    """Return the speed of the flow at the ankles, as Lucas and Kanade's method finds it."""
-    speed, _, ankle_speed = norm(np.gradient(legs[..., :2], 1 / RATE_HZ, axis=0)).swapaxes(0, 1)
-    kind = rng.choice(["good", "missing", "not of the feet"], p=[0.65, 0.2, 0.15])
-    if kind == "missing":
-        return np.full(speed.shape, np.nan)
-    if kind == "good":
-        # A foot that is covered has the flow of the other one.
-        speed = np.where(covered > 0.5, ankle_speed[:, ::-1], ankle_speed)
-    else:
-        speed = speed + rng.uniform(0, 0.5) * rng.integers(2) * (ankle_speed - speed)
-    # The flow loses a fast foot, and then shows the background or nothing.
-    is_lost = speed > rng.uniform(0.7, 5) * np.exp(0.6 * wander(rng, speed.shape, 0.04))
-    speed = speed * np.exp(rng.uniform(0.05, 0.5) * wander(rng, speed.shape, 0.04))
-    speed = np.where(is_lost, speed * rng.uniform(0, 1, speed.shape), speed)
-    speed = np.hypot(speed, np.exp(rng.uniform(-5, -2) + 0.6 * wander(rng, speed.shape, 0.05)))
-    return np.where(is_lost & (rng.random(speed.shape) < 0.6), np.nan, speed)
