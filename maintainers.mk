@@ -32,7 +32,7 @@ test-slurm: .venv/dev
 
 # Tests of the page of a sequence in a browser. As root on Debian, they install Chromium if needed.
 test-browser: .venv/dev
-	FLOWPOSE_BROWSER=1 $(BIN)/python -m pytest tests/motion/test_page_in_browser.py
+	FLOWPOSE_BROWSER=1 $(BIN)/python -m pytest tests/unit/viz/test_page_in_browser.py
 
 # An own video, `pip install .` and the unit tests with Python 3.11 and 3.14, which micromamba installs.
 test-pythons: .venv/dev

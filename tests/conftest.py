@@ -73,7 +73,7 @@ def pytest_collection_modifyitems(items):
     def place(item):
         name = item.path.stem.removeprefix("test_")
         rank = _LONGEST.index(name) if name in _LONGEST else len(_LONGEST)
-        return rank, item.path.parent.name != "workflow" and not name.endswith("_run")
+        return rank, item.path.parent.name != "workflow"
 
     items.sort(key=place)
     # The modules are no garbage. Searching them again and again takes long.

@@ -9,8 +9,6 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.metrics.flow import FLOW_METRICS, write_flow_scores
 from flowpose.metrics.metric import MetricValues
 from flowpose.metrics.pose import score_poses, write_pose_scores
-from flowpose.motion.evaluation import read_evaluation
-from flowpose.motion.page import draw_page
 from flowpose.pose.comparison_files import read_pose_comparison
 from flowpose.storage.flow_file import write_flows
 from flowpose.storage.pose_file import write_pose
@@ -18,6 +16,8 @@ from flowpose.storage.truth_file import write_truth
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, RefinedPose, Repairs
 from flowpose.video.source import VideoSource
+from flowpose.viz.evaluation import read_evaluation
+from flowpose.viz.page import draw_page
 
 N, WIDTH, HEIGHT = 6, 320, 240
 TIME = np.arange(N) / 10

@@ -45,7 +45,7 @@ def demo(tmp_path_factory, downloads, shared_folder):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["api.clip", "api.steps", "motion.api"])
+@pytest.mark.parametrize("name", ["api.clip", "api.steps", "api.video"])
 def test_the_examples_run(demo, name):
     module = import_module(f"flowpose.{name}")
     result = doctest.testmod(module, extraglobs=demo, optionflags=doctest.ELLIPSIS)

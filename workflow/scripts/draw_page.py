@@ -1,16 +1,16 @@
 """Draw the overlay and the page of a sequence. With scores, they show the flow and the errors."""
 
 from jobs import job, progress
-from flowpose.motion.page import draw_page
 from flowpose.pose.comparison_files import read_pose_comparison
 from flowpose.video.source import VideoSource
+from flowpose.viz.page import draw_page
 
 with job(snakemake):
     inputs, fps = snakemake.input, snakemake.params.settings["fps"]
     pose, evaluation = read_pose_comparison(inputs.before, inputs.after), None
     if inputs.flows:
         # The page of an own video does not wait for these imports.
-        from flowpose.motion.evaluation import read_evaluation
+        from flowpose.viz.evaluation import read_evaluation
 
         evaluation = read_evaluation(
             inputs.after, inputs.truth, inputs.pose_scores, inputs.flow_scores, inputs.flows

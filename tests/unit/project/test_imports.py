@@ -38,12 +38,12 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         # Who needs only poses can do without PyTorch: `make pose`.
         *("flowpose.stages.find_people", "flowpose.stages.assemble_estimates"),
         *("flowpose.stages.estimate_flow", "flowpose.stages.adapt_flow", "flowpose.flow.dis"),
-        *("flowpose.flow.opening", "flowpose.flow.whole_image", "flowpose.motion.overlay"),
+        *("flowpose.flow.opening", "flowpose.flow.whole_image", "flowpose.viz.overlay"),
         # Nor does RAFT in int8 wait for PyTorch.
         "flowpose.flow.raft.openvino_estimator",
         *("flowpose.metrics.pose", "flowpose.metrics.flow"),
         *("flowpose.metrics.sequence_table", "flowpose.metrics.summary_tables"),
-        *("flowpose.viz.previews", "flowpose.motion.evaluation"),
+        *("flowpose.viz.previews", "flowpose.viz.evaluation"),
     ]
     slow = {"torch", "openvino", "scipy.signal", "scipy.stats"}
     code = f"import sys, {', '.join(modules)}; print({slow} & set(sys.modules))"

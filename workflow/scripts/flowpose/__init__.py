@@ -11,16 +11,18 @@ __version__ = "0.1.0"
 if TYPE_CHECKING:
     from flowpose.api import (
         Clip,
+        Result,
+        VideoResult,
         adapt_flow,
         estimate_flow,
         estimate_pose,
         finetune,
+        process_video,
         refine_pose,
     )
     from flowpose.errors import InputError
     from flowpose.flow.raft.weights import load_raft
     from flowpose.metrics.pose import mpjpe, pa_mpjpe
-    from flowpose.motion.api import Result, VideoResult, process_video
     from flowpose.settings import Settings
     from flowpose.types.flow import FlowResult
     from flowpose.types.pose import Pose
@@ -49,13 +51,10 @@ _MODULES = {
     "FlowResult": "types.flow",
     "InputError": "errors",
     "Pose": "types.pose",
-    "Result": "motion.api",
     "Settings": "settings",
-    "VideoResult": "motion.api",
     "load_raft": "flow.raft.weights",
     "mpjpe": "metrics.pose",
     "pa_mpjpe": "metrics.pose",
-    "process_video": "motion.api",
 }
 
 

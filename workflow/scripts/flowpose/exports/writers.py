@@ -11,9 +11,9 @@ from flowpose.errors import check
 POSE_WRITERS = {
     "pose.npz": "flowpose.exports.pose_formats:write_npz",
     "pose.csv": "flowpose.exports.pose_formats:write_csv",
-    "pose.trc": "flowpose.motion.exports.markers:write_trc",
-    "pose.c3d": "flowpose.motion.exports.markers:write_c3d",
-    "pose.bvh": "flowpose.motion.exports.bvh:write_bvh",
+    "pose.trc": "flowpose.exports.markers:write_trc",
+    "pose.c3d": "flowpose.exports.markers:write_c3d",
+    "pose.bvh": "flowpose.exports.bvh:write_bvh",
     "pose.coco.json": "flowpose.exports.pose_formats:write_coco",
     "openpose": "flowpose.exports.pose_formats:write_openpose",
 }

@@ -9,9 +9,9 @@ from jaxtyping import Float
 from scipy.spatial.transform import Rotation
 
 from flowpose.arrays import File, Points3D, Vectors
+from flowpose.exports.trajectories import ground_aligned_joints
 from flowpose.geometry.skeletons import HIPS, METRO_14, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import left_to_right, norm, normalize, orthonormal_axes
-from flowpose.motion.exports.trajectories import ground_aligned_joints
 from flowpose.pose.comparison import PoseComparison
 from flowpose.storage.atomic import write_text
 

@@ -10,15 +10,15 @@ from bvh_reader import read_back
 from pose_files import HEADER, write_pose_files
 from scipy.spatial.transform import Rotation
 
-from flowpose.geometry.skeletons import HIPS, METRO_14
-from flowpose.motion.exports.bvh import (
+from flowpose.exports.bvh import (
     _NODES,
     _find_shortest_arc,
     _fit_animation,
     _unwrap_euler,
     write_bvh,
 )
-from flowpose.motion.exports.trajectories import ground_aligned_joints
+from flowpose.exports.trajectories import ground_aligned_joints
+from flowpose.geometry.skeletons import HIPS, METRO_14
 from flowpose.pose.comparison_files import read_pose_comparison
 
 NODE_NAMES = {node.joint: node.name for node in _NODES if node.joint in METRO_14.index}

@@ -29,12 +29,12 @@ import flowpose
 from flowpose.errors import InputError
 from flowpose.geometry.frames import TrackingCrop
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.motion.overlay import write_overlay
-from flowpose.motion.page import draw_page
 from flowpose.pose.comparison_files import read_pose_comparison
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
 from flowpose.video.source import VideoSource
+from flowpose.viz.overlay import write_overlay
+from flowpose.viz.page import draw_page
 from flowpose.viz.palette import GREEN, YELLOW, to_rgb
 
 WRIST = METRO_14.index["l_wrist"]
@@ -196,5 +196,5 @@ def test_another_video_is_refused(results, walk, tmp_path, shape, message):
 
 def test_the_page_alone_imports_nothing_of_the_evaluation():
     slow = ("matplotlib", "flowpose.metrics", "flowpose.flow", "flowpose.storage.flow_file")
-    code = f"import sys, flowpose.motion.page; assert not set({slow}) & set(sys.modules)"
+    code = f"import sys, flowpose.viz.page; assert not set({slow}) & set(sys.modules)"
     subprocess.run([sys.executable, "-c", code], cwd=Path(flowpose.__file__).parents[1], check=True)

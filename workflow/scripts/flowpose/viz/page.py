@@ -15,16 +15,16 @@ from flowpose import __version__
 from flowpose.arrays import Angle, File
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.motion.overlay import write_overlay
-from flowpose.motion.summary import summarise
 from flowpose.pose.comparison import PoseComparison
 from flowpose.storage.atomic import write_text
 from flowpose.video.encoding import compute_slowdown
 from flowpose.video.source import VideoSource
+from flowpose.viz.overlay import write_overlay
 from flowpose.viz.palette import BLACK, ORANGE, SIDE_COLOURS, format_joint
+from flowpose.viz.summary import summarise
 
 if TYPE_CHECKING:
-    from flowpose.motion.evaluation import Evaluation
+    from flowpose.viz.evaluation import Evaluation
 
 # A larger video is not copied into the page, and has to stay beside it. This is about two minutes.
 _MAX_EMBEDDED_BYTES = 20_000_000

@@ -20,7 +20,7 @@ from flowpose.viz import palette
 from flowpose.viz.palette import GREEN, SIDE_COLOURS, WHITE, YELLOW, draw_lines, to_rgb
 
 if TYPE_CHECKING:
-    from flowpose.motion.evaluation import Evaluation
+    from flowpose.viz.evaluation import Evaluation
 
 # The longer side of the video: about as large as the page shows it. More takes longer to encode.
 _MAX_SIDE_PX = 720

@@ -10,17 +10,17 @@ from mocap import read_recordings
 from puppet import SIZE, black_video, filmed, find_visible, puppet, squats
 from video_files import decode
 
+from flowpose.exports.bvh import write_bvh
+from flowpose.exports.markers import write_trc
 from flowpose.exports.pose_formats import (
     write_csv,
 )
+from flowpose.exports.trajectories import make_markers
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import HIPS, WITH_FEET
-from flowpose.motion.exports.bvh import write_bvh
-from flowpose.motion.exports.markers import write_trc
-from flowpose.motion.exports.trajectories import make_markers
-from flowpose.motion.overlay import write_overlay
-from flowpose.motion.summary import summarise
 from flowpose.video.source import VideoSource
+from flowpose.viz.overlay import write_overlay
+from flowpose.viz.summary import summarise
 
 INDEX = WITH_FEET.index
 
@@ -97,6 +97,6 @@ def test_angles_and_markers_leave_out_an_impossible_leg():
 
 
 def test_the_joints_of_motion_capture_count_as_visible():
-    recordings = read_recordings(Path(__file__).parents[2] / "resources/mocap/feet", "training")
+    recordings = read_recordings(Path(__file__).parents[3] / "resources/mocap/feet", "training")
     visible = np.concatenate([find_visible(recording.joints) for recording in recordings])
     assert len(visible) > 10_000 and visible.all(1).mean() > 0.999

@@ -8,8 +8,8 @@ import numpy as np
 
 from flowpose.arrays import File
 from flowpose.errors import check
+from flowpose.exports.trajectories import make_markers, uniform_times
 from flowpose.geometry.vectors import is_finite
-from flowpose.motion.exports.trajectories import make_markers, uniform_times
 from flowpose.pose.comparison import PoseComparison
 from flowpose.storage.atomic import atomic_write, write_text
 

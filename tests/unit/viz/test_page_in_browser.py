@@ -10,8 +10,8 @@ from page_content import EPE, TITLE, draw_results, write_results
 from puppet import black_video, filmed, squats
 
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.motion.page import draw_page
 from flowpose.video.source import VideoSource
+from flowpose.viz.page import draw_page
 
 WRIST = METRO_14.index["l_wrist"]
 

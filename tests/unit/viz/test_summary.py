@@ -7,7 +7,7 @@ import pytest
 from puppet import filmed, squats
 
 from flowpose.geometry.skeletons import WITH_FEET
-from flowpose.motion.summary import summarise
+from flowpose.viz.summary import summarise
 
 FPS = 30
 JOINTS, TIME = squats(3, FPS)

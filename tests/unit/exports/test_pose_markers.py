@@ -11,12 +11,12 @@ import pytest
 from pose_files import HEADER, write_pose_files
 
 from flowpose.errors import InputError
-from flowpose.geometry.skeletons import METRO_14
-from flowpose.motion.exports.bvh import write_bvh
-from flowpose.motion.exports.markers import (
+from flowpose.exports.bvh import write_bvh
+from flowpose.exports.markers import (
     write_c3d,
     write_trc,
 )
+from flowpose.geometry.skeletons import METRO_14
 from flowpose.pose.comparison_files import read_pose_comparison
 
 ANKLE_Y = 0.85

@@ -3,7 +3,7 @@
 import bvhio
 import numpy as np
 
-from flowpose.motion.exports.bvh import _NODES
+from flowpose.exports.bvh import _NODES
 
 
 def read_back(path, n=26):

@@ -1,1 +1,0 @@
-"""Writers of poses for biomechanics and animation (docs/exports.md)."""
