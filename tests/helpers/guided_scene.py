@@ -40,14 +40,14 @@ class GuidedScene:
     def true_flows(self) -> np.ndarray:
         return self.masks[:-1, ..., None] * self.motion
 
-    def make_guide(self, flows=None, pose=None, pairs=None) -> PoseGuide:
+    def make_guide(self, flows=None, pose=None) -> PoseGuide:
         """A guide with the exact pose, for flows of zero, unless others are given."""
         flows = np.zeros_like(self.true_flows) if flows is None else flows
         fb_error = np.zeros((flows.shape[1] // 8, flows.shape[2] // 8), np.float32)
         view = follow_person(self.pose, self.header)
         crops = [view.at(t).apply(frame) for t, frame in enumerate(self.frames)]
         checked = [FlowResult(flow, fb_error) for flow in flows]
-        return PoseGuide(checked, pose or self.pose, self.header.crop, crops, view, pairs)
+        return PoseGuide(checked, pose or self.pose, self.header.crop, crops, view)
 
 
 def make_pose(n_frames: int, shape: tuple[int, int], motion: tuple[float, float]) -> Pose:

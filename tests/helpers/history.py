@@ -46,7 +46,7 @@ use rule * from flowpose as flowpose_*
 SETTINGS = ("epochs", "cycles", "frames", "mode")
 INPUTS = ("video", "estimates")
 NETWORK_CODE = ("factor", "shift")
-WITHOUT_EFFECT = ("keep", "windows", "device")
+WITHOUT_EFFECT = ("keep", "device")
 WEIGHTS = "results/a/right/weights_1.pt"
 
 
@@ -87,7 +87,6 @@ class History:
             "mode": "ours" if on("mode") else "paper",
             "cycles": 1 + on("cycles"),
             "device": "auto" if on("device") else "cpu",
-            "windows": 1 + on("windows"),
             "keep": {"flows": not on("keep")},
             "frames": {"first": 0, "step": 2, "count": 3 + on("frames")},
             "sequences": {"right": CONFIG["sequences"]["right"]},

@@ -118,13 +118,6 @@ def test_a_run_that_would_fill_the_disk_names_the_key_that_allows_it(project):
 
 
 @pytest.mark.slow
-def test_a_flow_costs_the_same_in_any_number_of_windows(h36m):
-    part = ["human36m={subjects: [S9], actions: [Discussion 1]}", "device=cpu", "windows=16"]
-    run = Project(h36m.folder, [*PAPER, "config/h36m_ours.yaml"]).snakemake("-n", "--config", *part)
-    assert f"{2 * LONGEST_PAIRS:,} network flows, 0 training steps" in run.text
-
-
-@pytest.mark.slow
 def test_a_finished_run_costs_nothing(project):
     assert "Disk:" not in project.snakemake("--dry-run", "--forcerun", "make_tables").text
 

@@ -116,16 +116,12 @@ def test_a_folder_of_flows_is_the_first_flow_of_both_methods(demo):
         flow = np.full((SIDE, SIDE, 2), MOTION, np.float32)
         cv2.writeOpticalFlow(str(demo.folder / f"flows/right/{t}.flo"), flow)
 
-    run = demo.snakemake(*arguments, "windows=2")
+    run = demo.snakemake(*arguments)
     assert run.ok and "adapt_flow" not in run.jobs(), run.text
     assert (read_pairs(demo.folder / "results/toy/right/flow_0.h5", [3])[3] == MOTION).all()
     assert demo.planned(*arguments, "mode=paper", "cycles=0", "dataset=a")["import_flow"] == 1
     cv2.writeOpticalFlow(str(demo.folder / "flows/right/0.flo"), 2 * flow)
-    assert demo.planned(*arguments, "windows=2").keys() >= {
-        "import_flow",
-        "join_flow",
-        "refine_pose",
-    }
+    assert demo.planned(*arguments).keys() >= {"import_flow", "refine_pose"}
 
 
 @pytest.mark.slow

@@ -72,15 +72,14 @@ def test_the_api_finds_the_same_pose_and_flow(paper, monkeypatch):
 
 
 def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_path):
-    """Windows give the same flow, too."""
     project, flow = paper.copy(tmp_path / "project"), f"{RESULTS}/flow_1.h5"
     project.edit(f"{LIBRARY}/storage/hdf5.py", "no such dataset", "the dataset is missing")
-    run = project.snakemake("--config", "windows=3")
-    assert run.ok and (run.jobs()["extract_frames"], run.jobs()["join_flow"]) == (1, 3), run.text
+    run = project.snakemake()
+    assert run.ok and run.jobs()["extract_frames"] == 1, run.text
     assert run.text.count("reusing checkpoint") == 2
     assert (project.folder / TABLE).read_text() == (paper.folder / TABLE).read_text()
-    with open_flows(paper.folder / flow) as whole, open_flows(project.folder / flow) as joined:
-        np.testing.assert_array_equal(list(joined), list(whole))
+    with open_flows(paper.folder / flow) as before, open_flows(project.folder / flow) as after:
+        np.testing.assert_array_equal(list(after), list(before))
 
 
 @pytest.mark.slow

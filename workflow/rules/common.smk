@@ -8,7 +8,6 @@ from planning.graph import Graph
 from planning.memory import job_mb
 from planning.options import get_capacity
 from planning.reruns import Reruns, mark
-from planning.sequence import name_windows
 
 FOLDER = config["results"]
 DATASET = config["dataset"]
@@ -43,15 +42,12 @@ reruns = Reruns(
     graph, lambda path: any(rule.is_producer(path) for rule in workflow.rules)
 )
 
-# For a long video, `windows` divides the jobs of the flow: flow_0.2_of_9.h5 is a part of flow_0.h5.
-WINDOW = "{window}" if name_windows(config) else ""
 RANKS = {name: n for n, name in enumerate(dataset.sequences)}
 
 
 wildcard_constraints:
     sequence=dataset.sequence_pattern(),
     cycle=r"[1-9]\d*",
-    window=r"\.\d+_of_\d+",
 
 
 def list_targets():
@@ -141,8 +137,8 @@ def list_downloads(wildcards):
 
 
 def kept(name, path):
-    """The output for a result. It is temporary for a window, or if `keep` in the config says so."""
-    return path if dataset.keeps(name) and "{window}" not in path else temp(path)
+    """The output for a result. It is temporary if `keep` in the config says so."""
+    return path if dataset.keeps(name) else temp(path)
 
 
 def environment_of(output):

@@ -2,7 +2,7 @@
 # flowpose/pipeline.py lists all inputs of the flows, and planning/sequence_jobs.py the others.
 from flowpose._utils.memory import PROCESS_MB
 
-ADAPTED_FLOW = f"{CACHE}/flow_{{cycle}}{WINDOW}.h5"
+ADAPTED_FLOW = f"{CACHE}/flow_{{cycle}}.h5"
 INT8 = f"{TABLES}{{folder}}/{{checkpoint}}.int8.h5"
 
 
@@ -35,9 +35,9 @@ rule adapt_flow:
     output:
         kept("flow", ADAPTED_FLOW),
     log:
-        f"{LOGS}/adapt_flow.{{cycle}}{WINDOW}.log",
+        f"{LOGS}/adapt_flow.{{cycle}}.log",
     benchmark:
-        f"{LOGS}/flow_{{cycle}}{WINDOW}.benchmark.tsv"
+        f"{LOGS}/flow_{{cycle}}.benchmark.tsv"
     wildcard_constraints:
         sequence=dataset.sequence_pattern("adapt_flow"),
     priority: in_order
@@ -57,20 +57,20 @@ rule adapt_flow:
 rule import_flow:
     """The first flow from a folder of files, with `flow.model: folder:PATH`."""
     input:
-        inputs_of(f"{CACHE}/flow_0{WINDOW}.h5"),
+        inputs_of(f"{CACHE}/flow_0.h5"),
     output:
-        kept("flow", f"{CACHE}/flow_0{WINDOW}.h5"),
+        kept("flow", f"{CACHE}/flow_0.h5"),
     log:
-        f"{LOGS}/import_flow{WINDOW}.log",
+        f"{LOGS}/import_flow.log",
     benchmark:
-        f"{LOGS}/flow_0{WINDOW}.benchmark.tsv"
+        f"{LOGS}/flow_0.benchmark.tsv"
     wildcard_constraints:
         sequence=dataset.sequence_pattern("import_flow"),
     priority: in_order
     conda:
         ENVIRONMENT
     params:
-        **key_and_settings(f"{CACHE}/flow_0{WINDOW}.h5"),
+        **key_and_settings(f"{CACHE}/flow_0.h5"),
     script:
         "../scripts/import_flow.py"
 

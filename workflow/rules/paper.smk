@@ -5,9 +5,7 @@
 # CACHE is results/<dataset>/{sequence}. Below, k is the cycle. pose_0.h5 is the estimated pose, and
 # weights_0.pt stands for the file of `flow.weights`. A job runs again only if its key changes: a hash
 # of its settings, its code and its inputs. Dates, `device` and the number of cores do not count.
-FLOW = f"{CACHE}/{{flow}}{WINDOW}.h5"
-# Snakemake leaves such an output in place while its job runs. It cannot do that in a storage.
-replaced = str if dataset.has_storage else update
+FLOW = f"{CACHE}/{{flow}}.h5"
 
 
 rule estimate_flow:
@@ -24,9 +22,9 @@ rule estimate_flow:
     output:
         kept("flow", FLOW),
     log:
-        f"{LOGS}/estimate_flow.{{flow}}{WINDOW}.log",
+        f"{LOGS}/estimate_flow.{{flow}}.log",
     benchmark:
-        f"{LOGS}/{{flow}}{WINDOW}.benchmark.tsv"
+        f"{LOGS}/{{flow}}.benchmark.tsv"
     wildcard_constraints:
         flow=r"(?:network_)?flow_\d+",
     priority: in_order
@@ -128,24 +126,3 @@ rule refine_pose:
         **key_and_settings(f"{CACHE}/pose_{{cycle}}.h5"),
     script:
         "../scripts/refine_pose.py"
-
-
-if WINDOW:
-
-    rule join_flow:
-        """The flow of all windows."""
-        input:
-            inputs_of(f"{CACHE}/{{flow}}.h5"),
-        output:
-            kept("flow", f"{CACHE}/{{flow}}.h5"),
-        log:
-            f"{LOGS}/join_flow.{{flow}}.log",
-        wildcard_constraints:
-            flow=r"(?:network_)?flow_\d+",
-        priority: in_order
-        conda:
-            ENVIRONMENT
-        params:
-            **key_and_settings(f"{CACHE}/{{flow}}.h5"),
-        script:
-            "../scripts/join_flow.py"

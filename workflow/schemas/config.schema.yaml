@@ -933,8 +933,8 @@ $defs:
         - pattern: ^[^{}]+$
           type: string
         default: true
-        description: whether [our networks](../docs/lifter.md) correct MediaPipe's depth and feet, or
-          a file with other weights for the depth
+        description: whether [our network](../docs/lifter.md) corrects MediaPipe's depth, or a file with
+          other weights
         title: Network
       repair:
         default: true
@@ -1535,12 +1535,6 @@ properties:
     default: null
     description: a subfolder of each sequence for its HDF5 files and logs
     title: Cache Folder
-  windows:
-    default: 1
-    description: number of jobs that the flow estimation of a long video is split into
-    minimum: 1
-    title: Windows
-    type: integer
   allow_missing:
     default: false
     description: '`true` skips sequences whose files are missing'

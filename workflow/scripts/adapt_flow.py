@@ -2,7 +2,6 @@
 
 from jobs import get_device, job, progress
 from flowpose.flow.opening import open_estimator
-from flowpose.flow.pairs import select_pairs
 from flowpose.settings import FlowSettings
 from flowpose.stages.adapt_flow import adapt_flow
 from flowpose.storage.flow_file import open_flows, write_flows
@@ -26,15 +25,11 @@ with (
     open_frames(inputs.crops) as crops,
 ):
     pose, header = read_pose(inputs.pose), read_header(inputs.estimate)
-    pairs = select_pairs(len(flows), snakemake.wildcards.get("window"))
-    adapted = adapt_flow(
-        flows.results, pose, header, crops, read_header(inputs.crops), estimator, pairs
-    )
+    adapted = adapt_flow(flows.results, pose, header, crops, read_header(inputs.crops), estimator)
     write_flows(
         snakemake.output[0],
-        progress(snakemake, "pair", len(pairs))(adapted),
+        progress(snakemake, "pair", len(flows))(adapted),
         provenance,
-        pairs=pairs,
         precision=estimator.precision,
         device=estimator.device,
     )

@@ -4,7 +4,7 @@ from contextlib import ExitStack
 
 from jobs import get_device, job, progress
 from flowpose.flow.opening import open_estimator, open_network
-from flowpose.flow.pairs import select_pairs
+from flowpose.flow.pairs import select_held_out
 from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.storage.flow_file import write_flows
@@ -17,8 +17,8 @@ weights, threads = inputs.get("weights") or None, snakemake.threads
 is_exact = options["stage"] == "paper_estimate_flow"
 
 with job(snakemake) as provenance, open_frames(inputs.frames) as frames, ExitStack() as stack:
-    held_out = wildcards.flow.startswith("network_")
-    pairs = select_pairs(len(frames) - 1, wildcards.get("window"), held_out=held_out)
+    n_pairs = len(frames) - 1
+    pairs = select_held_out(n_pairs) if wildcards.flow.startswith("network_") else range(n_pairs)
     if is_exact:
         # This imports PyTorch, which the other stage may not need.
         from flowpose.stages.paper_estimate_flow import paper_estimate_flow
@@ -27,7 +27,7 @@ with job(snakemake) as provenance, open_frames(inputs.frames) as frames, ExitSta
         estimator = stack.enter_context(open_network(flow, weights, device, threads))
         first = read_first_estimate(inputs.estimate, inputs.keypoints)
         person = None if options["has_true_flow"] else first
-        flows = paper_estimate_flow(frames, estimator, person, pairs)
+        flows = paper_estimate_flow(frames, estimator, person)
     else:
         int8 = read_int8_raft(inputs.int8) if inputs.get("int8") else None
         estimator = stack.enter_context(open_estimator(flow, weights, int8, device, threads))

@@ -1,14 +1,12 @@
 """Take the first flow from a folder of files."""
 
 from jobs import job, progress
-from flowpose.flow.pairs import select_pairs
 from flowpose.stages.import_flow import import_flow
 from flowpose.storage.flow_file import write_flows
 from flowpose.storage.frames_file import read_header
 
 with job(snakemake) as provenance:
     header = read_header(snakemake.input.estimate)
-    pairs = select_pairs(len(header.index) - 1, snakemake.wildcards.get("window"))
-    flows = import_flow(snakemake.input.folder, header, pairs)
-    bar = progress(snakemake, "pair", len(pairs))
-    write_flows(snakemake.output[0], bar(flows), provenance, pairs=pairs)
+    flows = import_flow(snakemake.input.folder, header)
+    bar = progress(snakemake, "pair", len(header.index) - 1)
+    write_flows(snakemake.output[0], bar(flows), provenance)

@@ -67,11 +67,6 @@ def test_without_a_pose_the_flow_is_unchanged(scene, rng):
     assert [np.array_equal(*both) for both in zip(gap, old, strict=True)] == [False, True]
 
 
-def test_a_window_has_the_flows_of_its_pairs(scene):
-    (window_flow,) = adapted(scene.make_guide(pairs=range(1, 2)))
-    np.testing.assert_array_equal(window_flow, adapted(scene.make_guide())[1])
-
-
 BAR = np.s_[40:90, 40:60]
 BAR_MOTION = np.float32([30, 0])
 

@@ -29,7 +29,7 @@ RAFT = """_utils.devices flow.network flow.padding flow.tensors flow.weight_file
     flow.raft.weights"""
 INFERENCE = f"""{RAFT} flow.estimator flow.raft.correlation flow.raft.estimator flow.raft.parts
     flow.raft.openvino_estimator flow.raft.torch_estimator storage.int8_file types.int8_raft"""
-FLOW = f"{FLOW_FILE} {INFERENCE} flow.opening flow.pairs geometry.warping"
+FLOW = f"{FLOW_FILE} {INFERENCE} flow.opening geometry.warping"
 ADAPTER = "flow.network flow.forward_pass flow.padding flow.tensors"
 RAFT_ADAPTER = f"{ADAPTER} flow.raft.network flow.raft.training flow.raft.correlation"
 TRAINING = f"flow.finetuning {RAFT_ADAPTER}"
@@ -38,7 +38,7 @@ MODULES = {
     "paper_estimate_flow": f"{RAFT_ADAPTER} paper.compact_flow",
     "compile_raft": f"""{INFERENCE} _utils.streams flow.dead_leaves flow.raft.quantization
         storage.hdf5""",
-    "estimate_flow": f"{FLOW} flow.consistency",
+    "estimate_flow": f"{FLOW} flow.consistency flow.pairs",
     "adapt_flow": f"""{FLOW} {POSE_FILE} flow.crops flow.dis flow.guidance flow.limbs
         geometry.interpolation""",
     "finetune": TRAINING,

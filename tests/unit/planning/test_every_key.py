@@ -97,7 +97,6 @@ WITHOUT_EFFECT = (
     "keep",
     "results",
     "skip_failed",
-    "windows",
 )
 # The results of a sequence that a section may change. Other sections may change all of them.
 SCORES = r"|.*scores.*|figure|flo"

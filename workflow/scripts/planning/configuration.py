@@ -16,7 +16,6 @@ from flowpose.exports.writers import POSE_WRITERS
 from flowpose.settings import (
     ALTERNATIVES,
     DEFAULT_DOWNLOADS,
-    Count,
     EstimateSettings,
     File,
     Folder,
@@ -251,7 +250,6 @@ class Config(Settings):
     cache_folder: _matching(r"^[\w-]+$", "the name of a folder") | None = key(
         None, "a subfolder of each sequence for its HDF5 files and logs"
     )
-    windows: Count = key(1, "number of jobs that the flow estimation of a long video is split into")
     allow_missing: bool = key(False, "`true` skips sequences whose files are missing")
     skip_failed: bool = key(
         False, "`true` skips sequences that have failed. A run without it retries them"

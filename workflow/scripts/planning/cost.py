@@ -16,7 +16,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from flowpose.errors import FlowposeError, InputError
-from flowpose.flow.pairs import select_held_out, select_pairs
+from flowpose.flow.pairs import select_held_out
 from flowpose.settings import Settings
 from flowpose.video.file_names import is_image_file
 from planning.dataset import Dataset
@@ -102,9 +102,7 @@ class Cost:
         self._dataset, self._capacity = dataset, capacity
         self.pairs: dict[str, int] = {}
         self.work: dict[Job, Work] = {}
-        # The job that joins windows stands for them.
-        jobs = (job.same_as if "windows" in job.inputs else job for job in jobs)
-        large = [job for job in jobs if job.rule in _ESTIMATES and "window" not in job.options]
+        large = [job for job in jobs if job.rule in _ESTIMATES]
         self.is_unknown = bool(large) and find_spec("av") is None
         for job in large:
             if extent := measure_frames(job.sequence.entry["video"], job.sequence.settings):
@@ -277,7 +275,7 @@ def _estimate_crops(_: Job, extent: Extent) -> Work:
 
 def _estimate_flow(job: Job, extent: Extent) -> Work:
     held_out = Path(job.outputs[0]).name.startswith("network_")
-    n_pairs = len(select_pairs(extent.n_pairs, held_out=held_out))
+    n_pairs = len(select_held_out(extent.n_pairs)) if held_out else extent.n_pairs
     if job.options["stage"] == "paper_estimate_flow":
         kind = "float32" if job.sequence.has_true_flow else "paper"
     else:

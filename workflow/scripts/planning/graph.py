@@ -37,7 +37,7 @@ class Graph:
             self._jobs[path] = job = self._describe(path)
             if job:
                 self._jobs |= {path: job for path in job.outputs if path not in self._jobs}
-                # A job that only joins or copies files must read those of its own variant.
+                # A job that only copies files must read those of its own variant.
                 self._share_inputs(job.same_as or job)
         return self._jobs[path]
 

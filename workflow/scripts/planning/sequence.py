@@ -208,9 +208,3 @@ class Sequence:
 def locate_dataset(config: dict[str, Any]) -> str:
     """Locate the results of a config's data set."""
     return os.path.normpath(f"{config['results']}/{config['dataset']}")
-
-
-def name_windows(config: dict[str, Any]) -> list[str]:
-    """List what the parts of a flow have in their names, as in flow_0.2_of_9.h5."""
-    total = config["windows"]
-    return [f".{n + 1}_of_{total}" for n in range(total) if total > 1]

@@ -4,14 +4,12 @@
 and `sequence.folder` that of the files for people.
 """
 
-from dataclasses import replace
-
 from flowpose.exports.writers import POSE_WRITERS
 from flowpose.settings import DETECTOR
 from planning.code_digest import digest_code
 from planning.job import Job, JobTable
 from planning.networks import digest_step_code
-from planning.sequence import ASSEMBLY_KEYS, FRAME_KEYS, Sequence, name_windows
+from planning.sequence import ASSEMBLY_KEYS, FRAME_KEYS, Sequence
 
 SEQUENCE_JOBS = JobTable()
 makes = SEQUENCE_JOBS.makes
@@ -122,19 +120,10 @@ def _plan_step(sequence: Sequence, result: str, *suffixes: str) -> Job | None:
     return job
 
 
-@makes(r"((?:network_)?flow_\d+)(\.\d+_of_\d+)?\.h5")
-def estimate_flow(sequence: Sequence, result: str, window: str | None) -> Job | None:
-    """Also the other rules of a flow. It has the same key with any number of windows."""
-    whole, windows = _plan_step(sequence, result, ".h5"), name_windows(sequence.config)
-    if not whole or (window and window not in windows):
-        return None
-    if window:
-        outputs = [f"{sequence.cache}/{result}{window}.h5"]
-        return replace(whole, outputs=outputs, options=whole.options | {"window": window})
-    if windows:
-        parts = [f"{sequence.cache}/{result}{window}.h5" for window in windows]
-        return Job("join_flow", whole.outputs, {"windows": parts}, same_as=whole)
-    return whole
+@makes(r"((?:network_)?flow_\d+)\.h5")
+def estimate_flow(sequence: Sequence, result: str) -> Job | None:
+    """Also the other rules of a flow."""
+    return _plan_step(sequence, result, ".h5")
 
 
 @makes(r"(weights_\d+)\.new\.(?:pt|h5)")

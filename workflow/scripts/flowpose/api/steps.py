@@ -99,11 +99,9 @@ def adapt_flow(
     _check_flows(clip, flows)
     _check_pose(clip, pose)
     extraction = extract_crops(clip.video, clip.pose, clip.header, fps=clip.settings.fps)
-    crops, pairs = [crop.copy() for crop in extraction], range(len(flows))
+    crops = [crop.copy() for crop in extraction]
     with load_estimator(clip.settings, clip.settings.flow.for_crops, network) as estimator:
-        return list(
-            adapt_flow_stage(flows, pose, clip.header, crops, extraction.header, estimator, pairs)
-        )
+        return list(adapt_flow_stage(flows, pose, clip.header, crops, extraction.header, estimator))
 
 
 def finetune(

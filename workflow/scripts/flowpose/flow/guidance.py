@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose._utils.streams import Stream, prefetch_map, slice_stream
+from flowpose._utils.streams import Stream, prefetch_map
 from flowpose.arrays import FbErrorMap, Flow, Frame, Frames, Mask
 from flowpose.flow.crops import TransformPair, convert_flow, convert_image
 from flowpose.flow.dis import search_flow
@@ -57,10 +57,6 @@ class PoseGuide:
         transform: Where the frames are in the video.
         crops: The T zoomed crops.
         crop_transform: Where the crops are in the video.
-        pairs: The pairs of frames to use. None is all of them.
-
-    Attributes:
-        crops: The crops of these pairs.
     """
 
     def __init__(
@@ -70,10 +66,8 @@ class PoseGuide:
         transform: CropTransform | TrackingCrop,
         crops: Frames,
         crop_transform: TrackingCrop,
-        pairs: range | None = None,
     ) -> None:
-        self._pairs = range(len(flows)) if pairs is None else pairs
-        self.crops = slice_stream(crops, range(self._pairs.start, self._pairs.stop + 1))
+        self._crops = crops
         self._flows, self._transform, self._crop_transform = flows, transform, crop_transform
         keypoints = pose.joints_2d if pose.fused_2d is None else pose.fused_2d
         pose = replace(
@@ -83,11 +77,8 @@ class PoseGuide:
         )
         self._body = Body(pose)
 
-    def __len__(self) -> int:
-        return len(self._pairs)
-
-    def __getitem__(self, n: int) -> "GuidedPair":
-        t, images = self._pairs[n], (self.crops[n], self.crops[n + 1])
+    def __getitem__(self, t: int) -> "GuidedPair":
+        images = self._crops[t], self._crops[t + 1]
         flow, fb_error = self._flows[t]
         return GuidedPair(
             images,
@@ -104,8 +95,8 @@ class PoseGuide:
             The adapted flow of each pair, in px of the frames. They are computed while read.
         """
 
-        def estimate(n: int, crop: Encoded, next_crop: Encoded) -> tuple[GuidedPair, Flow]:
-            pair = self[n]
+        def estimate(t: int, crop: Encoded, next_crop: Encoded) -> tuple[GuidedPair, Flow]:
+            pair = self[t]
             return pair, estimator.estimate_forward(crop, next_crop, pair.propose())
 
         def fuse_and_paste(estimated: tuple[GuidedPair, Flow]) -> FlowResult:
@@ -114,7 +105,7 @@ class PoseGuide:
             backward = search_flow(*pair.images[::-1], pair.invert(forward))
             return pair.paste_result(pair.fuse(forward, backward))
 
-        estimates = estimator.map_pairs(estimate, self.crops)
+        estimates = estimator.map_pairs(estimate, self._crops)
         return prefetch_map(fuse_and_paste, estimates, estimator.threads)
 
 

@@ -21,19 +21,16 @@ _MARGIN_HEIGHTS = 0.1
 _MIN_MARGIN_PX = 24
 
 
-def round_far_from_person(
-    flows: Iterable[Flow], first: FirstEstimate, start: int = 0
-) -> Iterator[Flow]:
-    """Round consecutive flows (px) to multiples of 1/32 px, except on the person and near them.
+def round_far_from_person(flows: Iterable[Flow], first: FirstEstimate) -> Iterator[Flow]:
+    """Round the T-1 flows (px) to multiples of 1/32 px, except on the person and near them.
 
     Args:
         first: The estimated pose and the keypoints in the T frames. Their convex hull, with a
             margin, is where the person is.
-        start: The number of the first flow.
     """
     joints = np.hstack([first.pose.joints_2d, first.keypoints.detected_joints()])
     margin_px = np.fmax(_MARGIN_HEIGHTS * person_height(first.pose.joints_2d), _MIN_MARGIN_PX)
-    for flow, points in zip(flows, joints[start:], strict=False):
+    for flow, points in zip(flows, joints, strict=False):
         is_near = _draw_hull(points[is_finite(points)], round(margin_px), flow.shape[:2])
         # Adding 0 turns -0 into 0, which compresses better.
         yield np.where(is_near[..., None], flow, np.rint(flow / _STEP_PX) * _STEP_PX + 0)

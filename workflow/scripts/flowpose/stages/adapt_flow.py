@@ -18,7 +18,6 @@ def adapt_flow(
     crops: Frames,
     crop_header: FramesHeader,
     estimator: Estimator,
-    pairs: range,
 ) -> Iterator[FlowResult]:
     """Estimate the flow again on zoomed crops, starting from the motion of the refined pose.
 
@@ -29,12 +28,10 @@ def adapt_flow(
         header: Where the T frames are in the video.
         crop_header: Where the T crops of the person are in the video.
         estimator: The estimator for the crops. It need not be that of `flows`.
-        pairs: The consecutive pairs to compute; see `select_pairs`.
 
     Yields:
         For each pair, the flow (H, W, 2) and its forward-backward error, in px of the frames.
     """
     assert isinstance(crop_header.crop, TrackingCrop)
-    if pairs:
-        guide = PoseGuide(flows, pose, header.crop, crops, crop_header.crop, pairs)
-        yield from (result.round() for result in guide.adapt(estimator))
+    guide = PoseGuide(flows, pose, header.crop, crops, crop_header.crop)
+    yield from (result.round() for result in guide.adapt(estimator))

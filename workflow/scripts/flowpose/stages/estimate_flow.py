@@ -16,7 +16,7 @@ def estimate_flow(
 
     Args:
         frames: The T frames of the sequence, RGB.
-        pairs: The pairs to compute; see `select_pairs`.
+        pairs: The pairs to compute. Pair t is the frames t and t+1.
         backward: Whether to estimate the backward flow, too, for the forward-backward error.
 
     Yields:
@@ -33,7 +33,7 @@ def estimate_flow(
 
     # Consecutive pairs share a frame, which is encoded only once.
     runs = [pairs] if pairs.step == 1 else [range(t, t + 1) for t in pairs]
-    for run in filter(None, runs):
+    for run in runs:
         images = slice_stream(frames, range(run.start, run.stop + 1))
         # Another thread finishes each pair, so that a GPU need not wait for that.
         yield from prefetch_map(check_and_round, estimator.map_pairs(estimate_pair, images), 1)

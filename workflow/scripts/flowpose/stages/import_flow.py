@@ -11,23 +11,20 @@ from flowpose.flow.crops import convert_flow
 from flowpose.geometry.frames import CropTransform, FramesHeader
 
 
-def import_flow(folder: Folder, header: FramesHeader, pairs: range | None = None) -> Iterator[Flow]:
+def import_flow(folder: Folder, header: FramesHeader) -> Iterator[Flow]:
     """Read the flow of each pair of frames from a folder, in px of the frames.
 
     Args:
         folder: Has `.flo` files or KITTI's `.png` files, in the order of the numbers in their
             names: one for each pair that is used, or one for each pair of the video if no frame is
             skipped. They have the size of the video, or that of the frames.
-        pairs: The pairs to read; see `select_pairs`. None is all T-1.
 
     Raises:
         InputError: The number or size of the files does not fit, or a file is damaged or has
             invalid pixels.
     """
     video = CropTransform.from_video_size(header.video.size, None, None)
-    paths = select_pair_files(list_flows(folder), header)
-    for t in range(len(paths)) if pairs is None else pairs:
-        path = paths[t]
+    for t, path in enumerate(select_pair_files(list_flows(folder), header)):
         check(path, folder, f"no file for frame {header.index[t]}", "each pair of frames needs one")
         assert path is not None
         flow = read_flow(path)

@@ -9,10 +9,7 @@ from flowpose.types.first_estimate import FirstEstimate
 
 
 def paper_estimate_flow(
-    frames: Frames,
-    network: Network,
-    first: FirstEstimate | None = None,
-    pairs: range | None = None,
+    frames: Frames, network: Network, first: FirstEstimate | None = None
 ) -> Iterator[Flow]:
     """Estimate the flow from each frame to the next.
 
@@ -20,11 +17,9 @@ def paper_estimate_flow(
         frames: The T frames of the sequence, RGB.
         first: Says where the person is. Far from them, the flow is rounded to 1/32 px. None keeps
             all digits, for a sequence in which every pixel is scored.
-        pairs: The consecutive pairs to compute; see `select_pairs`. None is all T-1.
 
     Returns:
         The flows, px, without forward-backward errors. They are computed while they are read.
     """
-    pairs = range(len(frames) - 1) if pairs is None else pairs
-    flows = network.make_exact_pass(frames).estimate(pairs)
-    return flows if first is None else round_far_from_person(flows, first, pairs.start)
+    flows = network.make_exact_pass(frames).estimate(range(len(frames) - 1))
+    return flows if first is None else round_far_from_person(flows, first)

@@ -1,7 +1,7 @@
 """Reading and writing flow_k.h5 pair by pair."""
 
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 
 import h5py
 import numpy as np
@@ -19,11 +19,10 @@ class FlowReader:
     """An open flow_k.h5. `reader[n]` loads the flow of its n-th pair, shape (H, W, 2), px.
 
     Attributes:
-        pairs: The number t of each pair, whose flow leads from frame t to t+1. Only a window and a
-            finetuned network's own flow lack some pairs.
+        pairs: The number t of each pair, whose flow leads from frame t to t+1. Only a finetuned
+            network's own flow lacks some pairs.
         precision: The precision in which the flow was computed.
         device: The name of the device that computed it.
-        lossless: Whether it is stored as float32.
         fb_errors: The maps of the forward-backward error, px; None if not stored.
     """
 
@@ -31,8 +30,7 @@ class FlowReader:
         self.pairs: list[int] = hdf5.read(h5, "pair").tolist()
         self.precision = hdf5.read_text_attribute(h5, "precision")
         self.device = hdf5.read_text_attribute(h5, "device")
-        self._flows = hdf5.read_stream(h5, "flow") if self.pairs else []
-        self.lossless = bool(self.pairs) and h5["flow"].dtype == np.float32
+        self._flows = hdf5.read_stream(h5, "flow")
         self._units_px = hdf5.read(h5, "flow_unit")
         self.fb_errors: Stream[FbErrorMap] | None = None
         if "fb_error" in h5:
@@ -112,25 +110,3 @@ def write_flows(
         hdf5.add(h5, "flow_unit", units, axes="pair", unit="px")
         hdf5.write_text_attribute(h5, "precision", precision)
         hdf5.write_text_attribute(h5, "device", device)
-
-
-def join_flow(path: File, windows: Sequence[File], provenance: Provenance) -> None:
-    """Write the flows of all windows of a long video to one file.
-
-    Args:
-        windows: The file of each window, in order. Some may have no pairs.
-
-    Raises:
-        InputError: A file is missing or damaged.
-    """
-    with ExitStack() as files:
-        readers = [files.enter_context(open_flows(window)) for window in windows]
-        write_flows(
-            path,
-            (flows.results[n] for flows in readers for n in range(len(flows))),
-            provenance,
-            pairs=[t for flows in readers for t in flows.pairs],
-            lossless=any(flows.lossless for flows in readers),
-            precision="fast" if any(flows.precision == "fast" for flows in readers) else "exact",
-            device=", ".join(sorted({flows.device for flows in readers})),
-        )
