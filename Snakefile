@@ -17,7 +17,7 @@ from planning.configuration import Config, locate_demo_files
 from planning.dataset import Dataset
 from planning.given_files import exit_on_input_error
 from planning.networks import check_networks
-from planning.options import deploys_software, has_default_storage
+from planning.options import check_no_storage, deploys_software
 
 # A config without videos of its own changes the demo.
 if not Config.names_videos(config):
@@ -27,10 +27,10 @@ if not Config.names_videos(config):
 
 
 with exit_on_input_error():
+    check_no_storage(workflow)
     dataset = Dataset(
         locate_demo_files(config, HOME),
         IS_MODULE,
-        has_default_storage(workflow),
         deploys_software(workflow),
     )
     check_networks(dataset.networks(), dataset.uses_conda)

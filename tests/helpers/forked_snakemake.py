@@ -29,7 +29,7 @@ _LONGEST_S = 1800
 _FORKS = multiprocessing.get_context("forkserver")
 _PRELOADED = """
 snakemake.cli snakemake.report.html_reporter snakemake.script snakemake_executor_plugin_slurm
-snakemake_storage_plugin_fs smart_open av cv2 filelock h5py jaxtyping
+smart_open av cv2 filelock h5py jaxtyping
 matplotlib.backends.backend_agg matplotlib.backends.backend_pdf matplotlib.figure pandas pooch
 pydantic.main pydantic.types scipy.interpolate scipy.io scipy.ndimage scipy.optimize scipy.signal
 scipy.sparse scipy.spatial scipy.stats tabulate torch._dynamo torchvision tqdm yaml

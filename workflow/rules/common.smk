@@ -96,15 +96,13 @@ def key_and_settings(output):
     """The parameters of a rule: `key`, `settings`, `options` and `recipe`."""
 
     def define(name):
-        def get(wildcards):
+        # Snakemake does not compare a parameter that takes `input`.
+        def get(wildcards, input):
+            if workflow.dryrun:
+                return None
             return reruns.get_parameter(job_of(output, wildcards), name)
 
-        # Snakemake does not compare a parameter that takes `input`.
-        def get_without_comparison(wildcards, input):
-            return None if workflow.dryrun else get(wildcards)
-
-        # `reruns` cannot read the records in a remote storage, so Snakemake compares the keys.
-        return get if name == "key" and dataset.has_storage else get_without_comparison
+        return get
 
     return {name: define(name) for name in ("key", "settings", "options", "recipe")}
 
@@ -130,7 +128,7 @@ def list_downloads(wildcards):
     """The manifests of the config's own packages, and all downloaded files that it uses."""
     packages = dataset.variants[""].downloads.keys() & config["downloads"].keys()
     manifests = [MANIFEST.format(package=package) for package in sorted(packages)]
-    return [local(path) for path in manifests + dataset.downloads()]
+    return manifests + dataset.downloads()
 
 
 # --- Outputs and resources ---

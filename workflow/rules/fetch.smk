@@ -1,4 +1,4 @@
-# Downloads stay in this folder, also with a default storage provider.
+# Downloads of videos, estimates and weights.
 from planning.networks import CHECKPOINTS
 
 MEMBER = f"{DOWNLOADS}/{{package}}/{{member}}"
@@ -13,9 +13,9 @@ rule fetch_download:
     input:
         marker=marker_of(MANIFEST),
     output:
-        local(MANIFEST),
+        MANIFEST,
     log:
-        local(f"{DOWNLOADS}/logs/{{package}}/fetch_download.log"),
+        f"{DOWNLOADS}/logs/{{package}}/fetch_download.log",
     priority: CHECK_PRIORITY
     localrule: True
     conda:
@@ -32,12 +32,12 @@ rule fetch_download:
 rule unpack_download:
     """Unpack a file of a download, or a folder, whose manifest is the output."""
     input:
-        local(MANIFEST),
+        MANIFEST,
         marker=marker_of(MEMBER),
     output:
-        local(MEMBER),
+        MEMBER,
     log:
-        local(f"{DOWNLOADS}/logs/{{package}}/{{member}}/unpack_download.log"),
+        f"{DOWNLOADS}/logs/{{package}}/{{member}}/unpack_download.log",
     wildcard_constraints:
         member="(?!fetched/).+",
     priority: CHECK_PRIORITY
@@ -55,9 +55,9 @@ rule unpack_download:
 rule fetch_checkpoint:
     """Download a checkpoint of ptlflow by its name. A node with a GPU often has no internet."""
     output:
-        local(f"{CHECKPOINTS}/{{model}}/{{checkpoint}}.ckpt"),
+        f"{CHECKPOINTS}/{{model}}/{{checkpoint}}.ckpt",
     log:
-        local(f"{DOWNLOADS}/logs/ptlflow.checkpoints/{{model}}/{{checkpoint}}.log"),
+        f"{DOWNLOADS}/logs/ptlflow.checkpoints/{{model}}/{{checkpoint}}.log",
     priority: CHECK_PRIORITY
     localrule: True
     conda:

@@ -87,8 +87,8 @@ rule replace_weights:
         inputs_of(f"{CACHE}/weights_{{cycle}}.pt"),
     output:
         # With these 21 MB, a deleted flow is estimated again without a finetuning.
-        weights=replaced(f"{CACHE}/weights_{{cycle}}.pt"),
-        loss=replaced(f"{CACHE}/weights_{{cycle}}.h5"),
+        weights=update(f"{CACHE}/weights_{{cycle}}.pt"),
+        loss=update(f"{CACHE}/weights_{{cycle}}.h5"),
     log:
         f"{LOGS}/replace_weights.{{cycle}}.log",
     priority: POSE_PRIORITY

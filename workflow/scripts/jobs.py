@@ -94,9 +94,7 @@ def job(snakemake) -> Iterator[Provenance]:
 
 
 def get_source(snakemake, kind: str) -> dict[str, Any] | None:
-    """Join the format of an input with the job's own paths of its files.
-
-    With a storage provider, these paths are not those of the config.
+    """Join the format of an input with the paths of its files.
 
     Args:
         snakemake: The job's `snakemake` object, with the option `sources`.

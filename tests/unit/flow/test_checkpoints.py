@@ -114,7 +114,7 @@ def test_a_checkpoint_resumes_with_other_threads(tmp_path, two_threads, caplog):
 
 def test_one_fingerprint_is_of_settings_code_and_arrays_and_the_other_of_the_key():
     model, arrays = torch.nn.Linear(2, 2), [np.zeros(3)]
-    recipe = {"settings": {"epochs": 2}, "code_digest": "c0de", "key": "k3y", "covers_inputs": True}
+    recipe = {"settings": {"epochs": 2}, "code_digest": "c0de", "key": "k3y"}
     own = compute_fingerprints(recipe, model, arrays)
 
     def compare(changes, model=model, arrays=arrays):
@@ -126,7 +126,6 @@ def test_one_fingerprint_is_of_settings_code_and_arrays_and_the_other_of_the_key
     assert compare({}, model=torch.nn.Linear(2, 2)) == [False, False]
     rounded = [np.array([0, 0, 1e-9])]
     assert compare({}, arrays=rounded) == [False, True]
-    assert compare({"covers_inputs": False}, arrays=rounded) == [False]
 
 
 def test_a_finished_checkpoint_is_known_by_its_latest_key_and_keeps_its_hardware(tmp_path):

@@ -161,8 +161,7 @@ class Cost:
                 "Use a GPU, or try a part with frames.count. "
                 "To start it anyway, add allow_long_run=true to --config."
             )
-        is_limited = not (config["allow_full_disk"] or self._dataset.has_storage)
-        if is_limited and self.disk_bytes > self.free_bytes:
+        if self.disk_bytes > self.free_bytes and not config["allow_full_disk"]:
             remedy = "Use fewer or smaller frames"
             # Files are deleted only when their sequence is finished.
             if any(config["keep"].values()) and len(self.pairs) > self._n_parallel:

@@ -37,7 +37,6 @@ class Dataset:
     Args:
         values: The config as the user wrote it.
         is_module: Whether another workflow uses this one. Its rules may make the config's files.
-        has_storage: Whether a default storage provider may have the config's files.
         uses_conda: Whether jobs get their packages from conda, and not from this Python.
 
     Attributes:
@@ -54,13 +53,9 @@ class Dataset:
     """
 
     def __init__(
-        self,
-        values: Mapping[str, Any],
-        is_module: bool = False,
-        has_storage: bool = False,
-        uses_conda: bool = False,
+        self, values: Mapping[str, Any], is_module: bool = False, uses_conda: bool = False
     ) -> None:
-        self.is_module, self.has_storage, self.uses_conda = is_module, has_storage, uses_conda
+        self.is_module, self.uses_conda = is_module, uses_conda
         self.variants, self.ablation_rows = expand_variants(values)
         base = self.variants[""]
         self.methods = {name: self.variants[name] for name in (PAPER, "") if name in self.variants}
@@ -147,11 +142,9 @@ class Dataset:
         return self.entry(name).get(kind) or ({"format": "none"} if kind == "truth" else None)
 
     def may_fetch(self, path: str) -> bool:
-        """Tell whether the workflow downloads a file, or may find it in a storage."""
+        """Tell whether the workflow downloads a file."""
         downloads = [f"{DOWNLOADS}/{name}" for name in self.config["downloads"]]
-        if Path(path).is_relative_to(DOWNLOADS):
-            return any(map(Path(path).is_relative_to, [*downloads, CHECKPOINTS]))
-        return self.has_storage
+        return any(map(Path(path).is_relative_to, [*downloads, CHECKPOINTS]))
 
     def find_key(self, path: str) -> str:
         """Find the key that names a path or its folder, such as `sequences.walk.video`."""

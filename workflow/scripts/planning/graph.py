@@ -4,7 +4,7 @@ import os
 import sys
 from pathlib import Path
 
-from snakemake.io import ancient, local
+from snakemake.io import ancient
 
 from flowpose.settings import DOWNLOADS
 from planning.dataset import Dataset
@@ -56,14 +56,9 @@ class Graph:
     def as_input(self, path: str) -> str:
         """Turn a path into the input of a rule."""
         if path not in self._inputs:
-            file = path
-            # Downloads, and the user's files that are here, are not in a default storage.
-            if path.startswith(f"{DOWNLOADS}/"):
-                file = local(path)
-            elif not self.job(path) and Path(path).exists():
-                # Its content counts, and not its date. But in a module, a rule may make it again.
-                file = local(path) if self.dataset.is_module else ancient(local(path))
-            self._inputs[path] = file
+            is_made = path.startswith(f"{DOWNLOADS}/") or self.job(path) or not Path(path).exists()
+            # A user's file counts by its content. But in a module, a rule may make it again.
+            self._inputs[path] = path if is_made or self.dataset.is_module else ancient(path)
         return self._inputs[path]
 
     def require_file(self, path: str) -> None:

@@ -18,7 +18,7 @@ from flowpose.settings import DOWNLOADS
 from flowpose.settings.merging import flatten
 from flowpose.storage.provenance import locate_record, read_record
 from planning.dataset import Dataset
-from planning.given_files import STATE_FOLDER, describe_state, digest_file, recall_files
+from planning.given_files import describe_state, digest_file, recall_files
 from planning.job import Job
 from planning.network_code import digest_network
 
@@ -86,8 +86,7 @@ class Keys:
 
     def locate_notes(self, job: Job) -> str:
         """Locate the folder in which a job notes further files of its network."""
-        folder = STATE_FOLDER if self._dataset.has_storage else f"{self._dataset.folder}/.records"
-        return f"{folder}/files of {Path(job.network_file).name}"
+        return f"{self._dataset.folder}/.records/files of {Path(job.network_file).name}"
 
     def _make_recipe(self, job: Job) -> dict[str, Any]:
         inputs, files = {}, {}

@@ -7,6 +7,8 @@ import sys
 from dataclasses import dataclass
 from typing import Any
 
+from flowpose.errors import check
+
 
 @dataclass(frozen=True)
 class Capacity:
@@ -39,6 +41,8 @@ def deploys_software(workflow: Any) -> bool:
     return bool(workflow.deployment_settings.deployment_method)
 
 
-def has_default_storage(workflow: Any) -> bool:
-    """Tell whether a storage provider has the files, so that they need not be in this folder."""
-    return workflow.storage_settings.default_storage_provider is not None
+def check_no_storage(workflow: Any) -> None:
+    """Raise an InputError if the files are in a remote storage, where flowpose cannot see them."""
+    provider = workflow.storage_settings.default_storage_provider
+    remedy = "use a file system that all nodes share"
+    check(provider is None, "--default-storage-provider", "not supported", remedy)

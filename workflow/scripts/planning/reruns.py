@@ -9,7 +9,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from snakemake.io import ancient, local
+from snakemake.io import ancient
 
 from flowpose.storage.provenance import Record, locate_record, read_record
 from planning.given_files import STATE_FOLDER, digest_file
@@ -49,8 +49,6 @@ class Reruns:
 
     def list_outdated(self, job: Job) -> list[str]:
         """List the results of a job that exist, but were made with another key."""
-        if self._dataset.has_storage:
-            return []
         if job.is_finetuning:
             # The new weights of a run that has failed do not matter if the old ones are current.
             final = self._graph.job(job.outputs[0].replace(".new.pt", ".pt"))
@@ -99,13 +97,11 @@ class Reruns:
 
     def _list_checks(self, job: Job) -> dict[str, Any]:
         """List what a job needs to check that it runs as it was planned; see jobs.py."""
-        makers = {} if self._dataset.has_storage else self._list_makers(job)
+        makers = self._list_makers(job)
         known, folder = list(self._keys.digest_network(job)), self._keys.locate_notes(job)
         return {
             "results": {path: self._keys.key(maker) for path, maker in makers.items()},
             "notes": known and {"folder": folder, "network": job.network_file, "known": known},
-            # The user's files in a remote storage cannot be hashed before the job starts.
-            "covers_inputs": not self._dataset.has_storage,
         }
 
     def _require_inputs(self, job: Job) -> None:
@@ -171,7 +167,7 @@ class Reruns:
         return [
             job
             for job in pending
-            if not (self._dataset.has_storage or self.is_finished(job))
+            if not self.is_finished(job)
             and all(
                 Path(path).exists() and self._has_key(path, maker)
                 for path, maker in self._list_makers(job).items()
@@ -299,7 +295,7 @@ def mark(outdated: list[str]) -> str:
         # The file was written by a machine whose clock is ahead, or just now.
         if _read_date(path) >= (now := _read_date(MARKER)):
             os.utime(_locate_date(path), ns=(now, now - 2 * 10**9))
-    return local(MARKER) if outdated else ancient(local(MARKER))
+    return MARKER if outdated else ancient(MARKER)
 
 
 def _read_date(path: str) -> int:

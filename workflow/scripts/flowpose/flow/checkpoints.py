@@ -153,7 +153,7 @@ def compute_fingerprints(
 
     Returns:
         The SHA-256 of its settings, its code and these arrays. It stays the same if an earlier step
-        has other code, but gives the same arrays. Then that of its key, if this covers all inputs.
+        has other code, but gives the same arrays. Then that of its key.
         It stays the same if another machine makes the arrays again, and rounds them differently.
     """
 
@@ -164,8 +164,7 @@ def compute_fingerprints(
             digest.update(f"{array.dtype}{array.shape}".encode() + array.tobytes())
         return digest.hexdigest()
 
-    of_arrays = compute([recipe["settings"], recipe["code_digest"]], *inputs)
-    return [of_arrays, compute(recipe["key"])] if recipe["covers_inputs"] else [of_arrays]
+    return [compute([recipe["settings"], recipe["code_digest"]], *inputs), compute(recipe["key"])]
 
 
 @contextmanager
