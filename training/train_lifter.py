@@ -8,7 +8,10 @@ projected by a random camera. Then the typical errors of keypoint detectors are 
 In shapes, n is the number of examples, and 9 the number of time offsets in a window.
 """
 
+import argparse
 import os
+import sys
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -17,12 +20,12 @@ from pathlib import Path
 
 # One thread makes the examples, another one trains. More threads are slower for a small network.
 os.environ["OPENBLAS_NUM_THREADS"] = "1"
+sys.path.insert(0, str(Path(__file__).parents[1] / "workflow" / "scripts"))
 
 import numpy as np
 import torch
-from common import ROOT, Perceptron, make_parser, randn, save_weights, set_up_torch, train
 from scipy.spatial.transform import Rotation
-from torch import Tensor
+from torch import Tensor, nn
 
 from flowpose._utils.devices import resolve_precision
 from flowpose.datasets.h36m_labels import H36M_32, read_motions
@@ -48,8 +51,11 @@ _MAX_CLIP_WEIGHT_S = 15
 
 # The network is small, so that its weights fit into the repository and it is fast in NumPy.
 _HIDDEN_WIDTH = 512
+_N_BLOCKS = 2
 _BATCH_SIZE = 512
 _LEARNING_RATE = 2e-3
+_WARMUP_STEPS = 200
+_STEPS_PER_REPORT = 1000
 # Training is faster in bfloat16, if the CPU supports it.
 _USE_BFLOAT16 = resolve_precision(torch.device("cpu"), "auto") == "fast"
 
@@ -113,7 +119,7 @@ class Clips:
 
 def load_cmu_clips(*, held_out: bool) -> Clips:
     """Load the CMU clips in resources/mocap: those of `HELD_OUT_SUBJECT`, or all others."""
-    with np.load(ROOT / "resources" / "mocap" / "cmu.npz") as file:
+    with np.load(Path(__file__).parents[1] / "resources" / "mocap" / "cmu.npz") as file:
         names = [name for name in file.files if name.startswith(HELD_OUT_SUBJECT) == held_out]
         return Clips([file[name].astype(np.float32) / 1000 for name in names])
 
@@ -162,7 +168,7 @@ def _rotvecs_to_matrices(rotvecs: np.ndarray) -> np.ndarray:
 
 def _sample_rotations(rng: np.random.Generator, n: int, sigma_rad: float) -> np.ndarray:
     """Sample small rotations (n, 3, 3) with this standard deviation about each axis."""
-    return _rotvecs_to_matrices(sigma_rad * randn(rng, n, 3))
+    return _rotvecs_to_matrices(sigma_rad * _randn(rng, n, 3))
 
 
 def _compute_trunk_axes(joints: np.ndarray) -> np.ndarray:
@@ -240,9 +246,9 @@ def _synthesize_exercises(
 
     root = joints[:, :, HIPS].mean(2, keepdims=True)
     upright = (joints - root) @ _compute_trunk_axes(joints).mT
-    constant_lean = 0.06 * randn(rng, n, 1)
+    constant_lean = 0.06 * _randn(rng, n, 1)
     max_lean = rng.uniform(-0.15, 1, (n, 1))
-    lean = constant_lean + max_lean * compute_progress(0.6 * randn(rng, n, 1))
+    lean = constant_lean + max_lean * compute_progress(0.6 * _randn(rng, n, 1))
     posed = upright @ _rotvecs_to_matrices(lean[..., None] * [1, 0, 0]).mT
     # Four angles, rad: how far thigh and shank point forward, and how far they point outward.
     shared_angles = rng.uniform([0.7, -0.7, -0.05, -0.15], [1.9, 0.2, 0.45, 0.15], (n, 1, 4))
@@ -252,7 +258,7 @@ def _synthesize_exercises(
         own_angles = rng.uniform([-0.4, -1.7, -0.1, -0.2], [1.6, 0.4, 0.5, 0.3], (n, 1, 4))
         own_angles = np.where(rng.random((n, 1, 1)) < 0.7, own_angles, 0)
         angles = np.where(is_asymmetric, own_angles, shared_angles) * compute_progress()[..., None]
-        angles += 0.05 * randn(rng, n, 1, 4)
+        angles += 0.05 * _randn(rng, n, 1, 4)
         thigh, shank, thigh_outward, shank_outward = np.moveaxis(angles, -1, 0)
         # The knee stays within its range of motion.
         shank = np.clip(shank - 0.08, thigh - 2.4, thigh)
@@ -277,7 +283,7 @@ def _sample_people(rng: np.random.Generator, clips: Clips, time_offsets: np.ndar
     """
     n = len(time_offsets)
     source, source_lengths = clips.sample(rng, time_offsets)
-    lengths = _LEG_M * _PROPORTIONS * np.exp(0.06 * randn(rng, n, 7))
+    lengths = _LEG_M * _PROPORTIONS * np.exp(0.06 * _randn(rng, n, 7))
     scales = (lengths / source_lengths).T[..., None, None]
     shank_scale, thigh_scale, hip_scale, trunk_scale = scales[:4]
     shoulder_scale, upper_arm_scale, forearm_scale = scales[4:]
@@ -329,10 +335,10 @@ def _sample_people(rng: np.random.Generator, clips: Clips, time_offsets: np.ndar
 
 def _sample_camera_rotations(rng: np.random.Generator, n: int) -> np.ndarray:
     """Sample rotations (n, 3, 3) into cameras on all sides, most of which look slightly down."""
-    typical_pitch = 0.12 + 0.15 * randn(rng, n)
+    typical_pitch = 0.12 + 0.15 * _randn(rng, n)
     pitch = np.where(rng.random(n) < 0.7, typical_pitch, rng.uniform(-0.3, 0.6, n))
     yaw = rng.uniform(-np.pi, np.pi, n)
-    roll = 0.08 * randn(rng, n)
+    roll = 0.08 * _randn(rng, n)
     # With a large roll, people look as if they lay or stood on their hands.
     roll = np.where(rng.random(n) < 0.06, rng.uniform(-np.pi, np.pi, n), roll)
     # The half turn about x changes from y up to y down and z forward.
@@ -358,13 +364,13 @@ def _sample_confidence(rng: np.random.Generator, n: int) -> np.ndarray:
 def _sample_keypoint_errors(rng: np.random.Generator, confidence: np.ndarray) -> np.ndarray:
     """Sample errors (n, 9, 12, 2) of keypoints, m: jitter, outliers, and a bias if occluded."""
     n = len(confidence)
-    noise = randn(rng, n, _N_OFFSETS + 1, 12, 2)
+    noise = _randn(rng, n, _N_OFFSETS + 1, 12, 2)
     # The jitter is correlated in time, and up to seven times as large at a low confidence.
     errors = 0.012 * (0.8 * noise[:, 1:] + 0.6 * noise[:, :-1]) * (7 - 6 * confidence[..., None])
     is_outlier = rng.random(confidence.shape) < 0.004
-    errors += np.where(is_outlier[..., None], 0.15, 0) * randn(rng, *errors.shape)
+    errors += np.where(is_outlier[..., None], 0.15, 0) * _randn(rng, *errors.shape)
     occlusion = 1 - confidence.min(1, keepdims=True)[..., None]
-    return errors + 0.05 * occlusion * randn(rng, n, 1, 12, 2)
+    return errors + 0.05 * occlusion * _randn(rng, n, 1, 12, 2)
 
 
 def _sample_estimated_depths(rng: np.random.Generator, joints: np.ndarray) -> np.ndarray:
@@ -378,9 +384,9 @@ def _sample_estimated_depths(rng: np.random.Generator, joints: np.ndarray) -> np
     """
     n = len(joints)
     trend = np.tanh(TIME_OFFSETS_S / 0.4)[:, None]
-    errors = randn(rng, n, 1, 12) + 0.5 * trend * randn(rng, n, 1, 12)
-    errors += 0.25 * randn(rng, n, _N_OFFSETS, 12)
-    errors *= 0.12 * np.exp(0.5 * randn(rng, n, 1, 1))
+    errors = _randn(rng, n, 1, 12) + 0.5 * trend * _randn(rng, n, 1, 12)
+    errors += 0.25 * _randn(rng, n, _N_OFFSETS, 12)
+    errors *= 0.12 * np.exp(0.5 * _randn(rng, n, 1, 1))
     true_depths = joints[..., 2] - joints[..., HIPS, 2].mean(-1, keepdims=True)
 
     # Three of the errors rotate the hips, lean the trunk, and rotate the shoulders.
@@ -398,9 +404,14 @@ def _sample_estimated_depths(rng: np.random.Generator, joints: np.ndarray) -> np
             bone = sign * (true_depths[..., end] - true_depths[..., start])
             depths[..., end] = depths[..., start] + bone + 0.6 * errors[..., end]
     # The whole body is tilted, and has a wrong scale in depth.
-    depths += 0.1 * randn(rng, n, 1, 1) * joints[..., 1]
-    depths *= np.exp(0.1 * randn(rng, n, 1, 1))
+    depths += 0.1 * _randn(rng, n, 1, 1) * joints[..., 1]
+    depths *= np.exp(0.1 * _randn(rng, n, 1, 1))
     return np.where(rng.random((n, 1, 1)) < 0.25, np.nan, depths)
+
+
+def _randn(rng: np.random.Generator, *shape: int) -> np.ndarray:
+    """Sample from the standard normal distribution, in float32."""
+    return rng.standard_normal(shape, np.float32)
 
 
 def _sample_swaps(rng: np.random.Generator, n: int) -> np.ndarray:
@@ -427,7 +438,7 @@ def make_examples(rng: np.random.Generator, clips: Clips, n: int) -> tuple[Tenso
     distance_m = np.exp(rng.uniform(np.log(2), np.log(9), n)).astype(np.float32)
 
     # A detector's landmark is a little beside its joint, always on the same side of the body.
-    bias = 0.015 * randn(rng, n, 1, 12, 3) @ _compute_trunk_axes(joints)
+    bias = 0.015 * _randn(rng, n, 1, 12, 3) @ _compute_trunk_axes(joints)
     landmarks = (joints + bias) @ to_camera
     landmarks[..., 2] = np.maximum(landmarks[..., 2] + distance_m[:, None, None], 0.3)
     confidence = _sample_confidence(rng, n)
@@ -451,15 +462,22 @@ def make_examples(rng: np.random.Generator, clips: Clips, n: int) -> tuple[Tenso
 # --- The network and its training ---
 
 
-class Network(Perceptron):
-    """The lifting network. `lifting._run_network` is its NumPy version."""
+class Network(nn.Module):
+    """A perceptron with residual blocks. `lifting._run_network` is its NumPy version."""
 
     def __init__(self) -> None:
-        super().__init__(_N_OFFSETS * 12 * 4, _HIDDEN_WIDTH, 12 * 4)
+        super().__init__()
+        hidden = [nn.Linear(_HIDDEN_WIDTH, _HIDDEN_WIDTH) for _ in range(2 * _N_BLOCKS)]
+        first = nn.Linear(_N_OFFSETS * 12 * 4, _HIDDEN_WIDTH)
+        last = nn.Linear(_HIDDEN_WIDTH, 12 * 4)
+        self.layers = nn.ModuleList([first, *hidden, last])
         with torch.no_grad():
+            # At first, the residual blocks add only their biases.
+            for layer in hidden[1::2]:
+                layer.weight.zero_()
             # Joints are some 0.3 m from their centroid, and the first expected error is 0.08 m.
-            self.layers[-1].weight *= 0.3
-            self.layers[-1].bias[36:] = -2.5
+            last.weight *= 0.3
+            last.bias[36:] = -2.5
 
     def forward(self, features: Tensor) -> tuple[Tensor, Tensor]:
         """Estimate poses from the result of `compute_features`, shape (n, 432).
@@ -468,8 +486,22 @@ class Network(Perceptron):
             The joints, m, shape (n, 12, 3), and the logarithms of their expected errors in m,
             shape (n, 12).
         """
-        x = self.run_layers(features)
+        first, *hidden, last = self.layers
+        x = _gelu(first(features))
+        for linear_1, linear_2 in zip(hidden[::2], hidden[1::2], strict=True):
+            x = x + linear_2(_gelu(linear_1(_layer_norm(x))))
+        x = last(_layer_norm(x))
         return x[:, :36].unflatten(1, (12, 3)), x[:, 36:]
+
+
+def _gelu(x: Tensor) -> Tensor:
+    """Apply GELU in its tanh approximation, because NumPy has no error function."""
+    return nn.functional.gelu(x, approximate="tanh")
+
+
+def _layer_norm(x: Tensor) -> Tensor:
+    """Normalise each example to mean 0 and variance 1."""
+    return nn.functional.layer_norm(x, x.shape[1:])
 
 
 def _prefetch_batches(rng: np.random.Generator, clips: Clips) -> Iterator[tuple[Tensor, Tensor]]:
@@ -498,27 +530,58 @@ def _compute_loss(network: Network, batch: tuple[Tensor, Tensor]) -> Tensor:
     return 10 * errors.mean() + 0.3 * nll.mean()
 
 
+def _train(
+    network: Network,
+    batches: Iterator[tuple[Tensor, Tensor]],
+    validation: tuple[Tensor, Tensor],
+    n_steps: int,
+) -> None:
+    """Train the network in place with AdamW, and print the progress.
+
+    The learning rate rises linearly during a warm-up, and then decays linearly to 0.
+    """
+    optimizer = torch.optim.AdamW(network.parameters(), betas=(0.9, 0.98), fused=False)
+    start, losses = time.monotonic(), []
+    for step, batch in zip(range(1, n_steps + 1), batches, strict=False):
+        schedule = min(step / _WARMUP_STEPS, 1 - (step - 1) / n_steps)
+        optimizer.param_groups[0]["lr"] = _LEARNING_RATE * schedule
+        loss = _compute_loss(network, batch)
+        optimizer.zero_grad()
+        loss.backward()
+        nn.utils.clip_grad_norm_(network.parameters(), 1)
+        optimizer.step()
+        losses.append(loss.item())
+        if step % _STEPS_PER_REPORT == 0 or step == n_steps:
+            with torch.no_grad():
+                error_mm = 1000 * _compute_errors(network, validation)[0].mean()
+            print(
+                f"{step} of {n_steps} steps, {(time.monotonic() - start) / 60:.1f} min: "
+                f"loss {np.mean(losses[-_STEPS_PER_REPORT:]):.4f}, held out {error_mm:.0f} mm",
+                flush=True,
+            )
+
+
 def main() -> None:
-    """Train the network, and write its weights."""
-    parser = make_parser(__doc__, n_steps=50_000, output=WEIGHTS_FILE)
+    """Train the network, and write its weights in half precision."""
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("--steps", type=int, default=50_000)
+    parser.add_argument("--seed", type=int, default=0)
+    parser.add_argument("--output", type=Path, default=WEIGHTS_FILE)
     parser.add_argument("--human36m", type=Path, help="learn from this data_3d_h36m.npz instead")
     options = parser.parse_args()
     if options.human36m and options.output == WEIGHTS_FILE:
         parser.error("Human3.6M is for research only: name another file with --output")
-    set_up_torch(options.seed)
+    torch.set_num_threads(1)
+    torch.manual_seed(options.seed)
     load = partial(_load_human36m_clips, options.human36m) if options.human36m else load_cmu_clips
     validation = make_examples(np.random.default_rng(options.seed + 1), load(held_out=True), 2000)
     network = Network()
-    train(
-        network,
-        _prefetch_batches(np.random.default_rng(options.seed), load(held_out=False)),
-        _compute_loss,
-        lambda: f"{1000 * _compute_errors(network, validation)[0].mean():.0f} mm",
-        n_steps=options.steps,
-        learning_rate=_LEARNING_RATE,
-        fused=False,  # as for the weights in the repository
-    )
-    save_weights(options.output, network)
+    batches = _prefetch_batches(np.random.default_rng(options.seed), load(held_out=False))
+    _train(network, batches, validation, options.steps)
+    weights = {name: value.half().numpy() for name, value in network.state_dict().items()}
+    np.savez_compressed(options.output, **weights)
 
 
 if __name__ == "__main__":

@@ -110,7 +110,7 @@ def test_edited_code(edit, file, old, new, jobs):
 def test_edits_of_other_code_repeat_no_job_of_the_papers_network(edit, originals):
     # Pictures, exports, metrics, MediaPipe's tracker, and our own method with its networks.
     patterns = """viz/* exports/* metrics/* pose/estimation/* pose/refinement/* api/*
-        pose/lifting pose/foot_network pose/feet flow/guidance flow/dis stages/adapt_flow"""
+        pose/lifting pose/feet flow/guidance flow/dis stages/adapt_flow"""
     # What a finetuning uses, apart from its own mathematics.
     patterns += " _utils/devices flow/checkpoints flow/loss_log flow/raft/weights"
     before = list_keys(config=PAPER_CONFIG)

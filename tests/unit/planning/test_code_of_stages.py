@@ -107,17 +107,9 @@ def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_method():
     modules |= list_modules("assemble_estimates", mode="paper")
     in_2d = {"walk": {"video": "walk.mp4", "estimates": {"pose": {"format": "none"}}}}
     modules |= list_modules("assemble_estimates", mode="paper", sequences=in_2d)
-    ours = (
-        "pose.feet",
-        "motion.",
-        "viz.",
-        "metrics.",
-        "flow.",
-        "exports.",
-        "video.encoding",
-    )
+    ours = ("pose.feet", "viz.", "metrics.", "flow.", "exports.", "video.encoding")
     ours += ("pose.estimation.", "pose.refinement.", "pose.camera.", "pose.lifting")
-    ours += ("pose.foot_network", "pose.joint_regressor", "pose.perceptron", "pose.sparse_flow")
+    ours += ("pose.joint_regressor", "pose.sparse_flow")
     assert "readers.paper" in modules and not [m for m in modules if m.startswith(ours)]
 
 

@@ -2,10 +2,9 @@
 
 MediaPipe has 3D feet, too, but they hardly follow the real ones. So a rigid foot is attached to
 each ankle, and rotated until its projection fits the keypoints. It has two angles: dorsiflexion,
-and the rotation about the shank. For a lifted pose, a network corrects them (foot_network.py).
+and the rotation about the shank.
 """
 
-from collections.abc import Callable
 from dataclasses import replace
 
 import numpy as np
@@ -18,7 +17,6 @@ from flowpose.geometry.interpolation import low_pass
 from flowpose.geometry.skeletons import ANKLES, HIPS, LIMBS, WITH_FEET
 from flowpose.geometry.vectors import (
     body_axes,
-    is_finite,
     left_to_right,
     mask_points,
     norm,
@@ -28,7 +26,7 @@ from flowpose.types.pose import Keypoints, Pose
 
 # Ankle, heel and toe: forward and up from the ankle, in lengths of the shank. These are MediaPipe's
 # landmarks of people who are seen from the side.
-FOOT_TEMPLATE = np.array([[0, 0], [-0.105, -0.17], [0.415, -0.17]])
+_FOOT_TEMPLATE = np.array([[0, 0], [-0.105, -0.17], [0.415, -0.17]])
 # The indices of these three joints in WITH_FEET, for the right and the left foot.
 _FOOT_JOINTS = np.transpose([WITH_FEET.sides(name) for name in ("ankle", "heel", "toe")])
 # The prior on the two angles: their standard deviations around a foot at a right angle.
@@ -43,64 +41,36 @@ _GAUSS_NEWTON_STEPS = 8
 _FINITE_DIFFERENCE_RAD = 1e-4
 # The standard deviation of the filter that removes the keypoints' noise from the angles.
 _SMOOTHING_SIGMA_S = 0.04
-# Motion with a period above four times this comes from the network, and faster motion from the fit.
-# The foot of a runner rolls faster than that.
-_CROSSOVER_SIGMA_S = 0.15
-
-# `foot_network.estimate_foot_directions`. The first estimate does without it.
-FootNetwork = Callable[..., np.ndarray]
 
 
-def add_feet(
-    pose: Pose,
-    keypoints: Keypoints,
-    camera: PinholeCamera,
-    time: Times,
-    *,
-    network: FootNetwork | None = None,
-) -> Pose:
+def add_feet(pose: Pose, keypoints: Keypoints, camera: PinholeCamera, time: Times) -> Pose:
     """Add feet to a pose, and give it the confidence of its keypoints.
 
     Args:
         keypoints: In px of the frames, with or without feet.
         time: The time of each frame, s, shape (T,).
-        network: The network that corrects the feet. It expects the errors of a lifted pose, and
-            makes exact feet worse. It guesses an undetected foot. Without it, such a foot is at a
-            right angle.
 
     Returns:
         A copy of the pose with `confidence` and `feet`. `feet` is None if the keypoints have none.
+        An undetected foot is at a right angle to its shank.
     """
     feet = None
     if keypoints.feet is not None:
         rows = np.dstack([keypoints.joints_2d, keypoints.confidence])  # x, y and confidence
         rows = np.concatenate([rows, keypoints.feet], axis=1)
-        feet = _estimate_feet(np.asarray(pose.joints_camera, float), rows, camera, time, network)
+        feet = _estimate_feet(np.asarray(pose.joints_camera, float), rows, camera, time)
     return replace(pose, feet=feet, confidence=keypoints.pose_confidence())
 
 
 def _estimate_feet(
-    joints: Joints3D,
-    keypoints: Float[np.ndarray, "T 18 3"],
-    camera: PinholeCamera,
-    time: Times,
-    network: FootNetwork | None,
+    joints: Joints3D, keypoints: Float[np.ndarray, "T 18 3"], camera: PinholeCamera, time: Times
 ) -> Float[np.ndarray, "T 4 3"]:
     """Estimate heels and toes, m from their ankles, from x, y and confidence of the keypoints."""
     pixels = mask_points(keypoints[:, _FOOT_JOINTS, :2], keypoints[:, _FOOT_JOINTS, 2] > 0)
-    confidence = np.where(is_finite(pixels), keypoints[:, _FOOT_JOINTS, 2], 0).min(2).clip(0, 1)
-    directions = (
-        _run_network(network, joints, pixels, confidence, camera, time) if network else None
-    )
     feet = []
     for side, ankle in enumerate(ANKLES):
         shank_axes = _compute_shank_axes(joints, side)
         angles = _fit_angles(shank_axes, joints[:, ankle], pixels[:, side], camera)
-        if directions is not None:
-            # A complementary filter: the fit has a bias, and the network flattens fast motion.
-            learned = _compute_angles(directions[:, side], shank_axes)
-            difference = confidence[:, side, None] * (angles - learned)
-            angles = learned + difference - low_pass(difference, _CROSSOVER_SIGMA_S, time)
         angles = low_pass(angles, _SMOOTHING_SIGMA_S, time)
         feet.append(_rotate_template(angles)[:, 1:] @ shank_axes)
     return np.concatenate(feet, axis=1)
@@ -114,30 +84,6 @@ def _compute_shank_axes(joints: Joints3D, side: int) -> Float[np.ndarray, "T 3 3
     knee_axis = np.cross(up, normalize(hip - knee))
     axes = body_axes(up, normalize(left_to_right(joints, HIPS)) + 2 * knee_axis)
     return np.asarray(np.median(norm(knee - ankle)) * axes)
-
-
-def _run_network(
-    network: FootNetwork,
-    joints: Joints3D,
-    pixels: Float[np.ndarray, "T 2 3 2"],
-    confidence: Float[np.ndarray, "T 2"],
-    camera: PinholeCamera,
-    time: Times,
-) -> Float[np.ndarray, "T 2 3"]:
-    """Estimate the direction of each foot from the keypoints of its ankle, heel and toe."""
-    rays = camera.unproject(pixels.reshape(len(time), -1, 2))
-    rays = normalize(np.pad(rays, ((0, 0), (0, 0), (0, 1)), constant_values=1)).reshape(-1, 2, 3, 3)
-    landmarks = (rays[:, :, 1:] - rays[:, :, :1]) * norm(joints[:, ANKLES])[..., None, None]
-    return network(joints, landmarks, confidence, time)
-
-
-def _compute_angles(
-    direction: Vectors, shank_axes: Float[np.ndarray, "T 3 3"]
-) -> Float[np.ndarray, "T 2"]:
-    """Compute the two angles of a foot (rad) from its direction."""
-    forward, up, right = np.einsum("tij,tj->it", shank_axes, direction)
-    angles = np.column_stack([np.arctan2(up, np.hypot(forward, right)), np.arctan2(right, forward)])
-    return np.asarray(angles.clip(-_MAX_ANGLE_RAD, _MAX_ANGLE_RAD))
 
 
 @in_batches
@@ -169,7 +115,7 @@ def _fit_angles(
 def _rotate_template(angles: Float[np.ndarray, "T 2"]) -> Float[np.ndarray, "T 3 3"]:
     """Compute ankle, heel and toe in the axes of the shank: forward, up and right."""
     dorsiflexion, rotation = angles.T[..., None]
-    x, y = FOOT_TEMPLATE.T
+    x, y = _FOOT_TEMPLATE.T
     forward = x * np.cos(dorsiflexion) - y * np.sin(dorsiflexion)
     up = x * np.sin(dorsiflexion) + y * np.cos(dorsiflexion)
     return np.stack([forward * np.cos(rotation), up, forward * np.sin(rotation)], -1)

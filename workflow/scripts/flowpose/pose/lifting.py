@@ -9,12 +9,15 @@ It works in a *virtual camera* that has the position of the real one, but looks 
 does not matter where in the image the person is.
 """
 
+from collections.abc import Callable
+from functools import cache
 from pathlib import Path
 
 import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File, Joints2D, Joints3D, Pixels, Points3D, Times, Values, Weights
+from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera, look_at_rotation
 from flowpose.geometry.interpolation import Samples, fill_gaps, resample_linear
 from flowpose.geometry.skeletons import (
@@ -26,7 +29,7 @@ from flowpose.geometry.skeletons import (
     SHOULDERS,
 )
 from flowpose.geometry.vectors import bone_lengths, is_finite, mask_points, root_relative
-from flowpose.pose.perceptron import run_perceptron
+from flowpose.readers.npz import read_npz
 
 WEIGHTS_FILE = Path(__file__).with_suffix(".npz")
 # The network has the joints of the limbs, but not neck and head, the last two of METRO_14.
@@ -249,6 +252,32 @@ def _run_network(
     features: Float[np.ndarray, "n features"], file: File = WEIGHTS_FILE
 ) -> tuple[Float[np.ndarray, "n 12 3"], Float[np.ndarray, "n 12"]]:
     """Compute joints and their expected errors (m), like `Network` in training/train_lifter.py."""
-    x = run_perceptron(features, file, "training/train_lifter.py")
+    first, *hidden, last = _load_layers(file, features.shape[1])
+    x = _gelu(first(features))
+    for linear_1, linear_2 in zip(hidden[::2], hidden[1::2], strict=True):
+        x = x + linear_2(_gelu(linear_1(_layer_norm(x))))
+    x = last(_layer_norm(x))
     joints, log_errors = x[:, : 3 * _N_JOINTS], x[:, 3 * _N_JOINTS :]
     return joints.reshape(-1, _N_JOINTS, 3), np.exp(log_errors)
+
+
+@cache
+def _load_layers(file: File, n_features: int) -> list[Callable[..., np.ndarray]]:
+    """Load the linear layers of a network, in order."""
+    arrays = list(read_npz(file).values())
+    fits = len(arrays) >= 4 and arrays[0].shape[1:] == (n_features,)
+    check(fits, file, "not the weights of this network", "training/train_lifter.py writes them")
+    arrays = [array.astype(np.float32) for array in arrays]
+    pairs = zip(arrays[::2], arrays[1::2], strict=True)
+    return [lambda x, weight=weight, bias=bias: x @ weight.T + bias for weight, bias in pairs]
+
+
+def _layer_norm(x: Float[np.ndarray, "n width"]) -> Float[np.ndarray, "n width"]:
+    """Normalise each row to mean 0 and variance 1."""
+    x = x - x.mean(-1, keepdims=True)
+    return x / np.sqrt((x**2).mean(-1, keepdims=True) + 1e-5)
+
+
+def _gelu(x: Float[np.ndarray, "n width"]) -> Float[np.ndarray, "n width"]:
+    """Apply the GELU activation in its tanh approximation (Hendrycks and Gimpel 2016)."""
+    return x / 2 * (1 + np.tanh(np.sqrt(2 / np.pi).astype(x.dtype) * (x + 0.044715 * x * x * x)))

@@ -64,8 +64,8 @@ class PoseSettings(Model):
     )
     network: Annotated[bool | File, expects("true, false, or the path of weights")] = key(
         True,
-        "whether [our networks](../docs/lifter.md) correct MediaPipe's depth and feet, or a file "
-        "with other weights for the depth",
+        "whether [our network](../docs/lifter.md) corrects MediaPipe's depth, or a file with other "
+        "weights",
     )
     repair: bool = key(True, "whether left/right swaps and outliers are repaired")
     follow_flow: bool = key(True, "`false` uses the flow only for the repair and for foot contacts")

@@ -11,7 +11,6 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.vectors import norm
 from flowpose.pose.camera.fit import CameraFit
 from flowpose.pose.feet import add_feet
-from flowpose.pose.foot_network import estimate_foot_directions
 from flowpose.pose.foreshortening import straighten_limbs
 from flowpose.pose.ground import add_world_frame
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
@@ -104,10 +103,9 @@ def refine_pose(
         joints = straighten_limbs(joints + root[:, None], time, seen) - root[:, None]
     pose = _replace_joints(estimate, joints, root, fit.camera)
 
-    # 6. Fit the feet. Our network knows the errors of a lifted pose, and corrects only those.
+    # 6. Fit the feet.
     keypoints = first.keypoints.apply_repairs(repairs)
-    network = estimate_foot_directions if estimate.needs_lifting and settings.network else None
-    pose = add_feet(pose, keypoints, fit.camera, time, network=network)
+    pose = add_feet(pose, keypoints, fit.camera, time)
     pose = pose.with_detections(keypoints.detected_joints(), observations.confidence)
     offsets = fit.camera.unproject(observations.keypoints) - fit.camera.unproject(pose.joints_2d)
     pose = replace(pose, residual=norm(offsets) * pose.root_translation[:, 2:])
