@@ -130,8 +130,7 @@ def test_a_refined_pose_is_scored_in_the_camera_of_each_frame(moving_camera, pro
     root = joints[:, 2]
     first = Pose(joints - root[:, None], root, pixels)
     rotation = Rotation.from_euler("y", np.linspace(0, 1, 40)[:, None]).as_matrix()
-    camera = CameraEstimate(rotation=rotation, position=np.linspace([0, 0, 0], [2, 0, 0], 40))
-    refined = Pose(**vars(first.move(camera)) | {"camera_estimate": camera})
+    refined = first.in_first_camera(CameraEstimate(rotation))
     truth = GroundTruth(joints, pixels, METRO_14.joints, np.arange(40) / 30, moving_camera)
     write_truth(tmp_path / "truth.h5", truth, provenance)
     poses, keypoints = (

@@ -108,7 +108,7 @@ def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_method():
     in_2d = {"walk": {"video": "walk.mp4", "estimates": {"pose": {"format": "none"}}}}
     modules |= list_modules("assemble_estimates", mode="paper", sequences=in_2d)
     ours = ("pose.feet", "viz.", "metrics.", "flow.", "exports.", "video.encoding")
-    ours += ("pose.estimation.", "pose.refinement.", "pose.camera.", "pose.lifting")
+    ours += ("pose.estimation.", "pose.refinement.", "pose.camera_motion", "pose.lifting")
     ours += ("pose.joint_regressor", "pose.sparse_flow")
     assert "readers.paper" in modules and not [m for m in modules if m.startswith(ours)]
 

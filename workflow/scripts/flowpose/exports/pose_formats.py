@@ -57,8 +57,6 @@ def write_npz(path: File, pose: PoseComparison) -> None:
     }
     if pose.camera.rotation is not None:
         arrays["camera_rotation"] = pose.camera.rotation
-    if pose.camera.position is not None:
-        arrays["camera_position"] = pose.camera.position
     for stage, stage_pose in (("before", pose.before), ("after", pose.after)):
         arrays[f"joints_3d_{stage}"] = stage_pose.joints_3d
         arrays[f"joints_2d_{stage}"] = stage_pose.joints_2d

@@ -50,8 +50,7 @@ class VideoPose:
         joints_2d[:, : len(METRO_14)] = header.crop.to_video(pose.joints_2d)
         if pose.feet is not None:
             feet = pose.in_moving_camera().joints_and_feet[:, len(METRO_14) :]
-            if pose.camera_estimate is not None:
-                header = pose.camera_estimate.apply_focal_length(header)
+            header = pose.camera_estimate.apply_focal_length(header)
             feet_2d = PinholeCamera.from_header(header).project(feet)
             joints_2d[:, len(METRO_14) :] = header.crop.to_video(feet_2d)
         return cls(joints_3d, joints_2d)
@@ -66,7 +65,7 @@ class PoseComparison:
         confidence: The detector's confidence from 0 to 1, shape (T, J). It is NaN for joints that
             the detector does not have, and 0 outside the image and in frames without an estimate.
         camera_to_world: The world frame of the refined pose; see `Pose`.
-        camera: How the camera moves, and the focal length if it was estimated.
+        camera: How the camera turns, and the focal length if it was estimated.
         residual: The distance of each refined joint from its keypoint; see `Pose`.
         ends_at_crossing: Whether the person cannot be told from another one after the last frame.
         person: The person's number in people.png; see `Pose`.
@@ -116,7 +115,7 @@ class PoseComparison:
     def visible(self) -> JointMask:
         """The mask of the joints that are detected and possible. The others are only guessed."""
         observable = self.in_image & self.estimated[:, None]
-        joints, time = self._joints_from_camera, self.header.time
+        joints, time = self.after.joints_3d, self.header.time
         return find_visible_joints(joints, time, observable, self.confidence, self.residual)
 
     @cached_property
@@ -124,15 +123,9 @@ class PoseComparison:
         """The mask of the visible knees and elbows whose flexion this view does not show."""
         unknown = np.zeros_like(self.visible)
         if self.is_lifted:
-            joints, time = self._joints_from_camera, self.header.time
+            joints, time = self.after.joints_3d, self.header.time
             unknown[:, LIMBS[:, 1]] = find_unknown_flexions(joints, time, self.visible)
         return unknown
-
-    @property
-    def _joints_from_camera(self) -> Points3D:
-        """The refined joints relative to each frame's camera, in the axes of the first."""
-        joints, position = self.after.joints_3d, self.camera.position
-        return joints if position is None else joints - position[:, None].astype(joints.dtype)
 
     @property
     def video_fps(self) -> float:
@@ -181,9 +174,9 @@ def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseCo
     """
     after = VideoPose.from_pose(refined, header)
     before = after if estimate is refined else VideoPose.from_pose(estimate, header)
-    camera = refined.camera_estimate or CameraEstimate()
-    if camera.motion != "rests" and estimate.camera_estimate is None:
-        before = replace(before, joints_3d=estimate.move(camera).joints_and_feet)
+    camera = refined.camera_estimate
+    if camera.rotation is not None and estimate.camera_estimate.rotation is None:
+        before = replace(before, joints_3d=estimate.in_first_camera(camera).joints_and_feet)
     estimated = estimate.estimated
     observable = is_in_image(after.joints_2d, header.video.size) & estimated[:, None]
     confidence = np.nan if refined.confidence is None else refined.confidence

@@ -13,15 +13,11 @@ from dataclasses import replace
 
 import numpy as np
 from jaxtyping import Float
-from scipy.ndimage import gaussian_filter1d
 
-from flowpose.arrays import FrameMask, Points3D, Times, Transform, Vectors
+from flowpose.arrays import FrameMask, Points3D, Transform, Vectors
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK, SHOULDERS, WITH_FEET
-from flowpose.geometry.vectors import is_finite, left_to_right, norm, normalize
+from flowpose.geometry.vectors import is_finite, left_to_right, normalize
 from flowpose.types.pose import Pose
-
-# Multiplying by this projects a vector onto the ground.
-HORIZONTAL = (1, 0, 1)
 
 # For each kind of joint: its height above a floor on which it rests (m), and its share of the
 # body's mass. The segments' masses (de Leva, J. Biomech. 1996) are divided between their ends.
@@ -129,16 +125,7 @@ _OUTLIER_FRACTION = 0.02
 # Lowest points within this height are on the same level. A stair is higher.
 _LEVEL_RANGE_M = 0.12
 
-# The ground's velocity is averaged over about two steps, with this standard deviation.
-_GROUND_SIGMA_S = 0.5
-# A foot that is this much higher than the other one is e times less likely to be on the ground.
-_LIFT_SCALE_M = 0.05
-# The typical error of a resting foot's velocity.
-_SPEED_ERROR_M_S = 0.15
-# Reweighting steps toward the median of the feet's velocities, and as many toward their mode.
-_REWEIGHTING_STEPS = 5
 
-FootPoints = Float[np.ndarray, "T 2 3"]  # a point of the right and the left foot
 Direction = Float[np.ndarray, "3"]
 Directions = Float[np.ndarray, "K 3"]  # candidates for the vertical, as unit vectors
 Scores = Float[np.ndarray, "K"]  # one number for each candidate
@@ -153,21 +140,7 @@ def add_world_frame(pose: Pose) -> Pose:
     return replace(pose, camera_to_world=transform)
 
 
-def get_both_sides(joints: Points3D, name: str) -> FootPoints:
-    """Select a joint of both legs.
-
-    Args:
-        joints: METRO_14 or WITH_FEET, shape (T, J, 3).
-        name: The joint without its side, such as "heel".
-
-    Returns:
-        The right and the left joint, shape (T, 2, 3). The ankles replace missing heels and toes.
-    """
-    indices = WITH_FEET.sides(name)
-    return joints[:, indices if indices[0] < joints.shape[1] else WITH_FEET.sides("ankle")]
-
-
-def compute_centre_of_mass(joints: Points3D) -> Vectors:
+def _compute_centre_of_mass(joints: Points3D) -> Vectors:
     """Compute the body's centre of mass, shape (T, 3), from those of its joints that are known.
 
     Args:
@@ -176,32 +149,6 @@ def compute_centre_of_mass(joints: Points3D) -> Vectors:
     mass = is_finite(joints) * _MASS[: joints.shape[1]]
     total = np.where(mass.any(1), mass.sum(1), np.nan)
     return np.einsum("tj,tji->ti", mass / total[:, None], np.nan_to_num(joints))
-
-
-def estimate_ground_velocity(feet: FootPoints, time: Times) -> Vectors:
-    """Estimate the velocity of the ground: the most common one of the lower foot.
-
-    Iteratively reweighted means find the geometric median, and go on from there to the mode.
-
-    Args:
-        feet: The middle of the right and the left foot in m with y up, shape (T, 2, 3).
-        time: The time of each frame in s, shape (T,).
-
-    Returns:
-        The velocity around each frame in m/s, shape (T, 3).
-    """
-    velocity = np.gradient(feet, time, axis=0)
-    height = feet[..., 1]
-    is_low = np.exp((height.min(1, keepdims=True) - height) / _LIFT_SCALE_M)
-    sigma_frames = _GROUND_SIGMA_S / np.median(np.diff(time))
-    ground = np.zeros((len(time), 3))
-    for power in np.repeat([1, 3], _REWEIGHTING_STEPS):
-        distance = np.hypot(norm(velocity - ground[:, None]), _SPEED_ERROR_M_S)
-        weights = (is_low / distance**power)[..., None]
-        sums = np.hstack([(weights * velocity).sum(1), weights.sum(1)])
-        sums = gaussian_filter1d(sums, sigma_frames, axis=0)
-        ground = sums[:, :3] / sums[:, 3:]
-    return ground
 
 
 def estimate_camera_to_world(
@@ -248,7 +195,7 @@ class _Body:
 
     def __init__(self, joints: Points3D, leg_weight: Float[np.ndarray, "T"]) -> None:
         known = is_finite(joints)
-        self.centre = compute_centre_of_mass(joints)
+        self.centre = _compute_centre_of_mass(joints)
         self.offsets = np.nan_to_num(joints - self.centre[:, None]).astype(np.float32)
         # An unknown joint never touches the ground.
         self.clearance = np.where(known, _CLEARANCE_M[: joints.shape[1]], -np.inf).astype(

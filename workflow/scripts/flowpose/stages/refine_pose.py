@@ -9,7 +9,7 @@ from flowpose.arrays import FbErrorMap, Flows, Joints3D, Progress, Vectors
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.vectors import norm
-from flowpose.pose.camera.fit import CameraFit
+from flowpose.pose.camera_motion import estimate_camera
 from flowpose.pose.feet import add_feet
 from flowpose.pose.foreshortening import straighten_limbs
 from flowpose.pose.ground import add_world_frame
@@ -63,37 +63,31 @@ def refine_pose(
         scaled = estimate if height is None else scale_pose(estimate, height)
         return RefinedPose(smooth_pose(scaled, time, first.camera, settings.smooth).round())
 
-    # 1. The background shows how the camera turns. Until step 7, the pose is in its moving axes.
-    fit = CameraFit(first.camera, time, first.background, first.header)
+    # 1. The background shows how the camera turns. Until step 4, the pose is in its moving axes.
+    motion = estimate_camera(first.background, first.header)
+    camera = first.camera
+    if motion.focal_length_px is not None:
+        camera = PinholeCamera.from_header(motion.apply_focal_length(first.header))
 
     # 2. The flow shows where the estimator has swapped left and right.
     flow = _get_joint_flow(first, flows, fb_errors)
     repaired, observations, repairs = repair_estimate(
-        estimate, first.keypoints, flow, fit.camera, time, repair=settings.repair
+        estimate, first.keypoints, flow, camera, time, repair=settings.repair
     )
 
-    # 3. Lift the pose, and give it the person's size.
-    def initialise(camera: PinholeCamera) -> tuple[Joints3D, Vectors]:
-        return initialise_pose(
-            repaired, observations, camera, height=height, network=settings.network
-        )
-
-    joints, root = initialise(fit.camera)
-
-    # 4. Feet that rest show the focal length. With a new one, lift again.
-    observations = add_foot_contact(observations, joints, root, fit.camera, fit.estimate.rotation)
-    if fit.use_feet(joints, root, observations.foot_contact):
-        joints, root = initialise(fit.camera)
-
-    # 5. Minimise the energy. Then the lengths in the picture show which lifted limbs are straight.
+    # 3. Lift the pose to the person's size, and minimise the energy from there.
+    joints, root = initialise_pose(
+        repaired, observations, camera, height=height, network=settings.network
+    )
+    observations = add_foot_contact(observations, joints, root, camera, motion.rotation)
     if not settings.follow_flow:
         observations = replace(observations, flow_weights=np.zeros_like(observations.flow_weights))
     joints, root, energy_history = minimise_stabilised_energy(
         joints,
         root,
         observations,
-        fit.camera,
-        fit.estimate.rotation,
+        camera,
+        motion.rotation,
         prior_weights=compute_prior_weights(estimate, repairs),
         config=settings.energy,
         progress=progress,
@@ -101,17 +95,15 @@ def refine_pose(
     if estimate.needs_lifting:
         seen = observations.confidence > 0
         joints = straighten_limbs(joints + root[:, None], time, seen) - root[:, None]
-    pose = _replace_joints(estimate, joints, root, fit.camera)
+    pose = _replace_joints(estimate, joints, root, camera)
 
-    # 6. Fit the feet.
+    # 4. Add the feet, take the camera's rotation out of the pose, and find the ground.
     keypoints = first.keypoints.apply_repairs(repairs)
-    pose = add_feet(pose, keypoints, fit.camera, time)
+    pose = add_feet(pose, keypoints, camera, time)
     pose = pose.with_detections(keypoints.detected_joints(), observations.confidence)
-    offsets = fit.camera.unproject(observations.keypoints) - fit.camera.unproject(pose.joints_2d)
+    offsets = camera.unproject(observations.keypoints) - camera.unproject(pose.joints_2d)
     pose = replace(pose, residual=norm(offsets) * pose.root_translation[:, 2:])
-
-    # 7. Take the camera's motion out of the pose, and find the ground.
-    pose = add_world_frame(fit.to_fixed_camera(pose))
+    pose = add_world_frame(pose.in_first_camera(motion))
     return RefinedPose(pose.round(), repairs, energy_history)
 
 

@@ -16,8 +16,6 @@ from flowpose.storage.hdf5 import (
     open_file,
     read,
     read_fields,
-    read_text_attribute,
-    write_text_attribute,
 )
 from flowpose.storage.provenance import Provenance
 from flowpose.types.camera import CameraEstimate
@@ -66,8 +64,10 @@ def _add_pose(h5: h5py.File, refined: RefinedPose) -> None:
         )
     if pose.weak_camera is not None:
         _add_weak_camera(h5, pose.weak_camera)
-    if pose.camera_estimate is not None:
-        _add_camera_estimate(h5.create_group("camera_estimate"), pose.camera_estimate)
+    if (rotation := pose.camera_estimate.rotation) is not None:
+        add(h5, "camera_rotation", rotation, axes="frame row column")
+    if (focal_length := pose.camera_estimate.focal_length_px) is not None:
+        h5.attrs["focal_length_px"] = focal_length
     if refined.loss is not None:
         add(h5, "loss", refined.loss, axes="step")
     if refined.repairs is not None:
@@ -86,7 +86,10 @@ def read_pose(path: File) -> Pose:
             Pose,
             missing=_read_missing(h5),
             weak_camera=_read_weak_camera(h5) if "camera" in h5 else None,
-            camera_estimate=_read_camera_estimate(h5),
+            camera_estimate=CameraEstimate(
+                read(h5, "camera_rotation") if "camera_rotation" in h5 else None,
+                h5.attrs.get("focal_length_px"),
+            ),
             in_crop_camera=bool(h5.attrs["in_crop_camera"]),
             needs_lifting=bool(h5.attrs["needs_lifting"]),
             ends_at_crossing=bool(h5.attrs.get("ends_at_crossing")),
@@ -185,28 +188,6 @@ def _add_repairs(h5: h5py.File, repairs: Repairs) -> None:
     add(h5, "keypoints_swapped", repairs.keypoints_swapped, axes=swap_axes)
     add(h5, "pose_swapped", repairs.pose_swapped, axes=swap_axes)
     add(h5, "outliers", repairs.outliers, axes="frame joint", joints=METRO_14.joints)
-
-
-def _add_camera_estimate(group: h5py.Group, camera: CameraEstimate) -> None:
-    """Store the motion of the camera, and its focal length if that was estimated."""
-    write_text_attribute(group, "motion", camera.motion)
-    if camera.rotation is not None:
-        add(group, "rotation", camera.rotation, axes="frame row column")
-    if camera.position is not None:
-        add(group, "position", camera.position, axes="frame xyz", unit="m")
-    for name in ("focal_length_px", "focal_length_error"):
-        if (value := getattr(camera, name)) is not None:
-            group.attrs[name] = value
-
-
-def _read_camera_estimate(h5: h5py.File) -> CameraEstimate | None:
-    """Return what `_add_camera_estimate` stored, or None."""
-    if "camera_estimate" not in h5:
-        return None
-    group = h5["camera_estimate"]
-    numbers = {name: float(value) for name, value in group.attrs.items() if name != "motion"}
-    motion = read_text_attribute(group, "motion")
-    return read_fields(group, CameraEstimate, motion=motion, **numbers)
 
 
 def _add_weak_camera(h5: h5py.File, camera: WeakCamera) -> None:

@@ -1,6 +1,6 @@
 """The 3D pose and the 2D keypoints of one person in a sequence."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import numpy as np
@@ -12,7 +12,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import ANKLE_OF, LIMB_GROUPS, METRO_14, swap_permutations
 from flowpose.geometry.vectors import is_finite, mask_points, subtract_mean, transform_points
 from flowpose.geometry.weak_perspective import WeakCamera
-from flowpose.types.camera import CameraEstimate
+from flowpose.types.camera import CameraEstimate, Rotations
 
 _LEGS = list(LIMB_GROUPS).index("legs")
 
@@ -41,9 +41,9 @@ class Pose:
         camera_to_world: The rigid transform from `joints_camera` to the world, shape (4, 4). There
             y is up, the ground is at y = 0, and the person mostly faces +x. The refinement finds
             it; a first estimate has none.
-        camera_estimate: How the camera moves, and its estimated focal length. The 3D joints are in
+        camera_estimate: How the camera turns, and its estimated focal length. The 3D joints are in
             the axes of the first frame's camera, and the 2D joints in the moving frames. A first
-            estimate has none, and is in the axes of each frame's camera.
+            estimate has no rotation, and is in the axes of each frame's camera.
         residual: How far each refined joint is from its keypoint, in m at the person, shape
             (T, 14). It is NaN without a keypoint. A first estimate has none.
         ends_at_crossing: Whether the person cannot be told from another one after the last frame.
@@ -63,7 +63,7 @@ class Pose:
     feet: Float[np.ndarray, "T 4 3"] | None = None
     confidence: Float[np.ndarray, "T J"] | None = None
     camera_to_world: Transform | None = None
-    camera_estimate: CameraEstimate | None = None
+    camera_estimate: CameraEstimate = field(default_factory=CameraEstimate)
     residual: Weights | None = None
     ends_at_crossing: bool = False
     person: int | None = None
@@ -122,34 +122,35 @@ class Pose:
         }
         return replace(self, **rounded)
 
-    def move(self, camera: CameraEstimate) -> "Pose":
-        """Apply the rotation and the position of a camera to the 3D joints and the feet.
-
-        Args:
-            camera: The motion from the axes of each frame to those of the first, or its inverse.
+    def in_first_camera(self, camera: CameraEstimate) -> "Pose":
+        """Convert a pose from the axes of each frame's camera to those of the first frame's.
 
         Returns:
-            A copy in the other axes.
+            A copy with this `camera_estimate`.
         """
-        joints, root, feet = self.joints_3d, self.root_translation, self.feet
-        if camera.rotation is not None:
-            joints = joints @ camera.rotation.mT
-            root = np.einsum("tij,tj->ti", camera.rotation, root)
-            feet = None if feet is None else feet @ camera.rotation.mT
-        if camera.position is not None:
-            root = root + camera.position
-        return replace(self, joints_3d=joints, root_translation=root, feet=feet)
+        pose = self if camera.rotation is None else self._rotate(camera.rotation)
+        return replace(pose, camera_estimate=camera)
 
     def in_moving_camera(self) -> "Pose":
         """Convert the pose to the axes of each frame's camera, in which it projects to `joints_2d`.
 
         Returns:
-            A copy without `camera_estimate` and `camera_to_world`, or the pose if it has no camera.
+            A copy without a rotation and `camera_to_world`, or the pose if its camera rests.
         """
-        if self.camera_estimate is None:
+        camera = self.camera_estimate
+        if camera.rotation is None:
             return self
-        moved = self.move(self.camera_estimate.invert())
-        return replace(moved, camera_estimate=None, camera_to_world=None)
+        pose, resting = self._rotate(camera.rotation.mT), replace(camera, rotation=None)
+        return replace(pose, camera_estimate=resting, camera_to_world=None)
+
+    def _rotate(self, rotation: Rotations) -> "Pose":
+        """Rotate the 3D joints and the feet of each frame about the camera."""
+        return replace(
+            self,
+            joints_3d=self.joints_3d @ rotation.mT,
+            root_translation=np.einsum("tij,tj->ti", rotation, self.root_translation),
+            feet=None if self.feet is None else self.feet @ rotation.mT,
+        )
 
     def with_detections(self, detections: Joints2D, confidence: Weights) -> "Pose":
         """Blend the projected joints with detected keypoints.

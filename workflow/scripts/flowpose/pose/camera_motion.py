@@ -1,4 +1,4 @@
-"""The rotation of the camera, from the flow of the background (docs/method.md).
+"""The rotation and the focal length of the camera, from the background's flow (docs/method.md).
 
 A camera that turns by the small angles w moves the image point (x, y), in focal lengths from the
 principal point, by
@@ -7,9 +7,11 @@ principal point, by
     v = -w_x (1 + y²) + w_y x y      + w_z x
 
 whatever its depth (Longuet-Higgins and Prazdny 1980). The quadratic terms show the focal length.
-Flow that no rotation explains shows that the camera travels or zooms.
+Flow that no rotation explains shows that the camera travels or zooms. That is not estimated, but it
+must not be taken for a rotation.
 """
 
+import logging
 from itertools import accumulate, product
 
 import numpy as np
@@ -22,15 +24,22 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import find_runs, resample_linear
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.geometry.warping import apply_homography
-from flowpose.types.camera import Rotations
+from flowpose.types.camera import CameraEstimate, Rotations
 from flowpose.types.flow import BackgroundFlow
+
+# The candidate focal lengths, as multiples of the default: from 11 to 140 mm, in steps of 2.5 %.
+_ZOOMS = np.exp(np.arange(-1.05, 1.55, 0.025))
+# The scale of the prior of log(zoom). Most videos come from the main camera of a phone.
+_PRIOR_SCALE = 0.22
+# The degrees of freedom of Student's t, whose tails allow for other lenses and for a wrong cue.
+_STUDENT_DOF = 4
+# An estimate of log(zoom) with a larger standard deviation is hardly better than the default.
+_MAX_ERROR = 0.2
 
 # The flow is sampled at these nine points, which have the mean 0 and the standard deviation 1.
 _GRID = 1.5**0.5 * np.array(list(product((-1, 0, 1), repeat=2)), np.float32)
 # A camera rests if the background stays within this fraction of the image: 1 cm at a person.
 _MAX_REST_SHIFT = 0.002
-# No hand is that still for so long. So the camera also rests while the background is hidden.
-_MIN_REST_S = 1.0
 # A shorter gap in the flow, as from motion blur, is bridged by interpolation.
 _MAX_GAP_S = 0.5
 # The flow is summed over windows of about this length, in which noise and tremor cancel.
@@ -51,8 +60,29 @@ _BATCH_FRAMES = 5000
 _Field = Float[np.ndarray, "n 9 2"]  # points or their flow, for each frame or window
 _Angles = Float[np.ndarray, "n 3"]  # w, rad
 
+_log = logging.getLogger(__name__)
 
-class CameraMotion:
+
+def estimate_camera(background: BackgroundFlow | None, header: FramesHeader) -> CameraEstimate:
+    """Estimate how the camera turns, and its focal length if a pan shows it and it was not given.
+
+    Args:
+        background: The flow into each of the header's T frames. If None, the camera is at rest.
+    """
+    motion = background and _CameraMotion(background, header)
+    if not (motion and motion.moves):
+        return CameraEstimate()
+    video, zoom, focal_px = header.video, 1.0, None
+    if not (video.focal_length or video.intrinsics) and (found := motion.estimate_zoom()):
+        zoom, focal_px = found, found * float(get_focal_length(video).max())
+    if motion.travels(zoom).any():
+        _log.warning(
+            "the camera seems to change its place or to zoom, so the person's path is wrong"
+        )
+    return CameraEstimate(motion.estimate_rotation(zoom), focal_px)
+
+
+class _CameraMotion:
     """The flow of a background, explained by the motion of the camera.
 
     Focal lengths are given as `zoom`: a multiple of the one that the header has or implies.
@@ -61,7 +91,7 @@ class CameraMotion:
         background: The flow into each of the header's T frames.
 
     Attributes:
-        unseen: The frames in which the background does not show the motion, apart from short gaps.
+        moves: Whether the background is seen to move. The methods need that.
     """
 
     def __init__(self, background: BackgroundFlow, header: FramesHeader) -> None:
@@ -70,19 +100,17 @@ class CameraMotion:
         self._centre = get_principal_point(header.video)
         self._side = max(header.video.size)
         self._known = known = is_finite(background.centre) & (time > time[0])
-        self.unseen: FrameMask = np.zeros(len(time), bool)
+        # The frames in which the background does not show the motion, apart from short gaps.
+        self._unseen: FrameMask = np.zeros(len(time), bool)
         for gap in find_runs(~known):
             duration = time[gap.stop - 1] - time[max(gap.start - 1, 0)]
-            self.unseen[gap] = duration > _MAX_GAP_S or not known.any()
+            self._unseen[gap] = duration > _MAX_GAP_S or not known.any()
 
         homography = background.homography[known]
         self._points = background.centre[known, None] + background.spread[known, None] * _GRID
         self._flow = _sample_flow(homography, self._points)
         shifts = norm(self._flow.cumsum(0)).mean(1)
-        self._moves = shifts.max(initial=0) > _MAX_REST_SHIFT * self._side
-        longest_view = max((np.ptp(time[run]) for run in find_runs(known)), default=0)
-        if not self._moves and longest_view > _MIN_REST_S:
-            self.unseen[:] = False
+        self.moves = shifts.max(initial=0) > _MAX_REST_SHIFT * self._side
 
         # Windows count the frames with a flow, so that none is empty or short.
         interval = np.diff(time, prepend=time[0])[known]
@@ -93,39 +121,37 @@ class CameraMotion:
         self._window_points = self._sum(self._points) / self._window_size[:, None, None]
         self._window_flow = self._sum(_sample_flow(homography, self._window_points[self._window]))
 
-    def score_focal_lengths(self, zooms: Values) -> Values:
-        """Compute how well a turning camera explains the flow, for increasing focal lengths.
+    def estimate_zoom(self) -> float | None:
+        """Find the focal length with which a turning camera explains the flow, given a prior.
 
-        The scores are log-likelihoods. They are all 0 if the camera does not turn on the spot.
+        Returns:
+            The posterior mean. None if the camera does not turn on the spot, or turns too little.
         """
-        if not self._moves:
-            return np.zeros(len(zooms))
-        squares = np.array([self._compute_misfit(zoom) for zoom in zooms]) ** 2
+        squares = np.array([self._compute_misfit(zoom) for zoom in _ZOOMS]) ** 2
         best = squares.sum(1).argmin()
-        turns = ~self._travels(zooms[best])
+        turns = ~self.travels(_ZOOMS[best])
         # Travelling along a wall looks like a pan with an endless focal length.
-        if best == len(zooms) - 1 or turns.mean() <= 0.5:
-            return np.zeros(len(zooms))
+        if best == len(_ZOOMS) - 1 or turns.mean() <= 0.5:
+            return None
         squares = squares[:, turns].mean(1)
         variance = squares.min() + (_MIN_FLOW_ERROR * self._side) ** 2
-        return -_DEGREES_OF_FREEDOM / 2 * squares / variance
+        log_likelihood = -_DEGREES_OF_FREEDOM / 2 * squares / variance
 
-    def find_travel(self, zoom: float) -> FrameMask:
-        """Find the frames in which the camera travels or zooms, as a mask of shape (T,)."""
-        if not self._moves:
-            return np.zeros(len(self._time), bool)
-        travels = self._travels(zoom)[self._window]
-        return (np.interp(self._time, self._time[self._known], travels) > 0.5) & ~self.unseen
+        log_zooms = np.log(_ZOOMS)
+        deviations = log_zooms / _PRIOR_SCALE
+        log_prior = -(_STUDENT_DOF + 1) / 2 * np.log1p(deviations**2 / _STUDENT_DOF)
+        log_posterior = log_likelihood + log_prior
+        posterior = np.exp(log_posterior - log_posterior.max())
+        mean = np.average(log_zooms, weights=posterior)
+        error = np.sqrt(np.average((log_zooms - mean) ** 2, weights=posterior))
+        return float(np.exp(mean)) if error < _MAX_ERROR else None
 
-    def estimate_rotation(self, zoom: float) -> Rotations | None:
+    def estimate_rotation(self, zoom: float) -> Rotations:
         """Estimate the orientation of the camera in each frame.
 
         Returns:
             The rotations from the axes of each frame to those of the first one, shape (T, 3, 3).
-            None if the camera is not seen to move.
         """
-        if not self._moves:
-            return None
         angles = np.concatenate(
             [
                 _fit_rotation(*self._normalise(self._points[batch], self._flow[batch], zoom))[0]
@@ -135,9 +161,9 @@ class CameraMotion:
         false_angles = _find_false_rotation(
             *self._normalise(self._window_points, self._window_flow, zoom)
         )
-        angles -= (false_angles * (self._travels(zoom) / self._window_size)[:, None])[self._window]
+        angles -= (false_angles * (self.travels(zoom) / self._window_size)[:, None])[self._window]
         angles = resample_linear(angles, self._time[self._known], self._time)
-        angles[self.unseen] = angles[0] = 0
+        angles[self._unseen] = angles[0] = 0
         # The camera turns the other way than the background.
         return np.array(list(accumulate(Rotation.from_rotvec(-angles).as_matrix(), np.matmul)))
 
@@ -156,7 +182,7 @@ class CameraMotion:
         _, residuals = _fit_rotation(*self._normalise(self._window_points, self._window_flow, zoom))
         return np.sqrt((norm(residuals * zoom * self._focal) ** 2).mean(1))
 
-    def _travels(self, zoom: float) -> Bool[np.ndarray, "windows"]:
+    def travels(self, zoom: float) -> Bool[np.ndarray, "windows"]:
         """Tell in which windows the camera travels or zooms."""
         allowed = _MAX_MISFIT_PER_S * self._side * self._window_s
         allowed += _MISFIT_PER_FLOW * norm(self._window_flow).mean(1)
