@@ -2,7 +2,7 @@
 
 # One worker per core, at most 4. Each runs whole test files, in the order that tests/conftest.py sets.
 PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
-# The renderers start one process per core.
+# The renderer starts one process per core.
 RENDER := PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python
 
 .PHONY: test test-shapes test-slow test-histories test-slurm test-browser test-pythons test-conda unit golden faults

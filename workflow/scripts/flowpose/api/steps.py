@@ -15,7 +15,7 @@ from flowpose.stages.extract_crops import extract_crops
 from flowpose.stages.import_flow import import_flow
 from flowpose.stages.refine_pose import refine_pose as refine_pose_stage
 from flowpose.types.flow import FlowResult
-from flowpose.types.pose import Pose, RefinedPose
+from flowpose.types.pose import Pose
 
 
 def estimate_flow(clip: Clip, network: Module | None = None) -> list[FlowResult]:
@@ -69,7 +69,19 @@ def refine_pose(clip: Clip, flows: Sequence[FlowResult] | None = None) -> Pose:
         >>> flowpose.refine_pose(follow_closely, flows).joints_3d.shape
         (5, 14, 3)
     """
-    return refine_with_repairs(clip, flows).pose
+    settings, fields, fb_errors = clip.settings, None, None
+    if flows is not None:
+        fields = _list_fields(clip, flows)
+        errors = [result.fb_error for result in flows if result.fb_error is not None]
+        fb_errors = errors if len(errors) == len(flows) else None
+    if make_plan(settings).as_paper:
+        from flowpose.stages.paper_refine_pose import paper_refine_pose
+
+        check(fields, "flows", "mode: paper needs them", "use the result of estimate_flow")
+        return paper_refine_pose(clip, fields or [], settings.paper).pose
+    return refine_pose_stage(
+        clip, settings.pose, height=settings.height, flows=fields, fb_errors=fb_errors
+    ).pose
 
 
 def adapt_flow(
@@ -185,23 +197,6 @@ def chain_stages(clip: Clip) -> Callable[[str], Any]:
         return results[name]
 
     return compute
-
-
-def refine_with_repairs(clip: Clip, flows: Sequence[FlowResult] | None) -> RefinedPose:
-    """Do what `refine_pose` does, and keep the repairs."""
-    settings, fields, fb_errors = clip.settings, None, None
-    if flows is not None:
-        fields = _list_fields(clip, flows)
-        errors = [result.fb_error for result in flows if result.fb_error is not None]
-        fb_errors = errors if len(errors) == len(flows) else None
-    if make_plan(settings).as_paper:
-        from flowpose.stages.paper_refine_pose import paper_refine_pose
-
-        check(fields, "flows", "mode: paper needs them", "use the result of estimate_flow")
-        return paper_refine_pose(clip, fields or [], settings.paper)
-    return refine_pose_stage(
-        clip, settings.pose, height=settings.height, flows=fields, fb_errors=fb_errors
-    )
 
 
 def _list_fields(clip: Clip, flows: Sequence[FlowResult]) -> list[Flow]:

@@ -12,7 +12,7 @@ from jaxtyping import Bool, Float, Int
 from flowpose.errors import check
 
 # Splits a name into words: "LeftHip" into "Left" and "Hip", "LHip2" into "L", "Hip" and "2".
-WORD_PATTERN = re.compile(r"[A-Z]?[^\W\dA-Z_]+|[A-Z]+(?![a-z])|\d+")
+_WORD_PATTERN = re.compile(r"[A-Z]?[^\W\dA-Z_]+|[A-Z]+(?![a-z])|\d+")
 _SIDE_WORDS = ("l", "left", "r", "right")
 # The joints that many skeletons lack, and the pairs whose midpoints replace them.
 _MIDPOINTS = {"neck": ("l_shoulder", "r_shoulder"), "head": ("l_ear", "r_ear")}
@@ -173,7 +173,7 @@ def find_skeleton(names: Sequence[str], where: str) -> Skeleton:
 
 def _normalize_name(name: str) -> str:
     """Return a joint name with its side first: "l_hip" for "left_hip", "LHip" or "hip-left"."""
-    words = [word.lower() for word in WORD_PATTERN.findall(name)]
+    words = [word.lower() for word in _WORD_PATTERN.findall(name)]
     sides = [word[0] for word in words if word in _SIDE_WORDS]
     return "_".join([*sides, *(word for word in words if word not in _SIDE_WORDS)])
 

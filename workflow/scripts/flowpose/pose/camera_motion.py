@@ -31,7 +31,7 @@ from flowpose.types.flow import BackgroundFlow
 _ZOOMS = np.exp(np.arange(-1.05, 1.55, 0.025))
 # The scale of the prior of log(zoom). Most videos come from the main camera of a phone.
 _PRIOR_SCALE = 0.22
-# The degrees of freedom of Student's t, whose tails allow for other lenses and for a wrong cue.
+# The degrees of freedom of Student's t, whose tails allow for other lenses.
 _STUDENT_DOF = 4
 # An estimate of log(zoom) with a larger standard deviation is hardly better than the default.
 _MAX_ERROR = 0.2
@@ -68,6 +68,9 @@ def estimate_camera(background: BackgroundFlow | None, header: FramesHeader) -> 
 
     Args:
         background: The flow into each of the header's T frames. If None, the camera is at rest.
+
+    Returns:
+        The estimate. It is empty if the background is not seen to move.
     """
     motion = background and _CameraMotion(background, header)
     if not (motion and motion.moves):
@@ -91,7 +94,7 @@ class _CameraMotion:
         background: The flow into each of the header's T frames.
 
     Attributes:
-        moves: Whether the background is seen to move. The methods need that.
+        moves: Whether the background is seen to move. Call the methods only if it is.
     """
 
     def __init__(self, background: BackgroundFlow, header: FramesHeader) -> None:

@@ -18,7 +18,7 @@ from flowpose.settings.flow import (
     is_checkpoint_name,
 )
 from flowpose.settings.merging import fill_in_step, merge, without
-from flowpose.settings.method import Settings, raise_problems
+from flowpose.settings.method import Settings
 from flowpose.settings.pose import EnergySettings, PaperSettings, PaperWeights, PoseSettings
 from flowpose.settings.video import ALTERNATIVES, FrameSettings, VideoSettings
 
@@ -48,6 +48,5 @@ __all__ = [
     "is_checkpoint_name",
     "key",
     "merge",
-    "raise_problems",
     "without",
 ]

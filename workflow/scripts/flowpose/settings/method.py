@@ -77,7 +77,7 @@ class Settings(VideoSettings):
         given = {
             name: reason for name, reason in unused.items() if get_value(values, name) is not None
         }
-        raise_problems(given | settings._find_conflicts())
+        _raise_problems(given | settings._find_conflicts())
         return settings
 
     @classmethod
@@ -211,7 +211,7 @@ class Settings(VideoSettings):
         return {}
 
 
-def raise_problems(problems: Mapping[str, str]) -> None:
+def _raise_problems(problems: Mapping[str, str]) -> None:
     """Raise an InputError with a line for each key, if there are any."""
     if problems:
         raise InputError("\n".join(f"{name}: {text}" for name, text in sorted(problems.items())))

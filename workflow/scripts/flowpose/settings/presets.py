@@ -16,7 +16,7 @@ class Preset(NamedTuple):
 
 # A later preset overrides an earlier one.
 PRESETS = (
-    # Steps and jumps are short, so they need a high rate.
+    # Fast motion needs a high rate.
     Preset(
         {"preset": "video"},
         {"crop": "person", "frames": {"first": 0, "rate": 30, "max_side": 320}},

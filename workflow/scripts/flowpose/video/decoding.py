@@ -171,7 +171,7 @@ class Video:
         if not is_mp4 or not is_known_codec or self._first.interlaced_frame:
             return []
         n_packets, timestamps = 0, []
-        with suppress(av.error.FFmpegError), open_container(self._path) as container:
+        with suppress(av.error.FFmpegError), _open_container(self._path) as container:
             for packet in container.demux(video=0):
                 if packet.pts is not None and packet.size and not packet.is_corrupt:
                     n_packets += 1
@@ -315,7 +315,7 @@ def open_video(
         return
     check(Path(path).is_file(), path, "no such video")
     try:
-        container = open_container(path)
+        container = _open_container(path)
     except av.error.FFmpegError as error:
         check_readable(path)
         raise InputError(
@@ -325,7 +325,7 @@ def open_video(
         yield Video(path, container, threads, fps)
 
 
-def open_container(path: File) -> InputContainer:
+def _open_container(path: File) -> InputContainer:
     """Open a video file with PyAV. The caller must close it."""
     # Without `file:`, a name with a colon would be taken for a protocol.
     return av.open(f"file:{path}", metadata_errors="replace")

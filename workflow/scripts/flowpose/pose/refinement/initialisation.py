@@ -112,9 +112,7 @@ def compute_height_scale(joints: Joints3D, height: float) -> float:
     return _LEG_AND_TRUNK_PER_HEIGHT * height / float(np.median(leg_length + trunk_length))
 
 
-def equalise_bone_lengths(
-    joints: Joints3D, estimated: FrameMask, max_stretch: float = np.inf
-) -> Joints3D:
+def equalise_bone_lengths(joints: Joints3D, estimated: FrameMask) -> Joints3D:
     """Give the limbs constant lengths, and the hips and the shoulders constant widths.
 
     Estimators make people smaller when they sit, which would look like a change of distance.
@@ -122,7 +120,6 @@ def equalise_bone_lengths(
     Args:
         joints: The pose, m, shape (T, 14, 3).
         estimated: The frames that tell the lengths, shape (T,).
-        max_stretch: A bone is made at most this many times as long.
 
     Returns:
         The joints. Each bone has its old direction, and its median length over both sides in the
@@ -136,7 +133,6 @@ def equalise_bone_lengths(
             bones = joints[:, right_and_left] - old_parents
             lengths = np.maximum(np.linalg.norm(bones, axis=-1, keepdims=True), _MIN_BONE_LENGTH_M)
             old_parents = joints[:, right_and_left]
-            new_lengths = np.minimum(np.median(lengths[estimated]), max_stretch * lengths)
-            new_parents = new_parents + bones * new_lengths / lengths
+            new_parents = new_parents + bones * np.median(lengths[estimated]) / lengths
             equalised[:, right_and_left] = new_parents
     return equalised

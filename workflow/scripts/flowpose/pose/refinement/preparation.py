@@ -27,7 +27,7 @@ from flowpose.types.pose import Keypoints, Pose, Repairs
 
 # The weight of the estimate where it was interpolated or repaired. An estimator that swaps left and
 # right makes other errors, too.
-UNRELIABLE_PRIOR_WEIGHT = 0.3
+_UNRELIABLE_PRIOR_WEIGHT = 0.3
 # A lower confidence is raised to this: even an uncertain keypoint tells more than none.
 _MIN_CONFIDENCE = 0.05
 
@@ -64,7 +64,7 @@ def repair_estimate(
         joints = undo_pose_swaps(joints, repairs.pose_swapped)
         joints = undo_depth_flips(joints, time, estimate.estimated)
     repaired = replace(estimate, joints_3d=joints, root_translation=root)
-    return repaired, collect_observations(keypoints, flow, flow_weights, repairs, time), repairs
+    return repaired, _collect_observations(keypoints, flow, flow_weights, repairs, time), repairs
 
 
 def add_foot_contact(
@@ -101,14 +101,14 @@ def compute_prior_weights(estimate: Pose, repairs: Repairs | None) -> Weights:
         1, or less where the estimate was interpolated or repaired; shape (T, 14).
     """
     weights = np.ones(estimate.joints_3d.shape[:2], np.float32)
-    weights[~estimate.estimated] = UNRELIABLE_PRIOR_WEIGHT
+    weights[~estimate.estimated] = _UNRELIABLE_PRIOR_WEIGHT
     if repairs is not None:
         was_repaired = repairs.outliers | repairs.pose_swapped.any(1, keepdims=True)
-        weights[was_repaired] = UNRELIABLE_PRIOR_WEIGHT
+        weights[was_repaired] = _UNRELIABLE_PRIOR_WEIGHT
     return weights
 
 
-def collect_observations(
+def _collect_observations(
     keypoints: Keypoints,
     flow: JointFlow,
     flow_weights: FlowWeights,
