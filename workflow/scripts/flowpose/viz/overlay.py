@@ -135,10 +135,11 @@ def _add_compared_poses(
     # Each has a label and a colour. Orange and blue are taken by the sides.
     poses = {}
     if evaluation:
-        poses["ground truth", GREEN] = pose.header.crop.to_video(evaluation.truth.metro_joints_2d())
+        true = pose.header.crop.to_video(evaluation.truth.metro_joints_2d())
+        poses["green: ground truth", GREEN] = true
     if pose.is_refined:
         first = pose.before.joints_2d[:, : len(METRO_14)]
-        poses["first estimate", YELLOW] = mask_points(first, pose.estimated[:, None])
+        poses["yellow: first estimate", YELLOW] = mask_points(first, pose.estimated[:, None])
     poses = {
         style: _resample_joints(joints, pose.header, frames)
         for style, joints in poses.items()
