@@ -26,7 +26,7 @@ def read_recordings(folder: Path, split: str) -> Iterator[Recording]:
 
     `split` is "training", "validation" for the people on whom limits were chosen, or "test".
     """
-    with Path(folder / "index.tsv").open() as file:
+    with (folder / "index.tsv").open() as file:
         rows = list(csv.DictReader(file, delimiter="\t"))
     files = {name: np.load(folder / name) for name in {row["file"] for row in rows}}
     for row in rows:

@@ -153,8 +153,8 @@ def compute_fingerprints(
 
     Returns:
         The SHA-256 of its settings, its code and these arrays. It stays the same if an earlier step
-        has other code, but gives the same arrays. Then that of its key.
-        It stays the same if another machine makes the arrays again, and rounds them differently.
+        has other code, but gives the same arrays. Then that of its key. It stays the same if
+        another machine makes the arrays again, and rounds them differently.
     """
 
     def compute(description: Any, *inputs: Iterable[np.ndarray]) -> str:

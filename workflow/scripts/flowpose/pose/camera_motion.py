@@ -80,7 +80,7 @@ def estimate_camera(background: BackgroundFlow | None, header: FramesHeader) -> 
         zoom, focal_px = found, found * float(get_focal_length(video).max())
     if motion.travels(zoom).any():
         _log.warning(
-            "the camera seems to change its place or to zoom, so the person's path is wrong"
+            "the camera seems to change its place or to zoom, so the path is relative to it"
         )
     return CameraEstimate(motion.estimate_rotation(zoom), focal_px)
 

@@ -95,9 +95,8 @@ def _draw_frames(
     video: VideoSource, info: VideoInfo, frames: range, joints: Points2D, visible: JointMask
 ) -> Iterator[RgbImage]:
     """Yield frames of a video with their joints, which are in px of the video."""
-    width, height = CropTransform.from_video_size(
-        info.size, None, None, _MAX_SIDE_PX, info.aspect
-    ).size
+    scaled = CropTransform.from_video_size(info.size, None, None, _MAX_SIDE_PX, info.aspect)
+    width, height = scaled.size
     # H.264 needs even sides.
     size = width - width % 2, height - height % 2
     for t, image in enumerate(video.read_images(info, frames, size)):
