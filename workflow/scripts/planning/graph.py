@@ -56,9 +56,10 @@ class Graph:
     def as_input(self, path: str) -> str:
         """Turn a path into the input of a rule."""
         if path not in self._inputs:
-            is_made = path.startswith(f"{DOWNLOADS}/") or self.job(path) or not Path(path).exists()
+            is_result = path.startswith(f"{DOWNLOADS}/") or self.job(path)
             # A user's file counts by its content. But in a module, a rule may make it again.
-            self._inputs[path] = path if is_made or self.dataset.is_module else ancient(path)
+            ignores_date = not (is_result or self.dataset.is_module) and Path(path).exists()
+            self._inputs[path] = ancient(path) if ignores_date else path
         return self._inputs[path]
 
     def require_file(self, path: str) -> None:

@@ -44,7 +44,7 @@ def draw_page(
     Both must be in the same folder. An evaluation adds the ground truth, the flows and the errors.
 
     Raises:
-        InputError: A video is missing, or is not the one that the pose was estimated from.
+        InputError: The video is missing, or is not the one that the pose was estimated from.
     """
     write_overlay(overlay, video, pose, title=title, evaluation=evaluation)
     data = _collect_data(pose, evaluation)
