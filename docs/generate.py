@@ -120,7 +120,7 @@ def plan_jobs(mode: str) -> list[tuple[str, list[str], list[str]]]:
         plan = subprocess.check_output(command, cwd=folder, stderr=subprocess.STDOUT, text=True)
     jobs = re.findall(r"^(?:local)?rule (\w+):\n    input: (.*)\n    output: (.*)", plan, re.M)
     return [
-        (rule, inputs.split(", "), outputs.replace(" (update)", "").split(", "))
+        (rule, inputs.split(", "), outputs.split(", "))
         for rule, inputs, outputs in jobs
         if rule not in _HIDDEN_RULES
     ]

@@ -10,8 +10,8 @@ __definitions__:
   - installed = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
   - memory = min(installed, int(limit)) if limit.isdecimal() else installed
 
-# The keys of the results decide what runs again (docs/results.md). They cover code and inputs.
-rerun-triggers: [mtime, params]
+# Each job has a settings file, whose date stands for the other triggers (docs/results.md).
+rerun-triggers: [mtime]
 rerun-incomplete: true
 # A bad sequence does not stop the others.
 keep-going: true

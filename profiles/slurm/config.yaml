@@ -42,7 +42,7 @@ groups:
 latency-wait: 60
 
 # The same as in profiles/default.
-rerun-triggers: [mtime, params]
+rerun-triggers: [mtime]
 rerun-incomplete: true
 keep-going: true
 show-failed-logs: false

@@ -5,10 +5,12 @@ import json
 import os
 import shutil
 import tempfile
+import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
 import numpy as np
+import torch
 import yaml
 from filelock import FileLock
 from forked_snakemake import Fault, run_snakemake
@@ -16,6 +18,7 @@ from toy import CONFIG, N_FRAMES, ROOT, TABLE, Run, write_inputs, write_video
 
 NETWORK = """
 import importlib
+import json
 import sys
 
 import torch
@@ -25,11 +28,13 @@ from factor import FACTOR
 
 # No plan can see this import.
 SHIFT = importlib.import_module("shi" + "ft").SHIFT
+# Nothing tracks this file, so its edits need a forced run.
+GAIN = json.load(open("gain.json"))
 
 
 class Network(torch.nn.Conv2d):
     def forward(self, images, next_images):
-        return FACTOR * super().forward(next_images - images) + SHIFT
+        return GAIN * FACTOR * super().forward(next_images - images) + SHIFT
 
 
 def build():
@@ -59,18 +64,21 @@ class History:
         store: A folder for the inputs and for clean runs, which all histories share.
         switches: Those that are on.
         is_module: Whether flowpose is a module of the user's workflow, without its profile.
+        trainings: The date and the weights of each finished training.
     """
 
     folder: Path
     store: Path
     switches: frozenset[str] = field(default_factory=frozenset)
     is_module: bool = False
+    trainings: dict[Path, tuple[int, str]] = field(default_factory=dict)
 
     @classmethod
     def finished(cls, folder: Path, store: Path, is_module: bool = False) -> "History":
         """Make a project in which `a` is finished."""
         history = cls(folder, store, is_module=is_module)
         shutil.copytree(history._run_clean("a"), folder)
+        history.check_trainings()
         return history
 
     def set(self, switches: frozenset[str]) -> None:
@@ -115,12 +123,26 @@ class History:
         code, text = run_snakemake([*targets, *arguments, *options], self.folder, fault=fault)
         # What `snakemake --unlock` does after a kill.
         shutil.rmtree(self.folder / ".snakemake" / "locks", ignore_errors=True)
+        self.check_trainings()
         return Run(code == 0, text)
+
+    def check_trainings(self) -> None:
+        """A finished training must stay as it is, and no two of them may give the same weights."""
+        for path, (date, _) in self.trainings.items():
+            assert path.exists(), f"{path} is lost"
+            assert path.stat().st_mtime_ns == date, f"{path} was trained again"
+        for path in set(self.folder.glob("results/checkpoints/*.checkpoint")) - set(self.trainings):
+            if not (checkpoint := torch.load(path))["optimizer"]:
+                weights = str([value.tolist() for value in checkpoint["weights"].values()])
+                assert weights not in [item for _, item in self.trainings.values()], (
+                    f"{path} is a repeat"
+                )
+                self.trainings[path] = path.stat().st_mtime_ns, weights
 
     def fail(self, fault: Fault, *arguments: str) -> Run:
         """Run `a` with a fault, and check that nothing is lost.
 
-        Snakemake deletes the outputs of a job that it starts, but not even these may be weights.
+        Snakemake deletes only the outputs of a job that it starts.
         """
         before, started = self.read_results(), self.folder / "started.txt"
         started.write_text("")
@@ -130,7 +152,6 @@ class History:
             is_temporary = "keep" in self.switches and "flow_" in path and "scores" not in path
             if path not in replaced and not is_temporary:
                 assert after.get(path) == content, f"{path} is lost\n{run.text}"
-            assert path in after or "/weights_" not in path, f"{path} is lost\n{run.text}"
         return run
 
     def check_table(self, dataset: str = "a") -> None:
@@ -143,7 +164,7 @@ class History:
         assert again.ok and "Nothing to be done" in again.text, again.text
 
     def read_results(self) -> dict[str, bytes]:
-        """Read all results, apart from the parts and drafts that only one run needs."""
+        """Read all results, without logs, records and checkpoints."""
         paths = (self.folder / "results").rglob("[!.]*")
         return {
             str(path.relative_to(self.folder)): path.read_bytes()
@@ -151,13 +172,20 @@ class History:
             if path.suffix in (".h5", ".pt", ".csv", ".md", ".tex") and len(path.suffixes) == 1
         }
 
-    def copy_elsewhere(self, seed: int) -> None:
-        """Do what a copy to another machine does: it has other dates, and no `.snakemake`."""
+    def read_dates(self) -> dict[Path, int]:
+        """Read the date of each file among the results, also of the hidden ones."""
+        paths = (self.folder / "results").rglob("*")
+        return {path: path.stat().st_mtime_ns for path in paths if path.is_file()}
+
+    def forget(self) -> None:
+        """Delete Snakemake's own records, as a copy of the results with `rsync -a` does."""
         shutil.rmtree(self.folder / ".snakemake", ignore_errors=True)
-        paths = sorted(
-            path for name in ("inputs", "results") for path in (self.folder / name).rglob("*")
-        )
-        now = self.folder.stat().st_mtime
+
+    def mix_up_dates(self, seed: int) -> None:
+        """Do what a copy without the dates does."""
+        self.forget()
+        paths = [path for path in sorted(self.read_dates()) if path not in self.trainings]
+        now = time.time()
         for path, age in zip(paths, np.random.default_rng(seed).random(len(paths)), strict=True):
             os.utime(path, (now - age, now - age))
 
@@ -178,6 +206,7 @@ class History:
             "network.py": NETWORK.encode(),
             "core/factor.py": b"FACTOR = 3" if "factor" in self.switches else b"FACTOR = 2",
             "core/shift.py": b"SHIFT = 1" if "shift" in self.switches else b"SHIFT = 0",
+            "gain.json": b"1.5" if "gain" in self.switches else b"1",
             "user.smk": MODULE.encode(),
         }
 

@@ -2,7 +2,7 @@
 
 TABLES = {"make_tables": 1, "all_runs": 1}
 # The jobs of one cycle for each of the two sequences. The flow is that of the finetuned network.
-FINETUNING = ("finetune", "replace_weights", "estimate_flow")
+FINETUNING = ("finetune", "estimate_flow")
 LAST_CYCLE = dict.fromkeys(("refine_pose", "adapt_flow", *FINETUNING), 2)
 CYCLES = dict.fromkeys(LAST_CYCLE, 4)
 # Jobs that depend on the estimates of one sequence.

@@ -36,9 +36,6 @@ def test_the_paper_begins_with_the_finetuning_and_refines_no_last_pose():
         "flow_2": "frames weights_2",
     }
     assert plan(mode="paper").poses == ["pose_0", "pose_1", "pose_1"]
-    # With BatchNorm in training mode, the finetuning estimates its own flow.
-    exact = inputs(mode="paper", finetuning={"mode": "exact"})
-    assert exact["weights_1"] == "frames weights_0 pose_0"
 
 
 def test_a_single_cycle_of_the_paper_refines_the_pose():

@@ -7,7 +7,7 @@ from contextlib import chdir
 import numpy as np
 import pandas as pd
 import pytest
-from plans import make_graph
+from plans import plan
 from test_verify import flip_bit
 from toy import TABLE, VIDEOS
 from toy_jobs import TABLES
@@ -76,8 +76,8 @@ def spoilt(finished, tmp_path_factory):
 def tabulate(project, **keys):
     """Make the tables of what is complete, as their job does. Returns table.csv."""
     with chdir(project.folder):
-        job = make_graph(project.config | keys).job("results/toy/table.csv")
-        contents = TableContents(**job.options["contents"])
+        job = plan(project.config | keys, ["results/toy/table.csv"])["results/toy/table.csv"]
+        contents = TableContents(**job.params["contents"])
         make_tables(contents, job.inputs["poses"], job.inputs["flows"], job.outputs)
         return pd.read_csv(job.outputs[0]).set_index("sequence")
 

@@ -2,19 +2,15 @@
 
 import os
 import re
-from contextlib import chdir
 from pathlib import Path
 
 import av
 import numpy as np
 import pytest
 import yaml
-from plans import list_jobs, make_graph
 from toy import ROOT, Project, copy_sources
 
 from flowpose.datasets.h36m_names import ACTIVITIES
-from planning.cost import Cost, announce_cost
-from planning.options import Capacity
 
 # Human3.6M's test set has 59 sequences with 27,100 pairs. The longest has about 1,200.
 N_PAIRS, LONGEST_PAIRS = 27_100, 1_174
@@ -104,17 +100,10 @@ def test_a_run_that_would_fill_the_disk_names_the_key_that_allows_it(project):
     project.set("allow_long_run", True)
     message = r"needs about [\d,.]+ GB in results/toy, .*allow_full_disk=true"
     assert re.search(message, project.snakemake("--dry-run", target=target).text)
-
-    def announce(**keys):
-        graph = make_graph(project.config | keys)
-        cost = Cost(graph.dataset, list_jobs(graph, [target]), Capacity(2), has_gpu=False)
-        announce_cost(cost, is_dry_run=False)
-        return cost
-
-    with chdir(project.folder):
-        with pytest.raises(SystemExit, match=message):
-            announce()
-        assert announce(allow_full_disk=True).disk_bytes > 1e13
+    run = project.snakemake(target=target)
+    assert not run.ok and re.search(message, run.text) and not run.jobs()
+    allowed = project.snakemake("--dry-run", "--config", "allow_full_disk=true", target=target)
+    assert read_cost(allowed.text)[1] > 1e13 and not re.search(message, allowed.text)
 
 
 @pytest.mark.slow

@@ -125,15 +125,15 @@ def test_an_interrupted_finetuning_continues(project, tmp_path):
     made = ("weights_1.h5", "weights_1.pt")
     target = "results/toy/right/weights_1.pt"
     folder = (project.folder / target).parent
-    earlier = [(folder / name).read_bytes() for name in made]
+    checkpoints = project.folder / "results/checkpoints"
+    earlier = set(checkpoints.glob("*.checkpoint"))
     whole = project.copy(tmp_path / "whole")
     run = whole.snakemake(target=target)
     assert run.ok, run.text
     with started(project, target) as run:
-        wait_for((folder / "weights_1.unfinished.checkpoint").exists, run)
+        wait_for(lambda: set(checkpoints.glob("*.checkpoint")) - earlier, run)
         kill(*jobs("finetune", project.folder))
         run.wait(timeout=120)
-    assert [(folder / name).read_bytes() for name in made] == earlier
     again = project.snakemake(target=target)
     assert again.ok, again.text
     message = r"resuming interrupted training after step \d+"
@@ -150,7 +150,8 @@ def test_two_runs_at_once_and_an_interrupted_one(project):
     (project.folder / target).unlink()
     with started(project, target, TABLE) as run:
         wait_for(lambda: jobs("refine_pose", project.folder), run)
-        second = project.snakemake()
+        # Its other settings must outdate nothing.
+        second = project.snakemake("--config", "frames={step: 1}")
         assert not second.ok
         assert "Directory cannot be locked" in second.text and "--unlock" in second.text
         run.send_signal(signal.SIGINT)
@@ -158,6 +159,7 @@ def test_two_runs_at_once_and_an_interrupted_one(project):
     again = project.snakemake(target=[target, TABLE])
     assert again.ok, again.text
     assert (project.folder / "results" / "table.csv").read_bytes() == table
+    assert "extract_frames" not in again.jobs()
 
 
 @pytest.fixture

@@ -1,6 +1,5 @@
 """The workflow downloads the files that the config names, and each only once."""
 
-import re
 import shutil
 import zipfile
 
@@ -41,24 +40,28 @@ def test_a_video_and_weights_are_fetched_once(tmp_path):
         run = project.snakemake(target="fetch")
         assert run.ok, run.text
         assert run.jobs() == {"fetch_download": 1, "unpack_download": 1, "fetch": 1}
-        # A new URL for the same video must not re-run what was made from it.
+        # A new URL counts even if only the download is made again.
         clip["url"] += "?download=1"
         server.files[f"/{VIDEO}?download=1"] = video.read_bytes()
         project.write_config(config | {"downloads": {"clip": clip, "raft": raft}})
         run = project.snakemake(target="fetch")
         assert run.ok and run.jobs()["fetch_download"] == 1, run.text
-        assert project.planned(target=frames) == {}
+        assert project.planned(target=frames) == {"extract_frames": 1}
         # Another video with the same name replaces it.
         other = (inputs / "right.avi").read_bytes()
         server.files[f"/new/{VIDEO}"] = other
         clip["url"] = server.url(f"/new/{VIDEO}")
         project.write_config(config | {"downloads": {"clip": clip, "raft": raft}})
         shutil.rmtree(project.folder / ".snakemake")
-        assert "frames.h5: out of date" in project.snakemake(target="verify").text
         run = project.snakemake(target=frames)
         assert run.ok and run.jobs()["extract_frames"] == 1, run.text
-        assert re.search(r"avi \(download \w+\) replaces .*: 1 job\nWork:", run.text)
+        assert "downloads.clip changed: 3 jobs" in run.text
         assert project.planned(target=frames) == {}
+        # A copy of the results is current without the downloads.
+        shutil.copytree(
+            project.folder, tmp_path / "copy", ignore=shutil.ignore_patterns("downloads")
+        )
+        assert not Project(tmp_path / "copy").snakemake(target=frames).jobs()
     assert (project.folder / DOWNLOADS / "clip" / VIDEO).read_bytes() == other
     assert (project.folder / DOWNLOADS / "raft" / "models" / "raft.pth").stat().st_size > 1_000_000
 

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from test_verify import verdicts
 from toy import N_FRAMES, Project
 from web import serving
 
@@ -53,16 +52,12 @@ def json_of(project, frame):
     return project.folder / FOLDER / f"right_{frame:012}_keypoints.json"
 
 
-def state(project):
-    return verdicts(project)["toy/right/pose_0.h5"]
-
-
 def test_removed_added_and_changed_files_are_noticed(project):
     first, extra = json_of(project, 0), json_of(project, N_FRAMES)
     text = first.read_text()
     first.write_text(text.replace("1.0", "0.5"))
     assert project.planned(target=POSE) == {"assemble_estimates": 1}
-    assert state(project) == f"out of date: {FOLDER} changed"
+    assert f"{FOLDER} changed: 1 job" in project.snakemake("--dry-run", target=POSE).text
     first.write_text(text)
     assert project.planned(target=POSE) == {}
     shutil.copy(first, extra)
@@ -71,13 +66,11 @@ def test_removed_added_and_changed_files_are_noticed(project):
     json_of(project, 3).unlink()
     run = project.snakemake(target=POSE)
     assert run.ok and run.jobs() == {"assemble_estimates": 1}, run.text
-    assert state(project) == ""
 
 
 def test_results_outlive_the_folder_they_came_from(project):
     shutil.rmtree(project.folder / FOLDER)
     assert project.planned(target=CROPS) == {}
-    assert state(project) == ""
 
 
 @pytest.mark.parametrize("flat", [False, True])
@@ -97,9 +90,7 @@ def test_a_folder_is_fetched(project, flat):
     assert len(list((project.folder / downloaded).glob("*.json"))) == N_FRAMES
     if flat:
         return
-    # It has the same files as the folder from which the pose was made.
-    assert project.planned(target=POSE) == {}
-    assert state(project) == ""
+    assert project.snakemake(target=POSE).ok
     # If a downloaded file was deleted, there is an error that says what to do.
     gone = project.folder / downloaded / json_of(project, 3).name
     gone.unlink()

@@ -1,4 +1,4 @@
-"""Whatever has happened to a project, its table is not stale, and no finished result is lost.
+"""Whatever has happened to a project, its table is not stale, and no training is lost or repeated.
 
 The environment variable HISTORIES is the number of random histories: see `make test-histories`.
 """
@@ -21,14 +21,19 @@ from hypothesis.stateful import (
     rule,
     run_state_machine_as_test,
 )
-from toy import TABLE
 
 N_WORKERS, N_STEPS = 2, 6
+FIRST_FLOW = "results/a/right/flow_0.h5"
 FAULTS = st.builds(
     Fault, st.sampled_from(["refused", "error", "job", "run"]), st.integers(0, 4), st.integers(0, 1)
 )
 # Hypothesis leaves most rules out of a history, so a rule of their own would make faults rare.
 MAYBE_FAULTS = st.none() | FAULTS
+FORCING = [("--forceall",), (FIRST_FLOW, "--forcerun", FIRST_FLOW)]
+TARGETS = [
+    f"results/a/right/{name}"
+    for name in ("flow/flo", "pose.npz", "flow_scores_0.h5", "weights_1.pt")
+]
 
 
 @pytest.fixture(scope="session")
@@ -74,9 +79,17 @@ class RandomHistory(RuleBasedStateMachine):
     def delete_result(self, number, fault):
         self.steps.append(("deletion", number, fault))
 
-    @rule(number=st.integers(0, 9))
-    def copy_elsewhere(self, number):
-        self.steps.append(("copy", number, None))
+    @rule(fault=MAYBE_FAULTS)
+    def delete_records_of_snakemake(self, fault):
+        self.steps.append(("no .snakemake", None, fault))
+
+    @rule(options=st.sampled_from(FORCING), fault=MAYBE_FAULTS)
+    def edit_untracked_file_and_force(self, options, fault):
+        self.steps.append(("forced", options, fault))
+
+    @rule(file=st.sampled_from(TARGETS), name=st.sampled_from([*SETTINGS, *NETWORK_CODE]))
+    def change_and_make_one_target(self, file, name):
+        self.steps.append(("one target", (file, name), None))
 
     @rule()
     def run_second_data_set(self):
@@ -103,8 +116,15 @@ def play(history: History, steps: list[tuple]) -> list[str]:
         if kind == "deletion":
             paths = list(history.read_results())
             (history.folder / paths[value % len(paths)]).unlink()
-        elif kind == "copy":
-            history.copy_elsewhere(value)
+        elif kind == "no .snakemake":
+            history.forget()
+        elif kind == "forced":
+            history.switch("gain")
+            earlier ^= {"gain"}
+            assert (run := history.run(*value)).ok, run.text
+        elif kind == "one target":
+            history.switch(value[1])
+            assert (run := history.run(value[0])).ok, run.text
         elif kind == "second data set":
             # It is refused if its weights have been deleted.
             run = history.run(dataset="b")
@@ -115,8 +135,12 @@ def play(history: History, steps: list[tuple]) -> list[str]:
             history.set(switches)
         if fault:
             events.append("success" if history.fail(fault).ok else f"fault: {fault.kind}")
+    dates = history.read_dates()
+    assert history.run("--dry-run").ok and history.read_dates() == dates
     history.check_table()
-    if "second data set" in events and (history.folder / WEIGHTS).exists():
+    # Nobody has forced the second data set after an edit of the untracked file.
+    has_second = "second data set" in events and "forced" not in events
+    if has_second and (history.folder / WEIGHTS).exists():
         history.check_table("b")
     return events
 
@@ -149,25 +173,55 @@ def test_a_job_that_fails_without_a_log_does_not_leave_the_table_current(history
     history.switch("epochs")
     run = history.fail(Fault("refused"))
     assert not run.ok
-    assert not history.run("flowpose_verify" if is_module else "verify").ok
+    assert "finetuning.epochs changed from 2 to 3: 1 finetuning" in history.run("--dry-run").text
     history.check_table()
 
 
-@pytest.mark.slow
-def test_a_failed_finetuning_leaves_the_earlier_weights_and_what_was_made_from_them(history):
-    assert history.run(dataset="b").ok
+def test_a_trial_of_other_settings_and_a_failure_cost_no_training(history):
     before = history.read_results()
     history.switch("epochs")
     # After the checkpoint of the first epoch.
     assert not history.fail(Fault("job", file=1)).ok
-    assert history.read_results() == before
-    assert history.run("--dry-run", dataset="b").jobs() == {}
+    assert "resuming interrupted training after step 2" in history.run(WEIGHTS).text
     history.switch("epochs")
-    assert history.run("--dry-run").jobs() == {"all_runs": 1}
-    # The checkpoint of the earlier settings is still there, too.
-    (history.folder / WEIGHTS).unlink()
-    assert "reusing checkpoint" in history.run(WEIGHTS).text
-    assert history.read_results() == before
+    assert "trained before; reusing checkpoint" in history.run(WEIGHTS).text
+    assert history.read_results() == before and len(history.trainings) == 2
+
+
+def test_a_change_that_is_undone_does_not_outdate_the_jobs_that_never_began(history):
+    history.switch("epochs")
+    run = history.run("--omit-from", "finetune")
+    assert run.ok and not run.jobs(), run.text
+    history.switch("epochs")
+    assert history.run("--dry-run").jobs() == {}
+
+
+def test_a_forced_run_trains_again_if_the_first_flow_is_another_one(history):
+    history.switch("gain")
+    run = history.run("--forceall")
+    assert run.ok and "forced: " in run.text and "reusing checkpoint" not in run.text
+    history.check_table()
+
+
+@pytest.mark.slow
+def test_a_forced_job_reaches_its_successors_in_the_next_run(history):
+    history.switch("gain")
+    assert history.run(FIRST_FLOW, "--force").jobs() == {"estimate_flow": 1}
+    assert f"{FIRST_FLOW} is newer: 1 finetuning" in history.run("--dry-run").text
+    history.check_table()
+
+
+@pytest.mark.slow
+def test_a_temporary_flow_that_was_made_again_for_another_target_reaches_the_table(history):
+    """It is deleted by then, so Snakemake has no date to compare."""
+    history.switch("keep")
+    options = ["--config", "cycles=0", "finetuning=null"]
+    assert history.run(*options).ok
+    history.switch("factor")
+    assert history.run("results/a/right/flow/flo", *options).ok
+    assert not (history.folder / FIRST_FLOW).exists()
+    run = history.run("--dry-run", *options)
+    assert f"{FIRST_FLOW} was made again" in run.text and run.jobs()["make_tables"] == 1
 
 
 @pytest.mark.slow
@@ -186,14 +240,22 @@ def test_a_killed_job_that_only_makes_a_deleted_flow_again_takes_nothing_with_it
 
 
 @pytest.mark.slow
-def test_results_that_are_copied_to_another_machine_are_current_until_something_changes(history):
-    history.copy_elsewhere(seed=0)
+def test_results_that_are_copied_without_dates_cost_no_training(history):
+    history.mix_up_dates(seed=0)
+    history.check_table()
+    assert len(history.trainings) == 1
+
+
+@pytest.mark.slow
+def test_results_that_are_copied_and_touched_are_current_until_something_changes(history):
+    history.mix_up_dates(seed=0)
+    assert history.run("--touch").ok
     history.switch("device")
     assert history.run("--dry-run").jobs() == {}
     history.switch("epochs")
     for run in (history.run("--dry-run"), history.run()):
-        assert "finetuning.epochs changed from 2 to 3: 1 finetuning and 7 later jobs\n" in run.text
-        assert sum(run.jobs().values()) == 8
+        assert "finetuning.epochs changed from 2 to 3: 1 finetuning and 6 later jobs\n" in run.text
+        assert sum(run.jobs().values()) == 7
     history.check_table()
 
 
@@ -210,13 +272,6 @@ def test_results_that_replace_those_of_an_earlier_run_are_current(history, store
     history.check_table()
 
 
-def test_no_table_is_made_from_an_outdated_result_that_snakemake_is_told_to_keep(history):
-    history.switch("estimates")
-    run = history.run("--allowed-rules", "make_tables", "all_runs")
-    assert not run.ok and "results/a/right/pose_scores.h5: out of date" in run.text
-    assert (history.folder / TABLE).exists()
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("is_module", [False, True])
 def test_an_outdated_result_that_cannot_be_made_again_is_an_error(history, is_module):
@@ -227,16 +282,17 @@ def test_an_outdated_result_that_cannot_be_made_again_is_an_error(history, is_mo
     assert not run.ok and "sequences.right.video: inputs/right.avi: no such file" in run.text
 
 
-def test_weights_that_were_never_replaced_are_current_after_a_revert(history):
-    """The job after the finetuning fails, so its draft is left."""
-    history.switch("epochs")
-    assert not history.fail(Fault("refused", job=1)).ok
-    history.switch("epochs")
-    assert history.run("--dry-run").jobs() == {}
+def test_a_job_does_not_start_without_a_file_that_was_deleted_after_its_use(history):
+    """Its own settings are the same, but an earlier job runs again."""
+    (history.folder / "inputs/truth.npz").rename(history.folder / "truth.npz")
+    before = history.read_dates()
+    run = history.run("--forcerun", "extract_frames")
+    assert not run.ok and "sequences.right.truth.file: inputs/truth.npz: no such file" in run.text
+    assert history.read_dates() == before
 
 
 @pytest.mark.slow
-def test_a_video_that_a_rule_of_the_users_makes_counts_by_its_content(history):
+def test_a_video_that_a_rule_of_the_users_makes_is_made_again_with_all_that_follows(history):
     """It does not exist yet when the run is planned."""
     history.is_module = True
     (history.folder / "inputs/right.avi").unlink()

@@ -6,7 +6,6 @@ import numpy as np
 import pandas as pd
 import pytest
 from pose_format.utils.openpose import load_openpose_directory
-from test_verify import verdicts
 from toy import TABLE
 
 from flowpose.storage.pose_file import read_pose
@@ -44,19 +43,13 @@ def test_frames_and_flows_are_deleted_and_nothing_is_to_be_done(lean, finished):
     assert lean.planned(target="all") == {}
 
 
-def test_what_is_left_is_current(lean):
-    found = verdicts(lean)
-    assert set(found.values()) == {""} and "toy/right/frames.h5" not in found
-    for export in ("flow/flo", "pose.csv"):
-        assert f"toy/right/{export}" in found
-
-
 def test_what_is_left_is_out_of_date_once_the_video_has_changed(lean, tmp_path):
     """This works although the frames, which link the video to other results, are deleted."""
     project = lean.copy(tmp_path / "project")
     with (project.folder / "inputs" / "right.avi").open("ab") as stream:
         stream.write(b"\0")
-    assert verdicts(project)["toy/right/pose_scores.h5"] == "out of date: inputs/right.avi changed"
+    run = project.snakemake("--dry-run", target="results/toy/right/pose_scores.h5")
+    assert "inputs/right.avi changed: " in run.text and run.jobs()["score_poses"] == 1
 
 
 def test_a_pose_is_exported_without_frames_and_flows(lean):

@@ -19,11 +19,7 @@ def asked(project, finetuning=None):
 def asked_by_rule(text):
     """The memory that each rule requests according to the output of a run, MB."""
     jobs = re.findall(r"^(?:local)?rule (\w+):\n((?:    .*\n)*)", text, re.MULTILINE)
-    return {
-        rule: int(re.search(r"mem_mb=(\d+)", said)[1])
-        for rule, said in jobs
-        if rule != "replace_weights"
-    }
+    return {rule: int(re.search(r"mem_mb=(\d+)", said)[1]) for rule, said in jobs}
 
 
 @pytest.fixture

@@ -82,7 +82,6 @@ def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_p
         np.testing.assert_array_equal(list(after), list(before))
 
 
-@pytest.mark.slow
 def test_another_pose_repeats_the_training_of_the_second_finetuning(paper, tmp_path):
     project = paper.copy(tmp_path / "project")
     run = project.snakemake("--config", "paper={steps: 2}", target=f"{RESULTS}/weights_2.pt")
@@ -90,15 +89,24 @@ def test_another_pose_repeats_the_training_of_the_second_finetuning(paper, tmp_p
 
 
 @pytest.mark.slow
-def test_a_finetuning_that_diverges_keeps_the_earlier_weights(paper, tmp_path):
+def test_other_bones_repeat_the_training(paper, tmp_path):
+    """The joints, and the code of the loop and the network, stay the same."""
     project = paper.copy(tmp_path / "project")
-    folder = project.folder / RESULTS
-    earlier = {path: path.read_bytes() for path in folder.glob("*.*") if path.is_file()}
+    file = project.folder / LIBRARY / "geometry/skeletons.py"
+    file.write_text(f"{file.read_text()}\nFLOW_BONES = FLOW_BONES[:4]\n")
+    run = project.snakemake(target=f"{RESULTS}/weights_1.pt")
+    assert run.ok and run.jobs()["finetune"] == 1 and "reusing checkpoint" not in run.text
+
+
+@pytest.mark.slow
+def test_a_finetuning_that_diverges_costs_no_earlier_training(paper, tmp_path):
+    project, target = paper.copy(tmp_path / "project"), f"{RESULTS}/weights_1.pt"
     run = project.snakemake("--config", "finetuning={learning_rate: 1e30}")
     assert not run.ok and "the training has diverged" in run.text
-    now = {path: path.read_bytes() for path in folder.glob("*.*") if path.is_file()}
-    (changed,) = [path for path in now | earlier if now.get(path) != earlier.get(path)]
-    assert not np.isfinite(pd.read_csv(changed)["loss"].iloc[-1])
+    losses = pd.read_csv(project.folder / RESULTS / "weights_1.loss.csv")
+    assert not np.isfinite(losses["loss"].iloc[-1])
+    assert "reusing checkpoint" in project.snakemake(target=target).text
+    assert (project.folder / target).read_bytes() == (paper.folder / target).read_bytes()
 
 
 @pytest.fixture(scope="module")

@@ -1,15 +1,18 @@
 """After a change, the jobs that depend on it run again, and no others."""
 
 import os
+import re
 import shutil
+from pathlib import Path
 
 import pytest
-from toy_jobs import ALL_POSES, EDITS, FINETUNING, OF_ONE_ESTIMATE
+from toy import TABLE
+from toy_jobs import EDITS, OF_ONE_ESTIMATE, TABLES
 
 LIBRARY = "workflow/scripts/flowpose"
 
 
-def test_the_jobs_with_new_keys_run(project):
+def test_the_jobs_with_new_settings_files_run(project):
     """Here the code, and an input with an old date. test_changes.py has all other changes."""
     project.edit(f"{LIBRARY}/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 100")
     with (path := project.folder / "inputs/estimates.npz").open("ab") as stream:
@@ -58,14 +61,90 @@ def test_edits_that_change_no_result(project):
     assert project.planned() == {}
 
 
-def test_a_copy_with_other_dates_is_as_the_original(project):
-    """The copy includes the folder .snakemake."""
-    files = [path for name in ("inputs", "results") for path in (project.folder / name).rglob("*")]
-    for n, path in enumerate(sorted(files)):
-        os.utime(path, (2e9 - n, 2e9 - n))
+def read_dates(project):
+    paths = (project.folder / "results").rglob("*")
+    return {path: path.stat().st_mtime_ns for path in paths if path.is_file()}
+
+
+def test_the_date_of_a_users_file_does_not_count(project):
+    for path in (project.folder / "inputs").iterdir():
+        path.touch()
+    shutil.rmtree(project.folder / ".snakemake")
     assert project.planned(target="all") == {}
-    project.set("pose.repair", False)
-    assert project.planned() == ALL_POSES
+
+
+def test_only_a_run_that_starts_outdates_anything(project):
+    before, changed = read_dates(project), ["--config", "finetuning={epochs: 1000000}"]
+    assert project.planned(*changed)["finetune"] == 4
+    summary = project.snakemake("--summary", *changed).text
+    pending = re.findall(r"^results/toy/right/(\S+)\t.*\tupdate pending$", summary, re.MULTILINE)
+    assert {"weights_1.pt", "flow_2.h5"} <= set(pending) and "flow_1.h5" not in pending
+    listed = project.snakemake("--list-changes", "params", *changed).text
+    assert set(re.findall(r"^results/toy/right/(\w+)", listed, re.M)) == {"weights_1", "weights_2"}
+    stopped = project.snakemake(*changed)
+    assert not stopped.ok and "allow_long_run" in stopped.text and "rsync -a" in stopped.text
+    # Here the planning fails, after it has come by the finetunings.
+    project.set("sequences.right.truth.file", "inputs/none.npz")
+    assert not project.snakemake(*changed).ok
+    assert read_dates(project) == before
+
+
+def test_touch_waives_an_edit(project):
+    project.edit(f"{LIBRARY}/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 100")
+    table = (project.folder / TABLE).read_text()
+    assert project.snakemake("--touch").jobs() == {"score_poses": 2, **TABLES}
+    assert project.planned() == {} and (project.folder / TABLE).read_text() == table
+
+
+def test_an_outdated_result_from_the_future_is_an_error(project):
+    """No settings file could be newer."""
+    os.utime(project.folder / "results/toy/right/pose_1.h5", (4e9, 4e9))
+    run = project.snakemake("--config", "pose={repair: false}")
+    assert not run.ok and "pose_1.h5: it is out of date, but its modification time" in run.text
+
+
+@pytest.mark.parametrize(
+    ("file", "rule"),
+    [
+        (f"{LIBRARY}/pose/ground_truth.py", "extract_frames"),
+        ("inputs/truth.npz", "extract_frames"),
+        ("inputs/truth.npz", "assemble_truth"),
+    ],
+)
+def test_a_job_fails_if_its_code_or_its_files_are_edited_during_the_run(project, file, rule):
+    """Otherwise its result would count as current once the edit is undone."""
+    edit = f"snakemake.rule == {rule!r} and Path({file!r}).open('a').write('EDITED = 1')"
+    project.edit("workflow/scripts/jobs.py", "yield provenance", f"{edit}; yield provenance")
+    target = "results/toy/right/truth.h5"
+    run = project.snakemake("--forceall", target=target)
+    message = f"{Path(file).name}: changed after this run was planned (run the same command again)"
+    assert not run.ok and message in run.text and not (project.folder / target).exists()
+
+
+def test_a_rule_of_ones_own_reruns_when_it_should(project):
+    """It is the example at the top of common.smk."""
+    common = (project.folder / "workflow/rules/common.smk").read_text()
+    rule = "\n".join(re.findall(r"^#     (.*)$", common, re.MULTILINE))
+    project.edit("workflow/rules/exports.smk", "rule export_pose:", f"{rule}\n\nrule export_pose:")
+    script = "from flowpose.storage.flow_file import open_flows\n"
+    script += (
+        "with open_flows(snakemake.input.flow) as flows, open(snakemake.output[0], 'w') as csv:\n"
+    )
+    script += "    share = (abs(flows[0]) > snakemake.params.threshold).mean()\n"
+    script += "open(snakemake.output[0], 'w').write(str(share))\n"
+    (project.folder / "workflow/scripts/measure_speed.py").write_text(script)
+    project.set("custom.threshold", 1)
+    target, own = "results/toy/right/speed.csv", {"measure_speed": 1}
+    run = project.snakemake(target=target)
+    assert run.ok and run.jobs() == own, run.text
+    shutil.rmtree(project.folder / ".snakemake")
+    assert project.planned("--config", "finetuning={epochs: 3}", target=target) == {}
+    run = project.snakemake("--dry-run", "--config", "custom={threshold: 2}", target=target)
+    assert run.jobs() == own and "threshold changed from 1 to 2: 1 job" in run.text
+    planned = project.planned("--config", "pose={repair: false}", target=target)
+    assert planned == own | {"refine_pose": 1, "adapt_flow": 1}
+    project.edit("workflow/scripts/measure_speed.py", "mean()", "sum()")
+    assert project.planned(target=target) == own
 
 
 def test_planning_writes_no_records_of_snakemake(project):
@@ -110,7 +189,7 @@ def test_removed_files(project):
     """If the table exists, deleted files are made again only if they are targets."""
     folder = "results/toy/right"
     (project.folder / folder / "weights_1.pt").unlink()
-    assert project.planned(target=f"{folder}/weights_1.pt") == dict.fromkeys(FINETUNING[:2], 1)
+    assert project.planned(target=f"{folder}/weights_1.pt") == {"finetune": 1}
     for file in ("frames.h5", "pose_1.h5", "pose_scores.h5", "flow_scores_0.h5"):
         (project.folder / folder / file).unlink()
     assert project.planned() == {}

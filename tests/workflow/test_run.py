@@ -69,7 +69,7 @@ def test_table(finished):
 
 def test_snakemake_measures_the_long_jobs(finished):
     logs = finished.folder / "results" / "toy" / "right" / "logs"
-    for job in ("frames", "flow_0", "pose_1", "weights_1.new"):
+    for job in ("frames", "flow_0", "pose_1", "weights_1"):
         assert "max_rss" in pd.read_csv(logs / f"{job}.benchmark.tsv", sep="\t")
 
 
@@ -80,7 +80,7 @@ def test_every_stage_explains_itself(finished):
             assert read_text_attribute(h5, "flowpose_version") == __version__
             assert len(read_text_attribute(h5, "code")) == 12
             record = read_record(locate_record(folder / f"{stage}.h5"))
-            assert read_text_attribute(h5, "key") == record.key == record.recipe["key"]
+            assert read_text_attribute(h5, "code") == record.code
             assert isinstance(json.loads(read_text_attribute(h5, "parameters")), dict), stage
             digests = json.loads(read_text_attribute(h5, "inputs")).values()
             assert digests and all(len(digest) == 64 for digest in digests), stage
@@ -93,7 +93,7 @@ def test_every_stage_explains_itself(finished):
                 assert item.fletcher32 and item.shuffle and item.compression == "gzip", item.name
                 assert item.name not in ("/frames", "/flow") or item.chunks[0] == 1, item.name
     with h5py.File(folder / "weights_1.h5") as h5:
-        settings = json.loads(read_text_attribute(h5, "parameters"))["settings"]
+        settings = json.loads(read_text_attribute(h5, "parameters"))
         assert [read_text_attribute(h5, name) for name in ("device", "precision")] == [
             "cpu",
             "exact",
@@ -124,7 +124,7 @@ def test_finetuned_weights_can_be_used_again(finished):
     """test_histories.py gives them to another data set."""
     folder = finished.folder / "results/toy/right"
     # The second cycle continues from the checkpoint of the first.
-    assert "weights_1.pt" in (folder / ".records/weights_2.new.pt.json").read_text()
+    assert "weights_1.pt" in (folder / ".records/weights_2.pt.json").read_text()
     flow = FlowSettings(**CONFIG["flow"])
     with (
         open_estimator(flow, folder / "weights_1.pt", None, "cpu", threads=1) as estimator,

@@ -1,5 +1,7 @@
 # The check of Human3.6M: the errors of the first estimates, before a network runs.
-# planning/dataset_jobs.py lists its inputs.
+from planning.human36m import compare_with_test_set
+from planning.sequence import ASSEMBLY_KEYS
+
 CHECK = multiext(f"{TABLES}/check", ".csv", ".md")
 CHECK_LOG = f"{FOLDER}/logs/{DATASET}/check_data.log"
 LABELS_LOG = f"{dataset.labels}/logs/make_labels.log"
@@ -8,12 +10,78 @@ LABELS_LOG = f"{dataset.labels}/logs/make_labels.log"
 config["check_logs"] = [CHECK_LOG] if config["human36m"] else []
 if config["human36m"] and config["human36m"]["raw"]:
     config["check_logs"].insert(0, LABELS_LOG)
+# The inputs of a sequence that are checked.
+KINDS = ("pose", "keypoints", "truth")
+
+
+def require_human36m():
+    """End the run if files of Human3.6M are missing, and name all of them."""
+    if not config["human36m"]:
+        sys.exit(
+            "check: this target is for Human3.6M (add --configfile config/h36m.yaml; to score "
+            "other estimates, request results/table.csv with --config cycles=0)"
+        )
+    if not config["allow_missing"]:
+        with exit_on_input_error():
+            dataset.check_human36m()
+
+
+def checked_sequences():
+    return list(map(dataset.sequence, dataset.sequences))
+
+
+def checked_files(wildcards):
+    """The files of sequence n are `video<n>`, `pose<n>_file` and so on."""
+    require_human36m()
+    files = {}
+    for n, sequence in enumerate(checked_sequences()):
+        files[f"video{n}"] = video_of(sequence)
+        for name, path in sequence.source_files(*KINDS).items():
+            files[name.replace("_", f"{n}_", 1)] = given(path)
+    return files
+
+
+def checked_formats(wildcards):
+    return {
+        f"{kind}{n}": source
+        for n, sequence in enumerate(checked_sequences())
+        for kind, source in sequence.sources(*KINDS).items()
+    }
+
+
+def checked_code(script, wildcards):
+    formats = [item for sequence in checked_sequences() for item in sequence.formats(*KINDS)]
+    return digest_code(script, *sorted({item.module for item in formats}))
+
+
+def checked_recordings(wildcards):
+    return [
+        [item.name, item.select(*ASSEMBLY_KEYS), item.calibrated_size]
+        for item in checked_sequences()
+    ]
+
+
+def difference_from_metro(wildcards):
+    """Why the errors need not be the published ones. It is None for another estimator."""
+    if (config["estimates"]["pose"] or {}).get("format") != "metro":
+        return None
+    frames = dataset.variants[""].frames
+    return compare_with_test_set(config["human36m"], frames, len(dataset.sequences))
+
+
+def finished_check(wildcards):
+    """The input of the tables. There is none if the check would have to wait for MediaPipe."""
+    if not config["human36m"]:
+        return []
+    require_human36m()
+    return [] if dataset.variants[""].estimates.run_tracker else CHECK[0]
 
 
 rule check_data:
     """The errors of the first estimates, and the sequences with bad files. It fails only if all are bad."""
     input:
-        inputs_of(f"{TABLES}/check.csv"),
+        unpack(checked_files),
+        settings=settings_file(checked_code),
     output:
         CHECK,
     log:
@@ -28,7 +96,10 @@ rule check_data:
         data_check_lock=WHOLE_LOCK,
         mem_mb=2000,
     params:
-        **key_and_settings(f"{TABLES}/check.csv"),
+        recordings=checked_recordings,
+        formats=checked_formats,
+        missing=dataset.missing,
+        difference=difference_from_metro,
     script:
         "../scripts/check_data.py"
 

@@ -1,34 +1,40 @@
-# What several files of rules use.
-import time
-
-from flowpose.settings import DOWNLOADS
+# What several files of rules use. A rule of your own needs only this:
+#
+#     rule measure_speed:
+#         input:
+#             flow=shared("flow_1.h5"),
+#             settings=settings_file(),
+#         output:
+#             f"{RESULTS}/speed.csv",
+#         params:
+#             threshold=config["custom"]["threshold"],
+#         script:
+#             "../scripts/measure_speed.py"
+#
+# The config's section `custom` takes any keys. Snakemake decides by dates what runs.
+# `settings_file()` is a small file that gets a new date when the job's parameters or its list of
+# inputs change, or its script, or a module that the script imports.
 from planning.dataset import any_of
 from planning.gpus import has_gpu
-from planning.graph import Graph
-from planning.memory import job_mb
+from planning.named_videos import check_same_video
 from planning.options import get_capacity
-from planning.reruns import Reruns, mark
+from planning.sharing import find_owner
+from planning.tracking import Tracker
 
 FOLDER = config["results"]
 DATASET = config["dataset"]
-# The folder of the data set, and within it that of a sequence.
+# The folder of the data set, and within it that of a sequence. The wildcard is `cam01`, or
+# `paper/cam01` for a variant of the config: the other method, a control, or a row of an ablation.
 TABLES = dataset.folder
 RESULTS = f"{TABLES}/{{sequence}}"
 # Its HDF5 files, which may be in a subfolder.
 CACHE = RESULTS + dataset.cache
 LOGS = f"{CACHE}/logs"
-# The list of the files in a download.
-MANIFEST = f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256"
 
-# The GPUs of a job with a flow network. On a cluster, the profile sets this resource.
-GPUS = int(
-    bool(dataset.networks())
-    and has_gpu(config["device"], uses_conda=dataset.uses_conda)
-)
-
-STARTED = time.time()
 ENVIRONMENT = "../../envs/base.yaml"
 TORCH_ENVIRONMENT = "../../envs/torch.yaml"
+# The GPUs of a job with a flow network. On a cluster, the profile sets this resource.
+GPUS = int(bool(dataset.networks()) and has_gpu(config["device"], uses_conda=dataset.uses_conda))
 # Many users only need the pose, so its jobs run first.
 POSE_PRIORITY = 10
 # Human3.6M is fetched and checked before anything else. Meanwhile, its jobs hold all of the resource
@@ -36,13 +42,12 @@ POSE_PRIORITY = 10
 # each new check would start them again. So they read its log, and stop if it has failed.
 CHECK_PRIORITY = 100
 WHOLE_LOCK = 10_000 if config["human36m"] else 0
-
-graph = Graph(dataset)
-reruns = Reruns(
-    graph, lambda path: any(rule.is_producer(path) for rule in workflow.rules)
-)
-
+OWN_KEYS = {key for entry in dataset.sequences.values() for key in entry}
 RANKS = {name: n for n, name in enumerate(dataset.sequences)}
+
+tracker = Tracker(workflow, dataset)
+# `given(path)` makes an input of a file that the config names.
+given, settings_file = tracker.given, tracker.settings_file
 
 
 wildcard_constraints:
@@ -53,9 +58,7 @@ wildcard_constraints:
 def list_targets():
     """The files of a run without a target."""
     exports = config["exports"]
-    titles = [
-        Path(variant, name) for name in dataset.sequences for variant in dataset.methods
-    ]
+    titles = [Path(variant, name) for name in dataset.sequences for variant in dataset.methods]
     of_sequence = [export for export in exports if export != "table.csv"]
     targets = expand(f"{RESULTS}/{{export}}", sequence=titles, export=of_sequence)
     if "table.csv" in exports:
@@ -67,98 +70,86 @@ def list_targets():
     return targets
 
 
-# --- Inputs and parameters ---
-# A rule names its first output to get the inputs and settings of its job. They are listed in one
-# Python file, which each file of rules names at its top.
+# --- Inputs ---
 
 
-def job_of(output, wildcards):
-    """The description of a job. It is None if the config has no such job."""
-    return graph.job(output.format(**wildcards))
+def sequence_of(wildcards):
+    """The sequence of a job, with its settings."""
+    return dataset.sequence(wildcards.sequence)
 
 
-def inputs_of(output):
-    """The input function of a rule."""
-
-    def list_inputs(wildcards):
-        with exit_on_input_error():
-            if job := job_of(output, wildcards):
-                return reruns.list_inputs(job)
-        # With a missing input, Snakemake shows this text, or accepts a result that exists already.
-        if not dataset.entry(name := Path(wildcards.sequence).name):
-            return {"job": f"The config has no sequence {name!r}."}
-        return {"job": "With this config, there is no such step: see cycles and flow."}
-
-    return unpack(list_inputs)
+def locate(sequence, file):
+    """The path of a file in CACHE. If an earlier variant has the same result, it is that one's."""
+    owner = find_owner(dataset, sequence, file.rpartition(".")[0])
+    return f"{owner.cache}/{file}"
 
 
-def key_and_settings(output):
-    """The parameters of a rule: `key`, `settings`, `options` and `recipe`."""
-
-    def define(name):
-        # Snakemake does not compare a parameter that takes `input`.
-        def get(wildcards, input):
-            if workflow.dryrun:
-                return None
-            return reruns.get_parameter(job_of(output, wildcards), name)
-
-        return get
-
-    return {name: define(name) for name in ("key", "settings", "options", "recipe")}
+def shared(file):
+    """The input for a file in CACHE, such as "flow_{cycle}.h5"; see `locate`."""
+    if len(dataset.variants) == 1:
+        return f"{CACHE}/{file}"
+    return lambda wildcards: locate(sequence_of(wildcards), file.format(**wildcards))
 
 
-# --- Downloads, which are not jobs of the plan ---
+def video_of(sequence):
+    """The video of a sequence. It must not replace the results of another one with its name."""
+    video = sequence.entry.get("video")
+    with exit_on_input_error():
+        check_same_video(video or "", sequence.folder)
+    return given(video)
 
 
-def download_key(wildcards):
-    return graph.keys.download_key(MANIFEST.format(**wildcards))
+def video(wildcards):
+    return video_of(sequence_of(wildcards))
 
 
-def marker_of(output):
-    """The input that repeats a download if the config has another source now."""
-
-    def get_marker(wildcards):
-        path = output.format(**wildcards)
-        return mark([path] if graph.keys.is_old_download(path) else [])
-
-    return get_marker
+def pose_after(sequence, cycle):
+    """The pose after a cycle. The last of several cycles of the paper's method keeps the pose."""
+    keeps_pose = sequence.is_paper and 1 < cycle == sequence.settings.cycles
+    return locate(sequence, f"pose_{cycle - 1 if keeps_pose else cycle}.h5")
 
 
-def list_downloads(wildcards):
-    """The manifests of the config's own packages, and all downloaded files that it uses."""
-    packages = dataset.variants[""].downloads.keys() & config["downloads"].keys()
-    manifests = [MANIFEST.format(package=package) for package in sorted(packages)]
-    return manifests + dataset.downloads()
+def flow_after(sequence, cycle):
+    """The flow after a cycle. Our method can keep the first one."""
+    keeps_flow = not sequence.is_paper and sequence.settings.flow.adaptation == "none"
+    return locate(sequence, f"flow_{0 if keeps_flow else cycle}.h5")
 
 
-# --- Outputs and resources ---
+def first_and_last(file_after, sequence):
+    """The files of cycle 0 and of the last cycle, or only one if they are the same."""
+    files = (file_after(sequence, cycle) for cycle in (0, sequence.settings.cycles))
+    return list(dict.fromkeys(files))
+
+
+def last_pose(wildcards):
+    sequence = sequence_of(wildcards)
+    return pose_after(sequence, sequence.settings.cycles)
+
+
+def true_flow(wildcards):
+    sequence = sequence_of(wildcards)
+    return locate(sequence, "true_flow.h5") if sequence.has_true_flow else []
+
+
+# --- Parameters, outputs and resources ---
+
+
+def setting(key):
+    """The parameter for a key or a section of the config. A sequence may have its own value."""
+    # Snakemake plans faster with a value than with a function.
+    if len(dataset.variants) == 1 and key not in OWN_KEYS:
+        return config[key]
+    return lambda wildcards: sequence_of(wildcards).values[key]
+
+
+def fact(name):
+    """The parameter for a property of a sequence, such as `has_true_flow`."""
+    return lambda wildcards: getattr(sequence_of(wildcards), name)
 
 
 def kept(name, path):
     """The output for a result. It is temporary if `keep` in the config says so."""
     return path if dataset.keeps(name) else temp(path)
-
-
-def environment_of(output):
-    """The function that locates the conda environment of a job."""
-    return lambda wildcards: f"../../envs/{job_of(output, wildcards).environment}.yaml"
-
-
-def gpus_of(output):
-    """The function that counts the GPUs of a job."""
-    return lambda wildcards: GPUS * job_of(output, wildcards).runs_network
-
-
-def memory_of(output, images):
-    """The function that estimates the memory of a job from its input `frames` or `crops`, MB."""
-    return lambda wildcards, input, attempt: attempt * job_mb(
-        job_of(output, wildcards), input[images], GPUS
-    )
-
-
-def memory_of_refinement(wildcards, input, attempt):
-    """It grows with the flow, MB."""
-    return attempt * (1000 + input.size_mb // 2)
 
 
 def threads_of_video(wildcards):

@@ -1,16 +1,20 @@
 # Files for other tools, made where the config's `exports` lists them, or by name.
-# planning/sequence_jobs.py lists the inputs of each rule.
 from flowpose.exports.writers import POSE_WRITERS
 
-EXPORT = f"{RESULTS}/{{export}}"
+
+def code_of_writer(script, wildcards):
+    """Only the module of this format counts."""
+    return digest_code(script, POSE_WRITERS[wildcards.export].partition(":")[0])
 
 
 rule export_pose:
     """The pose before and after the method, in one file."""
     input:
-        inputs_of(EXPORT),
+        before=shared("pose_0.h5"),
+        after=last_pose,
+        settings=settings_file(code_of_writer),
     output:
-        EXPORT,
+        f"{RESULTS}/{{export}}",
     log:
         f"{LOGS}/export_pose.{{export}}.log",
     wildcard_constraints:
@@ -19,7 +23,7 @@ rule export_pose:
     conda:
         ENVIRONMENT
     params:
-        **key_and_settings(EXPORT),
+        writer=lambda wildcards: POSE_WRITERS[wildcards.export],
     script:
         "../scripts/export_pose.py"
 
@@ -27,23 +31,32 @@ rule export_pose:
 rule export_openpose:
     """The pose in the format of OpenPose, with a file for each frame."""
     input:
-        inputs_of(f"{RESULTS}/openpose"),
+        before=shared("pose_0.h5"),
+        after=last_pose,
+        settings=settings_file(),
     output:
         directory(f"{RESULTS}/openpose"),
     log:
         f"{LOGS}/export_openpose.log",
     conda:
         ENVIRONMENT
-    params:
-        **key_and_settings(f"{RESULTS}/openpose"),
     script:
         "../scripts/export_openpose.py"
+
+
+def last_flow(wildcards):
+    sequence = sequence_of(wildcards)
+    return flow_after(sequence, sequence.settings.cycles)
 
 
 rule export_flow:
     """The last flow in the crop or in the whole image, with a file for each pair of frames."""
     input:
-        inputs_of(f"{RESULTS}/{{extent}}/{{format}}"),
+        flow=last_flow,
+        # It has the numbers of the frames, as frames.h5 may be deleted.
+        before=shared("pose_0.h5"),
+        video=lambda wildcards: (video(wildcards) if wildcards.extent == "whole_flow" else []),
+        settings=settings_file(),
     output:
         directory(f"{RESULTS}/{{extent}}/{{format}}"),
     log:
@@ -56,6 +69,6 @@ rule export_flow:
     resources:
         mem_mb=lambda wildcards, attempt: attempt * 2000,
     params:
-        **key_and_settings(f"{RESULTS}/{{extent}}/{{format}}"),
+        fps=setting("fps"),
     script:
         "../scripts/export_flow.py"

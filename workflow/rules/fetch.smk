@@ -1,6 +1,9 @@
 # Downloads of videos, estimates and weights.
+from flowpose.settings import DOWNLOADS
 from planning.networks import CHECKPOINTS
 
+# The list of the files in a download.
+MANIFEST = f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256"
 MEMBER = f"{DOWNLOADS}/{{package}}/{{member}}"
 
 
@@ -11,7 +14,7 @@ wildcard_constraints:
 rule fetch_download:
     """Download the files of a package, and list them in a manifest."""
     input:
-        marker=marker_of(MANIFEST),
+        settings=lambda wildcards: tracker.source_file(wildcards.package),
     output:
         MANIFEST,
     log:
@@ -23,8 +26,7 @@ rule fetch_download:
     resources:
         data_check_lock=WHOLE_LOCK,
     params:
-        key=download_key,
-        settings=lambda wildcards: config["downloads"][wildcards.package],
+        source=lambda wildcards: config["downloads"][wildcards.package],
     script:
         "../scripts/fetch_download.py"
 
@@ -33,7 +35,6 @@ rule unpack_download:
     """Unpack a file of a download, or a folder, whose manifest is the output."""
     input:
         MANIFEST,
-        marker=marker_of(MEMBER),
     output:
         MEMBER,
     log:
@@ -46,8 +47,6 @@ rule unpack_download:
         ENVIRONMENT
     resources:
         data_check_lock=WHOLE_LOCK,
-    params:
-        key=download_key,
     script:
         "../scripts/unpack_download.py"
 
@@ -62,10 +61,14 @@ rule fetch_checkpoint:
     localrule: True
     conda:
         "../../envs/ptlflow.yaml"
-    params:
-        key="{model}/{checkpoint}",
     script:
         "../scripts/fetch_checkpoint.py"
+
+
+def list_downloads(wildcards):
+    """The manifests of the config's own packages, and all downloaded files that it uses."""
+    packages = dataset.variants[""].downloads.keys() & config["downloads"].keys()
+    return expand(MANIFEST, package=sorted(packages)) + dataset.downloads()
 
 
 rule fetch:

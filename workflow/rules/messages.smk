@@ -1,45 +1,49 @@
 # What a run says before its first job and after its last one. A module leaves most to its user.
 import atexit
+import time
+from contextlib import chdir
 
-from planning.cost import Cost, announce_cost, has_checkpoint
+from planning.cost import Cost
 from planning.end_of_run import describe_results, report_failures, tidy_openpose_folders
 from planning.failures import forget_failures
 from planning.human36m import recall_warnings
+from planning.networks import runs_network
+from planning.reasons import describe_reasons
 
-pending = []
+STARTED = time.time()
+# Snakemake leaves the folder of --directory before it exits.
+WORKING_DIRECTORY = Path.cwd()
 
 
-def show_reasons():
-    """Say why jobs run again."""
-    settings = workflow.dag_settings
-    pending[:] = (
-        reruns.wanted if settings.forceall else reruns.list_pending(settings.targets)
-    )
-    if not settings.forceall and (reasons := reruns.describe(pending)):
+def announce_run():
+    """Say why jobs run again, and what that costs. End a real run that should not start."""
+    jobs = list(workflow.dag.needrun_jobs(exclude_finished=False))
+    if reasons := describe_reasons(workflow.dag, jobs, tracker.writer.changes):
         print(reasons, file=sys.stderr)
+    obstacles = tracker.list_missing(jobs)
+    if not IS_MODULE:
+        capacity = get_capacity(workflow)
+        on_gpu_nodes = capacity.cluster_jobs is not None and config["device"] != "cpu"
+        cost = Cost(dataset, jobs, capacity, bool(GPUS or on_gpu_nodes))
+        print(cost.describe(), end="", file=sys.stderr)
+        obstacles += cost.find_obstacles()
+    if obstacles:
+        print(*obstacles, sep="\n", file=sys.stderr)
+    if obstacles and not workflow.dryrun:
+        tracker.writer.finish(has_started=False)
+        sys.exit(1)
 
 
-def show_cost():
-    """Show what the run costs. End a real run if that is too much."""
-    capacity = get_capacity(workflow)
-    # A finetuning that still has its key only reads its checkpoint.
-    jobs = [
-        job for job in pending if not (has_checkpoint(job) and reruns.is_finished(job))
-    ]
-    on_gpu_nodes = capacity.cluster_jobs is not None and config["device"] != "cpu"
-    cost = Cost(dataset, jobs, capacity, bool(GPUS or on_gpu_nodes))
-    announce_cost(cost, is_dry_run=workflow.dryrun)
+@atexit.register
+def end_run():
+    # A run has no scheduler if its planning has failed, or if another run has locked the folder.
+    has_started = workflow.scheduler is not None
+    tracker.writer.finish(has_started=has_started)
+    # A dry run does not call `onstart`.
+    if has_started and workflow.dryrun:
+        with chdir(WORKING_DIRECTORY):
+            announce_run()
 
-
-def show_plan_of_dry_run():
-    """A dry run does not call `onstart`."""
-    if reruns.wanted and workflow.dryrun:
-        show_reasons()
-        if not IS_MODULE:
-            show_cost()
-
-
-atexit.register(show_plan_of_dry_run)
 
 if not IS_MODULE:
 
@@ -48,9 +52,8 @@ if not IS_MODULE:
 
 onstart:
     if not workflow.touch:
-        show_reasons()
-        show_cost()
-    if config["human36m"] and any(job.runs_network for job in reruns.wanted):
+        announce_run()
+    if config["human36m"] and any(runs_network(job.input) for job in workflow.dag.jobs):
         for warning in recall_warnings(f"{TABLES}/check.md"):
             print(warning, file=sys.stderr)
 
@@ -61,14 +64,9 @@ onsuccess:
         forget_failures(TABLES)
     if Path(TABLES).exists():
         # At the exit, so that it comes after Snakemake's own last lines.
-        atexit.register(
-            print, f"\n{describe_results(dataset, STARTED)}", file=sys.stderr
-        )
+        atexit.register(print, f"\n{describe_results(dataset, STARTED)}", file=sys.stderr)
 
 
 onerror:
     tidy_openpose_folders(dataset)
-    print(
-        report_failures(dataset, reruns.list_failed(pending), STARTED),
-        file=sys.stderr,
-    )
+    print(report_failures(dataset, workflow.dag, STARTED), file=sys.stderr)

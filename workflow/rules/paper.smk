@@ -1,26 +1,101 @@
 # The three steps of the paper: estimate the flow, finetune the network, and refine the pose.
 # Our method takes the same steps with stages of its own; method.smk has what it adds.
-# flowpose/pipeline.py lists all inputs of these three rules.
 #
-# CACHE is results/<dataset>/{sequence}. Below, k is the cycle. pose_0.h5 is the estimated pose, and
-# weights_0.pt stands for the file of `flow.weights`. A job runs again only if its key changes: a hash
-# of its settings, its code and its inputs. Dates, `device` and the number of cores do not count.
-FLOW = f"{CACHE}/{{flow}}.h5"
+# Cycle k of the paper's method:  weights_k.pt -> flow_k.h5 -> pose_k.h5
+# Cycle k of our method:          pose_k.h5 -> flow_k.h5 (-> weights_k.pt -> network_flow_k.h5)
+from flowpose.pipeline import select_estimator
+from planning.memory import flow_job_mb
+from planning.networks import digest_flow_code, locate_weights, runs_network
+
+
+def weights_after(sequence, cycle):
+    """The weights after a cycle. Before the first one, they are those of `flow.weights`."""
+    if cycle == 0:
+        return given(locate_weights(sequence.settings.flow))
+    return locate(sequence, f"weights_{cycle}.pt")
+
+
+def network_after(sequence, cycle, flow):
+    """The inputs from which a job loads the estimator `flow`. Dense inverse search has none."""
+    if not flow.is_network:
+        return {}
+    inputs = {"weights": weights_after(sequence, cycle)}
+    # A GPU does not use int8. It is an input anyway, so that the device outdates nothing.
+    if sequence.allows_int8 and flow.precision != "exact":
+        inputs["int8"] = int8_after(sequence, cycle)
+    return inputs
+
+
+def describe_estimator(flow):
+    """The parameter `flow`. The weights are an input, whose path does not matter."""
+    return select_estimator(flow)["flow"] | {"weights": None}
+
+
+def environment_of_flow(wildcards):
+    return f"../../envs/{sequence_of(wildcards).settings.flow.kind.environment}.yaml"
+
+
+def gpus_of_flow(wildcards, input):
+    return GPUS * runs_network(input)
+
+
+def memory_of_flow(wildcards, input, attempt):
+    """It follows from the size of the frames or crops, MB."""
+    if not runs_network(input):
+        return attempt * 1000
+    return attempt * flow_job_mb(input.get("crops") or input.frames, gpu=GPUS > 0)
+
+
+# --- The flow ---
+
+
+def is_exact(wildcards):
+    """Whether the flow is that of the authors' code."""
+    sequence = sequence_of(wildcards)
+    return sequence.is_paper and sequence.settings.finetuning.mode == "exact"
+
+
+def rounds_background(wildcards):
+    """The exact mode rounds the flow far from the person, unless there is a true flow."""
+    return is_exact(wildcards) and not sequence_of(wildcards).has_true_flow
+
+
+def needs_backward_flow(wildcards):
+    """Only our method uses it, but that may share the first flow of the paper's."""
+    return wildcards.flow == "flow_0" or not sequence_of(wildcards).is_paper
+
+
+def network_of_flow(wildcards):
+    sequence, cycle = sequence_of(wildcards), int(wildcards.flow.rpartition("_")[2])
+    return network_after(sequence, cycle, sequence.settings.flow)
+
+
+def person_in_flow(wildcards):
+    """The exact mode needs to know where the person is."""
+    if not is_exact(wildcards):
+        return {}
+    sequence = sequence_of(wildcards)
+    return {
+        "estimate": locate(sequence, "pose_0.h5"),
+        "keypoints": locate(sequence, "keypoints.h5"),
+    }
+
+
+def code_of_flow(script, wildcards):
+    stage = "paper_estimate_flow" if is_exact(wildcards) else "estimate_flow"
+    kind = sequence_of(wildcards).settings.flow.kind
+    return digest_flow_code(script, stage, kind, dataset.uses_conda)
 
 
 rule estimate_flow:
-    """The flow of `flow.model`, before or after a finetuning.
-
-    Reads frames.h5 and weights_k.pt. The exact mode also reads pose_0.h5 and keypoints.h5,
-    to round the flow far from the person. It does not round if the sequence has a true flow.
-    Unless `flow.precision` is exact, our method needs RAFT in int8, too: see `compile_raft`.
-    Writes flow_k.h5. For k > 0, our method writes network_flow_k.h5, as its flow_k.h5 is the adapted one.
-    Its settings are `model`, `iterations` and `precision` of the section `flow`.
-    """
+    """The flow of `flow.model`, before or after a finetuning."""
     input:
-        inputs_of(FLOW),
+        unpack(network_of_flow),
+        unpack(person_in_flow),
+        frames=shared("frames.h5"),
+        settings=settings_file(code_of_flow),
     output:
-        kept("flow", FLOW),
+        kept("flow", f"{CACHE}/{{flow}}.h5"),
     log:
         f"{LOGS}/estimate_flow.{{flow}}.log",
     benchmark:
@@ -29,88 +104,134 @@ rule estimate_flow:
         flow=r"(?:network_)?flow_\d+",
     priority: in_order
     conda:
-        environment_of(FLOW)
+        environment_of_flow
     threads: 4
     resources:
         data_check_lock=1,
-        gpu=gpus_of(FLOW),
-        mem_mb=memory_of(FLOW, "frames"),
+        gpu=gpus_of_flow,
+        mem_mb=memory_of_flow,
     params:
-        **key_and_settings(FLOW),
+        flow=lambda wildcards: describe_estimator(sequence_of(wildcards).settings.flow),
+        is_exact=is_exact,
+        rounds_background=rounds_background,
+        backward=needs_backward_flow,
     script:
         "../scripts/estimate_flow.py"
 
 
+# --- The network ---
+
+
+def previous_weights(wildcards):
+    return weights_after(sequence_of(wildcards), int(wildcards.cycle) - 1)
+
+
+def training_target(wildcards):
+    """The paper's method draws the previous pose over the previous flow. Ours takes the adapted flow."""
+    sequence, cycle = sequence_of(wildcards), int(wildcards.cycle)
+    if sequence.is_paper:
+        return {
+            "pose": pose_after(sequence, cycle - 1),
+            "flow": flow_after(sequence, cycle - 1),
+        }
+    return {"flow": flow_after(sequence, cycle)}
+
+
+def trained_network(wildcards):
+    """The exact finetuning always uses float32."""
+    settings = sequence_of(wildcards).settings
+    precision = {"precision": "exact"} if settings.finetuning.mode == "exact" else {}
+    return describe_estimator(settings.flow) | precision
+
+
+def code_of_finetuning(script, wildcards):
+    sequence = sequence_of(wildcards)
+    stage = "paper_finetune" if sequence.is_paper else "finetune"
+    return digest_flow_code(script, stage, sequence.settings.flow.kind, dataset.uses_conda)
+
+
+def memory_of_finetuning(wildcards, input, attempt):
+    settings = sequence_of(wildcards).settings
+    return attempt * flow_job_mb(input.frames, settings, gpu=GPUS > 0)
+
+
 rule finetune:
-    """Train the network on one sequence. `replace_weights` then gives the results their final names.
+    """Train the network on one sequence.
 
-    Reads frames.h5 and weights_{k-1}.pt.
-    The paper's method also reads pose_{k-1}.h5, and flow_{k-1}.h5 if BatchNorm is frozen, as in the fast mode.
-    Our method also reads flow_k.h5, which is the adapted flow.
-    After each epoch, it saves a checkpoint beside its outputs, from which a killed job continues.
-
-    It runs again if one of these changes:
-    - an input, such as pose_1.h5 for k = 2 after a change in the section `paper`;
-    - the section `finetuning`, or `model`, `iterations` or `precision` of the section `flow`;
-    - the code of its stage, of the training loop, of the paper's targets, or of the network.
-    Comments, messages, metrics and the true joints do not count. If an earlier job runs again and gives
-    the same arrays, this job only reads its checkpoint.
+    Each training is kept in results/checkpoints, under a fingerprint of what was trained. If it is
+    there already, this job only copies the weights, or continues after the last epoch.
     """
     input:
-        inputs_of(f"{CACHE}/weights_{{cycle}}.new.pt"),
+        unpack(training_target),
+        frames=shared("frames.h5"),
+        weights=previous_weights,
+        settings=settings_file(code_of_finetuning),
     output:
-        weights=temp(f"{CACHE}/weights_{{cycle}}.new.pt"),
-        loss=temp(f"{CACHE}/weights_{{cycle}}.new.h5"),
+        weights=f"{CACHE}/weights_{{cycle}}.pt",
+        loss=f"{CACHE}/weights_{{cycle}}.h5",
     log:
         f"{LOGS}/finetune.{{cycle}}.log",
         loss=f"{CACHE}/weights_{{cycle}}.loss.csv",
     benchmark:
-        f"{LOGS}/weights_{{cycle}}.new.benchmark.tsv"
+        f"{LOGS}/weights_{{cycle}}.benchmark.tsv"
+    wildcard_constraints:
+        sequence=dataset.sequence_pattern("finetune"),
     priority: in_order
     conda:
-        environment_of(f"{CACHE}/weights_{{cycle}}.new.pt")
+        environment_of_flow
     threads: 4
     resources:
         data_check_lock=1,
         gpu=GPUS,
-        mem_mb=memory_of(f"{CACHE}/weights_{{cycle}}.new.pt", "frames"),
+        mem_mb=memory_of_finetuning,
     params:
-        **key_and_settings(f"{CACHE}/weights_{{cycle}}.new.pt"),
+        mode=setting("mode"),
+        flow=trained_network,
+        finetuning=setting("finetuning"),
     script:
         "../scripts/finetune.py"
 
 
-# A rule of its own, because Snakemake deletes the outputs of a job that fails on a cluster.
-rule replace_weights:
-    """Copy weights_k.new.pt and its losses. The earlier weights stay until the new ones are complete."""
-    input:
-        inputs_of(f"{CACHE}/weights_{{cycle}}.pt"),
-    output:
-        # With these 21 MB, a deleted flow is estimated again without a finetuning.
-        weights=update(f"{CACHE}/weights_{{cycle}}.pt"),
-        loss=update(f"{CACHE}/weights_{{cycle}}.h5"),
-    log:
-        f"{LOGS}/replace_weights.{{cycle}}.log",
-    priority: POSE_PRIORITY
-    localrule: True
-    conda:
-        ENVIRONMENT
-    params:
-        **key_and_settings(f"{CACHE}/weights_{{cycle}}.pt"),
-    script:
-        "../scripts/replace_weights.py"
+# --- The pose ---
+
+
+def guiding_flow(wildcards):
+    """The paper's method follows the flow of its cycle, and ours that of the cycle before."""
+    sequence, cycle = sequence_of(wildcards), int(wildcards.cycle)
+    if sequence.is_paper:
+        return flow_after(sequence, cycle)
+    pose = sequence.settings.pose
+    # The sparse flow is in keypoints.h5.
+    if pose.smooth or (cycle == 1 and pose.flow == "sparse"):
+        return []
+    return flow_after(sequence, cycle - 1)
+
+
+def depth_network(wildcards):
+    """The file of `pose.network`, if that names one."""
+    network = sequence_of(wildcards).settings.pose.network
+    return given(network) if isinstance(network, str) else []
+
+
+def code_of_refinement(script, wildcards):
+    other = "refine_pose" if sequence_of(wildcards).is_paper else "paper_refine_pose"
+    return digest_code(script, without=(f"flowpose.stages.{other}",))
+
+
+def memory_of_refinement(wildcards, input, attempt):
+    """It grows with the flow, MB."""
+    flow_mb = Path(input.flow).stat().st_size // 2**20 if input.flow else 0
+    return attempt * (1000 + flow_mb // 2)
 
 
 rule refine_pose:
-    """The estimated pose, refined against a flow.
-
-    Reads pose_0.h5 and keypoints.h5.
-    The paper's method also reads flow_k.h5. Its settings are the section `paper`.
-    Our method also reads flow_{k-1}.h5, unless the sparse flow in keypoints.h5 is used. Its settings are
-    the section `pose`, and `height`.
-    """
+    """The estimated pose, refined against a flow. Each cycle starts from the first estimate."""
     input:
-        inputs_of(f"{CACHE}/pose_{{cycle}}.h5"),
+        estimate=shared("pose_0.h5"),
+        keypoints=shared("keypoints.h5"),
+        flow=guiding_flow,
+        network=depth_network,
+        settings=settings_file(code_of_refinement),
     output:
         f"{CACHE}/pose_{{cycle}}.h5",
     log:
@@ -119,10 +240,13 @@ rule refine_pose:
         f"{LOGS}/pose_{{cycle}}.benchmark.tsv"
     priority: POSE_PRIORITY
     conda:
-        environment_of(f"{CACHE}/pose_{{cycle}}.h5")
+        lambda wildcards: (TORCH_ENVIRONMENT if sequence_of(wildcards).is_paper else ENVIRONMENT)
     resources:
         mem_mb=memory_of_refinement,
     params:
-        **key_and_settings(f"{CACHE}/pose_{{cycle}}.h5"),
+        mode=setting("mode"),
+        paper=setting("paper"),
+        pose=setting("pose"),
+        height=setting("height"),
     script:
         "../scripts/refine_pose.py"

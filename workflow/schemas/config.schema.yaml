@@ -1588,6 +1588,12 @@ properties:
         $ref: '#/$defs/Download'
     title: Downloads
     type: object
+  custom:
+    additionalProperties: true
+    default: {}
+    description: any keys for [rules that you add](../CONTRIBUTING.md#a-rule-of-your-own)
+    title: Custom
+    type: object
   keep:
     $ref: '#/$defs/Keep'
   published:

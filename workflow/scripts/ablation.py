@@ -4,6 +4,6 @@ from jobs import job
 from flowpose.metrics.dataset_tables import TableContents, make_ablation_tables
 
 with job(snakemake):
-    inputs, options = snakemake.input, snakemake.params.options
-    contents, rows = TableContents(**options["contents"]), options["rows"]
+    inputs, params = snakemake.input, snakemake.params
+    contents, rows = TableContents(**params.contents), params.rows
     make_ablation_tables(contents, rows, inputs.poses, inputs.flows, list(snakemake.output))

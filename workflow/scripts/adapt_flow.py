@@ -9,8 +9,8 @@ from flowpose.storage.frames_file import open_frames, read_header
 from flowpose.storage.int8_file import read_int8_raft
 from flowpose.storage.pose_file import read_pose
 
-inputs, settings = snakemake.input, snakemake.params.settings
-flow, device = FlowSettings(**settings["flow"]), get_device(snakemake)
+inputs = snakemake.input
+flow, device = FlowSettings(**snakemake.params.flow), get_device(snakemake)
 
 with (
     job(snakemake) as provenance,

@@ -7,6 +7,6 @@ from flowpose.storage.pose_file import read_first_estimate
 from flowpose.storage.true_flow_file import write_true_flow
 
 with job(snakemake) as provenance:
-    files = read_source("true_flow", get_source(snakemake, "true_flow"))
+    files = read_source("true_flow", get_source(snakemake.input, "true_flow", snakemake.params))
     first = read_first_estimate(snakemake.input.estimate, snakemake.input.keypoints)
     write_true_flow(snakemake.output[0], assemble_true_flow(files, first), provenance)

@@ -7,6 +7,6 @@ from flowpose.storage.frames_file import read_header
 from flowpose.storage.truth_file import write_truth
 
 with job(snakemake) as provenance:
-    labels = read_source("truth", get_source(snakemake, "truth"))
+    labels = read_source("truth", get_source(snakemake.input, "truth", snakemake.params))
     truth = assemble_truth(labels, read_header(snakemake.input.frames))
     write_truth(snakemake.output[0], truth, provenance)

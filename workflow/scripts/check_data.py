@@ -6,15 +6,16 @@ from flowpose.settings import VideoSettings
 from flowpose.stages.check_data import SequenceFiles, check_data
 
 with job(snakemake):
-    options = snakemake.params.options
+    inputs, params = snakemake.input, snakemake.params
+    kinds = "pose", "keypoints", "truth"
     sequences = {
         name: SequenceFiles(
-            snakemake.input.videos[n],
-            *(get_source(snakemake, f"{kind}{n}") for kind in ("pose", "keypoints", "truth")),
+            inputs[f"video{n}"],
+            *(get_source(inputs, f"{kind}{n}", params.formats) for kind in kinds),
             VideoSettings(**settings),
             calibrated_size,
         )
-        for n, (name, settings, calibrated_size) in enumerate(options["sequences"])
+        for n, (name, settings, calibrated_size) in enumerate(params.recordings)
     }
     scores, errors = check_data(sequences, snakemake.threads, progress(snakemake, "sequence"))
-    write_check(snakemake.output, scores, options["missing"] | errors, options["difference"])
+    write_check(snakemake.output, scores, params.missing | errors, params.difference)

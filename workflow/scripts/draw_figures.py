@@ -9,7 +9,7 @@ from flowpose.viz.previews import extract_preview
 from flowpose.viz.scene import read_scene
 
 with job(snakemake):
-    inputs, output, title = snakemake.input, snakemake.output, snakemake.wildcards.sequence
+    inputs, output, title = snakemake.input, snakemake.output, snakemake.params.title
     metrics = read_sequence_metrics(MetricFiles(inputs.pose_scores, inputs.flow_scores))
     scene = read_scene(inputs.poses, inputs.truth)
     preview = extract_preview(

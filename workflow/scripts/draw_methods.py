@@ -6,7 +6,7 @@ from flowpose.storage.loss_file import read_loss
 from flowpose.viz.methods_figure import draw_methods, read_example
 
 with job(snakemake):
-    inputs, contents = snakemake.input, snakemake.params.options["contents"]
+    inputs, contents = snakemake.input, snakemake.params.contents
     draw_methods(
         read_example(inputs.frames, inputs.truth, inputs.example_poses, inputs.example_flows),
         group_metric_files(contents["methods"], contents["sequences"], inputs.poses, inputs.flows),

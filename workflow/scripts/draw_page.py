@@ -6,9 +6,9 @@ from flowpose.video.source import VideoSource
 from flowpose.viz.page import draw_page
 
 with job(snakemake):
-    inputs, fps = snakemake.input, snakemake.params.settings["fps"]
+    inputs, fps = snakemake.input, snakemake.params.fps
     pose, evaluation = read_pose_comparison(inputs.before, inputs.after), None
-    if inputs.flows:
+    if inputs.get("flows"):
         # The page of an own video does not wait for these imports.
         from flowpose.viz.evaluation import read_evaluation
 
@@ -16,5 +16,5 @@ with job(snakemake):
             inputs.after, inputs.truth, inputs.pose_scores, inputs.flow_scores, inputs.flows
         )
     video = VideoSource(inputs.video, snakemake.threads, fps, progress(snakemake, "frame"))
-    title = snakemake.wildcards.sequence
+    title = snakemake.params.title
     draw_page(*snakemake.output, pose, video, title=title, evaluation=evaluation)

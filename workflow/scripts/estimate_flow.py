@@ -11,33 +11,32 @@ from flowpose.storage.flow_file import write_flows
 from flowpose.storage.frames_file import open_frames
 from flowpose.storage.int8_file import read_int8_raft
 
-inputs, options, wildcards = snakemake.input, snakemake.params.options, snakemake.wildcards
-flow, device = FlowSettings(**snakemake.params.settings["flow"]), get_device(snakemake)
+inputs, params, wildcards = snakemake.input, snakemake.params, snakemake.wildcards
+flow, device = FlowSettings(**params.flow), get_device(snakemake)
 weights, threads = inputs.get("weights") or None, snakemake.threads
-is_exact = options["stage"] == "paper_estimate_flow"
 
 with job(snakemake) as provenance, open_frames(inputs.frames) as frames, ExitStack() as stack:
     n_pairs = len(frames) - 1
     pairs = select_held_out(n_pairs) if wildcards.flow.startswith("network_") else range(n_pairs)
-    if is_exact:
+    if params.is_exact:
         # This imports PyTorch, which the other stage may not need.
         from flowpose.stages.paper_estimate_flow import paper_estimate_flow
         from flowpose.storage.pose_file import read_first_estimate
 
         estimator = stack.enter_context(open_network(flow, weights, device, threads))
         first = read_first_estimate(inputs.estimate, inputs.keypoints)
-        person = None if options["has_true_flow"] else first
+        person = first if params.rounds_background else None
         flows = paper_estimate_flow(frames, estimator, person)
     else:
         int8 = read_int8_raft(inputs.int8) if inputs.get("int8") else None
         estimator = stack.enter_context(open_estimator(flow, weights, int8, device, threads))
-        flows = estimate_flow(frames, estimator, pairs, backward=options.get("backward", True))
+        flows = estimate_flow(frames, estimator, pairs, backward=params.backward)
     write_flows(
         snakemake.output[0],
         progress(snakemake, "pair", len(pairs))(flows),
         provenance,
         pairs=pairs,
-        lossless=is_exact,
+        lossless=params.is_exact,
         precision=estimator.precision,
         device=estimator.device,
     )

@@ -13,8 +13,8 @@ with job(snakemake), open_flows(inputs.flow) as flows:
     header = read_header(inputs.before)
     if inputs.video:
         whole = show_whole_image(header)
-        images = FrameExtraction(inputs.video, whole, params.settings["fps"], progress=bar)
+        images = FrameExtraction(inputs.video, whole, params.fps, progress=bar)
         fields, header = extend_flow(flows, header, images), whole
     else:
         fields = (flows[t] for t in bar(range(len(flows))))
-    export_flow(snakemake.output[0], fields, header, params.options["format"])
+    export_flow(snakemake.output[0], fields, header, snakemake.wildcards.format)

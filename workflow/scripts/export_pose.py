@@ -7,4 +7,4 @@ from flowpose.pose.comparison_files import read_pose_comparison
 
 with job(snakemake):
     pose = read_pose_comparison(snakemake.input.before, snakemake.input.after)
-    resolve_name(snakemake.params.options["writer"])(snakemake.output[0], pose)
+    resolve_name(snakemake.params.writer)(snakemake.output[0], pose)

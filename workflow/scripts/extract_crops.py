@@ -12,7 +12,7 @@ with job(snakemake) as provenance:
         inputs.video,
         read_pose(inputs.estimate),
         read_header(inputs.estimate),
-        fps=snakemake.params.settings["fps"],
+        fps=snakemake.params.fps,
         progress=progress(snakemake, "frame"),
     )
     write_frames(snakemake.output[0], crops, provenance)

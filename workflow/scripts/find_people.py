@@ -1,22 +1,21 @@
 """Find everybody in the video with MediaPipe Pose."""
 
-from jobs import job, progress
+from jobs import get_video_settings, job, progress
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.estimation.overview import draw_people, write_people_table
-from flowpose.settings import VideoSettings
 from flowpose.stages.find_people import find_people
 from flowpose.storage.people_file import write_people
 
 with job(snakemake) as provenance:
-    inputs, options, output = snakemake.input, snakemake.params.options, snakemake.output
-    settings = VideoSettings(**snakemake.params.settings)
+    inputs, params, output = snakemake.input, snakemake.params, snakemake.output
+    settings = get_video_settings(params)
     people = find_people(
         inputs.video,
         MediaPipe(inputs.detector, inputs.landmarks, snakemake.threads),
         settings,
-        allow_nobody=options["allow_nobody"],
+        allow_nobody=params.allow_nobody,
         progress=progress(snakemake, "frame"),
     )
     write_people(output.people, people, provenance)
-    write_people_table(output.table, people, options["file"], options["video"], settings)
+    write_people_table(output.table, people, output.people, inputs.video, settings)
     draw_people(output.picture, people)

@@ -9,23 +9,29 @@ import signal
 import sys
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
-from filelock import FileLock, Timeout
-
 from flowpose.errors import FlowposeError, check
+from flowpose.settings import FlowSettings, VideoSettings
 from flowpose.storage.atomic import sha256
+from flowpose.storage.locks import exclusive
 from flowpose.storage.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.storage.notes import start_notes
 from flowpose.storage.provenance import (
+    DAMAGED,
     Provenance,
     get_software_versions,
     locate_record,
     read_record,
     write_record,
 )
+from planning.code_digest import digest_value, list_edited
+from planning.given_files import digest_file
+from planning.network_code import digest_network, find_network_file
+from planning.networks import digest_training_code
+from planning.settings_files import list_params, read_settings
 
 # Ctrl-C during the imports ends a script without a traceback. So scripts import this module first.
 signal.signal(signal.SIGINT, signal.SIG_DFL)
@@ -54,8 +60,8 @@ _MAX_WARNING_CHARACTERS = 600
 def job(snakemake) -> Iterator[Provenance]:
     """Run the body of a rule's script with a log, and yield the provenance for its HDF5 outputs.
 
-    An error ends the script, and is the last line of the log. After a success, each output gets a
-    record with its key.
+    An error ends the script, and is the last line of the log. It is one, too, if the job's code or
+    files are edited after the planning. After a success, each output gets a record.
     """
     # The modules are not searched for garbage again, not even at the exit.
     gc.freeze()
@@ -63,20 +69,25 @@ def job(snakemake) -> Iterator[Provenance]:
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGTERM, _raise_on_sigterm)
     log = Path(snakemake.log[0])
-    lock = _wait_for_same_job(log)
+    # If Snakemake was killed, an earlier run's process may still work on the same job.
+    lock = ExitStack()
+    lock.enter_context(exclusive(log))
     _start_log(snakemake, log)
     try:
         if snakemake.resources.get("data_check_lock") == 1:
             _stop_if_failed(snakemake.config["check_logs"])
-        # Downloads and `check` have no recipe, as they are not part of the plan.
-        recipe = snakemake.params.get("recipe", {})
-        provenance = _collect_provenance(snakemake, recipe)
-        _check_inputs(recipe, provenance.inputs)
-        if recipe.get("notes"):
-            start_notes(**recipe["notes"])
-        yield provenance
         for output in snakemake.output:
-            write_record(output, provenance, recipe)
+            locate_record(output).unlink(missing_ok=True)
+        planned = read_settings(snakemake.input.get("settings", "")) or {}
+        provenance = _collect_provenance(snakemake, planned)
+        _check_damage(provenance.inputs)
+        _check_plan(snakemake, planned, provenance.inputs)
+        if network := find_network_file(snakemake.params):
+            start_notes(snakemake.config["folder"], network, planned["network"])
+        yield provenance
+        _check_plan(snakemake, planned, provenance.inputs)
+        for output in snakemake.output:
+            write_record(output, provenance)
     except KeyboardInterrupt:
         logging.error("interrupted")
         sys.exit(130)
@@ -90,29 +101,54 @@ def job(snakemake) -> Iterator[Provenance]:
     else:
         logging.info("finished")
     finally:
-        lock.release()
+        lock.close()
 
 
-def get_source(snakemake, kind: str) -> dict[str, Any] | None:
+def get_source(inputs, kind: str, formats) -> dict[str, Any] | None:
     """Join the format of an input with the paths of its files.
 
     Args:
-        snakemake: The job's `snakemake` object, with the option `sources`.
+        inputs: The job's `snakemake.input`, with names such as `pose_file`.
         kind: "pose", "keypoints", "truth" or "true_flow".
+        formats: The parameter that has the format of each kind, with its other keys.
 
     Returns:
         The argument for `read_source`. None if the job does not read this input.
     """
-    sources = snakemake.params.options["sources"]
-    if kind not in sources:
+    if not (source := formats.get(kind)):
         return None
     files = {
         # A manifest stands for its folder.
         name.removeprefix(f"{kind}_"): path.removesuffix(f"/{FOLDER_MANIFEST}")
-        for name, path in snakemake.input.items()
+        for name, path in inputs.items()
         if name.startswith(f"{kind}_")
     }
-    return sources[kind] | files
+    return source | files
+
+
+def get_video_settings(params) -> VideoSettings:
+    """Collect the keys of a video, such as `frames` and `crop`, among a job's parameters."""
+    names = VideoSettings.model_fields.keys() - {"estimates"}
+    return VideoSettings(**{name: value for name, value in params.items() if name in names})
+
+
+def describe_training(snakemake, stage: str) -> dict[str, Any]:
+    """List the settings and the code on which a finetuning depends, without any paths.
+
+    Call it once the network is loaded, so that all its files are noted.
+
+    Raises:
+        InputError: Code was edited after the planning. Its digests need not be those of what runs.
+    """
+    params, flow = snakemake.params, FlowSettings(**snakemake.params.flow)
+    network = digest_network(params, snakemake.config["folder"], with_unedited_notes=True)
+    code = digest_training_code(stage, flow.kind, snakemake.config["uses_conda"])
+    _check_plan(snakemake, read_settings(snakemake.input.settings) or {}, {})
+    return {
+        "flow": params.flow | {"model": Path(flow.model).name},
+        "finetuning": params.finetuning,
+        "code": [code, sorted(network.values())],
+    }
 
 
 def get_device(snakemake) -> str:
@@ -189,52 +225,50 @@ def _start_log(snakemake, log: Path) -> None:
         logging.info("%s has reserved GPU %s", platform.node(), gpus)
 
 
-def _collect_provenance(snakemake, recipe: Mapping[str, Any]) -> Provenance:
-    """The provenance of a job's outputs.
-
-    Raises:
-        InputError: A file of a downloaded folder is missing or has changed.
-    """
-    params, marker = snakemake.params, snakemake.input.get("marker")
-    inputs = {str(path): sha256(path) for path in snakemake.input if path != marker}
-    for path in inputs:
-        if Path(path).name == FOLDER_MANIFEST:
-            check_folder(Path(path))
+def _collect_provenance(snakemake, planned: Mapping[str, Any]) -> Provenance:
+    """The provenance of a job's outputs."""
+    settings = snakemake.input.get("settings")
     return Provenance(
         stage=snakemake.rule,
-        parameters={"settings": params.get("settings", {}), **params.get("options", {})},
+        parameters=dict(snakemake.params.items()),
         threads=snakemake.threads,
-        code=recipe.get("code_digest", ""),
-        inputs=inputs,
+        code=digest_value(planned.get("code")),
+        inputs={str(path): sha256(path) for path in snakemake.input if path != settings},
         software=get_software_versions(),
-        key=params.get("key", ""),
     )
 
 
-def _check_inputs(recipe: Mapping[str, Any], checksums: Mapping[str, str]) -> None:
-    """Raise an InputError if an earlier result is not the one that the job's key stands for.
-
-    Snakemake uses an outdated file if it cannot make it again, or is told not to.
-    """
-    for path, key in recipe.get("results", {}).items():
+def _check_damage(checksums: Mapping[str, str]) -> None:
+    """Raise an InputError if an earlier result or a download is not as it was written."""
+    for path, checksum in checksums.items():
         record = read_record(locate_record(path))
-        problem = "out of date: it was made with other settings, code or inputs"
-        remedy = "run the same command again; if that does not help, request this file as a target"
-        check(record and record.key == key, path, problem, remedy)
-        problem = "damaged: its content has changed since it was written"
         remedy = "delete it, and run the workflow to make it again"
-        check(record.sha256 == checksums[path], path, problem, remedy)
+        check(not record or record.sha256 == checksum, path, DAMAGED, remedy)
+        if Path(path).name == FOLDER_MANIFEST:
+            check_folder(Path(path))
 
 
-def _wait_for_same_job(log: Path) -> FileLock:
-    """Lock a log. Wait for an earlier run's process with the same job, if Snakemake was killed."""
-    # The log itself is locked, so that no file is left behind.
-    lock = FileLock(log, fallback_to_soft=False)
-    # Some file systems have no locks.
-    with suppress(OSError):
-        try:
-            lock.acquire(blocking=False)
-        except Timeout:
-            print(f"{log}: waiting for the same job from an earlier run", file=sys.stderr)
-            lock.acquire(poll_interval=0.5)
-    return lock
+def _check_plan(snakemake, planned: Mapping[str, Any], checksums: Mapping[str, str]) -> None:
+    """Raise an InputError unless a job is as its settings file says.
+
+    Otherwise its results would count as current once the edit is undone.
+
+    Args:
+        planned: The content of that file.
+        checksums: The SHA-256 of the inputs that are to be checked, when the job started.
+    """
+    if "code" not in planned:
+        return
+    edited = list_edited(planned["code"])
+    network = digest_network(snakemake.params, snakemake.config["folder"])
+    edited += dict(network.items() ^ planned["network"].items())
+    # On a cluster, each job reads the config again.
+    params = list_params(dict(snakemake.params.items()))
+    edited += [name for name in params if planned["params"].get(name, params[name]) != params[name]]
+    # A user's file may have another path than it had when the settings file was written.
+    paths = {checksum: path for path, checksum in checksums.items()}
+    for path, checksum in planned["files"].items() if checksums else ():
+        if checksum not in paths or digest_file(paths[checksum]) != checksum:
+            edited.append(path)
+    problem = "changed after this run was planned"
+    check(not edited, ", ".join(edited), problem, "run the same command again")

@@ -4,29 +4,28 @@ from contextlib import nullcontext
 
 from jobs import job, progress
 from flowpose.settings import PaperSettings, PoseSettings
-from flowpose.stages.refine_pose import refine_pose
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_first_estimate, write_pose
 
-inputs, settings = snakemake.input, snakemake.params.settings
+inputs, params = snakemake.input, snakemake.params
 
 with (
     job(snakemake) as provenance,
     open_flows(inputs.flow) if inputs.get("flow") else nullcontext() as flows,
 ):
     first, bar = read_first_estimate(inputs.estimate, inputs.keypoints), progress(snakemake, "step")
-    if snakemake.params.options["stage"] == "paper_refine_pose":
+    if params.mode == "paper":
         # This imports PyTorch, which our method does not need.
         from flowpose.stages.paper_refine_pose import paper_refine_pose
 
-        refined = paper_refine_pose(first, flows, PaperSettings(**settings["paper"]), bar)
+        refined = paper_refine_pose(first, flows, PaperSettings(**params.paper), bar)
     else:
-        # The job's own path of other weights for the network.
-        network = inputs.get("network") or settings["pose"]["network"]
+        from flowpose.stages.refine_pose import refine_pose
+
         refined = refine_pose(
             first,
-            PoseSettings(**settings["pose"] | {"network": network}),
-            height=settings["height"],
+            PoseSettings(**params.pose),
+            height=params.height,
             flows=flows,
             fb_errors=flows and flows.fb_errors,
             progress=bar,

@@ -1,7 +1,9 @@
 """An interrupted finetuning is resumed with the same numbers, to the last bit."""
 
-import logging
 import random
+import time
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -17,12 +19,13 @@ from flowpose.flow.checkpoints import (
     CheckpointFile,
     DivergenceError,
     TrainingOptions,
-    compute_fingerprints,
     resumable_training,
 )
 from flowpose.flow.custom_network import CustomNetwork
 from flowpose.flow.raft.network import RaftNetwork
+from flowpose.paper import targets
 from flowpose.settings import FinetuningSettings
+from flowpose.stages._fingerprint import compute_fingerprint
 from flowpose.stages.finetune import finetune
 from flowpose.stages.paper_finetune import paper_finetune
 
@@ -30,8 +33,8 @@ N_PAIRS = 2
 SCENE = make_scene(N_PAIRS + 1)
 
 
-def open_file(folder, fingerprints=("d1gest",), device="cpu"):
-    return CheckpointFile(folder / "weights_1.new.pt", list(fingerprints), {"device": device})
+def open_file(folder, device="cpu"):
+    return CheckpointFile(folder / "d1gest.checkpoint", {"device": device})
 
 
 class InterruptionError(Exception):
@@ -102,7 +105,7 @@ def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build
 
 def test_a_checkpoint_resumes_with_other_threads(tmp_path, two_threads, caplog):
     def run(steps):
-        with resumable_training(open_file(tmp_path), progress=steps) as options:
+        with resumable_training(open_file(tmp_path), tmp_path / "a.pt", progress=steps) as options:
             return run_finetuning("fast", make_network(), options)
 
     with pytest.raises(InterruptionError):
@@ -112,39 +115,50 @@ def test_a_checkpoint_resumes_with_other_threads(tmp_path, two_threads, caplog):
     assert "resuming interrupted training after step 2" in caplog.text
 
 
-def test_one_fingerprint_is_of_settings_code_and_arrays_and_the_other_of_the_key():
-    model, arrays = torch.nn.Linear(2, 2), [np.zeros(3)]
-    recipe = {"settings": {"epochs": 2}, "code_digest": "c0de", "key": "k3y"}
-    own = compute_fingerprints(recipe, model, arrays)
+def test_the_fingerprint_is_of_all_that_is_trained(monkeypatch):
+    given = {
+        "description": {"finetuning": {"epochs": 2, "limb_width": "9 px"}},
+        "model": torch.nn.Linear(2, 2),
+        "frames": SCENE.frames,
+        "flows": SCENE.true_flows,
+        "pose": SCENE.pose,
+    }
+    moved = SCENE.pose.joints_2d.copy()
+    moved[-1, 0] += 0.01
+    changes = {
+        "description": {"finetuning": {"epochs": 3, "limb_width": "9 px"}},
+        "model": torch.nn.Linear(2, 2),
+        "frames": SCENE.frames[::-1],
+        "flows": [flow + 1e-3 for flow in SCENE.true_flows],
+        "pose": replace(SCENE.pose, joints_2d=moved),
+    }
+    own = compute_fingerprint(**given)
+    for name, value in changes.items():
+        assert compute_fingerprint(**given | {name: value}) != own, name
+    # The targets have no depth.
+    deeper = replace(SCENE.pose, joints_3d=SCENE.pose.joints_3d * 2)
+    assert compute_fingerprint(**given | {"pose": deeper}) == own
+    monkeypatch.setattr(targets, "_POINTS_PER_BONE", 5)
+    assert compute_fingerprint(**given) != own
 
-    def compare(changes, model=model, arrays=arrays):
-        return [other in own for other in compute_fingerprints(recipe | changes, model, arrays)]
 
-    assert compare({"key": "other"}) == [True, False]
-    assert compare({"key": "other", "code_digest": "other"}) == [False, False]
-    assert compare({"key": "other", "settings": {"epochs": 3}}) == [False, False]
-    assert compare({}, model=torch.nn.Linear(2, 2)) == [False, False]
-    rounded = [np.array([0, 0, 1e-9])]
-    assert compare({}, arrays=rounded) == [False, True]
+def test_a_finished_checkpoint_keeps_its_hardware(tmp_path):
+    open_file(tmp_path, "A100").write(Checkpoint({}, [0.5]))
+    file = open_file(tmp_path)
+    assert file.read().losses == [0.5] and file.hardware == {"device": "A100"}
 
 
-def test_a_finished_checkpoint_is_known_by_its_latest_key_and_keeps_its_hardware(tmp_path):
-    open_file(tmp_path, ["arrays", "key 1"], "A100").write(Checkpoint({}, [0.5]))
-    for fingerprints in (["arrays", "key 2"], ["rounded arrays", "key 2"], ["arrays", "key 3"]):
-        file = open_file(tmp_path, fingerprints)
-        assert file.read().losses == [0.5] and file.hardware == {"device": "A100"}
+def test_a_job_waits_for_another_that_does_the_same_training(tmp_path):
+    def find_losses():
+        with resumable_training(open_file(tmp_path), tmp_path / "b.pt") as options:
+            return options.resume_from and options.resume_from.losses
 
-
-def test_a_finished_checkpoint_stays_until_another_finetuning_is_finished(tmp_path):
-    earlier, later = (open_file(tmp_path, [name]) for name in ("earlier", "later"))
-    earlier.write(Checkpoint({}, [0.5]))
-    with pytest.raises(DivergenceError), resumable_training(later) as options:
-        options.save(Checkpoint({}, [0.7], {"state": {}}))
-        raise DivergenceError
-    assert earlier.read().losses == [0.5] and later.read() is None
-    later.write(Checkpoint({}, [0.7], {"state": {}}))
-    later.write(Checkpoint({}, [0.7, 0.6]))
-    assert earlier.read() is None and list(tmp_path.iterdir()) == [later.finished]
+    with ThreadPoolExecutor() as pool:
+        with resumable_training(open_file(tmp_path), tmp_path / "a.pt") as options:
+            second = pool.submit(find_losses)
+            time.sleep(0.2)
+            options.save(Checkpoint({}, [0.5]))
+        assert second.result() == [0.5]
 
 
 @pytest.mark.parametrize(
@@ -166,10 +180,12 @@ def test_a_training_that_diverges_stops_and_leaves_no_checkpoint(tmp_path, broke
     settings = FinetuningSettings(epochs=12)
     with (
         pytest.raises(DivergenceError, match=rf"{message} \(lower finetuning.learning_rate"),
-        resumable_training(open_file(tmp_path), progress=break_second_step) as options,
+        resumable_training(
+            open_file(tmp_path), tmp_path / "a.pt", progress=break_second_step
+        ) as options,
     ):
         finetune(SCENE.frames, SCENE.true_flows, network, settings, options)
-    assert not list(tmp_path.iterdir())
+    assert not list(tmp_path.glob("[!.]*"))
 
 
 @pytest.fixture
@@ -181,14 +197,7 @@ def checkpoint_path(tmp_path):
     adam.step()
     file = open_file(tmp_path)
     file.write(Checkpoint({"weight": weight.detach()}, [0.5, 0.25], adam.state_dict()))
-    return file.unfinished
-
-
-def test_a_checkpoint_with_another_fingerprint_is_ignored(checkpoint_path, caplog):
-    assert open_file(checkpoint_path.parent).read() is not None
-    with caplog.at_level(logging.INFO):
-        assert open_file(checkpoint_path.parent, ["other"]).read() is None
-    assert "was made with other inputs, settings or code" in caplog.messages[-1]
+    return file.path
 
 
 def test_a_damaged_checkpoint_is_never_resumed(checkpoint_path, caplog):

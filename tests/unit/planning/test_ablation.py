@@ -11,7 +11,7 @@ from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.settings import FlowSettings, PoseSettings
 from planning.ablation import CONFIGURED, ESTIMATED, expand_variants
 from planning.dataset import Dataset
-from planning.graph import Graph
+from planning.sharing import find_owner
 
 RECORDING = {"file": "recording.npz", "camera": "cam01"}
 SEQUENCE = {"video": "video.mp4", "estimates": RECORDING, "truth": RECORDING}
@@ -97,8 +97,7 @@ def test_of_both_methods_each_takes_its_own_keys(raw_config):
 def test_both_methods_have_the_same_frames_and_first_flow(raw_config, keys):
     dataset = Dataset(raw_config | {"mode": "both"} | keys)
     for result in ("frames", "flow_0"):
-        shared = Graph(dataset).share(dataset.sequence("paper/walk").file(result))
-        assert shared == dataset.sequence("walk").file(result)
+        assert find_owner(dataset, dataset.sequence("paper/walk"), result).variant == ""
 
 
 def test_only_the_exact_mode_has_the_authors_frames_and_rows_keep_the_frames(raw_config):

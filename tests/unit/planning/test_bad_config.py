@@ -3,15 +3,13 @@
 import re
 from pathlib import Path
 
+import plans
 import pytest
 import yaml
-from plans import list_jobs, make_graph
 from test_settings import nested
 from toy import CONFIG, ROOT, TABLE, VIDEOS
 
-from flowpose.errors import InputError
 from flowpose.settings import merge
-from planning.reruns import Reruns
 
 
 @pytest.fixture(autouse=True)
@@ -29,10 +27,8 @@ def touch(*paths):
 
 
 def plan(config, target=TABLE):
-    """List the rules that lead to a target, after asking for their inputs as Snakemake does."""
-    graph = make_graph(config)
-    reruns = Reruns(graph, has_rule=lambda _: False)
-    return [job.rule for job in list_jobs(graph, [target]) if reruns.list_inputs(job)]
+    """List the rules that lead to a target."""
+    return [job.rule for job in plans.plan(config, [target], invents_files=False).values()]
 
 
 @pytest.mark.parametrize(
@@ -51,7 +47,7 @@ def test_a_path_that_leads_nowhere_ends_the_plan(key, path, nearby):
     message = f"{key}: {path}: no such file or folder (did you mean {nearby}?)"
     with pytest.raises(SystemExit, match=re.escape(message)):
         plan(config)
-    assert plan(config, "results/toy/Walking 1/truth.h5") == ["assemble_truth", "extract_frames"]
+    assert plan(config, "results/toy/Walking 1/truth.h5") == ["extract_frames", "assemble_truth"]
 
 
 def test_the_check_says_what_it_is_for():
@@ -61,13 +57,13 @@ def test_the_check_says_what_it_is_for():
 
 def test_a_folder_of_videos_is_not_a_video():
     message = "video: inputs: a folder without images (for all videos in it: --config videos="
-    with pytest.raises(InputError, match=re.escape(message)):
+    with pytest.raises(SystemExit, match=re.escape(message)):
         plan({"video": "inputs"})
 
 
 def test_weights_among_the_results_are_refused():
     """Snakemake would find a cycle, and silently leave out the finetuning that makes them."""
-    with pytest.raises(InputError, match="is among the results of this data set"):
+    with pytest.raises(SystemExit, match="is among the results of this data set"):
         plan(merge(CONFIG, nested("flow.weights", "./results/toy/right/weights_1.pt")))
 
 
@@ -83,7 +79,7 @@ def test_a_wrong_key_of_3dpw_is_named(keys, message):
     touch(
         *(f"data/3dpw/sequenceFiles/test/{name}.pkl" for name in ("downtown_00", "flat_guitar_01"))
     )
-    with pytest.raises(InputError, match=message):
+    with pytest.raises(SystemExit, match=message):
         plan({"dataset": "3dpw"} | keys)
 
 

@@ -1,16 +1,16 @@
-"""A change gives new keys to the jobs that depend on it, and to no others.
+"""A change rewrites the settings files of the jobs that depend on it, and of no others.
 
-tests/workflow/test_reruns.py shows that Snakemake runs the jobs whose keys are new.
+tests/workflow/test_reruns.py shows that Snakemake then runs these jobs, and those that follow.
 """
 
 import os
 import shutil
-from collections import Counter
+from functools import partial
 from pathlib import Path
 
 import numpy as np
 import pytest
-from plans import list_jobs, make_graph
+from plans import count_new, plan
 from test_settings import nested
 from toy import CONFIG, NETWORK_RULES, PAPER_CONFIG, ROOT, TABLE, write_inputs
 from toy_jobs import (
@@ -25,8 +25,8 @@ from toy_jobs import (
 )
 
 from flowpose.settings import merge
-from planning import code_digest
-from planning.sequence_jobs import draw_page
+from planning import code_digest, networks
+from planning.reasons import list_changes
 
 NEW_VIDEO = OF_ONE_ESTIMATE | {"extract_frames": 1, "assemble_truth": 1, "estimate_flow": 3}
 
@@ -36,7 +36,9 @@ def originals(tmp_path_factory):
     """A folder with the toy's inputs, and with a copy of the code."""
     folder = tmp_path_factory.mktemp("changes")
     write_inputs(folder / "inputs")
-    shutil.copytree(ROOT / "workflow/scripts", folder / "scripts")
+    shutil.copytree(ROOT / "workflow", folder / "workflow", symlinks=True)
+    shutil.copy(ROOT / "Snakefile", folder)
+    (folder / "envs").symlink_to(ROOT / "envs")
     return folder
 
 
@@ -48,21 +50,25 @@ def inputs(originals, tmp_path, monkeypatch):
 
 @pytest.fixture
 def edit(originals, monkeypatch):
-    """A function that edits a file of the library, as far as the keys can see."""
+    """A function that edits a file of the library, as far as the planning can see."""
     earlier = {}
 
     def forget():
-        for name in ("digest_code", "digest_tracked_code", "_digest_module", "_parse"):
+        networks.digest_flow_code.cache_clear()
+        for name in ("digest_code", "_digest_module", "_parse"):
             getattr(code_digest, name).cache_clear()
 
     def edit(file, old, new):
-        path = originals / "scripts/flowpose" / file
-        earlier[path] = text = path.read_text()
+        path = originals / "workflow/scripts/flowpose" / file
+        text = path.read_text()
+        earlier.setdefault(path, text)
         assert old in text
         path.write_text(text.replace(old, new, 1))
         forget()
 
-    monkeypatch.setattr(code_digest, "SCRIPTS", originals / "scripts")
+    for module in (code_digest, networks):
+        monkeypatch.setattr(module, "SCRIPTS", originals / "workflow/scripts")
+    monkeypatch.setitem(globals(), "plan", partial(plan, home=originals))
     forget()
     yield edit
     for path, text in earlier.items():
@@ -70,15 +76,8 @@ def edit(originals, monkeypatch):
     forget()
 
 
-def list_keys(changes=None, targets=(TABLE,), config=CONFIG):
-    """Give the rule and the key of each job that leads to some targets, by its first output."""
-    graph = make_graph(merge(config, changes or {}))
-    return {job.outputs[0]: (job.rule, graph.keys.key(job)) for job in list_jobs(graph, targets)}
-
-
-def count_new(before, after):
-    """Count the jobs of each rule whose keys are new."""
-    return Counter(rule for path, (rule, key) in after.items() if before.get(path) != (rule, key))
+def list_jobs(changes=None, targets=(TABLE,), config=CONFIG):
+    return plan(merge(config, changes or {}), targets)
 
 
 @pytest.mark.parametrize(
@@ -97,44 +96,42 @@ def count_new(before, after):
     ],
 )
 def test_changed_key(key, value, jobs):
-    assert count_new(list_keys(), list_keys(nested(key, value))) == jobs
+    assert count_new(list_jobs(), list_jobs(nested(key, value))) == jobs
 
 
 @pytest.mark.parametrize(("file", "old", "new", "jobs"), EDITS, ids=[file for file, *_ in EDITS])
 def test_edited_code(edit, file, old, new, jobs):
-    before = list_keys()
+    before = list_jobs()
     edit(file, old, new)
-    assert count_new(before, list_keys()) == jobs
+    assert count_new(before, list_jobs()) == jobs
 
 
 def test_edits_of_other_code_repeat_no_job_of_the_papers_network(edit, originals):
     # Pictures, exports, metrics, MediaPipe's tracker, and our own method with its networks.
     patterns = """viz/* exports/* metrics/* pose/estimation/* pose/refinement/* api/*
         pose/lifting pose/feet flow/guidance flow/dis stages/adapt_flow"""
-    # What a finetuning uses, apart from its own mathematics.
-    patterns += " _utils/devices flow/checkpoints flow/loss_log flow/raft/weights"
-    before = list_keys(config=PAPER_CONFIG)
+    before = list_jobs(config=PAPER_CONFIG)
     for pattern in patterns.split():
-        files = list(originals.glob(f"scripts/flowpose/{pattern}.py"))
+        files = list(originals.glob(f"workflow/scripts/flowpose/{pattern}.py"))
         assert files, pattern
         for file in files:
             edit(file, "", "EDITED = True\n")
-    jobs = count_new(before, list_keys(config=PAPER_CONFIG))
+    jobs = count_new(before, list_jobs(config=PAPER_CONFIG))
     assert "score_poses" in jobs and not jobs.keys() & {*NETWORK_RULES, "refine_pose"}
     edit("paper/targets.py", "_POINTS_PER_BONE = 22", "_POINTS_PER_BONE = 23")
-    assert count_new(before, list_keys(config=PAPER_CONFIG))["finetune"] == 4
+    assert count_new(before, list_jobs(config=PAPER_CONFIG))["finetune"] == 4
 
 
 def test_another_pose_is_an_input_of_the_papers_second_finetuning_only():
-    before, after = (list_keys(keys, config=PAPER_CONFIG) for keys in ({}, {"paper": {"steps": 2}}))
+    before, after = (list_jobs(keys, config=PAPER_CONFIG) for keys in ({}, {"paper": {"steps": 2}}))
     assert count_new(before, after)["finetune"] == len(CONFIG["sequences"])
 
 
 def test_plot_style(edit):
     targets = [TABLE, *(f"results/toy/{name}/figure.png" for name in CONFIG["sequences"])]
-    before = list_keys(targets=targets)
+    before = list_jobs(targets=targets)
     edit("viz/figures.py", "_MIN_RANGE_DEG = 30", "_MIN_RANGE_DEG = 40")
-    assert count_new(before, list_keys(targets=targets)) == {"draw_figures": 2}
+    assert count_new(before, list_jobs(targets=targets)) == {"draw_figures": 2}
 
 
 @pytest.mark.parametrize(
@@ -148,30 +145,32 @@ def test_plot_style(edit):
 )
 def test_an_input_replaced_by_an_older_file(inputs, file, jobs):
     """mv, cp -p, rsync -a and unzip keep the old date of a file."""
-    before = list_keys()
+    before = list_jobs()
     with (inputs / file).open("ab") as stream:
         stream.write(b"\0")
     os.utime(inputs / file, (1e9, 1e9))
-    assert count_new(before, list_keys()) == jobs
+    assert count_new(before, list_jobs()) == jobs
 
 
 def test_replaced_estimates_of_one_sequence(inputs):
     arrays = dict(np.load(inputs / "estimates.npz"))
     np.savez(inputs / "new.npz", **arrays | {"world_m": arrays["world_m"] * 1.01})
     changes = nested("sequences.right.estimates", {"file": "inputs/new.npz", "camera": "right"})
-    assert count_new(list_keys(), list_keys(changes)) == OF_ONE_ESTIMATE
+    assert count_new(list_jobs(), list_jobs(changes)) == OF_ONE_ESTIMATE
 
 
 def test_a_video_counts_by_its_content_and_not_by_its_name(inputs):
     shutil.copy(inputs / "right.avi", inputs / "other.avi")
-    assert list_keys(nested("sequences.right.video", "inputs/other.avi")) == list_keys()
+    assert not count_new(
+        list_jobs(), list_jobs(nested("sequences.right.video", "inputs/other.avi"))
+    )
     changes = nested("sequences.right.video", "inputs/Walking 1.60457274.avi")
-    assert count_new(list_keys(), list_keys(changes)) == NEW_VIDEO
+    assert count_new(list_jobs(), list_jobs(changes)) == NEW_VIDEO
 
 
 def test_added_sequence():
     changes = nested("sequences.again", CONFIG["sequences"]["right"])
-    assert count_new(list_keys(), list_keys(changes)) == NEW_VIDEO
+    assert count_new(list_jobs(), list_jobs(changes)) == NEW_VIDEO
 
 
 def test_a_variant_goes_back_to_a_shared_file():
@@ -180,17 +179,44 @@ def test_a_variant_goes_back_to_a_shared_file():
         nested("ablation.other", {"cycles": 1, "flow": {"adaptation": "none", "iterations": n}})
         for n in (1, CONFIG["flow"]["iterations"])
     )
-    own, pose = list_keys(), ["results/toy/ablation/other/right/pose_1.h5"]
-    assert count_new(own, list_keys(apart, pose)) == {"estimate_flow": 1, "refine_pose": 1}
-    assert count_new(own | list_keys(apart, pose), list_keys(alike, pose)) == {"refine_pose": 1}
+    own, pose = list_jobs(), ["results/toy/ablation/other/right/pose_1.h5"]
+    assert count_new(own, list_jobs(apart, pose)) == {"estimate_flow": 1, "refine_pose": 1}
+    assert count_new(own | list_jobs(apart, pose), list_jobs(alike, pose)) == {"refine_pose": 1}
     # The page of the variant shows its one cycle, not the two cycles of the config.
-    sequence = make_graph(CONFIG | alike).dataset.sequence("ablation/other/right")
-    scores = draw_page(sequence).inputs["flow_scores"]
+    page = "results/toy/ablation/other/right/page.html"
+    scores = list_jobs(alike, [page])[page].inputs["flow_scores"]
     assert [Path(path).name for path in scores] == ["flow_scores_0.h5", "flow_scores_1.h5"]
 
 
-def test_two_results_of_one_job_are_different_inputs():
-    files = (f"results/toy/Walking 1/{name}" for name in ("pose_0.h5", "keypoints.h5"))
-    sources = ({"format": "npz", "file": file} for file in files)
-    before, after = (list_keys(nested("sequences.right.estimates", item)) for item in sources)
-    assert count_new(before, after) == OF_ONE_ESTIMATE
+def test_a_removed_sequence_or_cycle_counts_although_no_input_is_newer():
+    fewer = CONFIG | {"sequences": {"right": CONFIG["sequences"]["right"]}}
+    assert count_new(list_jobs(), list_jobs(config=fewer)) == TABLES
+    assert count_new(list_jobs(), list_jobs({"cycles": 1})) == {"score_poses": 2, **TABLES}
+
+
+@pytest.mark.parametrize(
+    ("changes", "output", "reasons"),
+    [
+        (
+            {"pose": {"repair": False}, "height": 1.7},
+            "pose_1.h5",
+            ["pose.repair changed from true to false", "height changed from null to 1.7"],
+        ),
+        ({"cycles": 1}, "pose_scores.h5", ["cycles changed from 2 to 1"]),
+        (
+            nested("sequences.right.truth.camera", "left"),
+            "truth.h5",
+            ["truth.camera changed from right to left"],
+        ),
+        (
+            nested("flow.weights", "other.pth"),
+            "flow_0.h5",
+            ["other.pth replaces inputs/raft.pth"],
+        ),
+        (PAPER_CONFIG, "flow_1.h5", ["mode changed from ours to paper"]),
+    ],
+)
+def test_a_change_is_named_in_the_words_of_the_config(changes, output, reasons):
+    after = list_jobs(config=changes) if changes is PAPER_CONFIG else list_jobs(changes)
+    old, new = (jobs[f"results/toy/right/{output}"].settings for jobs in (list_jobs(), after))
+    assert list_changes(old, new)[: len(reasons)] == reasons

@@ -1,6 +1,6 @@
 """The modules whose edits repeat a job with RAFT, or a job that it depends on.
 
-If a list here grows, an edit of the new module repeats hours of training. Add it only if it can
+If a list here grows, an edit of the new module repeats hours of work. Add it only if it can
 change the result of that stage.
 """
 
@@ -9,13 +9,14 @@ import subprocess
 import sys
 
 import pytest
+from plans import plan
 
 from flowpose.settings import FlowSettings
 from flowpose.settings.flow_kinds import FLOW_KINDS
-from planning.code_digest import SCRIPTS, TRACKED_MODULES, VERSION
+from planning import networks
+from planning.code_digest import SCRIPTS
 from planning.dataset import Dataset
-from planning.graph import Graph
-from planning.networks import digest_step_code
+from planning.networks import VERSION, digest_training_code
 
 METRO = {"format": "metro", "file": "metro.npz", "keypoints": "dcpose.json"}
 CONFIG = {"dataset": "a", "sequences": {"walk": {"video": "walk.mp4", "estimates": METRO}}}
@@ -34,14 +35,11 @@ ADAPTER = "flow.network flow.forward_pass flow.padding flow.tensors"
 RAFT_ADAPTER = f"{ADAPTER} flow.raft.network flow.raft.training flow.raft.correlation"
 TRAINING = f"flow.finetuning {RAFT_ADAPTER}"
 MODULES = {
-    "paper_finetune": f"{TRAINING} paper.targets",
-    "paper_estimate_flow": f"{RAFT_ADAPTER} paper.compact_flow",
     "compile_raft": f"""{INFERENCE} _utils.streams flow.dead_leaves flow.raft.quantization
         storage.hdf5""",
     "estimate_flow": f"{FLOW} flow.consistency flow.pairs",
     "adapt_flow": f"""{FLOW} {POSE_FILE} flow.crops flow.dis flow.guidance flow.limbs
         geometry.interpolation""",
-    "finetune": TRAINING,
 }
 RESULTS = {
     "extract_frames": "frames.h5",
@@ -50,29 +48,50 @@ RESULTS = {
     "compile_raft": "weights_1.int8.h5",
     "estimate_flow": "flow_0.h5",
     "adapt_flow": "flow_1.h5",
-    "finetune": "weights_1.new.pt",
+    "finetune": "weights_1.pt",
     "refine_pose": "pose_1.h5",
 }
 
 
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "my.py").touch()
+    monkeypatch.setattr(networks, "check_networks", lambda *_: None)
+
+
 def list_modules(stage, **config):
-    """The modules of the library in the key of a stage's job, without their packages."""
+    """The modules of the library in the settings file of a stage's job, without their packages."""
     if stage.startswith("paper_"):
         config |= {"mode": "paper", "finetuning": {"mode": "exact"}}
     elif stage in ("finetune", "compile_raft"):
         config["flow"] = {"adaptation": "finetune"} | config.get("flow", {})
     result = RESULTS[stage.removeprefix("paper_")]
-    job = Graph(Dataset(CONFIG | config)).job(f"results/a/walk/{result}")
-    assert job.options.get("stage", job.rule) == stage
-    files = [file for file in job.code if file.startswith("flowpose/") and "__init__" not in file]
+    path = f"results/a/walk/{result}"
+    job = plan(CONFIG | config, [path])[path]
+    assert job.rule == stage.removeprefix("paper_")
+    return name_modules(job.settings["code"])
+
+
+def name_modules(code):
+    files = [file for file in code if file.startswith("flowpose/") and "__init__" not in file]
     return {file.removeprefix("flowpose/").removesuffix(".py").replace("/", ".") for file in files}
 
 
 @pytest.mark.parametrize("rule", MODULES)
 def test_the_modules_of_a_stage_with_raft(rule):
-    loaders = {"_utils.devices", "flow.raft.weights", "flow.weight_files"}
-    expected = set(MODULES[rule].split()) - (loaders if rule == "estimate_flow" else set())
-    assert list_modules(rule) == {f"stages.{rule}", *expected}
+    assert list_modules(rule) == {f"stages.{rule}", *MODULES[rule].split()}
+
+
+@pytest.mark.parametrize("stage", ["finetune", "paper_finetune"])
+def test_few_modules_repeat_a_training_and_each_also_starts_its_job(stage):
+    code = digest_training_code(stage, FlowSettings().kind, uses_conda=False)
+    assert name_modules(code) == {f"stages.{stage}", *TRAINING.split()} < list_modules(stage)
+    assert code["flowpose's VERSION"] == str(VERSION)
+
+
+def test_the_exact_flow_runs_the_code_of_a_training_step():
+    assert {"paper.compact_flow", *RAFT_ADAPTER.split()} < list_modules("paper_estimate_flow")
 
 
 @pytest.mark.parametrize(
@@ -91,15 +110,11 @@ def test_the_adapters_of_another_network_count_in_all_its_jobs(stage, model, ada
 @pytest.mark.parametrize("model", ["raft_large", "my.py:build", "ptlflow:gma"])
 def test_the_code_of_a_finetuning_has_no_messages(model):
     """Otherwise a reworded one would repeat the training."""
-    flow = {"model": model, "weights": "a.pt"}
-    for module in list_modules("paper_finetune", flow=flow) | list_modules("finetune", flow=flow):
+    kind = FlowSettings(model=model).kind
+    codes = (digest_training_code(stage, kind, True) for stage in ("finetune", "paper_finetune"))
+    for module in set.union(*map(name_modules, codes)):
         text = (SCRIPTS / "flowpose" / f"{module.replace('.', '/')}.py").read_text()
         assert not re.search(r"^ +(check\(|raise |logging\.)", text, re.MULTILINE), module
-
-
-@pytest.mark.parametrize("stage", [*TRACKED_MODULES, "estimate_flow"])
-def test_the_version_stands_for_the_modules_that_a_stage_does_not_track(stage):
-    assert digest_step_code(stage, FlowSettings(), False)["flowpose's VERSION"] == str(VERSION)
 
 
 def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_method():

@@ -7,7 +7,7 @@ import pytest
 
 from flowpose.errors import InputError
 from planning.dataset import Dataset
-from planning.graph import Graph
+from planning.sharing import find_owner
 
 MINE = {"format": "npz", "file": "mine/{sequence}.npz"}
 COCO = {"format": "coco", "file": "coco/{sequence}.json"}
@@ -96,10 +96,9 @@ def test_refused(config, message):
 
 def test_a_missing_file_is_named_with_its_key():
     dataset = Dataset(H36M | {"ablation": {"a": {"estimates": {"pose": MINE}}}})
-    with pytest.raises(SystemExit, match=r"^ablation.a.estimates.pose.file: mine/S9 Photo 1.npz"):
-        Graph(dataset).require_file(
-            *dataset.sequence(f"ablation/a/{PHOTO}").source_files("pose").values()
-        )
+    (path,) = dataset.sequence(f"ablation/a/{PHOTO}").source_files("pose").values()
+    expected = "ablation.a.estimates.pose.file: mine/S9 Photo 1.npz: no such file"
+    assert dataset.describe_missing(path).startswith(expected)
 
 
 def test_human36m_takes_from_the_paper_what_is_left_out_and_downloads_only_that():
@@ -141,9 +140,7 @@ def list_shared(config, estimates, name):
     dataset = Dataset(config | {"ablation": {"a": {"estimates": estimates}}})
     row, base = dataset.sequence(f"ablation/a/{name}"), dataset.sequence(name)
     results = {"frames", "truth", "pose_0", "keypoints", "crops", *row.plan.steps}
-    return {
-        result for result in results if Graph(dataset).share(row.file(result)) == base.file(result)
-    }
+    return {result for result in results if find_owner(dataset, row, result) is base}
 
 
 @pytest.mark.parametrize("mode", ["ours", "paper"])
@@ -174,7 +171,7 @@ def test_two_networks_by_two_estimators_before_and_after():
     both = dataset.sequence(f"ablation/both/{PHOTO}")
     owners = {"frames": "d", "flow_0": "dis", "pose_0": "mine", "pose_1": "both", "flow_1": "both"}
     assert {
-        result: Path(Graph(dataset).share(both.file(result))).parts[-3] for result in owners
+        result: Path(find_owner(dataset, both, result).folder).parts[-2] for result in owners
     } == owners
 
 

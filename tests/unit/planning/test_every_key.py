@@ -1,5 +1,5 @@
-"""With any data set and either method, a key of the config changes the keys of the results that
-depend on it, and of no others. If it would change nothing, it is refused."""
+"""With any data set and either method, a key of the config outdates the results that depend on
+it, and no others. If it would change nothing, it is refused."""
 
 import re
 from collections import defaultdict
@@ -10,6 +10,7 @@ from typing import Literal, get_args, get_origin
 
 import mini_3dpw
 import pytest
+from plans import plan
 from pydantic import BaseModel
 from test_settings import nested
 
@@ -18,7 +19,6 @@ from flowpose.settings import merge
 from planning import threedpw
 from planning.configuration import Config, SequenceEntry, Variant
 from planning.dataset import Dataset
-from planning.graph import Graph
 
 GIVEN = {"format": "npz", "file": "walk.npz"}
 CAMERAS = ["60457274", "54138969"]
@@ -43,6 +43,7 @@ VALUES = {
     "cache_folder": "other",
     "compared_with": "as estimated",
     "crop": [0, 0, 64, 64],
+    "custom": {"threshold": 1},
     "dataset": "other",
     "downloads": {"other": {"url": "https://example.org/other.zip"}},
     "estimates.keypoints": {"format": "coco", "file": "{sequence}.json"},
@@ -86,11 +87,12 @@ VALUES = {
     "video": "c.mp4",
     "videos": "other",
 }
-# These decide what runs, and where. They must not change the key of any result.
+# These decide what runs, and where. They must not outdate any result.
 WITHOUT_EFFECT = (
     "allow_full_disk",
     "allow_long_run",
     "cache_folder",
+    "custom",
     "device",
     "downloads",
     "exports",
@@ -178,20 +180,17 @@ def list_places(values):
 
 
 def list_keys_of_results(values):
-    """Compute the key of each result that leads to a table, a figure or an export of the flow."""
-    dataset, keys = Dataset(values), {}
-    paths = [f"{dataset.folder}/{name}.csv" for name in ("table", "ablation")]
+    """Give `Job.key` of each result that leads to a table, a figure or an export of the flow."""
+    dataset = Dataset(values)
+    tables = ["table", "ablation"] if dataset.config["ablation"] else ["table"]
+    paths = [f"{dataset.folder}/{name}.csv" for name in tables]
     for name in dataset.sequences:
         paths += [f"{dataset.folder}/{name}/{file}" for file in ("figure.png", "whole_flow/flo")]
-    graph = Graph(dataset)
-    while paths:
-        if job := graph.job(paths.pop()):
-            job = job.same_as or job
-            name = Path(job.outputs[0]).name.partition(".")[0]
-            if (place := (job.sequence and job.sequence.title, name)) not in keys:
-                keys[place] = graph.keys.key(job)
-                paths += job.files.values()
-    return keys
+    return {
+        (job.wildcards.get("sequence"), Path(path).name.partition(".")[0]): job.key
+        for path, job in plan(values, paths).items()
+        if path.startswith(dataset.folder)
+    }
 
 
 def try_keys(values):
@@ -206,6 +205,7 @@ def try_keys(values):
                 yield prefix, key, keys, None
 
 
+@pytest.mark.slow
 def test_a_key_changes_the_results_that_depend_on_it_or_is_refused(files):
     wrong, is_accepted = defaultdict(list), defaultdict(bool)
     for (name, data_set), mode in product(DATA_SETS.items(), ("ours", "paper")):

@@ -1,5 +1,6 @@
 import os
 import time
+from dataclasses import replace
 
 import pytest
 
@@ -7,7 +8,8 @@ from flowpose.errors import InputError
 from flowpose.storage.atomic import sha256
 from flowpose.storage.provenance import write_record
 from planning import given_files
-from planning.given_files import check_same_video, digest_file, suggest_path, was_read
+from planning.given_files import digest_file, suggest_path, was_read
+from planning.named_videos import check_same_video
 
 
 @pytest.fixture(autouse=True)
@@ -71,9 +73,8 @@ def results(tmp_path, provenance):
     def made_from(video):
         folder = tmp_path / "results" / "video" / "clip"
         folder.mkdir(parents=True)
-        recipe = {"files": {"video": str(video)}, "inputs": {"video": sha256(video)}}
         (frames := folder / "frames.h5").touch()
-        write_record(frames, provenance, recipe)
+        write_record(frames, replace(provenance, inputs={str(video): sha256(video)}))
         return str(folder)
 
     return made_from

@@ -6,15 +6,16 @@ import sys
 from pathlib import Path
 
 import pytest
+from plans import count_new, plan
 
 from flowpose.errors import InputError
 from flowpose.settings import Settings
 from planning import networks
 from planning.code_digest import SCRIPTS
 from planning.dataset import Dataset
-from planning.graph import Graph
 
 FOLDER, MODULE = "folder:flows/{sequence}", "my.py:build"
+FLOW = "results/video/a/cache/flow_0.h5"
 
 
 def parse(flow, **others):
@@ -122,12 +123,11 @@ def test_the_files_of_a_users_network_count_however_they_are_imported(tmp_path, 
         Path(name).write_text(text)
 
     def compute_key():
-        graph = Graph(Dataset({"video": "a.mp4", "flow": {"model": "repo/my.py:build"}}))
-        return graph.keys.key(graph.job("results/video/a/cache/flow_0.h5"))
+        return plan({"video": "a.mp4", "flow": {"model": "repo/my.py:build"}}, [FLOW])[FLOW].key
 
     before = compute_key()
     if code in LOADS:
-        start = "start_notes('results/video/.records/files of my.py', 'repo/my.py', [])"
+        start = "start_notes('results/video', 'repo/my.py', [])"
         job = f"from flowpose.storage.notes import start_notes; {start}; import my"
         paths = {"PYTHONPATH": f"{SCRIPTS}:repo"}
         subprocess.run([sys.executable, "-c", job], env=os.environ | paths, check=True)
@@ -138,22 +138,28 @@ def test_the_files_of_a_users_network_count_however_they_are_imported(tmp_path, 
     assert compute_key() != before
 
 
-def test_a_named_checkpoint_of_ptlflow_is_fetched_like_other_weights():
+@pytest.fixture
+def ptlflow(tmp_path, monkeypatch):
+    """An empty folder, and a Python that seems to have ptlflow."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(networks, "check_networks", lambda *_: None)
+    yield
+    networks.digest_flow_code.cache_clear()
+
+
+def test_a_named_checkpoint_of_ptlflow_is_fetched_like_other_weights(ptlflow):
     config = {"video": "a.mp4", "flow": {"model": "ptlflow:gma", "weights": "things"}}
-    dataset, file = Dataset(config), "resources/downloads/ptlflow.checkpoints/gma/things.ckpt"
-    assert file in dataset.downloads()
-    assert Graph(dataset).job("results/video/a/cache/flow_0.h5").inputs["weights"] == file
+    jobs, file = plan(config, [FLOW]), "resources/downloads/ptlflow.checkpoints/gma/things.ckpt"
+    assert file in Dataset(config).downloads()
+    assert jobs[FLOW].inputs["weights"] == file and jobs[file].rule == "fetch_checkpoint"
 
 
-def test_the_version_of_ptlflow_is_in_the_keys_of_its_jobs(monkeypatch):
-    config = {
-        "video": "a.mp4",
-        "mode": "paper",
-        "flow": {"model": "ptlflow:gma", "weights": "a.pt"},
-    }
-    keys = []
+def test_another_version_of_ptlflow_outdates_its_jobs(ptlflow, monkeypatch):
+    flow = {"model": "ptlflow:gma", "weights": "a.pt"}
+    config, target = {"video": "a.mp4", "mode": "paper", "flow": flow}, "cache/weights_1.pt"
+    plans = []
     for version in ("0.4.2", "0.4.3"):
         monkeypatch.setattr(networks, "_find_version", lambda *_, found=version: found)
-        graph, names = Graph(Dataset(config)), ("frames.h5", "flow_0.h5", "weights_1.pt")
-        keys.append([graph.keys.key(graph.job(f"results/video/a/cache/{name}")) for name in names])
-    assert [old == new for old, new in zip(*keys, strict=True)] == [True, False, False]
+        networks.digest_flow_code.cache_clear()
+        plans.append(plan(config, [f"results/video/a/{target}"]))
+    assert count_new(*plans) == {"estimate_flow": 1, "finetune": 1}

@@ -1,7 +1,7 @@
-"""`VERSION` stands for all code that the finetunings use, but that is not in their digests.
+"""`VERSION` stands for all code that the finetunings use, but that is not in their fingerprints.
 
 If this fails, an edit has changed results that users have cached. If that was not your intention,
-correct the edit. Otherwise raise `VERSION` in planning/code_digest.py, and record the new numbers.
+correct the edit. Otherwise raise `VERSION` in planning/networks.py, and record the new numbers.
 """
 
 from dataclasses import replace
@@ -23,7 +23,7 @@ from flowpose.storage.flow_file import open_flows, write_flows
 from flowpose.storage.pose_file import read_first_estimate, write_first_estimate
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.pose import Keypoints
-from planning.code_digest import VERSION
+from planning.networks import VERSION
 
 # By version: the paper's losses, its flow's mean, its pose's last loss, and our losses.
 RECORDED = {

@@ -5,7 +5,6 @@ import pytest
 from flowpose.errors import InputError
 from planning.configuration import Config
 from planning.dataset import Dataset
-from planning.graph import Graph
 from planning.named_videos import sequence_name
 
 REST = {"dataset": "mine"}
@@ -90,8 +89,8 @@ def test_errors_name_the_key_that_was_typed(tmp_path, monkeypatch):
         ({"video": "my.mp4"}, "video"),
         ({"sequences": {"walk": {"video": "my.mp4"}}}, "sequences.walk.video"),
     ):
-        with pytest.raises(SystemExit, match=f"^{key}: my.mp4: no such file"):
-            Graph(Dataset(REST | config)).require_file("my.mp4")
+        message = Dataset(REST | config).describe_missing("my.mp4")
+        assert message.startswith(f"{key}: my.mp4: no such file")
 
 
 def test_every_video_in_a_folder_is_a_sequence(tmp_path):

@@ -7,12 +7,6 @@ from pathlib import Path
 SCRIPTS = Path(__file__).parents[3] / "workflow" / "scripts"
 
 
-def test_no_job_imports_what_plans():
-    """So that an edit of it re-runs no results."""
-    for script in SCRIPTS.glob("*.py"):
-        assert "planning" not in script.read_text(), script.name
-
-
 def test_planning_needs_only_what_comes_with_snakemake():
     """With --sdm conda, the packages of the jobs are not installed beside Snakemake."""
     modules = ", ".join(f"planning.{path.stem}" for path in SCRIPTS.glob("planning/[!_]*.py"))

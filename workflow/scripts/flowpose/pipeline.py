@@ -1,6 +1,6 @@
 """The steps of both methods, each with all of its inputs.
 
-The rules of the workflow and the Python API both follow this plan, so it is their only wiring.
+The Python API follows this plan. A test checks that the workflow's rules have the same inputs.
 Results have the names of their files, such as `pose_1`. `pose_0` is the first estimate, and
 `weights_1.int8` is what `compile_raft` makes of `weights_1`. Three names stand for files of the
 config: `weights_0` for `flow.weights`, `flow_folder` for the folder in `flow.model`, and
@@ -130,9 +130,7 @@ def _plan_paper(settings: Settings) -> Plan:
 
     for k in range(1, settings.cycles + 1):
         pose, flow, finetuned = plan.poses[-1], f"flow_{k}", f"weights_{k}"
-        inputs = _FRAMES | {"weights": f"weights_{k - 1}", "pose": pose}
-        if settings.finetuning.batch_norm == "frozen":
-            inputs["flow"] = plan.flows[-1]
+        inputs = _FRAMES | {"weights": f"weights_{k - 1}", "pose": pose, "flow": plan.flows[-1]}
         plan.steps[finetuned] = Step("paper_finetune", inputs, finetuning)
         plan.steps[flow] = Step(stage, images | {"weights": finetuned}, estimator, options)
         # The paper ends with a finetuning, but a single cycle should improve the pose, too.

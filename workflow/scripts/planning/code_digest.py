@@ -1,28 +1,14 @@
-"""Digests of the code of a job, which are part of its key.
-
-Most jobs hash all that their script imports. Those that can take days hash only their own
-mathematics and their network, and a version number stands for the rest.
-"""
+"""Digests of the code of a job: its script, and all modules that the script imports."""
 
 import ast
 import hashlib
 import json
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
-SCRIPTS = Path(__file__).parents[1]
-# Raise this if an edit outside TRACKED_MODULES changes the results of those stages. That repeats
-# all finetunings. test_version.py fails if the results change and this does not.
-VERSION = 3
-VERSION_DIGEST = {"flowpose's VERSION": str(VERSION)}
-# For the stages that can take days: the only modules that count, beside the stage and its network.
-TRACKED_MODULES = {
-    "finetune": ("flow.finetuning",),
-    "paper_finetune": ("flow.finetuning", "paper.targets"),
-    "paper_estimate_flow": ("paper.compact_flow",),
-    "paper_refine_pose": ("paper.energy", "paper.refine", "paper.sampling"),
-}
+SCRIPTS = Path(__file__).resolve().parents[1]
 # These files change no result. They only log, check and define types, or their values are among a
 # job's parameters. They are ignored, and so is what only they import.
 _IGNORED_FILES = (
@@ -34,7 +20,8 @@ _IGNORED_FILES = (
     "flowpose/settings/*.py",
     "flowpose/storage/provenance.py",
     "flowpose/storage/atomic.py",
-    # Only the stages of TRACKED_MODULES run these.
+    "flowpose/storage/locks.py",
+    # Only a training runs these; see `planning.networks.digest_training_code`.
     "flowpose/flow/disk_cache.py",
     "flowpose/flow/forward_pass.py",
     "flowpose/flow/raft/training.py",
@@ -45,30 +32,37 @@ _DATA_SUFFIXES = (".html", ".js", ".npz")
 
 @cache
 def digest_code(script: str, *modules: str, without: tuple[str, ...] = ()) -> dict[str, str]:
-    """Hash each file that `list_code` finds for these arguments, by its path in workflow/scripts.
-
-    Comments, docstrings and formatting do not count.
-    """
-    return _digest_files(list_code(script, *modules, without=without))
+    """Hash each file that `list_code` finds. Comments, docstrings and formatting do not count."""
+    return digest_files(list_code(script, *modules, without=without))
 
 
-@cache
-def digest_tracked_code(stage: str, *modules: str) -> dict[str, str]:
-    """Hash a stage of TRACKED_MODULES, these modules, and further ones such as `flow.network`."""
-    names = f"stages.{stage}", *TRACKED_MODULES[stage], *modules
-    files = sorted(find_module(f"flowpose.{name}", SCRIPTS)[-1] for name in names)
-    return _digest_files(files) | VERSION_DIGEST
+def digest_files(files: Iterable[Path]) -> dict[str, str]:
+    """Hash files without their imports, by their paths. Those in workflow/scripts are relative."""
+    return {path.as_posix().removeprefix(f"{SCRIPTS}/"): _digest_module(path) for path in files}
 
 
-def _digest_files(files: list[Path]) -> dict[str, str]:
-    return {path.relative_to(SCRIPTS).as_posix(): _digest_module(path) for path in files}
+def digest_value(value: object) -> str:
+    """Hash anything that JSON can write, as 12 hexadecimal digits."""
+    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:12]
+
+
+def list_edited(digests: Mapping[str, str]) -> list[str]:
+    """List the files of an earlier result of `digest_files` that have other code now."""
+    _parse.cache_clear()
+    _digest_module.cache_clear()
+    paths = {name: SCRIPTS / name for name in digests if name.endswith(".py")}
+    return [
+        name
+        for name, path in paths.items()
+        if not path.is_file() or _digest_module(path) != digests[name]
+    ]
 
 
 def list_code(script: str, *modules: str, without: tuple[str, ...] = ()) -> list[Path]:
     """List a script and all modules that it imports from workflow/scripts, directly or not.
 
     Args:
-        script: The name of a file in workflow/scripts.
+        script: Its path, which may be relative to workflow/scripts.
         *modules: Those that the job chooses while it runs: its readers, or its network.
         without: Modules that cannot change this job's result, such as those of another estimator.
             They are left out, and so is what only they import.
@@ -98,6 +92,8 @@ def _digest_module(path: Path) -> str:
 def _parse(path: Path) -> tuple[str, set[Path]]:
     """The digest of a file's code, and the files that it imports."""
     source = path.read_bytes()
+    if path.suffix != ".py":
+        return hashlib.sha256(source).hexdigest(), set()
     # Parsing all files would delay every run by half a second.
     key = hashlib.sha256(source + Path(__file__).read_bytes()).hexdigest()
     cached = SCRIPTS / "__pycache__" / f"{key}.json"

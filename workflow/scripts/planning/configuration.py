@@ -272,6 +272,9 @@ class Config(Settings):
         "(../docs/results.md#tables-for-a-paper), such as `[mpjpe_mm, epe_px]`",
     )
     downloads: dict[DownloadName, Download] = key({}, "[files to download](#downloads)")
+    custom: dict[str, Any] = key(
+        {}, "any keys for [rules that you add](../CONTRIBUTING.md#a-rule-of-your-own)"
+    )
     keep: Keep = Field(default_factory=Keep)
     published: Published = Field(default_factory=Published)
     human36m: Human36m | None = None

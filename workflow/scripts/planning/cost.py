@@ -6,7 +6,6 @@ compares them with real files.
 
 import math
 import shutil
-import sys
 from collections import defaultdict
 from collections.abc import Iterable
 from contextlib import suppress
@@ -14,16 +13,20 @@ from dataclasses import dataclass
 from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
+from typing import Any
 
 from flowpose.errors import FlowposeError, InputError
 from flowpose.flow.pairs import select_held_out
 from flowpose.settings import Settings
 from flowpose.video.file_names import is_image_file
 from planning.dataset import Dataset
-from planning.job import Job
+from planning.networks import runs_network
 from planning.options import Capacity
-from planning.reruns import count
+from planning.reasons import count
+from planning.sequence import Sequence
 
+# A job of Snakemake's plan.
+Job = Any
 # Bytes for each pixel of a frame, or of a pair of frames.
 _FRAME_BYTES = 1.3
 _JPEG_BYTES = 0.08
@@ -102,13 +105,14 @@ class Cost:
         self._dataset, self._capacity = dataset, capacity
         self.pairs: dict[str, int] = {}
         self.work: dict[Job, Work] = {}
-        large = [job for job in jobs if job.rule in _ESTIMATES]
+        large = [job for job in jobs if job.rule.name in _ESTIMATES]
         self.is_unknown = bool(large) and find_spec("av") is None
         for job in large:
-            if extent := measure_frames(job.sequence.entry["video"], job.sequence.settings):
-                self.pairs[job.sequence.name] = extent.n_pairs
-                self.work[job] = _ESTIMATES[job.rule](job, extent)
-        self._on_gpu = has_gpu and any(job.runs_network for job in self.work)
+            sequence = dataset.sequence(job.wildcards.sequence)
+            if extent := measure_frames(sequence.entry["video"], sequence.settings):
+                self.pairs[sequence.name] = extent.n_pairs
+                self.work[job] = _ESTIMATES[job.rule.name](job, sequence, extent)
+        self._on_gpu = has_gpu and any(work.network_px for work in self.work.values())
 
     @property
     def disk_bytes(self) -> float:
@@ -117,7 +121,7 @@ class Cost:
         # Both by sequence: only some sequences have such files at the same time.
         temporary, scratch = defaultdict[str, float](float), defaultdict[str, float](float)
         for job, work in self.work.items():
-            sequence, output = job.sequence, Path(job.outputs[0])
+            sequence, output = self._dataset.sequence(job.wildcards.sequence), Path(job.output[0])
             # While the networks wait for the GPU, the frames of all videos are extracted.
             runs_ahead = work.is_extraction and self._on_gpu and not self._is_cluster
             if not self._dataset.keeps(output.stem) and not runs_ahead:
@@ -138,7 +142,11 @@ class Cost:
         return shutil.disk_usage(next(filter(Path.exists, [folder, *folder.parents]))).free
 
     def describe(self) -> str:
-        """Say what the run costs."""
+        """Say what the run costs, in whole lines. The text is empty if it costs nothing."""
+        if self.is_unknown:
+            return "The cost of this run is unknown (docs/cluster.md, With conda).\n"
+        if not self.work:
+            return ""
         steps = sum(work.steps for work in self.work.values())
         flows = sum(work.flows for work in self.work.values())
         lines = [
@@ -147,9 +155,9 @@ class Cost:
             f"Disk: about {_format_gb(self.disk_bytes)} at the peak, "
             f"and {_format_gb(self.free_bytes)} are free",
         ]
-        if any(map(has_checkpoint, self.work)):
-            lines.append("Training steps of earlier runs are reused if their inputs are unchanged.")
-        return "\n".join(lines)
+        if steps and Path(self._dataset.config["results"], "checkpoints").exists():
+            lines.append("A finetuning that has been trained before takes no steps.")
+        return "".join(f"{line}\n" for line in lines)
 
     def find_obstacles(self) -> list[str]:
         """Say why the run should not start, and what allows it."""
@@ -172,6 +180,11 @@ class Cost:
                 f"{remedy}, or set results to a larger disk. "
                 "To start it anyway, add allow_full_disk=true to --config."
             )
+        if obstacles and any(Path(job.output[0]).exists() for job in self.work):
+            obstacles.append(
+                "If the results were copied without their dates, copy them again with rsync -a, "
+                "or run the same command once with --touch."
+            )
         return obstacles
 
     @property
@@ -184,24 +197,6 @@ class Cost:
         capacity = self._capacity
         local = capacity.gpus if self._on_gpu else max(1, capacity.cores // _THREADS)
         return capacity.cluster_jobs or local
-
-
-def announce_cost(cost: Cost, *, is_dry_run: bool) -> None:
-    """Show the cost of a run, and end the run if it costs too much.
-
-    Args:
-        is_dry_run: Whether only to say that a real run would not start.
-    """
-    if cost.is_unknown:
-        print("The cost of this run is unknown (docs/cluster.md, With conda).", file=sys.stderr)
-    if not cost.work:
-        return
-    print(cost.describe(), file=sys.stderr)
-    obstacles = "\n".join(cost.find_obstacles())
-    if obstacles and not is_dry_run:
-        sys.exit(obstacles)
-    if obstacles:
-        print(obstacles, file=sys.stderr)
 
 
 def measure_frames(video: str, settings: Settings) -> Extent | None:
@@ -256,46 +251,41 @@ def _read_header(video: str) -> tuple[int, float, tuple[int, int]]:
         raise InputError(video) from error
 
 
-def has_checkpoint(job: Job) -> bool:
-    """Tell whether a job is a finetuning that has left the checkpoint of its last epoch."""
-    return job.is_finetuning and Path(job.outputs[0].replace(".new.pt", ".checkpoint")).exists()
-
-
-def _estimate_frames(job: Job, extent: Extent) -> Work:
-    is_jpeg = job.sequence.settings.frames.jpeg and not Path(job.inputs["video"]).is_dir()
+def _estimate_frames(_: Job, sequence: Sequence, extent: Extent) -> Work:
+    is_jpeg = sequence.settings.frames.jpeg and not Path(sequence.entry["video"]).is_dir()
     frame_bytes = extent.frame_px * (_JPEG_BYTES if is_jpeg else _FRAME_BYTES)
     return Work(output_bytes=(extent.n_pairs + 1) * frame_bytes, is_extraction=True)
 
 
-def _estimate_crops(_: Job, extent: Extent) -> Work:
+def _estimate_crops(_: Job, __: Sequence, extent: Extent) -> Work:
     crop_bytes = extent.crop_px * _FRAME_BYTES
     return Work(output_bytes=(extent.n_pairs + 1) * crop_bytes, is_extraction=True)
 
 
-def _estimate_flow(job: Job, extent: Extent) -> Work:
-    held_out = Path(job.outputs[0]).name.startswith("network_")
+def _estimate_flow(job: Job, sequence: Sequence, extent: Extent) -> Work:
+    held_out = Path(job.output[0]).name.startswith("network_")
     n_pairs = len(select_held_out(extent.n_pairs)) if held_out else extent.n_pairs
-    if job.options["stage"] == "paper_estimate_flow":
-        kind = "float32" if job.sequence.has_true_flow else "paper"
+    if job.params.get("is_exact"):
+        kind = "paper" if job.params.rounds_background else "float32"
     else:
-        kind = "network" if job.sequence.settings.flow.is_network else "other"
-    flows = n_pairs if job.runs_network else 0
-    input_px = extent.crop_px if "crops" in job.inputs else extent.frame_px
+        kind = "network" if sequence.settings.flow.is_network else "other"
+    flows = n_pairs if runs_network(job.input) else 0
+    input_px = extent.crop_px if job.input.get("crops") else extent.frame_px
     return Work(0, flows, flows * input_px, n_pairs * extent.frame_px * _FLOW_BYTES[kind])
 
 
-def _estimate_export(job: Job, extent: Extent) -> Work:
-    kind = "uncompressed" if job.options["format"] == "flo" else "other"
+def _estimate_export(job: Job, _: Sequence, extent: Extent) -> Work:
+    kind = "uncompressed" if job.wildcards.format == "flo" else "other"
     return Work(output_bytes=extent.n_pairs * extent.frame_px * _FLOW_BYTES[kind])
 
 
-def _estimate_finetuning(job: Job, extent: Extent) -> Work:
-    settings, n_pairs = job.sequence.settings.finetuning, extent.n_pairs
-    if job.options["stage"] == "finetune":
+def _estimate_finetuning(_: Job, sequence: Sequence, extent: Extent) -> Work:
+    settings, n_pairs = sequence.settings.finetuning, extent.n_pairs
+    if not sequence.is_paper:
         n_pairs -= len(select_held_out(n_pairs))
-    is_encoded = settings.mode == "fast" and job.flow.kind.is_optimised
-    # Without a flow among its inputs, it estimates its own.
-    flows = 0 if "flow" in job.inputs else n_pairs
+    is_encoded = settings.mode == "fast" and sequence.settings.flow.kind.is_optimised
+    # While BatchNorm is trained, the network gives other flows, which the job estimates itself.
+    flows = n_pairs if sequence.is_paper and settings.batch_norm == "train" else 0
     steps = settings.epochs * n_pairs
     scratch_bytes = _ENCODED_BYTES * n_pairs * is_encoded + _OWN_FLOW_BYTES * flows
     network_px = (_STEP_WEIGHT * steps + flows) * extent.frame_px

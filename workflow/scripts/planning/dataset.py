@@ -1,5 +1,6 @@
 """The data set of a config: its sequences, and the files that it names."""
 
+import os
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import product
@@ -14,7 +15,7 @@ from flowpose.settings.merging import flatten
 from planning.ablation import PAPER, expand_variants, locate_control
 from planning.configuration import SOURCES
 from planning.failures import recall_failures
-from planning.given_files import was_read
+from planning.given_files import suggest_path, was_read
 from planning.human36m import (
     choose_downloads,
     find_missing_videos,
@@ -24,7 +25,7 @@ from planning.human36m import (
 from planning.names import name_estimator, name_network
 from planning.networks import CHECKPOINTS, locate_weights
 from planning.placeholders import fill_placeholders, is_named_by
-from planning.sequence import Sequence, locate_dataset
+from planning.sequence import Sequence
 from planning.threedpw import ABOUT_JOINTS, threedpw_sequences
 
 # The inputs of a sequence that have a format.
@@ -65,7 +66,7 @@ class Dataset:
         config["with_paper"] = PAPER in self.methods
         config["has_network"] = base.flow.network is not None
         config["uses_conda"] = uses_conda
-        self.folder = locate_dataset(config)
+        config["folder"] = self.folder = os.path.normpath(f"{base.results}/{base.dataset}")
         self.cache = f"/{base.cache_folder}" if base.cache_folder else ""
         self.labels = f"{self.folder}/labels"
         config["sequences"] = {
@@ -141,23 +142,26 @@ class Dataset:
             return getattr(self.settings(name, variant).estimates, kind) or own
         return self.entry(name).get(kind) or ({"format": "none"} if kind == "truth" else None)
 
+    def writes(self, path: str) -> bool:
+        """Tell whether a path in `folder` is a result of this config, and not of another one."""
+        *folders, _ = path.removeprefix(f"{self.folder}/").split("/")
+        return folders in ([], ["labels"]) or any(name in self.sequences for name in folders)
+
     def may_fetch(self, path: str) -> bool:
         """Tell whether the workflow downloads a file."""
         downloads = [f"{DOWNLOADS}/{name}" for name in self.config["downloads"]]
         return any(map(Path(path).is_relative_to, [*downloads, CHECKPOINTS]))
 
-    def find_key(self, path: str) -> str:
-        """Find the key that names a path or its folder, such as `sequences.walk.video`."""
+    def describe_missing(self, path: str) -> str:
+        """Say that a file does not exist, after the key that names it or its folder."""
         texts = ((key, text.removeprefix("folder:")) for key, text in _iter_texts(self.config))
         keys = {text: key for key, text in texts if is_named_by(path, text)}
         key = keys[max(keys, key=len)]
         # `video` and the like have been turned into sequences.
         sources = [name for name in SOURCES if self.config[name]]
-        return (
-            sources[0]
-            if key.startswith("sequences.") and sources[0] not in ("videos", "sequences")
-            else key
-        )
+        if key.startswith("sequences.") and sources[0] not in ("videos", "sequences"):
+            key = sources[0]
+        return f"{key}: {path}: no such file or folder ({suggest_path(path)})"
 
     def networks(self) -> list[FlowSettings]:
         """List the flow network of each variant that runs one."""
@@ -176,16 +180,17 @@ class Dataset:
             paths += [DETECTOR, self.config["mediapipe_model"]]
         return [path for path in dict.fromkeys(paths) if Path(path).is_relative_to(DOWNLOADS)]
 
-    def sequence_pattern(self, stage: str | None = None) -> str:
+    def sequence_pattern(self, stage: str = "") -> str:
         """Make a regular expression for the wildcard `{sequence}`.
 
         Args:
-            stage: If given, it matches only in the variants that have this stage.
+            stage: If given, it matches only in the variants that have this stage, or the paper's
+                version of it.
         """
         names = [
             name
             for name, config in self.variants.items()
-            if not stage or stage in (step.stage for step in make_plan(config).steps.values())
+            if any(step.stage.endswith(stage) for step in make_plan(config).steps.values())
         ]
         # Each variant has a folder of sequences. A list of all sequences would slow down planning.
         return f"(?:{any_of(f'{name}/' if name else '' for name in names)})[^/]+"

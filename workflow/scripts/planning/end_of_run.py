@@ -1,15 +1,14 @@
 """The last lines of a run: where the results are, or why jobs failed."""
 
 import shlex
-from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 from flowpose.errors import FlowposeError
 from flowpose.settings import DOWNLOADS
 from planning.dataset import Dataset
 from planning.failures import read_errors, recall_failures, record_failures
-from planning.job import Job
 
 _SILENT = "did not finish and logged no error"
 
@@ -45,14 +44,14 @@ def tidy_openpose_folders(dataset: Dataset) -> None:
         stamp.unlink(missing_ok=True)
 
 
-def report_failures(dataset: Dataset, unfinished: Iterable[Job], since: float) -> str:
+def report_failures(dataset: Dataset, dag: Any, since: float) -> str:
     """Say why the jobs of a run have failed.
 
     Their sequences are noted for `skip_failed`.
 
     Args:
         dataset: The data set of the run.
-        unfinished: The jobs that had all their inputs, but have no results.
+        dag: Snakemake's jobs.
         since: The start of the run, as `time.time()`.
 
     Returns:
@@ -72,13 +71,18 @@ def report_failures(dataset: Dataset, unfinished: Iterable[Job], since: float) -
         name = Path(log.as_posix().rpartition(f"{dataset.cache}/logs/")[0]).name
         if log.is_relative_to(dataset.folder) and dataset.entry(name):
             reasons[name] = error
-    silent = [job for job in unfinished if job.sequence and job.sequence.name not in reasons]
+    unfinished, silent = set(dag.needrun_jobs()), {}
+    for job in sorted(unfinished, key=lambda job: list(job.output)):
+        name = Path(job.wildcards.get("sequence", "")).name
+        if name and name not in reasons and unfinished.isdisjoint(dag.dependencies[job]):
+            silent.setdefault(name, job)
     if silent:
-        example = f"{silent[0].outputs[0]}: {silent[0].rule} {_SILENT}"
-        lines.append(example + (f"; the same for {len(silent) - 1} more" if silent[1:] else ""))
+        first, *others = silent.values()
+        example = f"{first.output[0]}: {first.rule} {_SILENT}"
+        lines.append(example + (f"; the same for {len(others)} more" if others else ""))
     # They may only have been interrupted. So they are skipped only if the user asks for that anew.
     if not config["skip_failed"]:
-        reasons |= {job.sequence.name: f"{job.rule} {_SILENT}" for job in silent}
+        reasons |= {name: f"{job.rule} {_SILENT}" for name, job in silent.items()}
     if reasons and dataset.sequences.keys() - reasons.keys():
         # A full disk must not hide the errors of the jobs.
         with suppress(FlowposeError):

@@ -12,27 +12,12 @@ from functools import cache
 from operator import attrgetter
 from pathlib import Path
 
-from flowpose.errors import InputError, check
+from flowpose.errors import InputError
 from flowpose.storage.atomic import sha256
 from flowpose.storage.provenance import read_records
 
-VIDEO_SUFFIXES = (
-    ".3gp",
-    ".avi",
-    ".gif",
-    ".m4v",
-    ".mkv",
-    ".mov",
-    ".mp4",
-    ".mpeg",
-    ".mpg",
-    ".mts",
-    ".ts",
-    ".webm",
-    ".wmv",
-)
-# What the planning keeps between runs. It can be deleted at any time.
-STATE_FOLDER = ".snakemake/flowpose"
+# The digests of earlier runs. They can be deleted at any time.
+_DIGESTS = ".snakemake/flowpose/sha256"
 # A file that was changed more recently could be changed again without a new date.
 _SETTLED_NS = 10**8
 
@@ -49,10 +34,9 @@ def exit_on_input_error() -> Iterator[None]:
 
 @cache
 def recall_files(results: str) -> dict[str, str]:
-    """List the SHA-256 of the user's files that the results in a folder were last made from."""
+    """List the SHA-256 of the files that the results in a folder were last made from."""
     records = sorted((record for _, record in read_records(results)), key=attrgetter("finished"))
-    recipes = filter(None, (record.recipe for record in records))
-    return {path: item["inputs"][role] for item in recipes for role, path in item["files"].items()}
+    return {path: digest for record in records for path, digest in record.inputs.items()}
 
 
 def was_read(path: str, results: str) -> bool:
@@ -71,7 +55,7 @@ def suggest_path(path: str) -> str:
     return f"did you mean {folder / similar[0]}?" if similar else f"not in {folder.absolute()}"
 
 
-def describe_state(path: Path | str) -> str:
+def _describe_state(path: Path | str) -> str:
     """Describe a file, or the files in a folder, by what every change of them alters.
 
     That includes the time of the last change of the inode, which no program can set. The text
@@ -100,9 +84,9 @@ def digest_file(path: Path | str) -> str | None:
 
     It is read again only when it has changed, as videos and flows may have many gigabytes.
     """
-    if not (state := describe_state(path)):
+    if not (state := _describe_state(path)):
         return None
-    cached = Path(STATE_FOLDER, "sha256", state)
+    cached = Path(_DIGESTS, state)
     with suppress(OSError):
         if len(digest := cached.read_text()) == 64:
             return digest
@@ -113,22 +97,3 @@ def digest_file(path: Path | str) -> str | None:
             cached.parent.mkdir(parents=True, exist_ok=True)
             cached.write_text(digest)
     return digest
-
-
-@cache
-def check_same_video(video: str, results: str) -> None:
-    """Check that a folder of results has none of another video with the same file name.
-
-    Raises:
-        InputError: The results of another video would be replaced.
-    """
-    for _, record in read_records(results):
-        earlier = record.recipe["files"].get("video", video)
-        if not earlier.startswith(video) and Path(video).exists():
-            check(
-                record.recipe["inputs"]["video"] == digest_file(video),
-                video,
-                f"its results would replace those of {earlier} in {results}: "
-                "both videos have the same name",
-                "rename the file, add dataset=NAME to --config, or delete the folder",
-            )

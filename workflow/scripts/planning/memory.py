@@ -5,26 +5,16 @@ from pathlib import Path
 
 from flowpose._utils.memory import PROCESS_MB, estimate_inference_mb, estimate_training_mb
 from flowpose.settings import Settings
-from planning.job import Job
 
 # Another network is assumed to cost as much as RAFT with this many iterations.
 _TYPICAL_ITERATIONS = 12
 # If a training step needs more than this to store all activations, the job reserves only what it
 # needs to recompute them. That takes 1.3 to 1.4 times as long.
 _MAX_STORED_MB = 4000
-# A job without a network.
-_SMALL_JOB_MB = 1000
 # A guess for jobs whose tensors are on a GPU.
 _GPU_JOB_MB = 8000
 # Height and width of frames whose logs were deleted, px: those of Human3.6M.
 _ASSUMED_SHAPE_PX = (1002, 1000)
-
-
-def job_mb(job: Job, images: str, gpus: int) -> int:
-    """Estimate the memory of a job of the flow that works on this frames.h5 or crops.h5, MB."""
-    if not job.runs_network:
-        return _SMALL_JOB_MB
-    return flow_job_mb(images, job.sequence.settings if job.is_finetuning else None, gpu=gpus > 0)
 
 
 def flow_job_mb(frames: str, finetuning: Settings | None = None, *, gpu: bool) -> int:

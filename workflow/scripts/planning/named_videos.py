@@ -9,8 +9,8 @@ from typing import Any
 from snakemake.utils import update_config
 
 from flowpose.errors import check
-from flowpose.video.file_names import is_image_file, natural_sort_key
-from planning.given_files import VIDEO_SUFFIXES, suggest_path
+from flowpose.video.file_names import VIDEO_SUFFIXES, is_image_file, natural_sort_key
+from planning.given_files import digest_file, recall_files, suggest_path
 
 
 def sequence_name(video: str) -> str:
@@ -20,6 +20,22 @@ def sequence_name(video: str) -> str:
     name = re.sub(r"[^\w. -]", "_", unicodedata.normalize("NFC", name)).lstrip(". -")
     # The table has a row `mean`.
     return f"video {name}".rstrip() if name in ("", "mean") else name
+
+
+def check_same_video(video: str, results: str) -> None:
+    """Check that a sequence's folder has no results of another video with the same file name.
+
+    Raises:
+        InputError: The results of another video would be replaced.
+    """
+    name, earlier = Path(results).name, recall_files(results)
+    if not earlier or video in earlier or name != sequence_name(video) or not Path(video).exists():
+        return
+    for other in (path for path in earlier if sequence_name(path) == name):
+        problem = f"its results would replace those of {other} in {results}"
+        remedy = "rename the file, add dataset=NAME to --config, or delete the folder"
+        is_same = digest_file(video) in earlier.values()
+        check(is_same, video, f"{problem}: both videos have the same name", remedy)
 
 
 def sequence_from_video(video: str) -> dict[str, dict[str, Any]]:

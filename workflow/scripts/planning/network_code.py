@@ -7,26 +7,45 @@ The plan cannot run the network: that would need PyTorch, and take seconds. So i
 import ast
 import hashlib
 import os
+from collections.abc import Mapping
+from functools import cache
 from pathlib import Path
+from typing import Any
 
+from flowpose.settings.flow_kinds import CUSTOM, parse_model
 from flowpose.storage.notes import read_notes
 from planning.code_digest import digest_tree, find_module
 
 
-def digest_network(file: str, notes: str) -> dict[str, str]:
-    """Hash each Python file of a network, by its path. Comments and docstrings do not count.
+def digest_network(
+    params: Mapping[str, Any], results: str, *, with_unedited_notes: bool = False
+) -> dict[str, str]:
+    """Hash each Python file of a job's network, by its path. Comments and docstrings do not count.
 
     Args:
-        file: The file of `flow.model`.
-        notes: The folder in which jobs note further files. The digest of such a file is empty as
-            long as it is as it was noted, so that noting it changes no key.
+        params: The parameters of the job. The result is empty unless `flow` names a user's file.
+        results: The folder of the data set, in which jobs note further files.
+        with_unedited_notes: Whether such a file counts even as long as it is as it was noted.
+            Without this, noting a file outdates nothing.
     """
+    if not (file := find_network_file(params)):
+        return {}
     digests = _follow_imports(Path(file).resolve())
-    for path, noted in read_notes(notes, file).items():
+    for path, noted in read_notes(results, file).items():
         if path not in digests and path.is_file():
             digest = _parse(path.read_bytes())[0]
-            digests[path] = "" if digest == _parse(noted)[0] else digest
+            if with_unedited_notes or digest != _parse(noted)[0]:
+                digests[path] = digest
     return {os.path.relpath(path): digests[path][:12] for path in sorted(digests)}
+
+
+def find_network_file(params: Mapping[str, Any]) -> str:
+    """Find the file of a user's network in a job's parameters. It is empty if there is none."""
+    flow = params.get("flow")
+    if not (isinstance(flow, Mapping) and "model" in flow):
+        return ""
+    kind, name = parse_model(flow["model"])
+    return name if kind is CUSTOM else ""
 
 
 def _follow_imports(file: Path) -> dict[Path, str]:
@@ -51,6 +70,7 @@ def _follow_imports(file: Path) -> dict[Path, str]:
     return digests
 
 
+@cache
 def _parse(source: bytes) -> tuple[str, list[str], list[str]]:
     """Return the digest of code, what it imports, and the texts in its calls of `sys.path`."""
     try:

@@ -7,31 +7,19 @@ from functools import cache
 from importlib.metadata import version
 from importlib.util import find_spec
 from pathlib import Path
+from typing import Any
 
 from flowpose.errors import InputError, check
 from flowpose.settings import DOWNLOADS, FlowSettings
-from flowpose.settings.flow_kinds import FLOW_KINDS
-from planning.code_digest import (
-    SCRIPTS,
-    TRACKED_MODULES,
-    VERSION_DIGEST,
-    digest_code,
-    digest_tracked_code,
-)
+from flowpose.settings.flow_kinds import FLOW_KINDS, FlowKind
+from planning.code_digest import SCRIPTS, digest_code, digest_files, find_module
 from planning.given_files import suggest_path
 
 # The downloads of ptlflow's named checkpoints. No download of a config can have this name.
 CHECKPOINTS = f"{DOWNLOADS}/ptlflow.checkpoints"
-# These only load a network, or the pose of the exact mode. Finetunings read the result of
-# `estimate_flow`, so the version stands for them in its key, too.
-_LOADERS = (
-    "flowpose._utils.devices",
-    "flowpose.flow.ptlflow_models",
-    "flowpose.flow.raft.weights",
-    "flowpose.flow.user_module",
-    "flowpose.flow.weight_files",
-    "flowpose.storage.pose_file",
-)
+# It stands for all code that a finetuning runs, but that `digest_training_code` leaves out. Raise
+# it if an edit there changes the weights, which repeats all trainings. test_version.py says when.
+VERSION = 3
 
 
 def check_networks(networks: Iterable[FlowSettings], uses_conda: bool) -> None:
@@ -68,29 +56,54 @@ def locate_weights(flow: FlowSettings) -> str | None:
     return f"{CHECKPOINTS}/{flow.network.name}/{flow.weights}.ckpt"
 
 
-def digest_step_code(stage: str, flow: FlowSettings | None, uses_conda: bool) -> dict[str, str]:
-    """Hash the modules that a stage runs with its estimator, and add the version of its package."""
-    kind = flow.kind if flow else None
-    if stage in TRACKED_MODULES:
-        of_network = kind.tracked_modules if kind else ()
-        code = digest_tracked_code(stage, *(f"flow.{name}" for name in of_network))
-    else:
-        needed = kind.imported_modules if kind else ()
-        # The adaptation always needs dense inverse search, for the backward flow.
-        needed += ("dis",) if stage == "adapt_flow" else ()
-        others = {name for item in FLOW_KINDS for name in item.imported_modules} - set(needed)
-        unused = tuple(f"flowpose.flow.{name}" for name in sorted(others))
-        # The script may also import the paper's stage.
-        unused += (f"flowpose.stages.paper_{stage}",)
-        # `open_network` imports the network by its name, which no digest can follow.
-        modules = [f"flowpose.flow.{name}" for name in needed]
-        if stage == "estimate_flow":
-            code = digest_code(f"{stage}.py", *modules, without=unused + _LOADERS) | VERSION_DIGEST
-        else:
-            code = digest_code(f"{stage}.py", *modules, without=unused)
-    if kind and kind.package:
-        return code | {f"the version of {kind.package}": _find_version(kind.package, uses_conda)}
-    return code
+def runs_network(inputs: Any) -> bool:
+    """Tell by its inputs whether a job runs a network. It then has `weights`, maybe empty."""
+    return inputs.get("weights") is not None
+
+
+@cache
+def digest_flow_code(script: str, stage: str, kind: FlowKind, uses_conda: bool) -> dict[str, str]:
+    """Hash the modules that a script runs for a stage, with a kind of estimator.
+
+    Args:
+        stage: The name of a module in `flowpose.stages`.
+        uses_conda: Whether jobs get their packages from conda, and not from this Python.
+    """
+    # The adaptation always needs dense inverse search, for the backward flow.
+    needed = kind.imported_modules + (("dis",) if stage == "adapt_flow" else ())
+    others = {name for item in FLOW_KINDS for name in item.imported_modules} - set(needed)
+    unused = [f"flowpose.flow.{name}" for name in sorted(others)]
+    if not stage.startswith("paper_"):
+        unused.append(f"flowpose.stages.paper_{stage}")
+    if stage == "estimate_flow":
+        # Only the exact mode reads a pose.
+        unused.append("flowpose.storage.pose_file")
+    # `open_network` imports the network by its name, which no digest can follow.
+    code = digest_code(script, *(f"flowpose.flow.{name}" for name in needed), without=(*unused,))
+    if stage.endswith("finetune"):
+        return code | digest_training_code(stage, kind, uses_conda)
+    if stage == "paper_estimate_flow":
+        # It runs the network as a training step does.
+        code = code | _digest_modules(f"flow.{name}" for name in kind.tracked_modules)
+    return code | _list_package(kind, uses_conda)
+
+
+def digest_training_code(stage: str, kind: FlowKind, uses_conda: bool) -> dict[str, str]:
+    """Hash the few modules whose edits repeat a training: its stage, its loop and its network."""
+    names = f"stages.{stage}", "flow.finetuning", *(f"flow.{name}" for name in kind.tracked_modules)
+    own_version = {"flowpose's VERSION": str(VERSION)}
+    return _digest_modules(names) | own_version | _list_package(kind, uses_conda)
+
+
+def _digest_modules(names: Iterable[str]) -> dict[str, str]:
+    """Hash modules of the library, without those that they import."""
+    return digest_files(find_module(f"flowpose.{name}", SCRIPTS)[-1] for name in names)
+
+
+def _list_package(kind: FlowKind, uses_conda: bool) -> dict[str, str]:
+    """Give the version of a network's package, if it has one."""
+    name = kind.package
+    return {f"the version of {name}": _find_version(name, uses_conda)} if name else {}
 
 
 @cache

@@ -1,9 +1,10 @@
-"""The options of Snakemake's command line and profile. They are only read.
+"""The options of Snakemake's command line and profile.
 
-Each function takes the object `workflow` of a Snakefile.
+`workflow` is the object of that name in a Snakefile.
 """
 
 import sys
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -39,6 +40,17 @@ def get_capacity(workflow: Any) -> Capacity:
 def deploys_software(workflow: Any) -> bool:
     """Tell whether jobs run in conda environments, so that Snakemake's own may lack packages."""
     return bool(workflow.deployment_settings.deployment_method)
+
+
+def mend_list_changes() -> None:
+    """Make `--list-changes params` omit the files whose parameters are the same.
+
+    Snakemake lists them all: see findings/snakemake-list-changes.sh.
+    """
+    with suppress(ImportError):
+        from snakemake.persistence import ParamsChange
+
+        ParamsChange.__iter__ = lambda change: iter(change.files if change else ())
 
 
 def check_no_storage(workflow: Any) -> None:

@@ -1,7 +1,5 @@
 """The settings of one sequence, and where its files are."""
 
-import hashlib
-import os
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
@@ -11,9 +9,6 @@ from flowpose.formats import Format, Source, find_formats
 from flowpose.pipeline import Plan, make_plan
 from flowpose.settings import DOWNLOADS, Settings
 from flowpose.storage.manifest import FOLDER_MANIFEST
-from planning.given_files import check_same_video, exit_on_input_error
-from planning.named_videos import sequence_name
-from planning.networks import locate_weights
 
 # The settings on which the frames depend, and those of the first estimate.
 FRAME_KEYS = ("fps", "frames", "crop", "person")
@@ -46,82 +41,20 @@ class Sequence:
     flow_folder: str
     config: dict[str, Any]
 
-    @property
-    def title(self) -> str:
-        """The value of the wildcard."""
-        return f"{self.variant}/{self.name}".lstrip("/")
-
-    # --- Its results ---
-
     @cached_property
     def plan(self) -> Plan:
         """The steps of its method."""
-        # With `mode: both`, our method has the first flow of the paper's.
-        return make_plan(self.settings, allows_int8=not self.config["with_paper"])
-
-    def file(self, result: str) -> Any:
-        """Locate a result. If an earlier variant has the same one, `Graph.share` takes that.
-
-        Args:
-            result: A name in the plan, or that of another HDF5 file, such as `frames`.
-
-        Returns:
-            Its path, or an empty list for weights that need no file.
-        """
-        flow, network = self.settings.flow, self.settings.pose.network
-        match result:
-            case "weights_0":
-                return locate_weights(flow) or []
-            case "weights_0.int8":
-                # All sequences share it. But the variants of an ablation may have other weights.
-                digest = hashlib.sha256(flow.weights.encode()).hexdigest()[:8]
-                return f"{locate_dataset(self.config)}/weights_0.{digest}.int8.h5"
-            case "flow_folder":
-                return self.flow_folder
-            case "depth_network":
-                return network if isinstance(network, str) else []
-        is_checkpoint = result.removeprefix("weights_").isdecimal()
-        return f"{self.cache}/{result}{'.pt' if is_checkpoint else '.h5'}"
-
-    @cached_property
-    def poses(self) -> list[str]:
-        """The distinct pose files of all cycles."""
-        return list(map(self.file, dict.fromkeys(self.plan.poses)))
-
-    @cached_property
-    def flows(self) -> list[str]:
-        """The distinct flow files of all cycles."""
-        return list(map(self.file, dict.fromkeys(self.plan.flows)))
+        return make_plan(self.settings, allows_int8=self.allows_int8)
 
     @property
-    def pose_scores(self) -> str:
-        """The file with the metrics of all poses."""
-        return f"{self.cache}/pose_scores.h5"
+    def is_paper(self) -> bool:
+        """Whether it takes the paper's method, and not ours."""
+        return self.settings.mode == "paper"
 
     @property
-    def flow_scores(self) -> list[str]:
-        """The files with the flow's metrics in each cycle."""
-        return [f"{self.cache}/flow_scores_{k}.h5" for k in range(self.settings.cycles + 1)]
-
-    @property
-    def true_flow(self) -> Any:
-        """true_flow.h5, or an empty list if there is no true flow."""
-        return self.file("true_flow") if self.has_true_flow else []
-
-    def loss_files(self) -> list[str]:
-        """Locate the weights_k.h5 of each finetuning."""
-        weights = (self.file(name) for name in self.plan.steps if name.startswith("weights_"))
-        return [path.removesuffix(".pt") + ".h5" for path in weights]
-
-    # --- The user's files ---
-
-    def video(self) -> str:
-        """Locate the video. End the run if it would replace another video's results."""
-        video = self.entry["video"]
-        if self.name == sequence_name(video):
-            with exit_on_input_error():
-                check_same_video(video, self.folder)
-        return video
+    def allows_int8(self) -> bool:
+        """Whether RAFT may run in int8. With `mode: both`, our first flow is that of the paper."""
+        return not (self.is_paper or self.config["with_paper"])
 
     def source_files(self, *kinds: str) -> dict[str, str]:
         """List the files of some kinds of input, with the names that `jobs.get_source` expects."""
@@ -151,12 +84,20 @@ class Sequence:
         sources = self.sources(*kinds).items()
         return [find_formats()[kind][source["format"]] for kind, source in sources]
 
-    # --- What the first stages do with them ---
-
     @property
     def has_true_flow(self) -> bool:
         """Whether the data set has its dense ground truth."""
         return bool(self.entry.get("true_flow"))
+
+    @property
+    def is_tracked(self) -> bool:
+        """Whether all its estimates come from flowpose's own tracker."""
+        return self.settings.estimates.are_tracked
+
+    @property
+    def calibrated_size(self) -> Any:
+        """The size of the video that Human3.6M's intrinsics are for, px. Users may scale it."""
+        return self.entry.get("calibrated_size")
 
     @property
     def crops_to_person(self) -> bool:
@@ -171,15 +112,13 @@ class Sequence:
     @property
     def allows_nobody(self) -> bool:
         """Whether it can be evaluated even if MediaPipe finds nobody: that needs a true flow."""
-        are_tracked = self.settings.estimates.are_tracked
-        return (
-            self.has_true_flow and are_tracked and not (self.plan.as_paper or self.crops_to_person)
-        )
+        needs_person = self.is_paper or self.crops_to_person
+        return self.has_true_flow and self.is_tracked and not needs_person
 
     @property
     def sources_of_frames(self) -> list[str]:
         """The kinds of estimates that decide which frames are used, and where the person is."""
-        if self.settings.estimates.are_tracked:
+        if self.is_tracked:
             return ["keypoints"]
         if not self.crops_to_person:
             return []
@@ -189,7 +128,12 @@ class Sequence:
 
     def select(self, *keys: str) -> dict[str, Any]:
         """Get the values of some top-level settings."""
-        return self.settings.model_dump(mode="json", include=set(keys))
+        return {key: self.values[key] for key in keys}
+
+    @cached_property
+    def values(self) -> dict[str, Any]:
+        """Its settings as a config has them."""
+        return self.settings.model_dump(mode="json")
 
     @cached_property
     def unused_modules(self) -> tuple[str, ...]:
@@ -198,13 +142,8 @@ class Sequence:
         is_lifted = self.sources("pose")["pose"]["format"] == "none"
         is_used = {
             "flowpose.pose.person_crop": self.crops_to_person,
-            "flowpose.pose.lifting": is_lifted and not self.plan.as_paper,
-            "flowpose.pose.feet": not self.plan.as_paper,
-            "flowpose.pose.sparse_flow": not self.plan.as_paper,
+            "flowpose.pose.lifting": is_lifted and not self.is_paper,
+            "flowpose.pose.feet": not self.is_paper,
+            "flowpose.pose.sparse_flow": not self.is_paper,
         }
         return tuple(module for module, used in is_used.items() if not used)
-
-
-def locate_dataset(config: dict[str, Any]) -> str:
-    """Locate the results of a config's data set."""
-    return os.path.normpath(f"{config['results']}/{config['dataset']}")

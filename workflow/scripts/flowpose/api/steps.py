@@ -157,7 +157,7 @@ def finetune(
     from flowpose.stages.finetune import finetune as finetune_stage
     from flowpose.stages.paper_finetune import paper_finetune
 
-    if flows is None and {"pose", "flow"} <= step.inputs.keys():
+    if flows is None and isinstance(teacher, Pose) and settings.finetuning.batch_norm == "frozen":
         flows = estimate_flow(clip, network)
     options = TrainingOptions(progress=make_progress_bar("finetune"))
     with load_network(settings, "weights_1", network) as loaded:

@@ -1,7 +1,4 @@
-"""The paper's targets: a skeleton's motion, drawn over a flow (docs/paper.md, 8).
-
-An edit here repeats the paper's finetunings.
-"""
+"""The paper's targets: a skeleton's motion, drawn over a flow (docs/paper.md, 8)."""
 
 import numpy as np
 from jaxtyping import Float, Float32, Float64
@@ -36,20 +33,9 @@ def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str) -> Flow:
     """
     unit_px = max(flow.shape[:2]) / 100 if limb_width.endswith("%") else 1
     radius = max(1, round(float(limb_width.rstrip("px% ")) * unit_px / 2))
-    joints = select_joints(pose)
-    draw = draw_skeleton_target if pose.keypoints_with_confidence is None else _draw_keypoint_target
-    return draw(flow, joints[t], joints[t + 1], radius)
-
-
-def select_joints(pose: Pose) -> Float[np.ndarray, "T _ _"]:
-    """Select all that the targets use of a pose.
-
-    Returns:
-        Its 14 joints in the image, px. If it comes from 2D keypoints alone, these keypoints with
-        their confidence.
-    """
-    keypoints = pose.keypoints_with_confidence
-    return pose.joints_2d if keypoints is None else keypoints
+    if (keypoints := pose.keypoints_with_confidence) is not None:
+        return _draw_keypoint_target(flow, keypoints[t], keypoints[t + 1], radius)
+    return draw_skeleton_target(flow, pose.joints_2d[t], pose.joints_2d[t + 1], radius)
 
 
 def draw_skeleton_target(flow: Flow, joints: Pixels, next_joints: Pixels, radius: int) -> Flow:

@@ -4,7 +4,7 @@ Each key is defined once, in the module of its subject, with its type, its defau
 `make docs` generates the JSON schema and config/README.md from them. planning/configuration.py adds
 the keys that only the workflow has.
 
-A job gets the values of its section as parameters, so it runs again if one of them changes. An edit
+A rule has the values of its section as parameters, so it runs again if one of them changes. An edit
 of this package itself repeats nothing. So keep all computations out of it.
 """
 

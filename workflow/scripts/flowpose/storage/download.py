@@ -16,7 +16,7 @@ import pooch
 from flowpose.errors import FlowposeError
 from flowpose.storage import atomic
 from flowpose.storage.manifest import unzip, write_manifest
-from flowpose.storage.provenance import read_record
+from flowpose.storage.provenance import Record
 
 # A server that is silent for this long has failed.
 _TIMEOUT_S = 60
@@ -28,23 +28,22 @@ _REMEDY = (
 _WHEEL_OPTIONS = ("--python-version=3.12", "--platform=manylinux_2_28_x86_64")
 
 
-def fetch_download(manifest: Path, download: Mapping[str, str], record: Path) -> None:
+def fetch_download(manifest: Path, download: Mapping[str, str], earlier: Record | None) -> None:
     """Download the files of a package, and list them in a manifest.
 
     Args:
         manifest: The file to write. The downloaded files are beside it.
         download: The arguments of `fetch`.
-        record: The record of the job that has downloaded the package before. It need not exist.
+        earlier: The record of the job that has downloaded the package before, if there is one.
 
     Raises:
         FlowposeError: The download failed, or has another SHA-256.
     """
-    earlier = read_record(record)
-    if earlier and earlier.parameters["settings"] != download:
+    if earlier and earlier.parameters["source"] != download:
         # Delete the files of the old address. Newer files stay: the user may have put them here,
         # because the new address cannot be reached.
         for file in manifest.parent.iterdir():
-            if file.stat().st_ctime >= record.stat().st_mtime:
+            if file.stat().st_ctime >= earlier.finished:
                 continue
             if file.is_dir():
                 shutil.rmtree(file)

@@ -15,11 +15,11 @@ from pathlib import Path
 _OTHERS = (Path(os.__file__).resolve().parent, Path(__file__).resolve().parents[2])
 
 
-def start_notes(folder: str, network: str, known: Collection[str]) -> None:
+def start_notes(results: str, network: str, known: Collection[str]) -> None:
     """From now on, note each file of the user's that this process runs.
 
     Args:
-        folder: Where the notes are written.
+        results: The folder of the data set, in which the notes are written.
         network: The file of `flow.model`. Paths are relative to its folder, so both can be moved.
         known: The files of the network that the plan knows already.
     """
@@ -39,7 +39,7 @@ def start_notes(folder: str, network: str, known: Collection[str]) -> None:
         # PyTorch generates this module in a temporary folder.
         if _is_users(file := Path(name)) and "_remote_module" not in file.name:
             relative = os.fsencode(os.path.relpath(file, base))
-            path = Path(folder, hashlib.sha256(relative).hexdigest()[:16])
+            path = _locate(results, network) / hashlib.sha256(relative).hexdigest()[:16]
             if not path.exists():
                 path.parent.mkdir(parents=True, exist_ok=True)
                 # Other jobs may write the same note at the same time.
@@ -50,11 +50,15 @@ def start_notes(folder: str, network: str, known: Collection[str]) -> None:
     sys.addaudithook(note)
 
 
-def read_notes(folder: str, network: str) -> dict[Path, bytes]:
+def read_notes(results: str, network: str) -> dict[Path, bytes]:
     """Read the content that `start_notes` has noted for each file."""
     base = Path(network).resolve().parent
-    notes = (path.read_bytes().partition(b"\n") for path in Path(folder).glob("[!.]*"))
+    notes = (path.read_bytes().partition(b"\n") for path in _locate(results, network).glob("[!.]*"))
     return {(base / os.fsdecode(name)).resolve(): content for name, _, content in notes}
+
+
+def _locate(results: str, network: str) -> Path:
+    return Path(results, ".records", f"files of {Path(network).name}")
 
 
 def _refuse_bytecode(path: str) -> None:

@@ -1,4 +1,4 @@
-"""How results were made: the record of each result, and what is checked against it."""
+"""How results were made: the record of each result, and the check for damage."""
 
 import json
 import platform
@@ -9,11 +9,11 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from importlib.metadata import PackageNotFoundError, distribution
 from pathlib import Path
-from typing import Any
 
 from flowpose.settings.downloads import DOWNLOADS
 from flowpose.storage.atomic import sha256, write_text
 
+DAMAGED = "damaged: its content has changed since it was written"
 # The folder beside results that has their records.
 _RECORDS = ".records"
 # The packages whose versions can change results.
@@ -40,7 +40,6 @@ class Provenance:
         code: A digest of the code.
         inputs: The SHA-256 of each input file, by path.
         software: The versions of Python and of the packages.
-        key: The hash of its settings, its code and the keys of its inputs.
     """
 
     stage: str
@@ -49,7 +48,6 @@ class Provenance:
     code: str
     inputs: Mapping[str, str]
     software: Mapping[str, str] = field(default_factory=dict)
-    key: str = ""
 
 
 @dataclass(frozen=True)
@@ -57,12 +55,10 @@ class Record(Provenance):
     """The provenance of a finished result.
 
     Attributes:
-        recipe: What its key was computed from. A later run uses it to say what has changed.
         sha256: That of the result.
         finished: When it was written, as `time.time()`.
     """
 
-    recipe: Mapping[str, Any] = field(default_factory=dict)
     sha256: str = ""
     finished: float = 0.0
 
@@ -76,9 +72,9 @@ def locate_record(result: Path | str) -> Path:
     return Path(folder, _RECORDS, f"{name}.json")
 
 
-def write_record(result: Path | str, provenance: Provenance, recipe: Mapping[str, Any]) -> None:
+def write_record(result: Path | str, provenance: Provenance) -> None:
     """Write the record of a finished file or folder as JSON."""
-    record = Record(**vars(provenance), recipe=recipe, sha256=sha256(result), finished=time.time())
+    record = Record(**vars(provenance), sha256=sha256(result), finished=time.time())
     write_text(locate_record(result), json.dumps(vars(record), indent=1))
 
 
@@ -96,32 +92,21 @@ def read_records(folder: Path | str) -> Iterator[tuple[Path, Record]]:
             yield path.parent.with_name(path.stem), record
 
 
-def verify(folder: Path | str, outdated: Mapping[str, str]) -> tuple[str, bool]:
-    """Check that the results in a folder are as they were written, and report those that are not.
-
-    Args:
-        outdated: For each result of the config, why it does not have its key, or "" if it has.
+def verify(folder: Path | str) -> tuple[str, bool]:
+    """Check that the results in a folder are as they were written.
 
     Returns:
-        A report with a line for each file, and whether none is damaged or out of date.
+        A report that names each damaged file, and whether there is none.
     """
-    verdicts = {path: f"out of date: {why}" if why else "current" for path, why in outdated.items()}
-    for result, record in read_records(folder):
-        if result.exists() and sha256(result) != record.sha256:
-            verdicts[str(result)] = "damaged: its content has changed since it was written"
-        elif result.exists():
-            verdicts.setdefault(str(result), "intact, but not a result of this config")
-    n_damaged, n_outdated = (
-        sum(verdict.startswith(kind) for verdict in verdicts.values())
-        for kind in ("damaged", "out of date")
-    )
-    lines = [f"{path}: {verdict}" for path, verdict in sorted(verdicts.items())]
-    lines.append(f"{len(verdicts)} files, {n_damaged} damaged, {n_outdated} out of date")
-    if n_damaged:
+    records = {result: record for result, record in read_records(folder) if result.exists()}
+    damaged = [result for result, record in records.items() if sha256(result) != record.sha256]
+    lines = [f"{result}: {DAMAGED}" for result in damaged]
+    lines.append(f"{len(records)} files, {len(damaged)} damaged")
+    if damaged:
         lines.append("Delete the damaged files, and run the workflow to make them again.")
-    elif n_outdated:
-        lines.append("Run the workflow to make them again, or delete those that you do not need.")
-    return "\n".join(lines) + "\n", not (n_damaged or n_outdated)
+    else:
+        lines.append("To see whether they are up to date, ask for your targets with --dry-run.")
+    return "\n".join(lines) + "\n", not damaged
 
 
 def get_software_versions() -> dict[str, str]:

@@ -1,9 +1,24 @@
-"""Recognising and sorting image files. Planning uses this, so it has no third-party imports."""
+"""The names of images and videos. Planning uses this, so it has no third-party imports."""
 
 import re
 from pathlib import Path
 
 IMAGE_SUFFIXES = (".bmp", ".jpeg", ".jpg", ".png", ".tif", ".tiff", ".webp")
+VIDEO_SUFFIXES = (
+    ".3gp",
+    ".avi",
+    ".gif",
+    ".m4v",
+    ".mkv",
+    ".mov",
+    ".mp4",
+    ".mpeg",
+    ".mpg",
+    ".mts",
+    ".ts",
+    ".webm",
+    ".wmv",
+)
 
 
 def is_image_file(path: Path) -> bool:
