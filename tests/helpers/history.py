@@ -118,7 +118,8 @@ class History:
         """Ask for the table, unless the arguments begin with another target."""
         targets = [] if arguments and not arguments[0].startswith("-") else [TABLE]
         snakefile = "user.smk" if self.is_module else str(ROOT / "Snakefile")
-        options = ["--cores", "1", "--snakefile", snakefile, "--configfile", f"{dataset}.yaml"]
+        options = [] if "--snakefile" in arguments else ["--snakefile", snakefile]
+        options += ["--cores", "1", "--configfile", f"{dataset}.yaml"]
         options += ["--rerun-incomplete", "--scheduler", "greedy"]
         code, text = run_snakemake([*targets, *arguments, *options], self.folder, fault=fault)
         # What `snakemake --unlock` does after a kill.

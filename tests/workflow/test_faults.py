@@ -198,8 +198,7 @@ def test_full_disk(project, small_disk):
     assert not run.ok
     assert "Traceback" not in run.text
     for target in targets:
-        # The first file that a finetuning writes is that of its losses.
-        assert f"{target.replace('.pt', '.loss.csv')}: the disk is full" in run.text
+        assert f"{target}: the disk is full" in run.text
         assert "free some space, or set results to a folder on another disk" in run.text
     assert not [path for path in small_disk.rglob("*") if path.suffix == ".part"]
     (small_disk / "filler").unlink()

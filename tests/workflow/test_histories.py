@@ -21,6 +21,7 @@ from hypothesis.stateful import (
     rule,
     run_state_machine_as_test,
 )
+from toy import ROOT, TABLE
 
 N_WORKERS, N_STEPS = 2, 6
 FIRST_FLOW = "results/a/right/flow_0.h5"
@@ -166,8 +167,7 @@ def test_random_histories(store, worker):
     print(*(f"{n:5} {name}" for name, n in sorted(counts.items())), sep="\n")
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("is_module", [False, True])
+@pytest.mark.parametrize("is_module", [pytest.param(False, marks=pytest.mark.slow), True])
 def test_a_job_that_fails_without_a_log_does_not_leave_the_table_current(history, is_module):
     history.is_module = is_module
     history.switch("epochs")
@@ -213,15 +213,31 @@ def test_a_forced_job_reaches_its_successors_in_the_next_run(history):
 
 @pytest.mark.slow
 def test_a_temporary_flow_that_was_made_again_for_another_target_reaches_the_table(history):
-    """It is deleted by then, so Snakemake has no date to compare."""
+    """It is deleted by then, so Snakemake has no date to compare. Nor has a job that fails."""
     history.switch("keep")
-    options = ["--config", "cycles=0", "finetuning=null"]
-    assert history.run(*options).ok
-    history.switch("factor")
-    assert history.run("results/a/right/flow/flo", *options).ok
-    assert not (history.folder / FIRST_FLOW).exists()
-    run = history.run("--dry-run", *options)
-    assert f"{FIRST_FLOW} was made again" in run.text and run.jobs()["make_tables"] == 1
+    history.switch("epochs")
+    assert history.run("results/a/right/flow/flo").ok
+    assert not (history.folder / "results/a/right/flow_1.h5").exists()
+    assert not history.fail(Fault("error"), "results/a/right/pose_1.h5").ok
+    assert "results/a/right/flow_1.h5 was made again" in history.run("--dry-run").text
+    waived = History(history.folder.with_name("waived"), history.store)
+    shutil.copytree(history.folder, waived.folder)
+    assert waived.run("--touch").ok and waived.run("--dry-run").jobs() == {}
+    history.check_table()
+
+
+@pytest.mark.slow
+def test_a_temporary_flow_that_was_made_again_reaches_a_rule_without_a_record(history):
+    target = "size.txt"
+    rule = "rule size:\n  input: flow='results/a/right/flow_1.h5', settings=settings_file()\n"
+    rule += "  output: 'size.txt'\n  shell: 'wc -c {input.flow} > {output}'\n"
+    history.switch("keep")
+    (history.folder / "own.smk").write_text(f"include: '{ROOT}/Snakefile'\n{rule}")
+    options = ["--snakefile", "own.smk", "--rerun-triggers", "mtime"]
+    assert history.run(target, *options).ok
+    history.switch("epochs")
+    assert history.run(TABLE, *options).ok
+    assert "size" in history.run(target, "--dry-run", *options).jobs()
 
 
 @pytest.mark.slow
@@ -296,7 +312,7 @@ def test_a_video_that_a_rule_of_the_users_makes_is_made_again_with_all_that_foll
     """It does not exist yet when the run is planned."""
     history.is_module = True
     (history.folder / "inputs/right.avi").unlink()
-    shutil.rmtree(history.folder / "results")
+    shutil.rmtree(history.folder / "results/a")
     shutil.copy(history.store / "inputs/right.avi", history.folder / "raw.avi")
     with (history.folder / "user.smk").open("a") as file:
         file.write("rule film:\n  input: 'raw.avi'\n  output: 'inputs/right.avi'\n")

@@ -89,6 +89,12 @@ def test_only_a_run_that_starts_outdates_anything(project):
     assert read_dates(project) == before
 
 
+def test_a_dry_run_of_several_targets_with_new_settings(project):
+    """Snakemake lists the folder of a target's input once, and sees no later file in it."""
+    targets = [f"results/toy/{name}/pose_1.h5" for name in project.config["sequences"]]
+    assert project.planned("--config", "pose={repair: false}", target=targets) == {"refine_pose": 2}
+
+
 def test_touch_waives_an_edit(project):
     project.edit(f"{LIBRARY}/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 100")
     table = (project.folder / TABLE).read_text()
@@ -122,9 +128,9 @@ def test_a_job_fails_if_its_code_or_its_files_are_edited_during_the_run(project,
 
 
 def test_a_rule_of_ones_own_reruns_when_it_should(project):
-    """It is the example at the top of common.smk."""
-    common = (project.folder / "workflow/rules/common.smk").read_text()
-    rule = "\n".join(re.findall(r"^#     (.*)$", common, re.MULTILINE))
+    """It is the example in the README of the rules."""
+    page = (project.folder / "workflow/rules/README.md").read_text()
+    rule = re.search("```python\n(.*?)```", page, re.DOTALL)[1]
     project.edit("workflow/rules/exports.smk", "rule export_pose:", f"{rule}\n\nrule export_pose:")
     script = "from flowpose.storage.flow_file import open_flows\n"
     script += (

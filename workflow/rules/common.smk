@@ -1,19 +1,4 @@
-# What several files of rules use. A rule of your own needs only this:
-#
-#     rule measure_speed:
-#         input:
-#             flow=shared("flow_1.h5"),
-#             settings=settings_file(),
-#         output:
-#             f"{RESULTS}/speed.csv",
-#         params:
-#             threshold=config["custom"]["threshold"],
-#         script:
-#             "../scripts/measure_speed.py"
-#
-# The config's section `custom` takes any keys. Snakemake decides by dates what runs.
-# `settings_file()` is a small file that gets a new date when the job's parameters or its list of
-# inputs change, or its script, or a module that the script imports.
+# What several files of rules use. README.md shows how to add a rule.
 from planning.dataset import any_of
 from planning.gpus import has_gpu
 from planning.named_videos import check_same_video
@@ -85,7 +70,7 @@ def locate(sequence, file):
 
 
 def shared(file):
-    """The input for a file in CACHE, such as "flow_{cycle}.h5"; see `locate`."""
+    """The input for a file in CACHE, such as "flow_{cycle}.h5". Variants may share it; see `locate`."""
     if len(dataset.variants) == 1:
         return f"{CACHE}/{file}"
     return lambda wildcards: locate(sequence_of(wildcards), file.format(**wildcards))
@@ -139,7 +124,7 @@ def setting(key):
     # Snakemake plans faster with a value than with a function.
     if len(dataset.variants) == 1 and key not in OWN_KEYS:
         return config[key]
-    return lambda wildcards: sequence_of(wildcards).values[key]
+    return lambda wildcards: sequence_of(wildcards).values.get(key, config[key])
 
 
 def fact(name):

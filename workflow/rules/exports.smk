@@ -1,10 +1,5 @@
 # Files for other tools, made where the config's `exports` lists them, or by name.
-from flowpose.exports.writers import POSE_WRITERS
-
-
-def code_of_writer(script, wildcards):
-    """Only the module of this format counts."""
-    return digest_code(script, POSE_WRITERS[wildcards.export].partition(":")[0])
+include: "functions/exports.smk"
 
 
 rule export_pose:
@@ -42,11 +37,6 @@ rule export_openpose:
         ENVIRONMENT
     script:
         "../scripts/export_openpose.py"
-
-
-def last_flow(wildcards):
-    sequence = sequence_of(wildcards)
-    return flow_after(sequence, sequence.settings.cycles)
 
 
 rule export_flow:

@@ -1,10 +1,5 @@
 # Downloads of videos, estimates and weights.
-from flowpose.settings import DOWNLOADS
-from planning.networks import CHECKPOINTS
-
-# The list of the files in a download.
-MANIFEST = f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256"
-MEMBER = f"{DOWNLOADS}/{{package}}/{{member}}"
+include: "functions/fetch.smk"
 
 
 wildcard_constraints:
@@ -63,12 +58,6 @@ rule fetch_checkpoint:
         "../../envs/ptlflow.yaml"
     script:
         "../scripts/fetch_checkpoint.py"
-
-
-def list_downloads(wildcards):
-    """The manifests of the config's own packages, and all downloaded files that it uses."""
-    packages = dataset.variants[""].downloads.keys() & config["downloads"].keys()
-    return expand(MANIFEST, package=sorted(packages)) + dataset.downloads()
 
 
 rule fetch:

@@ -1,6 +1,5 @@
 # What our method adds to the steps of paper.smk: it adapts the flow to the pose, on zoomed crops.
-from flowpose._utils.memory import PROCESS_MB
-from planning.code_digest import digest_value
+include: "functions/method.smk"
 
 
 rule extract_crops:
@@ -24,31 +23,10 @@ rule extract_crops:
         "../scripts/extract_crops.py"
 
 
-def crop_estimator(wildcards):
-    return sequence_of(wildcards).settings.flow.for_crops
-
-
-def network_of_crops(wildcards):
-    """It has the newest weights."""
-    sequence = sequence_of(wildcards)
-    is_finetuned = sequence.settings.flow.adaptation == "finetune"
-    cycle = int(wildcards.cycle) - 1 if is_finetuned else 0
-    return network_after(sequence, cycle, crop_estimator(wildcards))
-
-
-def previous_flow(wildcards):
-    return flow_after(sequence_of(wildcards), int(wildcards.cycle) - 1)
-
-
-def code_of_adaptation(script, wildcards):
-    kind = crop_estimator(wildcards).kind
-    return digest_flow_code(script, "adapt_flow", kind, dataset.uses_conda)
-
-
 rule adapt_flow:
     """The flow, estimated again on the crops with the pose as a guide."""
     input:
-        unpack(network_of_crops),
+        unpack(newest_weights),
         crops=shared("crops.h5"),
         estimate=shared("pose_0.h5"),
         pose=shared("pose_{cycle}.h5"),
@@ -99,26 +77,6 @@ rule import_flow:
 
 # In the variants that have their stages, these two rules make the files of `estimate_flow`.
 ruleorder: import_flow > adapt_flow > estimate_flow
-
-
-def int8_after(sequence, cycle):
-    """The result of `compile_raft`. All sequences with the same `flow.weights` share the first one."""
-    if cycle == 0:
-        return f"{TABLES}/weights_0.{digest_value(sequence.settings.flow.weights)}.int8.h5"
-    return locate(sequence, f"weights_{cycle}.int8.h5")
-
-
-def compiled_sequence(wildcards):
-    """The sequence whose weights are compiled. For `flow.weights`, it is any that has them."""
-    if wildcards.folder:
-        return dataset.sequence(wildcards.folder.removesuffix(dataset.cache))
-    sequences = (dataset.sequence(f"{name}/any") for name in dataset.variants)
-    return next(item for item in sequences if wildcards.checkpoint in int8_after(item, 0))
-
-
-def compiled_weights(wildcards):
-    cycle = int(wildcards.checkpoint.removeprefix("weights_").partition(".")[0])
-    return weights_after(compiled_sequence(wildcards), cycle)
 
 
 rule compile_raft:

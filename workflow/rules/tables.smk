@@ -1,12 +1,5 @@
 # Errors of each frame and joint, and their means in tables.
-from flowpose.pipeline import name_method
-
-
-def all_poses(wildcards):
-    """The distinct poses of all cycles."""
-    sequence = sequence_of(wildcards)
-    cycles = range(sequence.settings.cycles + 1)
-    return list(dict.fromkeys(pose_after(sequence, cycle) for cycle in cycles))
+include: "functions/tables.smk"
 
 
 rule score_poses:
@@ -26,21 +19,12 @@ rule score_poses:
         "../scripts/score_poses.py"
 
 
-def scored_cycle(wildcards):
-    """The pose and the flow after a cycle. If our method finetunes the network, its flow, too."""
-    sequence, cycle = sequence_of(wildcards), int(wildcards.cycle)
-    inputs = {"pose": pose_after(sequence, cycle), "flow": flow_after(sequence, cycle)}
-    if not sequence.is_paper and sequence.settings.flow.adaptation == "finetune":
-        inputs["network_flow"] = locate(
-            sequence, f"network_flow_{cycle}.h5" if cycle else "flow_0.h5"
-        )
-    return inputs
-
-
 rule score_flow:
     """How far a cycle's flow is from the true motion, and from that of its pose."""
     input:
-        unpack(scored_cycle),
+        pose=pose_of_cycle,
+        flow=flow_of_cycle,
+        network_flow=network_flow_of_cycle,
         truth=shared("truth.h5"),
         true_flow=true_flow,
         # These give all cycles the same pixels for the photometric error.
@@ -62,37 +46,6 @@ rule score_flow:
         mode=setting("mode"),
     script:
         "../scripts/score_flow.py"
-
-
-def sequences_of(variants):
-    """All sequences of the first variant, then those of the next one."""
-    titles = (f"{variant}/{name}" for variant in variants for name in dataset.sequences)
-    return list(map(dataset.sequence, titles))
-
-
-def pose_scores_of(variants):
-    return [locate(sequence, "pose_scores.h5") for sequence in sequences_of(variants)]
-
-
-def flow_scores_after(sequence, cycle):
-    return locate(sequence, f"flow_scores_{cycle}.h5")
-
-
-def all_flow_scores(sequence):
-    return [flow_scores_after(sequence, k) for k in range(sequence.settings.cycles + 1)]
-
-
-def scores_of_methods(wildcards):
-    sequences = sequences_of(dataset.methods)
-    return {
-        "poses": pose_scores_of(dataset.methods),
-        "flows": [path for sequence in sequences for path in all_flow_scores(sequence)],
-    }
-
-
-def table_contents(wildcards):
-    """What the tables show apart from the scores, such as the names of the sequences."""
-    return dataset.describe_tables()
 
 
 rule make_tables:
@@ -133,28 +86,6 @@ rule make_tables:
         "../scripts/make_tables.py"
 
 
-def scores_of_rows(wildcards):
-    """The scores of all sequences of a row of the ablation, then those of the next one."""
-    rows = dataset.ablation_rows
-    return {
-        "poses": pose_scores_of(row.variant for row in rows),
-        "flows": [
-            flow_scores_after(sequence, cycle)
-            for row in rows
-            for sequence in sequences_of([row.variant])
-            for cycle in ((0, row.cycle) if row.has_flow else ())
-        ],
-    }
-
-
-def describe_rows(wildcards):
-    return [
-        {name: value for name, value in vars(row).items() if name != "variant"}
-        | {"method": name_method(dataset.variants[row.variant])}
-        for row in dataset.ablation_rows
-    ]
-
-
 if config["ablation"]:
 
     rule ablation:
@@ -182,12 +113,6 @@ if config["ablation"]:
             rows=describe_rows,
         script:
             "../scripts/ablation.py"
-
-
-def other_tables(wildcards):
-    """The tables of other data sets. This config could not make them again."""
-    paths = sorted(Path(FOLDER).glob("*/table.csv"))
-    return [given(str(path)) for path in paths if path.parent.name != DATASET]
 
 
 rule all_runs:

@@ -1591,7 +1591,7 @@ properties:
   custom:
     additionalProperties: true
     default: {}
-    description: any keys for [rules that you add](../CONTRIBUTING.md#a-rule-of-your-own)
+    description: any keys for [rules that you add](../workflow/rules/README.md#a-rule-of-your-own)
     title: Custom
     type: object
   keep:

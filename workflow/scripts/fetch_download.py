@@ -4,10 +4,8 @@ from pathlib import Path
 
 from jobs import job
 from flowpose.storage.download import fetch_download
-from flowpose.storage.provenance import locate_record, read_record
-
-manifest = Path(snakemake.output[0])
-earlier = read_record(locate_record(manifest))
+from flowpose.storage.provenance import read_last_record
 
 with job(snakemake):
-    fetch_download(manifest, snakemake.params.source, earlier)
+    manifest = Path(snakemake.output[0])
+    fetch_download(manifest, snakemake.params.source, read_last_record(manifest))

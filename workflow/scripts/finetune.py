@@ -24,7 +24,7 @@ with (
     open_frames(inputs.frames) as frames,
     open_flows(inputs.flow) as flows,
 ):
-    pose = read_pose(inputs.pose) if params.mode == "paper" else None
+    pose = read_pose(inputs.pose) if inputs.pose else None
     description = describe_training(snakemake, "paper_finetune" if pose else "finetune")
     fingerprint = compute_fingerprint(description, network.model, frames, flows, pose)
     folder = Path(snakemake.config["results"], "checkpoints")

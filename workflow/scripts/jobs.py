@@ -25,6 +25,7 @@ from flowpose.storage.provenance import (
     get_software_versions,
     locate_record,
     read_record,
+    retire_record,
     write_record,
 )
 from planning.code_digest import digest_value, list_edited
@@ -77,7 +78,7 @@ def job(snakemake) -> Iterator[Provenance]:
         if snakemake.resources.get("data_check_lock") == 1:
             _stop_if_failed(snakemake.config["check_logs"])
         for output in snakemake.output:
-            locate_record(output).unlink(missing_ok=True)
+            retire_record(output)
         planned = read_settings(snakemake.input.get("settings", "")) or {}
         provenance = _collect_provenance(snakemake, planned)
         _check_damage(provenance.inputs)

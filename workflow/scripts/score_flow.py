@@ -11,7 +11,7 @@ from flowpose.storage.pose_file import read_first_estimate, read_pose
 from flowpose.storage.true_flow_file import open_true_flow
 from flowpose.storage.truth_file import read_truth
 
-inputs, network_flow = snakemake.input, snakemake.input.get("network_flow")
+inputs = snakemake.input
 
 with (
     job(snakemake) as provenance,
@@ -27,7 +27,7 @@ with (
         frames,
         read_first_estimate(inputs.estimate, inputs.keypoints),
         true_flows=true_flows,
-        network_flows=read_pairs(network_flow, held_out) if network_flow else None,
+        network_flows=read_pairs(inputs.network_flow, held_out) if inputs.network_flow else None,
         as_paper=snakemake.params.mode == "paper",
     )
     write_flow_scores(snakemake.output[0], scores, truth, provenance, frames[0].shape[1])

@@ -220,3 +220,10 @@ def test_a_change_is_named_in_the_words_of_the_config(changes, output, reasons):
     after = list_jobs(config=changes) if changes is PAPER_CONFIG else list_jobs(changes)
     old, new = (jobs[f"results/toy/right/{output}"].settings for jobs in (list_jobs(), after))
     assert list_changes(old, new)[: len(reasons)] == reasons
+
+
+def test_a_users_file_counts_by_its_content_also_in_the_folder_of_the_results(inputs):
+    config, target = CONFIG | {"results": ".", "dataset": "inputs"}, ["inputs/right/frames.h5"]
+    before = plan(config, target)
+    (inputs / "right.avi").write_text("another video")
+    assert count_new(before, plan(config, target)) == {"extract_frames": 1}

@@ -236,3 +236,9 @@ def test_a_file_is_parsed_once_for_all_scripts_that_import_it(scripts, monkeypat
     (scripts / "second.py").write_text((scripts / "rule.py").read_text() + "import other\n")
     assert digest() != code_digest.digest_code("second.py")
     assert len(parsed) == len(set(parsed)) == 7
+
+
+def test_a_name_of_the_api_stands_for_all_its_modules(tmp_path):
+    """The package imports them only when the name is used."""
+    (script := tmp_path / "mine.py").write_text("from flowpose import refine_pose")
+    assert "flowpose/pose/refinement/energy.py" in code_digest.digest_code(str(script))

@@ -91,7 +91,6 @@ VALUES = {
 WITHOUT_EFFECT = (
     "allow_full_disk",
     "allow_long_run",
-    "cache_folder",
     "custom",
     "device",
     "downloads",

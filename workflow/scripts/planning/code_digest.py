@@ -3,6 +3,7 @@
 import ast
 import hashlib
 import json
+import re
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from functools import cache
@@ -104,6 +105,10 @@ def _parse(path: Path) -> tuple[str, set[Path]]:
         with suppress(OSError):
             cached.parent.mkdir(exist_ok=True)
             cached.write_text(json.dumps([digest, imports]))
+    # `from flowpose import mpjpe` imports the whole API, but only when it runs.
+    public = (name for name in imports if re.fullmatch(r"flowpose(\.[^_.]\w*)?", name))
+    if any(len(find_module(name, SCRIPTS)) == 1 for name in public):
+        imports = [*imports, "flowpose.api"]
     return digest, {file for name in imports for file in find_module(name, SCRIPTS)}
 
 

@@ -273,7 +273,7 @@ class Config(Settings):
     )
     downloads: dict[DownloadName, Download] = key({}, "[files to download](#downloads)")
     custom: dict[str, Any] = key(
-        {}, "any keys for [rules that you add](../CONTRIBUTING.md#a-rule-of-your-own)"
+        {}, "any keys for [rules that you add](../workflow/rules/README.md#a-rule-of-your-own)"
     )
     keep: Keep = Field(default_factory=Keep)
     published: Published = Field(default_factory=Published)

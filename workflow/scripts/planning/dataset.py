@@ -142,10 +142,11 @@ class Dataset:
             return getattr(self.settings(name, variant).estimates, kind) or own
         return self.entry(name).get(kind) or ({"format": "none"} if kind == "truth" else None)
 
-    def writes(self, path: str) -> bool:
-        """Tell whether a path in `folder` is a result of this config, and not of another one."""
-        *folders, _ = path.removeprefix(f"{self.folder}/").split("/")
-        return folders in ([], ["labels"]) or any(name in self.sequences for name in folders)
+    def is_of_other_sequence(self, path: str) -> bool:
+        """Tell whether a path is among the results of a sequence that this config lacks."""
+        *folders, name = path.removeprefix(f"{self.folder}/").split("/")
+        is_inside = path.startswith(f"{self.folder}/") and folders not in ([], ["labels"])
+        return is_inside and self.sequences.keys().isdisjoint([*folders, Path(name).stem])
 
     def may_fetch(self, path: str) -> bool:
         """Tell whether the workflow downloads a file."""

@@ -42,6 +42,16 @@ def deploys_software(workflow: Any) -> bool:
     return bool(workflow.deployment_settings.deployment_method)
 
 
+def ignore_checksums(workflow: Any) -> None:
+    """Make Snakemake compare only dates, as --max-checksum-file-size 0 does.
+
+    It would ignore a newer input with the checksum that it remembers. But it also remembers those
+    of a job that has failed: see findings/snakemake-failed-job.sh. No profile could say this for a
+    module.
+    """
+    workflow.dag.max_checksum_file_size = 0
+
+
 def mend_list_changes() -> None:
     """Make `--list-changes params` omit the files whose parameters are the same.
 

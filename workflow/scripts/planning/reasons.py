@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
-from flowpose.storage.provenance import locate_record
+from flowpose.storage.provenance import read_last_record
 from planning.configuration import Config, SequenceEntry
 from planning.settings_files import read_settings
 
@@ -70,7 +70,7 @@ def describe_reasons(dag: Any, jobs: list[Any], changes: Mapping[str, list[str]]
             texts = ["forced"]
         if not texts:
             texts = [f"{path} is newer" for path in reason.updated_input if path != settings]
-        if not texts and reason.missing_output and locate_record(job.output[0]).exists():
+        if not texts and reason.missing_output and read_last_record(job.output[0]):
             texts = ["results that are needed have been deleted"]
         return dict.fromkeys(texts)
 

@@ -42,7 +42,11 @@ def read_settings(path: str) -> dict[str, Any] | None:
 
 def list_params(params: Mapping[str, Any]) -> dict[str, Any]:
     """List parameters as a settings file has them, with names such as `flow.model`."""
-    return json.loads(json.dumps(dict(flatten(params)), default=str))
+
+    def convert(value: Any) -> Any:
+        return sorted(value) if isinstance(value, set) else str(value)
+
+    return json.loads(json.dumps(dict(flatten(params)), default=convert))
 
 
 def are_equal(old: Mapping[str, Any] | None, new: Mapping[str, Any]) -> bool:
@@ -86,18 +90,15 @@ class SettingsWriter:
         """
         path = Path(locate_settings(output))
         if not is_real_run:
-            path = Path(self._drafts.name, f"{len(self.changes)}.{Path(output).name}.json")
+            path = Path(self._drafts.name, str(len(self.changes)), f"{Path(output).name}.json")
         elif path.absolute() not in self._outputs:
             self._outputs[path.absolute()] = Path(output).absolute()
             path.with_suffix(".old").unlink(missing_ok=True)
             with suppress(FileNotFoundError):
                 path.replace(path.with_suffix(".old"))
-        # Snakemake ignores a newer file with a checksum that it remembers. But the results may have
-        # been copied here since then. So no two files are alike.
-        text = json.dumps({**content, "written": time.time()}, indent=1)
         with wrap_disk_full(Path(output)):
             path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text(text)
+            path.write_text(json.dumps(content, indent=1))
         self.changes[str(path)] = content.get("changes", [])
         return str(path)
 

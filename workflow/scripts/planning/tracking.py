@@ -16,11 +16,12 @@ from snakemake.io import ancient, apply_wildcards
 
 from flowpose.errors import FlowposeError, InputError
 from flowpose.settings import DOWNLOADS
-from flowpose.storage.provenance import locate_record, read_record
+from flowpose.storage.provenance import read_last_record
 from planning.code_digest import digest_code, digest_value
 from planning.dataset import Dataset
 from planning.given_files import digest_file
 from planning.network_code import digest_network
+from planning.options import ignore_checksums
 from planning.reasons import list_changes
 from planning.settings_files import (
     SettingsWriter,
@@ -81,18 +82,21 @@ class Tracker:
         @cache
         def find_rule() -> tuple[Any, list[Any]]:
             rules = list(self._workflow.rules)
-            (rule,) = (rule for rule in rules if any(item is settings for item in rule.input))
+            rule, *others = (rule for rule in rules if any(item is settings for item in rule.input))
+            if others:
+                sys.exit(f"rule {others[0]}: needs its own settings_file(), not that of {rule}")
             return rule, [other for other in rules if other.has_wildcards() and other > rule]
 
         def settings(wildcards: Any) -> Any:
+            ignore_checksums(self._workflow)
             rule, preferred = find_rule()
             output = apply_wildcards(rule.output[0], wildcards)
             # Snakemake also asks a rule that loses in `ruleorder`.
             if any(other.is_producer(output) for other in preferred):
                 return []
-            if not self._dataset.writes(output) and output.startswith(f"{self._dataset.folder}/"):
+            if (name := wildcards.get("sequence")) and not self._dataset.entry(Path(name).name):
                 # Snakemake shows this as a missing input, or accepts a result that exists.
-                return f"The config has no sequence for {output}."
+                return f"The config has no sequence {name!r}."
             if not self._workflow.is_main_process:
                 return locate_settings(output)
             others = [item for item in rule.input if item is not settings]
@@ -210,9 +214,8 @@ class Tracker:
 
     def _is_made(self, path: str) -> bool:
         """Tell whether a rule makes a file. In a module, that may be one of the user's rules."""
-        if path.startswith(f"{self._dataset.folder}/"):
-            return self._dataset.writes(path)
-        return any(rule.is_producer(path) for rule in self._workflow.rules)
+        is_produced = any(rule.is_producer(path) for rule in self._workflow.rules)
+        return is_produced and not self._dataset.is_of_other_sequence(path)
 
 
 def _evaluate(inputs: Any, wildcards: Any) -> Iterator[str | Missing]:
@@ -237,12 +240,17 @@ def _find_replaced(output: str, inputs: list[Any]) -> list[str]:
     That happens to temporary files if a run has only some of the targets. Without their dates,
     Snakemake would take the result for current; see findings/snakemake-temporary-input.sh.
     """
-    if not (record := read_record(locate_record(output))):
-        return []
-    deleted = (path for path in inputs if isinstance(path, str) and not Path(path).exists())
-    records = {path: read_record(locate_record(path)) for path in deleted}
-    used = record.inputs.values()
-    return [path for path, latest in records.items() if latest and latest.sha256 not in used]
+    deleted = [path for path in inputs if isinstance(path, str) and not Path(path).exists()]
+    replaced = []
+    for path in deleted:
+        if latest := read_last_record(path):
+            record = read_last_record(output)
+            is_same = record and latest.sha256 in record.inputs.values()
+            own = filter(Path.exists, map(Path, (output, locate_settings(output))))
+            dates = [record.finished if record else 0, *(file.stat().st_mtime for file in own)]
+            if latest.finished > max(dates) and not is_same:
+                replaced.append(path)
+    return replaced
 
 
 def _fill_in(parameter: Any, wildcards: Any) -> Any:

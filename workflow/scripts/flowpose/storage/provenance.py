@@ -76,6 +76,7 @@ def write_record(result: Path | str, provenance: Provenance) -> None:
     """Write the record of a finished file or folder as JSON."""
     record = Record(**vars(provenance), sha256=sha256(result), finished=time.time())
     write_text(locate_record(result), json.dumps(vars(record), indent=1))
+    locate_record(result).with_suffix(".old").unlink(missing_ok=True)
 
 
 def read_record(path: Path) -> Record | None:
@@ -83,6 +84,18 @@ def read_record(path: Path) -> Record | None:
     with suppress(OSError, ValueError, TypeError):
         return Record(**json.loads(path.read_bytes()))
     return None
+
+
+def retire_record(result: Path | str) -> None:
+    """Set the record of a result aside before that is made again: it would not fit the new file."""
+    with suppress(FileNotFoundError):
+        locate_record(result).replace(locate_record(result).with_suffix(".old"))
+
+
+def read_last_record(result: Path | str) -> Record | None:
+    """Read the record of the last job that has finished a result, even if a later one failed."""
+    path = locate_record(result)
+    return read_record(path) or read_record(path.with_suffix(".old"))
 
 
 def read_records(folder: Path | str) -> Iterator[tuple[Path, Record]]:
