@@ -17,6 +17,7 @@ from toy import ROOT
 
 from planning.code_digest import digest_value
 from planning.given_files import recall_files
+from planning.named_videos import check_same_video
 from planning.settings_files import read_settings
 from planning.tracking import Tracker
 
@@ -67,6 +68,7 @@ def plan(
 
     # A run reads its folder only once, but tests have many folders.
     recall_files.cache_clear()
+    check_same_video.cache_clear()
     with (
         patch("snakemake.workflow.parse", _parse_once),
         patch.multiple(Tracker, given=invent, _is_real_run=True),

@@ -1,4 +1,6 @@
 # What several files of rules use. README.md shows how to add a rule.
+from operator import attrgetter
+
 from planning.dataset import any_of
 from planning.gpus import has_gpu
 from planning.named_videos import check_same_video
@@ -27,7 +29,9 @@ POSE_PRIORITY = 10
 # each new check would start them again. So they read its log, and stop if it has failed.
 CHECK_PRIORITY = 100
 WHOLE_LOCK = 10_000 if config["human36m"] else 0
+# Whether all sequences have the same settings.
 OWN_KEYS = {key for entry in dataset.sequences.values() for key in entry}
+ARE_ALIKE = len(dataset.variants) == 1 and OWN_KEYS == {"video"}
 RANKS = {name: n for n, name in enumerate(dataset.sequences)}
 
 tracker = Tracker(workflow, dataset)
@@ -119,17 +123,22 @@ def true_flow(wildcards):
 # --- Parameters, outputs and resources ---
 
 
+def by_sequence(get):
+    """The parameter for a function of a sequence's settings."""
+    # Snakemake plans faster with a value than with a function.
+    if ARE_ALIKE:
+        return get(dataset.sequence(next(iter(dataset.sequences))))
+    return lambda wildcards: get(sequence_of(wildcards))
+
+
 def setting(key):
     """The parameter for a key or a section of the config. A sequence may have its own value."""
-    # Snakemake plans faster with a value than with a function.
-    if len(dataset.variants) == 1 and key not in OWN_KEYS:
-        return config[key]
-    return lambda wildcards: sequence_of(wildcards).values.get(key, config[key])
+    return by_sequence(lambda sequence: sequence.values.get(key, config[key]))
 
 
 def fact(name):
     """The parameter for a property of a sequence, such as `has_true_flow`."""
-    return lambda wildcards: getattr(sequence_of(wildcards), name)
+    return by_sequence(attrgetter(name))
 
 
 def kept(name, path):

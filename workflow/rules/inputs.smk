@@ -23,8 +23,8 @@ rule find_people:
     threads: threads_of_video
     params:
         fps=setting("fps"),
-        frames=searched_frames,
-        crop=searched_crop,
+        frames=by_sequence(searched_frames),
+        crop=by_sequence(searched_crop),
         allow_nobody=fact("allows_nobody"),
     script:
         "../scripts/find_people.py"
@@ -46,7 +46,7 @@ rule extract_frames:
         f"{LOGS}/frames.benchmark.tsv"
     priority: in_order
     conda:
-        PERSON.environment
+        by_sequence(PERSON.environment)
     # With fewer cores than a network, this would run for all videos while the network waits.
     threads: 1 if dataset.keeps("frames") else 4
     params:
@@ -74,7 +74,7 @@ rule assemble_estimates:
         f"{LOGS}/assemble_estimates.log",
     priority: POSE_PRIORITY
     conda:
-        ESTIMATES.environment
+        by_sequence(ESTIMATES.environment)
     params:
         mode=setting("mode"),
         fps=setting("fps"),
@@ -103,7 +103,7 @@ rule assemble_truth:
     # Before the flows, so that bad labels are found early.
     priority: 1
     conda:
-        TRUTH.environment
+        by_sequence(TRUTH.environment)
     params:
         truth=lambda wildcards: TRUTH.formats(wildcards)["truth"],
     script:
@@ -123,7 +123,7 @@ rule assemble_true_flow:
         f"{LOGS}/assemble_true_flow.log",
     priority: 1
     conda:
-        TRUE_FLOW.environment
+        by_sequence(TRUE_FLOW.environment)
     params:
         true_flow=lambda wildcards: TRUE_FLOW.formats(wildcards).get("true_flow"),
     script:

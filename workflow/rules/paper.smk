@@ -26,7 +26,7 @@ rule estimate_flow:
         flow=r"(?:network_)?flow_\d+",
     priority: in_order
     conda:
-        environment_of_flow
+        by_sequence(environment_of_flow)
     threads: 4
     resources:
         data_check_lock=1,
@@ -65,7 +65,7 @@ rule finetune:
         sequence=dataset.sequence_pattern("finetune"),
     priority: in_order
     conda:
-        environment_of_flow
+        by_sequence(environment_of_flow)
     threads: 4
     resources:
         data_check_lock=1,
@@ -95,7 +95,7 @@ rule refine_pose:
         f"{LOGS}/pose_{{cycle}}.benchmark.tsv"
     priority: POSE_PRIORITY
     conda:
-        environment_of_refinement
+        by_sequence(environment_of_refinement)
     resources:
         mem_mb=memory_of_refinement,
     params:

@@ -29,8 +29,7 @@ class Sources:
         readers = (item.module for item in sequence.formats(*self.kinds(sequence)))
         return digest_code(script, *readers, without=sequence.unused_modules)
 
-    def environment(self, wildcards):
-        sequence = sequence_of(wildcards)
+    def environment(self, sequence):
         needs_torch = any(item.needs_torch for item in sequence.formats(*self.kinds(sequence)))
         return TORCH_ENVIRONMENT if needs_torch else ENVIRONMENT
 
@@ -42,14 +41,13 @@ TRUTH = Sources(lambda sequence: ["truth"])
 TRUE_FLOW = Sources(lambda sequence: ["true_flow"])
 
 
-def searched_frames(wildcards):
+def searched_frames(sequence):
     """The people are found before the frames are cut and scaled."""
     whole = {"count": None, "width": None, "max_side": None, "jpeg": False}
-    return sequence_of(wildcards).values["frames"] | whole
+    return sequence.values["frames"] | whole
 
 
-def searched_crop(wildcards):
-    sequence = sequence_of(wildcards)
+def searched_crop(sequence):
     return None if sequence.crops_to_person else sequence.values["crop"]
 
 

@@ -28,8 +28,8 @@ def describe_estimator(flow):
     return select_estimator(flow)["flow"] | {"weights": None}
 
 
-def environment_of_flow(wildcards):
-    return f"../../envs/{sequence_of(wildcards).settings.flow.kind.environment}.yaml"
+def environment_of_flow(sequence):
+    return f"../../envs/{sequence.settings.flow.kind.environment}.yaml"
 
 
 def gpus_of_flow(wildcards, input):
@@ -147,8 +147,8 @@ def code_of_refinement(script, wildcards):
     return digest_code(script, without=(f"flowpose.stages.{other}",))
 
 
-def environment_of_refinement(wildcards):
-    return TORCH_ENVIRONMENT if sequence_of(wildcards).is_paper else ENVIRONMENT
+def environment_of_refinement(sequence):
+    return TORCH_ENVIRONMENT if sequence.is_paper else ENVIRONMENT
 
 
 def memory_of_refinement(wildcards, input, attempt):

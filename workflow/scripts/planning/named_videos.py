@@ -3,6 +3,7 @@
 import csv
 import re
 import unicodedata
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +23,7 @@ def sequence_name(video: str) -> str:
     return f"video {name}".rstrip() if name in ("", "mean") else name
 
 
+@cache
 def check_same_video(video: str, results: str) -> None:
     """Check that a sequence's folder has no results of another video with the same file name.
 

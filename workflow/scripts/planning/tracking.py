@@ -3,6 +3,7 @@
 Each function looks at one job. Which jobs run is Snakemake's decision alone.
 """
 
+import gc
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cache
@@ -61,6 +62,8 @@ class Tracker:
 
     def __init__(self, workflow: Any, dataset: Dataset) -> None:
         self._workflow, self._dataset = workflow, dataset
+        # Planning makes many objects, but little garbage. Searching it would take a tenth longer.
+        gc.set_threshold(100_000)
         self.writer = SettingsWriter()
         # The deleted file of the user that a job lacks, by its first output.
         self._missing: dict[str, str] = {}

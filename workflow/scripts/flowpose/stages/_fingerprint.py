@@ -2,13 +2,13 @@
 
 import hashlib
 import json
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from itertools import chain
 from typing import Any
 
 from torch import nn
 
-from flowpose.arrays import Flows, Frames
+from flowpose.arrays import Flow, Flows, Frames
 from flowpose.paper.targets import draw_target
 from flowpose.types.pose import Pose
 
@@ -29,11 +29,17 @@ def compute_fingerprint(
         flows: The T-1 targets of our method, or the network's own flows in the paper's, px.
         pose: In the paper's method, the pose that is drawn over these flows.
     """
-    arrays = chain((value.cpu().numpy() for value in model.state_dict().values()), frames, flows)
-    if pose is not None:
-        width = description["finetuning"]["limb_width"]
-        arrays = chain(arrays, (draw_target(flow, pose, t, width) for t, flow in enumerate(flows)))
+    weights = (value.cpu().numpy() for value in model.state_dict().values())
+    images = (frames[t] for t in range(len(frames)))
     digest = hashlib.sha256(json.dumps(description, sort_keys=True).encode())
-    for array in arrays:
+    for array in chain(weights, images, _iter_targets(flows, pose, description["finetuning"])):
         digest.update(f"{array.dtype}{array.shape}".encode() + array.tobytes())
     return digest.hexdigest()[:32]
+
+
+def _iter_targets(flows: Flows, pose: Pose | None, settings: Mapping[str, Any]) -> Iterator[Flow]:
+    """Yield each flow, and then the target that the paper's method draws from it."""
+    for t in range(len(flows)):
+        yield (flow := flows[t])
+        if pose is not None:
+            yield draw_target(flow, pose, t, settings["limb_width"])
