@@ -167,7 +167,7 @@ def test_random_histories(store, worker):
     print(*(f"{n:5} {name}" for name, n in sorted(counts.items())), sep="\n")
 
 
-@pytest.mark.parametrize("is_module", [pytest.param(False, marks=pytest.mark.slow), True])
+@pytest.mark.parametrize("is_module", [False, pytest.param(True, marks=pytest.mark.slow)])
 def test_a_job_that_fails_without_a_log_does_not_leave_the_table_current(history, is_module):
     history.is_module = is_module
     history.switch("epochs")
@@ -196,6 +196,7 @@ def test_a_change_that_is_undone_does_not_outdate_the_jobs_that_never_began(hist
     assert history.run("--dry-run").jobs() == {}
 
 
+@pytest.mark.slow
 def test_a_forced_run_trains_again_if_the_first_flow_is_another_one(history):
     history.switch("gain")
     run = history.run("--forceall")

@@ -61,8 +61,8 @@ _MAX_WARNING_CHARACTERS = 600
 def job(snakemake) -> Iterator[Provenance]:
     """Run the body of a rule's script with a log, and yield the provenance for its HDF5 outputs.
 
-    An error ends the script, and is the last line of the log. It is one, too, if the job's code or
-    files are edited after the planning. After a success, each output gets a record.
+    An error ends the script, and is the last line of the log. The job also fails if its code or
+    its files are edited after the planning. After a success, each output gets a record.
     """
     # The modules are not searched for garbage again, not even at the exit.
     gc.freeze()

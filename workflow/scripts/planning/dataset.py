@@ -157,7 +157,7 @@ class Dataset:
         """Say that a file does not exist, after the key that names it or its folder."""
         texts = ((key, text.removeprefix("folder:")) for key, text in _iter_texts(self.config))
         keys = {text: key for key, text in texts if is_named_by(path, text)}
-        key = keys[max(keys, key=len)]
+        key = keys[max(keys, key=len)] if keys else "input"
         # `video` and the like have been turned into sequences.
         sources = [name for name in SOURCES if self.config[name]]
         if key.startswith("sequences.") and sources[0] not in ("videos", "sequences"):
