@@ -113,7 +113,9 @@ def test_kill(broken, number):
     again = broken.snakemake(target=[target, TABLE])
     assert again.ok, again.text
     # The job of a killed Snakemake goes on, and may start more slowly than the whole second run.
+    # Its result is then newer than those that follow.
     assert psutil.wait_procs([job], timeout=120)[0]
+    assert broken.snakemake(target=[target, TABLE]).ok
     assert (results / "table.csv").read_bytes() == table
     assert not list(results.rglob("*.part"))
     assert broken.planned(target=[target, TABLE]) == {}

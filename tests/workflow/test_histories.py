@@ -188,6 +188,12 @@ def test_a_trial_of_other_settings_and_a_failure_cost_no_training(history):
     assert history.read_results() == before and len(history.trainings) == 2
 
 
+@pytest.mark.slow
+def test_a_file_that_only_a_traceback_has_opened_repeats_no_training(history):
+    assert not history.fail(Fault("error"), FIRST_FLOW, "--force").ok
+    assert "reusing checkpoint" in history.run(WEIGHTS, "--force").text
+
+
 def test_a_change_that_is_undone_does_not_outdate_the_jobs_that_never_began(history):
     history.switch("epochs")
     run = history.run("--omit-from", "finetune")

@@ -115,6 +115,7 @@ def test_an_outdated_result_from_the_future_is_an_error(project):
         (f"{LIBRARY}/pose/ground_truth.py", "extract_frames"),
         ("inputs/truth.npz", "extract_frames"),
         ("inputs/truth.npz", "assemble_truth"),
+        ("results/toy/right/.settings/truth_h5/settings.json", "assemble_truth"),
     ],
 )
 def test_a_job_fails_if_its_code_or_its_files_are_edited_during_the_run(project, file, rule):

@@ -32,7 +32,7 @@ from planning.code_digest import digest_value, list_edited
 from planning.given_files import digest_file
 from planning.network_code import digest_network, find_network_file
 from planning.networks import digest_training_code
-from planning.settings_files import list_params, read_settings
+from planning.settings_files import are_equal, list_params, read_settings
 
 # Ctrl-C during the imports ends a script without a traceback. So scripts import this module first.
 signal.signal(signal.SIGINT, signal.SIG_DFL)
@@ -84,9 +84,16 @@ def job(snakemake) -> Iterator[Provenance]:
         _check_damage(provenance.inputs)
         _check_plan(snakemake, planned, provenance.inputs)
         if network := find_network_file(snakemake.params):
-            start_notes(snakemake.config["folder"], network, planned["network"])
+            folder = snakemake.config["folder"]
+            snakemake.network_files = start_notes(folder, network, planned["network"])
         yield provenance
-        _check_plan(snakemake, planned, provenance.inputs)
+        try:
+            _check_plan(snakemake, planned, provenance.inputs)
+        except FlowposeError:
+            # Snakemake would delete them, unless it was killed.
+            for output in filter(Path.is_file, map(Path, snakemake.output)):
+                output.unlink()
+            raise
         for output in snakemake.output:
             write_record(output, provenance)
     except KeyboardInterrupt:
@@ -142,7 +149,10 @@ def describe_training(snakemake, stage: str) -> dict[str, Any]:
         InputError: Code was edited after the planning. Its digests need not be those of what runs.
     """
     params, flow = snakemake.params, FlowSettings(**snakemake.params.flow)
-    network = digest_network(params, snakemake.config["folder"], with_unedited_notes=True)
+    # Not all noted files: earlier jobs may have opened others, for example for a traceback.
+    # It is a copy, because hashing a file opens it, too.
+    loaded = set(getattr(snakemake, "network_files", ()))
+    network = digest_network(params, snakemake.config["folder"], loaded)
     code = digest_training_code(stage, flow.kind, snakemake.config["uses_conda"])
     _check_plan(snakemake, read_settings(snakemake.input.settings) or {}, {})
     return {
@@ -261,6 +271,9 @@ def _check_plan(snakemake, planned: Mapping[str, Any], checksums: Mapping[str, s
     if "code" not in planned:
         return
     edited = list_edited(planned["code"])
+    # The job of a killed run goes on, even if a later run has other settings.
+    if not are_equal(read_settings(snakemake.input.settings), planned):
+        edited.append(snakemake.input.settings)
     network = digest_network(snakemake.params, snakemake.config["folder"])
     edited += dict(network.items() ^ planned["network"].items())
     # On a cluster, each job reads the config again.

@@ -7,7 +7,7 @@ The plan cannot run the network: that would need PyTorch, and take seconds. So i
 import ast
 import hashlib
 import os
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -18,15 +18,15 @@ from planning.code_digest import digest_tree, find_module
 
 
 def digest_network(
-    params: Mapping[str, Any], results: str, *, with_unedited_notes: bool = False
+    params: Mapping[str, Any], results: str, loaded: Collection[Path] = ()
 ) -> dict[str, str]:
     """Hash each Python file of a job's network, by its path. Comments and docstrings do not count.
 
     Args:
         params: The parameters of the job. The result is empty unless `flow` names a user's file.
-        results: The folder of the data set, in which jobs note further files.
-        with_unedited_notes: Whether such a file counts even as long as it is as it was noted.
-            Without this, noting a file outdates nothing.
+        results: The folder of the data set, in which jobs note further files. Such a file counts
+            only once it is edited, so that noting it outdates nothing.
+        loaded: Noted files that count in any case.
     """
     if not (file := find_network_file(params)):
         return {}
@@ -34,7 +34,7 @@ def digest_network(
     for path, noted in read_notes(results, file).items():
         if path not in digests and path.is_file():
             digest = _parse(path.read_bytes())[0]
-            if with_unedited_notes or digest != _parse(noted)[0]:
+            if path in loaded or digest != _parse(noted)[0]:
                 digests[path] = digest
     return {os.path.relpath(path): digests[path][:12] for path in sorted(digests)}
 

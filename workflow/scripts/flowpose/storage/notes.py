@@ -15,14 +15,18 @@ from pathlib import Path
 _OTHERS = (Path(os.__file__).resolve().parent, Path(__file__).resolve().parents[2])
 
 
-def start_notes(results: str, network: str, known: Collection[str]) -> None:
+def start_notes(results: str, network: str, known: Collection[str]) -> set[Path]:
     """From now on, note each file of the user's that this process runs.
 
     Args:
         results: The folder of the data set, in which the notes are written.
         network: The file of `flow.model`. Paths are relative to its folder, so both can be moved.
         known: The files of the network that the plan knows already.
+
+    Returns:
+        The other files that have run. The set grows while the process runs.
     """
+    noted: set[Path] = set()
     base, skipped = Path(network).resolve().parent, set(map(os.path.realpath, known))
 
     def note(event: str, arguments: tuple) -> None:
@@ -38,6 +42,7 @@ def start_notes(results: str, network: str, known: Collection[str]) -> None:
         skipped.add(name)
         # PyTorch generates this module in a temporary folder.
         if _is_users(file := Path(name)) and "_remote_module" not in file.name:
+            noted.add(file)
             relative = os.fsencode(os.path.relpath(file, base))
             path = _locate(results, network) / hashlib.sha256(relative).hexdigest()[:16]
             if not path.exists():
@@ -48,6 +53,7 @@ def start_notes(results: str, network: str, known: Collection[str]) -> None:
                 draft.replace(path)
 
     sys.addaudithook(note)
+    return noted
 
 
 def read_notes(results: str, network: str) -> dict[Path, bytes]:
