@@ -138,7 +138,9 @@ def test_the_fingerprint_is_of_all_that_is_trained(monkeypatch):
     # The targets have no depth.
     deeper = replace(SCENE.pose, joints_3d=SCENE.pose.joints_3d * 2)
     assert compute_fingerprint(**given | {"pose": deeper}) == own
-    monkeypatch.setattr(targets, "_POINTS_PER_BONE", 5)
+    # An edit of the drawing counts, although the joints are the same.
+    draw = targets.draw_skeleton_target
+    monkeypatch.setattr(targets, "draw_skeleton_target", lambda *given: 2 * draw(*given))
     assert compute_fingerprint(**given) != own
 
 

@@ -15,7 +15,7 @@ class FlowKind:
         title: Its name in tables. If it is empty, they take the name or the path.
         network_class: Its subclass of `Network`, as `module:class`. None if it has no network.
         environment: The conda environment of its jobs.
-        package: The package that it needs beside PyTorch. Its version is part of the keys.
+        package: The package that it needs beside PyTorch. Another version reruns its jobs.
         imported_modules: The modules that are imported only if this kind runs.
         tracked_modules: The modules whose edits repeat its finetunings. They have no messages.
         defaults: The keys of `flow` whose defaults differ from those of `raft_large`.
