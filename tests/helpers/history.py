@@ -134,7 +134,9 @@ class History:
             assert path.stat().st_mtime_ns == date, f"{path} was trained again"
         for path in set(self.folder.glob("results/checkpoints/*.checkpoint")) - set(self.trainings):
             if not (checkpoint := torch.load(path))["optimizer"]:
-                weights = str([value.tolist() for value in checkpoint["weights"].values()])
+                values = [value.tolist() for value in checkpoint["weights"].values()]
+                # Two networks compute the same: FACTOR 3 with GAIN 1, and FACTOR 2 with GAIN 1.5.
+                weights = str([values, "factor" in self.switches])
                 assert weights not in [item for _, item in self.trainings.values()], (
                     f"{path} is a repeat"
                 )
