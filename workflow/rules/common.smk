@@ -29,8 +29,8 @@ POSE_PRIORITY = 10
 # each new check would start them again. So they read its log, and stop if it has failed.
 CHECK_PRIORITY = 100
 WHOLE_LOCK = 10_000 if config["human36m"] else 0
-# Whether all sequences have the same settings.
 OWN_KEYS = {key for entry in dataset.sequences.values() for key in entry}
+# Whether all sequences have the same settings.
 ARE_ALIKE = len(dataset.variants) == 1 and OWN_KEYS == {"video"}
 RANKS = {name: n for n, name in enumerate(dataset.sequences)}
 
