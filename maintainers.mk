@@ -7,7 +7,7 @@ RENDER := PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/pyth
 
 .PHONY: test test-shapes test-slow test-histories test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow bench scenes docs api-docs lock
-.PHONY: results-demo results-paper results-clips results-scenes results-limbs
+.PHONY: results-demo results-paper results-clips results-h36m results-scenes results-limbs
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
@@ -101,7 +101,17 @@ results-clips: .venv/pose
 	$(SNAKEMAKE) results/table.csv ablation --configfile config/evidence.yaml
 	$(WRITE_TABLES) clips
 
+# C2F is a checkout of the repository that docs/benchmarks.md names.
+results-h36m: .venv/workflow
+	$(if $(C2F),,$(error name the checkout: make $@ C2F=<folder>; see docs/benchmarks.md))
+	PYTHONPATH=workflow/scripts $(BIN)/python benchmarks/h36m_sample.py "$(C2F)" data/h36m-sample
+	$(SNAKEMAKE) results/table.csv --configfile config/h36m_sample.yaml
+	$(WRITE_TABLES) h36m
+
+# The paper's method takes most of the time: about an hour on two cores.
 results-scenes: data/scenes
+	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml \
+	  --config dataset=scenes-both mode=both
 	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml
 	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml \
 	  --config dataset=scenes-crops "flow={model: dis, crop_model: raft_large}"

@@ -117,15 +117,17 @@ def compare_on_demo(folders: list[Path], precision: str) -> Iterator[Row]:
         ]
         cycle_s = sum(float(read_rows(path, "\t")[0]["s"]) for path in jobs)
         rows = read_rows(folder / "results/table.csv", ",")
-        epe = [row["epe_px"] for row in rows if is_mean_of_paper(row)]
+        rows = [row for row in rows if row["method"] == "paper (fast)"]
         return run | {
             "jobs of the paper's first cycle": cycle_s,
-            "EPE of the first flow": float(epe[0]),
-            "EPE after the paper's method": float(epe[-1]),
+            "EPE of the first flow": average_epe(rows, "0"),
+            "EPE after the paper's method": average_epe(rows, rows[-1]["cycle"]),
         }
 
-    def is_mean_of_paper(row: dict[str, str]) -> bool:
-        return (row["method"], row["sequence"]) == ("paper (fast)", "mean")
+    def average_epe(rows: list[dict[str, str]], cycle: str) -> float:
+        # The tables of earlier commits also have rows of means.
+        views = [row for row in rows if row["sequence"].startswith("cam")]
+        return mean(float(row["epe_px"]) for row in views if row["cycle"] == cycle)
 
     for folder in folders:
         measure_run(folder, ["fetch"])

@@ -25,7 +25,7 @@ from bench_flow import flow_rows, make_model, moving_frames, run_inference, trai
 from golden_check import check_all  # noqa: E402
 from guided_scene import make_scene  # noqa: E402
 from random_raft import write_random_raft  # noqa: E402
-from toy import CONFIG, TABLE, new_project, write_inputs  # noqa: E402
+from toy import CONFIG, new_project, write_inputs  # noqa: E402
 
 from flowpose._utils.devices import configure_torch  # noqa: E402
 from flowpose.flow.checkpoints import TrainingOptions  # noqa: E402
@@ -119,8 +119,8 @@ def toy_errors(device: str) -> pd.DataFrame:
         run = project.snakemake("--resources", "gpu=2")
         if not run.ok:
             raise RuntimeError(run.text)
-        table = pd.read_csv(project.folder / TABLE)
-    return table[table["sequence"] != "mean"].groupby("cycle")[["epe_px", "mpjpe_mm"]].mean()
+        table = project.read_table()
+    return table.groupby("cycle")[["epe_px", "mpjpe_mm"]].mean()
 
 
 def memory(device: torch.device) -> Iterator[Check]:

@@ -19,7 +19,7 @@ human36m:
 # estimates:
 #   pose: {format: npz, file: "my_poses/{subject}/{action}.{camera}.npz"}
 
-# The columns of the tables for a paper. The last is the EPE of the authors' code.
+# The main metrics of the tables. The last is the EPE of the authors' code.
 metrics: [mpjpe_mm, pa_mpjpe_mm, epe_px, epe_reference]
 
 # The paper's results are not included. If you enter them here, the table shows them beside yours.

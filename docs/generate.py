@@ -103,7 +103,7 @@ def describe_formats() -> str:
 
 def describe_metrics() -> str:
     """Make the table of the columns of table.csv."""
-    definitions = COUNTS | {metric.name: " ".join(metric.definition) for metric in METRICS}
+    definitions = COUNTS | {metric.name: metric.definition for metric in METRICS}
     rows = [[f"`{name}`", text] for name, text in definitions.items()]
     return make_table(["column", "definition"], rows)
 

@@ -17,4 +17,4 @@ def replace_part(page: str, name: str, text: str) -> str:
     """Replace what a page has between the comments `<!-- name -->` and `<!-- end -->`."""
     start = f"<!-- {name} -->"
     before, rest = page.split(start)
-    return "\n\n".join([before + start, text, _END + rest.split(_END, 1)[1]])
+    return f"{before}{start}\n\n{text}\n{_END}{rest.split(_END, 1)[1]}"

@@ -1,8 +1,9 @@
 """Write the results of an experiment into the documents: `make results-demo`, and so on.
 
-python docs/result_tables.py demo|paper|clips|scenes
+python docs/result_tables.py demo|paper|clips|h36m|scenes
 """
 
+import re
 import sys
 from collections.abc import Iterator, Sequence
 
@@ -19,17 +20,30 @@ from flowpose.storage.truth_file import read_truth
 # The page, the name of the part in it, and its table.
 Part = tuple[str, str, str]
 
-_MAIN_METRICS = ("mpjpe_mm", "pa_mpjpe_mm", "path_mm", "accel_mm", "flexion_deg", "epe_px")
+_POSE_METRICS = ("mpjpe_mm", "pa_mpjpe_mm")
 
 
 def read_table(dataset: str) -> pd.DataFrame:
-    """Read table.csv, with the sequence and the cycle as its index."""
-    return pd.read_csv(ROOT / "results" / dataset / "table.csv", index_col=["sequence", "cycle"])
+    """Read table.csv by method, sequence and cycle, and add the means as the sequence "mean"."""
+    table = pd.read_csv(ROOT / "results" / dataset / "table.csv")
+    means = table.groupby(["method", "cycle"], as_index=False).mean(numeric_only=True)
+    table = pd.concat([table, means.assign(sequence="mean")])
+    return table.set_index(["method", "sequence", "cycle"])
+
+
+def select_method(table: pd.DataFrame, method: str) -> pd.DataFrame:
+    """Select the rows of a method, by sequence and cycle."""
+    return table[table.index.get_level_values("method") == method].droplevel("method")
 
 
 def format_metrics(row: pd.Series, names: Sequence[str]) -> list[str]:
     """Write some metrics of a row with their usual digits."""
-    return [f"{row[name]:.{METRICS_BY_NAME[name].digits}f}".replace("nan", "") for name in names]
+    return [METRICS_BY_NAME[name].format(row[name]) for name in names]
+
+
+def format_errors(row: pd.Series) -> str:
+    """Write the MPJPE and the PA-MPJPE of a row as one cell."""
+    return " / ".join(format_metrics(row, _POSE_METRICS))
 
 
 def tabulate_metrics(rows: dict[str, pd.Series], names: Sequence[str]) -> str:
@@ -41,14 +55,10 @@ def tabulate_metrics(rows: dict[str, pd.Series], names: Sequence[str]) -> str:
 
 
 def describe_demo() -> Iterator[Part]:
-    """Both methods on the demo."""
-    means = read_table("demo").loc["mean"]
-    by_method = dict(list(means.groupby("method")))
-    rows = {"first estimate": by_method["ours"].loc[0]}
-    for method, title in ("paper (fast)", "the paper's method (fast)"), ("ours", "our method"):
-        rows[title] = by_method[method].iloc[-1]
-        rows[f"{title}, without flow"] = by_method[f"{method}, without flow"].iloc[-1]
-    yield "README.md", "errors", tabulate_metrics(rows, _MAIN_METRICS)
+    """Both methods on the demo, as its table.md has them."""
+    lines = (ROOT / "results/demo/table.md").read_text().splitlines()
+    heading, _, *rows = (re.split(r" *\| *", line)[1:-1] for line in lines if line.startswith("|"))
+    yield "README.md", "errors", make_table(heading, rows)
 
 
 def describe_paper() -> Iterator[Part]:
@@ -67,7 +77,20 @@ def describe_paper() -> Iterator[Part]:
 
 def describe_scenes() -> Iterator[Part]:
     """The flow in the rendered scenes."""
-    table, crops = read_table("scenes"), read_table("scenes-crops")
+    both = read_table("scenes-both")
+    rows = {
+        "RAFT": ("ours", 0),
+        "the paper's method (fast)": ("paper (fast)", 2),
+        "our method": ("ours", 1),
+        "the true flow": ("true flow", 0),
+    }
+    means = {title: both.loc[method, "mean", cycle] for title, (method, cycle) in rows.items()}
+    names = "epe_person_px", "epe_background_px", "epe_px"
+    yield "docs/results.md", "errors", tabulate_metrics(means, names)
+    del means["the true flow"]
+    yield "README.md", "errors", tabulate_metrics(means, names[:2])
+
+    table, crops = (select_method(read_table(name), "ours") for name in ("scenes", "scenes-crops"))
     regions = {"on the person": "person", "background": "background"}
 
     def list_changes(scene: str, table: pd.DataFrame) -> list[str]:
@@ -76,23 +99,48 @@ def describe_scenes() -> Iterator[Part]:
 
     scenes = table.index.unique("sequence")
     heading = ["scene", *(f"{first}, {region}" for first in ("RAFT", "DIS") for region in regions)]
-    rows = ([s, *list_changes(s, table), *list_changes(s, crops)] for s in scenes)
-    yield "docs/method.md", "flow", make_table(heading, rows)
+    changes = ([s, *list_changes(s, table), *list_changes(s, crops)] for s in scenes)
+    yield "docs/method.md", "flow", make_table(heading, changes)
+
+
+def describe_h36m() -> Iterator[Part]:
+    """The pose in the real recording of Human3.6M."""
+    table = read_table("h36m-sample")
+
+    def tabulate(rows: dict[str, tuple[str, int]], estimators: Sequence[str]) -> str:
+        cells = (
+            [title, *(format_errors(table.loc[method, name, cycle]) for name in estimators)]
+            for title, (method, cycle) in rows.items()
+        )
+        return make_table(["MPJPE / PA-MPJPE (mm)", *estimators], cells)
+
+    rows = {
+        "first estimate": ("ours", 0),
+        "Gaussian filter": ("Gaussian filter", 1),
+        "the paper's refinement": ("paper", 1),
+        "the same without flow": ("paper, without flow", 1),
+        "our method": ("ours", 1),
+        "our method without flow": ("ours, without flow", 1),
+    }
+    estimators = ["C2F", "C2F with its own keypoints", "MediaPipe"]
+    yield "docs/benchmarks.md", "errors", tabulate(rows, estimators)
+    with_flow = {title: row for title, row in rows.items() if "without" not in title}
+    yield "README.md", "errors", tabulate(with_flow, ["C2F", "MediaPipe"])
 
 
 def describe_clips() -> Iterator[Part]:
     """The pose in the real clips, with the settings for own videos."""
-    table, names = read_table("evidence"), ("mpjpe_mm", "pa_mpjpe_mm")
+    table = select_method(read_table("evidence"), "ours")
     clips = list(table.index.unique("sequence"))
     rows = (
-        [title, *(" / ".join(format_metrics(table.loc[clip, cycle], names)) for clip in clips)]
+        [title, *(format_errors(table.loc[clip, cycle]) for clip in clips)]
         for cycle, title in enumerate(("as estimated", "refined"))
     )
     yield "docs/method.md", "clips", make_table(["", *clips], rows)
 
     ablation = pd.read_csv(ROOT / "results/evidence/ablation.csv", index_col="variant")
     variants = {str(name): row for name, row in ablation.iterrows()}
-    yield "docs/method.md", "ablation", tabulate_metrics(variants, [*names, "accel_mm"])
+    yield "docs/method.md", "ablation", tabulate_metrics(variants, [*_POSE_METRICS, "accel_mm"])
 
     angles = [read_angles(clip) for clip in clips if clip != "mean"]
     yield "docs/exports.md", "angles", tabulate_angle_errors(angles)
@@ -127,6 +175,7 @@ EXPERIMENTS = {
     "demo": describe_demo,
     "paper": describe_paper,
     "clips": describe_clips,
+    "h36m": describe_h36m,
     "scenes": describe_scenes,
 }
 

@@ -209,8 +209,10 @@ def _metro(
         people[ODD_FRAME].append(files.metro_record(joints[0], beside, rng))
     if recording.amiss == NO_METRO:
         del people[ODD_FRAME]
+        # It is scored as it is interpolated.
+        estimates[ODD_FRAME] = (estimates[ODD_FRAME - 1] + estimates[ODD_FRAME + 1]) / 2
     relative = estimates - estimates[:, _HIPS].mean(1, keepdims=True)
-    errors = np.linalg.norm(relative - joints, axis=-1)[list(people)]
+    errors = np.linalg.norm(relative - joints, axis=-1)
     return people, 1000 * float(errors.mean())
 
 

@@ -10,12 +10,14 @@ from pathlib import Path
 
 import cv2
 import numpy as np
+import pandas as pd
 import torch
 import yaml
 from forked_snakemake import run_snakemake
 from torchvision.models.optical_flow import raft_small
 
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
+from flowpose.metrics.sequence import FILTER, TRUE_FLOW
 from flowpose.readers.paper import DCPOSE_17
 
 TABLE = "results/table.csv"
@@ -118,6 +120,11 @@ class Project:
         run = self.snakemake("--dry-run", *arguments, target=target)
         assert run.ok, run.text
         return run.jobs()
+
+    def read_table(self, file: str = TABLE) -> pd.DataFrame:
+        """The rows of the methods, without those of the filter and the true flow."""
+        table = pd.read_csv(self.folder / file)
+        return table[~table["method"].isin([FILTER, TRUE_FLOW])].reset_index(drop=True)
 
     def edit(self, file: str, old: str, new: str) -> None:
         path = self.folder / file

@@ -14,9 +14,9 @@ from web import redirect_https, serving
 
 from flowpose._utils.devices import configure_torch
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.metrics.flow import FLOW_METRICS
+from flowpose.metrics.flow import FLOW_METRICS, OF_TRUE_FLOW
 from flowpose.metrics.metric import MetricValues, add_metric
-from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS
+from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS, SMOOTHED
 from flowpose.metrics.sequence import MetricFiles
 from flowpose.storage import hdf5
 
@@ -103,10 +103,21 @@ def metric_files(tmp_path, provenance):
     `poses` and `flows` have an item for each pose and flow: a value for all metrics, or a mapping
     from some metrics to their values. A value is a number, or an array with one for each frame. NaN
     means that there is no value. `n_scored` frames have metrics.
-    `repaired` is the number of repaired frames of each pose.
+    `repaired` is the number of repaired frames of each pose. `smoothed` and `true_flow` are
+    the values of the baselines.
     """
 
-    def run(name, *, poses, flows, n_frames=10, n_scored=10, repaired=None):
+    def run(
+        name,
+        *,
+        poses,
+        flows,
+        n_frames=10,
+        n_scored=10,
+        repaired=None,
+        smoothed=None,
+        true_flow=None,
+    ):
         scored = np.arange(n_frames) < n_scored
 
         def add(group, metrics, mean):
@@ -125,15 +136,19 @@ def metric_files(tmp_path, provenance):
         (tmp_path / name).mkdir()
         with hdf5.create(files.poses, provenance) as h5:
             hdf5.add(h5, "scored", scored, axes="frame")
-            for k, mean in enumerate(poses):
-                group = h5.create_group(f"pose_{k}")
+            h5.attrs["rate_hz"] = 10
+            for k, mean in enumerate([*poses, smoothed] if smoothed else poses):
+                group = h5.create_group(f"pose_{k}" if k < len(poses) else SMOOTHED)
                 add(group, POSE_METRICS, mean)
                 for flag in REPAIR_FLAGS:
-                    n = repaired[k] if repaired and flag == "repaired" else 0
+                    n = [*repaired, 0][k] if repaired and flag == "repaired" else 0
                     hdf5.add(group, flag, np.arange(n_frames) < n, axes="frame")
         for path, mean in zip(files.flows, flows, strict=True):
             with hdf5.create(path, provenance) as h5:
+                h5.attrs["width_px"] = 320
                 add(h5, FLOW_METRICS, mean)
+                if true_flow:
+                    add(h5.create_group(OF_TRUE_FLOW), FLOW_METRICS, true_flow)
         return files
 
     return run

@@ -54,7 +54,7 @@ def test_the_preset_gives_defaults_that_any_key_replaces():
     [
         ({"mode": "paper"}, "height", 1.7, "height: no effect in mode: paper"),
         ({"mode": "paper"}, "pose.repair", True, "pose: no effect in mode: paper"),
-        ({"mode": "paper"}, "flow.adaptation", "none", "flow.adaptation: no effect in mode: paper"),
+        ({"mode": "paper"}, "flow.adaptation", "fuse", "flow.adaptation: mode: paper has only"),
         (EXACT, "flow.precision", "fast", "flow.precision: no effect with finetuning.mode: exact"),
         (
             {"flow": {"adaptation": "finetune"}},
@@ -62,7 +62,18 @@ def test_the_preset_gives_defaults_that_any_key_replaces():
             "2 %",
             "finetuning.limb_width: no effect without mode: paper",
         ),
-        ({"mode": "paper"}, "flow.model", "dis", "flow.model: the finetuning of mode: paper needs"),
+        (
+            {"mode": "paper", "flow": {"model": "dis"}},
+            "flow.adaptation",
+            "finetune",
+            "flow.adaptation: finetune needs",
+        ),
+        (
+            {"mode": "paper", "flow": {"adaptation": "none"}},
+            "finetuning.epochs",
+            2,
+            "finetuning.epochs: no effect",
+        ),
         (
             {"mode": "paper", "estimates": {"pose": {"format": "none"}}},
             "paper.weights.bones",

@@ -73,7 +73,7 @@ def test_variants_are_compared(project):
         assert "loss" not in h5
 
     table = pd.read_csv(folder / "ablation.csv").set_index("variant")
-    own = pd.read_csv(folder / "table.csv").set_index(["sequence", "cycle"]).loc["right"]
+    own = project.read_table("results/toy/table.csv").set_index(["sequence", "cycle"]).loc["right"]
     assert list(table.index) == ["as estimated", "as configured", *ABLATION]
     assert table["method"].tolist() == ["ours (fast)"] * 2 + ["ours"] * 3
     assert "epe_reference" in own

@@ -79,7 +79,7 @@ def tabulate(project, **keys):
         job = plan(project.config | keys, ["results/toy/table.csv"])["results/toy/table.csv"]
         contents = TableContents(**job.params["contents"])
         make_tables(contents, job.inputs["poses"], job.inputs["flows"], job.outputs)
-        return pd.read_csv(job.outputs[0]).set_index("sequence")
+        return project.read_table(job.outputs[0]).set_index("sequence")
 
 
 def test_messages_come_last_and_name_the_key_for_a_table_of_the_rest(spoilt):
@@ -123,7 +123,7 @@ def test_all_errors_of_the_config_are_reported_at_once(project):
     project.write_config(config)
     run = project.snakemake("--dry-run")
     assert not run.ok and "Traceback" not in run.text
-    assert "cycels: unknown key; allowed: " in run.text
+    assert "cycels: unknown key; did you mean cycles?" in run.text
     assert "cycles: expected an integer of at least 0, found -1" in run.text
     assert "sequences.right.video: this key must be set" in run.text
 
@@ -151,7 +151,7 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     assert not project.snakemake(target=targets).ok
     assert project.snakemake("--config", "skip_failed=true", target=targets).ok
     results = project.folder / "results"
-    table = pd.read_csv(project.folder / TABLE).set_index("sequence")
+    table = project.read_table().set_index("sequence")
     assert table.loc["Walking 1", "mpjpe_mm"].notna().all()
     assert "estimates in 1 of the 5 frames" in table.loc["right", "missing"]
     tables = [*results.glob("[!.]*.*"), *results.glob("toy/[!.]*.*")]

@@ -62,11 +62,11 @@ def test_the_table_follows_from_the_config_alone(two, tmp_path):
 def test_the_table_of_all_runs_has_all_data_sets(two):
     results = two.folder / "results"
     table = pd.read_csv(two.folder / ALL_RUNS)
-    assert list(table["dataset"]) == ["another"] * 4 + ["toy"] * 9
+    assert list(table["dataset"]) == ["another"] * 3 + ["toy"] * 8
     of_each = [pd.read_csv(results / name / "table.csv") for name in ("another", "toy")]
     pd.testing.assert_frame_equal(table, pd.concat(of_each, ignore_index=True))
     readable = (results / "all_runs.md").read_text()
-    assert readable.count("# another\n") == readable.count("# toy\n") == 1
+    assert readable.count("errors of another\n") == readable.count("errors of toy\n") == 1
     # Both data sets are complete.
     assert run_another(two, "--dry-run", target=[TABLE, ALL_RUNS]).jobs() == {}
 

@@ -1,7 +1,6 @@
 """The demo with its real weights, but with one camera, fewer frames and smaller ones."""
 
 import numpy as np
-import pandas as pd
 import pytest
 import yaml
 from refining import refine_pose
@@ -54,9 +53,9 @@ def test_demo_gets_better(tmp_path):
     path.write_text(yaml.safe_dump(config))
     run = demo.snakemake(*ONE_THREAD)
     assert run.ok, run.text
-    table = pd.read_csv(demo.folder / "results" / "table.csv")
+    table = demo.read_table()
     errors = table.query("method == 'ours'").set_index(["sequence", "cycle"])[IMPROVED]
-    assert set(table["sequence"]) == {"cam04", "mean"}
+    assert set(table["sequence"]) == {"cam04"}
     better = errors.loc["cam04", 1] < errors.loc["cam04", 0]
     assert better.all(), errors.loc["cam04"]
     with_flow, without = distances_from_flow(demo.folder / "results" / "demo" / "cam04")

@@ -16,7 +16,7 @@ from human36m_files import write_cdf
 from mini_human36m_body import Camera
 from snakemake.utils import update_config
 from torchvision.models.optical_flow import raft_small
-from toy import ROOT, TABLE, Project, copy_sources
+from toy import ROOT, Project, copy_sources
 
 from flowpose.datasets.h36m_names import canonical_action
 from flowpose.geometry.skeletons import METRO_14
@@ -61,7 +61,7 @@ def finished_errors(project) -> dict[str, float]:
 
 @pytest.fixture
 def table(project, finished_errors) -> pd.DataFrame:
-    return pd.read_csv(project.folder / TABLE).set_index(["sequence", "cycle"])
+    return project.read_table().set_index(["sequence", "cycle"])
 
 
 def test_missing_estimates_in_the_users_folders_are_named(project, finished_errors, tmp_path):
@@ -101,12 +101,11 @@ def test_table(project, finished_errors, table):
     for name, error in finished_errors.items():
         assert table.loc[(name, 0), "mpjpe_mm"] == pytest.approx(error, abs=0.01), name
     frames = table.xs(0, level="cycle")
-    assert (frames["n_frames"].drop("mean") == 6).all()
-    # S11 Photo has a frame without METRO's estimate.
-    scored = frames["n_scored"]
-    assert scored["S11 Photo"] == 5 and (scored.drop(["S11 Photo", "mean"]) == 6).all()
+    assert (frames[["n_frames", "n_scored"]] == 6).all(axis=None)
+    # S11 Photo has a frame without METRO's estimate. It is scored, too.
+    assert frames.query("n_interpolated > 0").index.tolist() == ["S11 Photo"]
     assert table.loc[("S9 Photo 1", 0), ["subject", "action"]].tolist() == ["S9", "Photo 1"]
-    mean = table.loc["mean"]
+    mean = table.groupby("cycle").mean(numeric_only=True)
     assert mean.loc[1, "epe_px"] < mean.loc[0, "epe_px"]
     assert mean.loc[1, "accel_mm"] < mean.loc[0, "accel_mm"]
 
@@ -128,7 +127,7 @@ def test_raft_waits_for_the_check_although_cores_are_free(project, finished_erro
 def test_the_check_has_the_first_errors_of_the_table(project, finished_errors, table):
     results = project.folder / "results"
     checked = pd.read_csv(results / "h36m/check.csv").set_index("sequence")
-    first = table.xs(0, level="cycle").drop("mean")
+    first = table.xs(0, level="cycle")
     for name in ("mpjpe_mm", "pa_mpjpe_mm", "n_scored"):
         np.testing.assert_allclose(checked.loc[first.index, name], first[name].astype(float), 1e-3)
     run = project.copy(project.folder.with_name("check")).snakemake(target="check")
@@ -172,7 +171,7 @@ def test_a_part_is_tried_and_its_sequences_are_kept(project, finished_errors, ta
     part = ["--config", "human36m={subjects: [S9], actions: [Walking]}"]
     tables = {"check_data": 1, "make_tables": 1, "all_runs": 1}
     assert project.snakemake(*part).jobs() == tables
-    assert set(pd.read_csv(project.folder / TABLE)["sequence"]) == {"S9 Walking 1", "mean"}
+    assert set(project.read_table()["sequence"]) == {"S9 Walking 1"}
     assert project.planned() == tables
     # The estimates have six frames.
     target = "results/h36m/S9 Walking 1/pose_0.h5"
@@ -196,7 +195,7 @@ def test_a_bad_sequence_costs_only_itself(project, finished_errors, table, tmp_p
     for name in ("check.md", "table.md", "by_action.md", "by_action.csv", "summary.tex"):
         first_line = (project.folder / "results/h36m" / name).read_text().splitlines()[0]
         assert "INCOMPLETE, without S9 Walking 1" in first_line and "Directions" not in first_line
-    rest = pd.read_csv(project.folder / TABLE).set_index(["sequence", "cycle"])
+    rest = project.read_table().set_index(["sequence", "cycle"])
     assert rest.loc[("S9 Photo 1", 1), "mpjpe_mm"] == table.loc[("S9 Photo 1", 1), "mpjpe_mm"]
     assert "labels are left out" in rest.loc["S11 Directions"]["missing"].item()
 
@@ -225,7 +224,7 @@ def test_actions(project, table):
     assert list(actions.columns) == ["Photo", "Walking", *means]
     for when, cycle in (("before", 0), ("after", 1)):
         found = actions.loc[("mpjpe_mm", when)]
-        of = table.xs(cycle, level="cycle")[["mpjpe_mm", "n_scored"]].drop("mean")
+        of = table.xs(cycle, level="cycle")[["mpjpe_mm", "n_scored"]]
         photo = of[of.index.str.contains("Photo")]
         pooled = np.average(photo["mpjpe_mm"], weights=photo["n_scored"])
         assert found["Photo"] == pytest.approx(pooled, rel=1e-4)

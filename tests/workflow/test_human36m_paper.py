@@ -158,7 +158,8 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
     assert ours.ok and not server.requests, ours.text
     assert set(pd.read_csv(folder / TABLE)["dataset"]) == {"h36m-ours"}
     table = pd.read_csv(folder / "results" / "all_runs.csv")
-    means = table[table["sequence"] == "mean"].set_index(["dataset", "cycle"])["mpjpe_mm"]
+    cycles = table.query("method != 'Gaussian filter'").groupby(["dataset", "cycle"])
+    means, jitter = cycles["mpjpe_mm"].mean(), cycles["accel_mm"].mean()
     assert sorted(means.index) == [
         *(("h36m", cycle) for cycle in range(3)),
         *(("h36m-ours", cycle) for cycle in range(2)),
@@ -166,7 +167,6 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
     # Both start from METRO's estimates.
     assert means.xs(0, level="cycle").tolist() == pytest.approx([sum(errors) / 2] * 2, abs=0.01)
     # METRO's errors are independent in each frame, so both methods must reduce the jitter.
-    jitter = table[table["sequence"] == "mean"].set_index(["dataset", "cycle"])["accel_mm"]
     assert jitter["h36m", 1] < 0.8 * jitter["h36m", 0]
     assert jitter["h36m-ours", 1] < 0.8 * jitter["h36m-ours", 0]
     # The paper's last cycle only finetunes RAFT.

@@ -75,7 +75,7 @@ def test_results_are_current_in_a_module(finished, tmp_path):
     # The report of the user's workflow must not have the introduction of flowpose.
     with zipfile.ZipFile(folder / "report.zip") as archive:
         page = archive.read("report/report.html").decode()
-    assert "Means over the sequences before and after" in page
+    assert "Means over the sequences for the first estimate" in page
 
 
 @pytest.mark.slow

@@ -10,7 +10,7 @@ import pandas as pd
 import pytest
 import torch
 import yaml
-from toy import CONFIG, ROOT, SIDE, TABLE
+from toy import CONFIG, ROOT, SIDE
 
 from flowpose.storage.flow_file import read_pairs
 
@@ -39,7 +39,7 @@ def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
     arguments.append("paper={steps: 20}")
     run = demo.snakemake(*arguments, target=target)
     assert run.ok and "24 training steps" in run.text, run.text
-    assert set(pd.read_csv(demo.folder / TABLE)["method"]) == {"paper (fast)"}
+    assert set(demo.read_table()["method"]) == {"paper (fast)"}
     results = demo.folder / "results/mine/right"
     flow = read_pairs(results / "flow_0.h5", [0])[0]
     np.testing.assert_allclose(np.median(flow, (0, 1)), MOTION, atol=1)

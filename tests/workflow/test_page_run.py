@@ -44,7 +44,7 @@ def test_two_own_videos_have_a_page_each(project, spots):
         page = (folder / name / "page.html").read_text()
         assert "This page shows person 1 in people.png. It covers 0.0 to 0.4 s" in page
         assert ("The legs are not visible from 0.0 to 0.4 s" in page) == (name == "tuesday")
-    assert set(pd.read_csv(folder / "table.csv")["sequence"]) == {"tuesday", "mean"}
+    assert set(pd.read_csv(folder / "table.csv")["sequence"]) == {"tuesday"}
 
 
 def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_request(project, spots):

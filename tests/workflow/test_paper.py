@@ -4,12 +4,11 @@ from pathlib import Path
 
 import h5py
 import numpy as np
-import pandas as pd
 import pytest
 from golden.random_raft import write_random_raft
 from golden_compare import CPU, Row, as_rounded
 from mini_human36m import locate_estimates
-from toy import ROOT, TABLE, Project, copy_sources
+from toy import ROOT, Project, copy_sources
 
 GOLDEN = ROOT / "tests" / "golden"
 CASE = "S9/Walking.60457274/"
@@ -56,7 +55,7 @@ def assert_agrees(row):
 
 @pytest.mark.slow
 def test_errors_of_every_cycle(folder, golden):
-    table = pd.read_csv(folder / TABLE).set_index(["sequence", "cycle"]).loc["S9 Walking"]
+    table = Project(folder).read_table().set_index(["sequence", "cycle"]).loc["S9 Walking"]
     for cycle in range(3):
         expected = golden[f"{CASE}epe_sum_cycle{cycle}"] / COUNTED
         off = abs(table.loc[cycle, "epe_reference"] / expected - 1)

@@ -47,7 +47,7 @@ def test_each_cycle_trains_the_network_and_only_the_first_refines_the_pose(paper
         torch.load(paper.folder / file)["update_block.flow_head.conv2.bias"] for file in files
     ]
     assert len({tuple(layer.tolist()) for layer in layers}) == 3
-    jitter = pd.read_csv(paper.folder / TABLE).set_index(["sequence", "cycle"])["accel_mm"]
+    jitter = paper.read_table().set_index(["sequence", "cycle"])["accel_mm"]
     assert jitter[SEQUENCE, 0] > jitter[SEQUENCE, 1] == jitter[SEQUENCE, 2]
 
 
@@ -150,25 +150,26 @@ def test_with_keep_off_another_weight_does_not_repeat_the_first_finetuning(lean)
 @pytest.mark.slow
 def test_the_table_begins_with_the_five_numbers_of_the_authors(lean):
     project, _ = lean
-    table = pd.read_csv(project.folder / TABLE).set_index(["sequence", "cycle"])
+    table = project.read_table().set_index(["sequence", "cycle"])
     short, long = table.loc[SEQUENCE], table.loc["right"]
     mpjpe = (3 * short["mpjpe_mm"] + 5 * long["mpjpe_mm"]) / 8
     epe = (2 * short["epe_reference"] + 4 * long["epe_reference"]) / 6
-    assert table.index[0] == ("(all frames)", 0)
-    pooled = table.loc["(all frames)", ["mpjpe_mm", "epe_reference"]]
+    summary = project.read_table("results/toy/summary.csv")
+    pooled = summary[["mpjpe_mm_pooled", "epe_reference_pooled"]]
     np.testing.assert_allclose(pooled, np.column_stack([mpjpe, epe]), rtol=1e-5)
-    assert abs(mpjpe[0] - table.loc[("mean", 0), "mpjpe_mm"]) > 0.05
+    assert abs(mpjpe[0] - summary.loc[0, "mpjpe_mm"]) > 0.05
     text = (project.folder / "results/table.md").read_text()
     ours, published = (re.findall(r"\d+\.\d+", line) for line in text.splitlines()[4:6])
     assert list(map(float, ours)) == pytest.approx([mpjpe[0], mpjpe[2], *epe], abs=0.006)
     assert published == ["11.00", "22.00", "3.300", "4.400", "5.500"]
     assert text.index("EPE, cycle 2") < text.index("# Main errors")
+    assert "EPE at the joints" not in text
 
 
 @pytest.mark.slow
 def test_without_cycles_nothing_is_finetuned(paper, tmp_path):
     project = paper.copy(tmp_path / "project")
-    before = pd.read_csv(project.folder / TABLE).query("cycle == 0").reset_index(drop=True)
+    before = project.read_table().query("cycle == 0").reset_index(drop=True)
     run = project.snakemake("--config", "cycles=0", target="all")
     assert run.ok and not run.jobs().keys() & {*NETWORK_RULES, "refine_pose"}, run.text
-    pd.testing.assert_frame_equal(pd.read_csv(project.folder / TABLE), before)
+    pd.testing.assert_frame_equal(project.read_table(), before)

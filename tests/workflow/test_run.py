@@ -10,18 +10,23 @@ import zipfile
 import h5py
 import numpy as np
 import pandas as pd
+import pytest
+from scipy.ndimage import gaussian_filter1d
 from scoring import DENSE_METRICS
 from toy import CONFIG, ROOT
 
 from flowpose import __version__
 from flowpose.flow.opening import open_estimator
+from flowpose.metrics.pose import mpjpe
 from flowpose.metrics.sequence import METRICS, SUBSTITUTE_FOR
 from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import open_frames
 from flowpose.storage.hdf5 import read_text_attribute
+from flowpose.storage.pose_file import read_pose
 from flowpose.storage.provenance import locate_record, read_record
+from flowpose.storage.truth_file import read_truth
 
 STAGES = [
     "frames",
@@ -56,15 +61,30 @@ def test_table(finished):
         "n_scored",
         *NAMES,
     ]
-    assert list(table["sequence"]) == ["Walking 1"] * 3 + ["right"] * 3 + ["mean"] * 3
-    assert list(table["cycle"]) == [0, 1, 2] * 3
-    for counts in ("n_frames", "n_scored"):
-        assert list(table[counts]) == [5] * 6 + [10] * 3
-    assert np.isfinite(table[NAMES]).all(axis=None)
-    mean = table.set_index(["sequence", "cycle"])["mpjpe_mm"]
-    np.testing.assert_allclose(mean["mean"], (mean["Walking 1"] + mean["right"]) / 2, rtol=1e-5)
-    readable = (finished.folder / "results" / "table.md").read_text()
-    assert "| Walking 1" in readable and "PA-MPJPE (mm)" in readable
+    assert list(table["sequence"]) == ["Walking 1"] * 3 + ["right"] * 3 + ["Walking 1", "right"]
+    assert list(table["method"]) == ["ours (fast)"] * 6 + ["Gaussian filter"] * 2
+    assert list(table["cycle"]) == [0, 1, 2] * 2 + [1, 1]
+    assert (table[["n_frames", "n_scored"]] == 5).all(axis=None)
+    assert np.isfinite(table[NAMES][:6]).all(axis=None)
+    summary = pd.read_csv(finished.folder / "results/toy/summary.csv")
+    means = table.groupby(["method", "cycle"], sort=False)["mpjpe_mm"].mean()
+    np.testing.assert_allclose(summary["mpjpe_mm"], means, rtol=1e-5)
+
+
+def test_the_row_of_the_filter_is_the_smoothed_first_estimate(finished):
+    folder = finished.folder / "results/toy/right"
+    estimate, truth = read_pose(folder / "pose_0.h5"), read_truth(folder / "truth.h5")
+    sigma_frames = 0.1 / np.diff(truth.time).mean()
+    smoothed = gaussian_filter1d(estimate.joints_3d, sigma_frames, axis=0, mode="nearest")
+    row = pd.read_csv(finished.folder / "results/table.csv").iloc[-1]
+    assert row["mpjpe_mm"] == pytest.approx(mpjpe(smoothed, truth.joints_3d).mean(), rel=1e-4)
+    assert np.isnan(row["epe_px"])
+
+
+def test_a_run_prints_the_main_errors_also_if_nothing_is_to_be_done(finished):
+    run = finished.snakemake()
+    assert "Nothing to be done" in run.text
+    assert (finished.folder / "results/table.md").read_text() in run.text
 
 
 def test_snakemake_measures_the_long_jobs(finished):

@@ -5,13 +5,12 @@ from pathlib import Path
 import cv2
 import mini_sintel
 import numpy as np
-import pandas as pd
 import pytest
 import torch
 import yaml
 from scoring import DENSE_METRICS
 from torchvision.models.optical_flow import raft_small
-from toy import TABLE, Project, new_project
+from toy import Project, new_project
 
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_pose
@@ -74,7 +73,7 @@ def read(project: Project, kind: str, suffix: str, imread) -> np.ndarray:
 
 
 def test_errors_are_over_all_pixels_of_the_published_files(project):
-    table = pd.read_csv(project.folder / TABLE).set_index(["sequence", "cycle"]).loc[SCENE]
+    table = project.read_table().set_index(["sequence", "cycle"]).loc[SCENE]
     assert np.isfinite(table[[metric.name for metric in DENSE_METRICS]]).all(axis=None)
     truth = read(project, "training/flow", ".flo", cv2.readOpticalFlow) / SCALE
     occluded = read(project, "training/occlusions", ".png", cv2.imread).any(-1)
@@ -102,7 +101,7 @@ def test_without_masks_the_person_is_the_body_at_the_keypoints(project):
 
 
 def test_2d_joints_alone_give_a_pose_in_space(project):
-    table = pd.read_csv(project.folder / TABLE).set_index(["sequence", "cycle"]).loc[IN_2D]
+    table = project.read_table().set_index(["sequence", "cycle"]).loc[IN_2D]
     assert np.isfinite(table[[metric.name for metric in DENSE_METRICS]]).all(axis=None)
     assert table.loc[1, "pose_accel_m_s2"] < table.loc[0, "pose_accel_m_s2"]
     assert table.loc[0, "pose_detections_px"] < 1e-3 < table.loc[1, "pose_detections_px"]
@@ -123,7 +122,7 @@ def test_a_scene_without_a_person_keeps_its_flow(project, tmp_path):
     project.write_config(config)
     run = project.snakemake(target="all")
     assert run.ok, run.text
-    table = pd.read_csv(project.folder / TABLE).set_index("sequence").loc["empty"]
+    table = project.read_table().set_index("sequence").loc["empty"]
     assert set(table["missing"]) == {"nobody was found, so the first flow is kept"}
     results = project.folder / "results" / "mini-sintel" / "empty"
     with open_flows(results / "flow_0.h5") as first, open_flows(results / "flow_1.h5") as last:

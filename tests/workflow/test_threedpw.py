@@ -2,9 +2,8 @@
 
 import mini_3dpw as mini
 import numpy as np
-import pandas as pd
 import pytest
-from toy import TABLE, Project, copy_sources, use_spots
+from toy import Project, copy_sources, use_spots
 
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.storage.frames_file import read_header
@@ -39,7 +38,7 @@ def couple(tmp_path_factory):
 def test_each_labelled_person_is_a_sequence_and_a_video_is_searched_once(couple):
     project, run = couple
     assert run.jobs()["find_people"] == 2 and run.jobs()["refine_pose"] == 2, run.text
-    table = pd.read_csv(project.folder / TABLE).set_index(["sequence", "cycle"]).sort_index()
+    table = project.read_table().set_index(["sequence", "cycle"]).sort_index()
     for name in ("downtown_arguing_00_0", "downtown_arguing_00_1"):
         first = table.loc[name, 0]
         assert (first["n_frames"], first["n_scored"]) == (40, 40 - len(mini.INVALID))
@@ -60,7 +59,8 @@ def test_the_tables_say_which_joints_they_have_and_what_is_missing(couple):
     assert not run.ok and "flat_guitar_01.pkl: not a readable pickle file" in run.text
     for name in ("table.md", "3dpw/summary.md", "3dpw/summary.tex"):
         text = (project.folder / "results" / name).read_text()
-        assert "without flat_guitar_01_0" in text.partition("\n")[0] and "14 of SMPL's own" in text
+        assert "without flat_guitar_01_0" in text.partition("\n")[0]
+        assert "14 of SMPL's own" in " ".join(text.split())
 
 
 def test_given_estimates_take_the_place_of_mediapipe(couple, tmp_path):
@@ -78,5 +78,5 @@ def test_given_estimates_take_the_place_of_mediapipe(couple, tmp_path):
     project.write_config(config | WITHOUT_RAFT)
     run = project.snakemake()
     assert run.ok and "find_people" not in run.jobs(), run.text
-    table = pd.read_csv(project.folder / TABLE)
-    assert table["mpjpe_mm"].tolist() == pytest.approx([10] * 3, abs=0.1)
+    table = project.read_table()
+    assert table["mpjpe_mm"].tolist() == pytest.approx([10] * 2, abs=0.1)

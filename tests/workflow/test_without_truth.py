@@ -2,10 +2,12 @@
 
 import h5py
 import numpy as np
-import pandas as pd
 import pytest
 
 from flowpose.geometry.skeletons import METRO_14
+from flowpose.geometry.vectors import root_relative
+from flowpose.storage.frames_file import read_header
+from flowpose.storage.pose_file import read_pose
 
 pytestmark = pytest.mark.slow
 
@@ -34,14 +36,14 @@ def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
     pictures = {"draw_figures": 1, "all": 1}
     jobs = {"assemble_truth": 1, "score_poses": 1, "score_flow": 3, **tables, **pictures}
     assert run.jobs() == jobs
-    table = pd.read_csv(project.folder / "results" / "table.csv")
+    table = project.read_table()
     assert list(table.columns) == [*COUNTS, *PLAUSIBLE, *PHOTOMETRIC, *AGREEMENT]
     assert np.isfinite(table[[*PLAUSIBLE, "photometric_error", *AGREEMENT]]).all(axis=None)
     # The refinement makes the pose smoother, its bones more constant, and its motion like the flow.
-    cycles = table[table["sequence"] == "mean"].set_index("cycle")
+    cycles = table.set_index("cycle")
     for name in ("bone_sd_mm", "pose_accel_m_s2", "pose_jerk_m_s3", "pose_flow_px"):
         assert cycles.loc[2, name] < cycles.loc[0, name], name
-    assert list(table["n_frames"]) == [5] * 6
+    assert list(table["n_frames"]) == [5] * 3
     assert (table["n_scored"] == 0).all()
     readable = (project.folder / "results" / "table.md").read_text()
     assert "MPJPE" not in readable and "nan" not in readable
@@ -61,12 +63,12 @@ def test_with_joints_marked_in_the_picture_errors_are_those_there(project):
     path = project.folder / "inputs" / "marked.npz"
     np.savez(path, joints=np.array(METRO_14.joints), joints_2d=marked)
     config = project.config
-    truth = {"format": "annotated", "file": "inputs/marked.npz"}
+    truth = {"format": "npz", "file": "inputs/marked.npz"}
     config["sequences"] = {"right": config["sequences"]["right"] | {"truth": truth}}
     project.write_config(config)
     run = project.snakemake()
     assert run.ok, run.text
-    table = pd.read_csv(project.folder / "results" / "table.csv")
+    table = project.read_table()
     flow = ["epe_px", "epe_height_percent", "photometric_error"]
     flow += ["network_epe_px", "network_photometric_error", "epe_reference", "pose_flow_px"]
     errors = ["motion_px", "error_2d_px", "pck_2d_percent"]
@@ -74,3 +76,29 @@ def test_with_joints_marked_in_the_picture_errors_are_those_there(project):
     last = table[table["sequence"] == "right"].iloc[-1]
     assert last["error_2d_px"] == pytest.approx(5, rel=1e-4)
     assert last["motion_px"] == pytest.approx(0, abs=1e-4)
+
+
+def test_own_labels_in_3d_score_all_frames_of_an_estimate_with_a_bad_one(project):
+    """The labels are the estimate before one of its five poses shrank, and another was lost."""
+    sequence = project.folder / "results" / "toy" / "right"
+    pose, header = read_pose(sequence / "pose_0.h5"), read_header(sequence / "frames.h5")
+    rows = np.searchsorted(header.index, np.arange(header.video.n_frames))
+    arrays = {"joints_3d": pose.joints_camera[rows], "joints_2d": pose.joints_2d[rows]}
+    np.savez(project.folder / "inputs/labels.npz", joints=METRO_14.joints, **arrays)
+    arrays["joints_3d"][header.index[2]] *= 0.4
+    arrays["joints_3d"][header.index[4]] = np.nan
+    np.savez(project.folder / "inputs/mine.npz", joints=METRO_14.joints, **arrays)
+    entry = {
+        "video": project.config["sequences"]["right"]["video"],
+        "estimates": {"format": "npz", "file": "inputs/mine.npz"},
+        "truth": {"format": "npz", "file": "inputs/labels.npz"},
+    }
+    config = {"dataset": "mine", "mode": "both", "flow": {"model": "dis"}, "paper": {"steps": 20}}
+    project.write_config(config | {"frames": project.config["frames"], "sequences": {"a": entry}})
+    run = project.snakemake()
+    assert run.ok and f"impossible in these frames: {header.index[2]}." in run.text, run.text
+    table = project.read_table().set_index(["method", "cycle"])
+    assert (table["n_scored"] == 5).all() and table["n_interpolated"].tolist() == [1, 1, 1, 2]
+    shrunk_mm = 600 * np.linalg.norm(root_relative(pose.joints_3d)[2], axis=-1).mean()
+    errors = table["mpjpe_mm"]
+    assert errors["ours", 0] >= shrunk_mm / 5 > 1.5 * errors["ours", 1]

@@ -99,8 +99,8 @@ def pose_after(sequence, cycle):
 
 
 def flow_after(sequence, cycle):
-    """The flow after a cycle. Our method can keep the first one."""
-    keeps_flow = not sequence.is_paper and sequence.settings.flow.adaptation == "none"
+    """The flow after a cycle. Without an adaptation, it is the first one."""
+    keeps_flow = sequence.settings.flow.adaptation == "none"
     return locate(sequence, f"flow_{0 if keeps_flow else cycle}.h5")
 
 

@@ -1,7 +1,7 @@
 # What a run says before its first job and after its last one. A module leaves most to its user.
 import atexit
 import time
-from contextlib import chdir
+from contextlib import chdir, suppress
 
 from planning.cost import Cost
 from planning.end_of_run import describe_results, report_failures, tidy_openpose_folders
@@ -34,6 +34,12 @@ def announce_run():
         sys.exit(1)
 
 
+def has_finished(rule):
+    """Whether all targets are up to date now, and one of them needs this rule."""
+    dag = workflow.dag
+    return not list(dag.needrun_jobs()) and any(job.rule.name == rule for job in dag.jobs)
+
+
 @atexit.register
 def end_run():
     # A run has no scheduler if its planning has failed, or if another run has locked the folder.
@@ -43,6 +49,10 @@ def end_run():
     if has_started and workflow.dryrun:
         with chdir(WORKING_DIRECTORY):
             announce_run()
+    elif has_started and not IS_MODULE and has_finished("make_tables"):
+        # The user may have deleted it.
+        with suppress(FileNotFoundError):
+            print(f"\n{Path(WORKING_DIRECTORY, TABLES, 'table.md').read_text('utf-8')}", end="")
 
 
 if not IS_MODULE:

@@ -3,7 +3,7 @@ include: "functions/tables.smk"
 
 
 rule score_poses:
-    """How far the poses of all cycles are from the ground truth and the detections."""
+    """How far the poses of all cycles, and a filtered one, are from the truth and the keypoints."""
     input:
         poses=all_poses,
         truth=shared("truth.h5"),

@@ -662,7 +662,9 @@ $defs:
       adaptation:
         default: fuse
         description: '`fuse` estimates the flow again, [guided by the pose](../docs/method.md#adapting-the-flow).
-          `finetune` then also trains the network toward the result. `none` keeps the first flow'
+          `finetune` then also trains the network toward the result. `none` keeps the first flow. `mode:
+          paper` has `finetune`, or [`none`](../docs/paper.md#without-the-finetuning) if you say so or
+          if `model` is no network'
         enum:
         - fuse
         - finetune
@@ -703,7 +705,8 @@ $defs:
           type: integer
         - type: 'null'
         default: null
-        description: use at most this many frames
+        description: use at most this many frames. MediaPipe then takes the largest person at the start
+          of the video, if anybody is there
         title: Count
       start:
         anyOf:
@@ -1184,6 +1187,21 @@ $defs:
         - additionalProperties: false
           properties:
             format:
+              const: npz
+              title: Format
+              type: string
+            file:
+              pattern: ^[^{}]+$
+              title: File
+              type: string
+          required:
+          - format
+          - file
+          title: npz
+          type: object
+        - additionalProperties: false
+          properties:
+            format:
               const: opencap
               title: Format
               type: string
@@ -1434,9 +1452,9 @@ properties:
     type: string
   cycles:
     default: 1
-    description: 'number of cycles of flow adaptation and pose refinement; 0 only evaluates the initial
-      estimates. With `mode: paper` it is 2, and the last of several cycles keeps the pose, as in the
-      paper'
+    description: number of cycles of flow adaptation and pose refinement; 0 only evaluates the initial
+      estimates. With the paper's finetuning it is 2, and the last of several cycles keeps the pose, as
+      in the paper
     minimum: 0
     title: Cycles
     type: integer
@@ -1571,13 +1589,13 @@ properties:
   metrics:
     anyOf:
     - items:
-        pattern: ^(mpjpe_mm|pa_mpjpe_mm|n_mpjpe_mm|accel_mm|accel_m_s2|path_mm|pck_150_percent|auc_150_percent|flexion_deg|motion_px|error_2d_px|pck_2d_percent|pose_detections_px|bone_sd_mm|pose_accel_m_s2|pose_jerk_m_s3|epe_px|epe_height_percent|epe_person_px|epe_border_px|epe_background_px|epe_everywhere_px|epe_matched_px|epe_unmatched_px|epe_below_1_percent|epe_below_3_percent|epe_below_5_percent|fl_percent|photometric_error|network_epe_px|network_epe_person_px|network_epe_background_px|network_photometric_error|epe_reference|pose_flow_px|pose_flow_height_percent)$
+        pattern: ^(mpjpe_mm|pa_mpjpe_mm|n_mpjpe_mm|accel_mm|accel_m_s2|path_mm|pck_150_percent|auc_150_percent|flexion_deg|motion_px|error_2d_px|pck_2d_percent|pose_detections_px|bone_sd_mm|pose_accel_m_s2|pose_jerk_m_s3|epe_person_px|epe_border_px|epe_background_px|epe_everywhere_px|epe_matched_px|epe_unmatched_px|epe_below_1_percent|epe_below_3_percent|epe_below_5_percent|fl_percent|epe_px|epe_height_percent|photometric_error|network_epe_px|network_epe_person_px|network_epe_background_px|network_photometric_error|epe_reference|pose_flow_px|pose_flow_height_percent)$
         type: string
       minItems: 1
       type: array
     - type: 'null'
     default: null
-    description: the [metrics](../docs/results.md#metrics) of the [tables for papers](../docs/results.md#tables-for-a-paper),
+    description: the [metrics](../docs/results.md#metrics) of `table.md` and of the [tables for papers](../docs/results.md#tables-for-a-paper),
       such as `[mpjpe_mm, epe_px]`
     title: Metrics
   downloads:

@@ -104,9 +104,7 @@ def test_gaps_are_interpolated_and_logged(
     header = make_header()
     pose, _ = assemble(*estimates(estimator, header, pose=missing))
     assert pose.missing == tuple(missing)
-    message = (
-        f"p.npz: no estimate in {len(missing)} of 61 frames, which are interpolated and not scored"
-    )
+    message = f"p.npz: no estimate in {len(missing)} of 61 frames, which are interpolated"
     assert message in caplog.text
     write_pose(tmp_path / "pose_0.h5", RefinedPose(pose), provenance)
     assert read_pose(tmp_path / "pose_0.h5").missing == tuple(missing)

@@ -6,15 +6,15 @@ import pytest
 from scipy.stats import t
 
 from flowpose.errors import InputError
+from flowpose.metrics.main_errors import WITHOUT_TRUTH
 from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.metrics.summary_tables import (
-    WITHOUT_TRUTH,
     Variant,
     build_ablation_table,
     write_ablation_table,
 )
 
-SUFFIXES = ("_low", "_high", "_difference", "_before", "_width_px")
+SUFFIXES = ("_low", "_high", "_difference", "_before", "_pooled")
 
 
 def read_markdown(path):
@@ -179,13 +179,13 @@ def test_files_have_rounded_numbers_and_the_best_in_bold(written):
     stored = pd.read_csv(csv)
     pd.testing.assert_frame_equal(stored, table[stored.columns], check_dtype=False, rtol=1e-5)
     rows, differences = read_markdown(markdown)
-    assert list(rows) == list(differences) == ["with flow_1", "worse"]
+    assert list(rows) == ["", *differences] == ["", "with flow_1", "worse"]
     halves = ((table["mpjpe_mm_high"] - table["mpjpe_mm_low"]) / 2).tolist()
-    assert rows["worse"]["MPJPE (mm) before"] == f"{means[0]:.1f}"
-    assert rows["with flow_1"]["MPJPE (mm) after"] == f"**{means[1]:.1f}** ± {halves[1]:.1f}"
-    assert rows["worse"]["MPJPE (mm) after"] == f"{means[2]:.1f} ± {halves[2]:.1f}"
+    assert rows[""]["MPJPE (mm)"] == f"{means[0]:.1f} ± {halves[0]:.1f}"
+    assert rows["with flow_1"]["MPJPE (mm)"] == f"**{means[1]:.1f}** ± {halves[1]:.1f}"
+    assert rows["worse"]["MPJPE (mm)"] == f"{means[2]:.1f} ± {halves[2]:.1f}"
     # A higher PCK is better.
-    assert rows["worse"]["PCK at 150 mm (%) after"].startswith(f"**{means[2]:.1f}** ± ")
+    assert rows["worse"]["PCK at 150 mm (%)"].startswith(f"**{means[2]:.1f}** ± ")
     assert differences["with flow_1"]["compared with"] == "first estimate"
     significant = f"**−{means[0] - means[1]:.1f}** [−"
     assert differences["with flow_1"]["MPJPE (mm)"].startswith(significant)
@@ -193,8 +193,18 @@ def test_files_have_rounded_numbers_and_the_best_in_bold(written):
     tex = latex.read_text()
     assert "PCK at 150 mm" in tex and "EPE" not in tex
     assert tex.count(r"\toprule") == tex.count(r"\bottomrule") == 2
-    cells = rf"{means[0]:.1f} & \textbf{{{means[1]:.1f}}} $\pm$ {halves[1]:.1f}"
+    cells = rf"\textbf{{{means[1]:.1f}}} $\pm$ {halves[1]:.1f}"
     assert rf"ours & with flow\_1 & RAFT & METRO & {cells} &" in tex
+
+
+def test_the_best_row_is_not_bold_if_its_own_first_flow_was_better(metric_files, tmp_path):
+    variants = [
+        Variant(name, "ours", None, 1, {"walk": metric_files(name, poses=[1], flows=flows)}, name)
+        for name, flows in (("a", [9, 8]), ("b", [2, 3]))
+    ]
+    paths = [tmp_path / f"ablation.{kind}" for kind in ("csv", "md", "tex")]
+    write_ablation_table(build_ablation_table(variants), "mine", paths, metrics=["epe_px"])
+    assert "3.000" in paths[2].read_text() and "textbf" not in paths[2].read_text()
 
 
 @pytest.mark.parametrize(
@@ -202,10 +212,11 @@ def test_files_have_rounded_numbers_and_the_best_in_bold(written):
     [
         ([0, 0, 0], "0"),
         ([-0.4, -0.2, -0.3], "**−0.3** [−0.5, −0.1]"),
+        ([0.4, 0.2, 0.3], "+0.3 [+0.1, +0.5]"),
         ([-0.02] * 3, "+0.0 [+0.0, +0.0]"),
     ],
 )
-def test_a_difference_is_bold_only_if_its_printed_interval_excludes_0(
+def test_a_gain_is_bold_only_if_its_printed_interval_excludes_0(
     metric_files, tmp_path, changes, cell
 ):
     before, after = (

@@ -65,7 +65,7 @@ def test_files_have_headings_and_digits_of_the_metrics(table, tmp_path):
     names = ["**4.0**", "**1.0**", "**7.0**", "**5.5**", f"**4.0** ± {before:.1f}"]
     assert ["ours", "MPJPE (mm)", "before", *names] in rows
     names = ["**2.000**", "**0.500**", "**3.500**", "**2.750**", f"**2.000** ± {after:.3f}"]
-    assert ["ours", "EPE (px)", "after", *names] in rows
+    assert ["ours", "EPE at the joints (px)", "after", *names] in rows
     tex = latex.read_text()
-    assert r"EPE (px) & after & \textbf{2.000} & \textbf{0.500}" in tex
+    assert r"EPE at the joints (px) & after & \textbf{2.000} & \textbf{0.500}" in tex
     assert rf"\textbf{{2.000}} $\pm$ {after:.3f} \\" in tex

@@ -17,7 +17,7 @@ from planning.human36m import compare_with_test_set, recall_warnings
 def make_scores(n_frames, mpjpe_mm, pa_mpjpe_mm):
     errors = {"mpjpe_mm": mpjpe_mm, "pa_mpjpe_mm": pa_mpjpe_mm, "error_2d_px": 5.0}
     metrics = {name: MetricValues(np.full((n_frames, 14), value)) for name, value in errors.items()}
-    return PoseScores(True, np.ones(n_frames, bool), [metrics], [{}])
+    return PoseScores(True, np.ones(n_frames, bool), 10.0, [metrics], [{}])
 
 
 @pytest.fixture

@@ -18,7 +18,8 @@ WIDTHS = {chr(int(n)): int(width) for n, width in re.findall(r"^C (\d+) ; WX (\d
 
 def measure(cell: str) -> float:
     """The width of a cell with its margins, pt. A formula is as wide as a W."""
-    return 6 + sum(WIDTHS[letter] for letter in re.sub(r"\$.*?\$", "W", cell.strip())) * 8 / 1000
+    text = re.sub(r"\$.*?\$|\\ensuremath{.}", "W", cell.strip())
+    return 6 + sum(WIDTHS[letter] for letter in text) * 8 / 1000
 
 
 @pytest.mark.parametrize("cell", ["102.3 ± 11.0", "−10.352 [−11.002, +10.117]"])

@@ -1,7 +1,6 @@
 import numpy as np
 import pytest
 
-from flowpose.errors import InputError
 from flowpose.metrics.flow import paper_end_point_errors
 
 HEIGHT, WIDTH = 20, 30
@@ -44,8 +43,6 @@ def test_a_wrapped_joint_shares_its_pixel_with_the_joint_that_is_there():
 
 
 @pytest.mark.parametrize("point", [(30, 5), (5, -21)])
-def test_joints_beyond_the_wrap_are_refused(point):
+def test_joints_beyond_the_wrap_are_left_out_where_the_authors_code_would_fail(point):
     points = np.array([(5, 5), point], float)
-    where = rf"truth: joint 1 at \({point[0]}, {point[1]}\) outside 30 x 20 px"
-    with pytest.raises(InputError, match=where):
-        error_sum(points, points)
+    assert error_sum(points, points + 1) == error_sum(points[:1], points[:1] + 1) > 0

@@ -61,13 +61,13 @@ def test_every_pose_has_all_metrics(tmp_path, truth, evaluate):
 
 
 def test_a_frame_is_scored_where_its_joints_and_hips_are_known(truth, evaluate):
-    """Neither where the truth is unknown or lacks a hip, nor where the estimate is interpolated."""
+    """Also where the estimate is interpolated, but not where the truth lacks a hip."""
     joints = truth.joints_3d.copy()
     truth.joints_3d[4] = np.nan
     truth.joints_3d[1, 2] = np.nan
     truth.joints_3d[3, 5:] = np.nan
     scored, (metrics,) = evaluate(joints, missing=(0,))
-    assert scored.tolist() == [False, False, True, True, False, True]
+    assert scored.tolist() == [True, False, True, True, False, True]
     assert (metrics["mpjpe_mm"].valid.any(1) == scored).all()
 
 
@@ -116,7 +116,7 @@ def test_the_2d_motion_is_compared_for_joints_with_ground_truth(truth, evaluate)
     truth.joints_2d[2, joint] = np.nan
     _, (metrics,) = evaluate(still, missing=(5,))
     expected = np.zeros((T - 1, 14), bool)
-    expected[[0, 3], joint] = True
+    expected[[0, 3, 4], joint] = True
     np.testing.assert_array_equal(metrics["motion_px"].valid, expected)
     np.testing.assert_allclose(metrics["motion_px"].values[expected], 5, rtol=1e-5)
 
@@ -171,7 +171,7 @@ def test_repairs_are_flagged_per_frame(tmp_path, provenance, truth):
     """A frame is flagged if any of its joints or limbs is."""
     outliers, swapped = np.zeros((T, 14), bool), np.zeros((T, 3), bool)
     outliers[[1, 3], 4] = swapped[2, 1] = True
-    pose = far_pose(truth.joints_3d, PX_PER_M, MIDDLE)
+    pose = far_pose(truth.joints_3d, PX_PER_M, MIDDLE, (5,))
     poses = [RefinedPose(pose), RefinedPose(pose, Repairs(swapped, swapped & False, outliers))]
     scores = score_poses(poses, truth, Keypoints(pose.joints_2d, np.zeros((T, 14))))
     write_pose_scores(tmp_path / "scores.h5", scores, provenance)
@@ -180,4 +180,7 @@ def test_repairs_are_flagged_per_frame(tmp_path, provenance, truth):
             {flag: np.flatnonzero(h5[f"pose_{k}/{flag}"]).tolist() for flag in REPAIR_FLAGS}
             for k in (0, 1)
         ]
-    assert flagged == [{"repaired": [], "masked": []}, {"repaired": [2], "masked": [1, 3]}]
+    assert flagged == [
+        {"interpolated": [5], "repaired": [], "masked": []},
+        {"interpolated": [5], "repaired": [2], "masked": [1, 3]},
+    ]

@@ -1,5 +1,3 @@
-import re
-
 import numpy as np
 import pandas as pd
 import pytest
@@ -9,12 +7,8 @@ from flowpose.metrics import sequence_table
 from flowpose.metrics.dataset_tables import join_runs
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.sequence import METRICS, SUBSTITUTE_FOR, MetricFiles, read_sequence_metrics
-from flowpose.metrics.sequence_table import (
-    POOLED,
-    join_methods,
-    join_tables,
-    write_table,
-)
+from flowpose.metrics.sequence_table import join_methods, join_tables
+from flowpose.storage.tables import write_csv
 
 COUNTED = ["dataset", "method", "sequence", "cycle", "n_frames", "n_scored"]
 # The metrics that get a column if all have values: the substitutes do not.
@@ -26,48 +20,20 @@ def build_table(*arguments, **options):
     return join_methods({"ours": sequence_table.build_table(*arguments, **options)})
 
 
-def test_the_authors_numbers_are_pooled_over_frames(metric_files):
-    files = {
-        "short": metric_files("short", poses=[4], flows=[4]),
-        "long": metric_files("long", poses=[8], flows=[8], n_frames=30, n_scored=30),
-    }
-    table = build_table("mine", files, published={}).set_index("sequence")
-    assert table.loc[POOLED, ["mpjpe_mm", "epe_reference"]].tolist() == [7, 7]
-    assert table.loc["mean", "mpjpe_mm"] == 6
-
-
-def test_there_is_a_row_per_sequence_and_cycle_and_their_mean(metric_files):
+def test_there_is_a_row_per_sequence_and_cycle_and_no_other(metric_files):
     paths = {
         "walk": metric_files("walk", poses=[4], flows=[4, 2], n_frames=12, n_scored=10),
         "sit": metric_files("sit", poses=[8], flows=[8, 5], n_frames=30, n_scored=30),
     }
     table = build_table("mine", paths)
     assert list(table.columns) == COLUMNS
-    assert table["sequence"].tolist() == ["walk"] * 2 + ["sit"] * 2 + ["mean"] * 2
-    assert table["cycle"].tolist() == [0, 1] * 3
-    assert table["mpjpe_mm"].tolist() == [4, 4, 8, 8, 6, 6]
-    assert table["epe_px"].tolist() == [4, 2, 8, 5, 6, 3.5]
-    assert table["n_frames"].tolist() == [12, 12, 30, 30, 42, 42]
-    assert table["n_scored"].tolist() == [10, 10, 30, 30, 40, 40]
+    assert table["sequence"].tolist() == ["walk"] * 2 + ["sit"] * 2
+    assert table["cycle"].tolist() == [0, 1] * 2
+    assert table["mpjpe_mm"].tolist() == [4, 4, 8, 8]
+    assert table["epe_px"].tolist() == [4, 2, 8, 5]
+    assert table["n_frames"].tolist() == [12, 12, 30, 30]
+    assert table["n_scored"].tolist() == [10, 10, 30, 30]
     assert set(table["dataset"]) == {"mine"}
-
-
-def test_the_mean_of_three_sequences_is_not_their_median(metric_files):
-    paths = {f"walk {n}": metric_files(f"walk {n}", poses=[n], flows=[n]) for n in (1, 2, 9)}
-    mean = build_table("mine", paths).iloc[-1]
-    assert (mean["mpjpe_mm"], mean["epe_px"]) == (4, 4)
-
-
-def test_a_mean_leaves_out_sequences_without_a_metric(metric_files):
-    paths = {
-        "walk": metric_files("walk", poses=[4], flows=[4]),
-        "sit": metric_files("sit", poses=[np.nan], flows=[6], n_scored=0, n_frames=3),
-    }
-    table = build_table("mine", paths)
-    assert table["mpjpe_mm"].tolist()[::2] == [4, 4]
-    assert np.isnan(table["mpjpe_mm"][1])
-    assert table["n_frames"].tolist() == [10, 3, 13]
-    assert table["n_scored"].tolist() == [10, 0, 10]
 
 
 @pytest.mark.parametrize(
@@ -77,17 +43,9 @@ def test_a_mean_leaves_out_sequences_without_a_metric(metric_files):
         (np.nan, np.nan, []),
     ],
 )
-def test_a_metric_without_any_value_has_no_column(metric_files, tmp_path, pose, flow, available):
+def test_a_metric_without_any_value_has_no_column(metric_files, pose, flow, available):
     table = build_table("mine", {"walk": metric_files("walk", poses=[pose], flows=[flow])})
-    write_table(table, tmp_path / "table.csv", tmp_path / "table.md")
-    assert list(pd.read_csv(tmp_path / "table.csv").columns) == [*COUNTED, *available]
-    readable = (tmp_path / "table.md").read_text()
-    for metric in METRICS:
-        # In the table and in the notes; the EPE also among the main errors.
-        expected = (3 if metric.name == "epe_px" else 2) if metric.name in available else 0
-        # One heading may be the end of another, so count only where a cell or a note begins.
-        assert len(re.findall(rf"[|-] +{re.escape(metric.heading)}", readable)) == expected
-    assert "nan" not in readable.lower()
+    assert list(table.columns) == [*COUNTED, *available]
 
 
 # Values of the metrics that need no ground truth.
@@ -111,14 +69,14 @@ def test_metrics_without_ground_truth_are_shown_if_one_sequence_has_none(metric_
     }
     table = build_table("mine", files)
     assert metric_columns(table) == [metric.name for metric in METRICS]
-    assert table["pose_jerk_m_s3"].tolist() == [4, 4, 4]
-    assert table["mpjpe_mm"].tolist()[::2] == [4, 4] and np.isnan(table["mpjpe_mm"][1])
+    assert table["pose_jerk_m_s3"].tolist() == [4, 4]
+    assert table["mpjpe_mm"][0] == 4 and np.isnan(table["mpjpe_mm"][1])
 
 
 def test_a_table_that_is_none_is_named_and_left_out_of_all_runs(metric_files, tmp_path, caplog):
     own, other, joined = (tmp_path / f"{name}.csv" for name in ("own", "other", "all"))
     table = build_table("mine", {"walk": metric_files("walk", poses=[4], flows=[4])})
-    write_table(table, own, tmp_path / "own.md")
+    write_csv(table, own)
     other.write_text("a,b\n1,2\n")
     join_runs(own, [other], [joined, tmp_path / "all.md"])
     assert f"{other}: not a flowpose table" in caplog.text
@@ -130,10 +88,10 @@ def test_tables_of_data_sets_with_and_without_truth_are_joined(metric_files, tmp
     for name, pose, flow in (("known", 4, 4), ("unknown", WITHOUT, WITHOUT_FLOW)):
         files = {"walk": metric_files(name, poses=[pose], flows=[flow])}
         table = build_table(name, files)
-        write_table(table, tmp_path / f"{name}.csv", tmp_path / f"{name}.md")
+        write_csv(table, tmp_path / f"{name}.csv")
     paths = [tmp_path / "known.csv", tmp_path / "unknown.csv"]
     joined = join_tables(paths)
-    write_table(joined, tmp_path / "table.csv", tmp_path / "table.md")
+    join_runs(paths[0], paths[1:], [tmp_path / "all.csv", tmp_path / "all.md"])
     alone = [pd.read_csv(path) for path in paths]
     assert metric_columns(joined) == [
         metric.name for metric in METRICS if any(metric.name in table for table in alone)
@@ -142,24 +100,18 @@ def test_tables_of_data_sets_with_and_without_truth_are_joined(metric_files, tmp
         rows = joined[joined["dataset"] == table["dataset"][0]]
         rows = rows.dropna(axis="columns", how="all").reset_index(drop=True)
         pd.testing.assert_frame_equal(rows, table, check_dtype=False)
-    readable = (tmp_path / "table.md").read_text()
-    assert "| known" in readable and "| unknown" not in readable
-    heads = [line for line in readable.splitlines() if line.startswith("| method")]
-    assert ["MPJPE (mm)" in head for head in heads] == [True, False]
-    assert ["Jerk (m/s³)" in head for head in heads] == [False, True]
+    known, unknown = (tmp_path / "all.md").read_text().split("# Main errors of unknown")
+    assert "MPJPE" in known and "MPJPE" not in unknown and "Bone length SD" in unknown
 
 
-def test_repaired_and_masked_frames_are_counted(metric_files, tmp_path):
+def test_repaired_and_masked_frames_are_counted(metric_files):
     paths = {
         "walk": metric_files("walk", poses=[4, 4], flows=[4, 2, 1], repaired=[0, 3]),
         "sit": metric_files("sit", poses=[8, 8], flows=[8, 5, 1], repaired=[0, 1]),
     }
     table = build_table("mine", paths)
-    assert table["n_repaired"].tolist() == [0, 3, 3, 0, 1, 1, 0, 4, 4]
+    assert table["n_repaired"].tolist() == [0, 3, 3, 0, 1, 1]
     assert "n_masked" not in table
-    write_table(table, tmp_path / "table.csv", tmp_path / "table.md")
-    assert "- n_repaired: Frames" in (tmp_path / "table.md").read_text()
-    assert "n_masked" not in (tmp_path / "table.md").read_text()
 
 
 def test_a_sequence_that_is_left_out_gets_a_row_that_says_why(metric_files):
@@ -169,9 +121,6 @@ def test_a_sequence_that_is_left_out_gets_a_row_that_says_why(metric_files):
     assert row["missing"] == "no such video"
     assert pd.isna(row["mpjpe_mm"])
     assert pd.isna(row["cycle"])
-    mean = table[table["sequence"] == "mean"]
-    assert mean["mpjpe_mm"].tolist() == [4, 2]
-    assert mean["n_frames"].tolist() == [10, 10]
 
 
 def test_a_table_of_no_sequences_is_an_error():
@@ -191,52 +140,16 @@ def written(metric_files, tmp_path):
         "walk": metric_files("walk", poses=[4.123456789], flows=[4.123456789], n_scored=8),
     }
     table = build_table("mine", paths, left_out={"sit": "no such video"})
-    write_table(table, tmp_path / "table.csv", tmp_path / "table.md")
+    write_csv(table, tmp_path / "table.csv")
     return tmp_path
 
 
 def test_csv_is_the_table(written):
     table = pd.read_csv(written / "table.csv")
-    assert table["sequence"].tolist() == ["walk", "sit", "mean"]
+    assert table["sequence"].tolist() == ["walk", "sit"]
     assert table["mpjpe_mm"][0] == pytest.approx(4.12346)
     assert table["missing"][1] == "no such video"
     assert "0,10,8," in (written / "table.csv").read_text(), "cycles and frames are whole numbers"
-
-
-def parse_rows(markdown):
-    lines = markdown.splitlines()
-    return [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines if "|" in line]
-
-
-def test_markdown_begins_with_the_six_main_errors_of_all_data_sets(metric_files, tmp_path):
-    tables = [
-        build_table(name, {"walk": metric_files(name, poses=[9, after], flows=[9, after])})
-        for name, after in (("paper", 5), ("ours", 4))
-    ]
-    write_table(pd.concat(tables, ignore_index=True), tmp_path / "table.csv", tmp_path / "table.md")
-    head, _, *rows = parse_rows((tmp_path / "table.md").read_text().partition("\n# paper\n")[0])
-    assert head[:4] == ["dataset", "method", "cycle", "MPJPE (mm)"] and head[8:] == ["EPE (px)"]
-    assert [[row[0], *row[2:4]] for row in rows] == [
-        ["paper", "0", "9.0"],
-        ["paper", "1", "5.0"],
-        ["ours", "0", "9.0"],
-        ["ours", "1", "4.0"],
-    ]
-
-
-def test_markdown_has_titles_units_and_rounded_numbers(written):
-    rows = parse_rows((written / "table.md").read_text().partition("\n# mine\n")[2])
-    assert (rows[0][0], rows[2][0]) == ("method", "ours")
-    rows = [row[1:] for row in rows]
-    assert rows[0][:4] == ["sequence", "cycle", "n_frames", "n_scored"]
-    assert rows[0][4:-1] == [metric.heading for metric in SHOWN]
-    assert rows[2][:4] == ["walk", "0", "10", "8"]
-    cells = dict(zip(rows[0], rows[2], strict=True))
-    assert cells["MPJPE (mm)"] == cells["PCK at 150 mm (%)"] == "4.1"
-    assert cells["EPE (px)"] == cells["EPE, authors' protocol (px)"] == "4.123"
-    assert rows[3][:4] == ["sit", "", "", ""]
-    assert rows[3][-1] == "no such video"
-    assert rows[4][:2] == ["mean", "0"]
 
 
 def test_a_cycle_without_a_pose_of_its_own_has_the_last_one(metric_files):

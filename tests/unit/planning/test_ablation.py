@@ -150,7 +150,7 @@ def test_the_rows_that_come_with_the_workflow_are_valid_and_differ(raw_config):
     [
         (
             {"a": {"pose": {"repiar": 1}}},
-            "ablation.a.pose.repiar: unknown key; allowed: flow, network, repair",
+            "ablation.a.pose.repiar: unknown key; did you mean repair?",
         ),
         (
             {"a": {"mode": "paper", "pose": {"repair": False}}},
@@ -158,7 +158,7 @@ def test_the_rows_that_come_with_the_workflow_are_valid_and_differ(raw_config):
         ),
         (
             {"a": {"mode": "paper", "flow": {"adaptation": "fuse"}}},
-            "ablation.a.flow.adaptation: no effect in mode: paper",
+            "ablation.a.flow.adaptation: mode: paper has only finetune or none",
         ),
         (
             {"a": {"paper": {"steps": 9}}},

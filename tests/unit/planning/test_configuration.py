@@ -130,7 +130,6 @@ def test_truth_and_true_flow_have_default_formats_or_are_absent(config):
 def test_all_errors_of_sequences_are_named(config):
     config["sequences"] = {
         1: {"video": "a.mp4"},
-        "mean": {"video": "a.mp4"},
         "a/b": {"video": "a.mp4"},
         "run": {"height": 1.7},
         "walk": {"vidoe": 1, "height": 172, "true_flow": {"mask": "masks"}},
@@ -139,7 +138,6 @@ def test_all_errors_of_sequences_are_named(config):
         *(
             "1",
             "a/b",
-            "mean",
             "run.video",
             "walk.height",
             "walk.true_flow.folder",

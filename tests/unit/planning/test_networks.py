@@ -59,7 +59,7 @@ def test_a_variant_with_another_function_keeps_the_weights():
         ({"model": MODULE, "precision": "fast"}, {}, "flow.precision: my.py:build offers only"),
         ({"model": MODULE, "crop_model": "raft_large"}, {}, "flow.crop_model: must be dis or"),
         ({"crop_model": FOLDER}, {}, "flow.crop_model: cannot be a folder"),
-        ({"model": FOLDER}, {"mode": "paper"}, "flow.model: the finetuning of mode: paper needs a"),
+        ({"model": FOLDER}, {"mode": "paper", "finetuning": {"epochs": 1}}, "finetuning: no eff"),
         ({"model": FOLDER, "adaptation": "finetune"}, {}, "flow.adaptation: finetune needs a"),
         ({"model": FOLDER, "adaptation": "fuse"}, {}, "flow.adaptation: fuse needs a network"),
         ({"model": FOLDER, "weights": "a.pt"}, {}, "flow.weights: no effect with flow.model: fol"),

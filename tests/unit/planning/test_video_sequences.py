@@ -45,7 +45,6 @@ NAMES = {
     'it\'s "it" [take] #3: 50%.mp4': "it_s _it_ _take_ _3_ 50_",
     "Ola\u0308f.mp4": "Ol\u00e4f",
     "走る.mp4": "走る",
-    "mean.mp4": "video mean",
     "???.mp4": "___",
     "kick.gif": "kick",
 }
@@ -149,7 +148,10 @@ def test_a_row_of_a_table_is_a_sequence_and_an_empty_cell_no_key(table, encoding
 @pytest.mark.parametrize(
     ("rows", "expected"),
     [
-        ([["video", "vidoe"], ["a.mp4", "b"]], "sequences.a.vidoe: unknown key; allowed: "),
+        (
+            [["video", "vidoe"], ["a.mp4", "b"]],
+            "sequences.a.vidoe: unknown key; did you",
+        ),
         (
             [["video", "crop"], ["a.mp4", "[1, 2"]],
             "sequences.a.crop: expected [x, y, width, height]",

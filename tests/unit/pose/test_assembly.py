@@ -293,7 +293,7 @@ def test_a_frame_without_detections_has_an_interpolated_translation(joints, dete
     np.testing.assert_allclose(
         pose.root_translation[1], (pose.root_translation[0] + pose.root_translation[2]) / 2
     )
-    assert "too few joints, position interpolated: [4]" in caplog.text
+    assert "as none fits the keypoints, in frames: 4" in caplog.text
 
 
 @pytest.fixture
@@ -498,12 +498,18 @@ def test_estimates_that_change_to_another_person_are_refused(metro_joints, detec
         assemble(metro_joints, detections, used)
 
 
-def test_a_pose_that_is_not_that_of_the_image_is_refused(joints, detections):
+def test_a_pose_is_refused_only_if_it_fits_the_image_in_few_frames(joints, detections):
     points = detections.points.copy()
     points[4] = 2 * CENTRE - points[4]
-    message = (
-        "p.npz and d.json: no position in front of the camera projects the pose .* in frame 4 "
+    pose, _ = assemble(joints, replace(detections, points=points), header())
+    assert header().index[list(pose.bad_frames)].tolist() == [4]
+    np.testing.assert_array_equal(
+        pose.joints_3d, assemble(joints, detections, header())[0].joints_3d
     )
+    points[5:] = 2 * CENTRE - points[5:]
+    message = "p.npz and d.json: no position in front of the camera projects the pose .* frame 4 "
+    # Other poses would be turned upside down to fit.
+    joints = replace(joints, in_crop_camera=True)
     with pytest.raises(InputError, match=message):
         assemble(joints, replace(detections, points=points), header())
 

@@ -17,7 +17,8 @@ from flowpose.pose.assembly import assemble_pose
 from flowpose.pose.estimation.objects import is_object
 from flowpose.pose.estimation.people import track_people
 from flowpose.pose.sources import select_detections, select_joints
-from flowpose.settings import FrameSettings
+from flowpose.settings import FrameSettings, VideoSettings
+from flowpose.stages.find_people import find_people
 from flowpose.types.people import Tracks
 from planning import code_digest
 
@@ -270,3 +271,15 @@ def test_an_edit_of_the_estimator_runs_it_again_and_one_of_a_reader_does_not():
     names = {path.relative_to(code_digest.SCRIPTS).as_posix() for path in counted}
     assert "flowpose/pose/estimation/mediapipe_pose.py" in names
     assert not [name for name in names if name.startswith("flowpose/readers/")]
+
+
+@pytest.mark.parametrize(
+    ("n_empty", "person", "n_searched"), [(0, "largest", 36), (40, "largest", 70), (0, 1, 70)]
+)
+def test_a_count_limits_the_search_if_the_person_is_there(video, n_empty, person, n_searched):
+    walk = [None] * n_empty + [(100 + n, 110) for n in range(70 - n_empty)]
+    settings = VideoSettings.parse(
+        {"frames": {"first": 0, "step": 1, "count": 6}, "person": person}
+    )
+    people = find_people(video(walk), NETWORKS, settings)
+    assert len(people.searched) == n_searched and len(people.frames) >= 6

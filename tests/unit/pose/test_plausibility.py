@@ -12,7 +12,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, MIRRORED
 from flowpose.pose.assembly import assemble_pose
-from flowpose.pose.plausibility import check_one_person, check_shape, check_size
+from flowpose.pose.plausibility import check_shape, check_size, find_bad_frames
 from flowpose.readers.poses import read_mediapipe_detections, read_mediapipe_joints
 from flowpose.settings import FrameSettings
 from flowpose.types.estimates import Joints
@@ -165,7 +165,7 @@ def test_somebody_else_is_noticed_and_the_suggested_segments_have_one_person(bod
     first, second = np.searchsorted(used.time, [1.4 - 1e-6, 3.2 - 1e-6])
     joints_2d = shift_person(body, shift * (used.index >= first) + shift * (used.index >= second))
     with pytest.raises(InputError) as error:
-        check_one_person(joints_2d, used, ESTIMATES)
+        find_bad_frames(joints_2d, used, ESTIMATES)
     text = str(error.value)
     assert f"between frames {first - 1} and {first} ({used.time[first - 1]:.2f} and 1.40 s)" in text
     assert f"; {second - 1} and {second} (" in text
@@ -183,18 +183,18 @@ def test_another_shot_of_the_same_place_is_noticed_by_its_scale(body):
     scale = np.where(np.arange(18) < 9, 1, 0.5)
     joints_2d = shift_person(body, [0] * 18) * scale[:, None, None]
     joints_2d += (250 - joints_2d[:, [2, 3]].mean(1))[:, None]
-    check_one_person(joints_2d, header(18), ESTIMATES, np.ones(18))
+    find_bad_frames(joints_2d, header(18), ESTIMATES, np.ones(18))
     with pytest.raises(InputError, match=r"changes size .* between frames 8 and 9 .*another shot"):
-        check_one_person(joints_2d, header(18), ESTIMATES, scale)
+        find_bad_frames(joints_2d, header(18), ESTIMATES, scale)
     # He comes nearer, from 6 to 2 m in 1.7 s; in one frame the estimate fails.
     near = 1 / np.linspace(6, 2, 18)
     near[5] *= 3
-    check_one_person(joints_2d, header(18), ESTIMATES, near)
+    assert np.flatnonzero(find_bad_frames(joints_2d, header(18), ESTIMATES, near)).tolist() == [5]
 
 
 def test_estimates_of_the_frames_used_are_to_be_made_again(body):
     with pytest.raises(InputError, match="with one person, and only its estimates"):
-        check_one_person(
+        find_bad_frames(
             shift_person(body, [0] * 9 + [2] * 9), header(18), replace(ESTIMATES, numbering="used")
         )
 
@@ -203,13 +203,39 @@ def test_frames_without_anybody_do_not_hide_a_change(body):
     joints_2d = shift_person(body, [0] * 9 + [2] * 9)
     joints_2d[8:10] = np.nan
     with pytest.raises(InputError, match=r"between frames 7 and 10 \(0.70 and 1.00 s\)"):
-        check_one_person(joints_2d, header(18), ESTIMATES)
+        find_bad_frames(joints_2d, header(18), ESTIMATES)
 
 
-@pytest.mark.parametrize("outliers", [[0], [4, 6, 8], [16, 17]])
+@pytest.mark.parametrize("outliers", [[0], [4, 6, 8], [16, 17], [7, 8, 9]])
 def test_short_outliers_are_no_identity_switch(body, outliers):
     joints_2d = shift_person(body, 3 * np.isin(np.arange(18), outliers))
-    check_one_person(joints_2d, header(18), ESTIMATES)
+    assert np.flatnonzero(find_bad_frames(joints_2d, header(18), ESTIMATES)).tolist() == outliers
+    own = replace(ESTIMATES, is_external=False)
+    assert not find_bad_frames(joints_2d, header(18), own).any()
+
+
+@pytest.mark.parametrize("fps", [10, 50])
+@pytest.mark.parametrize("factors", [[0.56, 0.9, 0.9], [0.5, 0.7, 0.72, 1, 0.9, 1, 0.5]])
+def test_a_pose_that_shrinks_at_once_and_recovers_slowly_is_no_switch(body, fps, factors, caplog):
+    """The second series is like that of a real estimator on Human3.6M, which confused the arms."""
+    scale = np.ones(4 * fps)
+    scale[20 : 20 + len(factors)] /= factors
+    is_bad = find_bad_frames(
+        shift_person(body, [0] * 4 * fps), header(4 * fps, fps), ESTIMATES, scale
+    )
+    np.testing.assert_array_equal(is_bad, scale > 1.5)
+    assert "p.npz: the person's place or size is impossible in these frames: 20" in caplog.text
+
+
+@pytest.mark.parametrize(("n_other", "is_usable"), [(19, True), (25, False)])
+def test_somebody_else_in_up_to_a_fifth_of_the_frames_is_bridged(body, n_other, is_usable):
+    is_other = np.isin(range(100), range(30, 30 + n_other))
+    arguments = shift_person(body, 3 * is_other), header(100), ESTIMATES
+    if is_usable:
+        np.testing.assert_array_equal(find_bad_frames(*arguments), is_other)
+    else:
+        with pytest.raises(InputError, match="between frames 29 and 30"):
+            find_bad_frames(*arguments)
 
 
 @pytest.mark.parametrize("fps", [5, 10, 30, 60])
@@ -217,7 +243,7 @@ def test_cyclists_are_accepted(body, fps):
     """Of 60 km/h, ten heights a second. They cross the image and stop in a second."""
     time = np.arange(3 * fps) / fps
     path = 10 * np.where(time < 2, time, 2 + (time - 2) - (time - 2) ** 2 / 2)
-    check_one_person(shift_person(body, path), header(len(time), fps), ESTIMATES)
+    assert not find_bad_frames(shift_person(body, path), header(len(time), fps), ESTIMATES).any()
 
 
 @pytest.mark.parametrize("fps", [5, 10, 30, 60])
@@ -231,4 +257,4 @@ def test_a_somersault_is_accepted(body, fps):
     tucked = rotated * np.where((air > 0) & (air < 1), 0.5, 1)[:, None, None]
     position = np.stack([2.5 * air, -4 * air * (1 - air)], -1)
     joints_2d = PX_PER_M * (tucked + position[:, None]) + 250
-    check_one_person(joints_2d, header(len(time), fps), ESTIMATES)
+    assert not find_bad_frames(joints_2d, header(len(time), fps), ESTIMATES).any()

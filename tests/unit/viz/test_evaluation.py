@@ -61,7 +61,7 @@ def read_data(page):
 
 def test_with_a_truth_there_are_errors_before_and_after(results, walk):
     charts = read_curves(results(walk))
-    errors = ["MPJPE", "2D error", "Acceleration error", "2D velocity error", "EPE"]
+    errors = ["MPJPE", "2D error", "Accel. error", "2D velocity error", "EPE at the joints"]
     assert list(charts) == [*errors, *WITHOUT_TRUTH]
     assert all(list(charts[title]) == ["before", "after"] for title in errors)
     # Before, joint j is j + 1 cm off, and the middle of hips 2 and 3 by 3.5 cm.
@@ -77,26 +77,26 @@ def test_with_a_truth_there_are_errors_before_and_after(results, walk):
 
 def test_values_are_drawn_at_the_first_of_two_or_the_middle_of_three_frames(results, walk):
     charts = read_curves(results(walk))
-    epe = charts["EPE"]
+    epe = charts["EPE at the joints"]
     np.testing.assert_allclose(epe["before"][:-1, :14], EPE)
     np.testing.assert_allclose(epe["after"][:-1, 14], EPE.mean(1) / 2)
     assert np.isnan(epe["before"][-1]).all()
-    valid = np.isfinite(charts["Acceleration error"]["after"]).all(-1)
+    valid = np.isfinite(charts["Accel. error"]["after"]).all(-1)
     assert valid.tolist() == [False, True, True, True, True, False]
 
 
-def test_missing_joints_and_interpolated_frames_are_gaps(results, walk):
+def test_missing_joints_are_gaps_but_interpolated_frames_are_scored(results, walk):
     true = walk.copy()
     true[2, WRIST] = np.nan
     unknown = np.isnan(read_curves(results(true, missing=(4,)))["MPJPE"]["after"])
-    assert np.flatnonzero(unknown[:, WRIST]).tolist() == [2, 4]
-    assert np.flatnonzero(unknown[:, -1]).tolist() == [4]
+    assert np.flatnonzero(unknown[:, WRIST]).tolist() == [2]
+    assert not unknown[:, -1].any()
 
 
 def test_joints_of_the_truth_are_found_by_name(results, walk):
     """Here the truth has them in reverse order."""
     truth = GroundTruth(walk, walk[..., :2], METRO_14.joints[::-1], TIME)
-    epe = read_curves(results(walk), truth=truth)["EPE"]["before"]
+    epe = read_curves(results(walk), truth=truth)["EPE at the joints"]["before"]
     np.testing.assert_allclose(epe[:-1, :14], EPE[:, ::-1])
 
 

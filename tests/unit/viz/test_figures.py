@@ -41,7 +41,7 @@ def test_a_panel_has_a_curve_for_each_pose_or_flow(drawn):
     assert list(panels) == ["epe_px", "mpjpe_mm", "accel_mm"]
     assert legend(panels["epe_px"]) == ["before: mean 4.000", "in between", "after: mean 2.000"]
     assert legend(panels["mpjpe_mm"]) == ["before: mean 40.0", "after: mean 30.0"]
-    assert panels["accel_mm"].get_title(loc="center") == "Acceleration error"
+    assert panels["accel_mm"].get_title(loc="center") == "Accel. error"
     assert panels["accel_mm"].get_ylabel() == "mean over joints (mm/frame²)"
 
 
@@ -66,7 +66,7 @@ def test_a_panel_without_values_says_so(drawn):
     ("with_2d_truth", "expected"),
     [
         ({}, ["Flow–pose consistency", "Reprojection error", "Acceleration"]),
-        ({"error_2d_px": 5, "epe_px": 4}, ["EPE", "2D error", "Acceleration"]),
+        ({"error_2d_px": 5, "epe_px": 4}, ["EPE at the joints", "2D error", "Acceleration"]),
     ],
 )
 def test_a_panel_falls_back_to_a_metric_that_has_values(drawn, with_2d_truth, expected):

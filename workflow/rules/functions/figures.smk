@@ -1,7 +1,7 @@
 # What the rules of ../figures.smk call.
 def all_losses(sequence):
     """The weights_k.h5 of each finetuning."""
-    is_finetuned = sequence.is_paper or sequence.settings.flow.adaptation == "finetune"
+    is_finetuned = sequence.settings.flow.adaptation == "finetune"
     cycles = range(1, sequence.settings.cycles + 1) if is_finetuned else ()
     return [locate(sequence, f"weights_{cycle}.h5") for cycle in cycles]
 

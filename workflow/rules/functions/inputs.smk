@@ -43,7 +43,10 @@ TRUE_FLOW = Sources(lambda sequence: ["true_flow"])
 
 def searched_frames(sequence):
     """The people are found before the frames are cut and scaled."""
-    whole = {"count": None, "width": None, "max_side": None, "jpeg": False}
+    whole = {"width": None, "max_side": None, "jpeg": False}
+    # A person who is chosen by a number or by labels may enter at any time.
+    if sequence.settings.person != "largest" or config["threedpw"]:
+        whole["count"] = None
     return sequence.values["frames"] | whole
 
 

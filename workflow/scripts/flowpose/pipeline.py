@@ -70,9 +70,8 @@ def make_plan(settings: Settings, *, allows_int8: bool = True) -> Plan:
 
 def name_method(settings: Settings) -> str:
     """Name the method "paper" or "ours". If it finetunes, "(fast)" or "(exact)" follows."""
-    name = "paper" if settings.mode == "paper" else "ours"
-    is_finetuned = settings.mode == "paper" or settings.flow.adaptation == "finetune"
-    return f"{name} ({settings.finetuning.mode})" if is_finetuned else name
+    is_finetuned = settings.flow.adaptation == "finetune"
+    return f"{settings.mode} ({settings.finetuning.mode})" if is_finetuned else settings.mode
 
 
 def _plan_ours(settings: Settings, allows_int8: bool) -> Plan:
@@ -115,7 +114,7 @@ def _plan_ours(settings: Settings, allows_int8: bool) -> Plan:
 
 
 def _plan_paper(settings: Settings) -> Plan:
-    """The paper's method. A cycle begins with the finetuning."""
+    """The paper's method. A cycle begins with the finetuning, if there is one."""
     estimator = select_estimator(settings.flow)
     finetuning = estimator | settings.model_dump(include={"finetuning"})
     refinement = settings.model_dump(include={"paper"})
@@ -129,10 +128,12 @@ def _plan_paper(settings: Settings) -> Plan:
     plan = Plan({"flow_0": first_flow}, as_paper=True)
 
     for k in range(1, settings.cycles + 1):
-        pose, flow, finetuned = plan.poses[-1], f"flow_{k}", f"weights_{k}"
-        inputs = _FRAMES | {"weights": f"weights_{k - 1}", "pose": pose, "flow": plan.flows[-1]}
-        plan.steps[finetuned] = Step("paper_finetune", inputs, finetuning)
-        plan.steps[flow] = Step(stage, images | {"weights": finetuned}, estimator, options)
+        pose, flow = plan.poses[-1], plan.flows[-1]
+        if settings.flow.adaptation == "finetune":
+            inputs = _FRAMES | {"weights": f"weights_{k - 1}", "pose": pose, "flow": flow}
+            flow, finetuned = f"flow_{k}", f"weights_{k}"
+            plan.steps[finetuned] = Step("paper_finetune", inputs, finetuning)
+            plan.steps[flow] = Step(stage, images | {"weights": finetuned}, estimator, options)
         # The paper ends with a finetuning, but a single cycle should improve the pose, too.
         if k < settings.cycles or k == 1:
             pose, inputs = f"pose_{k}", _FIRST_ESTIMATE | {"flow": flow}

@@ -15,7 +15,7 @@ from planning.names import name_estimator, name_network
 ESTIMATED = "as estimated"
 CONFIGURED = "as configured"
 # A variant with another mode is that method as it is defined, so it has its own values of these.
-_SCHEDULE_KEYS = ("cycles", "flow.iterations", "flow.precision", "finetuning")
+_SCHEDULE_KEYS = ("cycles", "flow.adaptation", "flow.iterations", "flow.precision", "finetuning")
 # With `mode: both`, the config itself is our method, and the paper's is the variant in this folder.
 PAPER = "paper"
 # The row for a method that ignores the flow; its folder; and its keys in each mode.

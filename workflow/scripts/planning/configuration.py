@@ -68,12 +68,7 @@ def _list_metrics() -> list[str]:
 
 
 DatasetName = _matching(r"^[A-Za-z0-9_][A-Za-z0-9_ -]*$", "letters, digits, dashes and spaces")
-# The table has a row `mean`.
-SequenceName = _matching(
-    r"^\w[\w. +-]*$",
-    'a name of letters, digits, dots, dashes, + and spaces, but not "mean"',
-    "mean",
-)
+SequenceName = _matching(r"^\w[\w. +-]*$", "a name of letters, digits, dots, dashes, + and spaces")
 DownloadName = _matching(
     r"^[A-Za-z0-9_][A-Za-z0-9_-]*$", 'a name of letters, digits and dashes, but not "logs"', "logs"
 )
@@ -268,7 +263,7 @@ class Config(Settings):
     )
     metrics: Annotated[list[MetricName], Field(min_length=1)] | None = key(
         None,
-        "the [metrics](../docs/results.md#metrics) of the [tables for papers]"
+        "the [metrics](../docs/results.md#metrics) of `table.md` and of the [tables for papers]"
         "(../docs/results.md#tables-for-a-paper), such as `[mpjpe_mm, epe_px]`",
     )
     downloads: dict[DownloadName, Download] = key({}, "[files to download](#downloads)")

@@ -198,8 +198,9 @@ class Dataset:
 
     def describe_tables(self) -> dict[str, Any]:
         """List what the tables show apart from the scores: the fields of `TableContents`."""
-        config, published = self.config, self.methods.get(PAPER, self.methods[""]).published
-        by_column = {"mpjpe_mm": published.mpjpe_mm, "epe_reference": published.epe_px}
+        config, first = self.config, next(iter(self.methods.values()))
+        published = {"mpjpe_mm": first.published.mpjpe_mm, "epe_reference": first.published.epe_px}
+        is_reproduction = first.mode == "paper" and (first.human36m or any(published.values()))
         return {
             "dataset": config["dataset"],
             "methods": {name_method(method): method.cycles for method in self.methods.values()},
@@ -211,7 +212,7 @@ class Dataset:
                 for name, entry in self.sequences.items()
                 if entry.get("subject") or entry.get("action")
             },
-            "published": by_column,
+            "published": published if is_reproduction else {},
             "note": ABOUT_JOINTS if config["threedpw"] else "",
             "names": {
                 name_method(item): {
@@ -221,6 +222,7 @@ class Dataset:
                 for item in self.methods.values()
             },
             "controls": [name_method(self.methods[name]) for name in self.controls],
+            "with_true_flow": [name for name in self.sequences if self.source(name, "true_flow")],
             "metrics": config["metrics"],
         }
 

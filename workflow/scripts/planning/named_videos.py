@@ -19,8 +19,7 @@ def sequence_name(video: str) -> str:
     path = Path(video)
     name = path.stem if path.suffix.lower() in VIDEO_SUFFIXES else path.name
     name = re.sub(r"[^\w. -]", "_", unicodedata.normalize("NFC", name)).lstrip(". -")
-    # The table has a row `mean`.
-    return f"video {name}".rstrip() if name in ("", "mean") else name
+    return name or "video"
 
 
 @cache

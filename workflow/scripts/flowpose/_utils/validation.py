@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
+from difflib import get_close_matches
 from os import PathLike
 from pathlib import Path
 from typing import Any, Self
@@ -116,6 +117,8 @@ def _describe(problem: ErrorDetails, keys: Iterable[str]) -> str:
     if kind == _EXPLAINED:
         return problem["msg"]
     if kind in ("extra_forbidden", "invalid_key"):
+        if similar := get_close_matches(str(problem["loc"][-1]), list(keys), n=1, cutoff=0.8):
+            return f"unknown key; did you mean {similar[0]}?"
         return f"unknown key; allowed: {', '.join(keys)}"
     if kind == "missing":
         return "this key must be set"

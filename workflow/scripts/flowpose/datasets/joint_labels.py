@@ -8,15 +8,26 @@ from typing import Any
 import cv2
 import numpy as np
 
-from flowpose.arrays import File, Joints3D
+from flowpose.arrays import File, Joints3D, Points2D, Points3D
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.formats import reader
-from flowpose.geometry.skeletons import METRO_14, Skeleton, convert_joints, find_skeleton
-from flowpose.geometry.vectors import is_finite, mask_points
-from flowpose.readers.npz import get_numbers, get_strings, make_camera_reader, read_npz
+from flowpose.geometry.skeletons import HIPS, METRO_14, Skeleton, convert_joints, find_skeleton
+from flowpose.geometry.vectors import is_finite, mask_points, subtract_mean
+from flowpose.readers.npz import (
+    get_numbers,
+    get_strings,
+    make_camera_reader,
+    read_joints_npz,
+    read_npz,
+)
 from flowpose.types.ground_truth import Labels
 
 _M_PER_MM = 1e-3
+_DIMENSIONS = {"joints_3d": 3, "joints_2d": 2}
+# Labels relative to the hips have about half of their joints behind the camera.
+_MIN_FRACTION_IN_FRONT = 0.9
+# The projected 3D labels have at least this correlation with the 2D labels.
+_MIN_CORRELATION = 0.9
 # If no coordinate exceeds this, the annotations are normalized by the image size and not in px.
 _MAX_NORMALIZED_COORDINATE = 2.0
 # In OpenSim's models, the origin of each of these bodies is the centre of a joint.
@@ -87,37 +98,57 @@ def read_opencap(file: File, calibration: File, camera: str) -> Labels:
     return replace(labels, time=time - video_start_s)
 
 
-@reader("truth", "annotated")
-def read_annotated(file: File) -> Labels:
-    """Read an npz file with `joints` and `joints_2d`, annotated by hand.
+@reader("truth", "npz")
+def read_npz_labels(file: File) -> Labels:
+    """Read your own 3D labels, 2D labels or both from an npz file.
 
     Args:
-        file: An npz with the names `joints` (K,) and `joints_2d` (F, K, 2) in px of the video. NaN,
-            or 0 in the optional array `confidence` (F, K), means that a keypoint is not annotated.
+        file: An npz with the names `joints` (J,), and `joints_3d` (F, J, 3) in m in the camera's
+            coordinates, or `joints_2d` (F, J, 2) in px of the video, or both. NaN, or 0 in the
+            optional array `confidence` (F, J), means that a joint has no label.
 
     Returns:
-        The keypoints. All 3D joints are NaN.
+        The labels. Those that the file lacks are NaN.
 
     Raises:
-        InputError: An array is missing or malformed, or the keypoints are normalized or all NaN.
+        InputError: An array is missing or malformed, the 3D joints are not in the camera's
+            coordinates, or the 2D joints are fractions of the image.
     """
-    arrays = read_npz(file)
-    source = f"{file}: joints_2d"
+    arrays = read_joints_npz(file)
     skeleton = find_skeleton(get_strings(arrays, file, "joints"), f"{file}: joints")
-    points = get_numbers(arrays, file, "joints_2d", "frames", len(skeleton), 2).astype(float)
+    given = [name for name in _DIMENSIONS if name in arrays]
+    check(given, file, f"expected an array joints_3d or joints_2d, found {', '.join(arrays)}")
+    first = given[0]
+    n_frames = len(get_numbers(arrays, file, first, "frames", len(skeleton), _DIMENSIONS[first]))
+    has_label = np.ones((n_frames, len(skeleton)), bool)
     if "confidence" in arrays:
-        confidence = get_numbers(arrays, file, "confidence", *points.shape[:2])
-        points = mask_points(points, confidence > 0)
-    annotated = is_finite(points)
-    check(annotated.any(), source, "all joints are missing")
-    check(
-        (np.abs(points[annotated]) > _MAX_NORMALIZED_COORDINATE).any(),
-        source,
-        f"all are within {_MAX_NORMALIZED_COORDINATE:g} px of the corner",
-        "are they fractions of the image? Multiply x by the video's width, y by its height",
-    )
-    joints_3d = np.full((len(points), len(METRO_14), 3), np.nan)
-    return Labels(source, joints_3d, METRO_14, points, skeleton)
+        has_label = get_numbers(arrays, file, "confidence", *has_label.shape) > 0
+    points = {name: np.full((*has_label.shape, d), np.nan) for name, d in _DIMENSIONS.items()}
+    for name in given:
+        values = get_numbers(arrays, file, name, *points[name].shape).astype(float)
+        points[name] = mask_points(values, has_label & is_finite(values) & values.any(-1))
+        check(np.isfinite(points[name]).any(), f"{file}: {name}", "all joints are missing")
+
+    joints_3d, joints_2d = points.values()
+    remarks: tuple[str, ...] = ()
+    if "joints_2d" in given:
+        check(
+            (np.abs(joints_2d) > _MAX_NORMALIZED_COORDINATE).any(),
+            f"{file}: joints_2d",
+            f"all are within {_MAX_NORMALIZED_COORDINATE:g} px of the corner",
+            "are they fractions of the image? Multiply x by the video's width, y by its height",
+        )
+    else:
+        remarks = (f"{file} has no joints_2d, so the flow is not scored at the joints",)
+    if "joints_3d" in given:
+        _check_camera_coordinates(joints_3d, joints_2d, skeleton, f"{file}: joints_3d")
+    return Labels(f"{file}: {first}", joints_3d, skeleton, joints_2d, skeleton, remarks=remarks)
+
+
+@reader("truth", "annotated")
+def read_annotated(file: File) -> Labels:
+    """Read the same as `npz`."""
+    return read_npz_labels(file)
 
 
 @reader("truth", "none")
@@ -126,6 +157,27 @@ def read_no_labels() -> Labels:
     joints_3d = np.empty((0, len(METRO_14), 3))
     joints_2d = np.empty((0, len(METRO_14), 2))
     return Labels("no truth", joints_3d, METRO_14, joints_2d, METRO_14, may_end_early=True)
+
+
+def _check_camera_coordinates(
+    joints_3d: Points3D, joints_2d: Points2D, skeleton: Skeleton, where: str
+) -> None:
+    """Check that 3D labels have hips, are in front of the camera, and fit the 2D labels."""
+    has_hips = is_finite(convert_joints(joints_3d, skeleton, METRO_14)[:, HIPS]).all(1)
+    check(has_hips.any(), where, "l_hip and r_hip are needed, as errors are relative to them")
+    remedy = "use the camera's coordinates: its centre is the origin, x is right, y down, z forward"
+    in_front = joints_3d[..., 2] > 0
+    fraction = in_front.sum() / is_finite(joints_3d).sum()
+    problem = f"{1 - fraction:.0%} of the joints are behind the camera"
+    check(fraction > _MIN_FRACTION_IN_FRONT, where, problem, remedy)
+
+    # Whatever the intrinsics are, the rays to the joints have the shape of the 2D labels.
+    in_both = in_front & is_finite(joints_2d)
+    points = mask_points(joints_3d, in_both)
+    rays = subtract_mean(points[..., :2] / points[..., 2:], 1)
+    pixels = subtract_mean(mask_points(joints_2d, in_both), 1)
+    min_product = _MIN_CORRELATION * np.sqrt(np.nansum(rays**2) * np.nansum(pixels**2))
+    check(np.nansum(rays * pixels) >= min_product, where, "they do not fit joints_2d", remedy)
 
 
 def _project_to_camera(world_mm: Joints3D, calibration: File, camera: str, source: str) -> Labels:

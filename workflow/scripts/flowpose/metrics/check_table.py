@@ -12,7 +12,6 @@ from flowpose.errors import check
 from flowpose.metrics.metric import pooled_mean
 from flowpose.metrics.pose import PoseScores
 from flowpose.metrics.sequence import METRICS_BY_NAME
-from flowpose.metrics.sequence_table import POOLED, PUBLISHED
 from flowpose.storage.atomic import write_text
 from flowpose.storage.tables import format_markdown_table, mark_incomplete, read_missing, write_csv
 
@@ -22,6 +21,9 @@ _TOLERANCE_MM = 0.5
 # The 2D error shows labels or videos that do not fit the estimates.
 _METRICS = (*METRO_PUBLISHED, "error_2d_px")
 _SEQUENCES_HEADING = "# Sequences"
+# The first rows. No sequence can have such a name.
+POOLED = "(all frames)"
+PUBLISHED = "(published)"
 
 _log = logging.getLogger(__name__)
 

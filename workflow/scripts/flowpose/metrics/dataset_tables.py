@@ -12,14 +12,14 @@ import pandas as pd
 from flowpose.arrays import File
 from flowpose.datasets.h36m_names import ACTIVITIES, get_activity
 from flowpose.errors import InputError
-from flowpose.metrics.sequence import MetricFiles, group_metric_files
-from flowpose.metrics.sequence_table import (
+from flowpose.metrics.main_errors import (
     WITHOUT_FLOW,
-    build_table,
-    join_methods,
-    join_tables,
-    write_table,
+    format_authors_numbers,
+    format_main_errors,
+    select_main_metrics,
 )
+from flowpose.metrics.sequence import FILTER, TRUE_FLOW, MetricFiles, group_metric_files
+from flowpose.metrics.sequence_table import build_table, join_methods, join_tables
 from flowpose.metrics.summary_tables import (
     Variant,
     build_ablation_table,
@@ -30,7 +30,7 @@ from flowpose.metrics.summary_tables import (
     write_action_table,
 )
 from flowpose.storage.atomic import write_text
-from flowpose.storage.tables import mark_incomplete, read_missing
+from flowpose.storage.tables import mark_incomplete, read_missing, write_csv
 
 _log = logging.getLogger(__name__)
 
@@ -45,11 +45,13 @@ class TableContents:
         missing: Why each sequence that should have scores has none. Each table names them first.
         left_out: Why other sequences do not belong to the experiment.
         recordings: The subject and the action of the sequences that have them.
-        published: The paper's numbers, for its method; see `build_table`.
+        published: If the paper's experiment is reproduced, its numbers as far as they are known;
+            see `format_authors_numbers`. Otherwise, it is empty.
         note: What a reader has to know about the errors.
         names: The names of each method's `network` and `estimator`.
         controls: The methods that have a control without flow.
-        metrics: The main metrics of the tables for papers. None chooses them.
+        with_true_flow: The sequences that have a true flow.
+        metrics: The main metrics. None chooses them.
     """
 
     dataset: str
@@ -62,17 +64,18 @@ class TableContents:
     note: str = ""
     names: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     controls: Sequence[str] = ()
+    with_true_flow: Sequence[str] = ()
     metrics: Sequence[str] | None = None
 
 
 def make_tables(
     contents: TableContents,
-    poses: Sequence[str],
-    flows: Sequence[str],
+    poses: Sequence[File],
+    flows: Sequence[File],
     paths: Sequence[File],
-    controls: Sequence[str] = (),
+    controls: Sequence[File] = (),
 ) -> None:
-    """Write the means of each sequence and cycle, of each cycle, and perhaps of each action.
+    """Write the means of each sequence, of the data set, and perhaps of each action.
 
     Args:
         poses: The pose_scores.h5 of all methods and sequences; see `group_metric_files`.
@@ -98,19 +101,24 @@ def make_tables(
     )
     tables, summaries, control_files = {}, [], iter(controls)
     for method, files in by_method.items():
-        is_paper, names = method.startswith("paper"), contents.names.get(method, {})
-        tables[method] = tabulate(files, published=contents.published if is_paper else None)
+        names = contents.names.get(method, {})
+        tables[method] = tabulate(files)
         rows = list_cycles(method, files, **names)
+        estimator, comparisons = names.get("estimator", ""), {}
         if method in contents.controls:
-            files = {name: MetricFiles(next(control_files), []) for name in files}
-            tables[f"{method}, {WITHOUT_FLOW}"] = tabulate(files).query("cycle == 1")
-            estimator = names["estimator"]
-            rows.append(
-                Variant(WITHOUT_FLOW, method, "cycle 1", 1, files, WITHOUT_FLOW, "", estimator)
+            control = {name: MetricFiles(next(control_files), []) for name in files}
+            comparisons[f"{method}, {WITHOUT_FLOW}"] = Variant(
+                WITHOUT_FLOW, method, "cycle 1", 1, control, WITHOUT_FLOW, estimator=estimator
             )
-        summaries.append(build_ablation_table(rows))
-    write_table(join_methods(tables), csv, markdown, contents.note)
-    cycles = pd.concat(summaries, ignore_index=True)
+        # All methods have the same first estimate.
+        if method == list(by_method)[-1]:
+            comparisons |= _list_baselines(files, estimator, contents.with_true_flow)
+        for name, row in comparisons.items():
+            tables[name] = tabulate(row.files).query(f"cycle == {row.cycle}")
+        summaries.append(build_ablation_table([*rows, *comparisons.values()]))
+    table, cycles = join_methods(tables), pd.concat(summaries, ignore_index=True)
+    write_csv(table, csv)
+    write_text(markdown, _format_page(table, cycles, contents))
     write_ablation_table(cycles, dataset, summary, "Summary", contents.note, contents.metrics)
     if by_action:
         activities = {
@@ -120,6 +128,37 @@ def make_tables(
         table = pd.concat(actions, ignore_index=True)
         write_action_table(table, dataset, by_action, contents.metrics)
     mark_incomplete(paths, contents.missing)
+
+
+def _list_baselines(
+    files: Mapping[str, MetricFiles], estimator: str, with_true_flow: Sequence[str]
+) -> dict[str, Variant]:
+    """List the rows that need no job of their own: the Gaussian filter, and the true flow."""
+    rows = {}
+    # With `cycles: 0`, there is no refinement to compare the filter with.
+    if len(next(iter(files.values())).flows) > 1:
+        smoothed = {name: MetricFiles(item.poses, [], FILTER) for name, item in files.items()}
+        rows[FILTER] = Variant(FILTER, FILTER, "cycle 0", 1, smoothed, estimator=estimator)
+    if with_true_flow:
+        true = {
+            name: MetricFiles(files[name].poses, files[name].flows[:1], TRUE_FLOW)
+            for name in with_true_flow
+        }
+        rows[TRUE_FLOW] = Variant(TRUE_FLOW, TRUE_FLOW, None, 0, true)
+    return rows
+
+
+def _format_page(table: pd.DataFrame, summary: pd.DataFrame, contents: TableContents) -> str:
+    """Format table.md. The authors' EPE and the standard one are never shown together."""
+    sections, available = [], set(table)
+    if contents.published and "epe_reference" in available:
+        sections.append(format_authors_numbers(summary, contents.published))
+        available -= {"epe_px", "epe_reference"}
+    note = " ".join(filter(None, [summary["conditions"].iloc[0], contents.note]))
+    metrics = select_main_metrics(available, contents.metrics)
+    sections.append(format_main_errors(table, metrics, note))
+    sections.append("table.csv has each sequence and all metrics. summary.md has their means.\n")
+    return "\n".join(sections)
 
 
 def make_ablation_tables(
@@ -150,7 +189,7 @@ def copy_tables(sources: Sequence[File], paths: Sequence[File]) -> None:
 
 
 def join_runs(table: File, others: Sequence[File], paths: Sequence[File]) -> None:
-    """Join the table.csv of several data sets, and write the result as CSV and Markdown.
+    """Join the table.csv of several data sets, as CSV, and list their main errors in Markdown.
 
     Each table is in a folder with the name of its data set. If one of the `others` cannot be read,
     it is left out with a warning.
@@ -164,7 +203,11 @@ def join_runs(table: File, others: Sequence[File], paths: Sequence[File]) -> Non
             _log.warning("left out of all_runs: %s", error)
     sources.sort(key=lambda path: Path(path).parent.name)
     csv, markdown = paths
-    write_table(join_tables(sources), csv, markdown)
+    joined = join_tables(sources)
+    write_csv(joined, csv)
+    tables = (rows.dropna(axis=1, how="all") for _, rows in joined.groupby("dataset", sort=False))
+    sections = (format_main_errors(rows, select_main_metrics(set(rows), None)) for rows in tables)
+    write_text(markdown, "\n".join(sections))
     missing = [
         f"{Path(path).parent.name}/{name}" for path in sources for name in read_missing(path)
     ]

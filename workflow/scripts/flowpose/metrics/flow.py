@@ -8,7 +8,7 @@ from functools import cached_property
 import cv2
 import numpy as np
 
-from flowpose._utils.streams import Stream
+from flowpose._utils.streams import LazyStream, Stream
 from flowpose.arrays import File, Flow, Flows, Frames, Joints2D, Mask, Points2D
 from flowpose.errors import check
 from flowpose.flow.limbs import draw_person_masks
@@ -34,6 +34,8 @@ _OUTLIER_FRACTION = 0.05
 _ACCURACY_THRESHOLDS_PX = (1, 3, 5)
 
 FLOW_METRICS = MetricList()
+# The group of flow_scores_0.h5 for the scores of the true flow itself.
+OF_TRUE_FLOW = "true_flow"
 
 
 @dataclass(frozen=True)
@@ -75,34 +77,19 @@ class FlowCase:
 
     def compute_photometric_error(self, t: int, flow: Flow) -> float:
         """Compute the mean error on the person in pair t, in grey levels; NaN without a person."""
-        person = self.persons[t]
+        # A true flow may have holes.
+        person = self.persons[t] & is_finite(flow)
         if not person.any():
             return np.nan
-        return float(photometric_error(self.frames[t], self.frames[t + 1], flow)[person].mean())
-
-
-@FLOW_METRICS.define("epe_px", "EPE", "px", digits=3, span=2, at_true_joints=True)
-def _epe(case: FlowCase) -> np.ndarray:
-    """Mean end-point error (EPE): the distance of the flow at the true joints from their motion.
-
-    The flow is interpolated bilinearly. (Baker et al., IJCV 2011)
-    """
-    return case.joint_errors[1]
-
-
-@FLOW_METRICS.define(
-    "epe_height_percent", "Normalized EPE", "%", digits=2, span=2, at_true_joints=True
-)
-def _relative_epe(case: FlowCase) -> np.ndarray:
-    """The same in percent of the person's size."""
-    return np.asarray(100 * _epe(case) / person_height(case.true_joints))
+        errors = photometric_error(self.frames[t], self.frames[t + 1], np.nan_to_num(flow))
+        return float(errors[person].mean())
 
 
 @FLOW_METRICS.define("epe_person_px", "EPE on the person", "px", digits=3, span=None)
 def _epe_on_person(case: FlowCase) -> np.ndarray:
-    """Mean end-point error on the person. This and the next metrics need a true flow.
+    """Mean end-point error (EPE) on the person. This and the next metrics need a true flow.
 
-    Without masks, a narrow body is drawn at the detected joints.
+    Without masks, a narrow body is drawn at the detected joints. (Baker et al., IJCV 2011)
     """
     return case.pixel_errors["person"]
 
@@ -168,6 +155,24 @@ def _outliers(case: FlowCase) -> np.ndarray:
     (KITTI: Menze and Geiger, CVPR 2015)
     """
     return case.pixel_errors["outliers"]
+
+
+@FLOW_METRICS.define("epe_px", "EPE at the joints", "px", digits=3, span=2, at_true_joints=True)
+def _epe(case: FlowCase) -> np.ndarray:
+    """Mean distance of the flow at the true joints from their motion. It needs no true flow.
+
+    The flow is interpolated bilinearly. [Even the true flow has such an
+    error](#the-epe-at-the-joints).
+    """
+    return case.joint_errors[1]
+
+
+@FLOW_METRICS.define(
+    "epe_height_percent", "Normalized EPE", "%", digits=2, span=2, at_true_joints=True
+)
+def _relative_epe(case: FlowCase) -> np.ndarray:
+    """The same in percent of the person's size."""
+    return np.asarray(100 * _epe(case) / person_height(case.true_joints))
 
 
 @FLOW_METRICS.define("photometric_error", "Photometric error", "grey levels", digits=2, span=2)
@@ -274,23 +279,34 @@ def score_flow(
     return {metric.name: MetricValues(metric.compute(case)) for metric in FLOW_METRICS}
 
 
+def without_masks(true_flows: Stream[GroundTruthFlow]) -> Flows:
+    """Select the flows of a ground truth, to score them like estimated ones."""
+    return LazyStream(lambda t: true_flows[t].flow, range(len(true_flows)))
+
+
 def write_flow_scores(
     path: File,
     scores: Mapping[str, MetricValues],
     truth: GroundTruth,
     provenance: Provenance,
     width_px: float = np.nan,
+    of_true_flow: Mapping[str, MetricValues] | None = None,
 ) -> None:
     """Write the result of `score_flow` as flow_scores_k.h5.
 
     `truth` names the true joints. Captions give the width of the frames, `width_px`.
+    `of_true_flow` is the result of `score_flow` for the true flow, if there is one.
     """
     with hdf5.create(path, provenance) as h5:
         h5.attrs["width_px"] = width_px
+        groups = [(h5, scores)]
+        if of_true_flow:
+            groups.append((h5.create_group(OF_TRUE_FLOW), of_true_flow))
         for metric in FLOW_METRICS:
             joint_names = truth.names_2d if metric.at_true_joints else METRO_14.joints
             row_axis = "pair" if metric.span else "sequence"
-            add_metric(h5, metric, scores[metric.name], joint_names, (row_axis, "joint"))
+            for group, values in groups:
+                add_metric(group, metric, values[metric.name], joint_names, (row_axis, "joint"))
 
 
 def end_point_errors(flows: Flows, joints: Points2D) -> MetricValues:
@@ -316,25 +332,19 @@ def paper_end_point_errors(flows: Flows, joints: Points2D, as_paper: bool = Fals
         flows: T-1 flows, px.
         joints: Positions in px, shape (T, J, 2); NaN where they are missing.
         as_paper: If true, negative coordinates wrap around to the opposite border, as in the
-            authors' code. If false, joints outside the image are ignored.
+            authors' code. Other joints outside the image are ignored; their code would fail.
 
     Returns:
         The errors in px, shape (T-1,); NaN for pairs without joints.
-
-    Raises:
-        InputError: With `as_paper`, a joint is outside the image even after wrapping around.
     """
     height, width = flows[0].shape[:2]
+    min_x, min_y = (-width, -height) if as_paper else (0, 0)
     error_sums = np.full(len(flows), np.nan)
     for t, displacements in enumerate(np.diff(joints, axis=0)):
         true_flow = {}  # by (row, column)
         for joint in np.flatnonzero(is_finite(displacements)):
             x, y = map(round, joints[t, joint].tolist())
-            if as_paper:
-                problem = f"joint {joint} at ({x}, {y}) outside {width} x {height} px"
-                remedy = "the authors' code cannot evaluate such a joint: use mode: ours"
-                check(-width <= x < width and -height <= y < height, "truth", problem, remedy)
-            if as_paper or (0 <= x < width and 0 <= y < height):
+            if min_x <= x < width and min_y <= y < height:
                 true_flow[y % height, x % width] = displacements[joint]
         if true_flow:
             flow = flows[t]

@@ -40,10 +40,14 @@ class Metric:
         """Title and unit, as the heading of a column."""
         return f"{self.title} ({self.unit})"
 
+    def format(self, value: float, sign: str = "") -> str:
+        """Round a value to `digits`. NaN becomes an empty text. The `sign` "+" is always shown."""
+        return "" if np.isnan(value) else f"{value:{sign}z.{self.digits}f}".replace("-", "−")
+
     @property
-    def definition(self) -> list[str]:
-        """Its paragraphs. table.md has the first, and docs/results.md all."""
-        return [" ".join(text.split()) for text in (self.compute.__doc__ or "").split("\n\n")]
+    def definition(self) -> str:
+        """Its text for docs/results.md."""
+        return " ".join((self.compute.__doc__ or "").split())
 
 
 class MetricList(list[Metric]):

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+import h5py
 import numpy as np
 from jaxtyping import Float
 
@@ -24,15 +25,18 @@ from flowpose.metrics.metric import MetricList, MetricValues, add_metric
 from flowpose.storage import hdf5
 from flowpose.storage.provenance import Provenance
 from flowpose.types.ground_truth import GroundTruth
-from flowpose.types.pose import Keypoints, Pose, RefinedPose, Repairs
+from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
 POSE_METRICS = MetricList()
 # The repairs that the refinement makes to its input: their datasets in pose_scores.h5, and what
 # each of them flags.
 REPAIR_FLAGS = {
+    "interpolated": "Frames whose estimate was missing or impossible, and was interpolated.",
     "repaired": "Frames in which left and right were corrected.",
     "masked": "Frames in which a 2D keypoint was ignored.",
 }
+# The group of pose_scores.h5 for the first estimate after a Gaussian filter.
+SMOOTHED = "smoothed"
 
 _MM_PER_M = 1000.0
 # With fewer points, the best rotation is not unique.
@@ -212,7 +216,7 @@ def _n_mpjpe(case: PoseCase) -> np.ndarray:
     return n_mpjpe(case.joints_3d, case.true_3d)
 
 
-@POSE_METRICS.define("accel_mm", "Acceleration error", "mm/frame²", span=3)
+@POSE_METRICS.define("accel_mm", "Accel. error", "mm/frame²", span=3)
 def _acceleration_error_per_frame(case: PoseCase) -> np.ndarray:
     """Mean error of the joints' acceleration.
 
@@ -222,7 +226,7 @@ def _acceleration_error_per_frame(case: PoseCase) -> np.ndarray:
     return _MM_PER_M * derivative_magnitude(case.residuals_3d, time_in_frames, 2)
 
 
-@POSE_METRICS.define("accel_m_s2", "Acceleration error", "m/s²", digits=2, span=3)
+@POSE_METRICS.define("accel_m_s2", "Accel. error", "m/s²", digits=2, span=3)
 def _acceleration_error(case: PoseCase) -> np.ndarray:
     """The same in m/s², to compare videos with different frame rates."""
     return derivative_magnitude(case.residuals_3d, case.time, 2)
@@ -313,32 +317,39 @@ class PoseScores:
     """The metrics of the poses of all cycles.
 
     Attributes:
-        scored: The frames that have both a 3D estimate and a 3D ground truth.
+        scored: The frames that have both a 3D pose and a 3D ground truth.
+        rate_hz: The frame rate.
         metrics: For each pose, POSE_METRICS by name.
         repair_flags: For each pose, the frames that have each of REPAIR_FLAGS.
+        smoothed: POSE_METRICS of the first estimate after a Gaussian filter, if it was scored.
     """
 
     has_person: bool
     scored: FrameMask
+    rate_hz: float
     metrics: Sequence[Mapping[str, MetricValues]]
     repair_flags: Sequence[Mapping[str, FrameMask]]
+    smoothed: Mapping[str, MetricValues] | None = None
 
 
 def score_poses(
-    poses: Sequence[RefinedPose], truth: GroundTruth, keypoints: Keypoints
+    poses: Sequence[RefinedPose],
+    truth: GroundTruth,
+    keypoints: Keypoints,
+    smoothed: Pose | None = None,
 ) -> PoseScores:
     """Compute all POSE_METRICS for the first estimate and for each refined pose after it.
 
+    Every frame with a ground truth is scored, also if its estimate was interpolated.
     Only the joints that the first estimate has are evaluated, so that the cycles are comparable.
     All poses are compared with the keypoints as they are after the last repair.
+    `smoothed` is the first estimate after a Gaussian filter, as a baseline.
 
     Raises:
         InputError: A later pose lacks joints of the first estimate. Or the ground truth has another
             number of frames, or is for images of another size.
     """
     first = poses[0].pose
-    estimated_3d = is_finite(first.joints_3d) & first.estimated[:, None]
-    estimated_2d = is_finite(first.joints_2d) & first.estimated[:, None]
     for k, refined in enumerate(poses):
         pose, where = refined.pose, f"the pose of cycle {k}"
         shape, true_shape = pose.joints_3d.shape, truth.joints_3d.shape
@@ -347,10 +358,14 @@ def score_poses(
             where,
             f"its shape is {shape}, but the ground truth's is {true_shape}",
         )
-        is_complete = is_finite(pose.joints_2d[estimated_2d]).all()
-        is_complete &= is_finite(pose.joints_camera[estimated_3d]).all()
+        is_complete = is_finite(pose.joints_2d[is_finite(first.joints_2d)]).all()
+        is_complete &= is_finite(pose.joints_camera[is_finite(first.joints_3d)]).all()
         check(is_complete, where, "it lacks joints that the first estimate has")
     true_2d = truth.metro_joints_2d()
+    has_truth = is_finite(truth.joints_3d).any(1) | is_finite(true_2d).any(1)
+    counts = (first.estimated | has_truth)[:, None]
+    estimated_3d = is_finite(first.joints_3d) & counts
+    estimated_2d = is_finite(first.joints_2d) & counts
     detected = keypoints.apply_repairs(poses[-1].repairs).detected_joints()
     _check_person_size(true_2d, detected)
 
@@ -363,31 +378,44 @@ def score_poses(
     return PoseScores(
         has_person=bool(first.estimated.any()),
         scored=np.all((is_finite(truth.joints_3d) & estimated_3d)[:, HIPS], axis=1),
+        rate_hz=frame_rate(truth.time),
         metrics=[score(refined.pose) for refined in poses],
-        repair_flags=[_flag_repairs(refined.repairs, len(truth.time)) for refined in poses],
+        repair_flags=[_flag_repairs(refined) for refined in poses],
+        smoothed=score(smoothed) if smoothed else None,
     )
 
 
 def write_pose_scores(path: File, scores: PoseScores, provenance: Provenance) -> None:
     """Write the result of `score_poses` as pose_scores.h5."""
     with hdf5.create(path, provenance) as h5:
-        h5.attrs["has_person"] = scores.has_person
+        h5.attrs.update(has_person=scores.has_person, rate_hz=scores.rate_hz)
         hdf5.add(h5, "scored", scores.scored, axes="frame")
         for k, results in enumerate(scores.metrics):
-            group = h5.create_group(f"pose_{k}")
-            for flag, frames in scores.repair_flags[k].items():
-                hdf5.add(group, flag, frames, axes="frame")
-            for metric in POSE_METRICS:
-                columns = METRO_14.joints if metric.span else _BONE_NAMES
-                axes = ("frame", "joint") if metric.span else ("sequence", "bone")
-                add_metric(group, metric, results[metric.name], columns, axes)
+            _add_scores(h5.create_group(f"pose_{k}"), results, scores.repair_flags[k])
+        if scores.smoothed:
+            _add_scores(h5.create_group(SMOOTHED), scores.smoothed, scores.repair_flags[0])
 
 
-def _flag_repairs(repairs: Repairs | None, n_frames: int) -> dict[str, FrameMask]:
-    """Find the frames that have each of REPAIR_FLAGS; none if the pose was not repaired."""
-    if repairs is None:
-        return dict.fromkeys(REPAIR_FLAGS, np.zeros(n_frames, bool))
-    return {"repaired": repairs.repaired, "masked": np.any(repairs.outliers, axis=1)}
+def _add_scores(
+    group: h5py.Group, results: Mapping[str, MetricValues], flags: Mapping[str, FrameMask]
+) -> None:
+    """Store the metrics and the REPAIR_FLAGS of one pose."""
+    for flag, frames in flags.items():
+        hdf5.add(group, flag, frames, axes="frame")
+    for metric in POSE_METRICS:
+        columns = METRO_14.joints if metric.span else _BONE_NAMES
+        axes = ("frame", "joint") if metric.span else ("sequence", "bone")
+        add_metric(group, metric, results[metric.name], columns, axes)
+
+
+def _flag_repairs(refined: RefinedPose) -> dict[str, FrameMask]:
+    """Find the frames that have each of REPAIR_FLAGS."""
+    estimated, repairs = refined.pose.estimated, refined.repairs
+    flags = dict.fromkeys(REPAIR_FLAGS, np.zeros_like(estimated))
+    flags["interpolated"] = ~estimated & estimated.any()
+    if repairs is not None:
+        flags |= {"repaired": repairs.repaired, "masked": np.any(repairs.outliers, axis=1)}
+    return flags
 
 
 def _percent_correct(errors: Errors, *thresholds: float) -> Errors:

@@ -7,9 +7,9 @@ from itertools import islice
 import numpy as np
 
 from flowpose.arrays import File, FrameMask
-from flowpose.metrics.flow import FLOW_METRICS
+from flowpose.metrics.flow import FLOW_METRICS, OF_TRUE_FLOW
 from flowpose.metrics.metric import Metric, MetricValues, read_metrics
-from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS
+from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS, SMOOTHED
 from flowpose.storage import hdf5
 
 # In the order of the table's columns.
@@ -24,6 +24,9 @@ SUBSTITUTE_FOR = {
     "pose_jerk_m_s3": "accel_mm",
     "pose_flow_height_percent": "epe_height_percent",
 }
+# The rows of a table that are no methods: the smoothed first estimate, and the ground truth.
+FILTER = "Gaussian filter"
+TRUE_FLOW = "true flow"
 # The candidates for each panel of the figure. A panel shows the first one that has values.
 PANEL_METRICS = (
     (METRICS_BY_NAME["epe_px"], METRICS_BY_NAME["pose_flow_px"]),
@@ -54,14 +57,17 @@ class MetricFiles:
     Attributes:
         poses: pose_scores.h5.
         flows: flow_scores_k.h5 for each cycle k. A control without flow has none.
+        baseline: FILTER or TRUE_FLOW selects these scores in place of the method's. The former has
+            no `flows`, and the latter only that of cycle 0.
     """
 
     poses: File
     flows: Sequence[File]
+    baseline: str = ""
 
 
 def group_metric_files(
-    methods: Mapping[str, int], names: Sequence[str], poses: Sequence[str], flows: Sequence[str]
+    methods: Mapping[str, int], names: Sequence[str], poses: Sequence[File], flows: Sequence[File]
 ) -> dict[str, dict[str, MetricFiles]]:
     """Group the flat lists of a rule's input files by method and sequence.
 
@@ -94,6 +100,7 @@ class SequenceMetrics:
         repair_flags: For each of these poses, the frames that have each of REPAIR_FLAGS.
         flows: FLOW_METRICS by name, for each cycle.
         width_px: The width of the flows. It is NaN for a control without flow.
+        rate_hz: The rate of the frames that are used.
     """
 
     scored: FrameMask
@@ -102,6 +109,7 @@ class SequenceMetrics:
     flows: Sequence[Mapping[str, MetricValues]]
     has_person: bool = True
     width_px: float = np.nan
+    rate_hz: float = np.nan
 
     def by_cycle(self) -> list[dict[str, MetricValues]]:
         """List the metrics of both pose and flow for each cycle, by name."""
@@ -127,18 +135,25 @@ def read_sequence_metrics(files: MetricFiles) -> SequenceMetrics:
     Raises:
         InputError: A file is missing or damaged.
     """
+    is_filter, is_true_flow = files.baseline == FILTER, files.baseline == TRUE_FLOW
     with hdf5.open_file(files.poses) as h5:
         scored = hdf5.read(h5, "scored")
         has_person = bool(h5.attrs.get("has_person", True))
-        n_poses = len([name for name in h5 if name.startswith("pose_")])
-        groups = [h5[f"pose_{k}"] for k in range(n_poses)]
+        rate_hz = float(h5.attrs["rate_hz"])
+        names = [f"pose_{k}" for k in range(sum(name.startswith("pose_") for name in h5))]
+        groups = [h5[name] for name in (["pose_0", SMOOTHED] if is_filter else names)]
         poses = [read_metrics(group, POSE_METRICS) for group in groups]
         repair_flags = [{flag: hdf5.read(group, flag) for flag in REPAIR_FLAGS} for group in groups]
     flows, width_px = [], np.nan
     for path in files.flows:
         with hdf5.open_file(path) as h5:
-            flows.append(read_metrics(h5, FLOW_METRICS))
+            flows.append(read_metrics(h5[OF_TRUE_FLOW] if is_true_flow else h5, FLOW_METRICS))
             width_px = float(h5.attrs.get("width_px", np.nan))
-    unknown = {metric.name: MetricValues(np.full(1, np.nan)) for metric in FLOW_METRICS}
-    flows = flows or [unknown] * len(poses)
-    return SequenceMetrics(scored, poses, repair_flags, flows, has_person, width_px)
+    if is_true_flow:
+        poses = [_make_unknown(POSE_METRICS)]
+    flows = flows or [_make_unknown(FLOW_METRICS)] * len(poses)
+    return SequenceMetrics(scored, poses, repair_flags, flows, has_person, width_px, rate_hz)
+
+
+def _make_unknown(metrics: Iterable[Metric]) -> dict[str, MetricValues]:
+    return {metric.name: MetricValues(np.full(1, np.nan)) for metric in metrics}

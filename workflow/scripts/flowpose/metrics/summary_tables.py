@@ -14,10 +14,19 @@ from flowpose import __version__
 from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.metrics.latex import format_latex_table
+from flowpose.metrics.main_errors import (
+    ABOUT_NO_TRUTH,
+    FIRST_ESTIMATE,
+    WITHOUT_FLOW,
+    WITHOUT_TRUTH,
+    rank_method,
+    select_main_metrics,
+)
 from flowpose.metrics.metric import Metric, pooled_mean
 from flowpose.metrics.sequence import (
     METRICS,
     METRICS_BY_NAME,
+    TRUE_FLOW,
     MetricFiles,
     read_sequence_metrics,
     select_table_metrics,
@@ -25,24 +34,6 @@ from flowpose.metrics.sequence import (
 from flowpose.storage.atomic import write_text
 from flowpose.storage.tables import format_markdown_table, write_csv
 
-# The main metrics, unless the key `metrics` has others. Those without values are left out.
-_WITH_TRUTH = (
-    "mpjpe_mm",
-    "pa_mpjpe_mm",
-    "accel_mm",
-    "epe_px",
-    "epe_person_px",
-    "epe_background_px",
-    "network_epe_person_px",
-)
-# The main metrics if none of those has a value.
-WITHOUT_TRUTH = (
-    "pose_detections_px",
-    "bone_sd_mm",
-    "pose_accel_m_s2",
-    "pose_flow_px",
-    "photometric_error",
-)
 # Suffixes of a metric's columns: for the mean or difference, and for the bounds of its interval.
 _MEAN_SUFFIXES = ("", "_low", "_high")
 _DIFFERENCE_SUFFIXES = ("_difference", "_difference_low", "_difference_high")
@@ -53,7 +44,7 @@ _CONFIDENCE_LEVEL = 0.95
 # With two sequences, the interval would be 13 times as wide as the difference between them.
 _MIN_SEQUENCES = 3
 # These columns of a table of variants are only for `write_ablation_table`.
-_FOR_DISPLAY = ["label", "baseline", "min_width_px", "max_width_px"]
+_FOR_DISPLAY = ["label", "baseline", "is_control", "conditions"]
 
 
 @dataclass(frozen=True)
@@ -66,7 +57,7 @@ class Variant:
         files: The files of each sequence. Their `flows` begin with cycle 0 and end with this cycle.
             A control without flow has none.
         label: What Markdown and LaTeX call it, beside its method, network and estimator. None marks
-            a first estimate, which they show in the columns "before" of other rows.
+            a first estimate.
         network: The name of its flow network.
         estimator: The name of its pose estimator.
     """
@@ -100,7 +91,7 @@ def list_cycles(method: str, files: Mapping[str, MetricFiles], **names: str) -> 
             label=label,
             **names,
         )
-        for k, label in enumerate(labels if last else [""])
+        for k, label in enumerate(labels)
     ]
 
 
@@ -135,12 +126,13 @@ def build_ablation_table(variants: Sequence[Variant]) -> pd.DataFrame:
     """Tabulate the mean of each variant, and its paired difference from its baseline.
 
     Args:
-        variants: The rows. All have the same sequences.
+        variants: The rows. A row has the same sequences as its baseline.
 
     Returns:
         A row for each variant. Each metric has the columns `<name>` and `<name>_difference`, and
         for both the bounds of the confidence interval over the sequences: `_low` and `_high`.
-        `<name>_before` is the mean of the variant's own first estimate.
+        `<name>_before` is the mean of the variant's own first estimate. `<name>_pooled` is the mean
+        over all frames, in which a longer sequence counts more.
 
     Raises:
         InputError: No metric has a value.
@@ -165,14 +157,15 @@ def build_ablation_table(variants: Sequence[Variant]) -> pd.DataFrame:
             "n_frames": int(own["n_frames"].sum()),
             "label": variant.label,
             "baseline": baselines.get(variant.compared_with or ""),
-            "min_width_px": own["width_px"].min(),
-            "max_width_px": own["width_px"].max(),
+            "is_control": variant.label == WITHOUT_FLOW and own["width_px"].isna().all(),
+            "conditions": _describe_conditions(own),
         }
         samples = {_MEAN_SUFFIXES: own}
         if variant.compared_with:
             samples[_DIFFERENCE_SUFFIXES] = own - means[variant.compared_with]
         for name, (suffixes, sample) in product(shown, samples.items()):
             row[f"{name}_before"] = own[f"{name}_before"].mean()
+            row[f"{name}_pooled"] = _pool(own[name], own[f"{name}_count"])
             values = sample[name].dropna().to_numpy()
             if len(values):
                 for suffix, value in zip(suffixes, _mean_with_interval(values), strict=True):
@@ -191,27 +184,27 @@ def write_ablation_table(
 ) -> None:
     """Write the table of variants. The CSV and the Markdown file have all metrics.
 
-    LaTeX gets two tables of the main metrics: their means before and after, and their differences.
+    LaTeX gets two tables of the main metrics: their means, and their differences.
     The Markdown begins with the same.
 
     Args:
         table: The result of `build_ablation_table`.
         paths: The CSV, the Markdown and the LaTeX file to write.
-        title: The first word of the heading and of the LaTeX labels.
+        title: The first word of the heading. The LaTeX labels have it, too.
         note: What a reader has to know about the means. It is added to their caption.
         metrics: The names of the main metrics. None chooses them.
     """
     csv, markdown, latex = paths
     write_csv(table.drop(columns=_FOR_DISPLAY), csv)
-    main = _select_main(list(table), metrics)
+    main = select_main_metrics(list(table), metrics)
     others = [metric for metric in METRICS if metric.name in table and metric not in main]
-    table = table[table["label"].notna()]
     captions = _write_captions(table, dataset, main, note)
+    table = _order_rows(table)
     paragraphs, further_tables = [f"# {title} of {dataset}"], ["## Further metrics"]
     latex_tables = [f"% Written by flowpose {__version__}. It needs the package booktabs."]
     for kind, rows, format_cells in (
-        ("means", table, _format_before_and_after),
-        ("differences", table[table["baseline"].notna()], _format_differences),
+        ("means", table, _format_variants),
+        ("differences", _reverse_controls(table[table["baseline"].notna()]), _format_differences),
     ):
         if rows.empty:
             continue
@@ -219,7 +212,7 @@ def write_ablation_table(
         paragraphs += [_format_markdown(texts, cells), captions[kind]]
         if others:
             further_tables.append(_format_markdown(texts, format_cells(rows, others)))
-        label = f"tab:{title.lower()}-{kind}"
+        label = _make_label(dataset, title, kind)
         latex_tables.append(format_latex_table(texts, cells, captions[kind], label))
     footer = [f"Written by flowpose {__version__}."]
     write_text(markdown, "\n\n".join(paragraphs + further_tables + footer) + "\n")
@@ -279,11 +272,22 @@ def write_action_table(
         caption += " The mean over actions has ± half the width of its 95 % interval."
     cells, labels = _format_action_cells(table), ["method", "metric", "when"]
     write_text(markdown, f"{format_markdown_table(cells, len(labels))}\n\n{caption}\n")
-    main = [metric.name for metric in _select_main(list(table["metric"]), metrics)]
+    main = [metric.name for metric in select_main_metrics(list(table["metric"]), metrics)]
     cells = cells[table["metric"].isin(main)]
     numbers = cells.drop(columns=labels)
     numbers.columns = pd.MultiIndex.from_arrays([numbers.columns])
-    write_text(latex, format_latex_table(cells[labels], numbers, caption, "tab:by-action"))
+    label = _make_label(dataset, "by action")
+    write_text(latex, format_latex_table(cells[labels], numbers, caption, label))
+
+
+def _make_label(*words: str) -> str:
+    """Name a table for LaTeX, such as `tab:demo-summary-means`."""
+    return "tab:" + "-".join(words).lower().replace(" ", "-")
+
+
+def _pool(means: pd.Series, counts: pd.Series) -> float:
+    """Average the means of sequences, each weighted by its number of values."""
+    return float((means * counts).sum() / counts.sum()) if counts.any() else np.nan
 
 
 def _mean_with_interval(means: Float[np.ndarray, "sequence"]) -> tuple[float, float, float]:
@@ -304,28 +308,38 @@ def _read_sequence_means(variant: Variant) -> pd.DataFrame:
     for files in variant.files.values():
         metrics = read_sequence_metrics(files)
         row = {"n_frames": len(metrics.scored), "width_px": metrics.width_px}
+        has_error = np.atleast_2d(metrics.poses[0]["mpjpe_mm"].valid).any(0)
+        row |= {"rate_hz": metrics.rate_hz, "n_joints": has_error.sum() or np.nan}
         before = {**metrics.poses[0], **metrics.flows[0]}
         after = {**metrics.poses[metrics.pose_index(variant.cycle)], **metrics.flows[-1]}
         for name in METRICS_BY_NAME:
             row |= {f"{name}_before": before[name].mean(), name: after[name].mean()}
+            row[f"{name}_count"] = after[name].valid.sum()
         rows.append(row)
     return pd.DataFrame(rows, index=list(variant.files))
+
+
+def _describe_conditions(sequences: pd.DataFrame) -> str:
+    """Say what the errors depend on: the joints, the frame rate and the size of the frames."""
+    sentences = {
+        "n_joints": "3D errors are over {} joints.",
+        "rate_hz": "The frame rate is {} Hz.",
+        "width_px": "The frames are {} px wide.",
+    }
+    ranges = (
+        (text, dict.fromkeys(f"{value:.0f}" for value in sequences[name].agg(["min", "max"])))
+        for name, text in sentences.items()
+        if sequences[name].notna().any()
+    )
+    return " ".join(text.format(" to ".join(ends)) for text, ends in ranges)
 
 
 def _name_baselines(variants: Sequence[Variant]) -> dict[str, str]:
     """Say what each variant is called in the column "compared with"."""
     shown = [item for item in variants if item.label is not None]
-    names = {item.name: "first estimate" for item in variants}
+    names = {item.name: FIRST_ESTIMATE for item in variants}
     names |= {item.name: item.label or item.name for item in shown}
     return names | {item.name: item.label or item.method for item in shown[:1]}
-
-
-def _select_main(available: Sequence[str], chosen: Sequence[str] | None) -> list[Metric]:
-    """Select the first of these that has any values: the user's metrics, or ours."""
-    for names in (chosen or (), _WITH_TRUTH, WITHOUT_TRUTH, METRICS_BY_NAME):
-        if main := [METRICS_BY_NAME[name] for name in names if name in available]:
-            break
-    return main
 
 
 def _write_captions(
@@ -334,22 +348,37 @@ def _write_captions(
     """Write the captions of the "means" and of the "differences"."""
     n_sequences, n_frames = table[["n_sequences", "n_frames"]].iloc[0]
     source = f"{dataset} ({n_sequences} sequence{'s' * int(n_sequences > 1)}, {n_frames} frames)"
-    when = ", before and after the method" if table["cycle"].any() else ""
-    means = [f"Means on {source}{when}."]
+    means = [f"Means on {source}."]
     differences = [f"Mean differences on {source}."]
     if n_sequences >= _MIN_SEQUENCES:
         means.append("± is half the width of the 95 % interval over the sequences.")
-        differences.append("A difference is bold if its 95 % interval does not contain 0.")
+        differences.append("A gain is bold if its 95 % interval does not contain 0.")
     if len(table) > 1:
         means.append("The best result is bold.")
-    if any(metric.unit == "px" for metric in main):
-        widths = dict.fromkeys([table["min_width_px"].min(), table["max_width_px"].max()])
-        size = f"The frames are {' to '.join(f'{px:.0f}' for px in widths)} px wide."
-        means.append(size)
-        differences.append(size)
+    means.append(table["conditions"].iloc[0])
+    differences.append(table["conditions"].iloc[0])
     if all(metric.name in WITHOUT_TRUTH for metric in main):
-        means.append("Without ground truth, the metrics say only how plausible the poses are.")
+        means.append(ABOUT_NO_TRUTH)
     return {"means": " ".join([*means, note]).strip(), "differences": " ".join(differences)}
+
+
+def _order_rows(table: pd.DataFrame) -> pd.DataFrame:
+    """Put the baselines first. Methods that start from the same estimate share its row."""
+    is_first = table["label"].isna()
+    table = table.assign(method=table["method"].mask(is_first, FIRST_ESTIMATE))
+    table = table[~(is_first & table.duplicated(["method", "variant"]))].fillna({"label": ""})
+    return table.sort_values("method", key=lambda names: names.map(rank_method), kind="stable")
+
+
+def _reverse_controls(table: pd.DataFrame) -> pd.DataFrame:
+    """Compare each method with its control, so that the flow's gain has the sign of all gains."""
+    table, is_control = table.copy(), table["is_control"]
+    table.loc[is_control, ["label", "baseline"]] = "with flow", WITHOUT_FLOW
+    for name in METRICS_BY_NAME:
+        mean, low, high = columns = [name + suffix for suffix in _DIFFERENCE_SUFFIXES]
+        if mean in table:
+            table.loc[is_control, columns] = -table.loc[is_control, [mean, high, low]].to_numpy()
+    return table
 
 
 def _select_texts(table: pd.DataFrame, kind: str) -> pd.DataFrame:
@@ -363,31 +392,29 @@ def _select_texts(table: pd.DataFrame, kind: str) -> pd.DataFrame:
     return texts.rename(columns={"label": "variant", "baseline": "compared with"})
 
 
-def _format_before_and_after(table: pd.DataFrame, metrics: Sequence[Metric]) -> pd.DataFrame:
-    """Format the means. A row of cycle 0 has only the mean before."""
-    cells: dict[tuple[str, ...], list[str]] = {}
+def _format_variants(table: pd.DataFrame, metrics: Sequence[Metric]) -> pd.DataFrame:
+    """Format the means. The best is bold, unless it is worse than its own first estimate."""
+    cells = {}
     for metric in metrics:
-        heading: tuple[str, ...] = metric.title, f"({metric.unit})"
         means = table[[metric.name + suffix for suffix in _MEAN_SUFFIXES]]
-        if table["cycle"].any():
-            before = table[f"{metric.name}_before"]
-            cells[*heading, "before"] = [_format_number(value, metric) for value in before]
-            means.loc[table["cycle"] == 0] = np.nan
-            heading += ("after",)
-        cells[heading] = _format_means(means.to_numpy(), metric)
+        before, after = (table[metric.name + end].round(metric.digits) for end in ("_before", ""))
+        is_loss = after > before if metric.better == "lower" else after < before
+        is_best = _find_best(after.mask(table["method"] == TRUE_FLOW), metric)
+        cells[metric.title, f"({metric.unit})"] = _format_means(means, metric, is_best & ~is_loss)
     return pd.DataFrame(cells, index=table.index)
 
 
 def _format_differences(table: pd.DataFrame, metrics: Sequence[Metric]) -> pd.DataFrame:
-    """Format the differences, in bold if their rounded interval excludes 0."""
+    """Format the differences. A gain is bold if its rounded interval excludes 0."""
     cells = {}
     for metric in metrics:
         column = []
         rows = table.reindex(columns=[metric.name + suffix for suffix in _DIFFERENCE_SUFFIXES])
         for values in rows.to_numpy():
-            text, *bounds = (_format_number(value, metric, "+") for value in values)
+            text, *bounds = (metric.format(value, "+") for value in values)
             _, low, high = values.round(metric.digits)
-            text = f"**{text}**" if low > 0 or high < 0 else text
+            is_gain = high < 0 if metric.better == "lower" else low > 0
+            text = f"**{text}**" if is_gain else text
             text += "" if np.isnan(low) else " [{}, {}]".format(*bounds)
             # Both rows have the same result, such as the flow if only the pose is changed.
             is_same = values[0] == 0 and not np.nan_to_num(values).any()
@@ -406,25 +433,26 @@ def _format_action_cells(table: pd.DataFrame) -> pd.DataFrame:
             numbers = rows[[column, "low", "high"]]
             if column != _OVER_ACTIONS:
                 numbers = numbers.assign(low=np.nan, high=np.nan)
-            cells.loc[rows.index, column] = _format_means(numbers.to_numpy(), metric)
+            is_best = _find_best(rows[column], metric)
+            cells.loc[rows.index, column] = _format_means(numbers, metric, is_best)
     return cells
 
 
-def _format_means(rows: Float[np.ndarray, "n 3"], metric: Metric) -> list[str]:
-    """Format rows of (mean, low, high) as cells. Of several means, the best is bold."""
-    rounded = pd.Series(rows[:, 0]).round(metric.digits)
+def _find_best(means: pd.Series, metric: Metric) -> pd.Series:
+    """Mark the best of several means, as they are printed."""
+    rounded = means.round(metric.digits)
     best = rounded.min() if metric.better == "lower" else rounded.max()
+    return (rounded == best) & (rounded.count() > 1)
+
+
+def _format_means(rows: pd.DataFrame, metric: Metric, is_bold: pd.Series) -> list[str]:
+    """Format rows of (mean, low, high) as cells."""
     cells = []
-    for (mean, low, high), is_best in zip(rows, rounded == best, strict=True):
-        text = _format_number(mean, metric)
-        text = f"**{text}**" if is_best and len(rows) > 1 else text
+    for (mean, low, high), bold in zip(rows.to_numpy(), is_bold, strict=True):
+        text = metric.format(mean)
+        text = f"**{text}**" if bold else text
         cells.append(text + ("" if np.isnan(low) else f" ± {(high - low) / 2:.{metric.digits}f}"))
     return cells
-
-
-def _format_number(value: float, metric: Metric, sign: str = "") -> str:
-    """Round a value to the digits of its metric. NaN becomes an empty text."""
-    return "" if np.isnan(value) else f"{value:{sign}z.{metric.digits}f}".replace("-", "−")
 
 
 def _format_markdown(texts: pd.DataFrame, numbers: pd.DataFrame) -> str:

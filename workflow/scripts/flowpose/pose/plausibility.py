@@ -7,11 +7,13 @@ import logging
 from itertools import pairwise
 
 import numpy as np
-from jaxtyping import Float, Int
+import scipy  # Its submodules load lazily.
+from jaxtyping import Bool, Float, Int
 
-from flowpose.arrays import Joints2D, Joints3D, Times, Values
+from flowpose.arrays import FrameMask, Indices, Joints2D, Joints3D, Times, Values
 from flowpose.errors import InputError, check
-from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.frames import FramesHeader, frame_rate
+from flowpose.geometry.interpolation import Series, find_runs
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK
 from flowpose.geometry.vectors import (
     is_finite,
@@ -62,8 +64,17 @@ _MAX_SHIFT_HEIGHTS_PER_S = 3.5
 _MAX_LOG_SCALE_CHANGE = 0.4
 _MAX_LOG_SCALE_CHANGE_PER_S = 1.0
 # Shorter segments are outliers of the estimator, not another person. They have one or two frames at
-# 10 Hz, and the refinement ignores them.
+# 10 Hz.
 MIN_SEGMENT_S = 0.2
+# Longer segments are outliers, too, up to this fraction of all frames. Beyond it, the sequence is
+# not of one person.
+_MAX_BAD_FRACTION = 0.2
+# The windows of the running medians that show spikes. People move faster than their scale changes.
+_POSITION_WINDOW_S = 0.5
+_SCALE_WINDOW_S = 2.0
+_MIN_WINDOW_FRAMES = 5
+
+_Segments = list[Int[np.ndarray, "_"]]  # the frames of each
 
 _log = logging.getLogger(__name__)
 
@@ -114,29 +125,66 @@ def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, whe
     _check_not_normalized(joints, joints_2d, header, where)
 
 
-def check_one_person(
+def find_bad_frames(
     joints_2d: Joints2D, header: FramesHeader, estimates: Estimates, px_per_m: Values | None = None
-) -> None:
-    """Check that a sequence has no identity switch and no scene cut.
+) -> FrameMask:
+    """Find the frames in which the person jumps, or changes size, faster than anybody can.
+
+    The log names them. They must be few: otherwise, the video has several people or shots.
 
     Args:
         joints_2d: The joints in px of the frames, shape (T, 14, 2).
-        estimates: The source of the joints, for the message.
-        px_per_m: The scale of the person in each frame, shape (T,). If None, only the position is
-            checked.
+        estimates: The source of the joints, for the messages.
+        px_per_m: The scale of the person in each frame, shape (T,). NaN marks a frame as bad. If
+            None, only the position is checked.
+
+    Returns:
+        The mask of these frames, shape (T,). flowpose's own tracker has judged its frames already,
+        so its estimates have none.
 
     Raises:
-        InputError: The position or the scale changes faster than a person can move. The message
-            gives the settings that select the longest segments with one person. For estimates that
-            flowpose has made, it is only a warning.
+        InputError: More than a few frames do not fit the others. The message gives the settings
+            that select the longest segments with one person. For flowpose's own tracks, it is only
+            a warning.
     """
-    time = header.time
-    valid = np.flatnonzero(np.isfinite(joints_2d[:, HIPS]).all((1, 2)))
+    has_hips = np.isfinite(joints_2d[:, HIPS]).all((1, 2))
     scale = np.ones(len(joints_2d)) if px_per_m is None else px_per_m
-    segments = _split_at_switches(joints_2d[valid], scale[valid], time[valid])
-    segments = [valid[rows] for rows in segments]
-    if len(segments) < 2:
-        return
+    rows = np.flatnonzero(has_hips & (scale > 0))
+    max_bad = _MAX_BAD_FRACTION * len(rows) if estimates.is_external else 0
+    segments = _split_at_switches(joints_2d[rows], scale[rows], header.time[rows], max_bad)
+    if len(segments) > 1:
+        _report_switches([rows[segment] for segment in segments], header, estimates)
+    if not (segments and estimates.is_external):
+        return np.zeros_like(has_hips)
+    is_bad = has_hips & ~np.isin(range(len(has_hips)), rows[segments[0]])
+    if is_bad.any():
+        message = (
+            "%s: the person's place or size is impossible in these frames: %s. They are still "
+            "scored. Our method interpolates them"
+        )
+        _log.warning(message, estimates.source, format_frames(header.index, is_bad))
+    return is_bad
+
+
+def format_frames(index: Indices, mask: FrameMask) -> str:
+    """List the numbers of some frames for a message.
+
+    Examples:
+        >>> format_frames(np.arange(0, 25, 5), np.array([True, False, True, True, True]))
+        '0, 10 to 20'
+    """
+    ends = (dict.fromkeys(index[[run.start, run.stop - 1]].tolist()) for run in find_runs(mask))
+    return ", ".join(" to ".join(map(str, numbers)) for numbers in ends)
+
+
+def compute_max_shift(dt: Float[np.ndarray, "*n"]) -> Float[np.ndarray, "*n"]:
+    """Compute how far a person can move in the image within times in s, in their heights."""
+    return _MAX_SHIFT_HEIGHTS + _MAX_SHIFT_HEIGHTS_PER_S * dt
+
+
+def _report_switches(segments: _Segments, header: FramesHeader, estimates: Estimates) -> None:
+    """Say where the person changes: by an InputError, or by a warning for our own tracks."""
+    time = header.time
     switches = [
         f"{header.index[before[-1]]} and {header.index[after[0]]} "
         f"({time[before[-1]]:.2f} and {time[after[0]]:.2f} s)"
@@ -159,11 +207,6 @@ def check_one_person(
     if estimates.is_external:
         raise InputError(message)
     _log.warning("%s", message)
-
-
-def compute_max_shift(dt: Float[np.ndarray, "*n"]) -> Float[np.ndarray, "*n"]:
-    """Compute how far a person can move in the image within times in s, in their heights."""
-    return _MAX_SHIFT_HEIGHTS + _MAX_SHIFT_HEIGHTS_PER_S * dt
 
 
 def _measure_limb_length(joints: Joints3D) -> float:
@@ -227,31 +270,59 @@ def _warn_about_unit(where: str, suspicion: str) -> None:
 
 
 def _split_at_switches(
-    joints_2d: Joints2D, scale: Values, time: Times
-) -> list[Int[np.ndarray, "_"]]:
-    """Split the frames into segments with one person each, and leave out short outliers."""
+    joints_2d: Joints2D, scale: Values, time: Times, max_dropped: float
+) -> _Segments:
+    """Split the frames into segments with one person each.
+
+    Spikes and very short segments are left out. So are longer segments, the shortest first, as long
+    as no more than `max_dropped` frames are lost.
+    """
     if len(time) < 2:
         return []
     heights = (np.nanmax(joints_2d, axis=1) - np.nanmin(joints_2d, axis=1)).max(-1)
     # People who crouch can move as far as when they stand.
     heights = np.maximum(heights, person_height(joints_2d))
+    # An estimate may fail at once and recover slowly. That is a spike, not a switch.
     root = joints_2d[:, HIPS].mean(1)
-    rows = np.arange(len(time))
-    while True:
-        dt = np.diff(time[rows])
-        height = np.maximum(heights[rows[:-1]], heights[rows[1:]])
-        velocity = np.diff(root[rows], axis=0) / dt[:, None]
-        # A velocity is plausible if it is small, or similar to those before and after it.
-        padded = np.pad(velocity, ((1, 1), (0, 0)), "edge")
-        neighbour_velocity = (padded[:-2] + padded[2:]) / 2
-        excess_speed = np.minimum(norm(velocity), norm(velocity - neighbour_velocity))
-        max_shift = height * compute_max_shift(dt)
-        scale_change = np.abs(np.diff(np.log(scale[rows])))
-        max_scale_change = _MAX_LOG_SCALE_CHANGE + _MAX_LOG_SCALE_CHANGE_PER_S * dt
-        is_switch = (excess_speed * dt > max_shift) | (scale_change > max_scale_change)
+    log_scale = _filter_median(np.log(scale), time, _SCALE_WINDOW_S)
+    shift = norm(root - _filter_median(root, time, _POSITION_WINDOW_S))
+    # The median of a real motion is that of about a quarter of the window earlier or later.
+    dt = np.maximum(np.gradient(time), _POSITION_WINDOW_S / 4)
+    max_shift = heights * compute_max_shift(dt)
+    is_spike = (shift > max_shift) | (np.abs(np.log(scale) - log_scale) > _MAX_LOG_SCALE_CHANGE)
+    rows = np.flatnonzero(~is_spike)
+    while len(rows) > 1:
+        is_switch = _find_switches(root[rows], log_scale[rows], heights[rows], time[rows])
         segments = np.split(rows, np.flatnonzero(is_switch) + 1)
-        lasting = [segment for segment in segments if np.ptp(time[segment]) >= MIN_SEGMENT_S - 1e-6]
-        if len(lasting) in (0, len(segments)):
-            return lasting
-        # Without the outliers, compare the frames before and after them again.
-        rows = np.concatenate(lasting)
+        if len(segments) == 1:
+            return segments
+        kept = [segment for segment in segments if np.ptp(time[segment]) >= MIN_SEGMENT_S - 1e-6]
+        if len(kept) == len(segments):
+            shortest = min(segments, key=len)
+            if len(time) - len(rows) + len(shortest) > max_dropped:
+                return segments
+            kept = [segment for segment in segments if segment is not shortest]
+        # Compare the frames before and after the outliers again.
+        rows = np.concatenate([rows[:0], *kept])
+    return []
+
+
+def _filter_median(values: Series, time: Times, window_s: float) -> Series:
+    """Compute a running median. It removes spikes of up to half the window, and keeps steps."""
+    width = max(_MIN_WINDOW_FRAMES, round(window_s * frame_rate(time)) | 1)
+    return scipy.ndimage.median_filter(values, width, mode="nearest", axes=0)
+
+
+def _find_switches(
+    root: Float[np.ndarray, "T 2"], log_scale: Values, heights: Values, time: Times
+) -> Bool[np.ndarray, "pairs"]:
+    """Find the pairs of frames between which the position or the scale changes too fast."""
+    dt = np.diff(time)
+    velocity = np.diff(root, axis=0) / dt[:, None]
+    # A velocity is plausible if it is small, or similar to those before and after it.
+    padded = np.pad(velocity, ((1, 1), (0, 0)), "edge")
+    neighbour_velocity = (padded[:-2] + padded[2:]) / 2
+    excess_speed = np.minimum(norm(velocity), norm(velocity - neighbour_velocity))
+    max_shift = np.maximum(heights[:-1], heights[1:]) * compute_max_shift(dt)
+    max_scale_change = _MAX_LOG_SCALE_CHANGE + _MAX_LOG_SCALE_CHANGE_PER_S * dt
+    return (excess_speed * dt > max_shift) | (np.abs(np.diff(log_scale)) > max_scale_change)

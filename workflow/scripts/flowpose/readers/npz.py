@@ -6,6 +6,7 @@ functions, because they can be tricked into treating bytes as pointers.
 """
 
 import io
+import logging
 import math
 import pickle
 import re
@@ -26,6 +27,10 @@ Arrays = dict[str, np.ndarray]
 
 # The first byte of a zlib stream.
 _ZLIB_MAGIC = b"\x78"
+# The arrays of the format `npz`.
+_JOINT_ARRAYS = ("joints", "joints_2d", "joints_3d", "confidence")
+
+_log = logging.getLogger(__name__)
 
 
 def read_npz(path: File) -> Arrays:
@@ -41,6 +46,19 @@ def read_npz(path: File) -> Arrays:
             remedy = "for its keypoints of your own video, set format: videopose3d"
             check("positions_2d" not in data, path, "a VideoPose3D file", remedy)
             return dict(data)
+
+
+def read_joints_npz(path: File) -> Arrays:
+    """Read an npz file of estimates or labels, and warn of arrays that the format does not have.
+
+    Raises:
+        InputError: The file is missing, damaged, or has pickled objects.
+    """
+    arrays = read_npz(path)
+    if unknown := [name for name in arrays if name not in _JOINT_ARRAYS]:
+        message = "%s: the arrays %s are ignored (the format has %s)"
+        _log.warning(message, path, ", ".join(unknown), ", ".join(_JOINT_ARRAYS))
+    return arrays
 
 
 def get_array(data: Arrays, path: File, name: str) -> np.ndarray:

@@ -19,6 +19,7 @@ from flowpose.readers.npz import (
     get_strings,
     make_camera_reader,
     read_joblib,
+    read_joints_npz,
     read_npz,
 )
 from flowpose.types.estimates import (
@@ -58,7 +59,7 @@ def read_npz_detections(file: File) -> Detections:
     Raises:
         InputError: An array is missing, or has a wrong shape or range.
     """
-    arrays = read_npz(file)
+    arrays = read_joints_npz(file)
     skeleton = find_skeleton(get_strings(arrays, file, "joints"), f"{file}: joints")
     points = get_numbers(arrays, file, "joints_2d", "frames", len(skeleton), 2).astype(float)
     detected = is_detected(points)

@@ -60,7 +60,9 @@ class FlowSettings(Model):
     adaptation: Literal["fuse", "finetune", "none"] = key(
         "fuse",
         "`fuse` estimates the flow again, [guided by the pose](../docs/method.md#adapting-the-flow)"
-        ". `finetune` then also trains the network toward the result. `none` keeps the first flow",
+        ". `finetune` then also trains the network toward the result. `none` keeps the first flow. "
+        "`mode: paper` has `finetune`, or [`none`](../docs/paper.md#without-the-finetuning) if "
+        "you say so or if `model` is no network",
     )
 
     @property

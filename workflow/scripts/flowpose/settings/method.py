@@ -43,8 +43,8 @@ class Settings(VideoSettings):
     cycles: Index = key(
         1,
         "number of cycles of flow adaptation and pose refinement; 0 only evaluates the initial "
-        "estimates. With `mode: paper` it is 2, and the last of several cycles keeps the pose, "
-        "as in the paper",
+        "estimates. With the paper's finetuning it is 2, and the last of several cycles keeps the "
+        "pose, as in the paper",
     )
     device: Literal["auto", "cpu", "cuda"] = key(
         "auto", "`cpu`, `cuda`, or `auto` for a GPU if there is one"
@@ -156,8 +156,17 @@ class Settings(VideoSettings):
 
     def _find_unused_in_paper(self) -> dict[str, str]:
         """List the keys that the paper's method does not use, with the reasons."""
-        names = ["height", "pose", "flow.adaptation", "flow.crop_model"]
-        unused = dict.fromkeys(names, "no effect in mode: paper")
+        unused = dict.fromkeys(["height", "pose", "flow.crop_model"], "no effect in mode: paper")
+        if self.flow.adaptation == "fuse":
+            unused["flow.adaptation"] = "mode: paper has only finetune or none"
+        if not self.flow.is_network:
+            unused["finetuning"] = f"no effect with flow.model: {self.flow.model}"
+        elif self.flow.adaptation == "none":
+            # The mode still decides how the first flow is estimated.
+            names = [
+                f"finetuning.{key}" for key in FinetuningSettings.model_fields if key != "mode"
+            ]
+            unused |= dict.fromkeys(names, "no effect with flow.adaptation: none")
         if self.finetuning.mode == "exact" and self.flow.precision != "exact":
             unused["flow.precision"] = "no effect with finetuning.mode: exact"
         poses = [item.pose for item in self.list_estimates()]
@@ -190,9 +199,6 @@ class Settings(VideoSettings):
         no_network = f"needs a network, but flow.model is {flow.model}"
         if flow.crop_model and flow.for_crops.folder:
             return {"flow.crop_model": "cannot be a folder, as flowpose chooses the crops"}
-        if is_paper and not flow.is_network and (self.cycles or not flow.folder):
-            remedy = "; or only score its flows, with cycles: 0" if flow.folder else ""
-            return {"flow.model": f"the finetuning of mode: paper {no_network}{remedy}"}
         if flow.adaptation == "finetune" and not flow.is_network:
             return {"flow.adaptation": f"finetune {no_network}"}
         if flow.adaptation == "fuse" and flow.for_crops.folder and not is_paper:

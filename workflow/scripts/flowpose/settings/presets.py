@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
-from flowpose.settings.flow_kinds import FOLDER, RAFT, FlowKind, parse_model
+from flowpose.settings.flow_kinds import DIS, FOLDER, RAFT, FlowKind, parse_model
 from flowpose.settings.merging import get_value, merge
 
 
@@ -14,6 +14,8 @@ class Preset(NamedTuple):
     defaults: Mapping[str, Any]
 
 
+# Without a finetuning, the paper's second cycle would repeat the first.
+_WITHOUT_FINETUNING = {"cycles": 1, "flow": {"adaptation": "none"}}
 # A later preset overrides an earlier one.
 PRESETS = (
     # Fast motion needs a high rate.
@@ -26,15 +28,18 @@ PRESETS = (
         {"preset": "video", "mode": "ours"},
         {"flow": {"model": "dis"}, "pose": {"flow": "sparse"}},
     ),
-    Preset({"mode": "paper"}, {"cycles": 2, "flow": {"iterations": 20}}),
+    Preset({"mode": "paper"}, {"cycles": 2, "flow": {"iterations": 20, "adaptation": "finetune"}}),
+    Preset({"mode": "paper", "flow.adaptation": "none"}, _WITHOUT_FINETUNING),
+    Preset({"mode": "paper", "flow.model": DIS}, _WITHOUT_FINETUNING),
+    Preset({"mode": "paper", "flow.model": FOLDER}, _WITHOUT_FINETUNING),
     Preset(
         {"mode": "paper", "finetuning.mode": "exact"},
         {"flow": {"precision": "exact"}, "frames": {"jpeg": True}},
     ),
     # The adapted flow is a more accurate target than the paper's.
-    Preset({"flow.adaptation": "finetune"}, {"finetuning": {"loss": "l1"}}),
+    Preset({"mode": "ours", "flow.adaptation": "finetune"}, {"finetuning": {"loss": "l1"}}),
     Preset(
-        {"flow.adaptation": "finetune", "finetuning.mode": "exact"},
+        {"mode": "ours", "flow.adaptation": "finetune", "finetuning.mode": "exact"},
         {"finetuning": {"learning_rate": 2.5e-5}},
     ),
     # Nothing could estimate the flow on the crops.

@@ -34,7 +34,9 @@ class FrameSettings(Model):
     step: Count | None = key(None, "use every n-th frame; 5 unless `rate` is set")
     rate: Positive | None = key(None, "instead of `step`, use about this many frames per second")
     count: Annotated[int, Field(ge=3), expects("an integer of at least 3")] | None = key(
-        None, "use at most this many frames"
+        None,
+        "use at most this many frames. MediaPipe then takes the largest person at the start of "
+        "the video, if anybody is there",
     )
     start: NonNegative | None = key(None, "start of the part to use, in seconds")
     end: NonNegative | None = key(None, "its end")

@@ -71,7 +71,8 @@ def assemble_estimates(
     if detections.is_external and not _selects_keypoints(sources.pose):
         detections = _follow_person(detections, header, settings.person)
     joints = _select_joints(sources, detections, header, settings)
-    pose, keypoints = assemble_pose(joints, detections, header, PinholeCamera.from_header(header))
+    camera = PinholeCamera.from_header(header)
+    pose, keypoints = assemble_pose(joints, detections, header, camera, as_paper=as_paper)
     if isinstance(sources.keypoints, Tracks):
         pose = _describe_track(pose, sources.keypoints, header, settings)
     if as_paper:

@@ -1,6 +1,7 @@
 """The stage that tracks everybody in a video with MediaPipe Pose."""
 
 from dataclasses import replace
+from functools import partial
 
 from flowpose._utils.rounding import round_joints
 from flowpose.arrays import File, Progress
@@ -8,6 +9,9 @@ from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.estimation.people import track_people
 from flowpose.settings import VideoSettings
 from flowpose.types.people import People
+
+# With `frames.count`, this many further frames are searched. A very short track would be dropped.
+_MARGIN_FRAMES = 30
 
 
 def find_people(
@@ -22,7 +26,8 @@ def find_people(
 
     Args:
         video: A video file, or a folder of images.
-        settings: Its keys `fps`, `crop` and `frames` are used.
+        settings: Its keys `fps`, `crop`, `frames` and `person` are used. With `frames.count`, only
+            the start of the video is searched, if the largest person there has enough frames.
         allow_nobody: Whether a video without people gives an empty result instead of an error.
 
     Returns:
@@ -31,17 +36,16 @@ def find_people(
     Raises:
         InputError: The video is damaged or shows nobody, or `crop` or `frames` lie outside it.
     """
-    people = track_people(
-        video,
-        networks,
-        # The crop around the person is computed from the result.
-        crop=None if settings.crop == "person" else settings.crop,
-        # Frames are counted from where the person enters.
-        frames=settings.frames.model_copy(update={"count": None}),
-        fps=settings.fps,
-        allow_nobody=allow_nobody,
-        progress=progress,
-    )
+    # The crop around the person is computed from the result.
+    crop = None if settings.crop == "person" else settings.crop
+    search = partial(track_people, video, networks, crop=crop, fps=settings.fps, progress=progress)
+    frames, people = settings.frames, None
+    if frames.count and settings.person == "largest":
+        first_frames = frames.model_copy(update={"count": frames.count + _MARGIN_FRAMES})
+        people = search(frames=first_frames, allow_nobody=True)
+    # Frames are counted from where the person enters, which may be later.
+    if people is None or (people.numbers == 1).sum() < (frames.count or 0):
+        people = search(frames=frames.model_copy(update={"count": None}), allow_nobody=allow_nobody)
     # A small confidence must not be rounded to 0, which means that there is no joint.
     return replace(
         people,

@@ -15,8 +15,10 @@ from flowpose.pose.foreshortening import straighten_limbs
 from flowpose.pose.ground import add_world_frame
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.initialisation import initialise_pose, scale_pose
+from flowpose.pose.refinement.offsets import remove_keypoint_offsets
 from flowpose.pose.refinement.preparation import (
     add_foot_contact,
+    bridge_bad_frames,
     compute_prior_weights,
     repair_estimate,
 )
@@ -71,6 +73,7 @@ def refine_pose(
 
     # 2. The flow shows where the estimator has swapped left and right.
     flow = _get_joint_flow(first, flows, fb_errors)
+    estimate = bridge_bad_frames(estimate, time)
     repaired, observations, repairs = repair_estimate(
         estimate, first.keypoints, flow, camera, time, repair=settings.repair
     )
@@ -79,6 +82,9 @@ def refine_pose(
     joints, root = initialise_pose(
         repaired, observations, camera, height=height, network=settings.network
     )
+    # A pose that is lifted from the keypoints has their definition of the joints already.
+    if not estimate.needs_lifting:
+        observations = remove_keypoint_offsets(observations, joints, root, camera, settings.energy)
     observations = add_foot_contact(observations, joints, root, camera, motion.rotation)
     if not settings.follow_flow:
         observations = replace(observations, flow_weights=np.zeros_like(observations.flow_weights))
@@ -101,8 +107,8 @@ def refine_pose(
     keypoints = first.keypoints.apply_repairs(repairs)
     pose = add_feet(pose, keypoints, camera, time)
     pose = pose.with_detections(keypoints.detected_joints(), observations.confidence)
-    offsets = camera.unproject(observations.keypoints) - camera.unproject(pose.joints_2d)
-    pose = replace(pose, residual=norm(offsets) * pose.root_translation[:, 2:])
+    errors = camera.unproject(observations.keypoints) - camera.unproject(pose.joints_2d)
+    pose = replace(pose, residual=norm(errors) * pose.root_translation[:, 2:])
     pose = add_world_frame(pose.in_first_camera(motion))
     return RefinedPose(pose.round(), repairs, energy_history)
 

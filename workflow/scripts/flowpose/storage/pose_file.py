@@ -3,7 +3,7 @@
 import h5py
 import numpy as np
 
-from flowpose.arrays import File
+from flowpose.arrays import File, FrameMask
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import FEET, LIMB_GROUPS, METRO_14, METRO_AND_NOSE, WITH_FEET
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
@@ -46,6 +46,8 @@ def _add_pose(h5: h5py.File, refined: RefinedPose) -> None:
             add_joints(h5, name, array, joints)
     add(h5, "root_translation", pose.root_translation, axes="frame xyz", unit="m")
     add(h5, "estimated", pose.estimated, axes="frame")
+    if pose.bad_frames:
+        add(h5, "bad", np.isin(range(len(pose.joints_3d)), pose.bad_frames), axes="frame")
     h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
     h5.attrs.update(ends_at_crossing=pose.ends_at_crossing, n_other_people=pose.n_other_people)
     if pose.person is not None:
@@ -84,7 +86,8 @@ def read_pose(path: File) -> Pose:
         return read_fields(
             h5,
             Pose,
-            missing=_read_missing(h5),
+            missing=_list_frames(~read(h5, "estimated")),
+            bad_frames=_list_frames(read(h5, "bad")) if "bad" in h5 else (),
             weak_camera=_read_weak_camera(h5) if "camera" in h5 else None,
             camera_estimate=CameraEstimate(
                 read(h5, "camera_rotation") if "camera_rotation" in h5 else None,
@@ -176,9 +179,8 @@ def read_first_estimate(pose_path: File, keypoints_path: File) -> FirstEstimate:
     )
 
 
-def _read_missing(h5: h5py.File) -> tuple[int, ...]:
-    """Return the frames without an estimate."""
-    return tuple(np.flatnonzero(~read(h5, "estimated")).tolist())
+def _list_frames(mask: FrameMask) -> tuple[int, ...]:
+    return tuple(np.flatnonzero(mask).tolist())
 
 
 def _add_repairs(h5: h5py.File, repairs: Repairs) -> None:

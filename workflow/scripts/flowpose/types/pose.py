@@ -26,7 +26,9 @@ class Pose:
             were never estimated are NaN.
         root_translation: The root, a point near the hips, in camera coordinates, shape (T, 3).
         joints_2d: The projected joints in px of the frames, shape (T, 14, 2).
-        missing: The frames without an estimate. They are interpolated, and metrics ignore them.
+        missing: The frames without an estimate. They are interpolated.
+        bad_frames: The frames in which another tool's estimate is impossible. They are kept as they
+            are, for the scores. Our refinement interpolates them.
         fused_2d: `joints_2d` blended with the detected keypoints; see `with_detections`.
         in_crop_camera: Whether the joints are in the axes of a virtual camera that looks at the
             person, because the estimator saw only a crop. See `rotate_from_crop_camera`.
@@ -55,6 +57,7 @@ class Pose:
     root_translation: Vectors
     joints_2d: Joints2D
     missing: tuple[int, ...] = ()
+    bad_frames: tuple[int, ...] = ()
     fused_2d: Joints2D | None = None
     in_crop_camera: bool = False
     needs_lifting: bool = False
@@ -251,6 +254,14 @@ class Keypoints:
         if self.feet is not None:
             rows = np.concatenate([rows, self.feet], axis=1)
         return np.where(np.isfinite(rows[..., 0]).any(0), rows[..., 2].clip(0, 1), np.nan)
+
+    def without_frames(self, frames: FrameMask) -> "Keypoints":
+        """Give all keypoints of some frames the confidence 0. The mask has the shape (T,)."""
+        feet = self.feet
+        if feet is not None:
+            feet = feet.copy()
+            feet[frames, :, 2] = 0
+        return Keypoints(self.joints_2d, np.where(frames[:, None], 0, self.confidence), feet)
 
     def apply_repairs(self, repairs: Repairs | None) -> "Keypoints":
         """Undo left/right swaps, and give outliers the confidence 0. None changes nothing."""

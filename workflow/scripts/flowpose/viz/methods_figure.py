@@ -80,7 +80,7 @@ def draw_methods(
         example: A pair of frames of the first sequence.
         files: The scores by method and sequence. The first method is the paper's, and its cycle 0
             is shown as the first estimate.
-        losses: The losses of the paper's finetunings in the first sequence.
+        losses: The losses of the paper's finetunings in the first sequence, if it has any.
     """
     cycles = {
         method: [read_sequence_metrics(item).by_cycle() for item in sequences.values()]
@@ -94,10 +94,11 @@ def draw_methods(
     with create_figure(paths, title, (16, 9)) as figure:
         upper, lower = figure.subfigures(2, 1, squeeze=False).flat
         _draw_example(upper.subplots(1, 1 + len(results)), example, list(results))
-        *metric_panels, loss_panel = lower.subplots(1, len(PANEL_METRICS) + 1)
-        for panel, candidates in zip(metric_panels, PANEL_METRICS, strict=True):
+        panels = lower.subplots(1, len(PANEL_METRICS) + bool(losses))
+        for panel, candidates in zip(panels, PANEL_METRICS, strict=False):
             _draw_means(panel, candidates, results)
-        draw_losses(loss_panel, losses)
+        if losses:
+            draw_losses(panels[-1], losses)
 
 
 def _draw_example(panels: Sequence[Axes], example: Example, names: Sequence[str]) -> None:

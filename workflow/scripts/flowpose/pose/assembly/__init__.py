@@ -28,7 +28,7 @@ from flowpose.pose.assembly.placement import (
     rotate_to_camera_axes,
 )
 from flowpose.pose.assembly.selection import resample_joints, select_keypoints, select_person
-from flowpose.pose.plausibility import check_one_person, check_shape, check_size
+from flowpose.pose.plausibility import check_shape, check_size, find_bad_frames
 from flowpose.types.estimates import (
     Detections,
     Joints,
@@ -42,7 +42,12 @@ _FILLED_CONFIDENCE = 0.5
 
 
 def assemble_pose(
-    joints: Joints | None, detections: Detections, header: FramesHeader, camera: PinholeCamera
+    joints: Joints | None,
+    detections: Detections,
+    header: FramesHeader,
+    camera: PinholeCamera,
+    *,
+    as_paper: bool = False,
 ) -> tuple[Pose, Keypoints]:
     """Make the first estimate of the pose, and the keypoints, for the frames that are used.
 
@@ -50,6 +55,7 @@ def assemble_pose(
         joints: The 3D joints from a reader. If None, they are lifted from the detections.
         detections: The 2D keypoints from a reader. Of several people, the one nearest to `joints`
             is used. If these have no position in the image, there must be only one person.
+        as_paper: Whether the keypoints of bad frames are kept, as in the authors' code.
 
     Returns:
         The pose, with its gaps interpolated, and the keypoints in px of the frames.
@@ -69,7 +75,9 @@ def assemble_pose(
         pose, keypoints = _assemble_from_2d(detections, header, camera)
     else:
         pose, keypoints = _assemble_from_3d(joints, detections, header, camera)
-    check_one_person(keypoints.detected_joints(), header, detections)
+    is_bad = find_bad_frames(keypoints.detected_joints(), header, detections)
+    if is_bad.any() and not as_paper:
+        keypoints = keypoints.without_frames(is_bad)
     if keypoints.feet is None:
         return replace(pose, confidence=keypoints.pose_confidence()), keypoints
     # Only here, so that the paper's method does not depend on our model of the feet.
@@ -119,7 +127,7 @@ def _assemble_from_3d(
     if joints.camera is None and joints.is_external:
         check_shape(joints_3d, targets, header, joints.source)
     sources = f"{joints.source} and {detections.source}"
-    translation = fit_root_translation(
+    translation, failed = fit_root_translation(
         joints_3d, targets, weights, camera, header, where=sources, strict=joints.is_external
     )
 
@@ -141,9 +149,10 @@ def _assemble_from_3d(
         check_in_frames(pose, header, joints.source)
     # The projection is a weaker test, because some translation fits the keypoints of any person.
     del targets
-    px_per_m = pose.px_per_m
+    px_per_m = np.where(failed, np.nan, pose.px_per_m)
     own_2d = joints_2d if joints_in_video is None else header.crop.to_frame(joints_in_video)
-    check_one_person(mask_points(own_2d, ~missing[:, None]), header, joints, px_per_m)
+    is_bad = find_bad_frames(mask_points(own_2d, ~missing[:, None]), header, joints, px_per_m)
+    pose = replace(pose, bad_frames=tuple(np.flatnonzero(is_bad).tolist()))
     if joints.is_external or detections.is_external:
         check_same_person(keypoints, own_2d, detections.source)
     # Our own tracks have keypoints wherever they have a pose.
@@ -180,17 +189,12 @@ def _assemble_from_2d(
     weights = is_finite(joints_2d).astype(float)
     joints_3d = lift_pose(joints_2d, weights, camera, header.time)
     source = detections.source
+    translation, _ = fit_root_translation(
+        joints_3d, joints_2d, weights, camera, header, where=source, strict=detections.is_external
+    )
     pose = Pose(
         mask_points(joints_3d, weights > 0),
-        fit_root_translation(
-            joints_3d,
-            joints_2d,
-            weights,
-            camera,
-            header,
-            where=source,
-            strict=detections.is_external,
-        ),
+        translation,
         joints_2d,
         missing=tuple(np.flatnonzero(~detected.any(1)).tolist()),
         in_crop_camera=True,

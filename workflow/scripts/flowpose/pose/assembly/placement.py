@@ -6,6 +6,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import (
+    FrameMask,
     Joints2D,
     Joints3D,
     Values,
@@ -18,8 +19,9 @@ from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.vectors import is_finite
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.pose.plausibility import format_frames
 
-# With at least this many keypoints in a frame, it is an error if no root translation fits them.
+# With at least this many keypoints, a frame is bad if no root translation fits them.
 _MIN_KEYPOINTS_FOR_TRANSLATION = 7
 # Poses in camera coordinates may be rotated by up to 20 degrees against their keypoints. A larger
 # rotation than this means that they have other axes.
@@ -55,12 +57,16 @@ def rotate_to_camera_axes(
         rays = camera.unproject(camera.project(rotated + np.nan_to_num(translation)[:, None]))
         return np.where(valid[..., None], rays - target_rays, 0).ravel()
 
+    def compute_median_error(rotation: Rotation) -> float:
+        """Sum the errors of each frame that has keypoints, and take the median."""
+        errors = np.abs(compute_residuals(np.zeros(3), rotation)).reshape(len(frames), -1).sum(1)
+        return float(np.median(errors[valid.any(1)])) if valid.any() else 0.0
+
     # Start from the best of the 24 rotations that permute or invert axes: the octahedral group.
-    initial = min(
-        Rotation.create_group("O"),
-        key=lambda rotation: np.abs(compute_residuals(np.zeros(3), rotation)).sum(),
-    )
-    # The robust loss ignores single wrong frames.
+    initial = min(Rotation.create_group("O"), key=compute_median_error)
+    # The robust loss ignores wrong frames, but not those that fit only behind the camera.
+    translation = solve_translation(joints @ initial.as_matrix().T, targets, valid, camera)
+    valid &= is_finite(translation)[:, None]
     sigma = _KEYPOINT_SIGMA_FRACTION * np.nanstd(target_rays)
     fit = least_squares(
         compute_residuals, np.zeros(3), loss="soft_l1", f_scale=sigma, args=[initial]
@@ -82,23 +88,27 @@ def fit_root_translation(
     *,
     where: str,
     strict: bool,
-) -> Vectors:
-    """Solve for the root translation. It is interpolated where it fails, unless `strict`."""
+) -> tuple[Vectors, FrameMask]:
+    """Solve for the root translation, and interpolate it where that fails.
+
+    Returns:
+        The translation in m, and the frames in which none fits although there are enough keypoints.
+
+    Raises:
+        InputError: None fits any frame, or with `strict`, most of the frames.
+    """
     translation = solve_translation(joints_3d, joints_2d, weights, camera)
     solved = np.isfinite(translation).all(1)
-    failed = header.index[~solved & ((weights > 0).sum(1) >= _MIN_KEYPOINTS_FOR_TRANSLATION)]
+    failed = ~solved & ((weights > 0).sum(1) >= _MIN_KEYPOINTS_FOR_TRANSLATION)
     problem = "no position in front of the camera projects the pose onto its keypoints"
-    if len(failed):
-        problem += f" in frame {failed[0]}"
-    check(
-        solved.any() and not (strict and len(failed)),
-        where,
-        problem,
-        "are they of the same person?",
-    )
+    if failed.any():
+        problem += f" in {failed.sum()} frames, first in frame {header.index[failed][0]}"
+    is_usable = solved.sum() > (failed.sum() if strict else 0)
+    check(is_usable, where, problem, "are they of the same person?")
     if not solved.all():
-        _log.warning("%s: too few joints, position interpolated: %s", where, header.index[~solved])
-    return resample_linear(translation[solved], header.time[solved], header.time)
+        message = "%s: the position is interpolated, as none fits the keypoints, in frames: %s"
+        _log.warning(message, where, format_frames(header.index, ~solved))
+    return resample_linear(translation[solved], header.time[solved], header.time), failed
 
 
 def convert_weak_camera(camera: WeakCamera, transform: CropTransform | TrackingCrop) -> WeakCamera:

@@ -58,10 +58,12 @@ def resample_joints(joints: Joints, header: FramesHeader) -> tuple[Joints, Frame
         points[:, HEAD] = points[:, NECK] + HEAD_ABOVE_NECK * root_relative(points)[:, NECK]
 
     has_joint = np.any(is_finite(points), axis=0)
+    # Some tools put all joints on one point where they have found nobody.
+    points[(points == points[:, :1]).all((1, 2))] = np.nan
     missing = ~(is_finite(points[:, has_joint]).all(1) & np.isin(range(n_frames), used_index))
     check_coverage(joints, n_frames - int(missing.sum()), n_frames)
     if missing_frames := header.index[missing].tolist():
-        message = "%s: no estimate in %d of %d frames, which are interpolated and not scored: %s"
+        message = "%s: no estimate in %d of %d frames, which are interpolated: %s"
         # For an own video, the page says so.
         level = logging.WARNING if joints.is_external else logging.INFO
         _log.log(level, message, source, len(missing_frames), n_frames, missing_frames)

@@ -1,0 +1,101 @@
+"""Convert one real recording of Human3.6M for config/h36m_sample.yaml.
+
+    python benchmarks/h36m_sample.py CHECKOUT FOLDER
+
+CHECKOUT is github.com/rep-ai/c2f3d_pose at commit 91b4b3d6. It has the images and the labels of S9,
+Posing 1, at 10 Hz, and the output of the coarse-to-fine network ("C2F") of Pavlakos et al. (CVPR
+2017). The licence of Human3.6M applies to these files.
+
+FOLDER gets the images of camera 55011271, and labels.npz and c2f.npz in the format `npz`.
+"""
+
+import shutil
+import sys
+from pathlib import Path
+from typing import Any
+
+import h5py
+import numpy as np
+from jaxtyping import Float
+from scipy.io import loadmat
+from scipy.optimize import minimize_scalar
+
+from flowpose.datasets.h36m_cameras import H36mCamera
+from flowpose.geometry.skeletons import METRO_14
+
+# Where the joints of METRO_14 are among C2F's 17. Its left leg comes first.
+ORDER = [6, 5, 4, 1, 2, 3, 16, 15, 14, 11, 12, 13, 8, 10]
+# The network names one cell of a cube with this side for each joint.
+N_CELLS = 64
+# The side of the person's box is this multiple of the labels' `scale`.
+BOX_PX_PER_SCALE = 200
+# The person is between these distances from the camera.
+DISTANCE_RANGE_MM = (1000, 10000)
+
+
+class Decoder:
+    """Converts C2F's cells to joints. It does not use the 3D labels."""
+
+    def __init__(self, checkout: Path) -> None:
+        data = checkout / "matlab/utils/data"
+        edges = read_mat(data / "voxel_limits.mat", "limits")
+        self.depths_mm = (edges[:-1] + edges[1:]) / 2
+        # The means of the subjects on which the network was trained.
+        self.bone_lengths_mm = read_mat(data / "limb_train.mat", "Ltr")
+        tree = read_mat(data / "skel_h36m.mat", "skel")["tree"]
+        self.bones = np.array(
+            [
+                (parent, int(child) - 1)
+                for parent, node in enumerate(tree)
+                for child in np.atleast_1d(node["children"])
+            ]
+        )
+
+    def decode(
+        self, cells: np.ndarray, centre: np.ndarray, scale: float, intrinsics: np.ndarray
+    ) -> tuple[Float[np.ndarray, "17 2"], Float[np.ndarray, "17 3"]]:
+        """Convert a frame's cells (17, 3), counted from 1, to px and to camera coordinates in m."""
+        half_side = scale * BOX_PX_PER_SCALE / 2
+        first, last = np.round(centre - half_side) + 1, np.round(centre + half_side) + 1
+        pixels = first + (cells[:, :2] - 0.5) * (last - first + 1) / N_CELLS
+        rays = np.c_[pixels, np.ones(len(pixels))] @ np.linalg.inv(intrinsics).T
+
+        def place(distance_mm: float) -> np.ndarray:
+            return rays * (distance_mm + self.depths_mm[cells[:, 2] - 1])[:, None]
+
+        def compare_bones(distance_mm: float) -> float:
+            starts, ends = place(distance_mm)[self.bones.T]
+            return ((np.linalg.norm(ends - starts, axis=1) - self.bone_lengths_mm) ** 2).sum()
+
+        return pixels, place(minimize_scalar(compare_bones, bounds=DISTANCE_RANGE_MM).x) / 1000
+
+
+def read_mat(path: Path, name: str) -> Any:
+    """Read a variable of a MATLAB file."""
+    return loadmat(path, simplify_cells=True)[name]
+
+
+def main(checkout: Path, folder: Path) -> None:
+    """Write the images, the labels and C2F's poses."""
+    sample = checkout / "data/h36m-sample"
+    if not sample.is_dir():
+        sys.exit(f"{sample}: no such folder (is {checkout} a checkout of rep-ai/c2f3d_pose?)")
+    labels, decoder = read_mat(sample / "annot/valid.mat", "annot"), Decoder(checkout)
+    (folder / "images").mkdir(parents=True, exist_ok=True)
+    estimates = []
+    for n, name in enumerate((sample / "annot/valid_images.txt").read_text().split()):
+        shutil.copyfile(sample / "images" / name, folder / "images" / f"{n:04d}.jpg")
+        with h5py.File(checkout / f"exp/h36m-sample/valid_{n + 1}.h5") as file:
+            cells = file["preds3D"][()].reshape(-1, 3).astype(int)
+        box = labels["center"][n], labels["scale"][n]
+        estimates.append(decoder.decode(cells, *box, labels["K"][n]))
+
+    joints_2d, joints_3d = (np.array(part)[:, ORDER] for part in zip(*estimates, strict=True))
+    np.savez(folder / "c2f.npz", joints=METRO_14.joints, joints_2d=joints_2d, joints_3d=joints_3d)
+    true_3d = labels["S"].mT[:, ORDER] / 1000
+    true_2d = H36mCamera("S9", "55011271").project(true_3d)
+    np.savez(folder / "labels.npz", joints=METRO_14.joints, joints_2d=true_2d, joints_3d=true_3d)
+
+
+if __name__ == "__main__":
+    main(*map(Path, sys.argv[1:]))

@@ -1,0 +1,62 @@
+"""The pose of one tool with the keypoints of another, and with a few impossible frames."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from scipy.spatial.transform import Rotation
+from walker import film_joints
+
+from flowpose.geometry.skeletons import HEAD, HIPS, NECK
+from flowpose.types.pose import Keypoints
+
+T = 60
+
+
+@pytest.fixture
+def turns():
+    """One whole turn in six seconds."""
+    return Rotation.from_rotvec(np.linspace(0, 2 * np.pi, T)[:, None] * [0, 1, 0]).as_matrix()
+
+
+@pytest.fixture
+def scene(body, turns):
+    return film_joints(body @ turns.mT + [0, 0, 4], np.arange(T) / 10)
+
+
+@pytest.fixture
+def other_keypoints(scene, body, turns):
+    """Their hips are 7 cm lower and 4 cm narrower, and their neck and head are elsewhere, too."""
+    other = body.copy()
+    other[HIPS] += [0, 0.07, 0] - 0.04 * np.sign(body[HIPS]) * [1, 0, 0]
+    other[NECK] += [0, 0.06, 0]
+    other[HEAD] += [0, 0.05, -0.08]
+    return Keypoints(scene.camera.project(other @ turns.mT + [0, 0, 4]), np.ones((T, 14)))
+
+
+def test_other_definitions_of_the_joints_hardly_move_a_right_pose(scene, other_keypoints):
+    error, _ = scene.errors(scene.refined(scene.estimate(), other_keypoints).pose)
+    assert error < 0.018
+
+
+def test_such_keypoints_still_correct_a_tilt(scene, other_keypoints):
+    tilt = Rotation.from_rotvec([0, 0, np.radians(10)]).as_matrix()
+    estimate = scene.estimate(lambda joints: joints @ tilt.T)
+    error, _ = scene.errors(scene.refined(estimate, other_keypoints).pose)
+    assert scene.errors(estimate)[0] > 0.08 and error < 0.02
+
+
+def test_an_error_of_one_side_in_some_frames_is_no_offset(scene):
+    estimate = scene.estimate()
+    estimate.joints_3d[20:35, 6, 1] += 0.15
+    refined = scene.refined(estimate).pose
+    assert np.abs(refined.joints_camera - scene.joints)[22:33, 6, 1].mean() < 0.04
+
+
+def test_bad_frames_are_interpolated_and_marked(scene):
+    estimate = scene.estimate()
+    estimate.joints_3d[20:23] *= 0.3
+    refined = scene.refined(replace(estimate, bad_frames=(20, 21, 22))).pose
+    expected = scene.refined(scene.estimate()).pose
+    assert np.abs(refined.joints_camera - expected.joints_camera).max() < 0.02
+    assert refined.missing == (20, 21, 22) and not refined.bad_frames
