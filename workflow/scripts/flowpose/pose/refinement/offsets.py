@@ -47,6 +47,9 @@ def remove_keypoint_offsets(
         joints: The estimated joints relative to the root, m, shape (T, 14, 3).
         root: The root translation that fits the keypoints, m, shape (T, 3).
         config: Its sigmas of the keypoints and of the rotation are used.
+
+    Returns:
+        The observations with the moved keypoints, px. The flow stays as it was measured.
     """
     keypoints = observations.keypoints
     px_per_m = camera.focal[:, None] / np.maximum(root[:, None, 2:], MIN_DEPTH_M)
