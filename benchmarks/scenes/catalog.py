@@ -1,6 +1,7 @@
 """The scenes: who moves how, in which clothes, before which camera."""
 
 from dataclasses import dataclass
+from functools import partial
 
 from clothing import Outfit
 
@@ -25,6 +26,8 @@ class Scene:
     camera_speed_m_s: float = 0.0  # to the right
     pan_deg_s: float = 0.0  # to the right
     fps: int = 30
+    n_frames: int = 12
+    width_px: int = 512
 
 
 SCENES = (
@@ -38,4 +41,13 @@ SCENES = (
     Scene("wave", HEAVY_WOMAN, Outfit("checks", "plain"), -10, 3.1, 1.4, 0.15, 0),
     Scene("jacks", WOMAN, Outfit("stripes", "plain"), 10, 7.5, 2.6, 0.4, 0, fps=15),
     Scene("turn", HEAVY_MAN, Outfit("plain", "checks"), 140, 6.0, 2.0, 0.0, 4, fps=10),
+)
+
+# For finetunings, which need many pairs. The frames are smaller, so that a CPU can train on them.
+_long = partial(Scene, n_frames=81, width_px=256)
+LONG_SCENES = (
+    _long("sparring", THIN_MAN, Outfit("print", "plain", shorts=True), -30, 4.0, 1.4, 0.1, fps=15),
+    _long("chores", WOMAN, Outfit("stripes", "plain"), 40, 3.8, 1.5, fps=10),
+    _long("lunges", HEAVY_MAN, Outfit("plain", "plain"), 15, 3.9, 1.1, 0.0, 1, fps=10),
+    _long("whirl", WOMAN, Outfit("checks", "print", long_sleeves=True), 0, 4.4, 1.2, -0.2, 3),
 )

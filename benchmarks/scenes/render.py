@@ -7,7 +7,7 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from catalog import SCENES, Scene
+from catalog import LONG_SCENES, SCENES, Scene
 from clothing import Appearance
 from ground_truth import compute_ground_truth
 from jaxtyping import Float, Int, UInt8
@@ -25,9 +25,7 @@ NOISE_GREY_LEVELS = 1.5
 AMBIENT_LIGHT = 0.55
 DIFFUSE_LIGHT = 0.55
 LOOK_AT_HEIGHT_M = 0.95
-FRAME_COUNT = 12
-SIZE_PX = (512, 384)
-FOCAL_PX = 560.0
+FOCAL_LENGTH_PER_WIDTH = 560 / 512
 EXPOSURE_S = 1 / 60
 SUBFRAME_COUNT = 13
 
@@ -75,7 +73,8 @@ class Shot:
         self.scene = scene
         # Seeded by the name, so that a new scene does not change the others.
         self.rng = np.random.default_rng(zlib.crc32(scene.name.encode()))
-        self.times = (np.arange(FRAME_COUNT) - (FRAME_COUNT - 1) / 2) / scene.fps
+        self.times = (np.arange(scene.n_frames) - (scene.n_frames - 1) / 2) / scene.fps
+        self.size_px = scene.width_px, scene.width_px * 3 // 4
         self.person = Person(scene, self.rng)
         self.room_texture = make_room_texture(self.rng)
         light = np.array([self.rng.uniform(-1, 1), 1, 1])
@@ -98,7 +97,8 @@ class Shot:
         # The half turn about x makes the camera's y point down, and its z to the wall.
         rotation = Rotation.from_euler("xy", [np.pi + tilt, pan]).as_matrix().T
         position = [scene.camera_speed_m_s * time, scene.camera_height_m, scene.distance_m]
-        return Camera(rotation, np.array(position), FOCAL_PX, SIZE_PX)
+        focal_px = FOCAL_LENGTH_PER_WIDTH * scene.width_px
+        return Camera(rotation, np.array(position), focal_px, self.size_px)
 
     def expose(self, time: float) -> UInt8[np.ndarray, "H W 3"]:
         """Render the RGB frame whose exposure is centred on a time in s."""
@@ -107,7 +107,7 @@ class Shot:
         samples = (steps % SUBFRAME_COUNT + 0.5) / SUBFRAME_COUNT - 0.5
         image = sum(self._draw(time + EXPOSURE_S * at[0], at[1:]) for at in samples) / len(samples)
         image = 255 * image + NOISE_GREY_LEVELS * self.rng.standard_normal(image.shape)
-        return image.clip(0, 255).round().astype(np.uint8).reshape(*SIZE_PX[::-1], 3)
+        return image.clip(0, 255).round().astype(np.uint8).reshape(*self.size_px[::-1], 3)
 
     def _draw(self, time: float, offset_px: np.ndarray) -> np.ndarray:
         camera = self.move_camera(time)
@@ -154,7 +154,7 @@ def write_scene(scene: Scene, folder: Path) -> None:
     for frame, time in enumerate(shot.times):
         cv2.imwrite(name_file("frames", frame), shot.expose(time)[..., ::-1])
         # The last frame has no successor, and only needs its person mask.
-        after = min(frame + 1, FRAME_COUNT - 1)
+        after = min(frame + 1, scene.n_frames - 1)
         pair = np.array([vertices[frame], vertices[after]])
         truth = compute_ground_truth(pair, body.faces, (cameras[frame], cameras[after]))
         cv2.imwrite(name_file("persons", frame), truth.person * np.uint8(255))
@@ -167,12 +167,12 @@ def write_scene(scene: Scene, folder: Path) -> None:
 
 def main() -> None:
     """Render the scenes that the command line names, one per core."""
-    names = [scene.name for scene in SCENES]
+    names = [scene.name for scene in SCENES + LONG_SCENES]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("output", nargs="?", type=Path, default=Path("data/scenes"))
     parser.add_argument("--only", nargs="+", choices=names, default=names, help="render only these")
     arguments = parser.parse_args()
-    scenes = [scene for scene in SCENES if scene.name in arguments.only]
+    scenes = [scene for scene in SCENES + LONG_SCENES if scene.name in arguments.only]
     folders = [arguments.output / scene.name for scene in scenes]
     with ProcessPoolExecutor() as pool:
         # anny writes its cache on first use. Only one process should do that.

@@ -1,0 +1,44 @@
+# The paper's finetuning on long sequences: four rendered scenes of 80 pairs with exact ground truth.
+#     make results-long-scenes
+# benchmarks/scenes/README.md describes the scenes, config/README.md all keys.
+dataset: long-scenes
+mode: paper
+
+# The pose comes from MediaPipe.
+sequences:
+  sparring:
+    video: data/scenes/sparring/frames
+    fps: 15
+    truth: {file: data/scenes/sparring/joints.npz, camera: camera}
+    true_flow:
+      folder: data/scenes/sparring/flow
+      occlusions: data/scenes/sparring/occlusions
+      persons: data/scenes/sparring/persons
+  chores:
+    video: data/scenes/chores/frames
+    fps: 10
+    truth: {file: data/scenes/chores/joints.npz, camera: camera}
+    true_flow:
+      folder: data/scenes/chores/flow
+      occlusions: data/scenes/chores/occlusions
+      persons: data/scenes/chores/persons
+  lunges:
+    video: data/scenes/lunges/frames
+    fps: 10
+    truth: {file: data/scenes/lunges/joints.npz, camera: camera}
+    true_flow:
+      folder: data/scenes/lunges/flow
+      occlusions: data/scenes/lunges/occlusions
+      persons: data/scenes/lunges/persons
+  whirl:
+    video: data/scenes/whirl/frames
+    fps: 30
+    truth: {file: data/scenes/whirl/joints.npz, camera: camera}
+    true_flow:
+      folder: data/scenes/whirl/flow
+      occlusions: data/scenes/whirl/occlusions
+      persons: data/scenes/whirl/persons
+
+# Every frame at its original resolution.
+focal_length: 280 px
+frames: {first: 0, step: 1}
