@@ -69,13 +69,13 @@ faults: .venv/dev
 	FAULTS=20 $(BIN)/python -m pytest tests/workflow/test_faults.py
 
 # Compare the fast finetuning with the exact one, ptlflow in flowpose with a direct call, and other speeds with the authors' code.
-# BASELINE=<commit> compares the demo, VIDEO=<file or folder> or SCENES="walk run" with
-# that commit: see benchmarks/bench_baseline.py. Each number is the median of REPEATS runs, by default 3.
+# BASELINE=<commit> compares the demo, VIDEO=<file or folder>, SCENES="walk run" or CYCLES=<config>
+# with that commit: see benchmarks/bench_baseline.py. Each number is the median of REPEATS runs, by default 3.
 PRECISION ?= auto
 bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(SCENES),data/scenes)
 ifdef BASELINE
 	$(BIN)/python benchmarks/bench_baseline.py "$(BASELINE)" --video "$(VIDEO)" --scenes $(SCENES) \
-	  --precision $(PRECISION)
+	  --cycles "$(CYCLES)" --precision $(PRECISION)
 else
 	$(BIN)/python benchmarks/bench.py --device $(or $(DEVICE),cpu)
 endif

@@ -7,6 +7,8 @@ working tree includes uncommitted changes, but not untracked files. They compute
 * With VIDEO=my.mp4, your video with the default settings. VIDEO may also be a folder of videos.
   Two more rows are for planning a run on 1,000 links to the video, or to the folder's largest file.
 * With SCENES="walk run", the flow on the person in these scenes of `make scenes`.
+* With CYCLES=config/long_scenes.yaml, both cycles of the paper's method on the sequences of this
+  config, on one core.
 
 PRECISION=exact keeps RAFT in float32 in both, as on a laptop without bfloat16.
 """
@@ -29,6 +31,8 @@ from statistics import mean, median
 
 import av
 import h5py
+import numpy as np
+import yaml
 from measure import REPEATS, ROOT, make_row, write_rows
 
 # The time for a further minute comes from the whole video and this part of it.
@@ -42,6 +46,7 @@ UNITS = {
     "each further minute until pose.csv": "s",
     "CPU time of all processes": "s",
     "CPU time for each further pair": "s",
+    "CPU time of the flows and finetunings": "s",
     "jobs of the paper's first cycle": "s",
     "EPE of the first flow": "px",
     "EPE after the paper's method": "px",
@@ -166,6 +171,44 @@ def compare_on_scenes(folders: list[Path], precision: str, scenes: list[str]) ->
     yield from compare_in_turns(folders, measure)
 
 
+def compare_cycles(folders: list[Path], precision: str, config_file: Path) -> Iterator[Row]:
+    """Yield the rows for the flows and the finetunings of the paper's two cycles."""
+    config = yaml.safe_load(config_file.read_text())
+    sequences = [f"results/{config['dataset']}/{name}" for name in config["sequences"]]
+    options = ["--cores", "1", "--configfile", str(config_file)]
+    options += ["--config", f"flow={{precision: {precision}}}"]
+
+    def measure(folder: Path) -> Measurement:
+        def make(*names: str) -> float:
+            targets = [f"{sequence}/{name}.h5" for sequence in sequences for name in names]
+            run = measure_run(folder, targets + options, keep_results=True)
+            return run["CPU time of all processes"]
+
+        def read_error(cycle: int, metric: str) -> float:
+            return read_mean([folder / s / f"flow_scores_{cycle}.h5" for s in sequences], metric)
+
+        shutil.rmtree(folder / "results", ignore_errors=True)
+        make("frames", "pose_0")
+        seconds = make("flow_1")
+        make("pose_1")
+        # The last run has nothing to do. It takes the time of Snakemake itself.
+        seconds += make("flow_2") - 2 * make("flow_2")
+        make("flow_scores_0", "flow_scores_2")
+        result = {
+            "CPU time of the flows and finetunings": seconds,
+            "EPE of the first flow": read_error(0, "epe_px"),
+            "EPE after the paper's method": read_error(2, "epe_px"),
+        }
+        if all("true_flow" in keys for keys in config["sequences"].values()):
+            result["EPE on the person"] = read_error(2, "epe_person_px")
+            result["EPE off the person"] = read_error(2, "epe_background_px")
+        return result
+
+    for folder in folders:
+        (folder / "data").symlink_to(ROOT / "data")
+    yield from compare_in_turns(folders, measure)
+
+
 def read_rows(path: Path, delimiter: str) -> list[dict[str, str]]:
     """Read a table without pandas, whose memory would count as that of the runs."""
     return list(csv.DictReader(path.read_text().splitlines(), delimiter=delimiter))
@@ -176,7 +219,7 @@ def read_mean(paths: list[Path], metric: str) -> float:
     values = []
     for path in paths:
         with h5py.File(path) as h5:
-            values.append(float(h5[metric][0]))
+            values.append(float(np.nanmean(h5[metric])))
     return mean(values)
 
 
@@ -263,6 +306,7 @@ def main() -> None:
     parser.add_argument("baseline", help="the commit to compare with")
     parser.add_argument("--video", default="", help="an own video, or a folder of videos")
     parser.add_argument("--scenes", nargs="*", help="rendered scenes, instead of the demo")
+    parser.add_argument("--cycles", default="", help="a config for the paper's method")
     parser.add_argument("--precision", default="auto", help="the flow.precision of both")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as name:
@@ -274,6 +318,9 @@ def main() -> None:
             compare = compare_on_folder if path.is_dir() else compare_on_video
             video = max(path.iterdir(), key=os.path.getsize) if path.is_dir() else path
             write_rows([*compare(folders, path), *compare_dry_runs(folders, video)])
+        elif arguments.cycles:
+            config_file = Path(arguments.cycles).resolve()
+            write_rows(compare_cycles(folders, arguments.precision, config_file))
         elif arguments.scenes:
             write_rows(compare_on_scenes(folders, arguments.precision, arguments.scenes))
         else:

@@ -70,7 +70,7 @@ def run_finetuning(precision: str, side: int, device: torch.device) -> np.ndarra
     """RAFT's flow after the fast finetuning."""
     model, scene = make_model(precision, device), make_scene(3, (side, side))
     raft, settings = RaftNetwork(model, 6, precision), FinetuningSettings()
-    with configure_torch(torch.get_num_threads(), fast=precision == "fast"):
+    with configure_torch(torch.get_num_threads(), tf32=precision != "exact"):
         finetune(scene.frames, scene.true_flows, raft, settings, TrainingOptions())
     return run_inference(model, scene.frames, precision)
 

@@ -29,6 +29,8 @@ published:
 
 flow:
   weights: resources/downloads/raft-things/raft-things.pth
+  # The authors' GPU computes in float16. TF32 rounds as finely, and its gradients do not underflow. A CPU uses float32.
+  precision: tf32
 
 downloads:
   raft-things:

@@ -17,6 +17,8 @@ RESULTS = f"{TABLES}/{{sequence}}"
 # Its HDF5 files, which may be in a subfolder.
 CACHE = RESULTS + dataset.cache
 LOGS = f"{CACHE}/logs"
+# RAFT's encoded frames are kept here during a run, in a folder for each sequence.
+ENCODINGS = f"{TABLES}/.encodings"
 
 ENVIRONMENT = "../../envs/base.yaml"
 TORCH_ENVIRONMENT = "../../envs/torch.yaml"
@@ -32,6 +34,9 @@ WHOLE_LOCK = 10_000 if config["human36m"] else 0
 OWN_KEYS = {key for entry in dataset.sequences.values() for key in entry}
 # Whether all sequences have the same settings.
 ARE_ALIKE = len(dataset.variants) == 1 and OWN_KEYS == {"video"}
+DELETES_FILES = not all(config["keep"].values()) or any(
+    settings.has_short_cycles for settings in dataset.variants.values()
+)
 RANKS = {name: n for n, name in enumerate(dataset.sequences)}
 
 tracker = Tracker(workflow, dataset)
@@ -146,6 +151,12 @@ def kept(name, path):
     return path if dataset.keeps(name) else temp(path)
 
 
+def runs_on_gpu():
+    """Whether the jobs with a network get a GPU. A cluster's login node need not have one."""
+    on_cluster = get_capacity(workflow).cluster_jobs is not None
+    return bool(GPUS or (on_cluster and config["device"] != "cpu"))
+
+
 def threads_of_video(wildcards):
     """Up to 4 threads. On one machine, several videos at a time make better use of its cores."""
     capacity = get_capacity(workflow)
@@ -157,6 +168,6 @@ def threads_of_video(wildcards):
 def in_order(wildcards):
     """A priority below 1. If files are deleted after their use, it finishes one sequence at a time."""
     name = Path(wildcards.sequence).name
-    if all(config["keep"].values()) or name not in RANKS:
+    if not DELETES_FILES or name not in RANKS:
         return 0
     return 1 - (RANKS[name] + 1) / len(RANKS)

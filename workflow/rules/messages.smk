@@ -1,5 +1,6 @@
 # What a run says before its first job and after its last one. A module leaves most to its user.
 import atexit
+import shutil
 import time
 from contextlib import chdir, suppress
 
@@ -22,9 +23,7 @@ def announce_run():
         print(reasons, file=sys.stderr)
     obstacles = tracker.list_missing(jobs)
     if not IS_MODULE:
-        capacity = get_capacity(workflow)
-        on_gpu_nodes = capacity.cluster_jobs is not None and config["device"] != "cpu"
-        cost = Cost(dataset, jobs, capacity, bool(GPUS or on_gpu_nodes))
+        cost = Cost(dataset, jobs, get_capacity(workflow), runs_on_gpu())
         print(cost.describe(), end="", file=sys.stderr)
         obstacles += cost.find_obstacles()
     if obstacles:
@@ -70,6 +69,7 @@ onstart:
 
 onsuccess:
     tidy_openpose_folders(dataset)
+    shutil.rmtree(ENCODINGS, ignore_errors=True)
     if not config["skip_failed"]:
         forget_failures(TABLES)
     if Path(TABLES).exists():
@@ -79,4 +79,5 @@ onsuccess:
 
 onerror:
     tidy_openpose_folders(dataset)
+    shutil.rmtree(ENCODINGS, ignore_errors=True)
     print(report_failures(dataset, workflow.dag, STARTED), file=sys.stderr)

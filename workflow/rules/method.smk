@@ -50,6 +50,7 @@ rule adapt_flow:
         mem_mb=memory_of_flow,
     params:
         flow=lambda wildcards: describe_estimator(crop_estimator(wildcards)),
+        int8=adapts_in_int8,
     script:
         "../scripts/adapt_flow.py"
 
@@ -77,25 +78,3 @@ rule import_flow:
 
 # In the variants that have their stages, these two rules make the files of `estimate_flow`.
 ruleorder: import_flow > adapt_flow > estimate_flow
-
-
-rule compile_raft:
-    """A checkpoint of RAFT in int8: `flow.weights` for all sequences, or one's finetuned weights."""
-    input:
-        weights=compiled_weights,
-        settings=settings_file(),
-    output:
-        f"{TABLES}{{folder}}/{{checkpoint}}.int8.h5",
-    log:
-        f"{FOLDER}/logs/{DATASET}{{folder}}/compile_raft.{{checkpoint}}.log",
-    wildcard_constraints:
-        folder="(/.+)?",
-        checkpoint=r"weights_\d+(\.[0-9a-f]+)?",
-    conda:
-        TORCH_ENVIRONMENT
-    resources:
-        mem_mb=lambda wildcards, attempt: attempt * PROCESS_MB,
-    params:
-        flow=lambda wildcards: {"model": compiled_sequence(wildcards).settings.flow.network.model},
-    script:
-        "../scripts/compile_raft.py"

@@ -15,6 +15,7 @@ rule estimate_flow:
         unpack(weights_of_cycle),
         unpack(estimate_in_exact_mode),
         frames=shared("frames.h5"),
+        flow=continued_flow,
         settings=settings_file(code_of_flow),
     output:
         kept("flow", f"{CACHE}/{{flow}}.h5"),
@@ -37,6 +38,9 @@ rule estimate_flow:
         is_exact=is_exact,
         rounds_background=rounds_background,
         backward=needs_backward_flow,
+        int8=estimates_in_int8,
+        encodings=encodings_of_flow,
+        deletes_encodings=is_last_flow,
     script:
         "../scripts/estimate_flow.py"
 
@@ -75,6 +79,8 @@ rule finetune:
         mode=setting("mode"),
         flow=trained_network,
         finetuning=setting("finetuning"),
+        encodings=encodings_of_finetuning,
+        deletes_encodings=lambda wildcards, output: not sequence_of(wildcards).is_paper,
     script:
         "../scripts/finetune.py"
 

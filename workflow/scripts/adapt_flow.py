@@ -1,12 +1,11 @@
 """Estimate the flow again on the crops, with the pose as a guide."""
 
-from jobs import get_device, job, progress
+from jobs import get_device, get_int8_raft, job, progress
 from flowpose.flow.opening import open_estimator
 from flowpose.settings import FlowSettings
 from flowpose.stages.adapt_flow import adapt_flow
 from flowpose.storage.flow_file import open_flows, write_flows
 from flowpose.storage.frames_file import open_frames, read_header
-from flowpose.storage.int8_file import read_int8_raft
 from flowpose.storage.pose_file import read_pose
 
 inputs = snakemake.input
@@ -17,7 +16,7 @@ with (
     open_estimator(
         flow,
         inputs.get("weights") or None,
-        read_int8_raft(inputs.int8) if inputs.get("int8") else None,
+        get_int8_raft(snakemake, provenance),
         device,
         snakemake.threads,
     ) as estimator,

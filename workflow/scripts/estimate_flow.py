@@ -2,14 +2,13 @@
 
 from contextlib import ExitStack
 
-from jobs import get_device, job, progress
+from jobs import get_device, get_int8_raft, job, progress, use_encodings
 from flowpose.flow.opening import open_estimator, open_network
 from flowpose.flow.pairs import select_held_out
 from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
-from flowpose.storage.flow_file import write_flows
+from flowpose.storage.flow_file import open_flows, write_flows
 from flowpose.storage.frames_file import open_frames
-from flowpose.storage.int8_file import read_int8_raft
 
 inputs, params, wildcards = snakemake.input, snakemake.params, snakemake.wildcards
 flow, device = FlowSettings(**params.flow), get_device(snakemake)
@@ -28,9 +27,14 @@ with job(snakemake) as provenance, open_frames(inputs.frames) as frames, ExitSta
         person = first if params.rounds_background else None
         flows = paper_estimate_flow(frames, estimator, person)
     else:
-        int8 = read_int8_raft(inputs.int8) if inputs.get("int8") else None
-        estimator = stack.enter_context(open_estimator(flow, weights, int8, device, threads))
-        flows = estimate_flow(frames, estimator, pairs, backward=params.backward)
+        int8 = get_int8_raft(snakemake, provenance)
+        encodings = stack.enter_context(use_encodings(snakemake))
+        opened = open_estimator(flow, weights, int8, device, threads, encodings)
+        estimator = stack.enter_context(opened)
+        earlier = stack.enter_context(open_flows(inputs.flow)) if inputs.flow else None
+        flows = estimate_flow(
+            frames, estimator, pairs, backward=params.backward, earlier_flows=earlier
+        )
     write_flows(
         snakemake.output[0],
         progress(snakemake, "pair", len(pairs))(flows),

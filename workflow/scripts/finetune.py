@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from jobs import describe_training, get_device, job, progress
+from jobs import describe_training, get_device, job, progress, use_encodings
 from flowpose.flow.checkpoints import CheckpointFile, resumable_training
 from flowpose.flow.opening import open_network
 from flowpose.settings import FinetuningSettings, FlowSettings
@@ -20,7 +20,8 @@ settings = FinetuningSettings(**params.finetuning)
 
 with (
     job(snakemake) as provenance,
-    open_network(flow, inputs.weights or None, device, snakemake.threads) as network,
+    use_encodings(snakemake) as encodings,
+    open_network(flow, inputs.weights or None, device, snakemake.threads, encodings) as network,
     open_frames(inputs.frames) as frames,
     open_flows(inputs.flow) as flows,
 ):

@@ -5,6 +5,7 @@ import logging
 import os
 import platform
 import re
+import shutil
 import signal
 import sys
 import traceback
@@ -31,7 +32,7 @@ from flowpose.storage.provenance import (
 from planning.code_digest import digest_value, list_edited
 from planning.given_files import digest_file
 from planning.network_code import digest_network, find_network_file
-from planning.networks import digest_training_code
+from planning.networks import digest_int8_code, digest_training_code
 from planning.settings_files import are_equal, list_params, read_settings
 
 # Ctrl-C during the imports ends a script without a traceback. So scripts import this module first.
@@ -169,6 +170,40 @@ def get_device(snakemake) -> str:
     """
     device = snakemake.config["device"]
     return "cuda" if device == "auto" and snakemake.resources.gpu else device
+
+
+def get_int8_raft(snakemake, provenance: Provenance) -> Any:
+    """Get the `Int8Raft` of a job's weights, or None if the job does not run RAFT in int8.
+
+    The first job on a CPU compiles it for all others. No rule does that, because a rule would also
+    run for jobs on a GPU, or else a change of the device would outdate all flows.
+    """
+    from flowpose.flow.opening import uses_gpu
+    from flowpose.storage.int8_file import read_int8_raft, write_int8_raft
+
+    if not snakemake.params.int8 or uses_gpu(get_device(snakemake)):
+        return None
+    weights = snakemake.input.weights
+    digest = digest_value([provenance.inputs[weights], digest_int8_code()])
+    path = Path(snakemake.config["results"], ".int8", f"{digest}.h5")
+    with exclusive(path.with_suffix(".lock")):
+        if not path.exists():
+            from flowpose.stages.compile_raft import compile_raft
+
+            write_int8_raft(path, compile_raft(weights, snakemake.params.flow["model"]), provenance)
+    return read_int8_raft(path)
+
+
+@contextmanager
+def use_encodings(snakemake) -> Iterator[str | None]:
+    """Yield a job's folder of encoded frames, if it has one. The last job of a sequence deletes it.
+
+    It is no temporary output, because making that again would repeat all jobs that have read it.
+    """
+    folder = snakemake.params.encodings
+    yield folder
+    if folder and snakemake.params.deletes_encodings:
+        shutil.rmtree(folder, ignore_errors=True)
 
 
 def _describe_job(snakemake) -> str:

@@ -14,13 +14,7 @@ def weights_after(sequence, cycle):
 
 def network_after(sequence, cycle, flow):
     """The inputs from which a job loads the estimator `flow`. Dense inverse search has none."""
-    if not flow.is_network:
-        return {}
-    inputs = {"weights": weights_after(sequence, cycle)}
-    # A GPU does not use int8. It is an input anyway, so that the device outdates nothing.
-    if sequence.allows_int8 and flow.precision != "exact":
-        inputs["int8"] = int8_after(sequence, cycle)
-    return inputs
+    return {"weights": weights_after(sequence, cycle)} if flow.is_network else {}
 
 
 def describe_estimator(flow):
@@ -40,7 +34,7 @@ def memory_of_flow(wildcards, input, attempt):
     """It follows from the size of the frames or crops, MB."""
     if not runs_network(input):
         return attempt * 1000
-    return attempt * flow_job_mb(input.get("crops") or input.frames, gpu=GPUS > 0)
+    return attempt * flow_job_mb(input.get("crops") or input.frames, gpu=runs_on_gpu())
 
 
 # --- The flow ---
@@ -58,13 +52,30 @@ def rounds_background(wildcards):
 
 
 def needs_backward_flow(wildcards):
-    """Only our method uses it, but that may share the first flow of the paper's."""
-    return wildcards.flow == "flow_0" or not sequence_of(wildcards).is_paper
+    """Only our method uses it. With `mode: both`, that shares the first flow of the paper's."""
+    is_shared = config["with_paper"] and wildcards.flow == "flow_0"
+    return is_shared or not sequence_of(wildcards).is_paper
+
+
+def estimates_in_int8(wildcards):
+    """Whether a job on a CPU runs RAFT in int8."""
+    sequence = sequence_of(wildcards)
+    return sequence.allows_int8 and sequence.settings.flow.allows_int8
+
+
+def cycle_of_flow(wildcards):
+    return int(wildcards.flow.rpartition("_")[2])
 
 
 def weights_of_cycle(wildcards):
-    sequence, cycle = sequence_of(wildcards), int(wildcards.flow.rpartition("_")[2])
-    return network_after(sequence, cycle, sequence.settings.flow)
+    sequence = sequence_of(wildcards)
+    return network_after(sequence, cycle_of_flow(wildcards), sequence.settings.flow)
+
+
+def continued_flow(wildcards):
+    """After the paper's fast finetuning, RAFT starts from the flow of the cycle before."""
+    sequence, cycle = sequence_of(wildcards), cycle_of_flow(wildcards)
+    return flow_after(sequence, cycle - 1) if cycle and sequence.settings.has_short_cycles else []
 
 
 def estimate_in_exact_mode(wildcards):
@@ -80,8 +91,8 @@ def estimate_in_exact_mode(wildcards):
 
 def code_of_flow(script, wildcards):
     stage = "paper_estimate_flow" if is_exact(wildcards) else "estimate_flow"
-    kind = sequence_of(wildcards).settings.flow.kind
-    return digest_flow_code(script, stage, kind, dataset.uses_conda)
+    kind, int8 = sequence_of(wildcards).settings.flow.kind, estimates_in_int8(wildcards)
+    return digest_flow_code(script, stage, kind, dataset.uses_conda, int8=int8)
 
 
 # --- The network ---
@@ -104,10 +115,7 @@ def flow_to_learn(wildcards):
 
 
 def trained_network(wildcards):
-    """The exact finetuning always uses float32."""
-    settings = sequence_of(wildcards).settings
-    precision = {"precision": "exact"} if settings.finetuning.mode == "exact" else {}
-    return describe_estimator(settings.flow) | precision
+    return describe_estimator(sequence_of(wildcards).settings.trained_flow)
 
 
 def code_of_finetuning(script, wildcards):
@@ -118,7 +126,28 @@ def code_of_finetuning(script, wildcards):
 
 def memory_of_finetuning(wildcards, input, attempt):
     settings = sequence_of(wildcards).settings
-    return attempt * flow_job_mb(input.frames, settings, gpu=GPUS > 0)
+    return attempt * flow_job_mb(input.frames, settings, gpu=runs_on_gpu())
+
+
+# --- RAFT's encoded frames ---
+# They only save time. These functions take `output`, so that Snakemake does not track their values.
+
+
+def encodings_of_flow(wildcards, output):
+    """The folder of a sequence, if this flow belongs to short cycles in any variant of the config."""
+    sequence = sequence_of(wildcards)
+    # Any variant may continue the first flow.
+    variants = dataset.variants.values() if wildcards.flow == "flow_0" else [sequence.settings]
+    is_used = any(settings.has_short_cycles and settings.cycles for settings in variants)
+    return f"{ENCODINGS}/{sequence.name}" if is_used and sequence.settings.flow.is_network else None
+
+
+def is_last_flow(wildcards, output):
+    return 0 < cycle_of_flow(wildcards) == sequence_of(wildcards).settings.cycles
+
+
+def encodings_of_finetuning(wildcards, output):
+    return f"{ENCODINGS}/{sequence_of(wildcards).name}"
 
 
 # --- The pose ---

@@ -1,10 +1,9 @@
 """The steps of both methods, each with all of its inputs.
 
 The Python API follows this plan. A test checks that the workflow's rules have the same inputs.
-Results have the names of their files, such as `pose_1`. `pose_0` is the first estimate, and
-`weights_1.int8` is what `compile_raft` makes of `weights_1`. Three names stand for files of the
-config: `weights_0` for `flow.weights`, `flow_folder` for the folder in `flow.model`, and
-`depth_network` for `pose.network`.
+Results have the names of their files, such as `pose_1`. `pose_0` is the first estimate. Three
+names stand for files of the config: `weights_0` for `flow.weights`, `flow_folder` for the folder in
+`flow.model`, and `depth_network` for `pose.network`.
 """
 
 from dataclasses import dataclass, field
@@ -52,20 +51,23 @@ class Plan:
     as_paper: bool = False
 
 
-def make_plan(settings: Settings, *, allows_int8: bool = True) -> Plan:
+def make_plan(settings: Settings, *, shares_first_flow: bool = False) -> Plan:
     """Plan the cycles of the method. A step runs only if somebody asks for its result.
 
     Args:
-        allows_int8: Whether our method may run RAFT in int8 on a CPU. The paper's never does.
+        shares_first_flow: Whether both methods run on the same first flow. Then ours does without
+            int8, and the paper's also estimates the backward flow, which ours needs.
 
     Examples:
         >>> for result, step in make_plan(Settings.parse({})).steps.items():
         ...     print(result, "=", step.stage, list(step.inputs.values()))
-        flow_0 = estimate_flow ['frames', 'weights_0', 'weights_0.int8']
+        flow_0 = estimate_flow ['frames', 'weights_0']
         pose_1 = refine_pose ['pose_0', 'keypoints', 'flow_0']
-        flow_1 = adapt_flow ['crops', 'pose_0', 'pose_1', 'flow_0', 'weights_0', 'weights_0.int8']
+        flow_1 = adapt_flow ['crops', 'pose_0', 'pose_1', 'flow_0', 'weights_0']
     """
-    return _plan_paper(settings) if settings.mode == "paper" else _plan_ours(settings, allows_int8)
+    if settings.mode == "paper":
+        return _plan_paper(settings, backward=shares_first_flow)
+    return _plan_ours(settings, allows_int8=not shares_first_flow)
 
 
 def name_method(settings: Settings) -> str:
@@ -79,12 +81,16 @@ def _plan_ours(settings: Settings, allows_int8: bool) -> Plan:
     estimator, crop_estimator = map(select_estimator, (settings.flow, settings.flow.for_crops))
     refinement = settings.model_dump(include={"pose", "height"})
     of_paper = {"limb_width", "batch_norm"}
-    finetuning = estimator | {"finetuning": settings.finetuning.model_dump(exclude=of_paper)}
-    if settings.finetuning.mode == "exact":
-        finetuning["flow"] = finetuning["flow"] | {"precision": "exact"}
+    finetuning = select_estimator(settings.trained_flow)
+    finetuning["finetuning"] = settings.finetuning.model_dump(exclude=of_paper)
+    options, crop_options = (
+        {"int8": True} if allows_int8 and flow.allows_int8 else {}
+        for flow in (settings.flow, settings.flow.for_crops)
+    )
     weights = "weights_0"
-    inputs = _FRAMES | _list_network(settings.flow, weights, allows_int8)
-    plan = Plan({"flow_0": _plan_import(settings.flow) or Step("estimate_flow", inputs, estimator)})
+    inputs = _FRAMES | _list_network(settings.flow, weights)
+    first_flow = _plan_import(settings.flow) or Step("estimate_flow", inputs, estimator, options)
+    plan = Plan({"flow_0": first_flow})
     if settings.flow.adaptation == "finetune":
         plan.network_flows.append("flow_0")
 
@@ -98,22 +104,22 @@ def _plan_ours(settings: Settings, allows_int8: bool) -> Plan:
         plan.steps[pose] = Step("refine_pose", inputs, refinement)
         if settings.flow.adaptation != "none":
             inputs = {"crops": "crops", "estimate": "pose_0", "pose": pose, "flow": flow}
-            inputs |= _list_network(settings.flow.for_crops, weights, allows_int8)
+            inputs |= _list_network(settings.flow.for_crops, weights)
             flow = f"flow_{k}"
-            plan.steps[flow] = Step("adapt_flow", inputs, crop_estimator)
+            plan.steps[flow] = Step("adapt_flow", inputs, crop_estimator, crop_options)
         if settings.flow.adaptation == "finetune":
             inputs = _FRAMES | {"weights": weights, "flow": flow}
             weights = f"weights_{k}"
             plan.steps[weights] = Step("finetune", inputs, finetuning)
-            inputs = _FRAMES | _list_network(settings.flow, weights, allows_int8)
-            plan.steps[f"network_flow_{k}"] = Step("estimate_flow", inputs, estimator)
+            inputs = _FRAMES | _list_network(settings.flow, weights)
+            plan.steps[f"network_flow_{k}"] = Step("estimate_flow", inputs, estimator, options)
             plan.network_flows.append(f"network_flow_{k}")
         plan.poses.append(pose)
         plan.flows.append(flow)
     return plan
 
 
-def _plan_paper(settings: Settings) -> Plan:
+def _plan_paper(settings: Settings, backward: bool) -> Plan:
     """The paper's method. A cycle begins with the finetuning, if there is one."""
     estimator = select_estimator(settings.flow)
     finetuning = estimator | settings.model_dump(include={"finetuning"})
@@ -121,19 +127,23 @@ def _plan_paper(settings: Settings) -> Plan:
     if settings.finetuning.mode == "exact":
         stage, images, options = "paper_estimate_flow", _FRAMES | _FIRST_ESTIMATE, {}
     else:
-        # The first flow can be that of our method. The later ones need no backward flow.
         stage, images, options = "estimate_flow", _FRAMES, {"backward": False}
-    inputs = images | _list_network(settings.flow, "weights_0", allows_int8=False)
-    first_flow = _plan_import(settings.flow) or Step(stage, inputs, estimator)
+    inputs = images | _list_network(settings.flow, "weights_0")
+    first_flow = _plan_import(settings.flow) or Step(
+        stage, inputs, estimator, {} if backward else options
+    )
     plan = Plan({"flow_0": first_flow}, as_paper=True)
 
     for k in range(1, settings.cycles + 1):
         pose, flow = plan.poses[-1], plan.flows[-1]
         if settings.flow.adaptation == "finetune":
             inputs = _FRAMES | {"weights": f"weights_{k - 1}", "pose": pose, "flow": flow}
-            flow, finetuned = f"flow_{k}", f"weights_{k}"
-            plan.steps[finetuned] = Step("paper_finetune", inputs, finetuning)
-            plan.steps[flow] = Step(stage, images | {"weights": finetuned}, estimator, options)
+            plan.steps[f"weights_{k}"] = Step("paper_finetune", inputs, finetuning)
+            inputs = images | {"weights": f"weights_{k}"}
+            if settings.has_short_cycles:
+                inputs["flow"] = flow
+            flow = f"flow_{k}"
+            plan.steps[flow] = Step(stage, inputs, estimator, options)
         # The paper ends with a finetuning, but a single cycle should improve the pose, too.
         if k < settings.cycles or k == 1:
             pose, inputs = f"pose_{k}", _FIRST_ESTIMATE | {"flow": flow}
@@ -149,14 +159,9 @@ def _plan_import(flow: FlowSettings) -> Step | None:
     return Step("import_flow", inputs, select_estimator(flow)) if flow.folder else None
 
 
-def _list_network(flow: FlowSettings, weights: str, allows_int8: bool) -> dict[str, str]:
-    """The inputs from which a step loads its network, if it has one."""
-    if not flow.is_network:
-        return {}
-    if allows_int8 and flow.precision != "exact":
-        # A GPU does not use int8. It is an input anyway, so that the key is the same everywhere.
-        return {"weights": weights, "int8": f"{weights}.int8"}
-    return {"weights": weights}
+def _list_network(flow: FlowSettings, weights: str) -> dict[str, str]:
+    """The input from which a step loads its network, if it has one."""
+    return {"weights": weights} if flow.is_network else {}
 
 
 def select_estimator(flow: FlowSettings) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
+from flowpose._utils.memory import MAX_CACHE_BYTES
 from flowpose.errors import FlowposeError, InputError
 from flowpose.flow.pairs import select_held_out
 from flowpose.settings import Settings
@@ -31,9 +32,9 @@ Job = Any
 _FRAME_BYTES = 1.3
 _JPEG_BYTES = 0.08
 _FLOW_BYTES = {"network": 1.0, "other": 1.6, "paper": 0.9, "float32": 6.3, "uncompressed": 8.0}
-# A finetuning keeps these in a temporary file: RAFT's encoded frames, or the flows of BatchNorm's
+# A finetuning has these temporary files: RAFT's encoded frames, and the flows of BatchNorm's
 # training mode.
-_ENCODED_BYTES, _OWN_FLOW_BYTES = 16.0, 8.0
+_ENCODED_BYTES, _OWN_FLOW_BYTES = 32.0, 8.0
 # The finetuned weights, and their last checkpoint.
 _WEIGHTS_BYTES = 2 * 21e6
 # The crop around a person has about this part of the video's pixels, but no more than a frame.
@@ -71,6 +72,7 @@ class Work:
         network_px: The pixels that a network processes in these steps and flows.
         output_bytes: The size of its large outputs.
         scratch_bytes: The size of a file that it needs only while it runs.
+        encoded_bytes: The size of the encoded frames, which a CPU keeps until the last cycle.
         is_extraction: Whether it only decodes the video, and so waits for no network.
     """
 
@@ -79,6 +81,7 @@ class Work:
     network_px: float = 0
     output_bytes: float = 0
     scratch_bytes: float = 0
+    encoded_bytes: float = 0
     is_extraction: bool = False
 
 
@@ -129,9 +132,10 @@ class Cost:
                 temporary[sequence.name] += work.output_bytes
             else:
                 lasting += work.output_bytes - (output.stat().st_size if output.is_file() else 0)
-            # On a cluster, this file is on the disk of the node.
-            if work.scratch_bytes and not self._is_cluster:
-                scratch[sequence.folder] = work.scratch_bytes
+            # On a cluster, the scratch file is on the disk of the node.
+            scratch_bytes = 0 if self._is_cluster else work.scratch_bytes
+            scratch_bytes += 0 if self._on_gpu else work.encoded_bytes
+            scratch[sequence.folder] = max(scratch[sequence.folder], scratch_bytes)
         at_once = (sorted(sizes.values())[-self._n_parallel :] for sizes in (temporary, scratch))
         return max(0, lasting + sum(map(sum, at_once)))
 
@@ -286,10 +290,16 @@ def _estimate_finetuning(_: Job, sequence: Sequence, extent: Extent) -> Work:
     is_encoded = settings.mode == "fast" and sequence.settings.flow.kind.is_optimised
     # While BatchNorm is trained, the network gives other flows, which the job estimates itself.
     flows = n_pairs if sequence.is_paper and settings.batch_norm == "train" else 0
-    steps = settings.epochs * n_pairs
-    scratch_bytes = _ENCODED_BYTES * n_pairs * is_encoded + _OWN_FLOW_BYTES * flows
-    network_px = (_STEP_WEIGHT * steps + flows) * extent.frame_px
-    return Work(steps, flows, network_px, _WEIGHTS_BYTES, scratch_bytes * extent.frame_px)
+    encoded_bytes = _ENCODED_BYTES * (extent.n_pairs + 1) * extent.frame_px
+    steps = settings.count_steps(n_pairs)
+    return Work(
+        steps,
+        flows,
+        network_px=(_STEP_WEIGHT * steps + flows) * extent.frame_px,
+        output_bytes=_WEIGHTS_BYTES,
+        scratch_bytes=_OWN_FLOW_BYTES * flows * extent.frame_px,
+        encoded_bytes=min(MAX_CACHE_BYTES, encoded_bytes) if is_encoded else 0,
+    )
 
 
 # The rules whose results are large or take long, and what each of them costs.

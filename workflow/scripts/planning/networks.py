@@ -19,7 +19,7 @@ from planning.given_files import suggest_path
 CHECKPOINTS = f"{DOWNLOADS}/ptlflow.checkpoints"
 # It stands for all code that a finetuning runs, but that `digest_training_code` leaves out. Raise
 # it if an edit there changes the weights, which repeats all trainings. test_version.py says when.
-VERSION = 3
+VERSION = 4
 
 
 def check_networks(networks: Iterable[FlowSettings], uses_conda: bool) -> None:
@@ -62,12 +62,15 @@ def runs_network(inputs: Any) -> bool:
 
 
 @cache
-def digest_flow_code(script: str, stage: str, kind: FlowKind, uses_conda: bool) -> dict[str, str]:
+def digest_flow_code(
+    script: str, stage: str, kind: FlowKind, uses_conda: bool, *, int8: bool = False
+) -> dict[str, str]:
     """Hash the modules that a script runs for a stage, with a kind of estimator.
 
     Args:
         stage: The name of a module in `flowpose.stages`.
         uses_conda: Whether jobs get their packages from conda, and not from this Python.
+        int8: Whether the job may compile RAFT to int8.
     """
     # The adaptation always needs dense inverse search, for the backward flow.
     needed = kind.imported_modules + (("dis",) if stage == "adapt_flow" else ())
@@ -85,7 +88,13 @@ def digest_flow_code(script: str, stage: str, kind: FlowKind, uses_conda: bool) 
     if stage == "paper_estimate_flow":
         # It runs the network as a training step does.
         code = code | _digest_modules(f"flow.{name}" for name in kind.tracked_modules)
-    return code | _list_package(kind, uses_conda)
+    return code | _list_package(kind, uses_conda) | (digest_int8_code() if int8 else {})
+
+
+def digest_int8_code() -> dict[str, str]:
+    """Hash the modules that compile RAFT to int8, and that store the result."""
+    script = find_module("flowpose.stages.compile_raft", SCRIPTS)[-1]
+    return digest_code(str(script), "flowpose.storage.int8_file")
 
 
 def digest_training_code(stage: str, kind: FlowKind, uses_conda: bool) -> dict[str, str]:

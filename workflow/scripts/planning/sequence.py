@@ -44,7 +44,7 @@ class Sequence:
     @cached_property
     def plan(self) -> Plan:
         """The steps of its method."""
-        return make_plan(self.settings, allows_int8=self.allows_int8)
+        return make_plan(self.settings, shares_first_flow=self.config["with_paper"])
 
     @property
     def is_paper(self) -> bool:

@@ -39,8 +39,6 @@ def _describe(sequence: Sequence, result: str) -> Any:
     if result in ("weights_0", "flow_folder", "depth_network"):
         # The settings of the step have the paths of these files.
         return result
-    if result.endswith(".int8"):
-        return describe(result.removesuffix(".int8"))
     if result == "pose_scores":
         return describe(*dict.fromkeys(plan.poses))
     name, _, cycle = result.rpartition("_")

@@ -16,8 +16,8 @@ import torch
 from flowpose.errors import FlowposeError
 
 Device = Literal["auto", "cpu", "cuda"]
-# In PyTorch, RAFT computes in float32 (exact), or in bfloat16 (fast).
-Precision = Literal["exact", "fast"]
+# float32, float32 with products in TF32, or mixed precision with bfloat16.
+Precision = Literal["exact", "tf32", "fast"]
 
 _OLDER_BUILD_REMEDY = "install PyTorch's build for CUDA 12.6, as docs/cluster.md describes"
 # How often a waiting job asks for a free GPU.
@@ -107,7 +107,7 @@ def _reserve_gpu(lock: socket.socket) -> int:
 
 
 @contextmanager
-def configure_torch(threads: int, *, fast: bool = False) -> Iterator[None]:
+def configure_torch(threads: int, *, tf32: bool = False) -> Iterator[None]:
     """Set PyTorch's threads and precision, and select deterministic algorithms, within a `with`.
 
     The same input then gives the same result on the same machine with the same number of threads.
@@ -115,7 +115,7 @@ def configure_torch(threads: int, *, fast: bool = False) -> Iterator[None]:
     Afterwards, PyTorch has the caller's settings again.
 
     Args:
-        fast: Allow a GPU to multiply float32 matrices as TF32, which has a 10-bit mantissa.
+        tf32: Allow a GPU to multiply float32 matrices as TF32, which has a 10-bit mantissa.
     """
     # Let glibc keep the memory of freed tensors. Otherwise, the system clears every page for the
     # next tensor, which takes a tenth of RAFT's time. Other C libraries have no mallopt.
@@ -130,8 +130,8 @@ def configure_torch(threads: int, *, fast: bool = False) -> Iterator[None]:
         for backend, name, value in (
             (cudnn, "benchmark", False),
             (cudnn, "deterministic", True),
-            (cudnn, "allow_tf32", fast),
-            (torch.backends.cuda.matmul, "allow_tf32", fast),
+            (cudnn, "allow_tf32", tf32),
+            (torch.backends.cuda.matmul, "allow_tf32", tf32),
         ):
             restore.callback(setattr, backend, name, getattr(backend, name))
             setattr(backend, name, value)
@@ -139,15 +139,18 @@ def configure_torch(threads: int, *, fast: bool = False) -> Iterator[None]:
 
 
 def resolve_precision(device: torch.device, requested: Precision | Literal["auto"]) -> Precision:
-    """Choose the precision in which PyTorch runs RAFT on a device.
+    """Choose the precision in which PyTorch runs a network on a device.
 
     `auto`, and `fast` on a CPU, give `fast` only if the device has instructions for bfloat16.
-    Without them, bfloat16 is slower than float32.
+    Without them, bfloat16 is slower than float32. `tf32` is `exact` on a device without TF32.
     """
     if requested == "exact" or (requested == "fast" and device.type == "cuda"):
         return requested
     if device.type == "cuda":
-        # NVIDIA GPUs support bfloat16 since Ampere.
-        return "fast" if torch.cuda.get_device_capability(device) >= (8, 0) else "exact"
+        # NVIDIA GPUs support bfloat16 and TF32 since Ampere.
+        if torch.cuda.get_device_capability(device) < (8, 0):
+            return "exact"
+        return "fast" if requested == "auto" else requested
     features = torch.cpu.get_capabilities()
-    return "fast" if features.get("avx512_bf16") or features.get("amx_bf16") else "exact"
+    has_bfloat16 = features.get("avx512_bf16") or features.get("amx_bf16")
+    return "fast" if has_bfloat16 and requested != "tf32" else "exact"

@@ -1,8 +1,11 @@
 """The first step: finding the person in a video, and the first estimate of their pose."""
 
+import shutil
+import tempfile
+import weakref
 from collections import deque
 from dataclasses import dataclass, replace
-from functools import cache, partial
+from functools import cache, cached_property, partial
 from typing import Any
 
 from tqdm import tqdm
@@ -48,6 +51,13 @@ class Clip(FirstEstimate):
     settings: Settings
     frames: Frames
     tracks: Tracks | None = None
+
+    @cached_property
+    def temporary_folder(self) -> str:
+        """A folder for RAFT's encoded frames. It is deleted together with this object."""
+        folder = tempfile.mkdtemp(prefix="flowpose-")
+        weakref.finalize(self, shutil.rmtree, folder, ignore_errors=True)
+        return folder
 
     def with_settings(self, **changes: Any) -> "Clip":
         """Change the settings of the steps that follow.

@@ -30,15 +30,16 @@ _last_compiled: dict[bytes, Int8Raft] = {}
 
 
 def load_network(
-    settings: Settings, result: str, network: Module | None
+    settings: Settings, result: str, network: Module | None, encodings: File | None = None
 ) -> AbstractContextManager[Any]:
     """Load the network in PyTorch, or a copy of this one, for the step that makes a result."""
     flow = FlowSettings(**make_plan(settings).steps[result].settings["flow"])
-    return open_network(flow, _choose_weights(flow, network), settings.device, count_threads())
+    weights = _choose_weights(flow, network)
+    return open_network(flow, weights, settings.device, count_threads(), encodings)
 
 
 def load_estimator(
-    settings: Settings, flow: FlowSettings, network: Module | None
+    settings: Settings, flow: FlowSettings, network: Module | None, encodings: File | None = None
 ) -> AbstractContextManager[Estimator]:
     """Load the estimator `flow.model`, with the weights of the settings or of this network."""
     device, weights, int8 = settings.device, _choose_weights(flow, network), None
@@ -49,9 +50,9 @@ def load_estimator(
             network is None, f"flow.{name}", f"it is {flow.model}, but a network was given", remedy
         )
         check(not flow.folder, "flow.crop_model", "must be set, as flow.model is a folder")
-    elif flow.precision != "exact" and not (make_plan(settings).as_paper or uses_gpu(device)):
+    elif flow.allows_int8 and not (make_plan(settings).as_paper or uses_gpu(device)):
         int8 = _compile_raft(weights, flow.model)
-    return open_estimator(flow, weights, int8, device, count_threads())
+    return open_estimator(flow, weights, int8, device, count_threads(), encodings)
 
 
 def locate_file(path: str) -> File:

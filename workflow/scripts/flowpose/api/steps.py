@@ -18,34 +18,50 @@ from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose
 
 
-def estimate_flow(clip: Clip, network: Module | None = None) -> list[FlowResult]:
+def estimate_flow(
+    clip: Clip, network: Module | None = None, earlier_flows: Sequence[FlowResult] | None = None
+) -> list[FlowResult]:
     """Estimate the optical flow from each frame of a clip to the next, with its `flow.model`.
 
     Args:
         clip: The result of `estimate_pose`.
         network: The result of `load_raft` or `finetune`, in place of `flow.weights`.
+        earlier_flows: After the paper's fast finetuning of RAFT, the flows from before it. The
+            network continues them, which is faster and more accurate than a start from zero.
 
     Returns:
-        For each of the T-1 pairs, the flow (H, W, 2) and its forward-backward error, in px.
+        For each of the T-1 pairs, the flow (H, W, 2) and its forward-backward error, in px. With
+        `mode: paper`, that error is None.
 
     Raises:
-        InputError: The weights cannot be loaded.
+        InputError: The weights cannot be loaded, or the earlier flows do not fit the clip.
 
     Examples:
         >>> flows = flowpose.estimate_flow(clip)
         >>> len(flows) == len(clip.frames) - 1
         True
     """
-    if folder := clip.settings.flow.folder:
+    settings, earlier = clip.settings, None
+    if earlier_flows is not None:
+        problem = "only the paper's fast finetuning of RAFT continues a flow"
+        check(settings.has_short_cycles, "earlier_flows", problem)
+        earlier = _list_fields(clip, earlier_flows)
+    if folder := settings.flow.folder:
         check(network is None, "flow.model", "it is a folder, but a network was given")
         return [FlowResult(flow) for flow in import_flow(folder, clip.header)]
-    if make_plan(clip.settings).steps["flow_0"].stage == "paper_estimate_flow":
+    if make_plan(settings).steps["flow_0"].stage == "paper_estimate_flow":
         from flowpose.stages.paper_estimate_flow import paper_estimate_flow
 
-        with load_network(clip.settings, "flow_0", network) as loaded:
+        with load_network(settings, "flow_0", network) as loaded:
             return [FlowResult(flow) for flow in paper_estimate_flow(clip.frames, loaded, clip)]
-    with load_estimator(clip.settings, clip.settings.flow, network) as estimator:
-        return list(estimate_flow_stage(clip.frames, estimator, range(len(clip.frames) - 1)))
+    encodings = clip.temporary_folder if settings.has_short_cycles else None
+    with load_estimator(settings, settings.flow, network, encodings) as estimator:
+        pairs, backward = range(len(clip.frames) - 1), settings.mode == "ours"
+        return list(
+            estimate_flow_stage(
+                clip.frames, estimator, pairs, backward=backward, earlier_flows=earlier
+            )
+        )
 
 
 def refine_pose(clip: Clip, flows: Sequence[FlowResult] | None = None) -> Pose:
@@ -160,7 +176,7 @@ def finetune(
     if flows is None and isinstance(teacher, Pose) and settings.finetuning.batch_norm == "frozen":
         flows = estimate_flow(clip, network)
     options = TrainingOptions(progress=make_progress_bar("finetune"))
-    with load_network(settings, "weights_1", network) as loaded:
+    with load_network(settings, "weights_1", network, clip.temporary_folder) as loaded:
         if isinstance(teacher, Pose):
             _check_pose(clip, teacher)
             own = None if flows is None else _list_fields(clip, flows)
@@ -175,7 +191,7 @@ def chain_stages(clip: Clip) -> Callable[[str], Any]:
     """Make a function that computes a result of the plan by its name, and each only once."""
     plan = make_plan(clip.settings)
     steps: dict[str, Callable[..., Any]] = {
-        "estimate_flow": lambda weights=None: estimate_flow(clip, weights),
+        "estimate_flow": lambda weights=None, flow=None: estimate_flow(clip, weights, flow),
         "import_flow": lambda: estimate_flow(clip),
         "refine_pose": lambda flow=None: refine_pose(clip, flow),
         "adapt_flow": lambda flow, pose, weights=None: adapt_flow(clip, flow, pose, weights),

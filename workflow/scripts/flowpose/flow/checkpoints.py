@@ -40,7 +40,9 @@ class Checkpoint:
         """Copy its values into a network and an optimizer, which stay on their device."""
         model.load_state_dict(self.weights)
         if self.optimizer:
-            optimizer.load_state_dict(self.optimizer)
+            # The options of Adam depend on the device, which may have changed.
+            groups = optimizer.state_dict()["param_groups"]
+            optimizer.load_state_dict(self.optimizer | {"param_groups": groups})
 
 
 class CheckpointFile:

@@ -115,7 +115,8 @@ class CustomEstimator(Estimator):
     """A `CustomNetwork` in evaluation mode as an `Estimator`."""
 
     def __init__(self, network: CustomNetwork, threads: int = 1) -> None:
-        self._network, self.threads, self.device = network, threads, network.device
+        self._network, self.threads = network, threads
+        self.precision, self.device = network.precision, network.device
 
     def estimate(self, image: Frame, next_image: Frame) -> tuple[Flow, Flow]:
         """Estimate the forward and the backward flow between two RGB images, px."""
@@ -177,6 +178,6 @@ class CustomForwardPass(ForwardPass):
         """Load the two frames of pair t."""
         return tuple(self._network.upload(self._frames[n]) for n in (t, t + 1))
 
-    def predict(self, t: int, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
+    def predict(self, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
         """Run the whole network."""
         return self._network.predict(inputs, self._shape)

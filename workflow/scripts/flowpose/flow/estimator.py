@@ -23,12 +23,12 @@ class Estimator(ABC):
     """An estimator that is ready to run. Its flows are in px, and have the size of the images.
 
     Attributes:
-        precision: "exact" is float32. "fast" is int8 on a CPU, and bfloat16 on a GPU.
+        precision: "exact" is float32, "tf32" multiplies in TF32, and "fast" is int8 or bfloat16.
         device: The name of the GPU, or "cpu".
     """
 
     threads: int = 1
-    precision: Literal["exact", "fast"] = "exact"
+    precision: Literal["exact", "tf32", "fast"] = "exact"
     device: str = "cpu"
 
     def encode(self, image: Frame) -> Encoded:
@@ -48,6 +48,14 @@ class Estimator(ABC):
         Args:
             initial_flow: A flow near the result, px. An estimator may start from it.
         """
+
+    def continue_flow(self, image: Encoded, next_image: Encoded, earlier_flow: Flow) -> Flow:
+        """Estimate the flow after a fast finetuning, in the way in which that ran the network, px.
+
+        Args:
+            earlier_flow: The flow before the finetuning, px. Only RAFT starts from it.
+        """
+        return self.estimate_forward(image, next_image)
 
     def map_pairs(
         self, function: Callable[[int, Encoded, Encoded], Result], images: Frames

@@ -1,6 +1,8 @@
 """The loss and the training loop of every finetuning. An edit here repeats all finetunings."""
 
-from collections.abc import Callable, Iterator, Sequence
+import math
+from collections.abc import Callable, Sequence
+from typing import Any
 
 import numpy as np
 import torch
@@ -10,13 +12,14 @@ from torch.nn.functional import l1_loss, mse_loss, smooth_l1_loss
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flow, Losses
 from flowpose.flow.checkpoints import Checkpoint, TrainingOptions
-from flowpose.flow.disk_cache import DiskCache
 from flowpose.flow.forward_pass import ForwardPass
 from flowpose.flow.loss_log import LossLog, check_gradients, check_trainable
 from flowpose.flow.tensors import upload
 from flowpose.settings import FinetuningSettings
 
 _LOSSES = {"smooth_l1": smooth_l1_loss, "l1": l1_loss, "l2": mse_loss}
+# In the fast mode, the learning rate rises during this fraction of the steps.
+_WARM_UP_FRACTION = 0.1
 
 
 def train(
@@ -26,7 +29,7 @@ def train(
     settings: FinetuningSettings,
     options: TrainingOptions,
 ) -> Losses:
-    """Train a network with Adam. Each epoch takes one step for each pair, in order.
+    """Train a network with Adam. Each epoch takes one step for each pair, up to `max_steps`.
 
     Args:
         forward: The network, which is changed in place and ends in evaluation mode.
@@ -34,52 +37,67 @@ def train(
         make_target: Takes the number of a pair, and returns the flow to learn, px.
 
     Returns:
-        The loss before each step, by epoch and pair.
+        The loss before each step, by epoch and pair. It is NaN for the steps beyond the limit.
 
     Raises:
         FlowposeError: Hardly any weights get a gradient, a loss or a weight is not finite, or the
             disk is full.
     """
-    check_trainable(forward.model)
-    with DiskCache(options.output) as cache:
-        if not options.is_finished:
-            forward.prepare(_show(pairs, options), cache)
+    model, checkpoint = forward.model, options.resume_from
+    check_trainable(model)
+    device = next(model.parameters()).device
+    on_cpu = device.type == "cpu"
+    order, learning_rates = plan_steps(len(pairs), settings)
+    earlier_losses = checkpoint.losses if checkpoint else []
+    steps = range(len(earlier_losses), len(order))
+    log = LossLog([pairs[n] for n in order], len(pairs), earlier_losses, options)
+    # On a CPU, the other versions of Adam would round differently from the authors' code.
+    adam = torch.optim.Adam(model.parameters(), foreach=not on_cpu, fused=False)
 
-        model, checkpoint = forward.model, options.resume_from
-        device = next(model.parameters()).device
-        earlier_losses = checkpoint.losses if checkpoint else []
-        steps = range(len(earlier_losses), settings.epochs * len(pairs))
-        log = LossLog(pairs, earlier_losses, options)
-        # The fused version rounds differently from the authors' code.
-        adam = torch.optim.Adam(model.parameters(), settings.learning_rate, fused=False)
+    def load_example(step: int) -> tuple[Any, Tensor]:
+        t = pairs[order[step]]
+        target = make_target(t).astype(forward.dtype, copy=False)
+        inputs, part = forward.load_step(t, target, step)
+        return inputs, upload(part, device).permute(2, 0, 1)[None]
 
-        def load_example(step: int) -> tuple[int, tuple[Tensor, ...], Tensor]:
-            t = pairs[step % len(pairs)]
-            target = make_target(t).astype(forward.dtype, copy=False)
-            return t, forward.load(t), upload(target, device).permute(2, 0, 1)[None]
+    if checkpoint:
+        checkpoint.restore(model, adam)
 
-        if checkpoint:
-            checkpoint.restore(model, adam)
-
-        examples = prefetch_map(load_example, steps, threads=1)
-        for step, (t, inputs, target) in zip(log.show(steps), examples, strict=True):
-            adam.zero_grad()
-            loss = _LOSSES[settings.loss](forward.predict(t, inputs).to(target.dtype), target)
-            if loss.requires_grad:
-                loss.backward()
-            adam.step()
-            log.add(loss.detach())
-            if (step + 1) % len(pairs) == 0:
-                log.check_weights(model)
-                if step < len(pairs) and any(log.losses):
-                    check_gradients(model, adam)
-                # After the last step, only the weights are needed.
-                optimizer = adam.state_dict() if step != steps[-1] else {}
-                options.save(Checkpoint(model.state_dict(), log.losses, optimizer))
+    # A GPU may take a step faster than one thread loads it.
+    examples = prefetch_map(load_example, steps, threads=1 if on_cpu else torch.get_num_threads())
+    for step, (inputs, target) in zip(log.show(steps), examples, strict=True):
+        adam.param_groups[0]["lr"] = learning_rates[step]
+        adam.zero_grad()
+        loss = _LOSSES[settings.loss](forward.predict(inputs).to(target.dtype), target)
+        if loss.requires_grad:
+            loss.backward()
+        adam.step()
+        log.add(loss.detach())
+        if log.ends_epoch(step):
+            log.check_weights(model)
+            if step < len(pairs) and any(log.losses):
+                check_gradients(model, adam)
+            # After the last step, only the weights are needed.
+            optimizer = adam.state_dict() if step != steps[-1] else {}
+            options.save(Checkpoint(model.state_dict(), log.losses, optimizer))
     model.eval()
-    return np.reshape(log.losses, (settings.epochs, len(pairs)))
+    losses = np.full((math.ceil(len(order) / len(pairs)), len(pairs)), np.nan)
+    losses[np.arange(len(order)) // len(pairs), order] = log.losses
+    return losses
 
 
-def _show(pairs: Sequence[int], options: TrainingOptions) -> Iterator[int]:
-    """Yield the pairs. Their progress bar appears only if somebody asks for them."""
-    yield from options.progress(pairs)
+def plan_steps(n_pairs: int, settings: FinetuningSettings) -> tuple[list[int], list[float]]:
+    """List the index of the pair, and the learning rate, of each step.
+
+    The exact mode takes the pairs in order, with a constant rate. The fast mode shuffles them, so
+    that its few steps come from all of a long video. Its rate rises, and then falls toward zero.
+    """
+    n_steps = settings.count_steps(n_pairs)
+    if settings.mode == "exact":
+        return [step % n_pairs for step in range(n_steps)], [settings.learning_rate] * n_steps
+    generator, order = np.random.default_rng(0), list[int]()
+    while len(order) < n_steps:
+        order += generator.permutation(n_pairs).tolist()
+    peak = math.ceil(_WARM_UP_FRACTION * n_steps)
+    factors = np.interp(np.arange(1, n_steps + 1), [0, peak, n_steps + 1], [0, 1, 0])
+    return order[:n_steps], (settings.learning_rate * factors).tolist()

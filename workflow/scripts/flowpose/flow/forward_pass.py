@@ -2,6 +2,7 @@
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator
+from typing import Any
 
 import numpy as np
 import torch
@@ -9,7 +10,6 @@ from jaxtyping import Float
 from torch import Tensor, nn
 
 from flowpose.arrays import Flow
-from flowpose.flow.disk_cache import DiskCache
 from flowpose.flow.tensors import as_array
 
 
@@ -24,18 +24,22 @@ class ForwardPass(ABC):
     model: nn.Module
     dtype: type[np.floating]
 
-    def prepare(self, pairs: Iterable[int], cache: DiskCache) -> None:  # noqa: B027
-        """Compute what the steps on these pairs share, if anything, before `load` is called."""
-
     def estimate(self, pairs: Iterable[int]) -> Iterator[Flow]:
         """Run the network on each pair without training it, and yield its flow, px."""
         for t in pairs:
             with torch.no_grad():
-                flow = self.predict(t, self.load(t))
+                flow = self.predict(self.load(t))
             yield as_array(flow)
 
+    def load_step(self, t: int, target: Flow, step: int) -> tuple[Any, Float[np.ndarray, "_ _ 2"]]:
+        """Load the inputs of a training step on pair t, and select the part of the target to learn.
+
+        By default, that is all of it, px.
+        """
+        return self.load(t), target
+
     @abstractmethod
-    def load(self, t: int) -> tuple[Tensor, ...]:
+    def load(self, t: int) -> Any:
         """Load the inputs of pair t for `predict` onto the network's device.
 
         This runs in a background thread. It should not compute with PyTorch, which would start too
@@ -43,5 +47,5 @@ class ForwardPass(ABC):
         """
 
     @abstractmethod
-    def predict(self, t: int, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
-        """Compute the flow of pair t from the result of `load`, in px and with gradients."""
+    def predict(self, inputs: Any) -> Float[Tensor, "1 2 H W"]:
+        """Compute the flow from the inputs that were loaded, in px and with gradients."""

@@ -24,7 +24,8 @@ class LossLog:
     """Writes each loss to the progress bar and to a CSV file.
 
     Args:
-        pairs: The numbers of the pairs of an epoch.
+        pairs: The number of the pair of each step.
+        epoch_steps: The steps of a whole epoch.
         earlier_losses: The losses of the steps before a checkpoint. The file begins with them.
 
     Attributes:
@@ -32,10 +33,14 @@ class LossLog:
     """
 
     def __init__(
-        self, pairs: Sequence[int], earlier_losses: Sequence[float], options: TrainingOptions
+        self,
+        pairs: Sequence[int],
+        epoch_steps: int,
+        earlier_losses: Sequence[float],
+        options: TrainingOptions,
     ) -> None:
         self.losses: list[float] = []
-        self._pairs, self._options = pairs, options
+        self._pairs, self._epoch_steps, self._options = pairs, epoch_steps, options
         self._unread: list[Tensor] = []
         self._bar: Iterable[int] = ()
         self._write("step,epoch,pair,loss\n", "w")
@@ -46,14 +51,18 @@ class LossLog:
         self._bar = self._options.progress(steps)
         yield from self._bar
 
+    def ends_epoch(self, step: int) -> bool:
+        """Say whether a step, counted from 0, is the last one of an epoch or of the training."""
+        return (step + 1) % self._epoch_steps == 0 or step + 1 == len(self._pairs)
+
     def add(self, loss: Tensor) -> None:
         """Add the loss of the next step, a scalar on any device.
 
         Raises:
             DivergenceError: A loss is not finite.
         """
+        ends_epoch = self.ends_epoch(len(self.losses) + len(self._unread))
         self._unread.append(loss)
-        ends_epoch = (len(self.losses) + len(self._unread)) % len(self._pairs) == 0
         if loss.is_cpu or ends_epoch or len(self._unread) == _GPU_INTERVAL_STEPS:
             losses, self._unread = torch.stack(self._unread).cpu().tolist(), []
             self._record(losses)
@@ -70,11 +79,11 @@ class LossLog:
 
     def _record(self, losses: Sequence[float]) -> None:
         """Write losses to the file and the bar, and check them."""
-        n_pairs, steps = len(self._pairs), list(enumerate(losses, len(self.losses)))
+        n_pairs, steps = self._epoch_steps, list(enumerate(losses, len(self.losses)))
         self.losses += losses
         self._write(
             "".join(
-                f"{step + 1},{step // n_pairs + 1},{self._pairs[step % n_pairs]},{loss:.6g}\n"
+                f"{step + 1},{step // n_pairs + 1},{self._pairs[step]},{loss:.6g}\n"
                 for step, loss in steps
             )
         )

@@ -6,7 +6,7 @@ because it also offers bfloat16 and a fast training step.
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from copy import deepcopy
 from dataclasses import dataclass
 from typing import Any, Self
@@ -35,9 +35,10 @@ class Network(ABC):
     Attributes:
         model: The module as its own package defines it, on its device.
         iterations: Its number of recurrent iterations. None leaves that to the module.
-        precision: "exact" is float32, and "fast" is bfloat16.
+        precision: "exact" is float32, "tf32" multiplies in TF32, and "fast" is bfloat16.
         device: The name of the GPU, or "cpu".
         name: The key `flow.model`, for messages.
+        encodings: A folder in which RAFT may keep its encoded frames; see `Encoders`.
     """
 
     model: nn.Module
@@ -45,6 +46,7 @@ class Network(ABC):
     precision: Precision = "exact"
     device: str = "cpu"
     name: str = "the network"
+    encodings: File | None = None
 
     @classmethod
     @abstractmethod
@@ -84,7 +86,12 @@ class Network(ABC):
     @classmethod
     @contextmanager
     def open(
-        cls, settings: FlowSettings, weights: File | nn.Module | None, device: Device, threads: int
+        cls,
+        settings: FlowSettings,
+        weights: File | nn.Module | None,
+        device: Device,
+        threads: int,
+        encodings: File | None = None,
     ) -> Iterator[Self]:
         """Load the network onto a device, which is reserved within a `with`.
 
@@ -101,7 +108,7 @@ class Network(ABC):
             precision = resolve_precision(torch_device, settings.precision)
             is_gpu = torch_device.type == "cuda"
             device_name = torch.cuda.get_device_name(torch_device) if is_gpu else torch_device.type
-            with configure_torch(threads, fast=precision == "fast"):
+            with configure_torch(threads, tf32=precision != "exact"):
                 if isinstance(weights, nn.Module):
                     model = deepcopy(weights)
                 else:
@@ -110,12 +117,22 @@ class Network(ABC):
                         torch.default_generator.manual_seed(0)
                         model = cls.load(settings.model, weights or settings.weights)
                 model = move_model(model, torch_device, precision=precision).eval()
-                yield cls(model, settings.iterations, precision, device_name, settings.model)
+                yield cls(
+                    model, settings.iterations, precision, device_name, settings.model, encodings
+                )
 
     @property
     def hardware(self) -> dict[str, str]:
         """The device and the precision that were chosen, for the attributes of a result."""
         return {"device": self.device, "precision": self.precision}
+
+    def autocast(self) -> AbstractContextManager[Any]:
+        """Let layers run in bfloat16 within a `with`, if the precision is "fast"."""
+        if self.precision != "fast":
+            return nullcontext()
+        # Its cache would keep weights that were cast without a gradient, for calls that need one.
+        device = next(self.model.parameters()).device
+        return torch.autocast(device.type, torch.bfloat16, cache_enabled=False)
 
     def train_batch_norm(self) -> None:
         """Let BatchNorm use the statistics of each image, and adapt its own to them."""
@@ -139,7 +156,7 @@ def move_model(model: nn.Module, device: torch.device, *, precision: Precision) 
     """Move a module in place to a device, in the memory layout that is fastest for a precision.
 
     Args:
-        precision: "fast" (bfloat16) gets channels last, and "exact" (float32) channels first.
+        precision: "fast" (bfloat16) gets channels last, and the others channels first.
     """
     layout = torch.channels_last if precision == "fast" else torch.contiguous_format
     return model.to(device).to(memory_format=layout)

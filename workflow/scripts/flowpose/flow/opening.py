@@ -22,18 +22,23 @@ Device = Literal["auto", "cpu", "cuda"]
 
 
 def open_network(
-    settings: FlowSettings, weights: File | Module | None, device: Device, threads: int
+    settings: FlowSettings,
+    weights: File | Module | None,
+    device: Device,
+    threads: int,
+    encodings: File | None = None,
 ) -> AbstractContextManager[Any]:
     """Load a `Network` in PyTorch, for a `with`. A GPU is reserved within it.
 
     Args:
         weights: A checkpoint, or a module, which is copied. None is `settings.weights`.
+        encodings: A folder in which RAFT may keep its encoded frames for later calls.
 
     Raises:
         FlowposeError: The network cannot be loaded, or the device cannot be used.
     """
     network_class = resolve_name(f"flowpose.flow.{settings.kind.network_class}")
-    return network_class.open(settings, weights, device, threads)
+    return network_class.open(settings, weights, device, threads, encodings)
 
 
 @contextmanager
@@ -43,12 +48,14 @@ def open_estimator(
     int8: Int8Raft | None,
     device: Device,
     threads: int,
+    encodings: File | None = None,
 ) -> Iterator[Estimator]:
     """Load an estimator, with or without a network. A GPU is reserved within the `with`.
 
     Args:
         weights: See `open_network`.
-        int8: The result of `compile_raft` for these weights, if they should run in int8 on a CPU.
+        int8: The result of `compile_raft` for these weights, if they should run in int8.
+        encodings: See `open_network`.
 
     Yields:
         The estimator, with the precision and the device that were chosen.
@@ -61,7 +68,7 @@ def open_estimator(
 
         yield DenseInverseSearch(threads)
         return
-    if int8 is not None and not uses_gpu(device):
+    if int8 is not None:
         if int8.parts:
             from flowpose.flow.raft.openvino_estimator import OpenVinoEstimator
 
@@ -71,8 +78,8 @@ def open_estimator(
             return
         logging.info("int8 is not used: %s", int8.problem)
         settings = settings.model_copy(update={"precision": "exact"})
-    with open_network(settings, weights, device, threads) as network:
-        dtype = "bfloat16" if network.precision == "fast" else "float32"
+    with open_network(settings, weights, device, threads, encodings) as network:
+        dtype = {"exact": "float32", "tf32": "TF32", "fast": "bfloat16"}[network.precision]
         logging.info("%s runs in %s", settings.model, dtype)
         yield network.make_estimator(threads)
 

@@ -1,4 +1,4 @@
-"""Finding the models and the checkpoints of ptlflow by their names."""
+"""Finding the models and the checkpoints of ptlflow by their names, and saying why one fails."""
 
 import io
 import re
@@ -10,6 +10,8 @@ from types import ModuleType
 from typing import Any
 
 import torch
+from jaxtyping import Float
+from torch import Tensor
 
 from flowpose._utils.stderr import silence_stderr
 from flowpose.errors import InputError, check
@@ -19,9 +21,34 @@ def build_model(model: str) -> Any:
     """Build a model such as `sea_raft_m`, with random weights.
 
     Raises:
-        InputError: ptlflow is not installed, or has no such model.
+        InputError: ptlflow is not installed, or has no such model, or cannot build it.
     """
-    return _import_ptlflow(model).get_model(model)
+    ptlflow = _import_ptlflow(model)
+    try:
+        return ptlflow.get_model(model)
+    except (ValueError, OSError) as error:
+        # Some need a compiled extension, and some download a backbone.
+        reason = " ".join(str(error).split("':\n")[-1].split())
+        problem = f"ptlflow cannot build it on this machine: {reason}"
+        raise InputError(f"flow.model: ptlflow:{model}: {problem}") from error
+
+
+def run_model(model: Any, name: str, pair: Float[Tensor, "1 2 3 h w"]) -> Any:
+    """Compute the flow of a pair of BGR images with a model that `name` stands for, px.
+
+    Raises:
+        InputError: The model fails on such a pair.
+    """
+    try:
+        return model({"images": pair})["flows"][:, 0]
+    except torch.OutOfMemoryError:
+        raise
+    except (RuntimeError, AssertionError, IndexError) as error:
+        problem = f"it fails on two frames of {pair.shape[-1]} x {pair.shape[-2]} px: {error}"
+        remedy = (
+            "some models need larger frames, and some more than two, which flowpose cannot give"
+        )
+        raise InputError(f"flow.model: {name}: {problem} ({remedy})") from error
 
 
 def download_checkpoint(model: str, checkpoint: str, path: Path | None = None) -> Path:

@@ -9,7 +9,7 @@ from torch.nn.functional import avg_pool2d
 from flowpose.arrays import File
 from flowpose.flow.custom_network import CustomNetwork, Flows, Images
 from flowpose.flow.padding import CELL_PX
-from flowpose.flow.ptlflow_models import build_model, download_checkpoint
+from flowpose.flow.ptlflow_models import build_model, download_checkpoint, run_model
 from flowpose.flow.weight_files import read_checkpoint, set_weights
 from flowpose.settings import is_checkpoint_name
 from flowpose.settings.flow_kinds import PTLFLOW_RAFT, parse_model
@@ -30,19 +30,24 @@ class PtlflowNetwork(CustomNetwork):
             weights = download_checkpoint(model_name, str(weights))
         model = build_model(model_name)
         state, content = read_checkpoint(weights, name)
+        # These come before the weights, as MatchFlow builds a new encoder for its `train_size`.
+        for key in content.get("hyper_parameters", {}).keys() & _HYPERPARAMETERS:
+            setattr(model, key, content["hyper_parameters"][key])
+        # MemFlow reads `train_avg_length` only here.
+        if hasattr(model, "clear_memory"):
+            model.clear_memory()
         # After one inference, RPKNet would use cached copies of its weights, which get no gradient.
         for layer in model.modules():
             if hasattr(layer, "cache_weights"):
                 layer.cache_weights = False
         set_weights(model, state, weights, name)
-        for key in content.get("hyper_parameters", {}).keys() & _HYPERPARAMETERS:
-            setattr(model, key, content["hyper_parameters"][key])
         return model
 
     def takes(self, option: str) -> bool:
         """Say whether the model takes `iterations` or `initial_flow`."""
         if option == "iterations":
-            return hasattr(self.model, "iters")
+            # Some have a list, with a number for each scale.
+            return isinstance(getattr(self.model, "iters", None), int)
         return parse_model(self.name)[0] is PTLFLOW_RAFT
 
     @property
@@ -60,13 +65,28 @@ class PtlflowNetwork(CustomNetwork):
         attributes = vars(self.model)
         earlier = {name: attributes[name] for name in changes.keys() & attributes.keys()}
         attributes |= changes
+        self._forget_cached_tensors()
         try:
             pair = torch.stack([images, next_images], dim=1).flip(2)
-            return self.model({"images": pair})["flows"][:, 0]
+            return run_model(self.model, self.name, pair)
         finally:
             for name in changes:
                 del attributes[name]
             attributes |= earlier
+            self._forget_cached_tensors()
+
+    def _forget_cached_tensors(self) -> None:
+        """Delete what a model in evaluation mode has computed from its weights, as they change."""
+        for layer in self.model.modules():
+            attributes = vars(layer)
+            # LCV-RAFT keeps tensors with gradients, which would make it impossible to copy.
+            for name, value in attributes.items():
+                if torch.is_tensor(value) and value.grad_fn:
+                    attributes[name] = value.detach()
+            if "cached_pos_code" in attributes:  # CRAFT
+                attributes["cached_pos_code"] = None
+            if "weight" in attributes and hasattr(layer, "weight_h"):  # RAPIDFlow and others
+                attributes["weight"] = None
 
     def _locate_start(self, images: Images, initial_flow: Flows) -> tuple[Any, Any]:
         """The positions of RAFT's cells in both images before its first iteration, in cells."""

@@ -6,7 +6,7 @@ from pydantic import Field, model_validator
 
 from flowpose._utils.validation import Model, expects
 from flowpose.settings.downloads import DOWNLOADS
-from flowpose.settings.fields import Count, File, Positive, Width, key
+from flowpose.settings.fields import Count, File, Index, Positive, Width, key
 from flowpose.settings.flow_kinds import (
     CUSTOM,
     FLOW_FORMS,
@@ -16,7 +16,7 @@ from flowpose.settings.flow_kinds import (
     parse_model,
 )
 
-_AUTHORS = {"epochs": 8, "learning_rate": 1e-5, "batch_norm": "train"}
+_AUTHORS = {"epochs": 8, "max_steps": None, "learning_rate": 1e-5, "batch_norm": "train"}
 
 FlowModel = Annotated[
     str,
@@ -47,15 +47,17 @@ class FlowSettings(Model):
     )
     iterations: Count | None = key(
         6,
-        "RAFT's iterations for each pair of frames; 20 with `mode: paper` or `both`. Other "
-        "networks use their own default unless this is set",
+        "RAFT's iterations for each pair of frames; 20 with `mode: paper` or `both`. Except in "
+        "the paper's exact mode, it [stops earlier](../docs/paper.md#the-fast-finetuning) once "
+        "the flow has settled. Other networks use their own default unless this is set",
     )
-    precision: Literal["auto", "exact", "fast"] = key(
+    precision: Literal["auto", "exact", "tf32", "fast"] = key(
         "auto",
-        "`exact` is float32, and `fast` is bfloat16, which only RAFT offers. On a CPU, our "
-        "method estimates its flows in [int8](../docs/method.md#raft-in-int8) instead, if that "
-        "is faster and accurate. `auto` is `fast` where the hardware supports it. Exact "
-        "finetuning always uses float32",
+        "`exact` is float32. `tf32` is the same on a CPU, and [faster on a GPU]"
+        "(../docs/cluster.md#gpus). `fast` is mixed precision with bfloat16, which only RAFT "
+        "offers; on a CPU, our method estimates its flows in [int8](../docs/method.md#raft-in-int8)"
+        " instead, if that is faster and accurate. `auto` is `fast` where the hardware supports "
+        "it, except in the exact finetuning",
     )
     adaptation: Literal["fuse", "finetune", "none"] = key(
         "fuse",
@@ -96,6 +98,11 @@ class FlowSettings(Model):
         return self.kind.network_class is not None
 
     @property
+    def allows_int8(self) -> bool:
+        """Whether `model` and `precision` allow int8 on a CPU."""
+        return self.kind.is_optimised and self.precision in ("auto", "fast")
+
+    @property
     def network(self) -> Self | None:
         """The settings whose `model` is the network of `weights`. None if no network runs."""
         used = [self] if self.adaptation == "none" else [self, self.for_crops]
@@ -124,8 +131,15 @@ class FinetuningSettings(Model):
         "freezes BatchNorm and RAFT's encoders, and takes fewer steps",
     )
     epochs: Count = key(3, "number of epochs, with one step per frame pair; 8 in exact mode")
+    max_steps: Index | None = key(
+        180,
+        "the training stops after this many steps, however long the video is. `null` is no limit, "
+        "which is the default in exact mode. 0 gives a control without training",
+    )
     learning_rate: Positive = key(
-        6e-5, "Adam's learning rate. In exact mode, it is `1e-5`, or `2.5e-5` in our method"
+        1.2e-4,
+        "Adam's highest learning rate; `2.5e-4` for RAFT with `mode: paper`. In exact "
+        "mode, it is constant: `1e-5`, or `2.5e-5` in our method",
     )
     batch_norm: Literal["frozen", "train"] = key(
         "frozen",
@@ -141,6 +155,11 @@ class FinetuningSettings(Model):
         "width of the limbs that `mode: paper` draws into the target flow, in % of the frame's "
         "longer side or in px. The authors use `30 px` in frames of 1000 px",
     )
+
+    def count_steps(self, n_pairs: int) -> int:
+        """Count the steps of a finetuning on this many pairs of frames."""
+        n_steps = self.epochs * n_pairs
+        return n_steps if self.max_steps is None else min(n_steps, self.max_steps)
 
     @model_validator(mode="after")
     def _fill_in_exact_mode(self) -> Self:

@@ -46,7 +46,13 @@ RAFT = FlowKind(
     network_class="raft.network:RaftNetwork",
     environment="torch",
     imported_modules=("raft.network", "raft.openvino_estimator"),
-    tracked_modules=(*_OF_ALL_NETWORKS, "raft.network", "raft.training", "raft.correlation"),
+    tracked_modules=(
+        *_OF_ALL_NETWORKS,
+        "raft.network",
+        "raft.training",
+        "raft.correlation",
+        "raft.encoders",
+    ),
     is_optimised=True,
 )
 RAFT_SMALL = replace(RAFT, pattern="(raft_small)", title="RAFT-small", defaults={"weights": None})

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, ClassVar, Literal, Self
 
-from pydantic import Field
+from pydantic import Field, model_validator
 
 from flowpose.errors import InputError
 from flowpose.settings.downloads import MEDIAPIPE
@@ -15,6 +15,9 @@ from flowpose.settings.merging import fill_in_step, get_value, merge, without
 from flowpose.settings.pose import PaperSettings, PoseSettings
 from flowpose.settings.presets import PRESETS, Preset, choose_defaults, find_network_kind
 from flowpose.settings.video import VideoSettings
+
+# Short cycles train only a part of RAFT, for one iteration. That takes a higher rate.
+_SHORT_CYCLES_LEARNING_RATE = 2.5e-4
 
 
 class Settings(VideoSettings):
@@ -122,6 +125,26 @@ class Settings(VideoSettings):
             values = without(values, ["finetuning"])
         return super().parse(fill_in_step(merge(choose_defaults(values, cls.PRESETS), values)))
 
+    @model_validator(mode="after")
+    def _fill_in_learning_rate(self) -> Self:
+        """Give the short cycles their own default. It still counts as not set."""
+        if self.has_short_cycles and "learning_rate" not in self.finetuning.model_fields_set:
+            vars(self.finetuning)["learning_rate"] = _SHORT_CYCLES_LEARNING_RATE
+        return self
+
+    @property
+    def trained_flow(self) -> FlowSettings:
+        """The section `flow` for a finetuning. In the exact mode, `auto` is float32."""
+        if self.finetuning.mode == "exact" and self.flow.precision == "auto":
+            return self.flow.model_copy(update={"precision": "exact"})
+        return self.flow
+
+    @property
+    def has_short_cycles(self) -> bool:
+        """Whether each cycle continues the flow before it (docs/paper.md, The fast finetuning)."""
+        is_fast = self.flow.adaptation == "finetune" and self.finetuning.mode == "fast"
+        return self.mode == "paper" and is_fast and self.flow.kind.is_optimised
+
     def find_unused_keys(self) -> dict[str, str]:
         """List the keys that have no effect in the chosen method.
 
@@ -150,8 +173,8 @@ class Settings(VideoSettings):
         if network is None:
             names = ["flow.weights", "flow.iterations", "flow.precision"]
             return dict.fromkeys(names, f"no effect with flow.model: {self.flow.model}")
-        if not network.kind.is_optimised and self.flow.precision != "exact":
-            return {"flow.precision": f"{network.model} offers only exact"}
+        if not network.kind.is_optimised and self.flow.precision in ("auto", "fast"):
+            return {"flow.precision": f"{network.model} offers only exact and tf32"}
         return {}
 
     def _find_unused_in_paper(self) -> dict[str, str]:
@@ -167,8 +190,8 @@ class Settings(VideoSettings):
                 f"finetuning.{key}" for key in FinetuningSettings.model_fields if key != "mode"
             ]
             unused |= dict.fromkeys(names, "no effect with flow.adaptation: none")
-        if self.finetuning.mode == "exact" and self.flow.precision != "exact":
-            unused["flow.precision"] = "no effect with finetuning.mode: exact"
+        if self.finetuning.mode == "exact" and self.flow.precision == "auto":
+            unused["flow.precision"] = "finetuning.mode: exact needs exact, tf32 or fast"
         poses = [item.pose for item in self.list_estimates()]
         if poses and all(pose == {"format": "none"} for pose in poses):
             names = [

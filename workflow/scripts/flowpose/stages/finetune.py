@@ -26,7 +26,7 @@ def finetune(
         network: It is changed.
 
     Returns:
-        The loss before each step, by epoch and pair.
+        The loss before each step, by epoch and pair; see `train`.
 
     Raises:
         FlowposeError: The network cannot be trained or has diverged, or the disk is full.

@@ -28,7 +28,7 @@ def paper_finetune(
             because the network then gives other flows (docs/paper.md, B9).
 
     Returns:
-        The loss before each step, by epoch and pair.
+        The loss before each step, by epoch and pair; see `train`.
 
     Raises:
         FlowposeError: The network cannot be trained or has diverged, or the disk is full.

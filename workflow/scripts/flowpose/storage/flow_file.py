@@ -7,7 +7,7 @@ import h5py
 import numpy as np
 
 from flowpose._utils.rounding import choose_flow_unit
-from flowpose._utils.streams import LazyStream, Stream
+from flowpose._utils.streams import LazyStream, Stream, prefetch_map
 from flowpose.arrays import FbErrorMap, File, Flow
 from flowpose.errors import check
 from flowpose.storage import hdf5
@@ -94,17 +94,21 @@ def write_flows(
         InputError: A flow is not finite.
     """
     with hdf5.create(path, provenance) as h5:
-        units = []
-        for n, item in enumerate(flows):
+
+        def append(item: Flow | FlowResult) -> float:
             flow, fb_error = item if isinstance(item, tuple) else FlowResult(item)
+            problem = f"the flow of pair {len(h5.get('flow', ()))} is not finite"
             remedy = "if the network was finetuned, the training has diverged"
-            check(np.isfinite(flow).all(), path, f"the flow of pair {n} is not finite", remedy)
+            check(np.isfinite(flow).all(), path, problem, remedy)
             unit = 1.0 if lossless else choose_flow_unit(flow)
-            units.append(unit)
             stored = flow.astype("f4") if lossless else np.rint(flow / unit).astype("i2")
             hdf5.append(h5, "flow", stored, "pair row column xy", "flow_unit px")
             if fb_error is not None:
                 hdf5.append(h5, "fb_error", fb_error.astype("f2"), "pair row column", "px")
+            return unit
+
+        # Another thread writes, so that a GPU can compute the next flow in the meantime.
+        units = list(prefetch_map(append, flows, threads=1))
         numbers = range(len(units)) if pairs is None else pairs
         hdf5.add(h5, "pair", np.array(numbers, np.int64), axes="pair")
         hdf5.add(h5, "flow_unit", units, axes="pair", unit="px")

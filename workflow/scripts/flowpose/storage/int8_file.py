@@ -1,4 +1,4 @@
-"""Reading and writing weights_k.int8.h5, which has a checkpoint of RAFT compiled for a CPU."""
+"""Reading and writing the files in results/.int8. Each has a checkpoint of RAFT in int8."""
 
 import numpy as np
 

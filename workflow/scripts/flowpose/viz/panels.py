@@ -103,7 +103,7 @@ def draw_losses(axes: Axes, losses: Sequence[Losses]) -> None:
     """Draw the mean loss of each epoch, with a curve for each cycle."""
     for k, loss in enumerate(losses, 1):
         colour = COLOURS["after"] if k == len(losses) else SKY_BLUE
-        draw_curve(axes, np.arange(1, len(loss) + 1), loss.mean(1), colour, f"cycle {k}")
+        draw_curve(axes, np.arange(1, len(loss) + 1), np.nanmean(loss, 1), colour, f"cycle {k}")
     axes.set(title="Finetuning loss", xlabel="epoch", ylabel="mean over steps")
     axes.xaxis.set_major_locator(MaxNLocator(5, integer=True))
     if losses:

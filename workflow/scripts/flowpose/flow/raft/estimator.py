@@ -1,5 +1,6 @@
 """RAFT's loop of iterations (Teed and Deng, ECCV 2020), for any library that runs its networks."""
 
+import math
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
@@ -13,6 +14,14 @@ from flowpose.flow.padding import CELL_PX, locate_image, pad
 
 # Each pair needs memory. Pairs run in parallel only if their images have at most this area in all.
 _MAX_PARALLEL_AREA_PX = 768_000
+# A flow has settled if an iteration moves this fraction of the cells by less than this distance.
+_SETTLED_FRACTION, _SETTLED_PX = 0.995, 1.0
+# A slow motion meets that condition at once, long before its flow is accurate.
+_MIN_ITERATIONS = 4
+# The fast finetuning continues the earlier flow for this many iterations, and so does its estimate.
+CONTINUED_ITERATIONS = 3
+# A continued flow is noisier than the earlier one, so smaller changes than this are not taken.
+_MIN_CHANGE_PX = 0.15
 
 # A part takes arrays, and its own or the other parts' results. These stay on its device.
 Part = Callable[..., Sequence[Any]]
@@ -47,7 +56,7 @@ class RaftEstimator(Estimator):
     """RAFT as an `Estimator`.
 
     Args:
-        iterations: The number of recurrent iterations for a flow that starts from zero.
+        iterations: The most recurrent iterations for a flow that starts from zero.
     """
 
     def __init__(self, parts: RaftParts, iterations: int, threads: int = 1) -> None:
@@ -59,20 +68,28 @@ class RaftEstimator(Estimator):
         return RaftEncoding((image.shape[0], image.shape[1]), features, hidden_state, context_terms)
 
     def estimate(self, image: RaftEncoding, next_image: RaftEncoding) -> tuple[Flow, Flow]:
-        """Run all iterations for the forward flow, and a few for the backward flow, px."""
+        """Estimate the forward flow, and in a few iterations the backward flow, px."""
         forward = self.run(image, next_image, self.iterations)
         return forward, self.run(next_image, image, BACKWARD_ITERATIONS, -forward)
 
     def estimate_forward(
         self, image: RaftEncoding, next_image: RaftEncoding, initial_flow: Flow | None = None
     ) -> Flow:
-        """Run all iterations from zero flow, or fewer from an initial flow, px."""
+        """Start from zero flow, or with fewer iterations from an initial flow, px."""
         iterations = (
             self.iterations
             if initial_flow is None
             else count_iterations_from_start(self.iterations)
         )
         return self.run(image, next_image, iterations, initial_flow)
+
+    def continue_flow(
+        self, image: RaftEncoding, next_image: RaftEncoding, earlier_flow: Flow
+    ) -> Flow:
+        """Run a few iterations from the earlier flow, and keep that where they hardly change it."""
+        flow = self.run(image, next_image, min(self.iterations, CONTINUED_ITERATIONS), earlier_flow)
+        change_px = np.linalg.norm(flow - earlier_flow, axis=-1, keepdims=True)
+        return np.where(change_px < _MIN_CHANGE_PX, earlier_flow, flow)
 
     def run(
         self,
@@ -81,22 +98,32 @@ class RaftEstimator(Estimator):
         iterations: int,
         initial_flow: Flow | None = None,
     ) -> Flow:
-        """Run the iterations from the initial flow (None is zero), and upsample the result, px."""
+        """Iterate from the initial flow (None is zero) until it has settled, and upsample, px."""
         rows, columns = image.features.shape[2:]
         grid = np.indices((rows, columns), np.float32)[None, ::-1].copy()
         flow = np.zeros_like(grid) if initial_flow is None else _to_cells(initial_flow)
         pyramid = self.parts.correlate(image.features, next_image.features)
         hidden_state = image.hidden_state
-        for _ in range(iterations):
+        for iteration in range(1, iterations + 1):
+            previous_flow = flow
             hidden_state, flow = self.parts.update(
                 hidden_state, flow, grid, *pyramid, *image.context_terms
             )
+            if _MIN_ITERATIONS <= iteration < iterations and _has_settled(flow - previous_flow):
+                break
         (upsampled,) = self.parts.upsample(hidden_state, flow)
         return np.array(upsampled[0, *locate_image(image.shape)])
 
     def _count_parallel_pairs(self, area_px: int) -> int:
         """Give each thread its own pair, unless the images are too large for that."""
         return self.threads if self.threads * area_px <= _MAX_PARALLEL_AREA_PX else 1
+
+
+def _has_settled(change: Any) -> bool:
+    """Judge the change of a flow in an iteration: an array or a tensor (1, 2, rows, columns)."""
+    is_small = (change**2).sum(1) < (_SETTLED_PX / CELL_PX) ** 2
+    # This waits for a GPU, but takes less time than the iterations that it saves.
+    return bool(is_small.sum() >= _SETTLED_FRACTION * math.prod(is_small.shape))
 
 
 def _to_cells(flow: Flow) -> Float[np.ndarray, "1 2 rows columns"]:

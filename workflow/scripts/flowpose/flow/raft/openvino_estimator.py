@@ -43,7 +43,7 @@ class OpenVinoEstimator(RaftEstimator):
 
     Args:
         models: The networks of `RaftParts`, by name.
-        iterations: The number of recurrent iterations for a flow that starts from zero.
+        iterations: The most recurrent iterations for a flow that starts from zero.
     """
 
     precision = "fast"

@@ -54,11 +54,14 @@ class _Encode(nn.Module):
 
     def forward(self, frame: UInt8[Tensor, "1 h w 3"]) -> tuple[Tensor, ...]:
         image = as_images(frame.permute(0, 3, 1, 2))
-        encoded = self.context_encoder(image)
+        return self.finish(self.feature_encoder(image), self.context_encoder(image))
+
+    def finish(self, features: Tensor, encoded: Tensor) -> tuple[Tensor, ...]:
+        """Do the rest, given the results of the feature encoder and of the context encoder."""
         hidden_state = encoded[:, : self.hidden_size].tanh()
         context = encoded[:, self.hidden_size :].relu()
         context_terms = [conv(context) for conv in self.context_convs]
-        return self.feature_encoder(image).float(), hidden_state, *context_terms
+        return features.float(), hidden_state, *context_terms
 
 
 class _Correlate(nn.Module):

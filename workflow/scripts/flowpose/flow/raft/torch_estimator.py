@@ -1,7 +1,7 @@
 """RAFT's inference in PyTorch: in float32 or in bfloat16."""
 
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any
 
 import numpy as np
@@ -9,6 +9,7 @@ import torch
 from torch import Tensor
 
 from flowpose.flow.network import Network
+from flowpose.flow.raft.encoders import Encoders
 from flowpose.flow.raft.estimator import Part, RaftEstimator, RaftParts
 from flowpose.flow.raft.parts import split_raft
 from flowpose.flow.tensors import upload
@@ -26,26 +27,29 @@ class TorchEstimator(RaftEstimator):
         self.precision, self.device = raft.precision, raft.device
         self.modules = modules = split_raft(raft.model)
         self._device = next(raft.model.parameters()).device
-        is_fast = raft.precision == "fast"
-        upsample = self._wrap(modules.upsample, in_bfloat16=is_fast)
+        encoders = Encoders(raft)
+
+        def encode(frame: Tensor) -> Any:
+            encoded = encoders.encode_features(frame), encoders.encode_context(frame)
+            return modules.encode.finish(*encoded)  # type: ignore[attr-defined]
+
+        upsample = self._wrap(modules.upsample, raft.autocast)
         parts = RaftParts(
-            self._wrap(modules.encode, in_bfloat16=is_fast),
+            self._wrap(encode, raft.autocast),
             # bfloat16 is too coarse for the correlation.
-            self._wrap(modules.correlate, in_bfloat16=False),
-            self._wrap(modules.update, in_bfloat16=is_fast),
+            self._wrap(modules.correlate, nullcontext),
+            self._wrap(modules.update, raft.autocast),
             lambda *inputs: [flow.cpu().numpy() for flow in upsample(*inputs)],
         )
         super().__init__(parts, raft.iterations, threads)
 
-    def _wrap(self, module: Part, *, in_bfloat16: bool) -> Part:
+    def _wrap(self, module: Part, autocast: Callable[[], AbstractContextManager[Any]]) -> Part:
         """Let a module take arrays, too, and run without gradients."""
 
         @torch.no_grad()
         def call(*inputs: np.ndarray | Tensor) -> Any:
             tensors = [x if torch.is_tensor(x) else upload(x, self._device) for x in inputs]
-            if not in_bfloat16:
-                return module(*tensors)
-            with torch.autocast(self._device.type, torch.bfloat16):
+            with autocast():
                 return module(*tensors)
 
         return call

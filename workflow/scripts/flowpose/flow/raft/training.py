@@ -1,35 +1,36 @@
 """RAFT's exact and fast forward pass for training. An edit here repeats all finetunings."""
 
-from collections.abc import Iterable, Sequence
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Sequence
+from contextlib import nullcontext
 from copy import copy
-from typing import Any
+from typing import NamedTuple
 
 import numpy as np
 import torch
-from jaxtyping import Float
+from jaxtyping import Bool, Float
 from torch import Tensor
 from torch.nn.functional import avg_pool2d
 from torchvision.models.optical_flow import RAFT
 from torchvision.models.optical_flow._utils import grid_sample, make_coords_grid, upsample_flow
 
-from flowpose.arrays import Flows, Frames
-from flowpose.flow.disk_cache import DiskCache
+from flowpose.arrays import Flow, Flows, Frames
 from flowpose.flow.forward_pass import ForwardPass
 from flowpose.flow.network import Network
-from flowpose.flow.padding import CELL_PX
+from flowpose.flow.padding import CELL_PX, pad
 from flowpose.flow.raft.correlation import build_pyramid, look_up
+from flowpose.flow.raft.encoders import Encoders, Features, PaddedFrame
+from flowpose.flow.raft.estimator import CONTINUED_ITERATIONS
 from flowpose.flow.raft.recomputation import call, should_recompute
 from flowpose.flow.tensors import as_images, pad_image, unpad, upload
 
-# A fast step that starts from the network's own flow takes only this many iterations. The last one
-# has a gradient, and those before it fill the hidden state.
-_ITERATIONS_FROM_START = 3
 # In a fast step that starts from zero, this many of the last iterations have a gradient.
 _TRAINED_FROM_ZERO = 4
+# The window of a fast step reaches this far beyond the skeleton.
+_MARGIN_CELLS = 2
+# In every fourth step, the window is at a random place. That keeps the background's flow.
+_RANDOM_WINDOW_INTERVAL = 4
 
-# These have a row and a column for each cell of 8 x 8 px.
-Features = Float[Tensor, "1 _ rows columns"]
+Window = tuple[slice, slice]  # rows and columns, in cells
 Positions = Float[Tensor, "1 2 rows columns"]  # x and y of each cell in the next frame, in cells
 
 
@@ -37,7 +38,7 @@ class ExactPass(ForwardPass):
     """All of RAFT from the frames, as in the authors' code.
 
     Args:
-        raft: RAFT in float32.
+        raft: RAFT. With the precision "fast", its layers run in bfloat16.
         frames: The T frames of the sequence, RGB.
         memory_mb: The memory that the process may use on a CPU. None is no limit.
     """
@@ -47,7 +48,7 @@ class ExactPass(ForwardPass):
     def __init__(self, raft: Network, frames: Frames, memory_mb: float | None = None) -> None:
         assert raft.iterations is not None
         self.model: RAFT = raft.model
-        self._iterations, self._frames = raft.iterations, frames
+        self._raft, self._iterations, self._frames = raft, raft.iterations, frames
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
         self._recompute = should_recompute(
             self._device, self._shape, iterations=raft.iterations, memory_mb=memory_mb
@@ -57,16 +58,33 @@ class ExactPass(ForwardPass):
         """Load the two frames of pair t."""
         return tuple(pad_image(self._frames[n], self._device) for n in (t, t + 1))
 
-    def predict(self, t: int, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
+    def predict(self, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
         """Run the encoders and all iterations."""
         images = as_images(torch.stack(inputs))
         recompute = self._recompute and torch.is_grad_enabled()
-        flow = predict_flow(self.model, images, iterations=self._iterations, recompute=recompute)
+        with self._raft.autocast():
+            flow = predict_flow(
+                self.model, images, iterations=self._iterations, recompute=recompute
+            )
         return unpad(flow, self._shape)
 
 
+class FastInputs(NamedTuple):
+    """What a fast step starts from.
+
+    Attributes:
+        flow: The padded flow, px.
+        window: The part of the flow to predict. None is the frame without its padding.
+    """
+
+    frame: PaddedFrame
+    next_frame: PaddedFrame
+    flow: Float[Tensor, "2 h w"]
+    window: Window | None = None
+
+
 class FastPass(ForwardPass):
-    """RAFT with frozen encoders, so each frame is encoded once (docs/paper.md).
+    """RAFT with frozen encoders (docs/paper.md).
 
     Only the GRU, the flow head and the upsampling get gradients. A step leaves nothing behind but
     the weights. So memory and checkpoints do not grow with the video.
@@ -74,8 +92,9 @@ class FastPass(ForwardPass):
     Args:
         raft: RAFT. With the precision "fast", its layers run in bfloat16.
         frames: The T frames of the sequence, RGB.
-        flows: Its own T-1 flows before the training, px, from which each step starts. Without them,
-            a step starts from zero and takes all iterations.
+        flows: Its own T-1 flows before the training, px. A step continues its flow, in a window
+            around the pixels whose target is another. Without them, a step starts from zero, and
+            takes all iterations on the whole frame.
     """
 
     dtype = np.float32
@@ -83,39 +102,47 @@ class FastPass(ForwardPass):
     def __init__(self, raft: Network, frames: Frames, flows: Flows | None = None) -> None:
         assert raft.iterations is not None
         self.model: RAFT = raft.model
-        self._frames, self._flows = frames, flows
+        self._raft, self._encoders, self._frames, self._flows = raft, Encoders(raft), frames, flows
         self._iterations = (
-            raft.iterations if flows is None else min(raft.iterations, _ITERATIONS_FROM_START)
+            raft.iterations if flows is None else min(raft.iterations, CONTINUED_ITERATIONS)
         )
+        # When a flow is continued, the iterations before the last one fill the hidden state.
         self._trained_iterations = _TRAINED_FROM_ZERO if flows is None else 1
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
-        self._in_bfloat16 = raft.precision == "fast"
 
-    @torch.no_grad()
-    def prepare(self, pairs: Iterable[int], cache: DiskCache) -> None:
-        """Encode the frames of these pairs, and reduce their flows to RAFT's resolution."""
-        self._cache = cache
-        for t in pairs:
-            self._encode("context_encoder", t)
-            self._encode("feature_encoder", t)
-            self._encode("feature_encoder", t + 1)
-            zero = np.zeros((*self._shape, 2), np.float32)
-            flow = pad_image(zero if self._flows is None else self._flows[t], self._device)
-            cache["start", t] = (avg_pool2d(flow[None], CELL_PX) / CELL_PX).cpu().numpy()
+    def load(self, t: int) -> FastInputs:
+        """Load the two frames of pair t, and the flow to start from."""
+        return self._load(t, self._read_flow(t))
 
-    def load(self, t: int) -> tuple[Tensor, ...]:
-        """Load the context of pair t, the features of its two frames, and its flow in cells."""
-        keys = ("context_encoder", t), ("feature_encoder", t), ("feature_encoder", t + 1)
-        return tuple(upload(self._cache[key], self._device) for key in (*keys, ("start", t)))
+    def load_step(
+        self, t: int, target: Flow, step: int
+    ) -> tuple[FastInputs, Float[np.ndarray, "_ _ 2"]]:
+        """Load pair t, and choose the window of this step."""
+        flow = self._read_flow(t)
+        is_drawn = np.any(pad(target != flow), axis=-1)
+        if self._flows is None or not is_drawn.any():
+            return self._load(t, flow), target
+        window = _choose_window(is_drawn, step)
+        rows, columns = (slice(CELL_PX * part.start, CELL_PX * part.stop) for part in window)
+        return self._load(t, flow, window), pad(target)[rows, columns]
 
-    def predict(self, t: int, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
+    def predict(self, inputs: FastInputs) -> Float[Tensor, "1 2 H W"]:
         """Run the iterations. The correlation and the flow stay in float32."""
-        model, block = self.model, self.model.update_block
-        encoded, features, next_features, flow = (tensor.float().contiguous() for tensor in inputs)
-        pyramid = build_pyramid(features, next_features)
+        model, block, encoders = self.model, self.model.update_block, self._encoders
+        flow = avg_pool2d(inputs.flow[None], CELL_PX) / CELL_PX
         grid = make_coords_grid(1, *flow.shape[-2:], flow.device)
+        wholes = (
+            encoders.encode_features(inputs.frame),
+            encoders.encode_context(inputs.frame),
+            flow,
+            grid,
+        )
+        rows, columns = inputs.window or (slice(None), slice(None))
+        features, encoded, flow, grid = (whole[..., rows, columns].float() for whole in wholes)
+        # The cells of the window may move to any place in the next frame.
+        pyramid = build_pyramid(features, encoders.encode_features(inputs.next_frame).float())
         hidden_state, context = _split_context(model, encoded)
-        with self._autocast():
+        with self._raft.autocast():
             for remaining in range(self._iterations, 0, -1):
                 flow = flow.detach()
                 with torch.no_grad():
@@ -125,22 +152,31 @@ class FastPass(ForwardPass):
                     gru_input = torch.cat([context, motion], 1)
                     hidden_state = block.recurrent_block(hidden_state, gru_input)
                     flow = flow + block.flow_head(hidden_state)
-            return unpad(_upsample(model, flow, hidden_state), self._shape)
+            flow = _upsample(model, flow, hidden_state)
+        return flow if inputs.window else unpad(flow, self._shape)
 
-    def _encode(self, encoder: str, t: int) -> None:
-        """Put the result of an encoder for frame t into the cache, unless it is there."""
-        if (encoder, t) not in self._cache:
-            image = as_images(pad_image(self._frames[t], self._device)[None])
-            with self._autocast():
-                # float16 takes half of the disk.
-                self._cache[encoder, t] = getattr(self.model, encoder)(image).half().cpu().numpy()
+    def _read_flow(self, t: int) -> Flow:
+        """Read the flow from which a step on pair t starts, px."""
+        return np.zeros((*self._shape, 2), np.float32) if self._flows is None else self._flows[t]
 
-    def _autocast(self) -> AbstractContextManager[Any]:
-        """Let layers run in bfloat16, if the precision is "fast"."""
-        if not self._in_bfloat16:
-            return nullcontext()
-        # Its cache would keep the weights of the iterations without a gradient for the later ones.
-        return torch.autocast(self._device.type, torch.bfloat16, cache_enabled=False)
+    def _load(self, t: int, flow: Flow, window: Window | None = None) -> FastInputs:
+        """Pad the frames of pair t and a flow, and copy them to the device."""
+        frame, next_frame = (upload(pad(self._frames[n])[None], self._device) for n in (t, t + 1))
+        return FastInputs(frame, next_frame, pad_image(flow, self._device).float(), window)
+
+
+def _choose_window(is_drawn: Bool[np.ndarray, "h w"], step: int) -> Window:
+    """Choose the window around the drawn pixels, or in some steps one of its size anywhere."""
+    generator, window = np.random.default_rng(step), []
+    for pixels, side_px in zip(np.nonzero(is_drawn), is_drawn.shape, strict=True):
+        side = side_px // CELL_PX
+        start = max(0, pixels.min() // CELL_PX - _MARGIN_CELLS)
+        length = min(side, pixels.max() // CELL_PX + 1 + _MARGIN_CELLS) - start
+        if (step + 1) % _RANDOM_WINDOW_INTERVAL == 0:
+            # Its centre is drawn, so that the borders of the frame are seen often enough.
+            start = np.clip(generator.integers(side) - length // 2, 0, side - length)
+        window.append(slice(int(start), int(start + length)))
+    return window[0], window[1]
 
 
 def predict_flow(
@@ -159,7 +195,9 @@ def predict_flow(
     features = call(model.feature_encoder, images, recompute=recompute)
     # A copy, so that the model does not keep the correlation pyramid after the step.
     corr_block = copy(model.corr_block)
-    corr_block.build_pyramid(features[:1], features[1:])
+    # bfloat16 is too coarse for the correlation.
+    with nullcontext() if images.is_meta else torch.autocast(images.device.type, enabled=False):
+        corr_block.build_pyramid(features[:1].float(), features[1:].float())
     encoded = call(model.context_encoder, images[:1], recompute=recompute)
     hidden_state, context = _split_context(model, encoded)
     positions = grid = make_coords_grid(1, *context.shape[-2:], context.device)
