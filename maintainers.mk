@@ -5,9 +5,9 @@ PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadsco
 # The renderer starts one process per core.
 RENDER := PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python
 
-.PHONY: test test-shapes test-slow test-histories test-slurm test-browser test-pythons test-conda unit golden faults
+.PHONY: test test-shapes test-slow test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow bench scenes docs api-docs lock
-.PHONY: results-demo results-paper results-clips results-h36m results-scenes results-limbs
+.PHONY: results-demo results-paper results-clips results-h36m results-scenes results-long-scenes results-limbs
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
@@ -25,6 +25,10 @@ HISTORIES ?= 200
 test-histories: .venv/dev
 	HISTORIES=$(HISTORIES) $(BIN)/python -m pytest --numprocesses 2 -m histories -rP \
 	  tests/workflow/test_histories.py
+
+# Train each architecture of ptlflow for two steps, with random weights.
+test-architectures: .venv/dev .venv/ptlflow
+	FLOWPOSE_ARCHITECTURES=1 $(BIN)/python -m pytest --numprocesses 2 tests/unit/flow/test_ptlflow_architectures.py
 
 # Tests of profiles/slurm. Run them as root on Debian: they install SLURM and start it on this machine.
 test-slurm: .venv/dev
@@ -106,9 +110,9 @@ results-h36m: .venv/workflow
 	$(if $(C2F),,$(error name the checkout: make $@ C2F=<folder>; see docs/benchmarks.md))
 	PYTHONPATH=workflow/scripts $(BIN)/python benchmarks/h36m_sample.py "$(C2F)" data/h36m-sample
 	$(SNAKEMAKE) results/table.csv --configfile config/h36m_sample.yaml
+	$(SNAKEMAKE) results/table.csv ablation --configfile config/h36m_sample_flow.yaml
 	$(WRITE_TABLES) h36m
 
-# The paper's method takes most of the time: about an hour on two cores.
 results-scenes: data/scenes
 	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml \
 	  --config dataset=scenes-both mode=both
@@ -116,6 +120,10 @@ results-scenes: data/scenes
 	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml \
 	  --config dataset=scenes-crops "flow={model: dis, crop_model: raft_large}"
 	$(WRITE_TABLES) scenes
+
+results-long-scenes: data/scenes
+	$(SNAKEMAKE) results/table.csv ablation --configfile config/long_scenes.yaml
+	$(WRITE_TABLES) long-scenes
 
 # MOCAP is a folder of motion capture like resources/mocap/feet, which is only a sample.
 NEEDS_MOCAP = $(if $(MOCAP),,$(error name the motion capture: make $@ MOCAP=<folder>))

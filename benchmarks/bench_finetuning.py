@@ -2,6 +2,7 @@
 
 import multiprocessing
 import re
+import tempfile
 import time
 from collections.abc import Iterator
 from dataclasses import replace
@@ -52,14 +53,18 @@ def time_cycle(mode: str, precision: str) -> float:
     scene = make_scene(N_PAIRS + 1, SHAPE)
     # The speed does not depend on the weights.
     flow = FlowSettings(iterations=ITERATIONS, precision=precision)
-    with RaftNetwork.open(flow, raft_large(), "cpu", threads=1) as raft:
+    with (
+        tempfile.TemporaryDirectory() as encodings,
+        RaftNetwork.open(flow, raft_large(), "cpu", threads=1, encodings=encodings) as raft,
+    ):
         settings, flows = FinetuningSettings(mode=mode), scene.true_flows
         start = time.process_time()
         paper_finetune(scene.frames, scene.pose, raft, settings, TrainingOptions(), flows)
         if mode == "exact":
             list(paper_estimate_flow(scene.frames, raft))
         else:
-            list(estimate_flow(scene.frames, raft.make_estimator(), range(N_PAIRS), backward=False))
+            estimator = raft.make_estimator()
+            list(estimate_flow(scene.frames, estimator, range(N_PAIRS), earlier_flows=flows))
         return time.process_time() - start
 
 

@@ -14,10 +14,10 @@ from torchvision.models.optical_flow import RAFT, raft_large
 
 from flowpose._utils.devices import configure_torch, resolve_precision
 from flowpose.flow.network import move_model
+from flowpose.flow.raft.compilation import compile_raft
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.flow.raft.openvino_estimator import OpenVinoEstimator
 from flowpose.flow.raft.torch_estimator import TorchEstimator
-from flowpose.stages.compile_raft import compile_raft
 from flowpose.stages.estimate_flow import estimate_flow
 
 N_PAIRS = 4

@@ -42,3 +42,6 @@ sequences:
 # Every frame at its original resolution.
 focal_length: 280 px
 frames: {first: 0, step: 1}
+
+ablation:
+  without training: {finetuning: {max_steps: 0}}

@@ -1,6 +1,6 @@
 """Write the results of an experiment into the documents: `make results-demo`, and so on.
 
-python docs/result_tables.py demo|paper|clips|h36m|scenes
+python docs/result_tables.py demo|paper|clips|h36m|scenes|long-scenes
 """
 
 import re
@@ -103,6 +103,30 @@ def describe_scenes() -> Iterator[Part]:
     yield "docs/method.md", "flow", make_table(heading, changes)
 
 
+def tabulate_cycles(dataset: str, names: Sequence[str]) -> str:
+    """Make the table of the paper's two cycles, and of their control without training."""
+    means = read_table(dataset).loc["paper (fast)", "mean"]
+    ablation = pd.read_csv(ROOT / "results" / dataset / "ablation.csv", index_col="variant")
+    rows = {"first flow": means.loc[0], "cycle 1": means.loc[1], "cycle 2": means.loc[2]}
+    rows["cycle 2 without training"] = ablation.loc["without training"]
+    return tabulate_metrics(rows, names)
+
+
+def describe_long_scenes() -> Iterator[Part]:
+    """The paper's fast finetuning in the long scenes."""
+    names = "epe_person_px", "epe_background_px", "epe_px"
+    table = select_method(read_table("long-scenes"), "paper (fast)")
+
+    def list_changes(scene: str) -> list[str]:
+        ratios = (table.loc[(scene, 2), name] / table.loc[(scene, 0), name] for name in names)
+        return [f"{100 * (ratio - 1):+.0f} %" for ratio in ratios]
+
+    heading = ["change after cycle 2", "on the person", "on the background", "at the joints"]
+    changes = ([scene, *list_changes(scene)] for scene in table.index.unique("sequence"))
+    tables = tabulate_cycles("long-scenes", names), make_table(heading, changes)
+    yield "docs/paper.md", "errors", "\n\n".join(tables)
+
+
 def describe_h36m() -> Iterator[Part]:
     """The pose in the real recording of Human3.6M."""
     table = read_table("h36m-sample")
@@ -126,6 +150,7 @@ def describe_h36m() -> Iterator[Part]:
     yield "docs/benchmarks.md", "errors", tabulate(rows, estimators)
     with_flow = {title: row for title, row in rows.items() if "without" not in title}
     yield "README.md", "errors", tabulate(with_flow, ["C2F", "MediaPipe"])
+    yield "docs/paper.md", "flow", tabulate_cycles("h36m-sample-flow", ["epe_px"])
 
 
 def describe_clips() -> Iterator[Part]:
@@ -177,6 +202,7 @@ EXPERIMENTS = {
     "clips": describe_clips,
     "h36m": describe_h36m,
     "scenes": describe_scenes,
+    "long-scenes": describe_long_scenes,
 }
 
 

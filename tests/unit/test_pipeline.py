@@ -19,9 +19,9 @@ def inputs(**values):
 def test_the_next_cycle_takes_the_adapted_flow_and_the_finetuned_network():
     found = inputs(cycles=2, **FINETUNED)
     assert found["pose_2"] == "pose_0 keypoints flow_1"
-    assert found["flow_2"] == "crops pose_0 pose_2 flow_1 weights_1 weights_1.int8"
+    assert found["flow_2"] == "crops pose_0 pose_2 flow_1 weights_1"
     # The adapted flow does not wait for the finetuning of its own cycle.
-    assert found["flow_1"] == "crops pose_0 pose_1 flow_0 weights_0 weights_0.int8"
+    assert found["flow_1"] == "crops pose_0 pose_1 flow_0 weights_0"
     assert plan(**FINETUNED).network_flows == ["flow_0", "network_flow_1"]
     assert set(plan().steps) == {"flow_0", "pose_1", "flow_1"}
 
@@ -30,12 +30,32 @@ def test_the_paper_begins_with_the_finetuning_and_refines_no_last_pose():
     assert inputs(mode="paper") == {
         "flow_0": "frames weights_0",
         "weights_1": "frames weights_0 pose_0 flow_0",
-        "flow_1": "frames weights_1",
+        "flow_1": "frames weights_1 flow_0",
         "pose_1": "pose_0 keypoints flow_1",
         "weights_2": "frames weights_1 pose_1 flow_1",
-        "flow_2": "frames weights_2",
+        "flow_2": "frames weights_2 flow_1",
     }
     assert plan(mode="paper").poses == ["pose_0", "pose_1", "pose_1"]
+
+
+@pytest.mark.parametrize("keys", [{"finetuning": {"mode": "exact"}}, {"flow": {"model": "a.py:b"}}])
+def test_only_the_fast_mode_of_raft_continues_the_earlier_flow(keys):
+    assert "flow" not in plan(mode="paper", **keys).steps["flow_1"].inputs
+
+
+@pytest.mark.parametrize(
+    ("keys", "expected"),
+    [
+        ({"mode": "paper"}, "exact"),
+        ({"mode": "paper", "flow": {"precision": "tf32"}}, "tf32"),
+        ({"mode": "paper", "flow": {"precision": "fast"}}, "fast"),
+        (FINETUNED, "exact"),
+        ({"flow": {"adaptation": "finetune", "precision": "tf32"}}, "tf32"),
+    ],
+)
+def test_the_exact_finetuning_has_float32_unless_another_precision_is_chosen(keys, expected):
+    step = plan(**keys, finetuning={"mode": "exact"}).steps["weights_1"]
+    assert step.settings["flow"]["precision"] == expected
 
 
 def test_a_single_cycle_of_the_paper_refines_the_pose():

@@ -55,7 +55,7 @@ def test_the_preset_gives_defaults_that_any_key_replaces():
         ({"mode": "paper"}, "height", 1.7, "height: no effect in mode: paper"),
         ({"mode": "paper"}, "pose.repair", True, "pose: no effect in mode: paper"),
         ({"mode": "paper"}, "flow.adaptation", "fuse", "flow.adaptation: mode: paper has only"),
-        (EXACT, "flow.precision", "fast", "flow.precision: no effect with finetuning.mode: exact"),
+        (EXACT, "flow.precision", "auto", "flow.precision: finetuning.mode: exact needs exact,"),
         (
             {"flow": {"adaptation": "finetune"}},
             "finetuning.limb_width",
@@ -199,7 +199,8 @@ def test_texts_and_python_values_are_converted(name, given, expected):
 def test_all_errors_are_named_at_once_and_unknown_keys_with_those_allowed():
     assert problems(cycles="-1", finetuning={"stpes": 1}) == [
         "cycles: expected an integer of at least 0, found -1",
-        "finetuning.stpes: unknown key; allowed: mode, epochs, learning_rate, batch_norm, loss, "
+        "finetuning.stpes: unknown key; allowed: mode, epochs, max_steps, learning_rate, "
+        "batch_norm, loss, "
         "limb_width",
     ]
 

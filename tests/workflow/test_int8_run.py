@@ -1,5 +1,6 @@
 """`precision: fast` on a CPU: each checkpoint is compiled once. And RAFT only on the crops."""
 
+import shutil
 from pathlib import Path
 
 import cv2
@@ -15,25 +16,22 @@ pytestmark = pytest.mark.slow
 WEIGHTS = {"weights": "inputs/raft.pth", "iterations": 2}
 
 
-def test_each_checkpoint_is_compiled_once(project):
-    """All sequences share `flow.weights`. Each of the two has two finetuned checkpoints."""
-    config = project.config | {"flow": {"model": "raft_small", "adaptation": "finetune", **WEIGHTS}}
+def test_all_jobs_share_one_compilation_and_a_gpu_needs_none(project):
+    flow = {"model": "raft_small", "adaptation": "fuse", **WEIGHTS}
+    config = project.config | {"cycles": 1, "flow": flow, "finetuning": {}}
+    project.write_config(config | {"device": "cuda"})
+    run = project.snakemake(target="results/toy/right/flow_0.h5")
+    assert "this job needs a GPU" in run.text and not (project.folder / "results/.int8").exists()
+
     project.write_config(config)
-    assert project.planned()["compile_raft"] == 5
-    for variant, n_jobs in (({"iterations": 1}, 1), ({"weights": "inputs/other.pth"}, 2)):
-        (project.folder / "inputs/other.pth").touch()
-        config["flow"]["adaptation"], config["finetuning"] = "fuse", {}
-        project.write_config(config | {"ablation": {"other": {"flow": variant}}})
-        assert project.planned(target="ablation")["compile_raft"] == n_jobs
-
-
-def test_a_variant_with_raft_compiles_it_also_if_the_config_has_none(project):
-    """The default of `flow.weights` is also that of the config, which has no model for it."""
-    variant = {"flow": {"crop_model": "raft_large"}}
-    config = {"flow": {"model": "dis"}, "finetuning": {}, "ablation": {"raft": variant}}
-    project.write_config(project.config | config)
-    run = project.snakemake("--dry-run", target="ablation")
-    assert run.ok and run.jobs()["compile_raft"] == 1, run.text
+    run = project.snakemake()
+    assert run.ok, run.text
+    logs = [path.read_text() for path in project.folder.glob("results/toy/*/logs/*_flow.*.log")]
+    assert sum("times as fast" in log for log in logs) == 1
+    assert sum("runs in int8" in log for log in logs) == 4
+    # It is no input of these jobs.
+    shutil.rmtree(project.folder / "results/.int8")
+    assert project.planned() == {}
 
 
 def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypatch):
@@ -46,10 +44,8 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
     folder = Path("results/int8/right")
     target = f"{folder}/whole_flow/flo"
     run = project.snakemake(target=target)
-    assert run.ok and run.jobs()["compile_raft"] == 1, run.text
+    assert run.ok, run.text
 
-    (log,) = Path("results/logs/int8").glob("compile_raft.*.log")
-    assert "times as fast" in log.read_text()
     del settings["dataset"]
     result = flowpose.process_video("inputs/right.avi", **settings)
     with open_flows(folder / "flow_0.h5") as first, open_flows(folder / "flow_1.h5") as flows:
@@ -67,4 +63,4 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
     assert project.planned(target=target) == {"adapt_flow": 1, "export_flow": 1}
     with Path("inputs/raft.pth").open("ab") as weights:
         weights.write(b"\0")
-    assert "compile_raft" in project.planned(target=target)
+    assert "adapt_flow" in project.planned(target=target)

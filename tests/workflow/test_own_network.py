@@ -134,5 +134,4 @@ def test_a_model_of_ptlflow_goes_through_the_workflow(demo):
     assert run.ok and "xFormers" not in run.text and "Warning" not in run.text, run.text
     ptlflow.get_model("pwcnet", ckpt_path=str(demo.folder / "results/toy/right/weights_1.pt"))
     named = "flow={model: 'ptlflow:pwcnet', weights: things}"
-    assert "compile_raft" not in demo.planned("--config", named)
     assert demo.planned("--config", named, target="fetch") == {"fetch_checkpoint": 1, "fetch": 1}

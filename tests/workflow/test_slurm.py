@@ -175,6 +175,20 @@ def test_log_names_the_gpu(pipeline):
     assert all(re.search(r"has reserved GPU [0-3]$", log, re.MULTILINE) for log in logs)
 
 
+def test_a_gpu_job_gets_the_memory_for_a_gpu_although_this_machine_has_none(pipeline):
+    """The nodes have none either, so the job fails after SLURM has started it."""
+    project = pipeline[0].copy(pipeline[0].folder.parent / "gpu")
+    project.write_config(project.config | {"device": "auto"})
+    (project.folder / (flow := "results/toy/right/flow_0.h5")).unlink()
+    with Submitted(project.folder, "--retries", "0", *TOY[:-1], flow) as run:
+        text = run.end().text
+    job = re.search(r"with SLURM jobid (\d+)", text)[1]
+    description = subprocess.check_output(["scontrol", "show", "job", job], text=True)
+    assert "MinMemoryNode=8000M" in description and "Partition=gpu" in description
+    log = project.folder / "results/toy/right/logs/estimate_flow.flow_0.log"
+    assert "this job needs a GPU" in log.read_text()
+
+
 def test_second_attempt_has_more_memory_and_time(hungry, pipeline):
     run = hungry.end()
     assert run.ok, run.text

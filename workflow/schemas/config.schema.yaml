@@ -574,9 +574,19 @@ $defs:
         minimum: 1
         title: Epochs
         type: integer
+      max_steps:
+        anyOf:
+        - minimum: 0
+          type: integer
+        - type: 'null'
+        default: 180
+        description: the training stops after this many steps, however long the video is. `null` is no
+          limit, which is the default in exact mode. 0 gives a control without training
+        title: Max Steps
       learning_rate:
-        default: 6.0e-05
-        description: Adam's learning rate. In exact mode, it is `1e-5`, or `2.5e-5` in our method
+        default: 0.00012
+        description: 'Adam''s highest learning rate; `2.5e-4` for RAFT with `mode: paper`. In exact mode,
+          it is constant: `1e-5`, or `2.5e-5` in our method'
         exclusiveMinimum: 0
         title: Learning Rate
         type: number
@@ -644,18 +654,20 @@ $defs:
           type: integer
         - type: 'null'
         default: 6
-        description: 'RAFT''s iterations for each pair of frames; 20 with `mode: paper` or `both`. Other
-          networks use their own default unless this is set'
+        description: 'RAFT''s iterations for each pair of frames; 20 with `mode: paper` or `both`. Except
+          in the paper''s exact mode, it [stops earlier](../docs/paper.md#the-fast-finetuning) once the
+          flow has settled. Other networks use their own default unless this is set'
         title: Iterations
       precision:
         default: auto
-        description: '`exact` is float32, and `fast` is bfloat16, which only RAFT offers. On a CPU, our
-          method estimates its flows in [int8](../docs/method.md#raft-in-int8) instead, if that is faster
-          and accurate. `auto` is `fast` where the hardware supports it. Exact finetuning always uses
-          float32'
+        description: '`exact` is float32. `tf32` is the same on a CPU, and [faster on a GPU](../docs/cluster.md#gpus).
+          `fast` is mixed precision with bfloat16, which only RAFT offers; on a CPU, our method estimates
+          its flows in [int8](../docs/method.md#raft-in-int8) instead, if that is faster and accurate.
+          `auto` is `fast` where the hardware supports it, except in the exact finetuning'
         enum:
         - auto
         - exact
+        - tf32
         - fast
         title: Precision
         type: string

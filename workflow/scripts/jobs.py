@@ -188,7 +188,7 @@ def get_int8_raft(snakemake, provenance: Provenance) -> Any:
     path = Path(snakemake.config["results"], ".int8", f"{digest}.h5")
     with exclusive(path.with_suffix(".lock")):
         if not path.exists():
-            from flowpose.stages.compile_raft import compile_raft
+            from flowpose.flow.raft.compilation import compile_raft
 
             write_int8_raft(path, compile_raft(weights, snakemake.params.flow["model"]), provenance)
     return read_int8_raft(path)

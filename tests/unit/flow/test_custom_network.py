@@ -78,7 +78,9 @@ def test_each_step_trains_on_the_frames_and_the_target_of_its_own_pair(mode):
 
     settings = FinetuningSettings(mode=mode, epochs=2, loss="l1")
     losses = finetune(frames, targets, CustomNetwork(Function(record)), settings, TrainingOptions())
-    assert seen == [[0, 1], [2, 3], [3, 4]] * 2
+    in_order = [[0, 1], [2, 3], [3, 4]]
+    assert sorted(seen[:3]) == sorted(seen[3:]) == in_order
+    assert (seen == 2 * in_order) == (mode == "exact")
     np.testing.assert_allclose(losses, [[0, 20, 30]] * 2, atol=1e-3)
 
 

@@ -18,7 +18,7 @@ from tqdm import tqdm
 
 from flowpose._utils.streams import LazyStream
 from flowpose.flow.checkpoints import TrainingOptions
-from flowpose.flow.disk_cache import DiskCache
+from flowpose.flow.finetuning import plan_steps
 from flowpose.flow.raft import training
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.flow.raft.torch_estimator import TorchEstimator
@@ -37,12 +37,12 @@ def model(device):
 
 
 def run_finetuning(
-    model, epochs, *, scene=SCENE, teacher=None, iterations=1, options=None, **settings
+    model, epochs, *, scene=SCENE, teacher=None, iterations=1, options=None, folder=None, **settings
 ):
     """Train RAFT toward the true flow, or without a model one convolution. Returns the losses."""
     teacher = scene.true_flows if teacher is None else teacher
     settings = FinetuningSettings(**{"epochs": epochs, "learning_rate": 1e-4} | settings)
-    network = RaftNetwork(model, iterations) if model else make_network()
+    network = RaftNetwork(model, iterations, encodings=folder) if model else make_network()
     return finetune(scene.frames, teacher, network, settings, options or TrainingOptions())
 
 
@@ -62,7 +62,7 @@ def test_the_network_starts_from_the_motion_of_the_pose(model):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("mode", "learning_rate"), [("exact", 2e-5), ("fast", 6e-5)])
+@pytest.mark.parametrize(("mode", "learning_rate"), [("exact", 2e-5), ("fast", 1.2e-4)])
 def test_both_modes_learn_also_for_the_pair_that_is_held_out(
     downloads, device, mode, learning_rate
 ):
@@ -93,19 +93,19 @@ def test_the_fast_mode_changes_neither_the_encoders_nor_batch_norm(device):
         assert torch.equal(value, before[name]) == ("encoder" in name), name
 
 
-def test_the_fast_mode_encodes_each_frame_once_and_its_memory_does_not_grow(model):
-    """`tracemalloc` sees the encodings, as they are arrays. Those of a frame have 0.15 MB."""
+def test_the_fast_mode_encodes_each_frame_once_and_its_memory_does_not_grow(model, tmp_path):
+    """`tracemalloc` sees the encodings, as they are arrays. Those of a frame have 0.3 MB."""
     calls, peaks = [], []
     model.feature_encoder.register_forward_hook(lambda *_: calls.append(1))
-    for n_frames in (5, 5, 25):
+    for run, n_frames in enumerate((5, 5, 25)):
         scene = make_scene(n_frames)
         teacher = scene.true_flows
         calls.clear()
         tracemalloc.start()
-        run_finetuning(model, 2, scene=scene, teacher=teacher)
+        run_finetuning(model, 2, scene=scene, teacher=teacher, folder=tmp_path / str(run))
         peaks.append(tracemalloc.get_traced_memory()[1])
         tracemalloc.stop()
-        assert len(calls) == n_frames
+        assert len(calls) == len(np.unique(scene.frames, axis=0))
     assert peaks[2] - peaks[1] < 1e6
 
 
@@ -129,21 +129,47 @@ def test_a_fast_step_has_rafts_flow_and_gradients_in_its_last_four_iterations(mo
     model.update_block.flow_head.register_forward_hook(
         lambda _, __, change: has_gradient.append(change.requires_grad)
     )
-    with DiskCache() as cache:
-        forward.prepare(range(2), cache)
-        flow = forward.predict(1, forward.load(1))[0].permute(1, 2, 0).detach().cpu()
+    flow = forward.predict(forward.load(1))[0].permute(1, 2, 0).detach().cpu()
     np.testing.assert_allclose(flow, expected, atol=0.005)
     assert has_gradient == [False] * 2 + [True] * 4
 
 
-@pytest.mark.parametrize(("mode", "epochs", "rate"), [("exact", 8, 1e-5), ("fast", 3, 6e-5)])
-def test_each_mode_has_its_own_epochs_and_learning_rate(mode, epochs, rate):
+@pytest.mark.parametrize(
+    ("keys", "rates"),
+    [
+        ({"mode": "exact"}, [1e-5] * 8),
+        ({"mode": "exact", "max_steps": 2}, [1e-5] * 2),
+        ({}, [1.2e-4, 0.8e-4, 0.4e-4]),
+        ({"max_steps": 0}, []),
+    ],
+)
+def test_each_mode_has_its_own_epochs_and_learning_rates(keys, rates):
     """The gradient of the L1 loss is constant, so each step of Adam is its learning rate."""
     network = make_network()
     bias = network.model.bias.data.zero_()
-    far, settings = np.full_like(SCENE.true_flows, 100), FinetuningSettings(mode=mode, loss="l1")
-    assert len(finetune(SCENE.frames, far, network, settings, TrainingOptions())) == epochs
-    assert bias.tolist() == pytest.approx([rate * epochs] * 2, rel=1e-3)
+    far, settings = np.full_like(SCENE.true_flows, 100), FinetuningSettings(**keys, loss="l1")
+    assert len(finetune(SCENE.frames, far, network, settings, TrainingOptions())) == len(rates)
+    assert bias.tolist() == pytest.approx([sum(rates)] * 2, rel=1e-3)
+
+
+def test_the_steps_do_not_grow_with_the_video_and_come_from_all_of_it():
+    order, rates = plan_steps(10_000, FinetuningSettings(learning_rate=1))
+    assert len(set(order)) == len(rates) == 180
+    assert np.histogram(order, 5, (0, 10_000))[0].min() > 20
+    assert np.argmax(rates) == 17 and max(rates) == 1 and 0 < rates[-1] < rates[0] < 0.1
+    assert len(plan_steps(10_000, FinetuningSettings(mode="exact"))[0]) == 80_000
+
+
+def test_the_limit_may_end_an_epoch_early(tmp_path):
+    """This network has no iterations. It trains on four of the six pairs."""
+    saved, csv = [], tmp_path / "loss.csv"
+    options = TrainingOptions(save=lambda item: saved.append(copy.deepcopy(item)), loss_csv=csv)
+    losses = run_finetuning(None, 3, scene=make_scene(7), options=options, max_steps=6)
+    assert np.isfinite(losses).sum(1).tolist() == [4, 2]
+    assert [(len(item.losses), bool(item.optimizer)) for item in saved] == [(4, True), (6, False)]
+    for row in pd.read_csv(csv).itertuples():
+        expected = losses[row.epoch - 1, [0, 2, 3, 4].index(row.pair)]
+        assert row.loss == pytest.approx(expected, rel=1e-5)
 
 
 def test_in_bfloat16_the_correlation_and_the_positions_stay_in_float32(model):

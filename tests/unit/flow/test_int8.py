@@ -14,10 +14,10 @@ from guided_scene import make_scene
 from torchvision.models.optical_flow import raft_small
 
 from flowpose.flow.opening import open_estimator
+from flowpose.flow.raft import compilation
 from flowpose.flow.raft.estimator import RaftEstimator
 from flowpose.flow.raft.openvino_estimator import OpenVinoEstimator
 from flowpose.settings import FlowSettings
-from flowpose.stages import compile_raft as stage
 from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.storage.int8_file import read_int8_raft, write_int8_raft
 
@@ -33,7 +33,7 @@ def model():
 
 @pytest.fixture(scope="module")
 def int8(model):
-    return stage.compile_raft(model, "raft_small")
+    return compilation.compile_raft(model, "raft_small")
 
 
 def estimate(frames, weights, int8, settings=SMALL, threads=1):
@@ -88,9 +88,9 @@ def test_an_int8_that_is_off_or_slower_is_not_used(
         is_int8 = isinstance(estimator, OpenVinoEstimator)
         return np.full((8, 8, 2), offset_px if is_int8 else 0.0), factor if is_int8 else 2
 
-    monkeypatch.setattr(stage, "quantize_raft", lambda *_: int8.parts)
-    monkeypatch.setattr(stage, "_time_flow", time_flow)
-    write_int8_raft(tmp_path / "int8.h5", stage.compile_raft(model, "raft_small"), provenance)
+    monkeypatch.setattr(compilation, "quantize_raft", lambda *_: int8.parts)
+    monkeypatch.setattr(compilation, "_time_flow", time_flow)
+    write_int8_raft(tmp_path / "int8.h5", compilation.compile_raft(model, "raft_small"), provenance)
     (warning,) = (record for record in caplog.records if record.levelno == logging.WARNING)
     assert "float32" in warning.message and problem in warning.message
     with caplog.at_level(logging.INFO):
@@ -101,7 +101,7 @@ def test_an_int8_that_is_off_or_slower_is_not_used(
 
 def test_without_openvino_raft_runs_in_float32(model, monkeypatch):
     monkeypatch.setitem(sys.modules, "openvino", None)
-    int8 = stage.compile_raft(model, "raft_small")
+    int8 = compilation.compile_raft(model, "raft_small")
     assert not int8.parts and "install the package openvino" in int8.problem
 
 
@@ -113,7 +113,7 @@ def test_compiling_and_running_loads_no_telemetry_and_opens_no_connection(tmp_pa
         events = []
         sys.addaudithook(lambda name, _: name.startswith(NETWORK) and events.append(name))
         from torchvision.models.optical_flow import raft_small
-        from flowpose.stages.compile_raft import compile_raft
+        from flowpose.flow.raft.compilation import compile_raft
         compile_raft(raft_small(), "raft_small")
         print("openvino" in sys.modules, [m for m in sys.modules if "vino_telem" in m], events)
     """.replace("NETWORK", "('socket.connect', 'socket.getaddrinfo', 'urllib.', 'os.fork')")
@@ -126,7 +126,7 @@ def test_compiling_and_running_loads_no_telemetry_and_opens_no_connection(tmp_pa
 def test_the_trained_raft_is_as_accurate_in_int8(downloads):
     weights, scene = downloads(FlowSettings().weights), make_scene(3, (256, 320), (5, -3))
     errors = {}
-    for int8 in (stage.compile_raft(weights, "raft_large"), None):
+    for int8 in (compilation.compile_raft(weights, "raft_large"), None):
         # Without int8, `auto` would be bfloat16 on a processor that has it.
         settings = FlowSettings(precision="auto" if int8 else "exact")
         precision, flows = estimate(scene.frames, weights, int8, settings)
@@ -138,7 +138,7 @@ def test_the_trained_raft_is_as_accurate_in_int8(downloads):
 def test_int8_does_not_overflow_on_a_cpu_without_vnni(downloads):
     """oneDNN, which OpenVINO uses, can be limited to the instructions of an older CPU."""
     code = "import logging, sys; logging.basicConfig(level=20, stream=sys.stdout); "
-    code += "from flowpose.stages.compile_raft import *; compile_raft(sys.argv[1], 'raft_large')"
+    code += "from flowpose.flow.raft.compilation import *; compile_raft(sys.argv[1], 'raft_large')"
     command = [sys.executable, "-c", code, downloads(FlowSettings().weights)]
     environment = os.environ | {"ONEDNN_MAX_CPU_ISA": "AVX2"}
     log = subprocess.check_output(command, cwd=SCRIPTS, env=environment, text=True)

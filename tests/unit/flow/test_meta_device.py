@@ -11,9 +11,10 @@ import pytest
 import torch
 from guided_scene import make_scene
 from meta_device import Audit, audit_finetuning
-from torchvision.models.optical_flow import raft_large
+from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose._utils.memory import estimate_inference_mb, estimate_training_mb
+from flowpose.flow import finetuning
 from flowpose.flow.checkpoints import TrainingOptions
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.flow.raft.recomputation import should_recompute
@@ -67,6 +68,45 @@ def test_the_fast_finetuning_fits_into_3_gb_and_never_waits():
     assert not audit.mixed and n_waits == 0
 
 
+def test_adam_updates_all_tensors_at_once_on_a_device_and_several_threads_load(
+    model, monkeypatch, two_threads
+):
+    scene, saved, threads = make_scene(2), [], []
+    monkeypatch.setattr(
+        finetuning, "prefetch_map", lambda f, x, **how: threads.append(how) or map(f, x)
+    )
+    for raft in (RaftNetwork(raft_large(), 1), RaftNetwork(model, 1)):
+        with Audit():
+            options, settings = TrainingOptions(save=saved.append), FinetuningSettings(epochs=2)
+            paper_finetune(scene.frames, scene.pose, raft, settings, options, scene.true_flows)
+    groups = [item.optimizer["param_groups"][0] for item in saved[::2]]
+    assert [group["foreach"] for group in groups] == [False, True]
+    assert threads == [{"threads": 1}, {"threads": 2}]
+
+
+def test_a_device_keeps_no_encoded_frames(model, tmp_path):
+    with Audit() as audit:
+        RaftNetwork(model, 1, encodings=tmp_path).make_estimator().encode(make_scene(2).frames[0])
+    assert audit.n_waits == 0 and not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize("memory_mb", [None, 0])
+def test_the_exact_recipe_in_mixed_precision_has_nearly_the_losses_of_float32(memory_mb):
+    """Autocast does not support the meta device, so this runs on the CPU."""
+    scene, losses, types = make_scene(2), {}, set()
+    for precision in ("exact", "fast"):
+        torch.manual_seed(0)
+        raft = RaftNetwork(raft_small(), 2, precision)
+        block = raft.model.update_block
+        block.motion_encoder.register_forward_pre_hook(lambda _, x: types.add(x[1].dtype))
+        block.flow_head.register_forward_hook(lambda _, __, change: types.add(change.dtype))
+        settings = FinetuningSettings(mode="exact", epochs=2)
+        options = TrainingOptions(memory_mb=memory_mb)
+        losses[precision] = paper_finetune(scene.frames, scene.pose, raft, settings, options)
+    assert types == {torch.float32, torch.bfloat16} and losses["fast"][1] < losses["fast"][0]
+    np.testing.assert_allclose(losses["fast"], losses["exact"], rtol=0.05)
+
+
 def test_the_audit_counts_the_waits_of_torchvision(model):
     images = torch.empty(1, 3, 128, 128, device="meta")
     with Audit() as audit:
@@ -89,7 +129,7 @@ def test_a_checkpoint_from_the_cpu_is_resumed_on_the_device(model, mode):
         run_finetuning(model, 3, TrainingOptions(saved[0], saved.append))
     assert [len(item.losses) for item in saved[:2]] == [1, 2] and not audit.mixed
     assert all(state["exp_avg"].is_meta for state in saved[2].optimizer["state"].values())
-    assert len(saved[3].losses) == 3
+    assert len(saved[3].losses) == 3 and saved[2].optimizer["param_groups"][0]["foreach"]
 
 
 def test_storing_all_activations_takes_13_6_gb_as_estimated(model):

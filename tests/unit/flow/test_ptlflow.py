@@ -6,14 +6,17 @@ import importlib
 import numpy as np
 import pytest
 import torch
+from guided_scene import make_scene
 from toy import write_inputs
 
 import flowpose
 from flowpose.datasets.joint_labels import read_multiview
 from flowpose.errors import InputError
+from flowpose.flow.checkpoints import TrainingOptions
 from flowpose.flow.opening import open_network
 from flowpose.metrics.flow import end_point_errors
-from flowpose.settings import FlowSettings, Settings
+from flowpose.settings import FinetuningSettings, FlowSettings, Settings
+from flowpose.stages.paper_finetune import paper_finetune
 
 pytestmark = pytest.mark.slow
 # SEA-RAFT, WAFT, GMFlow, NeuFlow v2, RPKNet and PWC-Net.
@@ -127,6 +130,39 @@ def test_the_finetuning_lowers_the_error_of_gmflow(downloads, request):
     assert before == pytest.approx(2.77, rel=0.02) and after < 0.97 * before
 
 
+def save_random(ptlflow, name, path, **hyperparameters):
+    state = ptlflow.get_model(name).state_dict()
+    torch.save({"state_dict": state, "hyper_parameters": hyperparameters}, path)
+    return state
+
+
+@pytest.mark.parametrize(("name", "cached"), [("rapidflow", "weight_h"), ("craft", "pos_coder")])
+def test_weights_that_a_model_caches_are_trained(ptlflow, tmp_path, name, cached):
+    """The exact mode first runs the model without gradients."""
+    save_random(ptlflow, name, tmp_path / "a.ckpt")
+    network, scene = load(name, tmp_path / "a.ckpt"), make_scene(2)
+    network.iterations = 4
+    settings = FinetuningSettings(mode="exact", epochs=2)
+    paper_finetune(scene.frames, scene.pose, network, settings, TrainingOptions())
+    gradients = [value.grad for key, value in network.model.named_parameters() if cached in key]
+    assert gradients and all(gradient is not None for gradient in gradients)
+
+
+def test_matchflow_keeps_its_weights_if_its_checkpoint_has_a_size(ptlflow, tmp_path, monkeypatch):
+    """The attention that it would import has no weights, but needs CUDA."""
+    attention = importlib.import_module("ptlflow.models.matchflow.quadtree_attention")
+    monkeypatch.setattr(attention, "QTAttB", lambda *_, **__: torch.nn.Identity())
+    state = save_random(ptlflow, "matchflow", tmp_path / "a.ckpt", train_size=(416, 736))
+    model = load("matchflow", tmp_path / "a.ckpt").model
+    assert model.train_size == (416, 736)
+    torch.testing.assert_close(model.state_dict(), state, rtol=0, atol=0)
+
+
+def test_memflow_computes_with_the_length_in_its_checkpoint(ptlflow, tmp_path):
+    save_random(ptlflow, "memflow", tmp_path / "a.ckpt", train_avg_length=1234)
+    assert load("memflow", tmp_path / "a.ckpt").model.memory.train_avg_length == 1234
+
+
 def test_a_named_checkpoint_is_downloaded_once_and_verified(ptlflow, tmp_path, monkeypatch):
     model = ptlflow.get_model("raft_small")
     torch.save(
@@ -156,6 +192,7 @@ def test_a_named_checkpoint_is_downloaded_once_and_verified(ptlflow, tmp_path, m
     ("name", "weights", "problem"),
     [
         ("searaft_m", "things", r"searaft_m: no such model \(ptlflow has sea_raft_m"),
+        ("splatflow", "a.ckpt", r"splatflow: ptlflow cannot build it .*: No module named 'cupy'"),
         ("pwcnet", "kitti", r"has no checkpoint of this name .* one of: things, sintel"),
     ],
 )

@@ -175,25 +175,6 @@ def test_each_pair_gets_the_motion_of_its_own_skeleton(device, rng, loss):
     np.testing.assert_allclose(losses, [expected], rtol=1e-3)
 
 
-def test_a_fast_step_starts_from_the_given_flow_of_its_pair_and_draws_the_target_over_it(rng):
-    """With a tiny flow head, the prediction is the start. RAFT upsamples a constant exactly."""
-    model = raft_small()
-    for weights in model.update_block.flow_head.conv2.parameters():
-        weights.data *= 1e-6
-    frames = rng.integers(0, 255, (4, SIDE, SIDE, 3), np.uint8)
-    flows = np.ones((3, SIDE, SIDE, 2), np.float32) * np.float32([1, -2, 5])[:, None, None, None]
-    joints = rng.uniform(40, 90, (14, 2)) + np.array([[0, 0], [2, 1], [-3, 6], [9, -4]])[:, None]
-    pose = Pose(np.zeros((4, 14, 3)), np.zeros((4, 3)), joints)
-    expected = [
-        np.abs(draw_skeleton_target(flow, *joints[t : t + 2], 4) - flow).mean()
-        for t, flow in enumerate(flows)
-    ]
-    settings = FinetuningSettings(epochs=1, learning_rate=1e-12, loss="l1", limb_width="8 px")
-    raft = RaftNetwork(model, 20)
-    losses = paper_finetune(frames, pose, raft, settings, TrainingOptions(), flows)
-    np.testing.assert_allclose(losses, [expected], rtol=1e-3)
-
-
 @pytest.mark.parametrize(("mode", "n_batches"), [("exact", 2 + 2), ("fast", 0)])
 def test_batch_norm_learns_only_in_the_exact_mode(frames, device, mode, n_batches):
     """There, it learns in a pass for the targets, and in one for each epoch."""

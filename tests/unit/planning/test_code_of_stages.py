@@ -28,15 +28,15 @@ POSE_FILE = f"""{HDF5} _utils.batches geometry.camera geometry.skeletons geometr
     types.first_estimate types.flow types.pose"""
 RAFT = """_utils.devices flow.network flow.padding flow.tensors flow.weight_files flow.raft.network
     flow.raft.weights"""
-INFERENCE = f"""{RAFT} flow.estimator flow.raft.correlation flow.raft.estimator flow.raft.parts
-    flow.raft.openvino_estimator flow.raft.torch_estimator storage.int8_file types.int8_raft"""
-FLOW = f"{FLOW_FILE} {INFERENCE} flow.opening geometry.warping"
+INFERENCE = f"""{RAFT} flow.estimator flow.raft.correlation flow.raft.encoders flow.raft.estimator
+    flow.raft.parts flow.raft.openvino_estimator flow.raft.torch_estimator types.int8_raft"""
+INT8 = "flow.dead_leaves flow.raft.compilation flow.raft.quantization storage.int8_file"
+FLOW = f"{FLOW_FILE} {INFERENCE} {INT8} flow.opening geometry.warping"
 ADAPTER = "flow.network flow.forward_pass flow.padding flow.tensors"
 RAFT_ADAPTER = f"{ADAPTER} flow.raft.network flow.raft.training flow.raft.correlation"
+RAFT_ADAPTER += " flow.raft.encoders"
 TRAINING = f"flow.finetuning {RAFT_ADAPTER}"
 MODULES = {
-    "compile_raft": f"""{INFERENCE} _utils.streams flow.dead_leaves flow.raft.quantization
-        storage.hdf5""",
     "estimate_flow": f"{FLOW} flow.consistency flow.pairs",
     "adapt_flow": f"""{FLOW} {POSE_FILE} flow.crops flow.dis flow.guidance flow.limbs
         geometry.interpolation""",
@@ -45,7 +45,6 @@ RESULTS = {
     "extract_frames": "frames.h5",
     "assemble_estimates": "pose_0.h5",
     "extract_crops": "crops.h5",
-    "compile_raft": "weights_1.int8.h5",
     "estimate_flow": "flow_0.h5",
     "adapt_flow": "flow_1.h5",
     "finetune": "weights_1.pt",
@@ -64,7 +63,7 @@ def list_modules(stage, **config):
     """The modules of the library in the settings file of a stage's job, without their packages."""
     if stage.startswith("paper_"):
         config |= {"mode": "paper", "finetuning": {"mode": "exact"}}
-    elif stage in ("finetune", "compile_raft"):
+    elif stage == "finetune":
         config["flow"] = {"adaptation": "finetune"} | config.get("flow", {})
     result = RESULTS[stage.removeprefix("paper_")]
     path = f"results/a/walk/{result}"
@@ -88,6 +87,10 @@ def test_few_modules_repeat_a_training_and_each_also_starts_its_job(stage):
     code = digest_training_code(stage, FlowSettings().kind, uses_conda=False)
     assert name_modules(code) == {f"stages.{stage}", *TRAINING.split()} < list_modules(stage)
     assert code["flowpose's VERSION"] == str(VERSION)
+
+
+def test_the_code_for_int8_does_not_count_in_the_papers_flow():
+    assert not set(INT8.split()) & list_modules("estimate_flow", mode="paper")
 
 
 def test_the_exact_flow_runs_the_code_of_a_training_step():

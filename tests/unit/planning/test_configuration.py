@@ -63,7 +63,8 @@ def test_the_papers_experiments_have_its_schedule(name, epochs):
     full = Config.read(load(name))
     assert (full.mode, full.cycles, full.flow.model) == ("paper", 2, "raft_large")
     assert (full.finetuning.epochs, full.flow.iterations) == (epochs, 20)
-    assert (full.finetuning.mode, full.flow.precision) == ("exact", "exact")
+    assert full.finetuning.mode == "exact"
+    assert full.flow.precision == ("tf32" if name == "h36m.yaml" else "exact")
 
 
 @pytest.mark.parametrize("name", ["config.yaml", "scenes.yaml"])

@@ -43,7 +43,7 @@ def folder(tmp_path, monkeypatch):
 def name_result(path: str) -> str:
     """Turn a path into the name that the pipeline has for it."""
     name = Path(path).name.partition(".")[0]
-    return GIVEN.get(name, name) + ".int8" * path.endswith(".int8.h5")
+    return GIVEN.get(name, name)
 
 
 @pytest.mark.parametrize("keys", METHODS)
@@ -62,6 +62,7 @@ def test_the_rules_and_the_api_take_the_same_steps(keys):
             expected = values | {"weights": None} if section == "flow" else values
             found = job.params[section]
             assert found == (found | expected if section == "finetuning" else expected)
+        assert job.params.get("int8", False) == step.options.get("int8", False)
         assert (
             job.params.get("backward", True) == step.options.get("backward", True)
             or job.params["is_exact"]

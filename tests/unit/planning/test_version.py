@@ -27,9 +27,9 @@ from planning.networks import VERSION
 
 # By version: the paper's losses, its flow's mean, its pose's last loss, and our losses.
 RECORDED = {
-    3: {
+    4: {
         "exact": [0.096860, 0.094876, 0.139056, 0.109052, 11.6906, 0.148661],
-        "fast": [0.151172, 0.118175, 0.625183, 0.074913, 11.5898, 0.209078],
+        "fast": [0.240543, 0.313824, 1.014, 0.537257, 11.4702, 0.37845],
     }
 }
 # The frames need padding.

@@ -11,7 +11,7 @@ ROOT = Path(__file__).parents[3]
 sys.path.insert(0, str(ROOT / "benchmarks" / "scenes"))
 
 import render  # noqa: E402
-from catalog import SCENES  # noqa: E402
+from catalog import LONG_SCENES, SCENES  # noqa: E402
 from ground_truth import compute_ground_truth  # noqa: E402
 from rasterizer import Camera, rasterize  # noqa: E402
 from room import WALL_DISTANCE_M  # noqa: E402
@@ -101,19 +101,20 @@ def test_a_slanted_surface_does_not_hide_itself():
 
 def test_the_workflow_reads_the_joints_of_a_moving_camera(tmp_path):
     joints = np.random.default_rng(0).normal(size=(2, 14, 3))
-    rotation, size = CAMERA.rotation, render.SIZE_PX
-    cameras = [Camera(rotation, np.array([x, 1, 9]), render.FOCAL_PX, size) for x in (0, 1)]
+    cameras = [Camera(CAMERA.rotation, np.array([x, 1, 9]), 560.0, (512, 384)) for x in (0, 1)]
     render.write_joints(tmp_path / "joints.npz", joints, cameras)
     labels = read_multiview(tmp_path / "joints.npz", "camera")
     np.testing.assert_allclose(labels.joints_2d[1], cameras[1].project(joints[1]))
 
 
-def test_the_config_and_the_motion_capture_fit_the_scenes():
-    config = yaml.safe_load((ROOT / "config" / "scenes.yaml").read_text())
-    rates = {name: keys.get("fps", config["fps"]) for name, keys in config["sequences"].items()}
-    assert rates == {scene.name: scene.fps for scene in SCENES}
-    assert config["focal_length"] == f"{render.FOCAL_PX:g} px"
+@pytest.mark.parametrize(("file", "scenes"), [("scenes", SCENES), ("long_scenes", LONG_SCENES)])
+def test_the_config_and_the_motion_capture_fit_the_scenes(file, scenes):
+    config = yaml.safe_load((ROOT / "config" / f"{file}.yaml").read_text())
+    assert list(config["sequences"]) == [scene.name for scene in scenes]
     with np.load(render.MOCAP_FILE) as mocap:
-        for name, fps in rates.items():
-            span = (render.FRAME_COUNT - 1) * render.MOCAP_HZ / fps + 1
-            assert len(mocap[name]) == span + 2 * render.MOCAP_MARGIN_FRAMES
+        for scene in scenes:
+            keys = config | config["sequences"][scene.name]
+            focal_px = render.FOCAL_LENGTH_PER_WIDTH * scene.width_px
+            assert (keys["fps"], keys["focal_length"]) == (scene.fps, f"{focal_px:g} px")
+            span = (scene.n_frames - 1) * render.MOCAP_HZ / scene.fps + 1
+            assert len(mocap[scene.name]) == span + 2 * render.MOCAP_MARGIN_FRAMES

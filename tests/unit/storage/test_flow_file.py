@@ -1,3 +1,5 @@
+import threading
+
 import h5py
 import numpy as np
 import pytest
@@ -89,6 +91,23 @@ def test_flow_that_is_not_finite_is_refused(tmp_path, provenance, flows, bad, lo
     with pytest.raises(InputError, match=r"flow.h5: the flow of pair 1 is not finite .*diverged"):
         write_flows(tmp_path / "flow.h5", flows, provenance, **options)
     assert list(tmp_path.iterdir()) == []
+
+
+def test_the_next_flow_is_computed_while_one_is_written(tmp_path, provenance, flows, monkeypatch):
+    append, has_asked = hdf5.append, threading.Event()
+
+    def compute():
+        yield flows[0]
+        has_asked.set()
+        yield flows[1]
+
+    def append_later(*arguments):
+        assert has_asked.wait(10)
+        append(*arguments)
+
+    monkeypatch.setattr(hdf5, "append", append_later)
+    write_flows(tmp_path / "flow.h5", compute(), provenance, lossless=True)
+    np.testing.assert_array_equal(read_pairs(tmp_path / "flow.h5", [1])[1], flows[1])
 
 
 def test_a_damaged_field_is_noticed_when_it_is_read(tmp_path, provenance, flows):

@@ -105,14 +105,14 @@ def test_the_error_for_a_small_gpu_says_what_to_do(two_gpus):
 
 
 @pytest.mark.parametrize("fast", [True, False])
-def test_tf32_is_allowed_only_in_fast_mode_and_the_callers_settings_return(fast):
+def test_tf32_is_allowed_only_on_request_and_the_callers_settings_return(fast):
     def read_settings():
         cudnn, matmul = torch.backends.cudnn, torch.backends.cuda.matmul
         precisions = cudnn.allow_tf32, matmul.allow_tf32
         return torch.get_num_threads(), cudnn.benchmark, cudnn.deterministic, *precisions
 
     before = read_settings()
-    with configure_torch(3, fast=fast):
+    with configure_torch(3, tf32=fast):
         assert read_settings() == (3, False, True, fast, fast)
     assert read_settings() == before
 
@@ -121,18 +121,20 @@ def test_tf32_is_allowed_only_in_fast_mode_and_the_callers_settings_return(fast)
 def test_auto_precision_is_fast_on_gpus_with_bfloat16(monkeypatch, capability, expected):
     monkeypatch.setattr(torch.cuda, "get_device_capability", lambda _: capability)
     assert resolve_precision(torch.device("cuda"), "auto") == expected
+    has_tf32 = resolve_precision(torch.device("cuda"), "tf32") == "tf32"
+    assert has_tf32 == (expected == "fast")
     for requested in ("exact", "fast"):
         assert resolve_precision(torch.device("cuda"), requested) == requested
 
 
-@pytest.mark.parametrize("requested", ["auto", "exact", "fast"])
+@pytest.mark.parametrize("requested", ["auto", "exact", "tf32", "fast"])
 @pytest.mark.parametrize("has_bfloat16", [False, True])
 def test_a_cpu_computes_in_bfloat16_only_if_it_has_the_instructions(
     monkeypatch, requested, has_bfloat16
 ):
     monkeypatch.setattr(torch.cpu, "get_capabilities", lambda: {"avx512_bf16": has_bfloat16})
-    is_fast = resolve_precision(torch.device("cpu"), requested) == "fast"
-    assert is_fast == (has_bfloat16 and requested != "exact")
+    expected = "fast" if has_bfloat16 and requested in ("auto", "fast") else "exact"
+    assert resolve_precision(torch.device("cpu"), requested) == expected
 
 
 def choose_device(configured, reserved):

@@ -22,8 +22,8 @@ _IGNORED_FILES = (
     "flowpose/storage/provenance.py",
     "flowpose/storage/atomic.py",
     "flowpose/storage/locks.py",
-    # Only a training runs these; see `planning.networks.digest_training_code`.
     "flowpose/flow/disk_cache.py",
+    # Only a training runs these; see `planning.networks.digest_training_code`.
     "flowpose/flow/forward_pass.py",
     "flowpose/flow/raft/training.py",
 )

@@ -93,7 +93,7 @@ def digest_flow_code(
 
 def digest_int8_code() -> dict[str, str]:
     """Hash the modules that compile RAFT to int8, and that store the result."""
-    script = find_module("flowpose.stages.compile_raft", SCRIPTS)[-1]
+    script = find_module("flowpose.flow.raft.compilation", SCRIPTS)[-1]
     return digest_code(str(script), "flowpose.storage.int8_file")
 
 

@@ -86,8 +86,8 @@ def _choose_weights(flow: FlowSettings, network: Module | None) -> File | Module
 
 def _compile_raft(weights: File | Module, model: str) -> Int8Raft:
     """Compile RAFT to int8, unless these weights were the last to be compiled."""
+    from flowpose.flow.raft.compilation import compile_raft
     from flowpose.flow.raft.weights import load_raft
-    from flowpose.stages.compile_raft import compile_raft
 
     network = load_raft(weights, model) if isinstance(weights, str | Path) else weights
     values = (tensor.cpu().numpy().tobytes() for tensor in network.state_dict().values())

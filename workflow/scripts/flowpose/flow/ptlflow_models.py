@@ -45,9 +45,7 @@ def run_model(model: Any, name: str, pair: Float[Tensor, "1 2 3 h w"]) -> Any:
         raise
     except (RuntimeError, AssertionError, IndexError) as error:
         problem = f"it fails on two frames of {pair.shape[-1]} x {pair.shape[-2]} px: {error}"
-        remedy = (
-            "some models need larger frames, and some more than two, which flowpose cannot give"
-        )
+        remedy = "some models need larger frames; those that need three frames cannot be used"
         raise InputError(f"flow.model: {name}: {problem} ({remedy})") from error
 
 

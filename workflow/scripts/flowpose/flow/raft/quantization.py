@@ -15,6 +15,7 @@ from torch import Tensor, nn
 
 from flowpose.arrays import Frame
 from flowpose.flow.network import Network
+from flowpose.flow.padding import pad
 from flowpose.flow.raft.openvino_estimator import import_openvino
 from flowpose.flow.raft.torch_estimator import TorchEstimator
 from flowpose.types.int8_raft import OpenVinoModel
@@ -59,6 +60,8 @@ def quantize_raft(raft: Network, pairs: Iterable[tuple[Frame, Frame]]) -> dict[s
                 hooks.enter_context(conv.register_forward_pre_hook(record_range))
         for image, next_image in pairs:
             estimator.estimate_forward(estimator.encode(image), estimator.encode(next_image))
+    # The estimator calls the layers of this module, but not the module itself.
+    examples[modules["encode"]] = (torch.from_numpy(pad(image)[None]),)
 
     for module in modules.values():
         for name, conv in _find_convolutions(module).items():

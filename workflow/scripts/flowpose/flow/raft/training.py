@@ -197,7 +197,8 @@ def predict_flow(
     corr_block = copy(model.corr_block)
     # bfloat16 is too coarse for the correlation.
     with nullcontext() if images.is_meta else torch.autocast(images.device.type, enabled=False):
-        corr_block.build_pyramid(features[:1].float(), features[1:].float())
+        features = features.to(images.dtype)
+        corr_block.build_pyramid(features[:1], features[1:])
     encoded = call(model.context_encoder, images[:1], recompute=recompute)
     hidden_state, context = _split_context(model, encoded)
     positions = grid = make_coords_grid(1, *context.shape[-2:], context.device)

@@ -1,4 +1,4 @@
-"""The stage that prepares a checkpoint of RAFT to run in int8 on a CPU (docs/method.md)."""
+"""Preparing a checkpoint of RAFT to run in int8 on a CPU (docs/method.md)."""
 
 import logging
 import time

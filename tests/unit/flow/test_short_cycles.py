@@ -1,0 +1,185 @@
+"""The paper's fast cycles with RAFT: settled and continued flows, windows, and encoded frames."""
+
+import copy
+import shutil
+
+import numpy as np
+import pytest
+import torch
+from guided_scene import make_scene
+from torchvision.models.optical_flow import raft_large, raft_small
+
+from flowpose.flow import disk_cache
+from flowpose.flow.checkpoints import TrainingOptions
+from flowpose.flow.disk_cache import FolderCache
+from flowpose.flow.raft.estimator import RaftEncoding, RaftEstimator, RaftParts
+from flowpose.flow.raft.network import RaftNetwork
+from flowpose.flow.raft.training import FastPass
+from flowpose.settings import FinetuningSettings
+from flowpose.stages.estimate_flow import estimate_flow
+from flowpose.stages.paper_finetune import paper_finetune
+
+SCENE = make_scene(4)
+SHAPE = 160, 160  # 400 cells
+
+
+@pytest.fixture
+def model():
+    torch.manual_seed(0)
+    return raft_small().eval()
+
+
+def make_estimator(changes_px, iterations=20):
+    """A RAFT whose iterations add these to the flow of its cells. Also return an encoded image."""
+    changes = iter(changes_px)
+
+    def upsample(_, flow):
+        return [8 * flow.transpose(0, 2, 3, 1).repeat(8, 1).repeat(8, 2)]
+
+    def update(hidden_state, flow, _):
+        return hidden_state, flow + np.float32(next(changes)) / 8
+
+    parts = RaftParts(print, lambda *_: [], update, upsample)
+    return RaftEstimator(parts, iterations), RaftEncoding(SHAPE, np.zeros((1, 1, 20, 20)), 0, [])
+
+
+def move_cells(n_cells, distance_px):
+    change = np.zeros((1, 2, 400))
+    change[0, 0, :n_cells] = distance_px
+    return change.reshape(1, 2, 20, 20)
+
+
+@pytest.mark.parametrize(
+    ("changes_px", "limit", "expected_px"),
+    [
+        # A slow motion gets four iterations all the same.
+        ([move_cells(400, 0.1)] * 20, 20, 0.4),
+        ([move_cells(400, 2)] * 6 + [move_cells(400, 0.9)] * 14, 20, 12.9),
+        # A hand may be three of 400 cells, but two are outliers.
+        ([move_cells(3, 2)] * 9 + [move_cells(2, 2)] * 11, 20, 20),
+        ([move_cells(400, 2)] * 20, 7, 14),
+    ],
+)
+def test_the_iterations_stop_when_the_flow_has_settled(changes_px, limit, expected_px):
+    estimator, image = make_estimator(changes_px, limit)
+    assert estimator.estimate_forward(image, image)[0, 0, 0] == pytest.approx(expected_px)
+
+
+def test_a_continued_flow_takes_three_iterations_and_keeps_what_they_hardly_change():
+    estimator, image = make_estimator([move_cells(400, 0.04) + move_cells(20, 0.02)] * 20)
+    earlier = np.full((*SHAPE, 2), 5, np.float32)
+    flow = estimator.continue_flow(image, image, earlier)
+    np.testing.assert_allclose(flow[:8, :, 0], 5.18, rtol=1e-5)
+    np.testing.assert_array_equal(flow[8:], earlier[8:])
+
+
+def test_each_pair_continues_its_own_flow(model):
+    """With a flow head of zeros, the result is the start."""
+    for weights in model.update_block.flow_head.parameters():
+        weights.data.zero_()
+    earlier = [np.full_like(SCENE.true_flows[0], value) for value in (1, -2, 5)]
+    estimator = RaftNetwork(model, 20).make_estimator()
+    for pairs in (range(3), range(0, 3, 2)):
+        found = estimate_flow(SCENE.frames, estimator, pairs, earlier_flows=earlier)
+        assert [np.unique(result.flow).tolist() for result in found] == [
+            [earlier[t][0, 0, 0]] for t in pairs
+        ]
+
+
+def test_a_step_trains_on_a_window_around_the_skeleton_and_every_fourth_elsewhere(model):
+    """The frames are padded by 2 px at the top, and 3 px on the left."""
+    scene = make_scene(2, (252, 250))
+    flow = np.indices((252, 250), np.float32).transpose(1, 2, 0) / 100
+    target = flow.copy()
+    target[102:126, 61:77] = 9
+    forward = FastPass(RaftNetwork(model, 20), scene.frames, [flow])
+    steps = [forward.load_step(0, target, step) for step in range(40)]
+    windows = [inputs.window for inputs, _ in steps]
+    is_around = [window == (slice(11, 18), slice(6, 12)) for window in windows]
+    assert is_around == [True, True, True, False] * 10 and len(set(map(str, windows))) > 8
+    assert {part.shape for _, part in steps} == {(56, 48, 2)}
+    np.testing.assert_array_equal(steps[0][1], target[86:142, 45:93])
+    # Without a skeleton, it has the whole frame.
+    inputs, whole = forward.load_step(0, flow, 0)
+    assert forward.predict(inputs).shape[2:] == whole.shape[:2] == (252, 250)
+
+
+def test_a_step_computes_the_flow_that_the_estimator_continues():
+    """Within a window, that holds away from its border."""
+    torch.manual_seed(0)
+    scene, raft = make_scene(2, (320, 320)), RaftNetwork(raft_large().eval(), 20)
+    flows = [np.full((320, 320, 2), [3, -2], np.float32)]
+    estimator = raft.make_estimator()
+    expected = estimator.run(*map(estimator.encode, scene.frames), 3, flows[0])
+    forward, target = FastPass(raft, scene.frames, flows), flows[0].copy()
+    target[56:, 80:] = 0
+    inputs, _ = forward.load_step(0, target, 0)
+    assert inputs.window == (slice(5, 40), slice(8, 40))
+    found = forward.predict(inputs)[0].permute(1, 2, 0).detach()
+    np.testing.assert_allclose(found[-80:, -80:], expected[-80:, -80:], atol=1e-3)
+
+
+def run_cycle(model, folder, threads=1, **keys):
+    """Estimate, finetune, and continue the flow, each with a network of its own, as jobs do."""
+    model, settings = copy.deepcopy(model), FinetuningSettings(epochs=2, **keys)
+    raft = RaftNetwork(model, 4, encodings=folder)
+
+    def estimate(earlier=None):
+        estimator = raft.make_estimator(threads)
+        results = estimate_flow(SCENE.frames, estimator, range(3), earlier_flows=earlier)
+        return [result.flow for result in results]
+
+    first = estimate()
+    paper_finetune(SCENE.frames, SCENE.pose, raft, settings, TrainingOptions(), first)
+    return [first, estimate(first), model.state_dict()]
+
+
+def test_each_frame_is_encoded_once_and_the_results_are_those_without_a_folder(model, tmp_path):
+    expected, calls = run_cycle(model, None), []
+    for encoder in (model.feature_encoder, model.context_encoder):
+        encoder.register_forward_hook(lambda *_: calls.append(1))
+    torch.testing.assert_close(run_cycle(model, tmp_path), expected, rtol=0, atol=0)
+    assert len(calls) == 2 * len(SCENE.frames)
+
+    # A killed job may leave a part of a file, and a disk may change a bit.
+    cut, flipped, empty, *_ = tmp_path.iterdir()
+    cut.write_bytes(cut.read_bytes()[:5000])
+    content = bytearray(flipped.read_bytes())
+    content[5000] ^= 1
+    flipped.write_bytes(content)
+    empty.write_bytes(b"")
+    torch.testing.assert_close(run_cycle(model, tmp_path), expected, rtol=0, atol=0)
+    assert len(calls) == 2 * len(SCENE.frames) + 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("batch_norm", ["frozen", "train"])
+def test_the_folder_changes_nothing_with_threads_or_batch_norm(tmp_path, two_threads, batch_norm):
+    """The flow encodes with one thread for each frame, and a step without a folder with both."""
+    torch.manual_seed(0)
+    model = raft_large().eval()
+    results = [run_cycle(model, folder, 2, batch_norm=batch_norm) for folder in (None, tmp_path)]
+    torch.testing.assert_close(*results, rtol=0, atol=0)
+
+
+def test_other_encoders_do_not_take_these_frames(model, tmp_path):
+    RaftNetwork(model, 1, encodings=tmp_path).make_estimator().encode(SCENE.frames[0])
+    model.feature_encoder.conv.bias.data += 1
+    found, expected = (
+        RaftNetwork(model, 1, encodings=folder).make_estimator().encode(SCENE.frames[0]).features
+        for folder in (tmp_path, None)
+    )
+    assert torch.equal(found, expected) and len(list(tmp_path.iterdir())) == 3
+
+
+def test_the_folder_has_a_limit_and_may_vanish(tmp_path, monkeypatch):
+    monkeypatch.setattr(disk_cache, "MAX_CACHE_BYTES", 25_000)
+    folder = tmp_path / "cache"
+    for first in (0, 5):
+        cache = FolderCache(folder)
+        for n in range(first, first + 5):
+            assert cache.get(str(n), lambda n=n: np.full(1000, n))[0] == n
+    assert sorted(path.stem for path in folder.iterdir()) == ["0", "1", "2"]
+    cache = FolderCache(tmp_path / "other")
+    shutil.rmtree(tmp_path / "other")
+    assert cache.get("0", lambda: np.ones(1)) == 1
