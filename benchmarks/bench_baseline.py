@@ -189,13 +189,13 @@ def compare_cycles(folders: list[Path], precision: str, config_file: Path) -> It
 
         shutil.rmtree(folder / "results", ignore_errors=True)
         make("frames", "pose_0")
-        seconds = make("flow_1")
-        make("pose_1")
-        # The last run has nothing to do. It takes the time of Snakemake itself.
-        seconds += make("flow_2") - 2 * make("flow_2")
+        seconds = make("flow_2")
         make("flow_scores_0", "flow_scores_2")
+        # That run has also refined the poses. This one takes their time, and that of Snakemake.
+        for sequence in sequences:
+            (folder / sequence / "pose_1.h5").unlink()
         result = {
-            "CPU time of the flows and finetunings": seconds,
+            "CPU time of the flows and finetunings": seconds - make("pose_1"),
             "EPE of the first flow": read_error(0, "epe_px"),
             "EPE after the paper's method": read_error(2, "epe_px"),
         }

@@ -66,10 +66,10 @@ def test_the_iterations_stop_when_the_flow_has_settled(changes_px, limit, expect
 
 
 def test_a_continued_flow_takes_three_iterations_and_keeps_what_they_hardly_change():
-    estimator, image = make_estimator([move_cells(400, 0.04) + move_cells(20, 0.02)] * 20)
+    estimator, image = make_estimator([move_cells(400, 0.03) + move_cells(20, 0.02)] * 20)
     earlier = np.full((*SHAPE, 2), 5, np.float32)
     flow = estimator.continue_flow(image, image, earlier)
-    np.testing.assert_allclose(flow[:8, :, 0], 5.18, rtol=1e-5)
+    np.testing.assert_allclose(flow[:8, :, 0], 5 + 2 / 3 * 0.15, rtol=1e-5)
     np.testing.assert_array_equal(flow[8:], earlier[8:])
 
 

@@ -132,7 +132,7 @@ class FinetuningSettings(Model):
     )
     epochs: Count = key(3, "number of epochs, with one step per frame pair; 8 in exact mode")
     max_steps: Index | None = key(
-        180,
+        160,
         "the training stops after this many steps, however long the video is. `null` is no limit, "
         "which is the default in exact mode. 0 gives a control without training",
     )

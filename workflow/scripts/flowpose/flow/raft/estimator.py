@@ -20,8 +20,9 @@ _SETTLED_FRACTION, _SETTLED_PX = 0.995, 1.0
 _MIN_ITERATIONS = 4
 # The fast finetuning continues the earlier flow for this many iterations, and so does its estimate.
 CONTINUED_ITERATIONS = 3
-# A continued flow is noisier than the earlier one, so smaller changes than this are not taken.
-_MIN_CHANGE_PX = 0.15
+# The continued flow and the earlier one have partly independent errors, so their weighted mean is
+# better than both. Smaller changes than this distance are mostly noise, and are not taken at all.
+_CONTINUED_WEIGHT, _MIN_CHANGE_PX = 2 / 3, 0.1
 
 # A part takes arrays, and its own or the other parts' results. These stay on its device.
 Part = Callable[..., Sequence[Any]]
@@ -86,10 +87,11 @@ class RaftEstimator(Estimator):
     def continue_flow(
         self, image: RaftEncoding, next_image: RaftEncoding, earlier_flow: Flow
     ) -> Flow:
-        """Run a few iterations from the earlier flow, and keep that where they hardly change it."""
+        """Run a few iterations from the earlier flow, and move that toward the result, px."""
         flow = self.run(image, next_image, min(self.iterations, CONTINUED_ITERATIONS), earlier_flow)
-        change_px = np.linalg.norm(flow - earlier_flow, axis=-1, keepdims=True)
-        return np.where(change_px < _MIN_CHANGE_PX, earlier_flow, flow)
+        change = flow - earlier_flow
+        is_large = np.linalg.norm(change, axis=-1, keepdims=True) >= _MIN_CHANGE_PX
+        return earlier_flow + _CONTINUED_WEIGHT * change * is_large
 
     def run(
         self,
