@@ -4,6 +4,8 @@
 PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 # The renderer starts one process per core.
 RENDER := PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python
+# The last file that it writes.
+RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow bench scenes docs api-docs lock
@@ -76,7 +78,7 @@ faults: .venv/dev
 # BASELINE=<commit> compares the demo, VIDEO=<file or folder>, SCENES="walk run" or CYCLES=<config>
 # with that commit: see benchmarks/bench_baseline.py. Each number is the median of REPEATS runs, by default 3.
 PRECISION ?= auto
-bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(SCENES),data/scenes)
+bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(SCENES)$(CYCLES),$(RENDERED))
 ifdef BASELINE
 	$(BIN)/python benchmarks/bench_baseline.py "$(BASELINE)" --video "$(VIDEO)" --scenes $(SCENES) \
 	  --cycles "$(CYCLES)" --precision $(PRECISION)
@@ -113,7 +115,7 @@ results-h36m: .venv/workflow
 	$(SNAKEMAKE) results/table.csv ablation --configfile config/h36m_sample_flow.yaml
 	$(WRITE_TABLES) h36m
 
-results-scenes: data/scenes
+results-scenes: $(RENDERED)
 	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml \
 	  --config dataset=scenes-both mode=both
 	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml
@@ -121,7 +123,7 @@ results-scenes: data/scenes
 	  --config dataset=scenes-crops "flow={model: dis, crop_model: raft_large}"
 	$(WRITE_TABLES) scenes
 
-results-long-scenes: data/scenes
+results-long-scenes: $(RENDERED)
 	$(SNAKEMAKE) results/table.csv ablation --configfile config/long_scenes.yaml
 	$(WRITE_TABLES) long-scenes
 
@@ -131,7 +133,7 @@ NEEDS_MOCAP = $(if $(MOCAP),,$(error name the motion capture: make $@ MOCAP=<fol
 results-limbs: .venv/dev
 	$(NEEDS_MOCAP)OMP_NUM_THREADS=1 $(BIN)/python benchmarks/check_limbs.py $(MOCAP) --write
 
-data/scenes:
+$(RENDERED):
 	$(MAKE) scenes
 
 # Build the reference of the Python API in site/. A warning about a docstring is an error.

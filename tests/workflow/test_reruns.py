@@ -74,7 +74,10 @@ def test_the_date_of_a_users_file_does_not_count(project):
 
 
 def test_only_a_run_that_starts_outdates_anything(project):
-    before, changed = read_dates(project), ["--config", "finetuning={epochs: 1000000}"]
+    before, changed = (
+        read_dates(project),
+        ["--config", "finetuning={epochs: 1000000, max_steps: null}"],
+    )
     assert project.planned(*changed)["finetune"] == 4
     summary = project.snakemake("--summary", *changed).text
     pending = re.findall(r"^results/toy/right/(\S+)\t.*\tupdate pending$", summary, re.MULTILINE)

@@ -579,14 +579,14 @@ $defs:
         - minimum: 0
           type: integer
         - type: 'null'
-        default: 180
+        default: 160
         description: the training stops after this many steps, however long the video is. `null` is no
           limit, which is the default in exact mode. 0 gives a control without training
         title: Max Steps
       learning_rate:
-        default: 0.00012
-        description: 'Adam''s highest learning rate; `2.5e-4` for RAFT with `mode: paper`. In exact mode,
-          it is constant: `1e-5`, or `2.5e-5` in our method'
+        default: 6.0e-05
+        description: 'Adam''s highest learning rate. For RAFT, it is `1.2e-4`, or `2.5e-4` with `mode:
+          paper`. In exact mode, it is constant: `1e-5`, or `2.5e-5` in our method'
         exclusiveMinimum: 0
         title: Learning Rate
         type: number

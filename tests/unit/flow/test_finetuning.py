@@ -139,7 +139,7 @@ def test_a_fast_step_has_rafts_flow_and_gradients_in_its_last_four_iterations(mo
     [
         ({"mode": "exact"}, [1e-5] * 8),
         ({"mode": "exact", "max_steps": 2}, [1e-5] * 2),
-        ({}, [1.2e-4, 0.8e-4, 0.4e-4]),
+        ({}, [6e-5, 4e-5, 2e-5]),
         ({"max_steps": 0}, []),
     ],
 )

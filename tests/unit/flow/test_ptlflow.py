@@ -98,6 +98,9 @@ def test_its_raft_gives_the_pose_and_the_flow_of_our_own(downloads, request, met
     settings["estimates"] = {"file": estimates, "camera": "cam01"}
     settings["frames"] = {"first": 0, "step": 6, "count": 3, "width": 120}
     flow = {"weights": downloads(FlowSettings().weights), "precision": "exact"}
+    if not method:
+        # Our own may stop after that many.
+        flow["iterations"] = 4
     own, other = (
         flowpose.process_video(downloads(VIDEO), **settings, flow=flow | {"model": model})
         for model in ("raft_large", "ptlflow:raft")

@@ -3,7 +3,6 @@
 The weights are random. MatchFlow needs an extension for CUDA, so test_ptlflow.py only loads it.
 """
 
-import copy
 import importlib
 import os
 import socket
@@ -16,6 +15,7 @@ from flowpose.errors import InputError
 from flowpose.flow.checkpoints import TrainingOptions
 from flowpose.flow.opening import open_network
 from flowpose.flow.ptlflow_models import build_model
+from flowpose.flow.weight_files import copy_module
 from flowpose.settings import FinetuningSettings, Settings
 from flowpose.stages.paper_finetune import paper_finetune
 
@@ -32,6 +32,7 @@ REFUSED = {
     "separableflow": "Could not import libs.GANet",
     "splatflow": "No module named 'cupy'",
     "streamflow": "it fails on two frames",
+    "waft_dinov3_a2": "thirdparty/dinov3",
     # It downloads its backbone.
     "memfof": "cannot build it on this machine: .*offline",
 }
@@ -71,8 +72,8 @@ def test_it_trains_for_two_steps_or_is_refused_with_the_reason(name, tmp_path):
         return
     model, losses = train_two_steps(name, tmp_path / "weights.ckpt")
     assert losses.shape == (2, 1)
-    # Some have layers for occlusions, which a flow does not depend on.
+    # Some have layers for occlusions, and some stop the gradient between their scales.
     trainable = [weights for weights in model.parameters() if weights.requires_grad]
-    assert sum(weights.grad is not None for weights in trainable) > 0.55 * len(trainable)
+    assert sum(weights.grad is not None for weights in trainable) > 0.4 * len(trainable)
     # The next cycle of the Python API does this.
-    copy.deepcopy(model)
+    copy_module(model)

@@ -155,7 +155,7 @@ def test_each_frame_is_encoded_once_and_the_results_are_those_without_a_folder(m
 @pytest.mark.slow
 @pytest.mark.parametrize("batch_norm", ["frozen", "train"])
 def test_the_folder_changes_nothing_with_threads_or_batch_norm(tmp_path, two_threads, batch_norm):
-    """The flow encodes with one thread for each frame, and a step without a folder with both."""
+    """The flow encodes each frame with one thread. PyTorch would round differently with both."""
     torch.manual_seed(0)
     model = raft_large().eval()
     results = [run_cycle(model, folder, 2, batch_norm=batch_norm) for folder in (None, tmp_path)]

@@ -27,7 +27,7 @@ def test_only_raft_gets_the_defaults_of_raft():
     assert (own.flow.weights, own.flow.iterations) == (None, None)
     assert own.flow.precision == "exact"
     rates = [item.finetuning.learning_rate for item in (own, parse({}, mode="paper"))]
-    assert rates == [1.2e-4, 2.5e-4]
+    assert rates == [6e-5, 2.5e-4]
     assert parse({"model": "ptlflow:raft", "weights": "things"}, mode="paper").flow.iterations == 20
     assert parse({"model": "dis", "crop_model": MODULE}).flow.weights is None
     assert parse({"model": FOLDER}).flow.adaptation == "none"

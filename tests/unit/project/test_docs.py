@@ -60,7 +60,7 @@ def test_the_picture_shows_the_real_rules(mode):
 @pytest.mark.parametrize("name", PAGES)
 def test_a_table_of_numbers_is_written_by_a_command_that_stands_beside_it(name):
     page = (ROOT / name).read_text()
-    parts = re.findall(r"<!-- (make results-\w+).*? -->(.*?)<!-- end -->", page, re.DOTALL)
+    parts = re.findall(r"<!-- (make results-[\w-]+).*? -->(.*?)<!-- end -->", page, re.DOTALL)
     for command, text in parts:
         assert f"`{command}`" in text
         assert f"\n{command.removeprefix('make ')}:" in (ROOT / "maintainers.mk").read_text()

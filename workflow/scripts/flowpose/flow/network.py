@@ -7,7 +7,6 @@ because it also offers bfloat16 and a fast training step.
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
-from copy import deepcopy
 from dataclasses import dataclass
 from typing import Any, Self
 
@@ -24,6 +23,7 @@ from flowpose._utils.devices import (
 from flowpose.arrays import File, Flows, Frames
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.forward_pass import ForwardPass
+from flowpose.flow.weight_files import copy_module
 from flowpose.settings import FlowSettings
 from flowpose.storage.atomic import atomic_write
 
@@ -110,7 +110,7 @@ class Network(ABC):
             device_name = torch.cuda.get_device_name(torch_device) if is_gpu else torch_device.type
             with configure_torch(threads, tf32=precision != "exact"):
                 if isinstance(weights, nn.Module):
-                    model = deepcopy(weights)
+                    model = copy_module(weights)
                 else:
                     # Each job gets the same random weights, and the caller keeps its generator.
                     with torch.random.fork_rng(devices=[]):

@@ -79,10 +79,6 @@ class PtlflowNetwork(CustomNetwork):
         """Delete what a model in evaluation mode has computed from its weights, as they change."""
         for layer in self.model.modules():
             attributes = vars(layer)
-            # LCV-RAFT keeps tensors with gradients, which would make it impossible to copy.
-            for name, value in attributes.items():
-                if torch.is_tensor(value) and value.grad_fn:
-                    attributes[name] = value.detach()
             if "cached_pos_code" in attributes:  # CRAFT
                 attributes["cached_pos_code"] = None
             if "weight" in attributes and hasattr(layer, "weight_h"):  # RAPIDFlow and others

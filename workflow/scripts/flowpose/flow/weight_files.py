@@ -1,10 +1,12 @@
-"""Reading the weights of a network without running code from their file."""
+"""Reading the weights of a network without running code from their file, and copying them."""
 
 import zipfile
+from copy import deepcopy
 from typing import Any
 
 import torch
 from torch import Tensor, nn
+from torch.overrides import TorchFunctionMode
 
 from flowpose.arrays import File
 from flowpose.errors import check, wrap_parse_errors
@@ -87,6 +89,21 @@ def set_weights(model: nn.Module, state: dict[str, Tensor], path: File, name: st
     model.load_state_dict(state)
     remedy = "the file is damaged or from a training run that diverged"
     check(is_finite(model), path, "weights that are not finite", remedy)
+
+
+def copy_module(model: nn.Module) -> nn.Module:
+    """Copy a network, even if it still holds tensors of its last training step, as CRAFT does."""
+    with _DetachingCopies():
+        return deepcopy(model)
+
+
+class _DetachingCopies(TorchFunctionMode):
+    """Within a `with`, `deepcopy` accepts tensors that were computed with a gradient."""
+
+    def __torch_function__(self, function: Any, _: Any, args: Any = (), kwargs: Any = None) -> Any:
+        if function is Tensor.__deepcopy__ and not args[0].is_leaf:
+            return args[0].detach().clone()
+        return function(*args, **kwargs or {})
 
 
 def is_finite(model: nn.Module) -> bool:

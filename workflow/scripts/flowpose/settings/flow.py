@@ -137,9 +137,9 @@ class FinetuningSettings(Model):
         "which is the default in exact mode. 0 gives a control without training",
     )
     learning_rate: Positive = key(
-        1.2e-4,
-        "Adam's highest learning rate; `2.5e-4` for RAFT with `mode: paper`. In exact "
-        "mode, it is constant: `1e-5`, or `2.5e-5` in our method",
+        6e-5,
+        "Adam's highest learning rate. For RAFT, it is `1.2e-4`, or `2.5e-4` with `mode: paper`. "
+        "In exact mode, it is constant: `1e-5`, or `2.5e-5` in our method",
     )
     batch_norm: Literal["frozen", "train"] = key(
         "frozen",

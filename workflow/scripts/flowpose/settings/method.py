@@ -16,8 +16,8 @@ from flowpose.settings.pose import PaperSettings, PoseSettings
 from flowpose.settings.presets import PRESETS, Preset, choose_defaults, find_network_kind
 from flowpose.settings.video import VideoSettings
 
-# Short cycles train only a part of RAFT, for one iteration. That takes a higher rate.
-_SHORT_CYCLES_LEARNING_RATE = 2.5e-4
+# The fast finetuning trains only a part of RAFT, for few iterations. That takes a higher rate.
+_RAFT_LEARNING_RATES = {"ours": 1.2e-4, "paper": 2.5e-4}
 
 
 class Settings(VideoSettings):
@@ -127,9 +127,10 @@ class Settings(VideoSettings):
 
     @model_validator(mode="after")
     def _fill_in_learning_rate(self) -> Self:
-        """Give the short cycles their own default. It still counts as not set."""
-        if self.has_short_cycles and "learning_rate" not in self.finetuning.model_fields_set:
-            vars(self.finetuning)["learning_rate"] = _SHORT_CYCLES_LEARNING_RATE
+        """Give RAFT's fast finetuning its own default. It still counts as not set."""
+        is_fast_raft = self.finetuning.mode == "fast" and self.flow.kind.is_optimised
+        if is_fast_raft and "learning_rate" not in self.finetuning.model_fields_set:
+            vars(self.finetuning)["learning_rate"] = _RAFT_LEARNING_RATES[self.mode]
         return self
 
     @property

@@ -118,7 +118,12 @@ class RaftEstimator(Estimator):
 
     def _count_parallel_pairs(self, area_px: int) -> int:
         """Give each thread its own pair, unless the images are too large for that."""
-        return self.threads if self.threads * area_px <= _MAX_PARALLEL_AREA_PX else 1
+        return count_parallel_pairs(self.threads, area_px)
+
+
+def count_parallel_pairs(threads: int, area_px: int) -> int:
+    """Say how many pairs of images with this area RAFT computes at the same time on a CPU."""
+    return threads if threads * area_px <= _MAX_PARALLEL_AREA_PX else 1
 
 
 def _has_settled(change: Any) -> bool:

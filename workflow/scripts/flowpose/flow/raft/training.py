@@ -19,7 +19,7 @@ from flowpose.flow.network import Network
 from flowpose.flow.padding import CELL_PX, pad
 from flowpose.flow.raft.correlation import build_pyramid, look_up
 from flowpose.flow.raft.encoders import Encoders, Features, PaddedFrame
-from flowpose.flow.raft.estimator import CONTINUED_ITERATIONS
+from flowpose.flow.raft.estimator import CONTINUED_ITERATIONS, count_parallel_pairs
 from flowpose.flow.raft.recomputation import call, should_recompute
 from flowpose.flow.tensors import as_images, pad_image, unpad, upload
 
@@ -128,19 +128,16 @@ class FastPass(ForwardPass):
 
     def predict(self, inputs: FastInputs) -> Float[Tensor, "1 2 H W"]:
         """Run the iterations. The correlation and the flow stay in float32."""
-        model, block, encoders = self.model, self.model.update_block, self._encoders
+        model, block = self.model, self.model.update_block
+        features, encoded, next_features = self._encode(inputs)
         flow = avg_pool2d(inputs.flow[None], CELL_PX) / CELL_PX
         grid = make_coords_grid(1, *flow.shape[-2:], flow.device)
-        wholes = (
-            encoders.encode_features(inputs.frame),
-            encoders.encode_context(inputs.frame),
-            flow,
-            grid,
-        )
         rows, columns = inputs.window or (slice(None), slice(None))
-        features, encoded, flow, grid = (whole[..., rows, columns].float() for whole in wholes)
+        features, encoded, flow, grid = (
+            whole[..., rows, columns].float() for whole in (features, encoded, flow, grid)
+        )
         # The cells of the window may move to any place in the next frame.
-        pyramid = build_pyramid(features, encoders.encode_features(inputs.next_frame).float())
+        pyramid = build_pyramid(features, next_features.float())
         hidden_state, context = _split_context(model, encoded)
         with self._raft.autocast():
             for remaining in range(self._iterations, 0, -1):
@@ -154,6 +151,22 @@ class FastPass(ForwardPass):
                     flow = flow + block.flow_head(hidden_state)
             flow = _upsample(model, flow, hidden_state)
         return flow if inputs.window else unpad(flow, self._shape)
+
+    def _encode(self, inputs: FastInputs) -> tuple[Features, Features, Features]:
+        """Get the features and the context of the frame, and the features of the next one."""
+        threads, encoders = torch.get_num_threads(), self._encoders
+        # The estimator gives small frames one thread each, which rounds differently. So does this,
+        # or else the weights would depend on which of the two has encoded a frame.
+        is_small = count_parallel_pairs(threads, self._shape[0] * self._shape[1]) > 1
+        torch.set_num_threads(1 if is_small and self._device.type == "cpu" else threads)
+        try:
+            return (
+                encoders.encode_features(inputs.frame),
+                encoders.encode_context(inputs.frame),
+                encoders.encode_features(inputs.next_frame),
+            )
+        finally:
+            torch.set_num_threads(threads)
 
     def _read_flow(self, t: int) -> Flow:
         """Read the flow from which a step on pair t starts, px."""
