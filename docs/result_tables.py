@@ -105,7 +105,7 @@ def describe_scenes() -> Iterator[Part]:
 
 def tabulate_cycles(dataset: str, names: Sequence[str]) -> str:
     """Make the table of the paper's two cycles, and of their control without training."""
-    means = read_table(dataset).loc["paper (fast)", "mean"]
+    means = select_method(read_table(dataset), "paper (fast)").sort_index().loc["mean"]
     ablation = pd.read_csv(ROOT / "results" / dataset / "ablation.csv", index_col="variant")
     rows = {"first flow": means.loc[0], "cycle 1": means.loc[1], "cycle 2": means.loc[2]}
     rows["cycle 2 without training"] = ablation.loc["without training"]

@@ -107,7 +107,7 @@ def test_a_finetuned_raft_is_nearer_to_its_teacher_and_the_given_one_stays(demo)
     flow = {"model": "raft_small", "weights": demo["weights"], "iterations": 4}
     clip = demo["clip"].with_settings(
         flow=flow | {"adaptation": "finetune"},
-        finetuning={"epochs": 20, "learning_rate": 1.25e-5},
+        finetuning={"epochs": 20, "learning_rate": 2.5e-5},
     )
     network = flowpose.load_raft(demo["weights"], "raft_small")
     first = flowpose.estimate_flow(clip, network)

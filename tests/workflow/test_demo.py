@@ -79,7 +79,8 @@ def test_the_fast_finetuning_lowers_the_error_of_rafts_flow(downloads):
     )
     joints = read_multiview(ROOT / view["truth"]["file"], "cam04").joints_2d[clip.header.index]
     first = flowpose.estimate_flow(clip)
-    finetuned = flowpose.estimate_flow(clip, flowpose.finetune(clip, clip.pose, flows=first))
+    network = flowpose.finetune(clip, clip.pose, flows=first)
+    finetuned = flowpose.estimate_flow(clip, network, earlier_flows=first)
     before, after = (
         end_point_errors([pair.flow for pair in flows], clip.header.crop.to_frame(joints)).mean()
         for flows in (first, finetuned)

@@ -50,6 +50,7 @@ VALUES = {
     "estimates.pose": {"format": "npz", "file": "{sequence}.pose.npz"},
     "exports": ["pose.bvh"],
     "finetuning.limb_width": "9 px",
+    "finetuning.max_steps": 7,
     "flow.crop_model": lambda config: OTHER_MODEL[config["flow"]["model"]],
     "flow.model": lambda config: OTHER_MODEL[config["flow"]["model"]],
     "flow.weights": "other.pth",
