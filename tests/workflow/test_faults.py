@@ -200,7 +200,9 @@ def test_full_disk(project, small_disk):
     assert not run.ok
     assert "Traceback" not in run.text
     for target in targets:
-        assert f"{target}: the disk is full" in run.text
+        # The first file that a finetuning writes is weights_2.loss.csv.
+        stem = re.escape(target.removesuffix(".pt"))
+        assert re.search(rf"{stem}(\.loss\.csv)?: the disk is full", run.text), target
         assert "free some space, or set results to a folder on another disk" in run.text
     assert not [path for path in small_disk.rglob("*") if path.suffix == ".part"]
     (small_disk / "filler").unlink()

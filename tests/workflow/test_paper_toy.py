@@ -133,18 +133,19 @@ def test_the_announced_steps_are_taken(lean):
 
 
 @pytest.mark.slow
-def test_with_keep_off_another_weight_does_not_repeat_the_first_finetuning(lean):
-    project, _ = lean
+def test_with_keep_off_another_weight_does_not_repeat_the_first_finetuning(lean, tmp_path):
+    """The deleted flows are made again, but the weights come from the checkpoint."""
+    project = lean[0].copy(tmp_path / "project")
     assert not list(project.folder.glob("results/toy/*/flow_?.h5"))
     assert project.planned("--config", KEEP_NOTHING) == {}
-    run = project.snakemake("--dry-run", "--config", KEEP_NOTHING, "paper={weights: {flow: 1}}")
-    made = re.findall(r"output: \S*/right/(\w+)", run.text)
-    assert {name for name in made if "scores" not in name} == {
-        "flow_1",
-        "pose_1",
-        "weights_2",
-        "flow_2",
-    }
+    folder = project.folder / "results/toy/right"
+    weights = (folder / "weights_1.pt").read_bytes()
+    changes = KEEP_NOTHING, "paper={weights: {flow: 1}}"
+    run = project.snakemake("--config", *changes, target="results/toy/right/weights_2.pt")
+    assert run.ok, run.text
+    assert "reusing checkpoint" in (folder / "logs/finetune.1.log").read_text()
+    assert "reusing checkpoint" not in (folder / "logs/finetune.2.log").read_text()
+    assert (folder / "weights_1.pt").read_bytes() == weights
 
 
 @pytest.mark.slow
