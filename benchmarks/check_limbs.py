@@ -1,4 +1,4 @@
-"""How often straight knees and elbows are reported as bent, and how exact the bent ones are.
+"""How exact the flexions of knees and elbows are, and how well the wrong ones are marked.
 
     python benchmarks/check_limbs.py FOLDER [--view any] [--write]
 
@@ -59,8 +59,7 @@ SOURCES = {
     "keypoints with errors": (True, False),
     "3D pose with errors": (True, True),
 }
-# A limb is straight up to the first flexion, and clearly bent from the second.
-STRAIGHT_DEG, BENT_DEG = 10, 60
+# An angle with a larger error is wrong.
 WRONG_DEG = 20
 
 # The mean lengths in m: half of the hips, thigh and shank; half of the shoulders, upper arm and
@@ -83,6 +82,7 @@ POSTURES = {
     "slight bends": ((6, 3, 22, -18), (6, 3, 22, -18), (8, 8, 0, 40)),
     "slight bends, wide": ((25, 20, 22, -18), (25, 20, 22, -18), (85, 85, 0, 40)),
     "curl": (_DOWN, _DOWN, (8, 8, 0, 120)),
+    "hands at the shoulders": (_DOWN, _DOWN, (8, 8, 60, 205)),
     "half curl": (_DOWN, _DOWN, (8, 8, 0, 75)),
 }
 # The direction of each limb differs from its posture by so much, as a standard deviation.
@@ -140,20 +140,20 @@ def list_motions(recordings: list[Recording], n: int, seed: int) -> Iterator[tup
 
 
 def film(
-    rng: np.random.Generator, joints: Joints3D, view: str, source: str
+    rng: np.random.Generator, joints: Joints3D, view: str, source: str, step: int = FRAME_STEP
 ) -> tuple[FirstEstimate, Joints3D]:
     """Return the first estimate of one of the `SOURCES`, and the true joints in the camera."""
-    joints = joints[::FRAME_STEP] - joints[:, HIPS].mean((0, 1))
+    joints = joints[::step] - joints[:, HIPS].mean((0, 1))
     angles = rng.uniform(-1, 1) * VIEWS_DEG[view], rng.uniform(*PITCH_DEG)
     joints = joints @ Rotation.from_euler("yx", angles, degrees=True).as_matrix().T * [1, -1, -1]
     joints[..., 2] += rng.uniform(*DISTANCE_M) + norm(joints[:, HIPS]).max()
-    fps = FPS / FRAME_STEP
+    fps = FPS / step
     video = VideoInfo(IMAGE_SIZE, fps, len(joints), focal_length=f"{FOCAL_LENGTH_PX} px")
     header = FramesHeader.for_all_frames(video, np.arange(len(joints)) / fps)
     camera = PinholeCamera.from_header(header)
 
     def draw_errors(shape: tuple[int, ...], drift: object, jitter: object) -> np.ndarray:
-        slow = wander(rng, shape, DRIFT_SIGMA_S / FRAME_STEP) + rng.standard_normal(shape[1:])
+        slow = wander(rng, shape, DRIFT_SIGMA_S / step) + rng.standard_normal(shape[1:])
         return np.multiply(drift, slow / np.sqrt(2)) + np.multiply(jitter, rng.normal(size=shape))
 
     has_errors, has_pose = SOURCES[source]
@@ -188,22 +188,21 @@ def measure(first: FirstEstimate, truth: Joints3D, *, has_height: bool) -> pd.Da
         angles["flexion"][:, LIMBS[:, 1]].ravel()
         for angles in (joint_angles(truth), pose.angles(pose.after))
     )
-    return pd.DataFrame({"true": true, "found": found})
+    uncertain = pose.uncertain["flexion"][:, LIMBS[:, 1]].ravel()
+    return pd.DataFrame({"true": true, "found": found, "uncertain": uncertain})
 
 
 def summarize(angles: pd.DataFrame) -> pd.Series:
-    """Compute the shares of wrong and of missing angles in %, and the mean errors in degrees."""
-    error = (angles["found"] - angles["true"]).abs()
-    straight, bent = error[angles["true"] <= STRAIGHT_DEG], error[angles["true"] >= BENT_DEG]
-    between = error.drop(straight.index.union(bent.index))
+    """Compute the share of uncertain angles, and the errors of the certain and uncertain ones."""
+    angles = angles.dropna()
+    error, uncertain = (angles["found"] - angles["true"]).abs(), angles["uncertain"]
     return pd.Series(
         {
-            "straight: wrong (%)": 100 * (straight > WRONG_DEG).mean(),
-            "straight: left out (%)": 100 * straight.isna().mean(),
-            "slightly bent: wrong (%)": 100 * (between > WRONG_DEG).mean(),
-            "slightly bent: left out (%)": 100 * between.isna().mean(),
-            "bent: error": bent.mean(),
-            "bent: left out (%)": 100 * bent.isna().mean(),
+            "uncertain (%)": 100 * uncertain.mean(),
+            "certain: error": error[~uncertain].mean(),
+            "certain: wrong (%)": 100 * (error[~uncertain] > WRONG_DEG).mean(),
+            "uncertain: error": error[uncertain].mean(),
+            "uncertain: wrong (%)": 100 * (error[uncertain] > WRONG_DEG).mean(),
         }
     )
 

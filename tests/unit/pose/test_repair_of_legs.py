@@ -2,6 +2,7 @@
 
 import numpy as np
 import pytest
+from check_repair import turn_sides
 from puppet import SIZE, detected, puppet
 from refining import refine_pose
 from stepper import on_treadmill, stepping
@@ -75,6 +76,25 @@ def test_a_real_walk_and_a_run_are_left_alone(clip):
     if travel[2] > travel[0]:
         joints = joints[..., ::-1] * [1, 1, -1]
     assert not detect(from_the_side(joints, time), time).repaired.any()
+
+
+def test_a_foot_that_taps_beside_the_other_once_is_no_gait():
+    """From the side, the legs come together and part again, as if they had bounced."""
+    time = np.arange(120) / 30
+    thigh = np.interp(time, [2.3, 2.5, 2.7], [25, 0, 25])
+    joints = puppet(np.outer(thigh, [1, 0]), 0)[:, :14] + [0, 0, 5]
+    assert not detect(joints, time).repaired.any()
+
+
+@pytest.mark.parametrize("degrees", [130, 180])
+@pytest.mark.parametrize("step", [1, -1], ids=["flips and drifts back", "drifts and flips back"])
+def test_the_exact_frames_beside_a_flip_are_not_swapped(degrees, step):
+    """Somebody keeps still, seen from the side. The estimate is wrong from 0.4 to 1.2 s."""
+    time = np.arange(90) / 30
+    joints = puppet(np.full((90, 2), 28), 40)[:, :14] + [0, 0, 5]
+    turn = degrees * np.interp(time, [0.6, 1.2], [1, 0]) * (time >= 0.4)
+    repairs = detect(turn_sides(joints, turn[::step]), time)
+    assert not repairs.repaired[turn[::step] == 0].any()
 
 
 def test_feet_and_confidences_are_swapped_back_with_their_legs():

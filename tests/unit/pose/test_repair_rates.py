@@ -1,10 +1,13 @@
 """How many faults the repair finds in 400 sequences, and that it does nothing without any."""
 
 from collections import Counter
+from pathlib import Path
 
 import numpy as np
 import pytest
+from check_repair import check_repair
 from estimate_noise import FPS, MEDIAPIPE_LIKE, METRO_LIKE, NoisySequence, Rates, noisy_sequence
+from mocap import read_recordings
 
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers
@@ -75,3 +78,12 @@ def test_the_repair_is_as_good_as_the_documents_say(counted, name, kind, recall)
     assert true > 400
     assert correct >= recall * true
     assert correct >= 0.98 * reported
+
+
+def test_few_right_frames_of_motion_capture_are_spoilt():
+    recordings = read_recordings(Path(__file__).parents[3] / "resources/mocap/feet", "training")
+    table = check_repair(list(recordings), 100)
+    flips, others = table.filter(like="flip", axis=0).sum(), table.iloc[:4].sum()
+    assert others["spoilt"] < 0.001 * others["right"]
+    assert flips["spoilt"] < 0.01 * flips["right"]
+    assert others["found"] > 0.97 * others["swapped"] > 1000

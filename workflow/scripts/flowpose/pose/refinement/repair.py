@@ -4,6 +4,9 @@ Optical flow leads from a joint to the same joint in the next frame, whatever it
 Viterbi algorithm finds the swaps in the keypoints and in the 3D pose for which the keypoints follow
 the flow best, the 3D pose moves least and has no twisted trunk, and both agree.
 
+The cheapest path may swap right frames only to avoid a jump, for example if an estimate flips
+suddenly and drifts back. So the swapped frames must then face the same way as those around them.
+
 From the side, legs also swap their names at the moment in which one hides the other. Nothing jumps
 then, and the flow sees only the nearer leg. But legs have momentum: they do not bounce back.
 
@@ -14,7 +17,7 @@ from itertools import product
 
 import numpy as np
 from jaxtyping import Bool, Float, Int
-from scipy.ndimage import correlate1d
+from scipy.ndimage import correlate1d, maximum_filter1d
 
 from flowpose._utils.batches import in_batches
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Pixels, Times, Values
@@ -29,7 +32,14 @@ from flowpose.geometry.skeletons import (
     SHOULDERS,
     swap_permutations,
 )
-from flowpose.geometry.vectors import is_finite, left_to_right, mask_points, norm, person_height
+from flowpose.geometry.vectors import (
+    is_finite,
+    left_to_right,
+    mask_points,
+    norm,
+    normalize,
+    person_height,
+)
 from flowpose.pose.refinement.flow_weights import FlowWeights
 from flowpose.types.flow import TRACK_STEPS, Tracks
 from flowpose.types.pose import Repairs
@@ -62,6 +72,12 @@ _CROSSED_LEGS_COST = 0.01
 _HIPS_ONLY_COST = 0.03
 # A frame is ambiguous if the way through its keypoints costs this much more than the way past them.
 _MAX_DETOUR_COST = 1.5
+# A swap shorter than this is shown well enough by the jumps at both of its ends.
+_SHORT_SWAP_S = 0.5
+# Any other is compared with the frames of this time before it, and with those after it. On one of
+# the two sides, the mean cosine between their trunks and its repaired ones must reach the limit.
+_REFERENCE_S = 1.5
+_MIN_AGREEMENT = 0.6
 # Avoids a division by 0 for a trunk without width.
 _MIN_WIDTH_M = 1e-9
 
@@ -79,6 +95,8 @@ _SEPARATION_ERROR = 0.02
 _MERGED_SEPARATION = 0.05
 # Legs meet while their knees and ankles are horizontally nearer to each other than this.
 _MEETING_SEPARATION = 0.1
+# The steps of a slow walk take up to this time.
+_MAX_STEP_S = 1.0
 # Keeps the fit defined in a window without keypoints.
 _MIN_WEIGHT = 1e-6
 # Cost of a swap where the legs meet. Costs of this search are logarithms of ratios of errors.
@@ -134,6 +152,7 @@ def detect_swaps_and_outliers(
             tracks[:, segment],
             joints[segment],
             camera.select_frames(segment),
+            time[segment],
             height_px,
         )
 
@@ -151,7 +170,9 @@ def detect_swaps_and_outliers(
     bounced = np.zeros_like(keypoints_swapped)
     inliers = mask_points(keypoints, ~outliers) / height_px
     for segment in segments:
-        bounced[segment, _LEGS] = _detect_bouncing_legs(inliers[segment], time[segment])
+        bounced[segment, _LEGS] = _detect_bouncing_legs(
+            inliers[segment], keypoints_swapped[segment, _LEGS], time[segment]
+        )
     outliers = np.take_along_axis(outliers, swap_permutations(bounced), axis=1)
     return Repairs(keypoints_swapped ^ bounced, pose_swapped ^ bounced, outliers)
 
@@ -230,7 +251,12 @@ def _detect_outliers(
 
 
 def _detect_swaps(
-    keypoints: Joints2D, tracks: Tracks, joints: Joints3D, camera: PinholeCamera, height_px: float
+    keypoints: Joints2D,
+    tracks: Tracks,
+    joints: Joints3D,
+    camera: PinholeCamera,
+    time: Times,
+    height_px: float,
 ) -> tuple[Bool[np.ndarray, "T 3"], Bool[np.ndarray, "T 3"]]:
     """Detect which LIMB_GROUPS are swapped in the keypoints, and which in the pose."""
     # An ambiguous frame loses its keypoints, and repeats the pose of the frame before it.
@@ -248,17 +274,43 @@ def _detect_swaps(
 
     path = _run_viterbi(unary_costs, keypoint_transitions, pose_transitions, _STATE_CHANGE_COST)
     keypoint_states, pose_states = np.divmod(path, len(_STATES))
-    return _STATES[keypoint_states], _STATES[pose_states]
+    is_kept = ~_find_unfounded_swaps(joints, pose_states, time)[:, None]
+    return _STATES[keypoint_states] & is_kept, _STATES[pose_states] & is_kept
 
 
-def _detect_bouncing_legs(keypoints: Joints2D, time: Times) -> FrameMask:
-    """Find the frames whose legs must be swapped, so that they pass each other where they meet."""
+def _find_unfounded_swaps(joints: Joints3D, states: Int[np.ndarray, "T"], time: Times) -> FrameMask:
+    """Find the runs of swapped frames that would face another way than the frames around them."""
+    repaired = np.take_along_axis(joints, _PERMUTATIONS[states][..., None], axis=1)
+    trunk = left_to_right(repaired, HIPS) + left_to_right(repaired, SHOULDERS)
+    directions = np.nan_to_num(normalize(trunk))
+    is_unfounded = np.zeros(len(time), bool)
+    for run in find_runs(states > 0):
+        start, stop = np.searchsorted(time, time[run][[0, -1]] + [-_REFERENCE_S, _REFERENCE_S])
+        before, after = directions[start : run.start], directions[run.stop : stop]
+        # If the person turns, the run is like only one of the two.
+        references = [side.mean(0) for side in (before, after) if side.any()]
+        is_short = len(references) == 2 and np.ptp(time[run]) < _SHORT_SWAP_S
+        if references and not is_short:
+            is_unfounded[run] = np.dot(references, directions[run].mean(0)).max() < _MIN_AGREEMENT
+    return is_unfounded
+
+
+def _detect_bouncing_legs(keypoints: Joints2D, were_swapped: FrameMask, time: Times) -> FrameMask:
+    """Find the frames whose legs must be swapped, so that they pass each other where they meet.
+
+    Args:
+        keypoints: With the other swaps undone.
+        were_swapped: The frames in which that has changed the legs.
+    """
     radius = round(_MOMENTUM_S / np.median(np.diff(time))) if len(time) > 1 else 0
     if radius < _MIN_MOMENTUM_FRAMES or len(time) < 2 * radius:
         return np.zeros(len(time), bool)
     separation = np.diff(keypoints[:, LIMBS[0]], axis=2)[:, :, 0] * _SEPARATION_WEIGHTS[:, None]
     distance = np.nan_to_num(norm(separation[:, 1:]).mean(1), nan=np.inf)
     gains = _compute_swap_gains(separation, distance, radius)
+    # Where a repair begins or ends, the legs may seem to bounce because of it.
+    is_edge = maximum_filter1d(np.diff(were_swapped, prepend=were_swapped[0]), 2 * radius + 1)
+    gains[is_edge] = np.minimum(gains[is_edge], 0)
 
     # Names can change once at each meeting, between the two frames where that gains most.
     lead = separation[:, 1:, 0].mean(1)
@@ -266,7 +318,11 @@ def _detect_bouncing_legs(keypoints: Joints2D, time: Times) -> FrameMask:
     changes = np.array([1 + run.start + gains[1:][run].argmax() for run in meetings], int)
     durations = np.diff(time[[0, *changes, -1]])
     unary_costs = np.outer(durations, [0, _SWAPPED_LEGS_COST_PER_S])[..., None]
-    transitions = np.outer(-gains[changes], [0, 1])
+    # A swap that lasts to an end of the video is shown by only one meeting.
+    unary_costs[[0, -1], 1] += _MEETING_SWAP_COST
+    # Only in a gait must legs pass each other. There, they meet after each step.
+    is_gait = np.maximum(durations[:-1], durations[1:]) <= _MAX_STEP_S
+    transitions = np.outer(-np.where(is_gait, gains[changes], 0), [0, 1])
     path = _run_viterbi(unary_costs, transitions, np.zeros((len(changes), 1)), _MEETING_SWAP_COST)
     return np.repeat(path == 1, np.diff([0, *changes, len(time)]))
 
