@@ -1082,8 +1082,8 @@ $defs:
         - const: largest
           type: string
         default: largest
-        description: '`largest`, or a number in `people.png`. Other tools'' people are numbered by their
-          size'
+        description: '`largest` is the largest and most central person. Or a number in `people.png`; other
+          tools'' people are numbered in the same order'
         title: Person
       frames:
         $ref: '#/$defs/FrameSettings'
@@ -1437,7 +1437,8 @@ properties:
     - const: largest
       type: string
     default: largest
-    description: '`largest`, or a number in `people.png`. Other tools'' people are numbered by their size'
+    description: '`largest` is the largest and most central person. Or a number in `people.png`; other
+      tools'' people are numbered in the same order'
     title: Person
   frames:
     $ref: '#/$defs/FrameSettings'

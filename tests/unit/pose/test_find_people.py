@@ -70,11 +70,35 @@ def test_a_short_track_is_dropped(video):
 @pytest.mark.parametrize(
     ("brightness", "fps", "numbers"), [(238, 10, {1, 2}), (222, 10, {1}), (222, 5, {1, 2})]
 )
-def test_a_track_with_unstable_bone_lengths_is_dropped(video, brightness, fps, numbers):
+def test_a_minor_track_with_unstable_bone_lengths_is_dropped(video, brightness, fps, numbers):
     """By 7 % from frame to frame, or by 14 %. In a slow video, that may be a person."""
     other = [(250, 120, (255, brightness)[n % 2]) for n in range(30)]
     people = track_people(video(WALK, other, fps=fps), NETWORKS, frames=EVERY_FRAME)
     assert set(people.numbers) == numbers
+
+
+@pytest.mark.parametrize("brightness", [222, 200], ids=["14 %", "24 %"])
+def test_a_central_person_with_unstable_bones_is_kept_with_a_warning(video, caplog, brightness):
+    """As a skater with a leg overhead, while a spectator sits still at the edge."""
+    skater = [(160, 120, (255, brightness)[n % 2]) for n in range(30)]
+    people = track_people(video(skater, [(30, 120)] * 30, fps=10), NETWORKS, frames=EVERY_FRAME)
+    main = people.select_person(1)
+    assert len(main.frames) == 30 and main.joints_2d[..., 0].mean() == pytest.approx(160, abs=2)
+    assert "person 1 is unstable" in people.doubts and people.doubts in caplog.text
+
+
+def test_a_brief_track_with_unstable_bones_is_nobody_even_in_the_middle(video):
+    shadow = [(160, 120, (255, 200)[n % 2]) if n < 8 else None for n in range(30)]
+    with pytest.raises(InputError, match="finds nobody"):
+        track_people(video(shadow, fps=10), NETWORKS, frames=EVERY_FRAME)
+
+
+@pytest.mark.parametrize(("n_frames", "number"), [(18, 1), (9, 2)])
+def test_a_central_person_who_is_found_late_is_chosen_or_named(video, n_frames, number):
+    runner = [None] * (30 - n_frames) + [(160, 120)] * n_frames
+    people = track_people(video([(30, 120)] * 30, runner, fps=10), NETWORKS, frames=EVERY_FRAME)
+    assert len(people.select_person(number).frames) == n_frames
+    assert ("Person 2 is larger or more central" in people.doubts) == (number == 2)
 
 
 def test_skipped_frames_do_not_make_a_slow_person_a_false_positive(video):
@@ -102,7 +126,7 @@ def test_a_skeleton_that_wobbles_on_rigid_pixels_is_nobody(tmp_path, wobble_px, 
     images = np.array([np.roll(wall, pan_px * n, axis=1) for n in range(15)])[..., None]
     path = write_video(tmp_path / "a.mkv", images.repeat(3, -1), "ffv1", pixels="yuv444p", fps=10)
     people = track_people(path, Unsure(), frames=EVERY_FRAME)
-    assert set(people.numbers) == numbers and people.count_others(1) == len(numbers) - 1
+    assert set(people.numbers) == numbers
 
 
 @pytest.mark.parametrize(
@@ -234,9 +258,9 @@ def test_bones_outside_the_image_do_not_make_a_person_a_false_positive(video):
             return result
 
     low, high = ([(150, y)] * 20 for y in (228, 110))
-    assert len(track_people(video(low, fps=10), Guessing(), frames=EVERY_FRAME).frames) == 20
-    with pytest.raises(InputError, match="finds nobody"):
-        track_people(video(high, fps=10), Guessing(), frames=EVERY_FRAME)
+    people = track_people(video(low, fps=10), Guessing(), frames=EVERY_FRAME)
+    assert len(people.frames) == 20 and not people.doubts
+    assert "unstable" in track_people(video(high, fps=10), Guessing(), frames=EVERY_FRAME).doubts
 
 
 def test_a_start_beyond_the_end_is_refused(video):

@@ -41,8 +41,13 @@ def detect(*figures):
 
 def follow(*figures, person="largest", used=FRAMES):
     """Return the frames of the person, the confidences of their rows, and the number of people."""
-    followed, n_people = follow_person(detect(*figures), person, used, FPS)
+    followed, n_people = follow_person(detect(*figures), person, used, HEADER.video)
     return sorted(followed.frames.tolist()), set(followed.confidence.max(1).tolist()), n_people
+
+
+def test_a_central_person_who_comes_late_is_preferred_to_one_at_the_edge(place):
+    late = place(range(45, 90), 800, confidence=1)
+    assert follow(place(FRAMES, 100), late) == (list(range(45, 90)), {1}, 2)
 
 
 def test_a_larger_false_detection_in_a_few_frames_is_nobody(place):

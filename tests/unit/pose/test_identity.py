@@ -23,14 +23,15 @@ GREY, DARK, RED = (25.0, 0, 0), (17.0, 0, 0), (25.0, 50, 30)
 DEMO = "resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"
 
 
-def track(start, end, *, x=50.0, shot=0, colour=GREY):
-    """A track at 10 Hz of somebody with a radius of 20 px, who moves with the flow."""
+def track(start, end, *, x=50.0, shot=0, colour=GREY, radius=20.0):
+    """A track at 10 Hz of somebody who moves with the flow. Lengths are in px."""
     time = np.arange(round(10 * start), round(10 * end) + 1) / 10
     n = len(time)
     hips = np.column_stack([np.broadcast_to(x, n), np.zeros(n)])
     colours = np.tile(colour, (n, 4, 1))
     slip, fb_error = np.zeros((n, 2)), np.zeros((n, 6))
-    return Tracklet(0, range(n), shot, time, hips, np.full(n, 20.0), colours, slip, fb_error)
+    radii = np.full(n, radius)
+    return Tracklet(0, range(n), shot, time, hips, radii, radii / 100, colours, slip, fb_error)
 
 
 def identify(*tracks):
@@ -125,22 +126,38 @@ def test_a_flow_that_has_lost_a_blurred_body_cuts_no_track_unless_the_colours_ch
         assert sum(len(person.tracklets) for person in identify(*tracks)) == n_pieces
 
 
-def leave_the_flow(heights_px):
-    """Somebody rises in front of a twin, and the flow stays on the background."""
+@pytest.mark.parametrize(
+    ("heights_px", "pieces"),
+    [
+        (lambda time: (18 - 115 * (time - 3) ** 2).clip(0), [(0, 0, 6)]),
+        (lambda time: 10 * (time > 3), [(0, 0, 2.8), (0, 3.4, 6)]),
+    ],
+    ids=["a jump of 76 cm", "a slide"],
+)
+def test_a_jump_in_front_of_a_bystander_is_kept_but_a_slide_up_to_them_is_not(heights_px, pieces):
+    """The flow stays on the background, whose colour is sampled for a moment. A radius is 85 cm."""
     person = track(0, 6)
     person.hips[:, 1] = -heights_px(person.time)
     person.slip[1:] = np.diff(person.hips, axis=0)
-    return describe(identify(person, track(0, 6, x=58.0)))
+    person.colours[31] = RED
+    assert describe(identify(person, track(0, 6, x=58.0)))[0] == pieces
 
 
-def test_a_jump_in_front_of_a_bystander_is_kept():
-    """It is 76 cm high, and a radius is 85 cm."""
-    people = leave_the_flow(lambda time: (18 - 115 * (time - 3) ** 2).clip(0))
-    assert people == [[(0, 0, 6)], [(1, 0, 6)]]
+@pytest.mark.parametrize(
+    ("colour", "pieces"), [(GREY, [(0, 0, 6)]), (RED, [(0, 0, 2.8), (0, 3.4, 6)])]
+)
+def test_a_slip_beside_somebody_loses_frames_only_if_they_have_other_colours(colour, pieces):
+    """A dancer turns, or the track is on her neighbour for two frames."""
+    dancer = track(0, 6)
+    dancer.slip[31, 0], dancer.colours[30:32] = 10, colour
+    assert describe(identify(dancer, track(0, 6, x=58.0, colour=RED)))[0] == pieces
 
 
-def test_a_track_that_slides_up_to_somebody_else_is_cut():
-    assert leave_the_flow(lambda time: 10 * (time > 3))[0] == [(0, 0, 2.8), (0, 3.4, 6)]
+def test_small_spectators_are_no_crowd():
+    """The dancer's back has another colour, which shows for a moment as she turns."""
+    dancer = track(0, 6)
+    dancer.slip[31, 0], dancer.colours[30:32] = 10, RED
+    assert describe(identify(dancer, track(0, 6, x=58.0, radius=7.0)))[0] == [(0, 0, 6)]
 
 
 def test_a_sprint_past_a_bystander_is_kept():
@@ -175,5 +192,8 @@ def test_mediapipe_slides_to_the_next_person_but_the_pose_ends(downloads, tmp_pa
     write_pose(tmp_path / "pose_0.h5", RefinedPose(estimate.pose), provenance)
     pose = read_pose(tmp_path / "pose_0.h5")
     assert (pose.person, pose.n_other_people, pose.ends_at_crossing) == (tracks.person, 1, True)
-    glimpse = people.select_rows(man | (copy & (np.cumsum(copy) < 8)))
-    assert glimpse.count_others(tracks.person) == 0
+
+    first = Tracks(replace(people, doubts="A doubt."), "people.h5", 1)
+    estimate = assemble_estimates(Sources(first, first), settings)
+    write_pose(tmp_path / "pose_0.h5", RefinedPose(estimate.pose), provenance)
+    assert read_pose(tmp_path / "pose_0.h5").doubts == "A doubt."

@@ -69,8 +69,33 @@ def test_a_lost_track_continues_after_a_short_gap_but_not_after_a_long_one(run_t
 
 
 def test_a_scene_cut_ends_all_tracks(run_tracker):
-    centres = run_tracker([[(300, 240, NEAR)]] * 20, background=lambda n: 90 * (n >= 10))
+    """The person of the next shot is so near that the track could go on with them."""
+    frames = [[(300, 240, NEAR)]] * 10 + [[(320, 240, NEAR)]] * 10
+    centres = run_tracker(frames, background=lambda n: 90 * (n >= 10))
     assert [list(people) for people in centres] == [[0]] * 10 + [[1]] * 10
+
+
+def test_a_change_of_the_light_is_no_cut(run_tracker):
+    centres = run_tracker([[(300, 240, NEAR)]] * 20, background=lambda n: 90 * (n >= 10))
+    assert [list(people) for people in centres] == [[0]] * 20
+
+
+@pytest.mark.parametrize(("n_frames", "track_id"), [(3, 0), (20, 1)])
+def test_a_track_goes_on_after_a_flash_that_hides_everything(run_tracker, n_frames, track_id):
+    here = [[(300, 240, NEAR)]] * 10
+    centres = run_tracker(here + [[]] * n_frames + here, lambda n: 255 * (0 <= n - 10 < n_frames))
+    assert [list(people) for people in centres[-10:]] == [[track_id]] * 10
+
+
+def test_a_person_whom_the_detector_misses_is_found_again_after_a_gap():
+    """As somebody who is seen from behind, and passes a tree."""
+    networks = FakeMediaPipe()
+    tracker, image = Tracker(networks, rate=30), np.zeros((*SIZE, 3), np.uint8)
+    image[232:248, 292:308] = NEAR
+    for _ in range(20):
+        tracker.update(image)
+    tracker._detector.detect = Mock(return_value=[])
+    assert [list(tracker.update(frame)) for frame in (0 * image, 0 * image, image)] == [[], [], [0]]
 
 
 def test_only_tiles_in_which_something_new_moves_are_searched_again():
@@ -110,3 +135,19 @@ def test_rois_of_less_than_a_twentieth_of_the_image_are_false_positives(side, n_
     image = np.zeros((*SIZE, 3), np.uint8)
     image[240 : 240 + side, 320 : 320 + side] = NEAR
     assert len(Tracker(FakeMediaPipe(), rate=30).update(image)) == n_people
+
+
+@pytest.mark.parametrize(
+    ("knees", "ankles", "are_seen"), [(0.7, 0.2, False), (0.9, 0.2, True), (0.7, 0.6, True)]
+)
+def test_without_the_ankles_only_clear_knees_count_as_seen(knees, ankles, are_seen):
+    class HalfBody(FakeMediaPipe):
+        def infer(self, image):
+            if (result := super().infer(image)) is not None:
+                result.values[25:27, 5], result.values[27:29, 5] = knees, ankles
+            return result
+
+    image = np.zeros((*SIZE, 3), np.uint8)
+    image[232:248, 292:308] = NEAR
+    person = Tracker(HalfBody(), rate=30).update(image)[0]
+    assert ((person.confidence[25:27] >= 0.5) == are_seen).all()

@@ -42,6 +42,10 @@ def test_a_tracked_person_is_named_by_their_number(n_others, end):
     assert summarise(pose)[0] == f"This page shows person 2 in {end}"
 
 
+def test_a_doubt_about_the_person_is_the_last_sentence():
+    assert summarise(replace(hide(), doubts="A doubt."))[-1] == "A doubt."
+
+
 def test_a_short_track_has_the_seconds_of_its_video():
     pose = hide()
     header = pose.header

@@ -11,8 +11,10 @@ from jaxtyping import Float, Int
 
 from flowpose.arrays import Person, Values
 from flowpose.errors import check
+from flowpose.geometry.frames import VideoInfo
 from flowpose.geometry.vectors import is_finite, mask_points, norm
 from flowpose.pose.plausibility import MIN_SEGMENT_S, compute_max_shift
+from flowpose.pose.prominence import measure_prominence
 from flowpose.types.estimates import Detections
 
 # A track ends if its person is not detected for longer than this.
@@ -45,17 +47,16 @@ class _Rows:
 
 
 def follow_person(
-    detections: Detections, person: Person, used: range, fps: float
+    detections: Detections, person: Person, used: range, video: VideoInfo
 ) -> tuple[Detections, int]:
     """Select the detections of one person.
 
-    As in our own tracks, people are numbered from 1 by the sum of their sizes in all frames.
+    As in our own tracks, people are numbered from 1 by the sum of their prominence in all frames.
 
     Args:
         detections: Keypoints in px and frame numbers of the video.
         person: The person's number, or `largest`.
         used: The numbers of the frames that are used. Only this part of the video counts.
-        fps: The frame rate of the video, Hz.
 
     Returns:
         The person's rows, and the number of people. If no frame has several people, all rows are
@@ -71,12 +72,14 @@ def follow_person(
     people = []
     if len(part.crowded_frames):
         points = mask_points(part.points, part.detected)
-        rows = _Rows(part.frames / fps, points, _measure_heights(points, part.detected))
+        rows = _Rows(part.frames / video.fps, points, _measure_heights(points, part.detected))
+        prominence = measure_prominence(points, part.detected, video.size)
         people = _join_tracks(_link_rows(rows), rows)
+        people.sort(key=lambda person_rows: -prominence[person_rows].sum())
 
     number, n_people = 1 if person == "largest" else int(person), max(len(people), 1)
     problem = f"{detections.source} has {n_people}"
-    check(number <= n_people, f"person: {person}", problem, "the largest person has the number 1")
+    check(number <= n_people, f"person: {person}", problem, "the main person has the number 1")
     followed = part.select_rows(people[number - 1]) if people else detections
     # The person's rows may end before the video does.
     return replace(followed, n_frames=None), n_people
@@ -139,7 +142,7 @@ def _measure_distances(first: _Indices, second: _Indices, rows: _Rows) -> Float[
 
 
 def _join_tracks(tracks: list[_Indices], rows: _Rows) -> list[_Indices]:
-    """Join the tracks to people, and return the rows of each. The largest person is the first."""
+    """Join the tracks to people, and return the rows of each."""
 
     def sum_sizes(track: _Indices) -> float:
         return float(rows.heights[track].sum())
@@ -153,7 +156,7 @@ def _join_tracks(tracks: list[_Indices], rows: _Rows) -> list[_Indices]:
             people[np.argmin(distances)].append(track)
         else:
             people.append([track])
-    return sorted((np.sort(np.concatenate(p)) for p in people), key=sum_sizes, reverse=True)
+    return [np.sort(np.concatenate(person)) for person in people]
 
 
 def _measure_detour(person: list[_Indices], track: _Indices, rows: _Rows) -> float:

@@ -60,7 +60,7 @@ def choose_person_crop(
     detections = detect_numbering(detections, used, whole.video)
     if len(detections.crowded_frames):
         in_video = align_to_video(detections, whole.video)
-        detections, _ = follow_person(in_video, person, used, whole.video.fps)
+        detections, _ = follow_person(in_video, person, used, whole.video)
     fixed_box = find_person_box(detections, used, whole)
     fixed_side = max(fixed_box[2:])
     if max_side is None or fixed_side <= max_side or detections.numbering == "used":

@@ -88,7 +88,8 @@ class VideoSettings(Model):
     )
     person: Person = key(
         "largest",
-        "`largest`, or a number in `people.png`. Other tools' people are numbered by their size",
+        "`largest` is the largest and most central person. Or a number in `people.png`; other "
+        "tools' people are numbered in the same order",
     )
     frames: FrameSettings = Field(default_factory=FrameSettings)
     estimates: EstimateSettings = Field(default_factory=EstimateSettings)

@@ -112,7 +112,8 @@ def _describe_track(
         pose,
         ends_at_crossing=bool(is_at_end and number in track.ending_at_crossing),
         person=number,
-        n_other_people=people.count_others(number),
+        n_other_people=len(set(people.numbers.tolist())) - 1,
+        doubts=people.doubts if number == 1 else "",
     )
 
 
@@ -141,9 +142,9 @@ def _selects_keypoints(pose: Joints | Tracks | None) -> bool:
 def _follow_person(detections: Detections, header: FramesHeader, person: Person) -> Detections:
     """Select one person from another tool's keypoints, and say so if there are others."""
     in_video = convert_detections_to_video(detections, header)
-    followed, n_people = follow_person(in_video, person, header.frame_range, header.video.fps)
+    followed, n_people = follow_person(in_video, person, header.frame_range, header.video)
     if n_people > 1:
-        message = "%s: %d people, and person=%s is used. They are numbered from 1, by their size"
+        message = "%s: %d people, and person=%s is used. Number 1 is the largest and most central"
         _log.warning(message, detections.source, n_people, person)
     # The numbering of a file with one person is still to be checked.
     return followed if len(in_video.crowded_frames) else detections

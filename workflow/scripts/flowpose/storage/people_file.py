@@ -27,6 +27,7 @@ def write_people(path: File, people: People, provenance: Provenance) -> None:
         h5.attrs["searched"] = people.searched.start, people.searched.stop, people.searched.step
         h5.attrs["ending_at_crossing"] = np.array(people.ending_at_crossing, int)
         hdf5.write_text_attribute(h5, "estimator", people.estimator)
+        h5.attrs["doubts"] = people.doubts
 
 
 def read_people(path: File) -> People:
@@ -45,6 +46,7 @@ def read_people(path: File) -> People:
             searched=range(*h5.attrs["searched"].tolist()),
             background=read_background_flow(h5),
             ending_at_crossing=tuple(map(int, h5.attrs.get("ending_at_crossing", ()))),
+            doubts=h5.attrs.get("doubts", ""),
             thumbnails={},
             skeleton=Skeleton.with_midpoints(hdf5.read_joint_names(h5, "joints_2d")),
             estimator=read_text_attribute(h5, "estimator"),

@@ -51,7 +51,7 @@ def _add_pose(h5: h5py.File, refined: RefinedPose) -> None:
     h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
     h5.attrs.update(ends_at_crossing=pose.ends_at_crossing, n_other_people=pose.n_other_people)
     if pose.person is not None:
-        h5.attrs["person"] = pose.person
+        h5.attrs.update(person=pose.person, doubts=pose.doubts)
     if pose.residual is not None:
         add(h5, "residual", pose.residual, axes="frame joint", unit="m", joints=METRO_14.joints)
     if pose.camera_to_world is not None:
@@ -98,6 +98,7 @@ def read_pose(path: File) -> Pose:
             ends_at_crossing=bool(h5.attrs.get("ends_at_crossing")),
             person=int(h5.attrs["person"]) if "person" in h5.attrs else None,
             n_other_people=int(h5.attrs.get("n_other_people", 0)),
+            doubts=h5.attrs.get("doubts", ""),
         )
 
 

@@ -10,9 +10,6 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import Skeleton
 from flowpose.types.flow import BackgroundFlow, JointFlow, SparseFlow
 
-# Who is seen for a shorter time is not worth mentioning, and is often no person at all.
-_MIN_PRESENCE_S = 1.0
-
 
 @dataclass(frozen=True)
 class People:
@@ -20,8 +17,8 @@ class People:
 
     Attributes:
         frames: The frame number of each row in the video, ascending, shape (n,).
-        numbers: The person of each row, from 1. People who are larger in the image, or visible for
-            longer, have smaller numbers.
+        numbers: The person of each row, from 1. People who are larger, more central or visible for
+            longer have smaller numbers.
         joints_2d: Positions in px of the video, shape (n, J, 2).
         joints_3d: Positions relative to the middle of the hips in m, shape (n, J, 3). The axes are
             x right, y down and z forward.
@@ -35,6 +32,7 @@ class People:
         background: The flow of the background, with a row for each of these frames.
         estimator: The name, version and licence of the pose estimator.
         ending_at_crossing: The people whose track ends where they cannot be told from another one.
+        doubts: Sentences that say why person 1 may be the wrong one; mostly empty.
         thumbnails: Small copies of a few frames as JPEG, by their numbers. Files do not have them.
     """
 
@@ -51,6 +49,7 @@ class People:
     background: BackgroundFlow
     estimator: str
     ending_at_crossing: tuple[int, ...] = ()
+    doubts: str = ""
     thumbnails: dict[int, bytes] = field(default_factory=dict)
 
     def select_person(self, number: int) -> "People":
@@ -58,11 +57,6 @@ class People:
         rows = self.numbers == number
         # A copy of an hour would take 100 MB.
         return self if rows.all() else self.select_rows(rows)
-
-    def count_others(self, number: int) -> int:
-        """Count the people besides this one who are seen for at least a second."""
-        n_rows = np.bincount(self.numbers[self.numbers != number])
-        return int((n_rows * self.searched.step >= _MIN_PRESENCE_S * self.header.video.fps).sum())
 
     def select_rows(self, rows: np.ndarray) -> "People":
         """Copy some rows, given by their indices or by a boolean mask of shape (n,)."""

@@ -51,6 +51,7 @@ class Pose:
         ends_at_crossing: Whether the person cannot be told from another one after the last frame.
         person: The person's number in people.png. None if another tool has found the keypoints.
         n_other_people: How many other people were tracked in the video.
+        doubts: Sentences that say why this may be the wrong person; mostly empty.
     """
 
     joints_3d: Joints3D
@@ -71,6 +72,7 @@ class Pose:
     ends_at_crossing: bool = False
     person: int | None = None
     n_other_people: int = 0
+    doubts: str = ""
 
     @property
     def joints_camera(self) -> Joints3D:

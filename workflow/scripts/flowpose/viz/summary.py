@@ -14,7 +14,7 @@ _MAX_LISTED_GAPS = 2
 
 
 def summarise(pose: PoseComparison) -> list[str]:
-    """Describe a pose in two sentences, and in a third one if it has gaps."""
+    """Describe a pose in two sentences, and in further ones if it has gaps or doubts."""
     header = pose.header
     duration = max(header.video.n_frames / header.video.fps, header.time[-1])
     # The start of each frame, and the end of the last one.
@@ -28,6 +28,8 @@ def summarise(pose: PoseComparison) -> list[str]:
     sentences = [_name_person(pose), f"{seconds}."]
     if gaps := "; ".join(_list_gaps(pose, edges)):
         sentences.append(f"{gaps.capitalize()}.")
+    if pose.doubts:
+        sentences.append(pose.doubts)
     return sentences
 
 

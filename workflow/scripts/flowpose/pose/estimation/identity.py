@@ -2,12 +2,14 @@
 
 Where two people overlap, the landmark network may slide from one to the other. There are three
 signs of that: the joints do not move with the flow of their pixels, the colours change, and
-somebody else is near. Each also happens alone, so a track is cut where two of them come together.
+somebody of a similar size is near. Each also happens alone, so a track is cut where two of them
+come together.
 
 Fast motion alone is no such sign, although the flow loses a blurred body. So if the colours stay
 the same, the flow counts only where it also leads back, and not in a jump.
 
 The pieces are then linked by their colours, like the tracks of somebody who leaves and comes back.
+If a track has the same person and the same colours before, in and after a cut, the cut is undone.
 """
 
 from copy import copy
@@ -71,6 +73,8 @@ _COLOUR_WINDOW_S = 1.0
 _NEAR_RADII = 0.7
 # or were there this long before or after: the person behind is often not found.
 _NEAR_S = 1.0
+# The network does not slide to somebody who is smaller by more than this factor.
+_MAX_SIZE_RATIO = 1.6
 # The two people who have crossed come out again within this time and this distance.
 _CROSSING_S = 4.0
 _CROSSING_RADII = 1.5
@@ -90,6 +94,7 @@ class Tracklet:
         time: The time of each frame, s, shape (n,).
         hips: Their middle, px, shape (n, 2).
         radius: The size of the person, px, shape (n,).
+        prominence: How large and central the person is, shape (n,); see `measure_prominence`.
         colours: The result of `sample_colours`, shape (n, 4, 3).
         slip: The result of `measure_slip`, px, shape (n, 2).
         fb_error: The flow's forward-backward error at the `TRUNK` on the way out of each frame, px,
@@ -103,6 +108,7 @@ class Tracklet:
     time: Values
     hips: Float[np.ndarray, "n 2"]
     radius: Values
+    prominence: Values
     colours: Float[np.ndarray, "n 4 3"]
     slip: Float[np.ndarray, "n 2"]
     fb_error: Float[np.ndarray, "n 6"]
@@ -115,7 +121,7 @@ class Tracklet:
 
     def select_frames(self, frames: slice) -> "Tracklet":
         """Cut out the piece with these frames."""
-        names = "rows", "time", "hips", "radius", "colours", "slip", "fb_error"
+        names = "rows", "time", "hips", "radius", "prominence", "colours", "slip", "fb_error"
         return replace(self, **{name: copy(getattr(self, name)[frames]) for name in names})
 
 
@@ -129,6 +135,11 @@ class Identity(NamedTuple):
 
     tracklets: list[Tracklet]
     ends_at_crossing: bool
+
+    @property
+    def prominence(self) -> Values:
+        """How large and central the person is in each of their frames."""
+        return np.concatenate([tracklet.prominence for tracklet in self.tracklets])
 
 
 def sample_colours(image: RgbImage, joints: Float[np.ndarray, "14 2"]) -> Colours:
@@ -188,7 +199,9 @@ def identify_people(tracks: list[Tracklet]) -> list[Identity]:
             later = [other for other in tracks if other.time[-1] > piece.time[-1] + _SWITCH_S]
             is_hidden = crowded[-1] and _is_crowded(piece, later)[-1]
             pieces.append(replace(piece, is_cut=bool(is_hidden or frames.stop < len(track.time))))
-    return link_tracklets(pieces)
+    by_id = {track.track_id: track for track in tracks}
+    people = link_tracklets(pieces)
+    return [person._replace(tracklets=_undo_cuts(person.tracklets, by_id)) for person in people]
 
 
 def link_tracklets(tracklets: list[Tracklet]) -> list[Identity]:
@@ -225,6 +238,22 @@ def link_tracklets(tracklets: list[Tracklet]) -> list[Identity]:
             people.append([tracklet])
             looks.append([look])
     return [Identity(person, n in mixed_up or person[-1].is_cut) for n, person in enumerate(people)]
+
+
+def _undo_cuts(pieces: list[Tracklet], tracks: dict[int, Tracklet]) -> list[Tracklet]:
+    """Join a person's consecutive pieces of one track, if the frames between have their colours."""
+    joined = pieces[:1]
+    for piece in pieces[1:]:
+        last, track = joined[-1], tracks[piece.track_id]
+        between = track.colours[last.rows.stop : piece.rows.start]
+        look = _summarise(last.colours)
+        if last.track_id == piece.track_id and all(
+            _compare(colours, look) < _MAX_COLOUR_DIFFERENCE for colours in between
+        ):
+            joined[-1] = track.select_frames(slice(last.rows.start, piece.rows.stop))
+        else:
+            joined.append(piece)
+    return joined
 
 
 def _find_switches(track: Tracklet, is_crowded: _Mask) -> _Mask:
@@ -285,7 +314,9 @@ def _is_crowded(track: Tracklet, tracks: list[Tracklet]) -> _Mask:
         for nearest in (after.clip(max=len(other.time) - 1), (after - 1).clip(0)):
             is_recent = np.abs(other.time[nearest] - time) <= _NEAR_S
             distance = norm(other.hips[nearest] - track.hips[frames])
-            is_near[frames] |= is_recent & (distance < _NEAR_RADII * track.radius[frames])
+            radius = track.radius[frames]
+            is_large = _MAX_SIZE_RATIO * other.radius[nearest] > radius
+            is_near[frames] |= is_recent & is_large & (distance < _NEAR_RADII * radius)
     return is_near
 
 

@@ -19,7 +19,7 @@ from flowpose.flow.lucas_kanade import Pyramid, track_points
 from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
 from flowpose.geometry.vectors import norm
-from flowpose.pose.estimation.mediapipe_pose import MediaPipe
+from flowpose.pose.estimation.mediapipe_pose import MIN_VISIBILITY, MediaPipe
 from flowpose.pose.estimation.observation import Observation
 from flowpose.pose.estimation.tracker import Tracker
 
@@ -27,8 +27,6 @@ from flowpose.pose.estimation.tracker import Tracker
 _KEYFRAME_RATE_HZ = 10
 # The flow has failed if it misses a visible joint by more than this, in radii of the person's ROI.
 _MAX_DRIFT_RADII = 0.1
-# A joint with a lower confidence is hidden. The flow there is that of something else.
-_MIN_CONFIDENCE = 0.5
 # Only the joints of the limbs count. Face, fingers and feet are small, and often lost.
 _IS_LIMB = np.array(
     [
@@ -105,7 +103,8 @@ class KeyframeTracker:
         carried = self._carry(frames, first)
         drift = last.joints_2d - carried[-1]
         drift_radii = norm(drift) / last.radius
-        is_visible = _IS_LIMB & (np.minimum(first.confidence, last.confidence) >= _MIN_CONFIDENCE)
+        # At a hidden joint, the flow is that of something else.
+        is_visible = _IS_LIMB & (np.minimum(first.confidence, last.confidence) >= MIN_VISIBILITY)
         # Where the image has no texture, the flow is unknown. That matters only if the joint moves.
         motion_radii = norm(last.joints_2d - first.joints_2d) / last.radius
         error_radii = np.where(np.isnan(drift_radii), motion_radii, drift_radii)

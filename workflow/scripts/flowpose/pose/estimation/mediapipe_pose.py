@@ -28,6 +28,8 @@ from flowpose.geometry.vectors import norm
 # The sides of the networks' square inputs.
 DETECTOR_INPUT_PX = 224
 LANDMARK_INPUT_PX = 256
+# A landmark with a lower visibility is hidden.
+MIN_VISIBILITY = 0.5
 # The detector's grids of anchors: the stride in px, and the number of anchors in each cell.
 _ANCHOR_GRIDS = ((8, 2), (16, 2), (32, 6))
 # Non-maximum suppression drops one of two boxes whose intersection over union is larger.

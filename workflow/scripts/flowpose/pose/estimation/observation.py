@@ -21,6 +21,7 @@ class Observation:
         roi: The region of interest: the middle of the hips and a point above the head, px.
         main_joints: The 14 joints of METRO_14, px. They are used to compare and to mask people.
         bone_lengths: The lengths of the 15 LENGTH_BONES, m; NaN for bones that leave the image.
+        prominence: How large and central the person is; see `measure_prominence`.
         had_masked_input: Whether other people were masked in the network's input.
         shot: The number of scene cuts before the frame.
         bone_jitter: How unstable the bone lengths of the track have been so far; see
@@ -33,6 +34,7 @@ class Observation:
     roi: Roi
     main_joints: Float[np.ndarray, "14 2"]
     bone_lengths: Float[np.ndarray, "15"]
+    prominence: float
     had_masked_input: bool
     shot: int = 0
     bone_jitter: float = 0.0

@@ -33,6 +33,12 @@ from flowpose.types.people import People
 _MIN_TRACK_S = 0.5
 # In a very short video, it is enough if a track lasts for this fraction of it.
 _MIN_TRACK_FRACTION = 0.5
+# A track with unstable bones may still be of the main person, in an unusual pose. It is kept if it
+# lasts this long, has this prominence, and is a rival of every stable track.
+_MIN_DOUBTFUL_TRACK_S = 1.0
+_MIN_DOUBTFUL_PROMINENCE = 0.2
+# A rival has at least this fraction of the other's prominence.
+_MIN_RIVAL_FRACTION = 0.75
 # The longer side of the thumbnails for people.png.
 _THUMBNAIL_PX = 640
 # The latest thumbnail of a track is renewed at this interval.
@@ -63,6 +69,16 @@ class _Track:
         self.flow_rows: list[int] = []
         # As bytes, the rows of an hour take 100 MB.
         self._columns: dict[str, bytearray] = defaultdict(bytearray)
+
+    @property
+    def is_doubtful(self) -> bool:
+        """Whether its bones are as unstable as those of a false positive."""
+        return self.last.bone_jitter >= MAX_BONE_JITTER
+
+    @property
+    def prominence(self) -> float:
+        """How large and central its person usually is."""
+        return float(np.median(self.get("prominence")))
 
     def append(self, **rows: np.ndarray) -> None:
         """Add a row to each of these columns."""
@@ -119,20 +135,21 @@ class Recorder:
         update_background(self._background, frame.pyramid, joints)
 
     def finish(self, header: FramesHeader, *, estimator: str) -> People:
-        """Drop the false positives, and number the people by the sum of their sizes.
+        """Drop the false positives, and number the people by the sum of their prominence.
 
         Args:
             header: All frames of the video, as they were decoded.
             estimator: The name of the network that gave the joints.
 
         Returns:
-            A row for each person in each used frame. Number 1 is the largest.
+            A row for each person in each used frame. Number 1 is the main person.
         """
-        tracks = self._drop_false_positives()
+        tracks = self._drop_short_tracks()
         flows = {i: track.joint_tracker.result(track.flow_rows) for i, track in tracks.items()}
         tracks = {i: track for i, track in tracks.items() if not self._is_object(i, flows[i][0])}
+        tracks = _drop_minor_doubtful_tracks(tracks)
         people = identify_people([self._to_tracklet(i, *flows[i]) for i in tracks])
-        people.sort(key=lambda person: -sum(piece.radius.sum() for piece in person.tracklets))
+        people.sort(key=lambda person: -person.prominence.sum())
         self._log_people(people)
         pieces = [piece for person in people for piece in person.tracklets]
         frames = np.array([tracks[p.track_id].frames[row] for p in pieces for row in p.rows], int)
@@ -164,6 +181,7 @@ class Recorder:
             background=self._background.result(),
             estimator=estimator,
             ending_at_crossing=tuple(n for n, p in enumerate(people, 1) if p.ends_at_crossing),
+            doubts=self._describe_doubts(people),
             thumbnails=self._thumbnails | thumbnails,
         )
 
@@ -174,6 +192,7 @@ class Recorder:
         keypoints = convert_joints(joints_2d, MEDIAPIPE_33, METRO_14)
         track.append(trunk=keypoints[TRUNK], roi=self._transform.to_video(person.roi))
         track.append(colours=sample_colours(frame.image, keypoints))
+        track.append(prominence=np.array(person.prominence))
         track.frames.append(frame.number)
         # At each power of two, and a recent one: the track may turn out to be of two people.
         n_frames = len(track.frames)
@@ -195,17 +214,16 @@ class Recorder:
             1
         ].tobytes()
 
-    def _drop_false_positives(self) -> dict[int, _Track]:
-        """Return the tracks that last long enough, and have stable bones, by their IDs."""
+    def _drop_short_tracks(self) -> dict[int, _Track]:
+        """Return the tracks that last long enough, by their IDs."""
         duration = np.ptp(self._header.time[[self._used[0], self._used[-1]]])
-        min_duration = min(_MIN_TRACK_S, _MIN_TRACK_FRACTION * duration)
         tracks = {}
         for track_id, track in self._tracks.items():
-            jitter = track.last.bone_jitter
             message = "track %d lasts from %.2f to %.2f s, and its bones change by %.1f %%"
-            _log.info(message, track_id, track.start, track.end, 100 * jitter)
-            is_long = track.end - track.start >= min_duration
-            if track.frames and is_long and jitter < MAX_BONE_JITTER:
+            _log.info(message, track_id, track.start, track.end, 100 * track.last.bone_jitter)
+            min_duration = _MIN_DOUBTFUL_TRACK_S if track.is_doubtful else _MIN_TRACK_S
+            is_long = track.end - track.start >= min(min_duration, _MIN_TRACK_FRACTION * duration)
+            if track.frames and is_long:
                 tracks[track_id] = track
         return tracks
 
@@ -230,6 +248,7 @@ class Recorder:
             time=self._header.time[track.frames],
             hips=hips,
             radius=norm(top - hips),
+            prominence=track.pop("prominence"),
             colours=track.pop("colours", len(BODY_PARTS), 3),
             slip=measure_slip(track.pop("trunk", len(TRUNK), 2), flow[:, :, TRUNK], steps),
             fb_error=fb_error[:, TRUNK],
@@ -248,3 +267,27 @@ class Recorder:
                     "track ends there"
                 )
                 _log.warning(message, number, pieces[-1].time[-1])
+
+    def _describe_doubts(self, people: list[Identity]) -> str:
+        """Warn if the first person may be the wrong one, and return these sentences."""
+        if not people:
+            return ""
+        doubts = []
+        if any(self._tracks[piece.track_id].is_doubtful for piece in people[0].tracklets):
+            doubts.append(
+                "The skeleton of person 1 is unstable, so it may be inexact or on something else."
+            )
+        prominence = [np.median(person.prominence) for person in people]
+        if prominence[0] < _MIN_RIVAL_FRACTION * max(prominence):
+            rival = np.argmax(prominence) + 1
+            doubts.append(f"Person {rival} is larger or more central, but is seen for less time.")
+        for doubt in doubts:
+            _log.warning("%s Look at people.png", doubt)
+        return " ".join(doubts)
+
+
+def _drop_minor_doubtful_tracks(tracks: dict[int, _Track]) -> dict[int, _Track]:
+    """Drop the tracks with unstable bones, unless they may be of the main person."""
+    stable = max((t.prominence for t in tracks.values() if not t.is_doubtful), default=0)
+    limit = max(_MIN_DOUBTFUL_PROMINENCE, _MIN_RIVAL_FRACTION * stable)
+    return {i: t for i, t in tracks.items() if not t.is_doubtful or t.prominence >= limit}

@@ -16,17 +16,26 @@ from flowpose.geometry.vectors import bone_lengths, mask_points
 from flowpose.pose.estimation.masks import draw_person, is_unmasked, paint_over
 from flowpose.pose.estimation.mediapipe_pose import (
     LANDMARK_INPUT_PX,
+    MIN_VISIBILITY,
     MediaPipe,
     Roi,
 )
 from flowpose.pose.estimation.observation import Observation
+from flowpose.pose.prominence import measure_prominence
 
-# Side of the crop, in diameters of the ROI. MediaPipe uses 1.25, but a tighter crop gives more
-# accurate 3D joints.
-_CROP_SCALE = 1.25 * 0.9
+# MediaPipe's crop has a side of 1.25 diameters of the ROI. Ours is tighter by this factor, which
+# gives more accurate 3D joints.
+_TIGHTNESS = 0.9
+_CROP_SCALE = 1.25 * _TIGHTNESS
 # In this tighter crop, the network returns an ROI that is too small by this factor. Without a
 # correction, the ROI would shrink from frame to frame.
 _ROI_SHRINKAGE = 0.965
+# The shot counts as half-body if both ankles have a visibility below the first of these, and as
+# full-body if one is above the second.
+_ANKLE_VISIBILITY = MIN_VISIBILITY, 0.8
+# In a half-body shot, the network is too sure of the knees. Below this, 5 of 6 were hidden.
+_MIN_HALF_BODY_KNEE_VISIBILITY = 0.8
+_KNEES, _ANKLES = MEDIAPIPE_33.sides("knee"), MEDIAPIPE_33.sides("ankle")
 # If a smaller fraction of the joints is unoccluded, the network only guesses.
 _MIN_UNOCCLUDED_FRACTION = 0.5
 # The network keeps reporting people who have left the image. Head, neck and shoulders are 4 joints.
@@ -105,8 +114,7 @@ def observe_person(
     if result is None:
         return None
 
-    new_roi = crop.to_image(result.roi)
-    new_roi[1] = new_roi[0] + (new_roi[1] - new_roi[0]) / _ROI_SHRINKAGE
+    new_roi = _make_next_roi(crop.to_image(result.roi), result.visibility)
     if np.linalg.norm(new_roi[1] - new_roi[0]) < _MIN_RADIUS_FRACTION * max(image.shape):
         return None
     main_joints_in_crop = convert_joints(result.joints_2d, MEDIAPIPE_33, METRO_14)
@@ -121,12 +129,37 @@ def observe_person(
     main_joints_3d = convert_joints(result.joints_3d, MEDIAPIPE_33, METRO_14)
     joints_3d = result.joints_3d.copy()
     joints_3d[:, :2] = joints_3d[:, :2] @ crop.rotation.T
+    joints_2d = crop.to_image(result.joints_2d)
+    confidence = _correct_knee_visibility(result.visibility) * is_unmasked(mask, result.joints_2d)
+    size = image.shape[1], image.shape[0]
     return Observation(
-        joints_2d=crop.to_image(result.joints_2d),
+        joints_2d=joints_2d,
         joints_3d=joints_3d,
-        confidence=result.visibility * is_unmasked(mask, result.joints_2d),
+        confidence=confidence,
         roi=new_roi,
         main_joints=main_joints,
         bone_lengths=bone_lengths(mask_points(main_joints_3d, in_image)),
+        prominence=float(measure_prominence(joints_2d, confidence >= MIN_VISIBILITY, size)),
         had_masked_input=bool(mask.any()),
     )
+
+
+def _make_next_roi(roi: Roi, visibility: Float[np.ndarray, "33"]) -> Roi:
+    """Enlarge the network's ROI, so that the person has the right size in the next crop.
+
+    A half-body shot gets MediaPipe's wider crop. In the tight one, the network would shrink the
+    person from frame to frame, until the legs fit into the trunk.
+    """
+    widening = 1 / (_TIGHTNESS * _ROI_SHRINKAGE)
+    scale = np.interp(visibility[_ANKLES].max(), _ANKLE_VISIBILITY, [widening, 1]) / _ROI_SHRINKAGE
+    return np.array([roi[0], roi[0] + scale * (roi[1] - roi[0])])
+
+
+def _correct_knee_visibility(visibility: Float[np.ndarray, "33"]) -> Float[np.ndarray, "33"]:
+    """In a half-body shot, make doubtful knees as invisible as the ankles."""
+    ankles, knees = visibility[_ANKLES].max(), visibility[_KNEES]
+    corrected = visibility.copy()
+    if ankles < MIN_VISIBILITY:
+        is_sure = knees >= _MIN_HALF_BODY_KNEE_VISIBILITY
+        corrected[_KNEES] = np.where(is_sure, knees, np.minimum(knees, ankles))
+    return corrected

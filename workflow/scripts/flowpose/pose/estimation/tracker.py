@@ -12,10 +12,10 @@ That is not always enough. So identity.py checks the finished tracks by their fl
 This module keeps the tracks. detection.py runs the detector, and roi_crop.py the landmark network.
 `Tracker.update` does this for each frame:
 
-1. End all tracks if there is a scene cut.
-2. Predict the ROI of each track, with constant velocity.
-3. Run the landmark network on the predicted ROIs of the tracks that were in full view.
-4. Run it on those of the remaining tracks that overlap somebody already found, who is masked.
+1. Predict the ROI of each track, with constant velocity.
+2. Run the landmark network on the predicted ROIs of the tracks that were in full view.
+3. End all tracks if there is a scene cut. If the scene is soon back, as after a flash, so are they.
+4. Run the network on the ROIs of the remaining tracks. Whoever has been found there is masked.
 5. About three times a second, and whenever nobody is observed, run the detector with everybody
    masked. A detection continues a lost track if exactly one is near it, or starts a new track.
 6. Update the state of the tracks, and delete those that have ended.
@@ -27,13 +27,14 @@ A track is in one of these states:
 * *Confirmed*: it started in full view, or has survived half a second as a tentative track.
 * *Lost*: it is confirmed, but was not observed in the latest frame. After a second, it is deleted.
 
-A confirmed track is deleted, too, if its bone lengths are very unstable.
+A confirmed track is deleted, too, if its bones are very unstable and somebody else stands out more.
 
 Distances are measured in radii of a person's ROI, so that they do not depend on the person's size
 in the image. One radius is about the distance from the hips to the top of the head.
 """
 
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -54,11 +55,16 @@ from flowpose.pose.estimation.roi_crop import observe_person
 _ROI_REFINEMENT_STEPS = 2
 # Two frames are of different scenes if their colours (0 to 1) differ by more than this on average.
 _SCENE_CUT_DIFFERENCE = 0.15
+# But only the light or the background has changed if somebody's joints are this near to their
+# predictions on average,
+_SAME_POSE_RADII = 0.1
+# and it was only a disturbance if the earlier scene is back within this time.
+_MAX_DISTURBANCE_S = 0.5
 
 # --- False positives ---
 # The networks also take chairs, trees and shadows for people. From one observation to the next, the
 # bones of these false positives mostly change their lengths by 15 % and more. Those of people
-# change by up to 8 % (measured in 13 videos).
+# mostly change by up to 8 %, but by more in unusual poses. Above this limit, a track is doubtful.
 MAX_BONE_JITTER = 0.12
 # Below this frame rate, the bones of people may change as much as those of false positives.
 _MIN_JITTER_RATE_HZ = 9.5
@@ -132,6 +138,15 @@ class _Track:
         )
 
 
+class _Scene(NamedTuple):
+    """A scene just before a cut: its last frame, that frame's thumbnail, its number and tracks."""
+
+    frame: int
+    thumbnail: Values
+    shot: int
+    tracks: dict[int, _Track]
+
+
 class Tracker:
     """Tracks everybody through the frames of a video. The module's docstring explains how.
 
@@ -154,6 +169,7 @@ class Tracker:
         self._next_track_id = 0
         self._next_detection_frame = 0
         self._thumbnail: Values | None = None  # of the previous frame
+        self._earlier_scene: _Scene | None = None
 
     def update(self, image: RgbImage, elapsed_frames: int = 1) -> dict[int, Observation]:
         """Find everybody in the next frame.
@@ -169,9 +185,8 @@ class Tracker:
         """
         self._frame += elapsed_frames
         self._flip = not self._flip
-        if self._detect_scene_cut(image):
-            self._tracks = {}
-            self._shot += 1
+        thumbnail = _make_thumbnail(image)
+        self._resume_earlier_scene(thumbnail)
         self._observations = {}
         predictions = {
             track_id: track.predict(self._frame) for track_id, track in self._tracks.items()
@@ -181,6 +196,7 @@ class Tracker:
         for track_id, track in self._tracks.items():
             if not track.is_lost and not track.is_occluded:
                 self._observe_unoccluded(image, track_id, predictions)
+        self._end_scene_at_cut(thumbnail, predictions)
         for track_id in self._get_unobserved_ids():
             self._observe_occluded(image, track_id, predictions[track_id])
 
@@ -228,20 +244,41 @@ class Tracker:
             self._networks, image, expected.roi, [], prediction=expected, flip=flip
         )
 
-    def _detect_scene_cut(self, image: RgbImage) -> bool:
-        """Compare a thumbnail of the image with the previous one, and keep it for the next call."""
-        previous = self._thumbnail
-        # Averaging only some rows and columns is enough, and much faster.
-        subsampled = cv2.resize(image, (128, 128), interpolation=cv2.INTER_NEAREST)
-        thumbnail = cv2.resize(subsampled, (16, 16), interpolation=cv2.INTER_AREA).ravel() / 255
-        self._thumbnail = thumbnail
-        if previous is None:
-            return False
-        return bool(np.abs(thumbnail - previous).mean() > _SCENE_CUT_DIFFERENCE)
+    def _resume_earlier_scene(self, thumbnail: Values) -> None:
+        """Take back a recent cut, if the image looks as it did before."""
+        scene = self._earlier_scene
+        if scene and self._is_recent(scene) and _is_same_scene(thumbnail, scene.thumbnail):
+            _, self._thumbnail, self._shot, self._tracks = scene
+            self._earlier_scene = None
+
+    def _end_scene_at_cut(self, thumbnail: Values, predictions: dict[int, Observation]) -> None:
+        """End all tracks if the image has changed, and nobody has kept their pose."""
+        previous, self._thumbnail = self._thumbnail, thumbnail
+        if previous is None or _is_same_scene(thumbnail, previous):
+            return
+        for track_id, person in self._observations.items():
+            distance = _mean_joint_distance(person, predictions[track_id])
+            if distance < _SAME_POSE_RADII * person.radius:
+                return
+        # A flash may fade in several steps. The scene to return to is that before the first one.
+        if not (self._earlier_scene and self._is_recent(self._earlier_scene)):
+            self._earlier_scene = _Scene(self._frame, previous, self._shot, self._tracks)
+        self._tracks, self._observations = {}, {}
+        self._shot += 1
+
+    def _is_recent(self, scene: _Scene) -> bool:
+        return self._frame - scene.frame <= _MAX_DISTURBANCE_S * self._rate
 
     def _get_unobserved_ids(self) -> set[int]:
         """Get the IDs of the tracks that have no observation in the current frame so far."""
         return self._tracks.keys() - self._observations.keys()
+
+    def _is_mature(self, track: _Track) -> bool:
+        return track.frame - track.first_frame >= _TENTATIVE_S * self._rate
+
+    def _is_trusted(self, track: _Track) -> bool:
+        """Tell whether a track has had stable bones for long enough to be of a person."""
+        return self._is_mature(track) and track.bone_jitter < MAX_BONE_JITTER
 
     def _is_already_observed(self, observation: Observation) -> bool:
         """Tell whether this person has been assigned to a track in the current frame."""
@@ -277,13 +314,15 @@ class Tracker:
         occluders = [
             other for other in self._observations.values() if _boxes_overlap(other, prediction)
         ]
-        if not occluders:
-            # No occlusion explains why the person is missing. Only the detector can find them.
+        # The network would keep finding a false positive where it has once seen it.
+        if not occluders and not self._is_trusted(self._tracks[track_id]):
             return
         observation = observe_person(self._networks, image, prediction.roi, occluders)
         if observation is None or self._is_already_observed(observation):
             return
-        if _boxes_overlap(observation, prediction):
+        # Without an occluder, nothing explains why the person should be far from the prediction.
+        is_near = _boxes_overlap if occluders else _is_within_gate
+        if is_near(prediction, observation):
             self._observations[track_id] = observation
 
     def _associate_detection(
@@ -366,12 +405,14 @@ class Tracker:
 
     def _delete_ended_tracks(self) -> None:
         """Delete false positives and tracks that have been lost for too long; confirm others."""
+        largest = max((person.prominence for person in self._observations.values()), default=0)
         for track_id, track in list(self._tracks.items()):
-            is_mature = track.frame - track.first_frame >= _TENTATIVE_S * self._rate
+            is_mature = self._is_mature(track)
             if track.is_tentative:
                 is_false = track.is_lost or track.bone_jitter > MAX_BONE_JITTER
             else:
-                is_false = is_mature and track.bone_jitter > _HOPELESS_BONE_JITTER
+                is_hopeless = is_mature and track.bone_jitter > _HOPELESS_BONE_JITTER
+                is_false = is_hopeless and track.observation.prominence < largest
                 if is_false:
                     self._false_positives.append(track)
             track.is_tentative &= not is_mature
@@ -381,7 +422,19 @@ class Tracker:
         self._false_positives = [track for track in self._false_positives if track.frame > oldest]
 
 
-# --- Comparing observations ---
+# --- Comparing images and observations ---
+
+
+def _make_thumbnail(image: RgbImage) -> Values:
+    """Reduce an image to the colours of 16 x 16 cells, from 0 to 1."""
+    # Averaging only some rows and columns is enough, and much faster.
+    subsampled = cv2.resize(image, (128, 128), interpolation=cv2.INTER_NEAREST)
+    return cv2.resize(subsampled, (16, 16), interpolation=cv2.INTER_AREA).ravel() / 255
+
+
+def _is_same_scene(first: Values, second: Values) -> bool:
+    """Tell whether two thumbnails look alike."""
+    return bool(np.abs(first - second).mean() <= _SCENE_CUT_DIFFERENCE)
 
 
 def _mean_joint_distance(first: Observation, second: Observation) -> float:
