@@ -12,9 +12,7 @@ from video_files import decode
 
 from flowpose.exports.bvh import write_bvh
 from flowpose.exports.markers import write_trc
-from flowpose.exports.pose_formats import (
-    write_csv,
-)
+from flowpose.exports.pose_formats import write_csv, write_npz
 from flowpose.exports.trajectories import make_markers
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import HIPS, WITH_FEET
@@ -61,8 +59,11 @@ def test_a_hidden_joint_leaves_a_gap_unless_it_is_short():
     pose = filmed(joints, time, confidence)
     angles = name_angles(pose.angles(pose.after))
     gaps = {name: np.flatnonzero(np.isnan(angle)).tolist() for name, angle in angles.items()}
-    assert gaps.pop("left knee flexion") == gaps.pop("left ankle dorsiflexion") == [*range(60, 108)]
+    assert gaps.pop("left ankle dorsiflexion") == [*range(60, 108)]
     assert not any(gaps.values())
+    marks = {name: np.flatnonzero(m).tolist() for name, m in name_angles(pose.uncertain).items()}
+    assert marks.pop("left knee flexion") == [*range(60, 108)]
+    assert not any(marks.values())
     assert summarise(pose)[-1] == "The left leg is not visible from 2.0 to 3.6 s."
 
 
@@ -86,13 +87,20 @@ def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, 
     assert colour("l_knee", "l_ankle").max() < 10
 
 
-def test_angles_and_markers_leave_out_an_impossible_leg():
+def test_an_impossible_leg_has_uncertain_angles_and_no_markers(tmp_path):
     joints, time = squats(4)
     wrong = joints.copy()
     wrong[60:120] = puppet([[-150, 0]], 0) + joints[60:120, HIPS].mean(1, keepdims=True)
     pose = filmed(wrong, time)
-    flexion = name_angles(pose.angles(pose.after))["right hip flexion"]
-    assert np.isnan(flexion[60:120]).all() and np.nanmax(flexion) - np.nanmin(flexion) < 66
+    write_npz(tmp_path / "pose.npz", pose)
+    with np.load(tmp_path / "pose.npz") as file:
+        flexion, uncertain = file["flexion_deg_after"], file["flexion_uncertain"]
+    hip = INDEX["r_hip"]
+    assert uncertain[60:120, hip].all() and np.isfinite(flexion[:, hip]).all()
+    assert np.ptp(flexion[~uncertain[:, hip], hip]) < 66
+    write_csv(tmp_path / "pose.csv", pose)
+    column = pd.read_csv(tmp_path / "pose.csv")["flexion_uncertain"]
+    np.testing.assert_array_equal(column, uncertain.ravel())
     assert np.isnan(make_markers(pose, "a.trc")[60:120, INDEX["r_knee"]]).all()
 
 

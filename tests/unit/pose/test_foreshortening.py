@@ -11,7 +11,7 @@ from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK
 from flowpose.geometry.vectors import normalize
 from flowpose.pose.comparison import compare_poses
-from flowpose.pose.foreshortening import find_unknown_flexions, straighten_limbs
+from flowpose.pose.foreshortening import find_uncertain_flexions, straighten_limbs
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
 
@@ -37,6 +37,10 @@ def make_person(flexion, *, abduction=0.0, turn=0.0):
 
 def flexion_of(joints):
     return joint_angles(joints)["flexion"][:, LIMBS[:, 1]]
+
+
+def find_uncertain(joints, seen=ALL_SEEN):
+    return find_uncertain_flexions(joints, TIME, seen)[:, LIMBS[:, 1]]
 
 
 def bend_in_depth(joints):
@@ -70,33 +74,33 @@ def test_a_deep_bend_of_a_limb_that_is_held_out_keeps_its_peak(flexion):
 
 
 @pytest.mark.parametrize(
-    ("flexion", "turn", "is_unknown"),
+    ("flexion", "turn", "is_uncertain"),
     [(15, 0, False), (25, 0, True), (45, 0, True), (65, 0, False), (25, 75, False)],
 )
-def test_a_slight_bend_is_known_only_from_the_side(flexion, turn, is_unknown):
-    unknown = find_unknown_flexions(make_person(flexion, turn=turn), TIME, ALL_SEEN)
-    assert (unknown == is_unknown).all()
+def test_a_slight_bend_is_known_only_from_the_side(flexion, turn, is_uncertain):
+    uncertain = find_uncertain(make_person(flexion, turn=turn))
+    assert (uncertain == is_uncertain).all()
 
 
 def test_a_bend_of_62_degrees_needs_the_pictures_evidence_in_a_wide_stance():
     """The network bends such limbs so far. But it cannot make them shorter for a while."""
     held, once = (make_person(62 * share, abduction=45) for share in (1, ONCE.round()))
-    assert find_unknown_flexions(held, TIME, ALL_SEEN).all()
-    assert not find_unknown_flexions(once, TIME, ALL_SEEN).any()
+    assert find_uncertain(held).all()
+    assert not find_uncertain(once).any()
 
 
 def test_a_deep_squat_from_the_front_keeps_all_its_angles():
-    assert not find_unknown_flexions(make_person(100 * ONCE), TIME, ALL_SEEN).any()
+    assert not find_uncertain(make_person(100 * ONCE)).any()
 
 
 def test_a_shallow_squat_from_the_front_gets_no_range_that_is_too_small():
-    assert find_unknown_flexions(make_person(45 * ONCE), TIME, ALL_SEEN).all()
+    assert find_uncertain(make_person(45 * ONCE)).all()
 
 
 def test_a_guessed_bend_takes_away_nothing_that_is_seen():
     seen = ALL_SEEN.copy()
     seen[np.ix_(ONCE > 0, LIMBS[:, 2].ravel())] = False
-    assert not find_unknown_flexions(make_person(45 * ONCE), TIME, seen).any()
+    assert not find_uncertain(make_person(45 * ONCE), seen).any()
 
 
 def test_a_joint_that_was_never_detected_changes_only_its_own_limb():
@@ -111,7 +115,7 @@ def test_a_joint_that_was_never_detected_changes_only_its_own_limb():
 def test_curls_keep_their_angles_without_the_hips():
     joints, seen = make_person(100 * ONCE), ALL_SEEN.copy()
     joints[:, LIMBS[0]], seen[:, LIMBS[0]] = np.nan, False
-    assert not find_unknown_flexions(joints, TIME, seen).any()
+    assert not find_uncertain(joints, seen).any()
 
 
 def test_the_straightening_begins_gradually():
@@ -128,11 +132,11 @@ def refine_doll(posture, *, holds):
     return compare_poses(first.pose, refine_pose(first, PoseSettings()).pose, first.header), truth
 
 
-def test_the_limbs_of_a_wide_stance_are_straight_or_left_out():
+def test_the_limbs_of_a_wide_stance_are_straight_or_uncertain():
     pose, _ = refine_doll("wide stance", holds=True)
     flexion = pose.angles(pose.after)["flexion"][:, LIMBS[:, 1]]
-    assert np.nanmax(flexion) < 15
-    assert np.isfinite(flexion).mean() >= 0.75
+    is_certain = ~pose.uncertain["flexion"][:, LIMBS[:, 1]]
+    assert flexion[is_certain].max() < 15 and is_certain.mean() >= 0.75
 
 
 def test_squats_from_the_front_keep_their_range():
@@ -141,11 +145,23 @@ def test_squats_from_the_front_keep_their_range():
     assert np.ptp(flexion) == pytest.approx(np.ptp(flexion_of(truth)[:, 0, 0]), abs=15)
 
 
-def test_an_angle_that_this_view_does_not_show_is_left_out():
-    """Without the check, this doll's straight knee would have 60 degrees."""
+def test_an_angle_that_this_view_does_not_show_is_given_but_marked():
+    """This doll's straight knee gets 60 degrees."""
     pose, _ = refine_doll("warrior", holds=True)
-    assert np.flatnonzero(pose.unknown_flexions.any(0)).tolist() == [KNEES[0]]
-    flexion = pose.angles(pose.after)["flexion"]
-    assert np.isnan(flexion[:, KNEES[0]]).all() and np.isfinite(flexion[:, HIPS[0]]).all()
+    uncertain = pose.uncertain["flexion"]
+    assert np.flatnonzero(uncertain.any(0)).tolist() == [KNEES[0]] and uncertain[:, KNEES[0]].all()
+    assert np.isfinite(pose.angles(pose.after)["flexion"][:, KNEES]).all()
     # The depth of another tool is not doubted.
-    assert not replace(pose, is_lifted=False).unknown_flexions.any()
+    assert not replace(pose, is_lifted=False).uncertain["flexion"].any()
+
+
+@pytest.mark.parametrize(
+    ("posture", "flexion", "is_uncertain"),
+    [("hands at the shoulders", 145, True), ("curl", 120, False)],
+)
+def test_folded_elbows_from_the_front_are_right_or_marked(posture, flexion, is_uncertain):
+    """With the elbows forward, the picture does not show whether a forearm leads back."""
+    pose, _ = refine_doll(posture, holds=True)
+    is_right = np.abs(pose.angles(pose.after)["flexion"][:, LIMBS[1, 1]] - flexion) < 25
+    uncertain = pose.uncertain["flexion"][:, LIMBS[1, 1]]
+    assert (is_right | uncertain).all() and uncertain.any() == is_uncertain

@@ -105,13 +105,15 @@ def test_an_angle_has_its_curves_and_mean_errors():
         "after": np.array([175.0, 10.0, 0.0]),
     }
     axes, without_truth = Figure().subplots(1, 2)
-    _draw_angle(axes, np.arange(3), curves)
+    _draw_angle(axes, np.arange(3), curves, np.zeros(3, bool))
     assert [to_hex(line.get_color()).upper() for line in axes.lines] == [*map(COLOURS.get, curves)]
     np.testing.assert_array_equal(axes.lines[0].get_ydata(), curves["truth"])
     assert axes.get_title(loc="right") == "mean error 15.0° to 2.5°"
     del curves["truth"]
-    _draw_angle(without_truth, np.arange(3), curves)
-    assert len(without_truth.lines) == 2 and not without_truth.get_title(loc="right")
+    _draw_angle(without_truth, np.arange(3), curves, np.array([False, True, False]))
+    faint, solid = without_truth.lines[2:]
+    assert faint.get_alpha() < 0.5 and not without_truth.get_title(loc="right")
+    np.testing.assert_array_equal(solid.get_ydata(), [175, np.nan, 0])
 
 
 def test_a_long_curve_is_averaged_over_its_finite_values():

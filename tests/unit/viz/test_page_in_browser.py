@@ -144,3 +144,24 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
     page.evaluate("video.play()")
     page.wait_for_function("parseFloat(document.querySelector('output').value) > 1.2")
     assert not errors
+
+
+def test_an_uncertain_angle_has_a_fainter_line_and_a_question_mark(browser, tmp_path):
+    """The ankles are hidden in the first of two squats."""
+    joints, time = squats(2)
+    confidence = np.ones(joints.shape[:2])
+    confidence[:60, [0, 5]] = 0.3
+    pose, path = filmed(joints, time, confidence), tmp_path / "page.html"
+    draw_page(path, tmp_path / "a.mp4", pose, VideoSource(black_video(tmp_path, pose)), title="")
+    page = browser.new_page(offline=True)
+    page.goto(path.as_uri())
+    page.wait_for_function("document.querySelector('#curves span').textContent.endsWith('°?')")
+    opacities = page.evaluate("""() => [0.25, 0.75].map((share) => {
+        const { canvas } = angleCharts[0];
+        const x = 38 + share * (canvas.width - 52);
+        const { data } = canvas.getContext("2d").getImageData(x, 0, 1, canvas.height);
+        // The alpha of the pixels that are not grey.
+        const isOfLine = (_, i) => i % 4 === 3 && Math.abs(data[i - 1] - data[i - 3]) > 5;
+        return Math.max(...data.filter(isOfLine));
+    })""")
+    assert 0 < opacities[0] < 0.6 * opacities[1]

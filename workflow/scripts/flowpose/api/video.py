@@ -52,7 +52,12 @@ class Result:
     def angles(self) -> pd.DataFrame:
         """The joint angles in degrees, with a row for each time; NaN if a joint is hidden."""
         angles = name_angles(self.comparison.angles(self.comparison.after))
-        return pd.DataFrame(angles, index=pd.Index(self.time, name="time (s)"))
+        return pd.DataFrame(angles, index=pd.Index(self.time, name="time (s)"), dtype=float)
+
+    @property
+    def uncertain(self) -> pd.DataFrame:
+        """Which of the `angles` may be far off. `angles.mask(uncertain)` leaves them out."""
+        return pd.DataFrame(name_angles(self.comparison.uncertain), index=self.angles.index)
 
     def save(self, path: File) -> None:
         """Write the pose in the format that the suffix names (docs/exports.md).

@@ -62,6 +62,7 @@ def write_npz(path: File, pose: PoseComparison) -> None:
         arrays[f"joints_2d_{stage}"] = stage_pose.joints_2d
         for name, angles in pose.angles(stage_pose).items():
             arrays[f"{name}_deg_{stage}"] = angles
+    arrays |= {f"{name}_uncertain": mask for name, mask in pose.uncertain.items()}
     with atomic_write(path) as temporary, temporary.open("wb") as stream:
         np.savez_compressed(stream, allow_pickle=False, **arrays)
 
@@ -83,9 +84,16 @@ def write_csv(path: File, pose: PoseComparison) -> None:
     for axis, values in zip("xyz", np.moveaxis(joints_world, -1, 0), strict=True):
         measurements[f"{axis}_world_m"] = values
     column_names = ["frame", "time_s", "joint", "estimated", "confidence", "seen", *measurements]
+    column_names += [f"{name}_uncertain" for name in pose.uncertain]
     formats = [f"%.{_CSV_DECIMALS[name.rpartition('_')[2]]}f" for name in measurements]
+    formats += ["%d"] * len(pose.uncertain)
     row_format = ",".join(["%d,%.6f,%s,%d,%.3f,%d", *formats]) + "\n"
-    joint_columns = [pose.confidence, pose.visible, *measurements.values()]
+    joint_columns = [
+        pose.confidence,
+        pose.visible,
+        *measurements.values(),
+        *pose.uncertain.values(),
+    ]
 
     # Write frame by frame, because an hour of video has two million rows.
     with atomic_write(path) as temporary, temporary.open("w") as stream:

@@ -4,8 +4,10 @@ They follow the recommendations of the International Society of Biomechanics (IS
 centres allow: Wu et al., J. Biomech. 2002 (hip, spine) and 2005 (shoulder, elbow).
 """
 
+from collections.abc import Mapping
+
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Float, Shaped
 
 from flowpose.arrays import Angle, Points3D, Vectors
 from flowpose.geometry.interpolation import find_runs
@@ -97,14 +99,16 @@ def joint_angles(
     return dict(zip(ANGLES, angles, strict=True))
 
 
-def name_angles(angles: dict[str, Float[np.ndarray, "T J"]]) -> dict[str, Angle]:
-    """Select the main angles from the result of `joint_angles`.
+def name_angles(
+    angles: Mapping[str, Shaped[np.ndarray, "T J"]],
+) -> dict[str, Shaped[np.ndarray, "T"]]:
+    """Select the main angles from the result of `joint_angles`, or from masks of it.
 
     Returns:
-        Each angle in degrees, shape (T,), by a clinical name such as "left knee flexion".
+        The values of each angle, shape (T,), by a clinical name such as "left knee flexion".
     """
     return {
-        name: angles[angle][:, WITH_FEET.index[joint]].astype(float)
+        name: angles[angle][:, WITH_FEET.index[joint]]
         for name, (angle, joint) in _NAMED_ANGLES.items()
     }
 

@@ -18,11 +18,11 @@ from flowpose.arrays import (
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, is_in_image
 from flowpose.geometry.joint_angles import ANGLES, joint_angles, unwrap_degrees
-from flowpose.geometry.skeletons import HIPS, LIMBS, METRO_14, WITH_FEET, Skeleton
+from flowpose.geometry.skeletons import HIPS, METRO_14, WITH_FEET, Skeleton
 from flowpose.geometry.vectors import mask_points, transform_points
-from flowpose.pose.foreshortening import find_unknown_flexions
+from flowpose.pose.foreshortening import find_uncertain_flexions
 from flowpose.pose.ground import add_world_frame
-from flowpose.pose.visibility import find_visible_joints
+from flowpose.pose.visibility import find_detected_joints, find_visible_joints
 from flowpose.types.camera import CameraEstimate
 from flowpose.types.pose import Pose
 
@@ -70,6 +70,7 @@ class PoseComparison:
         ends_at_crossing: Whether the person cannot be told from another one after the last frame.
         person: The person's number in people.png; see `Pose`.
         n_other_people: How many other people were tracked in the video.
+        doubts: Sentences that say why this may be the wrong person; mostly empty.
         is_lifted: Whether the refined pose has its depth from MediaPipe or our network alone.
     """
 
@@ -84,6 +85,7 @@ class PoseComparison:
     ends_at_crossing: bool = False
     person: int | None = None
     n_other_people: int = 0
+    doubts: str = ""
     is_lifted: bool = False
 
     @property
@@ -111,21 +113,16 @@ class PoseComparison:
         """The mask of the refined joints that are inside the image."""
         return is_in_image(self.after.joints_2d, self.header.video.size)
 
+    @property
+    def observable(self) -> JointMask:
+        """The mask of the joints that are inside the image, in frames with an estimate."""
+        return self.in_image & self.estimated[:, None]
+
     @cached_property
     def visible(self) -> JointMask:
         """The mask of the joints that are detected and possible. The others are only guessed."""
-        observable = self.in_image & self.estimated[:, None]
         joints, time = self.after.joints_3d, self.header.time
-        return find_visible_joints(joints, time, observable, self.confidence, self.residual)
-
-    @cached_property
-    def unknown_flexions(self) -> JointMask:
-        """The mask of the visible knees and elbows whose flexion this view does not show."""
-        unknown = np.zeros_like(self.visible)
-        if self.is_lifted:
-            joints, time = self.after.joints_3d, self.header.time
-            unknown[:, LIMBS[:, 1]] = find_unknown_flexions(joints, time, self.visible)
-        return unknown
+        return find_visible_joints(joints, time, self.observable, self.confidence, self.residual)
 
     @property
     def video_fps(self) -> float:
@@ -142,27 +139,50 @@ class PoseComparison:
         return first + np.arange(np.ptp(self.header.index) + 1)
 
     def angles(self, pose: VideoPose) -> dict[str, Float[np.ndarray, "T J"]]:
-        """Compute the joint angles of `before` or `after` that depend only on visible joints.
+        """Compute the angles of all detected joints in `before` or `after`; see `uncertain`.
 
         Returns:
-            The result of `joint_angles` in degrees, unwrapped over time. The other angles are NaN,
-            and so is the flexion of the `unknown_flexions`.
+            The result of `joint_angles` in degrees, unwrapped over time. An angle is NaN if its
+            joint is not detected, or if it needs another joint that is never detected.
         """
+        detected = find_detected_joints(self.observable, self.confidence, self.header.time)
+        angles = self._compute_angles(pose, np.broadcast_to(detected.any(0), detected.shape))
+        # One hip tells where the other is.
+        detected[:, HIPS] = detected[:, HIPS].any(1, keepdims=True)
+        for values in angles.values():
+            values[~detected] = np.nan
+            for joint in np.flatnonzero(np.isfinite(values).any(0)):
+                values[:, joint] = unwrap_degrees(values[:, joint])
+        return angles
+
+    @cached_property
+    def uncertain(self) -> dict[str, JointMask]:
+        """For each of the `ANGLES`, the mask of the refined values that may be far off.
+
+        They need a joint that is not visible, or they are a flexion that this view does not show.
+        """
+        certain = self._compute_angles(self.after, self.visible)
+        if self.is_lifted:
+            joints, time = self.after.joints_3d, self.header.time
+            certain["flexion"][find_uncertain_flexions(joints, time, self.visible)] = np.nan
+        given = self.angles(self.after)
+        return {name: np.isfinite(given[name]) & np.isnan(certain[name]) for name in ANGLES}
+
+    def _compute_angles(
+        self, pose: VideoPose, seen: JointMask
+    ) -> dict[str, Float[np.ndarray, "T J"]]:
+        """Compute the angles that need only these joints, in degrees. The others are NaN."""
         # The arms need only the rough direction of the trunk, for which inferred hips will do.
-        usable = self.visible.copy()
+        usable = seen.copy()
         usable[:, HIPS] = True
         is_arm = np.array([joint[2:] in ("shoulder", "elbow") for joint in self.skeleton.joints])
-        valid = self.visible[:, HIPS].any(1, keepdims=True) | is_arm
+        valid = seen[:, HIPS].any(1, keepdims=True) | is_arm
         angles = {name: np.empty(valid.shape, pose.joints_3d.dtype) for name in ANGLES}
         for start in range(0, len(valid), _BLOCK_FRAMES):
             block = slice(start, start + _BLOCK_FRAMES)
             joints = mask_points(pose.joints_3d[block], usable[block])
             for name, values in joint_angles(joints, self.up).items():
                 angles[name][block] = np.where(valid[block], values, np.nan)
-        angles["flexion"][self.unknown_flexions] = np.nan
-        for values in angles.values():
-            for joint in np.flatnonzero(np.isfinite(values).any(0)):
-                values[:, joint] = unwrap_degrees(values[:, joint])
         return angles
 
 
@@ -196,6 +216,7 @@ def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseCo
         refined.ends_at_crossing,
         refined.person,
         refined.n_other_people,
+        refined.doubts,
         is_lifted=estimate.needs_lifting,
     )
 

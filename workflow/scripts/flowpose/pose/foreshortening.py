@@ -39,7 +39,11 @@ _CLEAR_BEND_DEG = 35
 # From the side, a smaller bend is known if the picture shows all of it but for this margin. From
 # the front there is none, because a small bend in the picture is mostly the noise of the keypoints.
 _SIDE_MARGIN_DEG = 10
-# Leaving out angles may lower the largest one by this much.
+# A limb is folded in the picture if it looks bent by more than this.
+_FOLDED_DEG = 120
+# Its flexion is uncertain if it would be larger by this much with the lower bone's depth mirrored.
+_MAX_AMBIGUITY_DEG = 30
+# The largest certain angle may be smaller than the largest of all by this much.
 _MAX_LOST_RANGE_DEG = 15
 # A limb comes to be held out between these angles, to the side or above the horizontal. The network
 # knows the other limbs well, and straightening them raises the error in real clips.
@@ -96,8 +100,11 @@ def straighten_limbs(joints: Points3D, time: Times, seen: JointMask) -> Points3D
     return straightened
 
 
-def find_unknown_flexions(joints: Points3D, time: Times, seen: JointMask) -> _LimbMask:
-    """Find the knees and elbows that are bent in a lifted pose, but might as well be straight.
+def find_uncertain_flexions(joints: Points3D, time: Times, seen: JointMask) -> JointMask:
+    """Find the knees and elbows of a lifted pose that would look the same with another flexion.
+
+    A bent limb may as well be straight. And if a limb is folded in the picture, its lower bone may
+    lead toward the camera or away from it.
 
     Args:
         joints: METRO_14 or WITH_FEET relative to the camera in m, shape (T, J, 3).
@@ -105,17 +112,25 @@ def find_unknown_flexions(joints: Points3D, time: Times, seen: JointMask) -> _Li
         seen: The joints that are visible, shape (T, J).
 
     Returns:
-        A mask of the joints `LIMBS[:, 1]`, shape (T, 2, 2); false where the limb is not seen. If a
-        joint's largest bend is unknown, so are the others: they would give too small a range.
+        A mask of shape (T, J); false where the limb is not seen. If a joint's largest flexion is
+        uncertain, so are the others: they would give too small a range.
     """
     limbs = _Limbs.measure(joints, seen)
     flexion = limbs.compute_flexion(limbs.tilt)
     margin = _SIDE_MARGIN_DEG * limbs.side_view
     needed = np.minimum(flexion - margin, _CLEAR_BEND_DEG)
-    unknown = (flexion > _NEARLY_STRAIGHT_DEG) & (limbs.find_shown(time) < needed)
+    uncertain = (flexion > _NEARLY_STRAIGHT_DEG) & (limbs.find_shown(time) < needed)
+
+    mirrored = limbs.compute_flexion(limbs.tilt * np.array([1, -1])[:, None, None, None])
+    is_folded = limbs.cosine < np.cos(np.radians(_FOLDED_DEG))
+    uncertain |= is_folded & (mirrored > flexion + _MAX_AMBIGUITY_DEG)
+
     largest = flexion.max(0, where=limbs.seen, initial=0)
-    largest_known = flexion.max(0, where=limbs.seen & ~unknown, initial=0)
-    return limbs.seen & (unknown | (largest > largest_known + _MAX_LOST_RANGE_DEG))
+    largest_certain = flexion.max(0, where=limbs.seen & ~uncertain, initial=0)
+    uncertain |= largest > largest_certain + _MAX_LOST_RANGE_DEG
+    mask = np.zeros(seen.shape, bool)
+    mask[:, LIMBS[:, 1]] = limbs.seen & uncertain
+    return mask
 
 
 @dataclass(frozen=True)

@@ -45,6 +45,19 @@ _DISTANCE_WINDOW_S = 30
 _DISTANCE_SIGMA_S = 0.07
 
 
+def find_detected_joints(
+    observable: JointMask, confidence: Float[np.ndarray, "T J"], time: Times
+) -> JointMask:
+    """Find the joints of which the detector is sure, shape (T, J).
+
+    Args:
+        observable: Which joints are inside the image, in frames with an estimate, shape (T, J).
+        confidence: The detector's confidence from 0 to 1, shape (T, J); NaN counts as sure.
+        time: The time of each frame in s, shape (T,).
+    """
+    return observable & ~_is_mostly_true(observable & (confidence < _MIN_CONFIDENCE), time)
+
+
 def find_visible_joints(
     joints: Points3D,
     time: Times,
@@ -56,24 +69,16 @@ def find_visible_joints(
 
     Args:
         joints: METRO_14 or WITH_FEET in the axes of the camera in m, shape (T, J, 3).
-        time: The time of each frame in s, shape (T,).
-        observable: Which joints are inside the image, in frames with an estimate, shape (T, J).
-        confidence: The detector's confidence from 0 to 1, shape (T, J); NaN counts as sure.
+        time: See `find_detected_joints`, as for `observable` and `confidence`.
         residual: The distance of each joint from its keypoint in m, shape (T, 14); NaN or None
             where unknown.
     """
-    rate = 1 / np.median(np.diff(time)) if len(time) > 1 else 1
-    window = 2 * round(_WINDOW_S * rate / 2) + 1
-
-    def mostly(mask: np.ndarray) -> np.ndarray:
-        return uniform_filter1d(mask.astype(np.float32), window, axis=0) > 0.5
-
-    detected = observable & ~mostly(observable & (confidence < _MIN_CONFIDENCE))
+    detected = find_detected_joints(observable, confidence, time)
     impossible = np.zeros_like(detected)
     wrong_bones, has_wrong_trunk = _check_bones(joints, detected)
     impossible[:, LIMBS[:, 1:]] = wrong_bones | _check_limits(joints, detected)
     if residual is not None:
-        impossible[:, : len(METRO_14)] |= mostly(residual > _MAX_RESIDUAL_M)
+        impossible[:, : len(METRO_14)] |= _is_mostly_true(residual > _MAX_RESIDUAL_M, time)
     impossible &= detected
 
     # What hangs on a wrong joint is wrong, too. If most limbs are, the whole skeleton is misplaced.
@@ -84,6 +89,13 @@ def find_visible_joints(
     is_misplaced |= has_wrong_trunk | _check_distance(joints, time, np.any(observable, axis=1))
     is_misplaced |= find_flipped_frames(joints, time, np.any(observable[:, HIPS], axis=1))
     return detected & ~impossible & ~is_misplaced[:, None]
+
+
+def _is_mostly_true(mask: np.ndarray, time: Times) -> np.ndarray:
+    """Tell for each frame whether a mask is true in most frames of the window around it."""
+    rate = 1 / np.median(np.diff(time)) if len(time) > 1 else 1
+    window = 2 * round(_WINDOW_S * rate / 2) + 1
+    return uniform_filter1d(mask.astype(np.float32), window, axis=0) > 0.5
 
 
 def _check_bones(

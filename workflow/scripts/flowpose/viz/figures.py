@@ -11,7 +11,7 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.patheffects import withStroke
 
-from flowpose.arrays import Angle, File, Frame, Joints3D, Losses, Pixels, Values
+from flowpose.arrays import Angle, File, Frame, FrameMask, Joints3D, Losses, Pixels, Values
 from flowpose.geometry.joint_angles import angle_differences, joint_angles, unwrap_degrees
 from flowpose.geometry.sampling import sample_flow
 from flowpose.geometry.skeletons import METRO_14
@@ -127,7 +127,8 @@ def draw_angle_curves(
         panels = grid.subplots(sharex=True, sharey="row", squeeze=False)
         for panel, (name, joint) in zip(panels.flat, shown, strict=True):
             curves = {series: angles[series][name][:, METRO_14.index[joint]] for series in angles}
-            _draw_angle(panel, pose.header.time, curves)
+            uncertain = pose.uncertain[name][:, METRO_14.index[joint]]
+            _draw_angle(panel, pose.header.time, curves, uncertain)
             panel.set_title(_format_angle(name, joint))
         for panel in panels[:, 0]:
             low, high = panel.get_ylim()
@@ -239,9 +240,14 @@ def _bin_means(values: Values, bin_size: int) -> Float[np.ndarray, "m"]:
     return np.ma.masked_invalid(padded.reshape(-1, bin_size)).mean(1).filled(np.nan)
 
 
-def _draw_angle(axes: Axes, time: np.ndarray, curves: Mapping[str, Angle]) -> None:
-    """Draw an angle for each series, with the mean errors as the title on the right."""
+def _draw_angle(
+    axes: Axes, time: np.ndarray, curves: Mapping[str, Angle], uncertain: FrameMask
+) -> None:
+    """Draw an angle for each series, faint where it is uncertain, and write the mean errors."""
     for series, values in curves.items():
+        if series != "truth" and uncertain.any():
+            axes.plot(time, values, color=COLOURS[series], alpha=0.3)
+            values = np.where(uncertain, np.nan, values)
         # Averaging over frames would lower the peaks.
         draw_curve(axes, time, values, COLOURS[series])
     if np.isnan(curves["after"]).all():

@@ -137,8 +137,8 @@ def _add_compared_poses(
         true = pose.header.crop.to_video(evaluation.truth.metro_joints_2d())
         poses["green: ground truth", GREEN] = true
     if pose.is_refined:
-        first = pose.before.joints_2d[:, : len(METRO_14)]
-        poses["yellow: first estimate", YELLOW] = mask_points(first, pose.estimated[:, None])
+        first = mask_points(pose.before.joints_2d, pose.estimated[:, None] & pose.visible.any(0))
+        poses["yellow: first estimate", YELLOW] = first[:, : len(METRO_14)]
     poses = {
         style: _resample_joints(joints, pose.header, frames)
         for style, joints in poses.items()

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from flowpose import __version__
-from flowpose.arrays import Angle, File
+from flowpose.arrays import Angle, File, FrameMask
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.pose.comparison import PoseComparison
@@ -77,7 +77,7 @@ def _collect_data(pose: PoseComparison, evaluation: "Evaluation | None") -> dict
     return {
         "time": pose.header.time.round(4).tolist(),
         "slowdown": compute_slowdown(pose.header.video.fps),
-        "angles": _group_angles(angles),
+        "angles": _group_angles(angles, name_angles(pose.uncertain)),
         "evaluation": _collect_errors(pose, evaluation) if evaluation else None,
     }
 
@@ -106,7 +106,9 @@ def _to_list(values: np.ndarray, digits: int) -> list:
     return np.ma.masked_invalid(values.astype(float).round(digits)).tolist()
 
 
-def _group_angles(angles: Mapping[str, Mapping[str, Angle]]) -> dict[str, list[dict]]:
+def _group_angles(
+    angles: Mapping[str, Mapping[str, Angle]], uncertain: Mapping[str, FrameMask]
+) -> dict[str, list[dict]]:
     """Group the curves of all series by chart title. Left and right share a chart."""
     charts: dict[str, list[dict]] = {}
     for name, series in product(angles["after"], angles):
@@ -115,5 +117,7 @@ def _group_angles(angles: Mapping[str, Mapping[str, Angle]]) -> dict[str, list[d
             title = name_without_side if side in SIDE_COLOURS else name
             colour = SIDE_COLOURS.get(side, BLACK)
             line = {"series": series, "colour": colour, "values": _to_list(angle, 1)}
+            if series != "truth":
+                line["uncertain"] = uncertain[name].astype(int).tolist()
             charts.setdefault(title.capitalize(), []).append(line)
     return charts
