@@ -104,6 +104,16 @@ def test_an_impossible_leg_has_uncertain_angles_and_no_markers(tmp_path):
     assert np.isnan(make_markers(pose, "a.trc")[60:120, INDEX["r_knee"]]).all()
 
 
+def test_a_hidden_leg_that_swings_round_adds_no_turn_to_the_certain_angles():
+    time = np.arange(90) / 30
+    joints = puppet(np.outer(np.interp(range(90), [35, 55], [0, 360]), [1, 0]), 0)
+    confidence = np.ones(joints.shape[:2])
+    confidence[30:60, INDEX["r_knee"]] = 0.1
+    pose = filmed(joints, time, confidence)
+    flexion = pose.angles(pose.after)["flexion"][:, INDEX["r_hip"]]
+    assert np.abs(flexion[~pose.uncertain["flexion"][:, INDEX["r_hip"]]]).max() < 1
+
+
 def test_the_joints_of_motion_capture_count_as_visible():
     recordings = read_recordings(Path(__file__).parents[3] / "resources/mocap/feet", "training")
     visible = np.concatenate([find_visible(recording.joints) for recording in recordings])

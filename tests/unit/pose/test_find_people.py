@@ -87,6 +87,14 @@ def test_a_central_person_with_unstable_bones_is_kept_with_a_warning(video, capl
     assert "person 1 is unstable" in people.doubts and people.doubts in caplog.text
 
 
+def test_a_brief_passer_by_does_not_remove_a_lasting_person_with_unstable_bones(video):
+    """Two spots together are a larger person."""
+    skater = [(100, 120, (255, 222)[n % 2]) for n in range(30)]
+    passing = ([(220, y)] * 8 + [None] * 22 for y in (116, 125))
+    people = track_people(video(skater, *passing, fps=10), NETWORKS, frames=EVERY_FRAME)
+    assert len(people.select_person(1).frames) == 30
+
+
 def test_a_brief_track_with_unstable_bones_is_nobody_even_in_the_middle(video):
     shadow = [(160, 120, (255, 200)[n % 2]) if n < 8 else None for n in range(30)]
     with pytest.raises(InputError, match="finds nobody"):

@@ -153,6 +153,15 @@ def test_a_slip_beside_somebody_loses_frames_only_if_they_have_other_colours(col
     assert describe(identify(dancer, track(0, 6, x=58.0, colour=RED)))[0] == pieces
 
 
+@pytest.mark.parametrize("frame", [4, 56])
+def test_a_turn_at_an_end_of_a_track_loses_nothing(frame):
+    dancer = track(0, 6)
+    dancer.slip[frame, 0] = 10
+    people = identify(dancer, track(0, 6, x=58.0, colour=RED))
+    assert sorted(describe(people)) == [[(0, 0, 6)], [(1, 0, 6)]]
+    assert not any(person.ends_at_crossing for person in people)
+
+
 def test_small_spectators_are_no_crowd():
     """The dancer's back has another colour, which shows for a moment as she turns."""
     dancer = track(0, 6)

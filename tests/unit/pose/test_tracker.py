@@ -87,6 +87,18 @@ def test_a_track_goes_on_after_a_flash_that_hides_everything(run_tracker, n_fram
     assert [list(people) for people in centres[-10:]] == [[track_id]] * 10
 
 
+def test_a_flash_may_build_up_over_two_frames(run_tracker):
+    backgrounds = [0] * 10 + [90, 255, 255] + [0] * 5
+    centres = run_tracker([[(300, 240, NEAR)]] * 18, backgrounds.__getitem__)
+    assert list(centres[-1]) == [0]
+
+
+def test_a_faint_cut_is_not_taken_back_when_the_light_drifts(run_tracker):
+    frames = [[(300, 240, NEAR)]] * 10 + [[(320, 240, NEAR)]] * 10
+    centres = run_tracker(frames, ([0] * 10 + [40] * 5 + [37] * 5).__getitem__)
+    assert list(centres[-1]) == [1]
+
+
 def test_a_person_whom_the_detector_misses_is_found_again_after_a_gap():
     """As somebody who is seen from behind, and passes a tree."""
     networks = FakeMediaPipe()

@@ -50,7 +50,7 @@ class Result:
 
     @property
     def angles(self) -> pd.DataFrame:
-        """The joint angles in degrees, with a row for each time; NaN if a joint is hidden."""
+        """The joint angles in degrees, with a row for each time; NaN for undetected joints."""
         angles = name_angles(self.comparison.angles(self.comparison.after))
         return pd.DataFrame(angles, index=pd.Index(self.time, name="time (s)"), dtype=float)
 

@@ -149,10 +149,13 @@ class PoseComparison:
         angles = self._compute_angles(pose, np.broadcast_to(detected.any(0), detected.shape))
         # One hip tells where the other is.
         detected[:, HIPS] = detected[:, HIPS].any(1, keepdims=True)
-        for values in angles.values():
+        for name, values in angles.items():
             values[~detected] = np.nan
             for joint in np.flatnonzero(np.isfinite(values).any(0)):
-                values[:, joint] = unwrap_degrees(values[:, joint])
+                # A guessed limb may swing round. That must not add a turn to the certain values.
+                for part in (self._certain[name][:, joint], ~self._certain[name][:, joint]):
+                    unwrapped = unwrap_degrees(np.where(part, values[:, joint], np.nan))
+                    values[part, joint] = unwrapped[part]
         return angles
 
     @cached_property
@@ -161,12 +164,17 @@ class PoseComparison:
 
         They need a joint that is not visible, or they are a flexion that this view does not show.
         """
-        certain = self._compute_angles(self.after, self.visible)
+        angles = self.angles(self.after)
+        return {name: np.isfinite(angles[name]) & ~self._certain[name] for name in ANGLES}
+
+    @cached_property
+    def _certain(self) -> dict[str, JointMask]:
+        angles = self._compute_angles(self.after, self.visible)
+        certain = {name: np.isfinite(values) for name, values in angles.items()}
         if self.is_lifted:
             joints, time = self.after.joints_3d, self.header.time
-            certain["flexion"][find_uncertain_flexions(joints, time, self.visible)] = np.nan
-        given = self.angles(self.after)
-        return {name: np.isfinite(given[name]) & np.isnan(certain[name]) for name in ANGLES}
+            certain["flexion"] &= ~find_uncertain_flexions(joints, time, self.visible)
+        return certain
 
     def _compute_angles(
         self, pose: VideoPose, seen: JointMask

@@ -31,7 +31,7 @@ def find_people(
         allow_nobody: Whether a video without people gives an empty result instead of an error.
 
     Returns:
-        A row for each person in each frame. People are numbered from 1, the largest first.
+        A row for each person in each frame. People are numbered from 1, the main one first.
 
     Raises:
         InputError: The video is damaged or shows nobody, or `crop` or `frames` lie outside it.

@@ -14,6 +14,7 @@ If a track has the same person and the same colours before, in and after a cut, 
 
 from copy import copy
 from dataclasses import dataclass, replace
+from itertools import pairwise
 from typing import NamedTuple
 
 import cv2
@@ -200,8 +201,7 @@ def identify_people(tracks: list[Tracklet]) -> list[Identity]:
             is_hidden = crowded[-1] and _is_crowded(piece, later)[-1]
             pieces.append(replace(piece, is_cut=bool(is_hidden or frames.stop < len(track.time))))
     by_id = {track.track_id: track for track in tracks}
-    people = link_tracklets(pieces)
-    return [person._replace(tracklets=_undo_cuts(person.tracklets, by_id)) for person in people]
+    return [_undo_cuts(person, by_id, pieces) for person in link_tracklets(pieces)]
 
 
 def link_tracklets(tracklets: list[Tracklet]) -> list[Identity]:
@@ -240,20 +240,33 @@ def link_tracklets(tracklets: list[Tracklet]) -> list[Identity]:
     return [Identity(person, n in mixed_up or person[-1].is_cut) for n, person in enumerate(people)]
 
 
-def _undo_cuts(pieces: list[Tracklet], tracks: dict[int, Tracklet]) -> list[Tracklet]:
-    """Join a person's consecutive pieces of one track, if the frames between have their colours."""
-    joined = pieces[:1]
-    for piece in pieces[1:]:
-        last, track = joined[-1], tracks[piece.track_id]
-        between = track.colours[last.rows.stop : piece.rows.start]
-        look = _summarise(last.colours)
-        if last.track_id == piece.track_id and all(
-            _compare(colours, look) < _MAX_COLOUR_DIFFERENCE for colours in between
-        ):
-            joined[-1] = track.select_frames(slice(last.rows.start, piece.rows.stop))
-        else:
-            joined.append(piece)
-    return joined
+def _undo_cuts(person: Identity, tracks: dict[int, Tracklet], pieces: list[Tracklet]) -> Identity:
+    """Give a person back the frames that were cut out of their tracks, if these have their colours.
+
+    Args:
+        tracks: The whole tracks by their IDs.
+        pieces: The pieces of all people.
+    """
+
+    def belong_to(piece: Tracklet, gap: range) -> bool:
+        is_taken = any(p.track_id == piece.track_id and p.rows.start in gap for p in pieces)
+        look, colours = _summarise(piece.colours), tracks[piece.track_id].colours
+        differences = (_compare(colours[t], look) for t in gap)
+        return not is_taken and max(differences, default=0) < _MAX_COLOUR_DIFFERENCE
+
+    first, last = person.tracklets[0], person.tracklets[-1]
+    start = 0 if belong_to(first, range(first.rows.start)) else first.rows.start
+    joined = []
+    for piece, following in pairwise(person.tracklets):
+        gap = range(piece.rows.stop, following.rows.start)
+        if following.track_id != piece.track_id or not belong_to(piece, gap):
+            joined.append(tracks[piece.track_id].select_frames(slice(start, piece.rows.stop)))
+            start = following.rows.start
+    rest = range(last.rows.stop, len(tracks[last.track_id].rows))
+    goes_on = bool(rest) and belong_to(last, rest)
+    stop = rest.stop if goes_on else rest.start
+    joined.append(tracks[last.track_id].select_frames(slice(start, stop)))
+    return Identity(joined, person.ends_at_crossing and not goes_on)
 
 
 def _find_switches(track: Tracklet, is_crowded: _Mask) -> _Mask:

@@ -44,8 +44,8 @@ def track_people(
     """Track everybody in a video, and estimate their joints and the optical flow at these.
 
     While somebody moves fast, the tracker gets at least 18 frames per second, even if fewer are
-    used. Tracks are dropped as false positives if they are very short, have unstable bone lengths,
-    or are of a rigid object.
+    used. Tracks are dropped as false positives if they are very short or of a rigid object, or if
+    their bone lengths are unstable and they cannot be of the main person.
 
     Args:
         video: A video file, or a folder of images.
@@ -54,7 +54,7 @@ def track_people(
         allow_nobody: Whether a video without people gives an empty result instead of an error.
 
     Returns:
-        A row for each person in each used frame. People are numbered from 1, the largest first.
+        A row for each person in each used frame. People are numbered from 1, the main one first.
 
     Raises:
         InputError: The video is damaged or shows nobody, or `crop` or `frames` lie outside it.

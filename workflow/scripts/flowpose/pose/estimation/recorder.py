@@ -6,7 +6,7 @@ from collections import defaultdict
 import cv2
 import numpy as np
 
-from flowpose.arrays import RgbImage
+from flowpose.arrays import RgbImage, Values
 from flowpose.flow.background import BackgroundTracker
 from flowpose.flow.lucas_kanade import JointTracker
 from flowpose.geometry.frames import CropTransform, FramesHeader
@@ -33,12 +33,13 @@ from flowpose.types.people import People
 _MIN_TRACK_S = 0.5
 # In a very short video, it is enough if a track lasts for this fraction of it.
 _MIN_TRACK_FRACTION = 0.5
-# A track with unstable bones may still be of the main person, in an unusual pose. It is kept if it
-# lasts this long, has this prominence, and is a rival of every stable track.
+# A track with unstable bones may still be of the main person, in an unusual pose. It must last this
+# long,
 _MIN_DOUBTFUL_TRACK_S = 1.0
-_MIN_DOUBTFUL_PROMINENCE = 0.2
-# A rival has at least this fraction of the other's prominence.
+# and have this fraction of the prominence of the best stable track, in a usual frame or in total.
 _MIN_RIVAL_FRACTION = 0.75
+# If there is no stable track, it needs this prominence.
+_MIN_DOUBTFUL_PROMINENCE = 0.2
 # The longer side of the thumbnails for people.png.
 _THUMBNAIL_PX = 640
 # The latest thumbnail of a track is renewed at this interval.
@@ -74,11 +75,6 @@ class _Track:
     def is_doubtful(self) -> bool:
         """Whether its bones are as unstable as those of a false positive."""
         return self.last.bone_jitter >= MAX_BONE_JITTER
-
-    @property
-    def prominence(self) -> float:
-        """How large and central its person usually is."""
-        return float(np.median(self.get("prominence")))
 
     def append(self, **rows: np.ndarray) -> None:
         """Add a row to each of these columns."""
@@ -288,6 +284,13 @@ class Recorder:
 
 def _drop_minor_doubtful_tracks(tracks: dict[int, _Track]) -> dict[int, _Track]:
     """Drop the tracks with unstable bones, unless they may be of the main person."""
-    stable = max((t.prominence for t in tracks.values() if not t.is_doubtful), default=0)
-    limit = max(_MIN_DOUBTFUL_PROMINENCE, _MIN_RIVAL_FRACTION * stable)
-    return {i: t for i, t in tracks.items() if not t.is_doubtful or t.prominence >= limit}
+    stable = [track.get("prominence") for track in tracks.values() if not track.is_doubtful]
+
+    def is_rival(prominence: Values) -> bool:
+        if not stable:
+            return bool(np.median(prominence) >= _MIN_DOUBTFUL_PROMINENCE)
+        is_large = np.median(prominence) >= _MIN_RIVAL_FRACTION * max(np.median(p) for p in stable)
+        is_lasting = prominence.sum() >= _MIN_RIVAL_FRACTION * max(p.sum() for p in stable)
+        return bool(is_large or is_lasting)
+
+    return {i: t for i, t in tracks.items() if not t.is_doubtful or is_rival(t.get("prominence"))}

@@ -14,7 +14,7 @@ This module keeps the tracks. detection.py runs the detector, and roi_crop.py th
 
 1. Predict the ROI of each track, with constant velocity.
 2. Run the landmark network on the predicted ROIs of the tracks that were in full view.
-3. End all tracks if there is a scene cut. If the scene is soon back, as after a flash, so are they.
+3. End the tracks at a scene cut. If the scene soon returns, as after a flash, they continue.
 4. Run the network on the ROIs of the remaining tracks. Whoever has been found there is masked.
 5. About three times a second, and whenever nobody is observed, run the detector with everybody
    masked. A detection continues a lost track if exactly one is near it, or starts a new track.
@@ -27,7 +27,7 @@ A track is in one of these states:
 * *Confirmed*: it started in full view, or has survived half a second as a tentative track.
 * *Lost*: it is confirmed, but was not observed in the latest frame. After a second, it is deleted.
 
-A confirmed track is deleted, too, if its bones are very unstable and somebody else stands out more.
+A confirmed track is deleted, too, if its bones are very unstable and a stable one stands out more.
 
 Distances are measured in radii of a person's ROI, so that they do not depend on the person's size
 in the image. One radius is about the distance from the hips to the top of the head.
@@ -139,7 +139,7 @@ class _Track:
 
 
 class _Scene(NamedTuple):
-    """A scene just before a cut: its last frame, that frame's thumbnail, its number and tracks."""
+    """The frame of a cut, and the thumbnail, the shot number and the tracks just before it."""
 
     frame: int
     thumbnail: Values
@@ -245,26 +245,31 @@ class Tracker:
         )
 
     def _resume_earlier_scene(self, thumbnail: Values) -> None:
-        """Take back a recent cut, if the image looks as it did before."""
-        scene = self._earlier_scene
-        if scene and self._is_recent(scene) and _is_same_scene(thumbnail, scene.thumbnail):
+        """Take back a recent cut, if the image looks again as it did before."""
+        scene, previous = self._earlier_scene, self._thumbnail
+        if scene is None or previous is None or not self._is_recent(scene):
+            return
+        limit = min(_SCENE_CUT_DIFFERENCE, _compare_thumbnails(thumbnail, previous))
+        if _compare_thumbnails(thumbnail, scene.thumbnail) < limit:
             _, self._thumbnail, self._shot, self._tracks = scene
             self._earlier_scene = None
 
     def _end_scene_at_cut(self, thumbnail: Values, predictions: dict[int, Observation]) -> None:
-        """End all tracks if the image has changed, and nobody has kept their pose."""
+        """If the image has changed, end the tracks of all people who have not kept their pose."""
         previous, self._thumbnail = self._thumbnail, thumbnail
-        if previous is None or _is_same_scene(thumbnail, previous):
+        if previous is None or _compare_thumbnails(thumbnail, previous) <= _SCENE_CUT_DIFFERENCE:
             return
-        for track_id, person in self._observations.items():
-            distance = _mean_joint_distance(person, predictions[track_id])
-            if distance < _SAME_POSE_RADII * person.radius:
-                return
-        # A flash may fade in several steps. The scene to return to is that before the first one.
+        # A flash may have several steps. The scene to return to is that before the first one.
         if not (self._earlier_scene and self._is_recent(self._earlier_scene)):
             self._earlier_scene = _Scene(self._frame, previous, self._shot, self._tracks)
-        self._tracks, self._observations = {}, {}
-        self._shot += 1
+        self._observations = {
+            i: person
+            for i, person in self._observations.items()
+            if _mean_joint_distance(person, predictions[i]) < _SAME_POSE_RADII * person.radius
+        }
+        self._tracks = {track_id: self._tracks[track_id] for track_id in self._observations}
+        if not self._tracks:
+            self._shot += 1
 
     def _is_recent(self, scene: _Scene) -> bool:
         return self._frame - scene.frame <= _MAX_DISTURBANCE_S * self._rate
@@ -405,7 +410,8 @@ class Tracker:
 
     def _delete_ended_tracks(self) -> None:
         """Delete false positives and tracks that have been lost for too long; confirm others."""
-        largest = max((person.prominence for person in self._observations.values()), default=0)
+        trusted = [t for t in self._tracks.values() if self._is_trusted(t) and not t.is_lost]
+        largest = max((track.observation.prominence for track in trusted), default=0)
         for track_id, track in list(self._tracks.items()):
             is_mature = self._is_mature(track)
             if track.is_tentative:
@@ -432,9 +438,9 @@ def _make_thumbnail(image: RgbImage) -> Values:
     return cv2.resize(subsampled, (16, 16), interpolation=cv2.INTER_AREA).ravel() / 255
 
 
-def _is_same_scene(first: Values, second: Values) -> bool:
-    """Tell whether two thumbnails look alike."""
-    return bool(np.abs(first - second).mean() <= _SCENE_CUT_DIFFERENCE)
+def _compare_thumbnails(first: Values, second: Values) -> float:
+    """Compute the mean difference of their colours."""
+    return float(np.abs(first - second).mean())
 
 
 def _mean_joint_distance(first: Observation, second: Observation) -> float:

@@ -290,7 +290,8 @@ def _find_unfounded_swaps(joints: Joints3D, states: Int[np.ndarray, "T"], time: 
         # If the person turns, the run is like only one of the two.
         references = [side.mean(0) for side in (before, after) if side.any()]
         is_short = len(references) == 2 and np.ptp(time[run]) < _SHORT_SWAP_S
-        if references and not is_short:
+        changes_trunk = (_HIPS_SWAPPED | _ARMS_SWAPPED)[states[run]].any()
+        if references and changes_trunk and not is_short:
             is_unfounded[run] = np.dot(references, directions[run].mean(0)).max() < _MIN_AGREEMENT
     return is_unfounded
 
