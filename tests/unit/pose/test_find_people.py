@@ -72,7 +72,7 @@ def test_a_short_track_is_dropped(video):
 )
 def test_a_minor_track_with_unstable_bone_lengths_is_dropped(video, brightness, fps, numbers):
     """By 7 % from frame to frame, or by 14 %. In a slow video, that may be a person."""
-    other = [(250, 120, (255, brightness)[n % 2]) for n in range(30)]
+    other = [(285, 120, (255, brightness)[n % 2]) for n in range(30)]
     people = track_people(video(WALK, other, fps=fps), NETWORKS, frames=EVERY_FRAME)
     assert set(people.numbers) == numbers
 
