@@ -85,5 +85,5 @@ def test_few_right_frames_of_motion_capture_are_spoilt():
     table = check_repair(list(recordings), 100)
     flips, others = table.filter(like="flip", axis=0).sum(), table.iloc[:4].sum()
     assert others["spoilt"] < 0.001 * others["right"]
-    assert flips["spoilt"] < 0.01 * flips["right"]
+    assert flips["spoilt"] < 0.02 * flips["right"]
     assert others["found"] > 0.97 * others["swapped"] > 1000

@@ -5,7 +5,7 @@ Viterbi algorithm finds the swaps in the keypoints and in the 3D pose for which 
 the flow best, the 3D pose moves least and has no twisted trunk, and both agree.
 
 The cheapest path may swap right frames only to avoid a jump, for example if an estimate flips
-suddenly and drifts back. So the swapped frames must then face the same way as those around them.
+suddenly and drifts back. So a swap must not make its frames face away from those around them.
 
 From the side, legs also swap their names at the moment in which one hides the other. Nothing jumps
 then, and the flow sees only the nearer leg. But legs have momentum: they do not bounce back.
@@ -74,10 +74,12 @@ _HIPS_ONLY_COST = 0.03
 _MAX_DETOUR_COST = 1.5
 # A swap shorter than this is shown well enough by the jumps at both of its ends.
 _SHORT_SWAP_S = 0.5
-# Any other is compared with the frames of this time before it, and with those after it. On one of
-# the two sides, the mean cosine between their trunks and its repaired ones must reach the limit.
+# Any other is compared with the frames of this time before it, and with those after it.
 _REFERENCE_S = 1.5
-_MIN_AGREEMENT = 0.6
+# It is taken back if, on both sides, more than this fraction of the pairs of frames would face
+# opposite ways, at this angle or more. A real turn is seldom so fast.
+_MAX_OPPOSED_FRACTION = 0.05
+_OPPOSED_DEG = 120
 # Avoids a division by 0 for a trunk without width.
 _MIN_WIDTH_M = 1e-9
 
@@ -279,20 +281,22 @@ def _detect_swaps(
 
 
 def _find_unfounded_swaps(joints: Joints3D, states: Int[np.ndarray, "T"], time: Times) -> FrameMask:
-    """Find the runs of swapped frames that would face another way than the frames around them."""
+    """Find the runs of swapped frames that would face away from the frames around them."""
     repaired = np.take_along_axis(joints, _PERMUTATIONS[states][..., None], axis=1)
     trunk = left_to_right(repaired, HIPS) + left_to_right(repaired, SHOULDERS)
     directions = np.nan_to_num(normalize(trunk))
+    max_cosine = np.cos(np.radians(_OPPOSED_DEG))
     is_unfounded = np.zeros(len(time), bool)
     for run in find_runs(states > 0):
         start, stop = np.searchsorted(time, time[run][[0, -1]] + [-_REFERENCE_S, _REFERENCE_S])
         before, after = directions[start : run.start], directions[run.stop : stop]
-        # If the person turns, the run is like only one of the two.
-        references = [side.mean(0) for side in (before, after) if side.any()]
-        is_short = len(references) == 2 and np.ptp(time[run]) < _SHORT_SWAP_S
+        sides = [side for side in (before, after) if side.any()]
+        is_short = len(sides) == 2 and np.ptp(time[run]) < _SHORT_SWAP_S
         changes_trunk = (_HIPS_SWAPPED | _ARMS_SWAPPED)[states[run]].any()
-        if references and changes_trunk and not is_short:
-            is_unfounded[run] = np.dot(references, directions[run].mean(0)).max() < _MIN_AGREEMENT
+        if sides and changes_trunk and not is_short:
+            opposed = (directions[run] @ side.T < max_cosine for side in sides)
+            # If the person turns around, the run is opposed to only one of the two sides.
+            is_unfounded[run] = all(pairs.mean() > _MAX_OPPOSED_FRACTION for pairs in opposed)
     return is_unfounded
 
 
