@@ -100,9 +100,8 @@ def test_the_exact_frames_beside_a_flip_are_not_swapped(degrees, step):
 def test_a_swap_at_the_end_of_a_quarter_turn_is_repaired():
     """MediaPipe does this when somebody turns their back to the camera."""
     time = np.arange(12) / 10
-    joints = turn_sides(
-        puppet(np.full((12, 2), 5), 10)[:, :14], np.interp(time, [0.3, 0.9], [0, 95])
-    )
+    turn = np.interp(time, [0.3, 0.9], [0, 95])
+    joints = turn_sides(puppet(np.full((12, 2), 5), 10)[:, :14], turn)
     joints[9:] = joints[9:, MIRRORED]
     repairs = detect(joints + [0, 0, 5], time)
     np.testing.assert_array_equal(repairs.pose_swapped.all(1), time >= 0.9)
