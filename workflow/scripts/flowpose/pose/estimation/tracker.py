@@ -27,7 +27,7 @@ A track is in one of these states:
 * *Confirmed*: it started in full view, or has survived half a second as a tentative track.
 * *Lost*: it is confirmed, but was not observed in the latest frame. After a second, it is deleted.
 
-A confirmed track is deleted, too, if its bones are very unstable and a stable one stands out more.
+A confirmed track is deleted, too, if its bones are unstable and a stable one stands out far more.
 
 Distances are measured in radii of a person's ROI, so that they do not depend on the person's size
 in the image. One radius is about the distance from the hips to the top of the head.
@@ -70,8 +70,9 @@ MAX_BONE_JITTER = 0.12
 _MIN_JITTER_RATE_HZ = 9.5
 # A tentative track is confirmed after this time. A track of this age has a reliable bone jitter.
 _TENTATIVE_S = 0.5
-# Above this jitter, a confirmed track is given up, because tracking it takes time.
-_HOPELESS_BONE_JITTER = 0.16
+# A doubtful track is given up if it has less than this fraction of a stable one's prominence,
+# because tracking it takes time.
+_MINOR_PROMINENCE_FRACTION = 0.5
 # While somebody else is tracked, no new track starts at its place for this time.
 _IGNORE_S = 3
 
@@ -417,8 +418,8 @@ class Tracker:
             if track.is_tentative:
                 is_false = track.is_lost or track.bone_jitter > MAX_BONE_JITTER
             else:
-                is_hopeless = is_mature and track.bone_jitter > _HOPELESS_BONE_JITTER
-                is_false = is_hopeless and track.observation.prominence < largest
+                is_minor = track.observation.prominence < _MINOR_PROMINENCE_FRACTION * largest
+                is_false = is_mature and is_minor and track.bone_jitter > MAX_BONE_JITTER
                 if is_false:
                     self._false_positives.append(track)
             track.is_tentative &= not is_mature
