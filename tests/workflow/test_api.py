@@ -15,6 +15,7 @@ from torchvision.models.optical_flow import raft_small
 from toy import N_FRAMES, ROOT, Project, copy_sources
 
 import flowpose
+from flowpose.geometry.joint_angles import ANGLES, name_angles
 from flowpose.geometry.warping import photometric_error
 from flowpose.settings import DETECTOR, DOWNLOADS
 from flowpose.storage.flow_file import open_flows
@@ -90,6 +91,18 @@ def test_the_workflow_finds_the_same_with_own_estimates_images_a_crop_and_raft(
     assert result.clip.frames[0].shape == (120, 112, 3)
     assert_same(result, folder, 2)
     torch.testing.assert_close(result.network.state_dict(), torch.load(folder / "weights_2.pt"))
+
+
+def test_the_uncertain_angles_are_those_of_the_exported_file(demo, tmp_path):
+    result = flowpose.Result(demo["clip"], demo["pose"])
+    result.save(tmp_path / "pose.npz")
+    with np.load(tmp_path / "pose.npz") as file:
+        expected = name_angles({name: file[f"{name}_uncertain"] for name in ANGLES})
+    assert any(mask.any() for mask in expected.values())
+    for name, mask in expected.items():
+        np.testing.assert_array_equal(result.uncertain[name], mask)
+    left_out = result.angles.mask(result.uncertain).isna()
+    assert left_out.equals(result.angles.isna() | result.uncertain)
 
 
 def test_the_adapted_flow_explains_the_images_better(demo):

@@ -57,7 +57,8 @@ class Result:
     @property
     def uncertain(self) -> pd.DataFrame:
         """Which of the `angles` may be far off. `angles.mask(uncertain)` leaves them out."""
-        return pd.DataFrame(name_angles(self.comparison.uncertain), index=self.angles.index)
+        masks = name_angles(self.comparison.uncertain)
+        return pd.DataFrame(masks, index=pd.Index(self.time, name="time (s)"))
 
     def save(self, path: File) -> None:
         """Write the pose in the format that the suffix names (docs/exports.md).
