@@ -73,7 +73,8 @@ def job(snakemake) -> Iterator[Provenance]:
     log = Path(snakemake.log[0])
     # If Snakemake was killed, an earlier run's process may still work on the same job.
     lock = ExitStack()
-    lock.enter_context(exclusive(log))
+    # The log itself cannot be the lock, because Snakemake deletes it before each job.
+    lock.enter_context(exclusive(log.with_name(f".{log.stem}.lock")))
     _start_log(snakemake, log)
     try:
         if snakemake.resources.get("data_check_lock") == 1:
