@@ -64,7 +64,7 @@ lint-workflow: .venv/dev
 	$(BIN)/snakefmt --check Snakefile workflow
 	$(BIN)/snakemake --lint
 
-# Compare `mode: paper` with results of the authors' code in tests/golden.
+# Compare the paper's method with results of the authors' code in tests/golden.
 # The random weights of RAFT are not stored there, but generated from their seed.
 golden: .venv/workflow
 	$(BIN)/python tests/golden/random_raft.py .venv/raft-random.pth
@@ -75,13 +75,13 @@ faults: .venv/dev
 	FAULTS=20 $(BIN)/python -m pytest tests/workflow/test_faults.py
 
 # Compare the fast finetuning with the exact one, ptlflow in flowpose with a direct call, and other speeds with the authors' code.
-# BASELINE=<commit> compares the demo, VIDEO=<file or folder>, SCENES="walk run" or CYCLES=<config>
+# BASELINE=<commit> compares the demo, VIDEO=<file or folder> or STUDY=<config>
 # with that commit: see benchmarks/bench_baseline.py. Each number is the median of REPEATS runs, by default 3.
 PRECISION ?= auto
-bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(SCENES)$(CYCLES),$(RENDERED))
+bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(findstring scenes,$(STUDY)),$(RENDERED))
 ifdef BASELINE
-	$(BIN)/python benchmarks/bench_baseline.py "$(BASELINE)" --video "$(VIDEO)" --scenes $(SCENES) \
-	  --cycles "$(CYCLES)" --precision $(PRECISION)
+	$(BIN)/python benchmarks/bench_baseline.py "$(BASELINE)" --video "$(VIDEO)" --study "$(STUDY)" \
+	  --precision $(PRECISION)
 else
 	$(BIN)/python benchmarks/bench.py --device $(or $(DEVICE),cpu)
 endif
@@ -104,7 +104,7 @@ results-paper: paper
 	$(WRITE_TABLES) paper
 
 results-clips: .venv/pose
-	$(SNAKEMAKE) results/table.csv ablation --configfile config/evidence.yaml
+	$(SNAKEMAKE) results/table.csv --configfile config/evidence.yaml
 	$(WRITE_TABLES) clips
 
 # C2F is a checkout of the repository that docs/benchmarks.md names.
@@ -112,19 +112,15 @@ results-h36m: .venv/workflow
 	$(if $(C2F),,$(error name the checkout: make $@ C2F=<folder>; see docs/benchmarks.md))
 	PYTHONPATH=workflow/scripts $(BIN)/python benchmarks/h36m_sample.py "$(C2F)" data/h36m-sample
 	$(SNAKEMAKE) results/table.csv --configfile config/h36m_sample.yaml
-	$(SNAKEMAKE) results/table.csv ablation --configfile config/h36m_sample_flow.yaml
+	$(SNAKEMAKE) results/table.csv --configfile config/h36m_sample_flow.yaml
 	$(WRITE_TABLES) h36m
 
 results-scenes: $(RENDERED)
-	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml \
-	  --config dataset=scenes-both mode=both
 	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml
-	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml \
-	  --config dataset=scenes-crops "flow={model: dis, crop_model: raft_large}"
 	$(WRITE_TABLES) scenes
 
 results-long-scenes: $(RENDERED)
-	$(SNAKEMAKE) results/table.csv ablation --configfile config/long_scenes.yaml
+	$(SNAKEMAKE) results/table.csv --configfile config/long_scenes.yaml
 	$(WRITE_TABLES) long-scenes
 
 # MOCAP is a folder of motion capture like resources/mocap/feet, which is only a sample.

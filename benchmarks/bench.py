@@ -76,7 +76,7 @@ def make_flow(points: np.ndarray, next_points: np.ndarray, rng: np.random.Genera
 
 
 def time_pose_step(n_frames: int) -> dict[str, object]:
-    """Time of a step of Adam in `mode: paper`, compared with the authors' code, on one core."""
+    """Time of a step of Adam for the paper's pose, compared with the authors' code, on one core."""
     inputs = make_moving_person(n_frames)
     image_size = np.full((n_frames, 2), SIDE_PX)
     camera, settings = (

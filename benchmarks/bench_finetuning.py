@@ -18,11 +18,11 @@ from torchvision.models.optical_flow import raft_large
 from flowpose._utils.devices import resolve_precision
 from flowpose._utils.streams import LazyStream
 from flowpose.flow.checkpoints import TrainingOptions
+from flowpose.flow.disk_cache import Cache
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.estimate_flow import estimate_flow
-from flowpose.stages.paper_estimate_flow import paper_estimate_flow
-from flowpose.stages.paper_finetune import paper_finetune
+from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
+from flowpose.stages.finetune import finetune
 
 # The shape of the demo's frames, and that of Human3.6M, px.
 SHAPE, PAPER_SHAPE = (320, 320), (1002, 1000)
@@ -52,19 +52,17 @@ def time_cycle(mode: str, precision: str) -> float:
     """Measure the processor time of the targets, the training and the new flow, s."""
     scene = make_scene(N_PAIRS + 1, SHAPE)
     # The speed does not depend on the weights.
-    flow = FlowSettings(iterations=ITERATIONS, precision=precision)
+    flow = FlowSettings(iterations=ITERATIONS, precision=precision, inference=mode)
     with (
-        tempfile.TemporaryDirectory() as encodings,
-        RaftNetwork.open(flow, raft_large(), "cpu", threads=1, encodings=encodings) as raft,
+        tempfile.TemporaryDirectory() as folder,
+        RaftNetwork.open(
+            flow, raft_large(), "cpu", 1, Cache(Path(folder), "", scene.frames)
+        ) as raft,
     ):
         settings, flows = FinetuningSettings(mode=mode), scene.true_flows
         start = time.process_time()
-        paper_finetune(scene.frames, scene.pose, raft, settings, TrainingOptions(), flows)
-        if mode == "exact":
-            list(paper_estimate_flow(scene.frames, raft))
-        else:
-            estimator = raft.make_estimator()
-            list(estimate_flow(scene.frames, estimator, range(N_PAIRS), earlier_flows=flows))
+        finetune(scene.frames, scene.pose, raft, settings, TrainingOptions(), flows)
+        list(estimate_finetuned_flow(scene.frames, flows, raft, flow, settings))
         return time.process_time() - start
 
 
@@ -85,6 +83,6 @@ def measure_peak_mb(n_pairs: int) -> float:
         FlowSettings(iterations=ITERATIONS), raft_large(), "cpu", threads=1
     ) as raft:
         settings = FinetuningSettings(epochs=1)
-        paper_finetune(frames, pose, raft, settings, TrainingOptions(), flows)
+        finetune(frames, pose, raft, settings, TrainingOptions(), flows)
     # `getrusage` would count the peak of the parent, too. Linux counts in KiB.
     return int(re.findall(r"VmHWM:\s+(\d+)", Path("/proc/self/status").read_text())[0]) * 1024 / 1e6

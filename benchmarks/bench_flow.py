@@ -38,7 +38,7 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
     if device.type == "cpu" and (parts := compile_raft(authors_model, "raft_large").parts):
         int8 = OpenVinoEstimator(parts, ITERATIONS, torch.get_num_threads())
         flow_s, authors_flow_s = time_alternately(
-            lambda: list(estimate_flow(frames, int8, range(N_PAIRS))),
+            lambda: list(estimate_flow(frames, int8)),
             partial(estimate_pair_by_pair, authors_model, frames[:2]),
         )
         yield make_row(
@@ -67,7 +67,7 @@ def run_inference(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray
         estimator = TorchEstimator(
             RaftNetwork(model, ITERATIONS, precision), torch.get_num_threads()
         )
-        flows = estimate_flow(frames, estimator, range(len(frames) - 1))
+        flows = estimate_flow(frames, estimator)
         return np.stack([flow for flow, _ in flows])
 
 

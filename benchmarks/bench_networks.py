@@ -9,8 +9,8 @@ import torch
 from guided_scene import make_scene
 from measure import make_row, time_alternately
 
-from flowpose.flow.opening import open_estimator
-from flowpose.settings import Settings
+from flowpose.flow.network import open_network
+from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
 
 MODELS = ("sea_raft_s", "neuflow2", "rpknet")
@@ -39,10 +39,11 @@ def time_network(name: str) -> dict[str, object]:
         # The speed does not depend on the weights.
         weights = Path(folder, "random.pt")
         torch.save(model.state_dict(), weights)
-        flow = Settings.parse({"flow": {"model": f"ptlflow:{name}", "weights": weights}}).flow
-        with open_estimator(flow, None, None, "cpu", threads=1) as estimator:
+        flow = FlowSettings(model=f"ptlflow:{name}", weights=str(weights))
+        with open_network(flow, None, "cpu", threads=1) as network:
+            estimator = network.make_estimator()
             own_s, direct_s = time_alternately(
-                lambda: list(estimate_flow(frames, estimator, range(N_PAIRS))), call_directly
+                lambda: list(estimate_flow(frames, estimator)), call_directly
             )
     title = f"{name} in flowpose, against a direct call"
     return make_row(title, own_s / N_PAIRS, "s", direct_s / N_PAIRS)

@@ -54,7 +54,7 @@ def tests(device: torch.device) -> Iterator[Check]:
 
 
 def golden(device: torch.device) -> Iterator[Check]:
-    """`mode: paper` gives the results of the authors' code."""
+    """The paper's method gives the results of the authors' code."""
     with configure_torch(torch.get_num_threads()), tempfile.TemporaryDirectory() as folder:
         weights = Path(folder, "raft-random.pth")
         write_random_raft(weights)
@@ -71,7 +71,7 @@ def run_finetuning(precision: str, side: int, device: torch.device) -> np.ndarra
     model, scene = make_model(precision, device), make_scene(3, (side, side))
     raft, settings = RaftNetwork(model, 6, precision), FinetuningSettings()
     with configure_torch(torch.get_num_threads(), tf32=precision != "exact"):
-        finetune(scene.frames, scene.true_flows, raft, settings, TrainingOptions())
+        finetune(scene.frames, scene.pose, raft, settings, TrainingOptions(), scene.true_flows)
     return run_inference(model, scene.frames, precision)
 
 
@@ -101,16 +101,15 @@ def repeats(device: torch.device) -> Iterator[Check]:
 def workflow(device: torch.device) -> Iterator[Check]:
     """The toy project of the tests has the same errors as on a CPU."""
     percent = 100 * (toy_errors(device.type) / toy_errors("cpu") - 1).abs()
-    for cycle, difference in percent.iterrows():
+    for method, difference in percent.dropna().iterrows():
         # Finetuning amplifies rounding.
-        yield at_most(
-            f"EPE of cycle {cycle}, difference in %", difference["epe_px"], 1 if cycle else 0.05
-        )
-        yield at_most(f"MPJPE of cycle {cycle}, difference in %", difference["mpjpe_mm"], 0.5)
+        limit = 0.05 if method == "first estimate" else 1
+        yield at_most(f"EPE of {method}, difference in %", difference["epe_px"], limit)
+        yield at_most(f"MPJPE of {method}, difference in %", difference["mpjpe_mm"], 0.5)
 
 
 def toy_errors(device: str) -> pd.DataFrame:
-    """Run the toy project on a device, and return its mean EPE and MPJPE in each cycle."""
+    """Run the toy project on a device, and return the mean EPE and MPJPE of each method."""
     config = CONFIG | {"device": device}
     with tempfile.TemporaryDirectory() as folder:
         project = new_project(Path(folder), config)
@@ -120,7 +119,7 @@ def toy_errors(device: str) -> pd.DataFrame:
         if not run.ok:
             raise RuntimeError(run.text)
         table = project.read_table()
-    return table.groupby("cycle")[["epe_px", "mpjpe_mm"]].mean()
+    return table.groupby("method")[["epe_px", "mpjpe_mm"]].mean()
 
 
 def memory(device: torch.device) -> Iterator[Check]:

@@ -4,7 +4,8 @@
 # docs/benchmarks.md explains both, and config/README.md all keys.
 dataset: 3dpw
 # As for your own videos: MediaPipe finds the people, and the frames follow the person.
-preset: video
+crop: person
+frames: {first: 0, rate: 30, max_side: 320}
 exports: [table.csv]
 
 threedpw:
@@ -14,4 +15,6 @@ threedpw:
 # Every image.
 fps: 30
 # RAFT estimates the flow on the person. This needs no GPU.
-flow: {crop_model: raft_large}
+methods:
+  - {algorithm: filter}
+  - {algorithm: ours, flow: dis, crop_flow: raft-int8, refinement: ours-sparse}

@@ -1,23 +1,19 @@
-# Measures the effect of each part of our method; for `mode: paper`, see ablation_paper.yaml.
+# Measures the effect of each part of our refinement; for the paper's method, see ablation_paper.yaml.
 # Add this file to the config of your videos:
-#     snakemake --cores 2 ablation --configfile mine.yaml config/ablation.yaml
-# Each row is your config with these keys changed. It is compared with "as configured" (your config), or with
-# the row above it that `compared_with` names.
-ablation:
-  smoothed, Gaussian: &smoothed
-    cycles: 1
-    flow: {adaptation: none}
-    pose: {smooth: gaussian}
-    compared_with: as estimated
-  smoothed, Savitzky-Golay:
-    <<: *smoothed
-    pose: {smooth: savitzky_golay}
-  "mode: paper": {mode: paper, flow: {model: raft_large}}
-  finetuned, two cycles: {cycles: 2, flow: {model: raft_large, adaptation: finetune}}
+#     snakemake --cores 2 results/table.csv --configfile mine.yaml config/ablation.yaml
+# These rows start from MediaPipe. To use another estimator, add `estimator` to each.
+refinements:
+  no-flow-term: {follow_flow: false}
+  no-network: {network: false}
+  no-repair: {repair: false}
 
-  # To save time, the rows that change only the pose keep the first flow, and are compared with this first row.
-  flow not adapted: &pose {cycles: 1, flow: {adaptation: none}}
-  no flow at all: {<<: *pose, pose: {repair: false, follow_flow: false}, compared_with: flow not adapted}
-  flow not in the energy: {<<: *pose, pose: {follow_flow: false}, compared_with: flow not adapted}
-  no network: {<<: *pose, pose: {network: false}, compared_with: flow not adapted}
-  no repair: {<<: *pose, pose: {repair: false}, compared_with: flow not adapted}
+methods:
+  - {algorithm: filter, refinement: [gaussian, savitzky-golay]}
+  - {algorithm: ours, flow: dis}
+  # To save time, these rows keep the first flow.
+  - name: ablation
+    algorithm: ours
+    flow: dis
+    crop_flow: none
+    refinement: [ours-without-flow, no-flow-term, no-network, no-repair]
+    compared_with: ours

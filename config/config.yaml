@@ -1,20 +1,25 @@
 # The demo: one man, two of four cameras, every 6th frame (10 Hz). config/README.md explains all keys.
 dataset: demo
-# The paper's method with its fast finetuning, and ours. MediaPipe takes the place of METRO and DCPose.
-mode: both
-# Each method also refines the pose without the flow. That shows what the flow contributes.
-control: true
+
+# The rows of the table. MediaPipe takes the place of the paper's METRO and DCPose.
+methods:
+  - {algorithm: filter, name: Gaussian filter}
+  - {algorithm: paper, cycles: [1, 2]}
+  - {algorithm: ours, flow: raft}
+  # These controls show what the flow contributes to the pose.
+  - {name: paper without flow, algorithm: paper, finetuning: none, refinement: paper-without-flow, compared_with: paper}
+  - {name: ours without flow, algorithm: ours, flow: raft, crop_flow: none, refinement: ours-without-flow, compared_with: ours}
 
 sequences:
   cam01:
     video: resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4
     crop: [20, 290, 1040, 1040]
-    estimates: {file: resources/demo/mediapipe.npz, camera: cam01}
+    estimators: {mediapipe: {file: resources/demo/mediapipe.npz, camera: cam01}}
     truth: {file: resources/demo/multiview.npz, camera: cam01}
   cam04:
     video: resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam04.mp4
     crop: [48, 360, 1040, 1040]
-    estimates: {file: resources/demo/mediapipe.npz, camera: cam04}
+    estimators: {mediapipe: {file: resources/demo/mediapipe.npz, camera: cam04}}
     truth: {file: resources/demo/multiview.npz, camera: cam04}
 
 # The first 0.6 s, with the crop scaled to 320 px. The time grows with the number of frames and with their area.

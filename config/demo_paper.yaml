@@ -1,14 +1,15 @@
 # The paper's exact finetuning against the fast one, on the demo: `make paper`.
 # It takes about half an hour of CPU time. config/README.md explains all keys.
 dataset: demo-paper
-mode: paper
-# A second cycle would double the time.
-cycles: 1
 # JPEG frames, as in the authors' code.
 frames: {jpeg: true}
-control: false
 metrics: [mpjpe_mm, epe_px, photometric_error]
 
-ablation:
-  BatchNorm trained: {finetuning: {batch_norm: train}}
-  exact: {finetuning: {mode: exact}}
+finetunings:
+  batch-norm: {batch_norm: train}
+
+# A second cycle would double the time.
+methods:
+  - {name: fast, algorithm: paper, cycles: 1}
+  - {name: BatchNorm trained, algorithm: paper, finetuning: batch-norm, cycles: 1, compared_with: fast}
+  - {name: exact, algorithm: paper, flow: raft-exact, finetuning: exact, cycles: 1, compared_with: fast}

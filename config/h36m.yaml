@@ -1,36 +1,36 @@
 # The paper's experiment: Human3.6M, S9 and S11, camera 60457274. docs/benchmarks.md lists the licensed files that it needs.
 #     snakemake --cores 2 results/table.csv --configfile config/h36m.yaml
-# With the target `check`, it only scores the first estimates. config/README.md explains all keys.
+# With the target `check`, it only scores the first estimates and states the cost.
+# config/README.md explains all keys.
 # For flowpose's own method, see h36m_ours.yaml.
 dataset: h36m
-# All of RAFT is finetuned, in 2 cycles of 8 epochs with 20 iterations. The pose is refined with the paper's energy.
-mode: paper
-# As in the authors' code. `mode: fast` takes a fraction of the time: see docs/paper.md.
-finetuning: {mode: exact, limb_width: 30 px}
-# Their code saves the frames as JPEG.
+
+methods:
+  - {algorithm: filter, estimator: metro}
+  # All of RAFT is finetuned, for 8 epochs in each cycle. The pose is refined with the paper's energy.
+  - {algorithm: paper, estimator: metro, flow: raft-exact, finetuning: exact, cycles: [1, 2]}
+
+flows:
+  raft-exact:
+    weights: resources/downloads/raft-things/raft-things.pth
+    # The authors' GPU computes in float16. TF32 rounds as finely, and its gradients do not underflow. A CPU uses float32.
+    precision: tf32
+finetunings:
+  exact: {limb_width: 30 px}
+# The authors' code saves the frames as JPEG.
 frames: {jpeg: true}
 
 human36m:
   folder: data/h36m
   # The labels are data/h36m/data_3d_h36m.npz and data_2d_h36m_gt.npz. `labels_3d` and `labels_2d` name other files.
 
-# The first estimates are METRO's and DCPose's, in metro_estimates_h36m/ and dcpose_estimates_h36m/. If one of these
-# folders does not exist, the authors' files are downloaded instead. To start from your own poses, write for example
-# estimates:
-#   pose: {format: npz, file: "my_poses/{subject}/{action}.{camera}.npz"}
+# The estimator `metro` reads METRO's and DCPose's files in metro_estimates_h36m/ and dcpose_estimates_h36m/. If one of
+# these folders does not exist, the authors' files are downloaded instead. To start from your own poses, pick for example
+# estimators:
+#   mine: {pose: {format: npz, file: "my_poses/{subject}/{action}.{camera}.npz"}}
 
 # The main metrics of the tables. The last is the EPE of the authors' code.
 metrics: [mpjpe_mm, pa_mpjpe_mm, epe_px, epe_reference]
-
-# The paper's results are not included. If you enter them here, the table shows them beside yours.
-published:
-  mpjpe_mm: null  # [before, after]
-  epe_px: null  # [cycle 0, cycle 1, cycle 2]
-
-flow:
-  weights: resources/downloads/raft-things/raft-things.pth
-  # The authors' GPU computes in float16. TF32 rounds as finely, and its gradients do not underflow. A CPU uses float32.
-  precision: tf32
 
 downloads:
   raft-things:

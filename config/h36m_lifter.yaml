@@ -2,11 +2,19 @@
 # 2D joints. Train it, then add this file to h36m.yaml:
 #     python training/train_lifter.py --human36m data/h36m/data_3d_h36m.npz --output data/h36m/lifter.npz
 #     snakemake --cores 2 --configfile config/h36m.yaml config/h36m_lifter.yaml
-# Cycle 1 of the table is the result. Cycle 0 is the pose of the network that comes with flowpose.
+# The first estimate of the table is the pose of the network that comes with flowpose.
 dataset: h36m-lifter
-mode: ours
-finetuning: null
 frames: {jpeg: false}
-published: {mpjpe_mm: null, epe_px: null}
-estimates: {pose: {format: none}}
-pose: {network: data/h36m/lifter.npz}
+
+estimators:
+  dcpose:
+    pose: {format: none}
+    # If you have these files already, name their folder instead of the download.
+    keypoints: {format: dcpose, file: "resources/downloads/dcpose/{subject}/result_{action}.{camera}.json"}
+flows:
+  raft-int8: {weights: resources/downloads/raft-things/raft-things.pth}
+refinements:
+  own-lifter: {network: data/h36m/lifter.npz}
+
+methods:
+  - {algorithm: ours, estimator: dcpose, refinement: own-lifter}

@@ -2,7 +2,11 @@
 #     snakemake --cores 2 results/table.csv --configfile config/h36m.yaml config/h36m_ours.yaml
 # It needs no GPU (docs/benchmarks.md). `make h36m` runs both methods, and puts them into one table.
 dataset: h36m-ours
-mode: ours
-finetuning: null
 frames: {jpeg: false}
-published: {mpjpe_mm: null, epe_px: null}
+
+flows:
+  raft-int8: {weights: resources/downloads/raft-things/raft-things.pth}
+
+methods:
+  - {algorithm: filter, estimator: metro}
+  - {algorithm: ours, estimator: metro}

@@ -2,21 +2,26 @@
 #     make results-h36m C2F=<folder>
 # docs/benchmarks.md says where the files are from. The workflow does not download them.
 dataset: h36m-sample
-mode: both
-control: true
 
-# The same images, with three different first estimates.
 sequences:
-  C2F:
-    video: &images data/h36m-sample/images
-    truth: &labels {format: npz, file: data/h36m-sample/labels.npz}
-    estimates: {pose: &c2f {format: npz, file: data/h36m-sample/c2f.npz}}
-  C2F with its own keypoints: {video: *images, truth: *labels, estimates: *c2f}
-  MediaPipe: {video: *images, truth: *labels}
+  S9 Posing 1:
+    video: data/h36m-sample/images
+    truth: {format: npz, file: data/h36m-sample/labels.npz}
+
+estimators:
+  # With MediaPipe's keypoints, and with its own.
+  c2f: {pose: &c2f {format: npz, file: data/h36m-sample/c2f.npz}}
+  c2f-alone: {pose: *c2f, keypoints: *c2f}
 
 fps: 10
 intrinsics: [1149.68, 1147.59, 508.85, 508.06]
 crop: person
 frames: {first: 0, step: 1, max_side: 320}
+
 # Both methods only refine the pose, against dense inverse search.
-flow: {model: dis, adaptation: none}
+methods:
+  - {name: Gaussian filter, algorithm: filter, estimator: &all [c2f, c2f-alone, mediapipe]}
+  - &paper {algorithm: paper, estimator: *all, flow: dis, finetuning: none}
+  - {<<: *paper, name: paper without flow, refinement: paper-without-flow, compared_with: paper}
+  - &ours {algorithm: ours, estimator: *all, flow: dis, crop_flow: none}
+  - {<<: *ours, name: ours without flow, refinement: ours-without-flow, compared_with: ours}

@@ -2,9 +2,9 @@
 #     make results-long-scenes
 # benchmarks/scenes/README.md describes the scenes, config/README.md all keys.
 dataset: long-scenes
-mode: paper
 
 # The pose comes from MediaPipe.
+follow: mediapipe
 sequences:
   sparring:
     video: data/scenes/sparring/frames
@@ -43,5 +43,9 @@ sequences:
 focal_length: 280 px
 frames: {first: 0, step: 1}
 
-ablation:
-  without training: {finetuning: {max_steps: 0}}
+finetunings:
+  no-steps: {max_steps: 0}
+
+methods:
+  - {algorithm: paper, cycles: [1, 2]}
+  - {name: without training, algorithm: paper, finetuning: no-steps, compared_with: paper}

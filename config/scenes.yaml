@@ -4,7 +4,14 @@
 # benchmarks/scenes/README.md describes the scenes, config/README.md all keys.
 dataset: scenes
 
+# The paper's row takes most of the time.
+methods:
+  - {algorithm: paper}
+  - {algorithm: ours, flow: [raft, raft-int8]}
+  - {name: ours after DIS, algorithm: ours, flow: dis, crop_flow: raft-int8}
+
 # The pose comes from MediaPipe.
+follow: mediapipe
 sequences:
   walk:
     video: data/scenes/walk/frames

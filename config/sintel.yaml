@@ -6,7 +6,7 @@
 dataset: sintel
 
 # The pose comes from MediaPipe. A scene is used from the first to the last frame in which it finds the person.
-# To use another pose, add `estimates` to each scene.
+follow: mediapipe
 sequences:
   alley_2:
     video: data/sintel/training/final/alley_2
@@ -32,10 +32,14 @@ sequences:
 fps: 24
 frames: {first: 0, step: 1}
 
-flow:
-  # Not raft-sintel.pth, which was trained on these scenes.
-  weights: resources/downloads/raft-things/raft-things.pth
-  iterations: 20
+flows:
+  raft-int8:
+    # Not raft-sintel.pth, which was trained on these scenes.
+    weights: resources/downloads/raft-things/raft-things.pth
+    iterations: 20
+
+methods:
+  - {algorithm: ours}
 
 downloads:
   raft-things:

@@ -2,16 +2,19 @@
 #     snakemake --cores 2 --configfile config/sintel.yaml config/sintel_paper.yaml
 # This needs a GPU, because all of RAFT is finetuned in 50 epochs. The paper's numbers cannot be reproduced: the authors
 # did not publish their detections, which are from DCPose. Here, MediaPipe detects the joints. If you have files of
-# DCPose, write in each scene:
-#     estimates: {pose: {format: none}, keypoints: {format: dcpose, file: dcpose_sintel/result_alley_2.json}}
+# DCPose, add to the estimator:
+#     keypoints: {format: dcpose, file: "dcpose_sintel/result_{sequence}.json"}
 dataset: sintel-paper
-mode: paper
+follow: joints-2d
 
-finetuning: {mode: exact, epochs: 50, limb_width: 6 px}
-paper: {learning_rate: 0.1, weights: {flow: 300, prior: 400}}
+estimators:
+  joints-2d: {pose: {format: none}}
+flows:
+  raft-exact: {weights: resources/downloads/raft-things/raft-things.pth}
+finetunings:
+  exact: {epochs: 50, limb_width: 6 px}
+refinements:
+  paper: {learning_rate: 0.1, weights: {flow: 300, prior: 400}}
 
-sequences:
-  alley_2: {estimates: &joints_2d {pose: {format: none}}}
-  bamboo_2: {estimates: *joints_2d}
-  cave_2: {estimates: *joints_2d}
-  cave_4: {estimates: *joints_2d}
+methods:
+  - {algorithm: paper, estimator: joints-2d, flow: raft-exact, finetuning: exact, cycles: [1, 2]}

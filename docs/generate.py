@@ -9,37 +9,65 @@ import re
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from contextlib import chdir
+from functools import cache
 from pathlib import Path
 from typing import Any, get_args
 
 import yaml
 from pages import ROOT, make_table, replace_part
 from pydantic import BaseModel
+from snakemake.api import SnakemakeApi
+from snakemake.settings.types import ConfigSettings, OutputSettings, ResourceSettings
 
 from flowpose.formats import find_formats
+from flowpose.metrics.csv_tables import COUNTS
 from flowpose.metrics.sequence import METRICS
-from flowpose.metrics.sequence_table import COUNTS
-from flowpose.pipeline import make_plan
-from flowpose.settings import Settings, VideoSettings
+from flowpose.settings import EstimateSettings, FinetuningSettings, FlowSettings
 from flowpose.settings.merging import flatten
-from flowpose.settings.presets import choose_defaults
-from planning.configuration import Config, SequenceEntry
+from flowpose.settings.parts import FINETUNINGS, FLOWS, REFINEMENTS
+from planning.configuration import (
+    OWN_VIDEO_CONFIG,
+    Config,
+    MethodEntry,
+    SequenceEntry,
+    SequenceSettings,
+)
+from planning.methods import Algorithm
 
-# The picture of each mode.
+# The picture of each algorithm.
 PICTURES = {"ours": ROOT / "docs/rules.dot", "paper": ROOT / "docs/rules_paper.dot"}
-# These rules only fetch or copy files.
-_HIDDEN_RULES = ("fetch_download", "unpack_download", "all_runs")
+# These rules compute nothing.
+_HIDDEN_RULES = ("fetch_download", "unpack_download", "write_settings", "copy_table")
+_KEY_HEADING = ["key", "default", "meaning"]
+
+
+@cache
+def load_algorithms() -> dict[str, Algorithm]:
+    """Read the algorithms from the rules. Their paths are those of the data set `video`."""
+    config, output = (
+        ConfigSettings(config={"video": "a.mp4"}),
+        OutputSettings(enable_file_logging=False),
+    )
+    with tempfile.TemporaryDirectory() as folder, chdir(folder), SnakemakeApi(output) as api:
+        handle = api.workflow(ResourceSettings(cores=1), config, snakefile=ROOT / "Snakefile")
+        return handle._workflow.globals["ALGORITHMS"]
 
 
 def make_schema() -> str:
     """Describe a config as users write it, for editors and other tools."""
     schema = Config.model_json_schema()
-    # The model sees a config after its table of sequences was read, and its preset was applied.
+    # The model sees a config after its table of sequences was read.
     sequences = schema["properties"]["sequences"]
     schema["properties"]["sequences"] = {"anyOf": [sequences, {"type": "string"}]}
-    finetuning = schema["properties"]["finetuning"]
-    schema["properties"]["finetuning"] = {"anyOf": [finetuning, {"type": "null"}]}
+    # It leaves the keys of a refinement to the algorithm.
+    models = filter(None, (item.refinement for item in load_algorithms().values()))
+    refinements = [model.model_json_schema() for model in models]
+    for refinement in refinements:
+        schema["$defs"] |= refinement.pop("$defs", {})
+    by_name = schema["properties"]["refinements"]["patternProperties"]
+    by_name |= {pattern: {"anyOf": refinements} for pattern in by_name}
     # A config may be added to another one, which has the required keys.
     del schema["required"]
     header = "# `make docs` generates this file for editors. No run reads it.\n"
@@ -65,24 +93,56 @@ def format_value(value: Any) -> str:
     """Write a value as in a config; nothing if it is null or empty."""
     if value in (None, {}, []):
         return ""
-    return f"`{value if isinstance(value, str) else json.dumps(value)}`"
+    # No default needs quotes.
+    return "`" + json.dumps(value).replace('"', "") + "`"
+
+
+def describe_methods() -> str:
+    """Make the tables of each algorithm's default parts, and of the keys of a method."""
+    defaults = {name: algorithm.parts for name, algorithm in load_algorithms().items()}
+    parts = [
+        key for key in MethodEntry.model_fields if any(key in own for own in defaults.values())
+    ]
+    rows = []
+    for name, own in defaults.items():
+        cells = {part: format_value(value) or "its `flow`" for part, value in own.items()}
+        rows.append([f"`{name}`", *(cells.get(part, "") for part in parts)])
+    heading = [f"`{key}`" for key in ("algorithm", *parts)]
+    keys = [[key, meaning] for key, _, meaning in list_keys(MethodEntry)]
+    return f"{make_table(heading, rows)}\n\n{make_table(['key', 'meaning'], keys)}"
+
+
+def describe_parts(model: type[BaseModel], built_in: Mapping[str, Any]) -> str:
+    """Make the tables of the built-in parts of one kind, and of their keys."""
+    rows = [[f"`{name}`", format_value(keys) or "the defaults"] for name, keys in built_in.items()]
+    parts = make_table(["built in", "keys"], rows)
+    return f"{parts}\n\n{make_table(_KEY_HEADING, list_keys(model))}"
+
+
+def describe_sequence() -> str:
+    """Make the table of the keys that only a sequence has, and name its other keys."""
+    shared = SequenceSettings.model_fields
+    own = [row for row in list_keys(SequenceEntry) if row[0].strip("`").split(".")[0] not in shared]
+    names = ", ".join(f"`{name}`" for name in shared)
+    return f"{make_table(_KEY_HEADING, own)}\n\nA sequence may also set its own {names}."
 
 
 def describe_config() -> dict[str, str]:
     """Make the generated parts of config/README.md."""
-    heading = ["key", "default", "meaning"]
-    shared = ", ".join(f"`{name}`" for name in VideoSettings.model_fields)
-    own = [
-        row
-        for row in list_keys(SequenceEntry)
-        if row[0].strip("`").partition(".")[0] not in VideoSettings.model_fields
+    refinements = [
+        f"#### For `{name}`\n\n{describe_parts(load_algorithms()[name].refinement, built_in)}"
+        for name, built_in in REFINEMENTS.items()
     ]
-    preset = flatten(choose_defaults({"preset": "video"}, Config.PRESETS))
-    preset = [[f"`{name}`", format_value(value)] for name, value in preset]
+    own_video = [[f"`{name}`", format_value(value)] for name, value in flatten(OWN_VIDEO_CONFIG)]
     return {
-        "keys": make_table(heading, list_keys(Config)),
-        "sequence": f"{make_table(heading, own)}\n\nA sequence may also set its own {shared}.",
-        "preset": make_table(["key", "default"], preset),
+        "methods": describe_methods(),
+        "estimators": make_table(_KEY_HEADING, list_keys(EstimateSettings)),
+        "flows": describe_parts(FlowSettings, FLOWS),
+        "finetunings": describe_parts(FinetuningSettings, FINETUNINGS),
+        "refinements": "\n\n".join(refinements),
+        "keys": make_table(_KEY_HEADING, list_keys(Config)),
+        "own video": make_table(["key", "default"], own_video),
+        "sequence": describe_sequence(),
     }
 
 
@@ -98,7 +158,7 @@ def describe_formats() -> str:
         for kind in ("pose", "keypoints", "truth", "true_flow")
         for name, item in find_formats()[kind].items()
     ]
-    return make_table(["part", "`format`", "keys", "reads"], rows)
+    return make_table(["input", "`format`", "keys", "reads"], rows)
 
 
 def describe_metrics() -> str:
@@ -108,12 +168,12 @@ def describe_metrics() -> str:
     return make_table(["column", "definition"], rows)
 
 
-def plan_jobs(mode: str) -> list[tuple[str, list[str], list[str]]]:
+def plan_jobs(algorithm: str) -> list[tuple[str, list[str], list[str]]]:
     """Ask Snakemake for the jobs of one sequence. Each has its rule, its inputs and its outputs."""
     command = [sys.executable, "-m", "snakemake", "--dry-run", "--snakefile", ROOT / "Snakefile"]
     command += ["results/table.csv", "--configfile", "one_view.yaml"]
-    config = yaml.safe_load((ROOT / "config/config.yaml").read_text()) | {"mode": mode}
-    config["control"] = False
+    config = yaml.safe_load((ROOT / "config/config.yaml").read_text())
+    config["methods"] = [{"algorithm": algorithm}]
     del config["sequences"]["cam04"]
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "one_view.yaml").write_text(yaml.safe_dump(config))
@@ -126,24 +186,20 @@ def plan_jobs(mode: str) -> list[tuple[str, list[str], list[str]]]:
     ]
 
 
-def draw_jobs(mode: str) -> str:
-    """Describe the jobs of a mode for Graphviz. An arrow is left out if others imply it."""
-    jobs = sorted(plan_jobs(mode), key=lambda job: job[2])
+def draw_jobs(algorithm: str) -> str:
+    """Describe the jobs of an algorithm for Graphviz. An arrow is left out if others imply it."""
+    jobs = sorted(plan_jobs(algorithm), key=lambda job: job[2])
     maker = {file: n for n, (*_, outputs) in enumerate(jobs) for file in outputs}
     parents = [{maker[file] for file in inputs if file in maker} for _, inputs, _ in jobs]
 
     def find_ancestors(n: int) -> set[int]:
         return parents[n].union(*map(find_ancestors, parents[n]))
 
-    stages = {
-        step.stage.removeprefix("paper_")
-        for step in make_plan(Settings.parse({"mode": mode})).steps.values()
-    }
     lines = ["graph [dpi=90, nodesep=0.3, ranksep=0.25]", "edge [color=gray30, arrowsize=0.7]"]
     lines += ['node [shape=box, style="rounded,filled", color=gray40, fontname=sans, fontsize=11]']
     for n, (rule, _, outputs) in enumerate(jobs):
         label = f"<<b>{rule}</b><br/>{Path(outputs[0]).name}>"
-        colour = "#fde3c8" if rule in stages else "#dbe9f6"
+        colour = "#fde3c8" if f"/{algorithm}/" in outputs[0] else "#dbe9f6"
         lines.append(f'{n} [label={label}, fillcolor="{colour}"]')
         implied = set().union(*map(find_ancestors, parents[n]))
         lines += [f"{parent} -> {n}" for parent in sorted(parents[n] - implied)]
@@ -171,8 +227,8 @@ def main() -> None:
     """Write all files."""
     for path, text in make_files().items():
         path.write_text(text)
-    for mode, path in PICTURES.items():
-        graph = draw_jobs(mode)
+    for algorithm, path in PICTURES.items():
+        graph = draw_jobs(algorithm)
         if not path.exists() or path.read_text() != graph:
             picture = path.with_suffix(".png")
             subprocess.run(["dot", "-Tpng", "-o", picture], input=graph, text=True, check=True)

@@ -3,7 +3,6 @@
 python docs/result_tables.py demo|paper|clips|h36m|scenes|long-scenes
 """
 
-import re
 import sys
 from collections.abc import Iterator, Sequence
 
@@ -24,16 +23,16 @@ _POSE_METRICS = ("mpjpe_mm", "pa_mpjpe_mm")
 
 
 def read_table(dataset: str) -> pd.DataFrame:
-    """Read table.csv by method, sequence and cycle, and add the means as the sequence "mean"."""
+    """Read table.csv by sequence and method, and add the means as the sequence "mean"."""
     table = pd.read_csv(ROOT / "results" / dataset / "table.csv")
-    means = table.groupby(["method", "cycle"], as_index=False).mean(numeric_only=True)
-    table = pd.concat([table, means.assign(sequence="mean")])
-    return table.set_index(["method", "sequence", "cycle"])
+    means = table.groupby("method", as_index=False, sort=False).mean(numeric_only=True)
+    return pd.concat([table, means.assign(sequence="mean")]).set_index(["sequence", "method"])
 
 
-def select_method(table: pd.DataFrame, method: str) -> pd.DataFrame:
-    """Select the rows of a method, by sequence and cycle."""
-    return table[table.index.get_level_values("method") == method].droplevel("method")
+def read_means(dataset: str, titles: dict[str, str] | None = None) -> dict[str, pd.Series]:
+    """Read the means of all methods by their names, or of some by the titles for these names."""
+    means = dict(read_table(dataset).loc["mean"].iterrows())
+    return {title: means[name] for name, title in titles.items()} if titles else means
 
 
 def format_metrics(row: pd.Series, names: Sequence[str]) -> list[str]:
@@ -55,70 +54,76 @@ def tabulate_metrics(rows: dict[str, pd.Series], names: Sequence[str]) -> str:
 
 
 def describe_demo() -> Iterator[Part]:
-    """Both methods on the demo, as its table.md has them."""
-    lines = (ROOT / "results/demo/table.md").read_text().splitlines()
-    heading, _, *rows = (re.split(r" *\| *", line)[1:-1] for line in lines if line.startswith("|"))
-    yield "README.md", "errors", make_table(heading, rows)
+    """All methods of the demo."""
+    names = *_POSE_METRICS, "accel_mm", "epe_px"
+    yield "README.md", "errors", tabulate_metrics(read_means("demo"), names)
 
 
 def describe_paper() -> Iterator[Part]:
     """The fast and the exact finetuning on the demo."""
-    ablation = pd.read_csv(ROOT / "results/demo-paper/ablation.csv", index_col="variant")
     titles = {
-        "as estimated": "first estimate",
-        "as configured": "fast",
+        "first estimate, raft": "first estimate",
+        "fast": "fast",
         "BatchNorm trained": "fast, with `batch_norm: train`",
         "exact": "exact",
     }
-    rows = {title: ablation.loc[variant] for variant, title in titles.items()}
+    rows = read_means("demo-paper", titles)
     names = "mpjpe_mm", "epe_px", "epe_reference", "photometric_error"
     yield "docs/paper.md", "errors", tabulate_metrics(rows, names)
 
 
 def describe_scenes() -> Iterator[Part]:
     """The flow in the rendered scenes."""
-    both = read_table("scenes-both")
-    rows = {
-        "RAFT": ("ours", 0),
-        "the paper's method (fast)": ("paper (fast)", 2),
-        "our method": ("ours", 1),
-        "the true flow": ("true flow", 0),
+    titles = {
+        "first estimate, raft": "RAFT",
+        "paper": "the paper's method (fast)",
+        "ours, raft": "our method",
+        "true flow": "the true flow",
     }
-    means = {title: both.loc[method, "mean", cycle] for title, (method, cycle) in rows.items()}
+    means = read_means("scenes", titles)
     names = "epe_person_px", "epe_background_px", "epe_px"
     yield "docs/results.md", "errors", tabulate_metrics(means, names)
     del means["the true flow"]
     yield "README.md", "errors", tabulate_metrics(means, names[:2])
 
-    table, crops = (select_method(read_table(name), "ours") for name in ("scenes", "scenes-crops"))
-    regions = {"on the person": "person", "background": "background"}
+    table = read_table("scenes")
+    regions = {"on the person": "epe_person_px", "background": "epe_background_px"}
+    before_and_after = {
+        "RAFT": ["first estimate, raft-int8", "ours, raft-int8"],
+        "DIS": ["first estimate, dis", "ours after DIS"],
+    }
 
-    def list_changes(scene: str, table: pd.DataFrame) -> list[str]:
-        errors = (table.loc[scene][f"epe_{region}_px"] for region in regions.values())
-        return [" → ".join(f"{x:.3f}" for x in cycles) for cycles in errors]
+    def list_changes(scene: str) -> list[str]:
+        return [
+            " → ".join(f"{error:.3f}" for error in table.loc[scene].loc[methods, metric])
+            for methods in before_and_after.values()
+            for metric in regions.values()
+        ]
 
-    scenes = table.index.unique("sequence")
-    heading = ["scene", *(f"{first}, {region}" for first in ("RAFT", "DIS") for region in regions)]
-    changes = ([s, *list_changes(s, table), *list_changes(s, crops)] for s in scenes)
+    heading = ["scene", *(f"{first}, {region}" for first in before_and_after for region in regions)]
+    changes = ([scene, *list_changes(scene)] for scene in table.index.unique("sequence"))
     yield "docs/method.md", "flow", make_table(heading, changes)
 
 
 def tabulate_cycles(dataset: str, names: Sequence[str]) -> str:
     """Make the table of the paper's two cycles, and of their control without training."""
-    means = select_method(read_table(dataset), "paper (fast)").sort_index().loc["mean"]
-    ablation = pd.read_csv(ROOT / "results" / dataset / "ablation.csv", index_col="variant")
-    rows = {"first flow": means.loc[0], "cycle 1": means.loc[1], "cycle 2": means.loc[2]}
-    rows["cycle 2 without training"] = ablation.loc["without training"]
-    return tabulate_metrics(rows, names)
+    titles = {
+        "first estimate": "first flow",
+        "paper, 1 cycle": "cycle 1",
+        "paper, 2 cycles": "cycle 2",
+        "without training": "cycle 2 without training",
+    }
+    return tabulate_metrics(read_means(dataset, titles), names)
 
 
 def describe_long_scenes() -> Iterator[Part]:
     """The paper's fast finetuning in the long scenes."""
     names = "epe_person_px", "epe_background_px", "epe_px"
-    table = select_method(read_table("long-scenes"), "paper (fast)")
+    table = read_table("long-scenes")
 
     def list_changes(scene: str) -> list[str]:
-        ratios = (table.loc[(scene, 2), name] / table.loc[(scene, 0), name] for name in names)
+        before, after = table.loc[scene, "first estimate"], table.loc[scene, "paper, 2 cycles"]
+        ratios = (after[name] / before[name] for name in names)
         return [f"{100 * (ratio - 1):+.0f} %" for ratio in ratios]
 
     heading = ["change after cycle 2", "on the person", "on the background", "at the joints"]
@@ -129,43 +134,42 @@ def describe_long_scenes() -> Iterator[Part]:
 
 def describe_h36m() -> Iterator[Part]:
     """The pose in the real recording of Human3.6M."""
-    table = read_table("h36m-sample")
+    means = read_means("h36m-sample")
+    columns = {"c2f": "C2F", "c2f-alone": "C2F with its own keypoints", "mediapipe": "MediaPipe"}
 
-    def tabulate(rows: dict[str, tuple[str, int]], estimators: Sequence[str]) -> str:
+    def tabulate(titles: dict[str, str], estimators: Sequence[str]) -> str:
         cells = (
-            [title, *(format_errors(table.loc[method, name, cycle]) for name in estimators)]
-            for title, (method, cycle) in rows.items()
+            [title, *(format_errors(means[f"{label}, {name}"]) for name in estimators)]
+            for label, title in titles.items()
         )
-        return make_table(["MPJPE / PA-MPJPE (mm)", *estimators], cells)
+        return make_table(["MPJPE / PA-MPJPE (mm)", *map(columns.get, estimators)], cells)
 
-    rows = {
-        "first estimate": ("ours", 0),
-        "Gaussian filter": ("Gaussian filter", 1),
-        "the paper's refinement": ("paper", 1),
-        "the same without flow": ("paper, without flow", 1),
-        "our method": ("ours", 1),
-        "our method without flow": ("ours, without flow", 1),
+    titles = {
+        "first estimate": "first estimate",
+        "Gaussian filter": "Gaussian filter",
+        "paper": "the paper's refinement",
+        "paper without flow": "the same without flow",
+        "ours": "our method",
+        "ours without flow": "our method without flow",
     }
-    estimators = ["C2F", "C2F with its own keypoints", "MediaPipe"]
-    yield "docs/benchmarks.md", "errors", tabulate(rows, estimators)
-    with_flow = {title: row for title, row in rows.items() if "without" not in title}
-    yield "README.md", "errors", tabulate(with_flow, ["C2F", "MediaPipe"])
+    yield "docs/benchmarks.md", "errors", tabulate(titles, list(columns))
+    with_flow = {label: title for label, title in titles.items() if "without" not in title}
+    yield "README.md", "errors", tabulate(with_flow, ["c2f", "mediapipe"])
     yield "docs/paper.md", "flow", tabulate_cycles("h36m-sample-flow", ["epe_px"])
 
 
 def describe_clips() -> Iterator[Part]:
     """The pose in the real clips, with the settings for own videos."""
-    table = select_method(read_table("evidence"), "ours")
+    table = read_table("evidence")
     clips = list(table.index.unique("sequence"))
     rows = (
-        [title, *(format_errors(table.loc[clip, cycle]) for clip in clips)]
-        for cycle, title in enumerate(("as estimated", "refined"))
+        [title, *(format_errors(table.loc[clip, method]) for clip in clips)]
+        for method, title in (("first estimate", "as estimated"), ("ours", "refined"))
     )
     yield "docs/method.md", "clips", make_table(["", *clips], rows)
 
-    ablation = pd.read_csv(ROOT / "results/evidence/ablation.csv", index_col="variant")
-    variants = {str(name): row for name, row in ablation.iterrows()}
-    yield "docs/method.md", "ablation", tabulate_metrics(variants, [*_POSE_METRICS, "accel_mm"])
+    means = read_means("evidence")
+    yield "docs/method.md", "ablation", tabulate_metrics(means, [*_POSE_METRICS, "accel_mm"])
 
     angles = [read_angles(clip) for clip in clips if clip != "mean"]
     yield "docs/exports.md", "angles", tabulate_angle_errors(angles)
@@ -173,8 +177,9 @@ def describe_clips() -> Iterator[Part]:
 
 def read_angles(clip: str) -> list[dict[str, np.ndarray]]:
     """Compute the true, the estimated and the refined joint angles of a clip, in degrees."""
-    folder = ROOT / "results/evidence" / clip / "cache"
-    poses = [read_truth(folder / "truth.h5"), *(read_pose(folder / f"pose_{k}.h5") for k in (0, 1))]
+    folder = ROOT / "results/evidence" / clip
+    files = "estimators/mediapipe/pose_0.h5", "ours/mediapipe.dis.ours-sparse/pose_1.h5"
+    poses = [read_truth(folder / "truth.h5"), *(read_pose(folder / file) for file in files)]
     is_known = np.isfinite(poses[0].joints_3d).any((1, 2))
     return [joint_angles(pose.joints_3d[is_known]) for pose in poses]
 

@@ -28,7 +28,7 @@ from flowpose.storage.download import fetch
 from flowpose.storage.manifest import unpack_download, write_manifest
 from flowpose.storage.provenance import Provenance
 
-pytest_plugins = ["toy_fixtures"]
+pytest_plugins = ["toy_fixtures", "history"]
 
 # Hypothesis tries the same examples in every run. There is no deadline, as the machine may be busy.
 settings.register_profile("flowpose", derandomize=True, deadline=None, max_examples=50)

@@ -1,4 +1,4 @@
-"""flowpose gives the same results as the authors' code, in `mode: paper`."""
+"""The algorithm `paper` gives the same results as the authors' code."""
 
 import sys
 from pathlib import Path

@@ -10,8 +10,10 @@ __definitions__:
   - installed = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
   - memory = min(installed, int(limit)) if limit.isdecimal() else installed
 
-# Each job has a settings file, whose date stands for the other triggers (docs/results.md).
+# Settings and code become files, whose dates stand for the other triggers (docs/results.md).
 rerun-triggers: [mtime]
+# Snakemake would trust the checksums of a failed job: see findings/snakemake-failed-job.sh.
+max-checksum-file-size: 0
 rerun-incomplete: true
 # A bad sequence does not stop the others.
 keep-going: true
@@ -20,9 +22,7 @@ show-failed-logs: false
 scheduler: greedy
 # One flow job at a time on the GPU. Without a GPU, flow jobs run in parallel on the cores.
 # All jobs together use at most the memory of this machine.
-# The check of Human3.6M holds all `data_check_lock`, so that no network runs before it.
 resources:
   - gpu=1
-  - data_check_lock=10000
   - ?f"mem_mb={memory // 1_000_000}"
 set-resource-scopes: [gpu=local]

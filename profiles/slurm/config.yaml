@@ -6,7 +6,7 @@ cores: 4
 
 # Adapt the partitions. If your cluster requires an account, add `slurm_account: NAME` to the defaults.
 # Memory (MB) and time (minutes) grow with every attempt. For videos much larger than 1000x1000 px or
-# much longer than 1000 frames, use larger values. The rules with a network compute their own memory.
+# much longer than 1000 frames, use larger values.
 # For frames of 1000x1000 px, any GPU with 8 GB will do, even if all of RAFT is trained.
 retries: 2
 default-resources:
@@ -19,14 +19,23 @@ set-resources:
   estimate_flow: &flow
     slurm_partition: "'gpu' if 'weights' in input.keys() else 'cpu'"
     gpu: "1 if 'weights' in input.keys() else 0"
+    mem_mb: "(8000 if 'weights' in input.keys() else 1000) * attempt"
     runtime: 60 * attempt
+  estimate_finetuned_flow: *flow
+  estimate_finetuned_flow_again: *flow
   adapt_flow: *flow
-  finetune:
+  finetune: &finetune
     slurm_partition: gpu
     gpu: 1
+    mem_mb: 8000 * attempt
     runtime: 480 * attempt
+  finetune_again: *finetune
+# On one machine, these share its cores among the videos.
+set-threads:
+  find_people: 4
+  draw_page: 4
 
-# All steps before the flows of a sequence are one SLURM job, and all steps after them another one.
+# All steps before the flows of a sequence are one SLURM job. So is a figure with its scores.
 groups:
   find_people: prepare
   extract_frames: prepare
@@ -34,8 +43,9 @@ groups:
   extract_crops: prepare
   assemble_truth: prepare
   assemble_true_flow: prepare
-  score_poses: measure
-  score_flow: measure
+  filter_pose: prepare
+  score_true_flow: prepare
+  score: measure
   draw_figures: measure
 
 # Maximum time until other nodes see a new file, s.
@@ -43,7 +53,7 @@ latency-wait: 60
 
 # The same as in profiles/default.
 rerun-triggers: [mtime]
+max-checksum-file-size: 0
 rerun-incomplete: true
 keep-going: true
 show-failed-logs: false
-resources: [data_check_lock=10000]

@@ -1,4 +1,4 @@
-"""Compare flowpose in `mode: paper` with results of the authors' code.
+"""Compare the algorithm `paper` with results of the authors' code.
 
     python tests/helpers/golden_check.py DIR [--weights FILE] [--device cuda]
 

@@ -85,7 +85,7 @@ def as_rounded(rows: Iterable[Row], device: torch.device) -> Iterator[Row]:
 
 
 def refine_as_paper(pose: Pose, keypoints: Keypoints, flow: np.ndarray, steps: int) -> RefinedPose:
-    """The pose as `mode: paper` refines it."""
+    """The pose as the paper's method refines it."""
     n = len(pose.joints_3d)
     camera = PinholeCamera(np.full((n, 2), 1000.0), np.full((n, 2), 500.0))
     return refine_as_authors(
@@ -131,7 +131,7 @@ def subsample(labels: np.ndarray, n: int) -> np.ndarray:
 
 def epe_sums(flow: np.ndarray, labels: np.ndarray) -> np.ndarray:
     """Sum the end-point errors of each pair over the joints, as the authors' code does."""
-    return PAPER_N_JOINTS * paper_end_point_errors(flow, labels, as_paper=True).values
+    return PAPER_N_JOINTS * paper_end_point_errors(flow, labels).values
 
 
 def mpjpe_per_frame(joints: np.ndarray, truth: np.ndarray) -> np.ndarray:

@@ -1,23 +1,27 @@
-"""A small project with a network of one convolution, and all that a user may do to it."""
+"""A small project with a network of one convolution, and all that a user may do to it.
+
+stand_ins.py says which of its stages are not the real ones.
+"""
 
 import hashlib
-import json
 import os
 import shutil
 import tempfile
 import time
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 import numpy as np
-import torch
+import pytest
 import yaml
+from faulty_runs import Fault, Server, end_survivors
 from filelock import FileLock
-from forked_snakemake import Fault, run_snakemake
-from toy import CONFIG, N_FRAMES, ROOT, TABLE, Run, write_inputs, write_video
+from stand_ins import prepare
+from toy import N_FRAMES, TABLE, Run, copy_sources, write_inputs, write_video
 
 NETWORK = """
-import importlib
 import json
 import sys
 
@@ -26,10 +30,11 @@ import torch
 sys.path.append("core")
 from factor import FACTOR
 
-# No plan can see this import.
-SHIFT = importlib.import_module("shi" + "ft").SHIFT
-# Nothing tracks this file, so its edits need a forced run.
+# The config lists this file.
+SHIFT = json.load(open("shift.json"))
+# Nothing tracks these files, so their edits need a forced run.
 GAIN = json.load(open("gain.json"))
+FROZEN = json.load(open("frozen.json"))
 
 
 class Network(torch.nn.Conv2d):
@@ -38,141 +43,224 @@ class Network(torch.nn.Conv2d):
 
 
 def build():
-    return Network(3, 2, 3, padding=1)
+    network = Network(3, 2, 3, padding=1)
+    network.bias.requires_grad = not FROZEN
+    return network
 """
-MODULE = f"""
+MODULE = """
 module flowpose:
-    snakefile: {str(ROOT / "workflow" / "Snakefile")!r}
+    snakefile: "{home}/workflow/Snakefile"
     config: config
 
 use rule * from flowpose as flowpose_*
 """
-# Each switch has two positions. These decide the table, and the others must not.
-SETTINGS = ("epochs", "cycles", "frames", "mode")
-INPUTS = ("video", "estimates")
-NETWORK_CODE = ("factor", "shift")
-WITHOUT_EFFECT = ("keep", "device")
-WEIGHTS = "results/a/right/weights_1.pt"
+# The switches that edit flowpose: the stage, its old text, and the new one.
+EDITS = {
+    "training code": ("finetune", "return draw_target(", "return 2 * draw_target("),
+    "filter code": ("filter_pose", "first.header.time", "3 * first.header.time"),
+}
+FIRST_FLOW = "results/a/right/flows/own/flow_0.h5"
+WEIGHTS = "results/a/right/paper/toy.own.fast/weights_1.pt"
+OUR_POSE = "results/a/right/ours/toy.own.ours/pose_1.h5"
+
+
+def make_methods(on: Callable[[str], bool]) -> list[dict]:
+    paper = {"algorithm": "paper", "flow": "own", "cycles": 1 + on("cycles")}
+    ours = {"algorithm": "ours", "flow": "own", "crop_flow": "dis" if on("crop flow") else "none"}
+    ours["refinement"] = "close" if on("other part") else "ours"
+    smooth = {"algorithm": "filter", "name": "smooth" if on("name") else "filter"}
+    methods = [paper, smooth] if on("removed method") else [paper, smooth, ours]
+    if on("added method"):
+        methods.append(paper | {"refinement": "paper-without-flow", "cycles": 1})
+    return [method | {"estimator": "toy"} for method in methods[:: -1 if on("order") else 1]]
+
+
+def make_config(on: Callable[[str], bool]) -> dict:
+    """Make the config of the data set `a`. `on` says whether a switch is on."""
+    sequences = {
+        name: {
+            "video": f"inputs/{name}.avi",
+            "estimators": {"toy": {"file": f"inputs/{name}.npz", "camera": name}},
+            "truth": {"file": "inputs/truth.npz", "camera": name},
+        }
+        for name in ("left", "right")
+    }
+    if on("frames"):
+        sequences["right"]["frames"] = {"first": 1}
+    if on("height"):
+        sequences["left"]["height"] = 1.7
+    if on("truth"):
+        del sequences["left"]["truth"]
+    return {
+        "dataset": "a",
+        "device": "auto" if on("device") else "cpu",
+        "frames": {"first": 0, "step": 2, "count": 3, "width": 64},
+        "sequences": sequences,
+        "exclude": ["left"] if on("exclude") else [],
+        "flows": {"own": {"model": "network.py:build", "files": ["shift.json"]}},
+        "finetunings": {"fast": {"epochs": 2 + on("epochs"), "learning_rate": 0.05}},
+        "refinements": {
+            "paper": {"steps": 5 + on("steps")},
+            "ours": {"flow": "sparse" if on("sparse") else "dense"},
+            "close": {"sigma_flow_m": 0.01},
+        },
+        "methods": make_methods(on),
+    }
+
+
+def make_second_config(first: dict) -> dict:
+    """Make the config of the data set `b`, which uses finetuned weights of `a`."""
+    return {
+        "dataset": "b",
+        "device": "cpu",
+        "frames": first["frames"],
+        "sequences": {"left": first["sequences"]["left"]},
+        "flows": {"own": first["flows"]["own"] | {"weights": WEIGHTS}},
+        "methods": [{"algorithm": "first", "estimator": "toy", "flow": "own"}],
+    }
+
+
+class Installation:
+    """A copy of flowpose in `home`, and the process that runs it. It serves one history at a time.
+
+    The folder `store` has the inputs and the clean runs. All workers share it.
+    """
+
+    def __init__(self, home: Path, store: Path) -> None:
+        self.home, self.store, self.inputs = home, store, store / "inputs"
+        copy_sources(home)
+        self.server = Server(partial(prepare, home / "workflow/scripts"))
+        with FileLock(store / "inputs.lock"):
+            if not self.inputs.exists():
+                self._write_inputs()
+
+    def edit(self, switches: frozenset[str]) -> None:
+        """Make the edits of the code whose switches are on, and undo the others."""
+        for name, (stage, old, new) in EDITS.items():
+            path = self.home / f"workflow/scripts/flowpose/stages/{stage}.py"
+            if (new in (text := path.read_text())) != (name in switches):
+                path.write_text(text.replace(new, old) if new in text else text.replace(old, new))
+
+    def _write_inputs(self) -> None:
+        write_inputs(self.inputs)
+        drift = np.arange(N_FRAMES)[:, None] * [1.0, 0.5]
+        for seed, name in enumerate(("left.avi", "other.avi"), 1):
+            write_video(self.inputs / name, drift, np.random.default_rng(seed))
+        arrays = dict(np.load(self.inputs / "estimates.npz"))
+        np.savez(self.inputs / "other.npz", **arrays | {"image_px": arrays["image_px"] * 1.05})
 
 
 @dataclass
 class History:
-    """A project with the data set `a`, and with `b`, which uses the first weights of `a`.
+    """A project with two data sets. Each thing that can change is a switch with two positions.
 
     Attributes:
         folder: The working directory.
-        store: A folder for the inputs and for clean runs, which all histories share.
         switches: Those that are on.
-        is_module: Whether flowpose is a module of the user's workflow, without its profile.
-        trainings: The date and the weights of each finished training.
+        snakefile: A workflow of the user's, in place of flowpose's own.
+        checkpoints: The names of all that there have been.
     """
 
     folder: Path
-    store: Path
-    switches: frozenset[str] = field(default_factory=frozenset)
-    is_module: bool = False
-    trainings: dict[Path, tuple[int, str]] = field(default_factory=dict)
+    installation: Installation
+    switches: frozenset[str] = frozenset()
+    snakefile: str | None = None
+    checkpoints: frozenset[Path] = frozenset()
 
     @classmethod
-    def finished(cls, folder: Path, store: Path, is_module: bool = False) -> "History":
+    def finished(cls, folder: Path, installation: Installation, *switches: str) -> "History":
         """Make a project in which `a` is finished."""
-        history = cls(folder, store, is_module=is_module)
-        shutil.copytree(history._run_clean("a"), folder)
+        history = cls(folder, installation, frozenset(switches))
+        shutil.copytree(history.run_clean(), folder)
+        history.switch()
         history.check_trainings()
         return history
 
-    def set(self, switches: frozenset[str]) -> None:
-        """Write the configs, the inputs and the network. An edited file keeps its date."""
-        self.switches, on = switches, switches.__contains__
+    def switch(self, *names: str) -> None:
+        """Flip switches, and write the files that differ. A user's file keeps its date."""
+        self.switches ^= set(names)
+        self.installation.edit(self.switches)
         for name, text in self._list_files().items():
             path = self.folder / name
             path.parent.mkdir(parents=True, exist_ok=True)
             if not path.exists() or path.read_bytes() != text:
                 path.write_bytes(text)
                 os.utime(path, (1e9, 1e9))
-        config = {
-            "dataset": "a",
-            "mode": "ours" if on("mode") else "paper",
-            "cycles": 1 + on("cycles"),
-            "device": "auto" if on("device") else "cpu",
-            "keep": {"flows": not on("keep")},
-            "frames": {"first": 0, "step": 2, "count": 3 + on("frames")},
-            "sequences": {"right": CONFIG["sequences"]["right"]},
-            "flow": {"model": "network.py:build"},
-            "finetuning": {"epochs": 2 + on("epochs"), "learning_rate": 0.01},
-        }
-        if on("mode"):
-            config["flow"]["adaptation"] = "finetune"
-        else:
-            config["paper"] = {"steps": 5}
-        second = {name: config[name] for name in ("frames", "sequences")}
-        second |= {"dataset": "b", "mode": "paper", "cycles": 0, "device": "cpu"}
-        second["flow"] = {"model": "network.py:build", "weights": WEIGHTS}
-        for name, values in (("a", config), ("b", second)):
-            (self.folder / f"{name}.yaml").write_text(yaml.safe_dump(values))
 
-    def switch(self, name: str) -> None:
-        self.set(self.switches ^ {name})
+    def use_as_module(self, rules: str = "") -> None:
+        """From now on, run a workflow that has flowpose as a module, and these further rules."""
+        home, self.snakefile = self.installation.home, "user.smk"
+        shutil.copytree(home / "profiles", self.folder / "profiles")
+        (self.folder / self.snakefile).write_text(MODULE.format(home=home) + rules)
 
     def run(self, *arguments: str, dataset: str = "a", fault: Fault | None = None) -> Run:
         """Ask for the table, unless the arguments begin with another target."""
         targets = [] if arguments and not arguments[0].startswith("-") else [TABLE]
-        snakefile = "user.smk" if self.is_module else str(ROOT / "Snakefile")
-        options = [] if "--snakefile" in arguments else ["--snakefile", snakefile]
+        options = ["--snakefile", self.snakefile or str(self.installation.home / "Snakefile")]
         options += ["--cores", "1", "--configfile", f"{dataset}.yaml"]
-        options += ["--rerun-incomplete", "--scheduler", "greedy"]
-        code, text = run_snakemake([*targets, *arguments, *options], self.folder, fault=fault)
-        # What `snakemake --unlock` does after a kill.
-        shutil.rmtree(self.folder / ".snakemake" / "locks", ignore_errors=True)
+        server = self.installation.server
+        code, text = server.run([*targets, *arguments, *options], self.folder, fault)
         self.check_trainings()
         return Run(code == 0, text)
 
-    def check_trainings(self) -> None:
-        """A finished training must stay as it is, and no two of them may give the same weights."""
-        for path, (date, _) in self.trainings.items():
-            assert path.exists(), f"{path} is lost"
-            assert path.stat().st_mtime_ns == date, f"{path} was trained again"
-        for path in set(self.folder.glob("results/checkpoints/*.checkpoint")) - set(self.trainings):
-            if not (checkpoint := torch.load(path))["optimizer"]:
-                values = [value.tolist() for value in checkpoint["weights"].values()]
-                # Two networks compute the same: FACTOR 3 with GAIN 1, and FACTOR 2 with GAIN 1.5.
-                weights = str([values, "factor" in self.switches])
-                assert weights not in [item for _, item in self.trainings.values()], (
-                    f"{path} is a repeat"
-                )
-                self.trainings[path] = path.stat().st_mtime_ns, weights
+    def unlock(self) -> None:
+        """Do what `snakemake --unlock` does."""
+        shutil.rmtree(self.folder / ".snakemake" / "locks", ignore_errors=True)
 
     def fail(self, fault: Fault, *arguments: str) -> Run:
-        """Run `a` with a fault, and check that nothing is lost.
-
-        Snakemake deletes only the outputs of a job that it starts.
-        """
-        before, started = self.read_results(), self.folder / "started.txt"
-        started.write_text("")
+        """Run `a` with a fault, and unlock it. Only a job that starts may lose its old results."""
+        # A survivor may replace or delete its results at any time.
+        before = {} if any(self.folder.glob("*.survivor")) else self.read_results()
+        (started := self.folder / "started.txt").write_text("")
         run = self.run(*arguments, fault=fault)
-        after, replaced = self.read_results(), set(started.read_text().splitlines())
-        for path, content in before.items():
-            is_temporary = "keep" in self.switches and "flow_" in path and "scores" not in path
-            if path not in replaced and not is_temporary:
-                assert after.get(path) == content, f"{path} is lost\n{run.text}"
+        self.unlock()
+        for name in before.keys() - set(started.read_text().splitlines()):
+            path = self.folder / name
+            assert path.exists() and path.read_bytes() == before[name], f"{name} is lost"
         return run
 
-    def check_table(self, dataset: str = "a") -> None:
-        """One more run must give the table of a clean run, and a second one must do nothing."""
+    def end_survivors(self) -> None:
+        end_survivors(self.folder)
+
+    def list_trainings(self) -> list[str]:
+        """List a hash of the weights for each time that a training has taken its last step."""
+        notes = self.folder / "trainings.txt"
+        return notes.read_text().split() if notes.exists() else []
+
+    def check_trainings(self) -> None:
+        trainings = self.list_trainings()
+        assert len(set(trainings)) == len(trainings), "a finished training was repeated"
+        checkpoints = frozenset(self.folder.glob("results/checkpoints/*.checkpoint"))
+        assert self.checkpoints <= checkpoints, "a checkpoint is lost"
+        self.checkpoints = checkpoints
+
+    def check_table(self, dataset: str = "a") -> Run:
+        """One more run must give the tables of a clean run."""
         run = self.run(dataset=dataset)
-        assert run.ok, run.text
-        clean = (self._run_clean(dataset) / TABLE).read_text()
-        assert (self.folder / TABLE).read_text() == clean, f"the table is stale\n{run.text}"
-        again = self.run(dataset=dataset)
-        assert again.ok and "Nothing to be done" in again.text, again.text
+        assert run.ok, f"the run has failed\n{run.text}"
+        self.compare_tables(dataset)
+        return run
+
+    def compare_tables(self, dataset: str = "a") -> None:
+        clean = self.run_clean(dataset)
+        for table in (TABLE, "results/table.md", f"results/{dataset}/table.csv"):
+            # Snakemake does not make a deleted file again unless it needs it.
+            if table == TABLE or (self.folder / table).exists():
+                found, expected = ((home / table).read_text() for home in (self.folder, clean))
+                assert found == expected, f"{table} is stale\n{found}\n{expected}"
+
+    def planned(self, *arguments: str) -> dict[str, int]:
+        """Count the jobs of each rule in a dry run, which must change no result."""
+        dates, run = self.read_dates(), self.run(*arguments, "--dry-run")
+        assert run.ok and self.read_dates() == dates, run.text
+        return run.jobs()
 
     def read_results(self) -> dict[str, bytes]:
-        """Read all results, without logs, records and checkpoints."""
-        paths = (self.folder / "results").rglob("[!.]*")
+        """Read all results, without logs, settings and checkpoints."""
         return {
             str(path.relative_to(self.folder)): path.read_bytes()
-            for path in sorted(paths)
-            if path.suffix in (".h5", ".pt", ".csv", ".md", ".tex") and len(path.suffixes) == 1
+            for path in sorted((self.folder / "results").rglob("[!.]*"))
+            if path.suffix in (".h5", ".pt", ".csv", ".md", ".tex") and ".loss" not in path.suffixes
         }
 
     def read_dates(self) -> dict[Path, int]:
@@ -184,48 +272,62 @@ class History:
         """Delete Snakemake's own records, as a copy of the results with `rsync -a` does."""
         shutil.rmtree(self.folder / ".snakemake", ignore_errors=True)
 
-    def mix_up_dates(self, seed: int) -> None:
+    def mix_up_dates(self) -> None:
         """Do what a copy without the dates does."""
         self.forget()
-        paths = [path for path in sorted(self.read_dates()) if path not in self.trainings]
-        now = time.time()
-        for path, age in zip(paths, np.random.default_rng(seed).random(len(paths)), strict=True):
+        paths, now = sorted(self.read_dates()), time.time()
+        for path, age in zip(paths, np.random.default_rng(0).random(len(paths)), strict=True):
             os.utime(path, (now - age, now - age))
 
-    def _list_files(self) -> dict[str, bytes]:
-        with FileLock(self.store / "inputs.lock"):
-            if not (inputs := self.store / "inputs").exists():
-                write_inputs(inputs)
-                drift = np.arange(N_FRAMES)[:, None] * [1.0, 0.5]
-                write_video(inputs / "other.avi", drift, np.random.default_rng(1))
-                arrays = dict(np.load(inputs / "estimates.npz"))
-                np.savez(inputs / "other.npz", **arrays | {"image_px": arrays["image_px"] * 1.01})
-        video = "other.avi" if "video" in self.switches else "right.avi"
-        estimates = "other.npz" if "estimates" in self.switches else "estimates.npz"
-        return {
-            "inputs/right.avi": (inputs / video).read_bytes(),
-            "inputs/estimates.npz": (inputs / estimates).read_bytes(),
-            "inputs/truth.npz": (inputs / "truth.npz").read_bytes(),
-            "network.py": NETWORK.encode(),
-            "core/factor.py": b"FACTOR = 3" if "factor" in self.switches else b"FACTOR = 2",
-            "core/shift.py": b"SHIFT = 1" if "shift" in self.switches else b"SHIFT = 0",
-            "gain.json": b"1.5" if "gain" in self.switches else b"1",
-            "user.smk": MODULE.encode(),
-        }
-
-    def _run_clean(self, dataset: str) -> Path:
-        """Return a folder in which a data set has run once, from nothing."""
-        switches = self.switches - set(WITHOUT_EFFECT)
+    def run_clean(self, dataset: str = "a") -> Path:
+        """Return a folder in which a data set has run once with these switches, from nothing."""
+        store = self.installation.store
         weights = (self.folder / WEIGHTS).read_bytes() if dataset == "b" else b""
-        name = hashlib.sha256(json.dumps(sorted(switches)).encode() + weights).hexdigest()
-        with FileLock(self.store / f"{name}.lock"):
-            if not (self.store / name).exists():
-                clean = History(Path(tempfile.mkdtemp(dir=self.store)), self.store)
-                clean.set(switches)
+        name = hashlib.sha256(str(sorted(self.switches)).encode() + weights).hexdigest()
+        with FileLock(store / f"{name}.lock"):
+            if not (store / name).exists():
+                clean = History(Path(tempfile.mkdtemp(dir=store)), self.installation)
+                clean.switch(*self.switches)
                 if weights:
                     (clean.folder / WEIGHTS).parent.mkdir(parents=True)
                     (clean.folder / WEIGHTS).write_bytes(weights)
                 run = clean.run(dataset=dataset)
                 assert run.ok, run.text
-                clean.folder.rename(self.store / name)
-        return self.store / name
+                clean.folder.rename(store / name)
+        return store / name
+
+    def _list_files(self) -> dict[str, bytes]:
+        on, inputs = self.switches.__contains__, self.installation.inputs
+        sources = {
+            "left.avi": "left.avi",
+            "right.avi": "other.avi" if on("video") else "right.avi",
+            "left.npz": "other.npz" if on("estimates") else "estimates.npz",
+            "right.npz": "estimates.npz",
+            "truth.npz": "truth.npz",
+        }
+        return {
+            **{f"inputs/{name}": (inputs / file).read_bytes() for name, file in sources.items()},
+            "a.yaml": yaml.safe_dump(make_config(on)).encode(),
+            "b.yaml": yaml.safe_dump(make_second_config(make_config(on))).encode(),
+            "network.py": NETWORK.encode(),
+            "core/factor.py": b"FACTOR = 3" if on("network code") else b"FACTOR = 2",
+            "shift.json": b"1" if on("listed file") else b"0",
+            "gain.json": b"1.7" if on("gain") else b"1",
+            "frozen.json": b"true" if on("frozen") else b"false",
+        }
+
+
+@pytest.fixture(scope="session")
+def installation(tmp_path_factory, shared_folder) -> Iterator[Installation]:
+    (store := shared_folder / "histories").mkdir(exist_ok=True)
+    installation = Installation(tmp_path_factory.mktemp("home"), store)
+    with installation.server:
+        yield installation
+
+
+@pytest.fixture
+def history(tmp_path, installation) -> Iterator[History]:
+    """A finished project with the sequence `right` alone."""
+    history = History.finished(tmp_path / "history", installation, "exclude")
+    yield history
+    history.end_survivors()

@@ -13,7 +13,7 @@ from torchvision.models.optical_flow import raft_large
 from flowpose.flow.checkpoints import TrainingOptions
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.settings import FinetuningSettings
-from flowpose.stages.paper_finetune import paper_finetune
+from flowpose.stages.finetune import finetune
 
 
 class Audit(TorchDispatchMode):
@@ -77,5 +77,5 @@ def audit_finetuning(mode, shape, iterations, memory_mb=None) -> tuple[Audit, in
     # An audit sees only its own thread, so the examples are not loaded in the background.
     in_this_thread = patch("flowpose.flow.finetuning.prefetch_map", lambda f, x, threads: map(f, x))
     with in_this_thread, Audit() as audit:
-        paper_finetune(scene.frames, scene.pose, raft, settings, options, scene.true_flows)
+        finetune(scene.frames, scene.pose, raft, settings, options, scene.true_flows)
     return audit, waits_before[-1] - waits_before[-2]

@@ -1,7 +1,7 @@
 """A small synthetic data set in the formats of Human3.6M, to test and to measure.
 
     PYTHONPATH=workflow/scripts python tests/helpers/mini_human36m.py
-    snakemake --cores 2 ablation --configfile data/mini-human36m/config.yaml config/ablation.yaml
+    snakemake --cores 2 results/table.csv --configfile data/mini-human36m/config.yaml
 
 The folder data/mini-human36m gets videos, labels, and estimates of METRO and DCPose for the
 subjects S9 and S11 and the camera 60457274. docs/paper.md, 1 and 11, describes their formats:
@@ -30,6 +30,7 @@ import yaml
 from jaxtyping import Float
 
 from flowpose.datasets.h36m_cameras import H36mCamera
+from flowpose.settings.parts import OWN_VIDEO, OWN_VIDEO_METHOD
 from planning.human36m import PAPER_ESTIMATES
 
 FOLDER = Path("data", "mini-human36m")
@@ -241,7 +242,7 @@ def _dcpose(recording: Recording, truth: Truth, rng: np.random.Generator) -> lis
 
 
 def locate_estimates(folder: Path | str) -> dict[str, Any]:
-    """The key `estimates` for the files of METRO and DCPose in a folder."""
+    """The estimator that reads the files of METRO and DCPose in a folder."""
     return {
         kind: source | {"file": f"{folder}/{source['file']}"}
         for kind, source in PAPER_ESTIMATES.items()
@@ -250,16 +251,17 @@ def locate_estimates(folder: Path | str) -> dict[str, Any]:
 
 def mini_config(folder: Path) -> dict[str, Any]:
     """A config of the data set in a folder, with the flow and the size of frames of own videos."""
-    config = yaml.safe_load((Path(__file__).parents[2] / "config" / "video.yaml").read_text())
-    del config["exports"]
-    return config | {
+    return {
         "dataset": folder.name,
-        "frames": {"max_side": config["frames"]["max_side"]},
+        "crop": "person",
+        "follow": "metro",
+        "frames": {"max_side": OWN_VIDEO["frames"]["max_side"]},
         "human36m": {
             "folder": f"{folder}/data/h36m",
             "raw": {subject: f"{folder}/data/h36m/{subject}" for subject in ("S9", "S11")},
         },
-        "estimates": locate_estimates(folder),
+        "estimators": {"metro": locate_estimates(folder)},
+        "methods": [OWN_VIDEO_METHOD | {"estimator": "metro"}],
     }
 
 

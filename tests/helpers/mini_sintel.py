@@ -1,7 +1,7 @@
 """A mini MPI-Sintel data set with the folders, names and sizes of the real one.
 
     python tests/helpers/mini_sintel.py
-    snakemake --cores 2 ablation --configfile data/mini-sintel/config.yaml
+    snakemake --cores 2 results/table.csv --configfile data/mini-sintel/config.yaml
 
 The folder data/mini-sintel gets, for each scene,
 
@@ -55,17 +55,16 @@ def mini_config(scenes: Sequence[str] = SCENES) -> dict[str, Any]:
     text = (Path(__file__).parents[2] / "config" / "sintel.yaml").read_text()
     # Not where the real data set may be.
     given = yaml.safe_load(text.replace("data/sintel", str(FOLDER)))
-    sequences = {scene: given["sequences"][scene] for scene in scenes}
-    for scene, sequence in sequences.items():
-        estimate = {"format": "npz", "file": f"{FOLDER}/estimates/{scene}.npz"}
-        sequence["estimates"] = {"pose": estimate, "keypoints": estimate}
+    estimate = {"format": "npz", "file": f"{FOLDER}/estimates/{{sequence}}.npz"}
     return given | {
         "dataset": "mini-sintel",
-        "sequences": sequences,
+        "sequences": {scene: given["sequences"][scene] for scene in scenes},
         "frames": given["frames"] | {"width": _Camera.size[0] // 2},
-        "flow": {},
+        "estimators": {"noisy": {"pose": estimate, "keypoints": estimate}},
+        "follow": None,
+        "flows": {},
         "downloads": {},
-        "ablation": {"flow not in the energy": {"pose": {"follow_flow": False}}},
+        "methods": [{"algorithm": "ours", "estimator": "noisy"}],
     }
 
 

@@ -1,14 +1,16 @@
 """Synthetic content for the page of a sequence: six frames with known poses and errors."""
 
+from dataclasses import replace
+
 import numpy as np
 from far_poses import far_pose
 from video_files import write_video
 
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.metrics.flow import FLOW_METRICS, write_flow_scores
 from flowpose.metrics.metric import MetricValues
-from flowpose.metrics.pose import score_poses, write_pose_scores
+from flowpose.metrics.pose import score_pose
+from flowpose.metrics.sequence import write_scores
 from flowpose.pose.comparison_files import read_pose_comparison
 from flowpose.storage.flow_file import write_flows
 from flowpose.storage.pose_file import write_pose
@@ -55,12 +57,11 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
     ][: 1 + cycles]
     header = FramesHeader(2 * np.arange(N), TIME, VideoInfo((WIDTH, HEIGHT), 20.0, 2 * N), crop)
     truth = GroundTruth(true, centered_pose(true).joints_2d, METRO_14.joints, TIME)
-    files = {name: folder / f"{name}.h5" for name in ("truth", "pose_scores")}
-    for name, stem in (("poses", "pose"), ("flows", "flow"), ("flow_scores", "flow_scores")):
+    files = {"truth": folder / "truth.h5"}
+    for name, stem in (("poses", "pose"), ("flows", "flow"), ("scores", "scores")):
         files[name] = [folder / f"{stem}_{k}.h5" for k in range(len(poses))]
     write_truth(files["truth"], truth, provenance)
     keypoints = Keypoints(poses[-1].pose.joints_2d, np.ones((N, 14)))
-    write_pose_scores(files["pose_scores"], score_poses(poses, truth, keypoints), provenance)
 
     has_truth = np.isfinite(np.diff(true, axis=0)).all(-1)
     for k, pose in enumerate(poses):
@@ -69,11 +70,10 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
         flows[..., 0] = np.reshape([-5, 0, -5, -5, -5], (-1, 1, 1)) if k else 5
         write_flows(files["flows"][k], flows, provenance)
         errors = {"epe_px": np.where(has_truth, EPE, np.nan), "pose_flow_px": EPE}
-        scores = {
-            metric.name: MetricValues(errors.get(metric.name, np.nan * EPE) / (1 + k))
-            for metric in FLOW_METRICS
-        }
-        write_flow_scores(files["flow_scores"][k], scores, truth, provenance)
+        scores = score_pose(pose, poses[0].pose, truth, keypoints)
+        of_flow = {name: MetricValues(values / (1 + k)) for name, values in errors.items()}
+        scores = replace(scores, metrics=scores.metrics | of_flow)
+        write_scores(files["scores"][k], scores, truth.names_2d, provenance)
     return files
 
 

@@ -1,4 +1,4 @@
-"""Calls the two stages that refine a pose, with any camera in place of the header of a video."""
+"""Calls the stages that refine a pose, with any camera in place of the header of a video."""
 
 from dataclasses import dataclass
 
@@ -6,8 +6,9 @@ import numpy as np
 
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, VideoInfo
-from flowpose.settings import PaperSettings, PoseSettings
+from flowpose.settings import FilterSettings, PaperSettings, PoseSettings
 from flowpose.stages import refine_pose as stage
+from flowpose.stages.filter_pose import filter_pose
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import JointFlow
 
@@ -40,7 +41,12 @@ def refine_pose(
 
 def refine_as_authors(pose, keypoints, flow, camera, time, **settings):
     """The paper's refinement."""
-    from flowpose.stages.paper_refine_pose import paper_refine_pose
+    from flowpose.stages.optimise_pose import optimise_pose
 
     first = _make_estimate(pose, keypoints, camera, time)
-    return paper_refine_pose(first, flow, PaperSettings.parse(settings))
+    return optimise_pose(first, flow, PaperSettings.parse(settings))
+
+
+def smooth(pose, keypoints, camera, time):
+    """The Gaussian filter."""
+    return filter_pose(_make_estimate(pose, keypoints, camera, time), FilterSettings())

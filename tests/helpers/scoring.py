@@ -7,7 +7,7 @@ from flowpose.metrics.metric import MetricValues
 from flowpose.metrics.pose import POSE_METRICS, PoseCase
 
 # The metrics that need a true flow.
-DENSE_METRICS = [m for m in FLOW_METRICS if m.span is None and not m.name.startswith("network_")]
+DENSE_METRICS = [m for m in FLOW_METRICS if m.span is None]
 
 
 def pose_metrics(**known) -> dict[str, MetricValues]:

@@ -17,7 +17,6 @@ from forked_snakemake import run_snakemake
 from torchvision.models.optical_flow import raft_small
 
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
-from flowpose.metrics.sequence import FILTER, TRUE_FLOW
 from flowpose.readers.paper import DCPOSE_17
 
 TABLE = "results/table.csv"
@@ -37,39 +36,42 @@ NETWORKS = [
     "mediapipe/modules/pose_detection/pose_detection.tflite",
     "mediapipe/modules/pose_landmark/pose_landmark_full.tflite",
 ]
+OURS = {"algorithm": "ours", "estimator": "toy", "flow": "small"}
+PAPER = {"algorithm": "paper", "estimator": "toy", "flow": "small"}
 CONFIG = {
     "dataset": "toy",
     "device": "cpu",
-    "cycles": 2,
     "frames": {"first": FIRST, "step": STEP},
     "sequences": {
         name: {
             "video": f"inputs/{video}",
-            "estimates": ESTIMATES[name],
+            "estimators": {"toy": ESTIMATES[name]},
             "truth": {"file": "inputs/truth.npz", "camera": camera},
         }
         for (name, video), camera in zip(VIDEOS.items(), CAMERAS, strict=True)
     },
-    # Compiling each checkpoint to int8 would double the time. test_int8_run.py does that.
-    "flow": {
-        "model": "raft_small",
-        "weights": "inputs/raft.pth",
-        "iterations": 2,
-        "precision": "exact",
-        "adaptation": "finetune",
+    "flows": {
+        "small": {
+            "model": "raft_small",
+            "weights": "inputs/raft.pth",
+            "iterations": 2,
+            "precision": "exact",
+        }
     },
-    "finetuning": {"epochs": 1},
-}
-
-# The same sequences with the paper's method.
-PAPER_CONFIG = CONFIG | {
-    "mode": "paper",
-    "flow": {name: value for name, value in CONFIG["flow"].items() if name != "adaptation"},
-    "paper": {"steps": 20},
+    "finetunings": {"fast": {"epochs": 1}},
+    "refinements": {"paper": {"steps": 20}},
+    "methods": [{"algorithm": "filter", "estimator": "toy"}, PAPER, OURS],
 }
 
 # Two sequences at the same time, with one thread each, are faster than one with two threads.
-NETWORK_RULES = ("estimate_flow", "adapt_flow", "finetune")
+NETWORK_RULES = (
+    "estimate_flow",
+    "adapt_flow",
+    "finetune",
+    "finetune_again",
+    "estimate_finetuned_flow",
+    "estimate_finetuned_flow_again",
+)
 ONE_THREAD = ["--set-threads", *(f"{rule}=1" for rule in NETWORK_RULES)]
 
 
@@ -122,9 +124,7 @@ class Project:
         return run.jobs()
 
     def read_table(self, file: str = TABLE) -> pd.DataFrame:
-        """The rows of the methods, without those of the filter and the true flow."""
-        table = pd.read_csv(self.folder / file)
-        return table[~table["method"].isin([FILTER, TRUE_FLOW])].reset_index(drop=True)
+        return pd.read_csv(self.folder / file)
 
     def edit(self, file: str, old: str, new: str) -> None:
         path = self.folder / file

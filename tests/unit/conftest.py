@@ -6,19 +6,16 @@ With FLOWPOSE_DEVICE=cuda, only tests that can use a GPU are run, and they use i
 import os
 import zipfile
 
-import numpy as np
 import pytest
 import requests
 import torch
+from studies import make_scores
 from web import redirect_https, serving
 
 from flowpose._utils.devices import configure_torch
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.metrics.flow import FLOW_METRICS, OF_TRUE_FLOW
-from flowpose.metrics.metric import MetricValues, add_metric
-from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS, SMOOTHED
-from flowpose.metrics.sequence import MetricFiles
-from flowpose.storage import hdf5
+from flowpose.metrics.sequence import write_scores
+from flowpose.metrics.study import Study
 
 DEVICE = os.environ.get("FLOWPOSE_DEVICE")
 
@@ -97,58 +94,24 @@ def files_under():
 
 
 @pytest.fixture
-def metric_files(tmp_path, provenance):
-    """A function that writes the files with the metrics of a sequence.
+def write_study(tmp_path, provenance):
+    """A function that writes the scores of a study. It returns the study and its files.
 
-    `poses` and `flows` have an item for each pose and flow: a value for all metrics, or a mapping
-    from some metrics to their values. A value is a number, or an array with one for each frame. NaN
-    means that there is no value. `n_scored` frames have metrics.
-    `repaired` is the number of repaired frames of each pose. `smoothed` and `true_flow` are
-    the values of the baselines.
+    `results` has pairs of a row and its metrics, each with a value for the sequences a, b, c, ...
+    `n_frames` has their lengths. `fields` are those of `Scores`, and `contents` those of `Study`.
     """
 
-    def run(
-        name,
-        *,
-        poses,
-        flows,
-        n_frames=10,
-        n_scored=10,
-        repaired=None,
-        smoothed=None,
-        true_flow=None,
-    ):
-        scored = np.arange(n_frames) < n_scored
-
-        def add(group, metrics, mean):
-            valid = scored[:, None].repeat(14, 1)
-            for metric in metrics:
-                value = mean.get(metric.name, np.nan) if isinstance(mean, dict) else mean
-                # A single value, or one for each frame.
-                values = np.where(valid, np.reshape(value, (-1, 1)), np.nan)
-                metric_values = MetricValues(values)
-                add_metric(group, metric, metric_values, METRO_14.joints, axes=("frame", "joint"))
-
-        files = MetricFiles(
-            tmp_path / name / "pose_scores.h5",
-            [tmp_path / name / f"flow_scores_{k}.h5" for k in range(len(flows))],
-        )
-        (tmp_path / name).mkdir()
-        with hdf5.create(files.poses, provenance) as h5:
-            hdf5.add(h5, "scored", scored, axes="frame")
-            h5.attrs["rate_hz"] = 10
-            for k, mean in enumerate([*poses, smoothed] if smoothed else poses):
-                group = h5.create_group(f"pose_{k}" if k < len(poses) else SMOOTHED)
-                add(group, POSE_METRICS, mean)
-                for flag in REPAIR_FLAGS:
-                    n = [*repaired, 0][k] if repaired and flag == "repaired" else 0
-                    hdf5.add(group, flag, np.arange(n_frames) < n, axes="frame")
-        for path, mean in zip(files.flows, flows, strict=True):
-            with hdf5.create(path, provenance) as h5:
-                h5.attrs["width_px"] = 320
-                add(h5, FLOW_METRICS, mean)
-                if true_flow:
-                    add(h5.create_group(OF_TRUE_FLOW), FLOW_METRICS, true_flow)
-        return files
+    def run(results, *, n_frames=(10,) * 9, fields=None, **contents):
+        files, sequences = [], set()
+        for row, metrics in results:
+            for n, values in enumerate(zip(*metrics.values(), strict=True)):
+                names = {"method": row.id, "sequence": "abcdefghi"[n]}
+                values = dict(zip(metrics, values, strict=True))
+                scores = make_scores(values, n_frames[n], **names, **fields or {})
+                sequences.add(scores.sequence)
+                files.append(tmp_path / f"{len(files)}.h5")
+                write_scores(files[-1], scores, METRO_14.joints, provenance)
+        methods = {row.name: row for row, _ in results}
+        return Study("my set", methods, sorted(sequences), **contents), files
 
     return run

@@ -6,15 +6,15 @@ import numpy as np
 import pytest
 from pydantic import ValidationError
 
+from flowpose import Settings
 from flowpose.errors import InputError
-from flowpose.pipeline import make_plan
-from flowpose.settings import EnergySettings, Settings, merge
+from flowpose.settings import EnergySettings
 
 RECORDING = {"file": "recording.npz", "camera": "cam01"}
 MEDIAPIPE = RECORDING | {"format": "mediapipe"}
 METRO, DCPOSE = {"format": "metro", "file": "m.npz"}, {"format": "dcpose", "file": "d.json"}
 
-EXACT = {"mode": "paper", "finetuning": {"mode": "exact"}}
+EXACT = {"algorithm": "paper", "flow": "raft-exact", "finetuning": "exact"}
 
 
 def problems(**values):
@@ -29,113 +29,64 @@ def nested(name, value):
     return {first: nested(rest, value) if rest else value}
 
 
-def test_paper_mode_has_the_papers_settings():
-    settings = Settings.parse(EXACT | {"paper": {"weights": {"flow": 3}}})
+def test_the_exact_parts_have_the_papers_settings():
+    settings = Settings.parse(EXACT | {"refinement": {"weights": {"flow": 3}}})
     weights = {"prior": 400, "temporal": 300, "bones": 10000, "camera": 0.1, "keypoints": 0.01}
-    assert settings.paper.weights.model_dump() == weights | {"flow": 3}
+    assert settings.refinement.weights.model_dump() == weights | {"flow": 3}
     assert (settings.cycles, settings.finetuning.epochs, settings.flow.iterations) == (2, 8, 20)
-    assert (settings.frames.first, settings.frames.step, settings.flow.precision) == (1, 5, "exact")
+    assert settings.flow.precision == settings.flow.inference == "exact"
 
 
-def test_the_preset_gives_defaults_that_any_key_replaces():
-    video = Settings.parse({"preset": "video"})
+def test_the_defaults_are_those_of_an_own_video_and_any_key_replaces_them():
+    video = Settings.parse({})
     assert (video.crop, video.frames.rate, video.frames.step) == ("person", 30, None)
-    assert (video.flow.model, video.flow.adaptation, video.pose.flow) == ("dis", "fuse", "sparse")
-    changed = Settings.parse({"preset": "video", "crop": None, "frames": {"step": 2, "width": 99}})
+    assert (video.flow.model, video.refinement.flow, video.cycles) == ("dis", "sparse", 1)
+    changed = Settings.parse({"crop": None, "frames": {"step": 2, "width": 99}})
     frames = changed.frames
     assert (changed.crop, frames.step, frames.rate, frames.max_side) == (None, 2, None, None)
-    # The paper's method gets only the frames of the preset.
-    paper = Settings.parse({"preset": "video", "mode": "paper"})
-    assert (paper.frames, paper.flow.model) == (video.frames, "raft_large")
+    paper = Settings.parse({"algorithm": "paper"})
+    assert (paper.frames, paper.flow.model, paper.crop_flow) == (video.frames, "raft_large", None)
+    smoothed = Settings.parse({"algorithm": "filter"})
+    assert (smoothed.refinement.filter, smoothed.flow) == ("gaussian", None)
 
 
 @pytest.mark.parametrize(
-    ("method", "name", "value", "line"),
+    ("keys", "model", "crop_model"),
     [
-        ({"mode": "paper"}, "height", 1.7, "height: no effect in mode: paper"),
-        ({"mode": "paper"}, "pose.repair", True, "pose: no effect in mode: paper"),
-        ({"mode": "paper"}, "flow.adaptation", "fuse", "flow.adaptation: mode: paper has only"),
-        (EXACT, "flow.precision", "auto", "flow.precision: finetuning.mode: exact needs exact,"),
-        (
-            {"flow": {"adaptation": "finetune"}},
-            "finetuning.limb_width",
-            "2 %",
-            "finetuning.limb_width: no effect without mode: paper",
-        ),
-        (
-            {"mode": "paper", "flow": {"model": "dis"}},
-            "flow.adaptation",
-            "finetune",
-            "flow.adaptation: finetune needs",
-        ),
-        (
-            {"mode": "paper", "flow": {"adaptation": "none"}},
-            "finetuning.epochs",
-            2,
-            "finetuning.epochs: no effect",
-        ),
-        (
-            {"mode": "paper", "estimates": {"pose": {"format": "none"}}},
-            "paper.weights.bones",
-            1,
-            "paper.weights.bones: no effect without a 3D pose",
-        ),
-        ({"estimates": {"format": "npz", "file": "a.npz"}}, "person", 2, "person: no effect with"),
-        (
-            {"estimates": {"format": "people", "file": "a.h5"}},
-            "mediapipe_model",
-            "a",
-            "mediapipe_m",
-        ),
-        ({}, "paper.steps", 9, "paper: no effect without mode: paper"),
-        ({"flow": {"adaptation": "fuse"}}, "finetuning.epochs", 9, "finetuning: no effect without"),
-        ({"flow": {"model": "dis"}}, "finetuning.epochs", 9, "finetuning: no effect without"),
-        ({"flow": {"model": "dis"}}, "flow.weights", "a.pth", "flow.weights: no effect with flow"),
-        (
-            {"flow": {"model": "dis"}},
-            "flow.adaptation",
-            "finetune",
-            "flow.adaptation: finetune",
-        ),
-        ({"pose": {"smooth": "gaussian"}}, "pose.repair", False, "pose.repair: no effect with"),
-        (
-            {"pose": {"follow_flow": False}},
-            "pose.energy.sigma_flow_m",
-            1,
-            "pose.energy.sigma_flow_m",
-        ),
-        ({}, "flow.model", "raft_small", "flow.weights: must be set for raft_small"),
-        ({"preset": "video"}, "flow.crop_model", "raft_small", "flow.weights: must be set for"),
-        ({}, "flow.crop_model", "raft_small", "flow.crop_model: must be dis or flow.model"),
-        ({"mode": "paper"}, "flow.crop_model", "dis", "flow.crop_model: no effect in mode: paper"),
-        ({"flow": {"adaptation": "none"}}, "flow.crop_model", "dis", "flow.crop_model: no effect"),
+        ({}, "dis", "dis"),
+        ({"flow": "raft", "crop_flow": None}, "raft_large", "raft_large"),
+        ({"crop_flow": "raft-int8"}, "dis", "raft_large"),
+        ({"crop_flow": "none"}, "dis", None),
+        ({"flow": {"model": "folder:flows"}}, "folder:flows", None),
     ],
 )
-def test_a_key_without_effect_in_the_chosen_method_is_refused(method, name, value, line):
-    Settings.parse(method)
-    (found,) = problems(**merge(method, nested(name, value)))
+def test_the_crops_get_the_estimator_of_the_first_flow_by_default(keys, model, crop_model):
+    settings = Settings.parse(keys)
+    assert settings.flow.model == model
+    assert (settings.crop_flow and settings.crop_flow.model) == crop_model
+
+
+@pytest.mark.parametrize(
+    ("keys", "line"),
+    [
+        ({"algorithm": "both"}, "algorithm: expected one of filter, paper, ours, found 'both'"),
+        ({"finetuning": "fast"}, "finetuning: ours has no such part"),
+        ({"algorithm": "filter", "flow": "dis"}, "flow: filter has no such part"),
+        ({"algorithm": "paper", "crop_flow": "dis"}, "crop_flow: paper has no such part"),
+        ({"algorithm": "paper", "flow": "dis"}, "flow: dis is no network"),
+        ({"algorithm": "paper", "refinement": {"repair": True}}, "refinement.repair: unknown key"),
+        ({"refinement": "paper"}, "refinement: expected a dictionary or one of ours, "),
+        ({"flow": "none"}, "flow: expected a dictionary or one of raft, "),
+        ({"flow": {"model": "dis", "weights": "a.pth"}}, "flow.weights: no effect with dis"),
+        ({"flow": {"model": "raft_small"}}, "flow.weights: must be set for raft_small"),
+        ({"flow": {"inference": "exact", "precision": "int8"}}, "flow.precision: int8 needs"),
+        ({"crop_flow": {"model": "raft_small"}}, "crop_flow.weights: must be set for"),
+        ({"crop_flow": {"model": "folder:flows"}}, "crop_flow: cannot be a folder"),
+    ],
+)
+def test_a_part_that_does_not_fit_the_method_is_refused(keys, line):
+    (found,) = problems(**keys)
     assert found.startswith(line)
-
-
-def test_keys_that_are_true_of_the_papers_method_are_accepted():
-    Settings.parse({"mode": "paper", "height": None, "pose": {}, "flow": {"precision": "exact"}})
-
-
-def test_one_key_gives_raft_on_the_person_of_an_own_video_and_keeps_the_first_flow():
-    plain, mixed = (
-        make_plan(Settings.parse({"preset": "video", "flow": flow})).steps
-        for flow in ({}, {"crop_model": "raft_large", "iterations": 3})
-    )
-    assert [name for name in mixed if mixed[name] != plain.get(name)] == ["flow_1"]
-    assert mixed["flow_1"].inputs["weights"] == "weights_0"
-    assert mixed["flow_1"].settings["flow"]["model"] == "raft_large"
-
-
-def test_a_variant_drops_the_keys_that_have_no_effect_in_it():
-    raft = {"flow": {"weights": "raft.pth", "iterations": 3}}
-    assert Settings.parse_changed(raft, {"flow": {"model": "dis"}}).flow.adaptation == "fuse"
-    with pytest.raises(InputError, match=r"^flow.iterations: no effect with flow.model: dis$"):
-        Settings.parse_changed(raft, {"flow": {"model": "dis", "iterations": 4}})
 
 
 @pytest.mark.parametrize(
@@ -147,8 +98,8 @@ def test_a_variant_drops_the_keys_that_have_no_effect_in_it():
             ["raft"],
             "raft_large, raft_small, dis, ptlflow:MODEL, FILE.py:FUNCTION or folder:PATH",
         ),
-        ("pose.energy.sigma_bone_m", [0, np.inf, np.nan, True], "a number above 0"),
-        ("pose.network", [3], "true, false, or the path of weights"),
+        ("refinement.sigma_bone_m", [0, np.inf, np.nan, True], "a number above 0"),
+        ("refinement.network", [3], "true, false, or the path of weights"),
         ("height", [0.3, 172, "1.7 m", True], "a height in m, from 0.4 to 2.6"),
         (
             "crop",
@@ -177,8 +128,8 @@ def test_a_value_that_is_not_allowed_is_named_with_what_is(name, values, allowed
         ("crop", ["0", "0", "10", "20"], (0, 0, 10, 20)),
         ("crop", "[0, 0, 10, 20]", (0, 0, 10, 20)),
         ("crop", "null", None),
-        ("pose.energy.sigma_bone_m", "1e-4", 1e-4),
-        ("pose.network", "false", False),
+        ("refinement.sigma_bone_m", "1e-4", 1e-4),
+        ("refinement.network", "false", False),
         ("person", "3", 3),
         ("focal_length", "0.5mm", "0.5mm"),
         ("flow.weights", "007", "007"),
@@ -197,8 +148,8 @@ def test_texts_and_python_values_are_converted(name, given, expected):
 
 
 def test_all_errors_are_named_at_once_and_unknown_keys_with_those_allowed():
-    assert problems(cycles="-1", finetuning={"stpes": 1}) == [
-        "cycles: expected an integer of at least 0, found -1",
+    assert problems(algorithm="paper", cycles="-1", finetuning={"stpes": 1}) == [
+        "cycles: expected an integer of at least 1, found -1",
         "finetuning.stpes: unknown key; allowed: mode, epochs, max_steps, learning_rate, "
         "batch_norm, loss, "
         "limb_width",
@@ -223,7 +174,7 @@ def test_two_keys_that_say_the_same_otherwise_are_refused(frames):
     ],
 )
 def test_estimates_are_of_a_pose_and_of_keypoints(short, pose, keypoints):
-    estimates = Settings.parse({"estimates": short}).estimates
+    estimates = Settings.parse({"estimator": short}).estimator
     assert (estimates.pose, estimates.keypoints, estimates.are_tracked) == (pose, keypoints, False)
 
 
@@ -243,8 +194,8 @@ def test_estimates_are_of_a_pose_and_of_keypoints(short, pose, keypoints):
     ],
 )
 def test_a_format_wants_its_own_keys_and_no_others(estimates, lines):
-    for line, expected in zip(problems(estimates=estimates), lines, strict=True):
-        assert line.startswith(f"estimates.{expected}")
+    for line, expected in zip(problems(estimator=estimates), lines, strict=True):
+        assert line.startswith(f"estimator.{expected}")
 
 
 def test_settings_cannot_be_changed():
@@ -254,10 +205,9 @@ def test_settings_cannot_be_changed():
 
 @pytest.mark.parametrize("null", [None, "null"], ids=["in a file", "on the command line"])
 def test_null_takes_back_only_its_own_key(null):
-    def frames(preset, name):
-        chosen = Settings.parse({"preset": preset, "frames": {name: null}}).frames
+    def frames(name):
+        chosen = Settings.parse({"frames": {name: null}}).frames
         return chosen.step, chosen.rate, chosen.max_side
 
-    assert frames("video", "width") == frames("video", "step") == (None, 30, 320)
-    assert frames("video", "rate") == (5, None, 320)
-    assert frames("none", "step") == frames("none", "rate") == (5, None, None)
+    assert frames("width") == frames("step") == (None, 30, 320)
+    assert frames("rate") == (5, None, 320)

@@ -3,6 +3,7 @@
 import doctest
 import subprocess
 import sys
+from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
 
@@ -12,12 +13,12 @@ import pandas as pd
 import pytest
 import torch
 from torchvision.models.optical_flow import raft_small
-from toy import N_FRAMES, ROOT, Project, copy_sources
+from toy import N_FRAMES, ROOT, Project, copy_sources, new_project, write_inputs
 
 import flowpose
 from flowpose.geometry.joint_angles import ANGLES, name_angles
 from flowpose.geometry.warping import photometric_error
-from flowpose.settings import DETECTOR, DOWNLOADS
+from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_pose
 from flowpose.video.decoding import open_video
@@ -32,7 +33,7 @@ def demo(tmp_path_factory, downloads, shared_folder):
     folder = tmp_path_factory.mktemp("api") / "project"
     copy_sources(folder)
     video = downloads(CLIP)
-    for network in (DETECTOR, flowpose.Settings().mediapipe_model):
+    for network in (DETECTOR, LANDMARKS):
         downloads(network)
     (folder / DOWNLOADS).symlink_to(shared_folder / DOWNLOADS)
     torch.manual_seed(0)
@@ -46,51 +47,131 @@ def demo(tmp_path_factory, downloads, shared_folder):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["api.clip", "api.steps", "api.video"])
+@pytest.mark.parametrize("name", ["api.clip", "api.settings", "api.steps", "api.video"])
 def test_the_examples_run(demo, name):
     module = import_module(f"flowpose.{name}")
     result = doctest.testmod(module, extraglobs=demo, optionflags=doctest.ELLIPSIS)
     assert result.attempted and not result.failed
 
 
-def assert_same(result, folder: Path, cycle: int) -> None:
+def assert_same(result, folder: Path, pose_file: str, flow_file: str | None) -> None:
     """The result of the API is that in a folder of the workflow, which stores it in float32."""
-    pose = read_pose(folder / f"pose_{cycle}.h5")
+    pose = read_pose(folder / pose_file)
     np.testing.assert_allclose(result.pose.joints_camera, pose.joints_camera, atol=1e-6)
-    with open_flows(folder / f"flow_{cycle}.h5") as flows:
+    if flow_file is None:
+        assert result.flows == []
+        return
+    with open_flows(folder / flow_file) as flows:
         np.testing.assert_array_equal([item.flow for item in result.flows], list(flows))
 
 
 @pytest.mark.slow
 def test_the_workflow_finds_the_same_in_an_own_video(demo):
     Path("my.mp4").symlink_to(demo["video"])
-    project, folder = Project(Path.cwd(), configfile=None), Path("results/video/my/cache")
+    project = Project(Path.cwd(), configfile=None)
+    folder = Path("results/video/my/ours/mediapipe.dis.ours-sparse")
     keys = ["video=my.mp4", "height=1.7", f"frames={FRAMES}"]
-    run = project.snakemake("--config", *keys, target=f"{folder}/flow_1.h5")
+    run = project.snakemake("--config", *keys, target=f"{folder}/dis/flow_1.h5")
     assert run.ok, run.text
-    assert_same(flowpose.process_video("my.mp4", height=1.7, frames=FRAMES), folder, 1)
+    result = flowpose.process_video("my.mp4", height=1.7, frames=FRAMES)
+    assert_same(result, folder, "pose_1.h5", "dis/flow_1.h5")
+
+
+TOY_VIDEO = {
+    "device": "cpu",
+    "fps": 50,
+    "crop": [8, 4, 112, 120],
+    "frames": {"first": 0, "step": 2},
+}
+SMALL_RAFT = {"model": "raft_small", "weights": "inputs/raft.pth", "iterations": 2}
+PARTS = {
+    "estimators": {"own": {"file": "inputs/estimates.npz", "camera": "right"}},
+    "flows": {"small": SMALL_RAFT, "whole": SMALL_RAFT | {"inference": "exact"}},
+    "finetunings": {"short": {"epochs": 1}, "full": {"mode": "exact", "epochs": 1}},
+    "refinements": {"brief": {"steps": 20}},
+}
+PAPER = {"algorithm": "paper", "refinement": "brief"}
+
+
+@pytest.fixture(scope="module")
+def toy(tmp_path_factory):
+    """A project with a folder of images."""
+    project = new_project(tmp_path_factory.mktemp("toy") / "project", {})
+    write_inputs(project.folder / "inputs")
+    (project.folder / "images").mkdir()
+    with open_video(project.folder / "inputs/right.avi") as video:
+        for n, image in video.read_images(range(N_FRAMES)):
+            cv2.imwrite(f"{project.folder}/images/{n}.png", image[..., ::-1])
+    return project
 
 
 @pytest.mark.slow
-def test_the_workflow_finds_the_same_with_own_estimates_images_a_crop_and_raft(
-    project, monkeypatch
-):
-    monkeypatch.chdir(project.folder)
-    Path("images").mkdir()
-    with open_video("inputs/right.avi") as video:
-        for n, image in video.read_images(range(N_FRAMES)):
-            cv2.imwrite(f"images/{n}.png", image[..., ::-1])
-    settings = project.config | {"preset": "none", "fps": 50, "crop": [8, 4, 112, 120]}
-    settings["estimates"] = settings.pop("sequences")["right"]["estimates"]
-    project.write_config(settings | {"video": "images"})
-    folder = Path("results", settings.pop("dataset"), "images")
-    run = project.snakemake(target=f"{folder}/weights_2.pt")
+@pytest.mark.parametrize(
+    ("method", "folder", "pose", "flow"),
+    [
+        ({"algorithm": "filter"}, "filter/own.gaussian", "pose.h5", None),
+        (
+            {"algorithm": "ours", "flow": "small", "refinement": "ours", "cycles": 2},
+            "ours/own.small.ours/small",
+            "pose_2.h5",
+            "flow_2.h5",
+        ),
+        (
+            PAPER | {"flow": "small", "finetuning": "short"},
+            "paper/own.small.short/brief",
+            "pose_1.h5",
+            "flow_2.h5",
+        ),
+        (
+            PAPER | {"flow": "whole", "finetuning": "full", "cycles": 1},
+            "paper/own.whole.full",
+            "brief/pose_1.h5",
+            "flow_1.h5",
+        ),
+        (
+            PAPER | {"flow": "dis", "finetuning": "none"},
+            ".",
+            "paper/own.dis.none/brief/pose_1.h5",
+            "flows/dis/flow_0.h5",
+        ),
+    ],
+    ids=["filter", "ours", "paper", "exact paper", "paper without finetuning"],
+)
+def test_each_algorithm_agrees_with_the_workflow(toy, monkeypatch, method, folder, pose, flow):
+    monkeypatch.chdir(toy.folder)
+    method, folder = method | {"estimator": "own"}, Path("results/video/images", folder)
+    toy.write_config(TOY_VIDEO | PARTS | {"video": "images", "follow": "own", "methods": [method]})
+    run = toy.snakemake(target=[f"{folder}/{file}" for file in (pose, flow) if file])
     assert run.ok, run.text
 
-    result = flowpose.process_video("images", **settings)
+    keys = {part: PARTS.get(f"{part}s", {}).get(name, name) for part, name in method.items()}
+    result = flowpose.process_video("images", **TOY_VIDEO, **keys)
     assert result.clip.frames[0].shape == (120, 112, 3)
-    assert_same(result, folder, 2)
-    torch.testing.assert_close(result.network.state_dict(), torch.load(folder / "weights_2.pt"))
+    assert_same(result, folder, pose, flow)
+    if result.clip.settings.finetuning:
+        weights = torch.load(folder / f"weights_{result.clip.settings.cycles}.pt")
+        torch.testing.assert_close(result.network.state_dict(), weights)
+
+
+def test_the_pose_of_an_own_video_needs_no_dense_flow_and_no_pytorch(demo):
+    code = f"""if True:
+        import sys
+        sys.path.insert(0, "workflow/scripts")
+        import flowpose
+        from flowpose.api import video
+        calls, estimate = [], video.estimate_flow
+        video.estimate_flow = lambda clip: calls.append(1) or estimate(clip)
+        result = flowpose.process_video(sys.argv[1], height=1.7, frames={FRAMES})
+        print(len(calls), len(result.flows + result.flows), len(calls), "torch" in sys.modules)
+    """
+    assert subprocess.check_output([sys.executable, "-c", code, demo["video"]]) == b"0 8 1 False\n"
+
+
+def test_a_clip_keeps_its_parts_unless_the_algorithm_changes(demo):
+    clip = demo["clip"].with_settings(refinement={"repair": False}).with_settings(flow="raft-int8")
+    assert not clip.settings.refinement.repair and clip.settings.crop_flow.precision == "int8"
+    paper = clip.with_settings(algorithm="paper").settings
+    assert (paper.flow.precision, paper.refinement.steps, paper.frames.rate) == ("auto", 1500, 10)
 
 
 def test_the_uncertain_angles_are_those_of_the_exported_file(demo, tmp_path):
@@ -116,23 +197,24 @@ def test_the_adapted_flow_explains_the_images_better(demo):
 
 
 @pytest.mark.slow
-def test_a_finetuned_raft_is_nearer_to_its_teacher_and_the_given_one_stays(demo):
-    flow = {"model": "raft_small", "weights": demo["weights"], "iterations": 4}
+def test_a_finetuned_raft_is_nearer_to_the_pose_and_the_given_one_stays(demo):
+    """The limbs are so wide that they cover most of the frames."""
     clip = demo["clip"].with_settings(
-        flow=flow | {"adaptation": "finetune"},
-        finetuning={"epochs": 20, "learning_rate": 2.5e-5},
+        algorithm="paper",
+        flow={"model": "raft_small", "weights": demo["weights"], "iterations": 4},
+        finetuning={"epochs": 10, "limb_width": "50 %"},
     )
+    motion = np.float32([2, -1])
+    joints = clip.pose.joints_2d[0] + np.arange(5)[:, None, None] * motion
     network = flowpose.load_raft(demo["weights"], "raft_small")
     first = flowpose.estimate_flow(clip, network)
-    teacher = [flowpose.FlowResult(result.flow + np.float32([2, -1])) for result in first]
-    finetuned = flowpose.finetune(clip, teacher, network)
+    finetuned = flowpose.finetune(clip, replace(clip.pose, joints_2d=joints), network)
 
-    def distance(network):
-        pairs = zip(flowpose.estimate_flow(clip, network), teacher, strict=True)
-        return np.mean([np.abs(own.flow - target.flow).mean() for own, target in pairs])
+    def distance(flows):
+        return np.median([np.abs(result.flow - motion).sum(-1) for result in flows])
 
-    assert distance(network) == pytest.approx(1.5, abs=0.01)
-    assert distance(finetuned) < 0.75
+    assert distance(flowpose.estimate_flow(clip, network)) == distance(first)
+    assert distance(flowpose.estimate_flow(clip, finetuned, first)) < 0.5 * distance(first)
 
 
 def test_flows_of_another_estimator_need_no_forward_backward_errors(demo):
@@ -161,13 +243,13 @@ def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
         (lambda demo: flowpose.process_video("none.mp4", height=170), "height"),
         (lambda demo: flowpose.process_video("none.mp4", rate=10), "rate: unknown key"),
         (
-            lambda demo: demo["clip"].with_settings(flow={"iterations": 3}),
+            lambda demo: demo["clip"].with_settings(flow={"model": "dis", "iterations": 3}),
             "flow.iterations: no effect",
         ),
         (lambda demo: demo["clip"].with_settings(crop=None), "crop: it affects the first estimate"),
         (lambda demo: flowpose.refine_pose(demo["clip"], demo["flows"][1:]), "expected 4 flows"),
         (
-            lambda demo: flowpose.finetune(demo["clip"], demo["flows"]),
+            lambda demo: flowpose.finetune(demo["clip"], demo["pose"]),
             "its settings have no finetuning",
         ),
     ],

@@ -1,19 +1,17 @@
 """A bad input or a failing job ends its sequence with an error. Other sequences go on."""
 
 import re
+import shlex
 import shutil
-from contextlib import chdir
 
+import h5py
 import numpy as np
-import pandas as pd
 import pytest
-from plans import plan
-from test_verify import flip_bit
-from toy import TABLE, VIDEOS
-from toy_jobs import TABLES
+from toy import OURS, TABLE, VIDEOS
+from toy_jobs import TABLES, without_settings
 
-from flowpose.metrics.dataset_tables import TableContents, make_tables
-
+FIRST_FLOW, POSE = "flows/small/flow_0.h5", "ours/toy.small.ours/pose_1.h5"
+FLOW, SCORES = "ours/toy.small.ours/small/flow_1.h5", "scores/ours.toy.small.ours.small.1.h5"
 # What the first job of these sequences does instead of its work.
 FAULTS = {
     "unexpected": "raise OSError(5, 'Input/output error', 'frames.h5')",
@@ -25,13 +23,11 @@ FAULTS = {
 MESSAGES = {
     "no_video_file": "inputs/no_video_file.avi: not a video that can be opened",
     "nobody_found": "inputs/nobody_found.npz: world_m: estimates in 1 of the 5 frames that are",
-    "damaged": "results/toy/damaged/flow_1.h5: damaged: its content has changed since it was "
-    "written (delete it, and run the workflow to make it again)",
+    "damaged": f"results/toy/damaged/{FIRST_FLOW}: damaged: ",
     "no_gpu": "needs a GPU, but PyTorch finds no GPU",
     "unexpected": "extract_frames unexpected: OSError: [Errno 5] Input/output error",
     "killed": "killed, probably because the machine ran out of memory",
     "terminated": "extract_frames terminated: terminated by",
-    "no_log": "extract_frames did not finish",
 }
 
 
@@ -42,27 +38,37 @@ def without_person(world):
     return world
 
 
+def flip_bit(path):
+    """Change one bit of the first flow in a file."""
+    with h5py.File(path) as h5:
+        chunk = h5["flow"].id.get_chunk_info(0)
+    content = bytearray(path.read_bytes())
+    content[chunk.byte_offset + chunk.size // 2] ^= 0x10
+    path.write_bytes(content)
+
+
 @pytest.fixture(scope="module")
 def spoilt(finished, tmp_path_factory):
     """A project with a good sequence that is not complete and with the bad ones, after a run."""
     project = finished.copy(tmp_path_factory.mktemp("spoilt") / "project")
     inputs, results = (project.folder / name for name in ("inputs", "results/toy"))
-    for name in MESSAGES:
+    project.set("methods", [OURS])
+    for name in MESSAGES | FAULTS:
         project.set(f"sequences.{name}", project.config["sequences"]["right"])
-    project.keep_only(*MESSAGES, "right")
-    for made in ("table.csv", "right/flow_2.h5", "right/flow_scores_2.h5"):
+    project.keep_only(*MESSAGES | FAULTS, "right")
+    for made in ("table.csv", f"right/{FLOW}", f"right/{SCORES}"):
         (results / made).unlink()
 
     (inputs / "no_video_file.avi").write_text("This is not a video.")
     project.set("sequences.no_video_file.video", "inputs/no_video_file.avi")
     data = dict(np.load(inputs / "estimates.npz"))
     np.savez(inputs / "nobody_found.npz", **data | {"world_m": without_person(data["world_m"])})
-    project.set("sequences.nobody_found.estimates.file", "inputs/nobody_found.npz")
-    for name, deleted in (("damaged", "pose_2.h5"), ("no_gpu", "flow_0.h5")):
-        shutil.copytree(results / "right", results / name)
+    project.set("sequences.nobody_found.estimators.toy.file", "inputs/nobody_found.npz")
+    for name, deleted in (("damaged", POSE), ("no_gpu", FIRST_FLOW)):
+        for folder in (results, results / ".settings/sequences"):
+            shutil.copytree(folder / "right", folder / name)
         (results / name / deleted).unlink()
-    flip_bit(results / "damaged/flow_1.h5")
-    (results / "no_gpu/flow_scores_0.h5").unlink()
+    flip_bit(results / "damaged" / FIRST_FLOW)
     fault = f"exec({FAULTS}.get(snakemake.wildcards.get('sequence'), ''))"
     project.edit("workflow/scripts/jobs.py", "yield provenance", f"{fault}; yield provenance")
 
@@ -73,26 +79,23 @@ def spoilt(finished, tmp_path_factory):
         return project, project.snakemake(*reserve, "--config", "device=auto")
 
 
-def tabulate(project, **keys):
-    """Make the tables of what is complete, as their job does. Returns table.csv."""
-    with chdir(project.folder):
-        job = plan(project.config | keys, ["results/toy/table.csv"])["results/toy/table.csv"]
-        contents = TableContents(**job.params["contents"])
-        make_tables(contents, job.inputs["poses"], job.inputs["flows"], job.outputs)
-        return project.read_table(job.outputs[0]).set_index("sequence")
-
-
-def test_messages_come_last_and_name_the_key_for_a_table_of_the_rest(spoilt):
-    project, run = spoilt
+def test_messages_come_last(spoilt):
+    _, run = spoilt
     _, _, end = run.text.rpartition("Error in rule")
-    assert "add skip_failed=true to --config" in end
-    assert project.planned("--config", "skip_failed=true") == TABLES
-    table = tabulate(project, skip_failed=True)
-    assert table.loc["right", "mpjpe_mm"].notna().all()
     for name, message in MESSAGES.items():
-        place = "frames.h5" if name == "no_log" else "logs/"
-        assert re.search(f"^results/toy/{name}/{place}.*{re.escape(message)}", end, re.M), end
-        assert message in table.loc[name, "missing"]
+        assert re.search(f"^results/toy/{name}/logs/.*{re.escape(message)}", end, re.M), end
+    assert "(delete it, and run the workflow to make it again)" in end
+    # A job without a log has only Snakemake's own message.
+    assert re.search(r"Error in rule extract_frames:\n(    .*\n)*.*no_log/frames.h5", run.text)
+
+
+def test_the_last_message_has_the_option_for_a_table_of_the_rest(spoilt, tmp_path):
+    project, run = spoilt
+    project = project.copy(tmp_path / "project")
+    project.keep_only(*MESSAGES, "right")
+    (option,) = shlex.split(re.search("add (.*exclude=.*) to --config", run.text)[1])
+    assert option == f"exclude=[{', '.join(MESSAGES)}]"
+    assert without_settings(project.planned("--config", option)) == TABLES
 
 
 def test_only_good_sequences_continue_and_no_result_is_lost(spoilt):
@@ -100,13 +103,12 @@ def test_only_good_sequences_continue_and_no_result_is_lost(spoilt):
     results = project.folder / "results" / "toy"
     assert not run.ok
     for made, names in (
-        ("flow_scores_2.h5", set(VIDEOS)),
-        ("pose_2.h5", {*VIDEOS, "no_gpu"}),
-        ("flow_1.h5", {*VIDEOS, "no_gpu", "damaged"}),
-        ("weights_2.pt", {*VIDEOS, "no_gpu", "damaged"}),
+        (SCORES, set(VIDEOS)),
+        (POSE, {*VIDEOS, "no_gpu"}),
+        (FIRST_FLOW, {*VIDEOS, "damaged", "nobody_found"}),
         ("frames.h5", {*VIDEOS, "no_gpu", "damaged", "nobody_found"}),
     ):
-        assert {path.parent.name for path in results.glob(f"*/{made}")} == names
+        assert {folder.name for folder in results.iterdir() if (folder / made).exists()} == names
     assert (project.folder / TABLE).exists()
 
 
@@ -118,13 +120,13 @@ def test_the_traceback_of_an_error_that_nobody_expected_is_only_in_the_log(spoil
 
 def test_all_errors_of_the_config_are_reported_at_once(project):
     """The unit tests of the settings have the other messages."""
-    config = project.config | {"cycels": 2, "cycles": -1}
+    config = project.config | {"mehtods": [], "methods": [OURS | {"cycles": -1}]}
     del config["sequences"]["right"]["video"]
     project.write_config(config)
     run = project.snakemake("--dry-run")
     assert not run.ok and "Traceback" not in run.text
-    assert "cycels: unknown key; did you mean cycles?" in run.text
-    assert "cycles: expected an integer of at least 0, found -1" in run.text
+    assert "mehtods: unknown key; did you mean methods?" in run.text
+    assert "methods.0.cycles: expected an integer of at least 1" in run.text
     assert "sequences.right.video: this key must be set" in run.text
 
 
@@ -132,11 +134,12 @@ def test_sequences_whose_files_are_missing_are_left_out_by_a_key(project):
     right = project.config["sequences"]["right"]
     project.set("sequences.no video", right | {"video": "inputs/no.avi"})
     project.set("sequences.no truth", right | {"truth": right["truth"] | {"file": "inputs/no.npz"}})
-    assert project.planned("--config", "allow_missing=true") == TABLES
-    table = tabulate(project, allow_missing=True)
+    run = project.snakemake("--config", "allow_missing=true")
+    assert run.ok and without_settings(run.jobs()) == TABLES, run.text
+    table = project.read_table().set_index("sequence")
     assert table.loc["right", "mpjpe_mm"].notna().all()
     for name, file in (("no video", "no.avi"), ("no truth", "no.npz")):
-        assert table.loc[name, "missing"].startswith(f"inputs/{file}: no such file or folder")
+        assert table.loc[name, "missing"].tolist() == [f"inputs/{file}: no such file or folder"] * 4
     text = (project.folder / "results/toy/table.md").read_text()
     assert text.startswith("**INCOMPLETE, without no video, no truth**\n")
 
@@ -146,37 +149,26 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     path = project.folder / "inputs" / "estimates.npz"
     data = dict(np.load(path))
     np.savez(path, **data | {"world_m": without_person(data["world_m"])})
-    project.set("ablation", {"one cycle": {"cycles": 1}})
-    targets = [TABLE, "ablation", "all_runs"]
+    project.set("methods", [{"algorithm": "filter", "estimator": "toy"}])
+    targets = [TABLE, "all_runs"]
     assert not project.snakemake(target=targets).ok
-    assert project.snakemake("--config", "skip_failed=true", target=targets).ok
-    results = project.folder / "results"
+    assert project.snakemake("--config", "exclude=[right]", target=targets).ok
     table = project.read_table().set_index("sequence")
     assert table.loc["Walking 1", "mpjpe_mm"].notna().all()
-    assert "estimates in 1 of the 5 frames" in table.loc["right", "missing"]
-    tables = [*results.glob("[!.]*.*"), *results.glob("toy/[!.]*.*")]
-    tables.remove(results / "toy" / "failed.json")
-    assert len(tables) == 12
+    assert table.loc["right", "mpjpe_mm"].isna().all()
+    assert project.read_table("results/toy/summary.csv")["n_sequences"].tolist() == [1, 1]
+    names = ("table.md", "toy/table.md", "toy/table.tex")
+    tables = [project.folder / "results" / name for name in names]
     for file in tables:
-        assert re.search("INCOMPLETE, without (toy/)?right", file.read_text().splitlines()[0]), file
-    assert pd.read_csv(results / "toy" / "ablation.csv")["n_sequences"].tolist() == [1] * 3
+        assert "INCOMPLETE, without right" in file.read_text().splitlines()[0], file
+    assert "no scores of right" in (project.folder / "results/all_runs.md").read_text()
+    # The incomplete table does not pass for a finished one.
+    assert without_settings(project.planned()) == {
+        "assemble_estimates": 1,
+        "filter_pose": 1,
+        "score": 2,
+        **TABLES,
+    }
     project.keep_only("Walking 1")
     assert project.snakemake(target=targets).ok
     assert not [file for file in tables if "INCOMPLETE" in file.read_text()]
-
-
-@pytest.mark.slow
-def test_an_incomplete_table_does_not_pass_for_a_finished_one(project):
-    """The cause of the failure goes away, and no file or setting changes."""
-    script = "workflow/scripts/jobs.py"
-    failure = "assert 'right' not in snakemake.log[0]; yield provenance"
-    project.edit(script, "yield provenance", failure)
-    for made in ("toy/right/pose_scores.h5", "toy/table.csv", "table.csv"):
-        (project.folder / "results" / made).unlink()
-    assert not project.snakemake().ok and not (project.folder / TABLE).exists()
-    assert project.snakemake("--config", "skip_failed=true").ok
-    project.edit(script, failure, "yield provenance")
-    run = project.snakemake()
-    assert run.ok and run.jobs() == {"score_poses": 1, **TABLES}, run.text
-    # The failure is forgotten.
-    assert project.planned("--config", "skip_failed=true") == {}

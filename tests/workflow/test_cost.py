@@ -1,4 +1,4 @@
-"""A run says what it costs, and does not start if that is too much."""
+"""`check` says what a run costs. An exact finetuning of hours does not start by accident."""
 
 import os
 import re
@@ -8,14 +8,17 @@ import av
 import numpy as np
 import pytest
 import yaml
-from toy import ROOT, Project, copy_sources
+from toy import PAPER, ROOT, Project, copy_sources, new_project
 
 from flowpose.datasets.h36m_names import ACTIVITIES
+from flowpose.paper.compact_flow import round_far_from_person
+from flowpose.storage.flow_file import open_flows, write_flows
+from flowpose.storage.pose_file import read_first_estimate
 
 # Human3.6M's test set has 59 sequences with 27,100 pairs. The longest has about 1,200.
 N_PAIRS, LONGEST_PAIRS = 27_100, 1_174
-PAPER = ["config/h36m.yaml"]
-KEEP_NOTHING = "keep={frames: false, flows: false}"
+H36M = "config/h36m.yaml"
+NO_GPU = r"no GPU was found, .* about ([\d,]+) core hours .*add device=cpu to --config"
 
 
 def write_long_video(path: Path, n_pairs: int) -> None:
@@ -45,93 +48,125 @@ def h36m(tmp_path_factory) -> Project:
             os.link(folder / video, videos / f"{action}.60457274.mp4")
     for name in ("data_3d_h36m.npz", "data_2d_h36m_gt.npz"):
         (folder / "data" / "h36m" / name).touch()
-    return Project(folder, PAPER)
+    return Project(folder, H36M)
 
 
-def read_cost(text: str) -> tuple[int, float]:
-    """The training steps and the bytes that a run has announced."""
-    steps = re.search(r"([\d,]+) training steps", text)
-    disk = re.search(r"Disk: about ([\d,.]+) ([MG])B at the peak, and [\d,.]+ .B are free", text)
-    assert steps and disk, text
-    n_bytes = float(disk[1].replace(",", "")) * {"M": 1e6, "G": 1e9}[disk[2]]
-    return int(steps[1].replace(",", "")), n_bytes
+@pytest.fixture(autouse=True)
+def without_gpu(monkeypatch):
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "")
 
 
-def test_the_papers_experiment_fits_into_100_gb_and_does_not_start_on_a_cpu(h36m):
-    outdated = h36m.folder / "results/h36m/S9 Walking/frames.h5"
-    outdated.parent.mkdir(parents=True)
-    outdated.touch()
-    both_cores = ["--set-threads", "finetune=2"]
-    run = h36m.snakemake(*both_cores, "--config", "device=cpu", "allow_full_disk=true")
-    steps, n_bytes = read_cost(run.text)
-    assert "Work: 59 sequences, 27,100 pairs of frames, 135,500 network flows" in run.text
-    assert steps == 2 * 8 * N_PAIRS and 70e9 < n_bytes < 100e9
-    assert not run.ok and not run.jobs() and list(h36m.folder.glob("results/**/*.*")) == [outdated]
-    assert re.search(r"has no GPU, so it may take days.*allow_long_run=true", run.text)
-    # The documents have the same figures.
-    page = " ".join((ROOT / "docs/benchmarks.md").read_text().split())
-    assert f"{round(steps, -3):,} training steps" in page and f"{n_bytes / 1e9:.0f} GB" in page
+def read_cost(text: str, row: str = "all together") -> tuple[float, float]:
+    """The core hours and the bytes that `check` has stated for a row."""
+    found = re.search(rf"^    {row} +(\S+) core (\w+) +(\S+) ([MG]B)$", text, re.M)
+    assert found, text
+    units = {"minutes": 1 / 60, "hours": 1, "MB": 1e6, "GB": 1e9}
+    hours, n_bytes = (float(found[n].replace(",", "")) * units[found[n + 1]] for n in (1, 3))
+    return hours, n_bytes
+
+
+def test_check_states_the_time_and_the_disk_of_the_papers_experiment(h36m):
+    # As plain sequences, the videos need no labels and no estimates.
+    config = yaml.safe_load((ROOT / H36M).read_text()) | {"estimators": {"metro": {}}}
+    del config["human36m"]
+    videos = ["long.mp4", *["short.mp4"] * 58]
+    project = Project(h36m.folder)
+    project.write_config(config | {"sequences": {f"s{n}": {"video": videos[n]} for n in range(59)}})
+    run = project.snakemake(target="check")
+    assert run.ok and run.jobs() == {"check": 1}, run.text
+    assert "27,100 pairs of frames" in run.text
+    # A pair takes 40 s for each flow, and 120 s in each of 8 epochs.
+    for row, seconds in (("first estimate", 40), ("paper, 1 cycle", 1040), ("all together", 2040)):
+        assert read_cost(run.text, row)[0] == pytest.approx(N_PAIRS * seconds / 3600, rel=0.01)
+    # The other rows have no large files of their own.
+    n_bytes = read_cost(run.text)[1]
+    assert n_bytes == read_cost(run.text, "paper, 2 cycles")[1]
+    stated = re.findall(r"(\d+)\sGB", (ROOT / "docs/benchmarks.md").read_text())
+    assert pytest.approx(n_bytes / 1e9, rel=0.03) in map(int, stated)
 
 
 @pytest.mark.slow
-def test_with_keep_off_it_fits_into_20_gb_and_a_gpu_may_start(h36m):
-    run = h36m.snakemake("--dry-run", "--quiet", "rules", "--config", "device=cuda", KEEP_NOTHING)
-    assert run.ok and 10e9 < read_cost(run.text)[1] < 20e9
-    assert "allow_long_run" not in run.text
+def test_the_papers_experiment_does_not_start_without_a_gpu(h36m):
+    outdated = h36m.folder / "results/h36m/S9 Walking/frames.h5"
+    outdated.parent.mkdir(parents=True)
+    outdated.touch()
+    run = h36m.snakemake()
+    assert not run.ok and not run.jobs() and "Traceback" not in run.text, run.text
+    assert list(h36m.folder.glob("results/h36m/**/*.*")) == [outdated]
+    # Both of its rows have the same first finetuning.
+    hours = int(re.search(NO_GPU, run.text)[1].replace(",", ""))
+    assert hours == pytest.approx(2 * 8 * N_PAIRS * 120 / 3600, rel=0.01)
+
+
+@pytest.fixture
+def long_training(project):
+    """The toy with an exact finetuning of 11 hours, which fails before its first step."""
+    project.keep_only("right")
+    project.set("device", "auto")
+    project.set("finetunings", {"exact": {"epochs": 5000}})
+    project.set("methods", [PAPER | {"finetuning": "exact", "cycles": 1}])
+    stop = "raise ValueError('the training begins'); loss = finetune("
+    project.edit("workflow/scripts/finetune.py", "loss = finetune(", stop)
+    return project
+
+
+def test_an_exact_finetuning_of_hours_stops_at_once_unless_the_cpu_is_asked_for(long_training):
+    run = long_training.snakemake()
+    assert not run.ok and not run.jobs() and re.search(NO_GPU, run.text)[1] == "11", run.text
+    assert long_training.planned()["finetune"] == 1
+    run = long_training.snakemake("--config", "device=cpu")
+    assert "ValueError: the training begins" in run.text, run.text
+
+
+@pytest.mark.slow
+def test_its_job_stops_too_but_other_targets_run(long_training):
+    """On a cluster and in a module, nothing is checked at the start."""
+    run = long_training.snakemake("--no-hooks")
+    assert run.jobs()["finetune"] == 1 and re.search(NO_GPU, run.text)[1] == "11", run.text
+    run = long_training.snakemake("--force", target="results/toy/right/truth.h5")
+    assert run.ok and run.jobs() == {"assemble_truth": 1}, run.text
 
 
 @pytest.mark.slow
 def test_the_ablation_of_the_papers_terms_shares_the_first_finetuning(h36m):
-    """Five rows repeat the second finetuning, and four both. Two more rows need none."""
-    project = Project(h36m.folder, [*PAPER, "config/ablation_paper.yaml"])
-    planned = project.planned(
-        "--config", "human36m={actions: [Sitting, Photo 1]}", target="ablation"
-    )
-    n = 6
-    assert planned["extract_frames"] == planned["assemble_estimates"] == n
-    assert planned["finetune"] == n * (2 + 5 + 2 * 4)
-    assert planned["estimate_flow"] == n * (3 + 5 + 2 * 4) and planned["check_data"] == 1
-
-
-def test_a_run_that_would_fill_the_disk_names_the_key_that_allows_it(project):
-    """The first flow of 4 pairs and 5 frames, of 10 terapixels each."""
-    target = "results/toy/right/flow_0.h5"
-    project.set("frames.width", 3_000_000)
-    project.set("allow_long_run", True)
-    message = r"needs about [\d,.]+ GB in results/toy, .*allow_full_disk=true"
-    assert re.search(message, project.snakemake("--dry-run", target=target).text)
-    run = project.snakemake(target=target)
-    assert not run.ok and re.search(message, run.text) and not run.jobs()
-    allowed = project.snakemake("--dry-run", "--config", "allow_full_disk=true", target=target)
-    assert read_cost(allowed.text)[1] > 1e13 and not re.search(message, allowed.text)
+    """Five rows repeat the second finetuning, and four both. One more row needs none."""
+    project = Project(h36m.folder, [H36M, "config/ablation_paper.yaml"])
+    planned, n = project.planned("--config", "human36m={actions: [Photo 1]}"), 2
+    for rule in ("extract_frames", "assemble_estimates", "estimate_flow"):
+        assert planned[rule] == n
+    assert planned["finetune"] == planned["estimate_finetuned_flow"] == n * (1 + 4)
+    assert planned["finetune_again"] == planned["estimate_finetuned_flow_again"] == n * (1 + 5 + 4)
 
 
 @pytest.mark.slow
-def test_a_finished_run_costs_nothing(project):
-    assert "Disk:" not in project.snakemake("--dry-run", "--forcerun", "make_tables").text
-
-
-@pytest.mark.slow
-def test_real_files_are_as_large_as_announced(tmp_path, downloads):
-    """RAFT on a real video, with a megapixel and a person of 460 px, as in Human3.6M."""
-    project = Project(tmp_path / "project")
-    copy_sources(project.folder)
+def test_real_files_are_as_large_as_stated(tmp_path, downloads, provenance):
+    """A real video, with a megapixel and a person of 460 px, as in Human3.6M."""
     demo = yaml.safe_load((ROOT / "config" / "config.yaml").read_text())["sequences"]["cam01"]
     weights = downloads("resources/downloads/raft-sintel/raft-sintel.pth")
-    sequence = demo | {"video": str(downloads(demo["video"])), "crop": None}
-    frames = {"first": 0, "step": 6, "count": 3, "width": 750}
-    config = {"dataset": "real", "mode": "paper", "device": "cpu", "frames": frames}
-    config["finetuning"] = {"mode": "exact"}
-    project.write_config(config | {"sequences": {"a": sequence}, "flow": {"weights": str(weights)}})
-    run = project.snakemake(target="results/real/a/flow_0.h5")
+    config = {
+        "dataset": "real",
+        "frames": {"first": 0, "step": 6, "count": 3, "width": 750},
+        "sequences": {"a": demo | {"video": str(downloads(demo["video"])), "crop": None}},
+        "flows": {"raft-exact": {"weights": str(weights), "iterations": 8}},
+        "methods": [
+            {"algorithm": "first", "flow": "dis"},
+            {"algorithm": "paper", "flow": "raft-exact", "finetuning": "exact", "cycles": 1},
+        ],
+    }
+    project, folder = new_project(tmp_path, config), tmp_path / "results/real/a"
+    flows = {name: folder / f"flows/{name}/flow_0.h5" for name in ("dis", "raft-exact")}
+    estimates = [folder / f"estimators/mediapipe/{name}.h5" for name in ("pose_0", "keypoints")]
+    targets = [str(path.relative_to(tmp_path)) for path in (*flows.values(), *estimates)]
+    run = project.snakemake(target=["check", *targets])
     assert run.ok, run.text
-    frame, flow = (
-        (project.folder / f"results/real/a/{name}.h5").stat().st_size / n
-        for name, n in (("frames", 3), ("flow_0", 2))
-    )
-    # The announcement is rounded to whole MB.
-    assert read_cost(run.text)[1] == pytest.approx(3 * frame + 2 * flow, abs=0.5e6)
-    lasting = N_PAIRS * frame + 4 * 59 * weights.stat().st_size
-    scratch = LONGEST_PAIRS * 1002 * 1000 * 2 * 4
-    assert lasting + scratch + 3 * N_PAIRS * flow == pytest.approx(90e9, rel=0.13)
-    assert lasting + scratch + 3 * LONGEST_PAIRS * flow < 20e9
+    stated = {name: read_cost(run.text, f"first estimate, {name}")[1] for name in flows}
+    for name, path in flows.items():
+        n_bytes = (folder / "frames.h5").stat().st_size + path.stat().st_size
+        assert stated[name] == pytest.approx(n_bytes, rel=0.15), name
+    # A cycle adds the weights, their checkpoint, and a flow that is rounded far from the person.
+    with open_flows(flows["raft-exact"]) as first:
+        rounded = round_far_from_person(iter(first), read_first_estimate(*estimates))
+        write_flows(tmp_path / "rounded.h5", rounded, provenance, lossless=True)
+    n_bytes = 2 * weights.stat().st_size + (tmp_path / "rounded.h5").stat().st_size
+    added = read_cost(run.text, "paper")[1] - stated["raft-exact"]
+    assert added == pytest.approx(n_bytes, abs=1e6)

@@ -3,6 +3,7 @@
 import pandas as pd
 import pytest
 import yaml
+from faulty_runs import Fault
 from toy import TABLE, Project
 
 pytestmark = pytest.mark.slow
@@ -21,8 +22,8 @@ def two(finished, tmp_path_factory):
 
 
 def add_another(project):
-    """Add the config of another data set, with one of the sequences and one cycle."""
-    config = project.config | {"dataset": "another", "cycles": 1}
+    """Add the config of another data set, with one of the sequences and one method."""
+    config = project.config | {"dataset": "another", "methods": project.config["methods"][:1]}
     del config["sequences"]["Walking 1"]
     (project.folder / "config" / "another.yaml").write_text(yaml.safe_dump(config))
 
@@ -43,7 +44,7 @@ def test_a_data_set_that_fails_leaves_the_tables_of_others(project):
     assert not failed.ok
     assert "extract_frames right: inputs/right.avi: not a video that" in failed.text
     assert (project.folder / TABLE).read_bytes() == before
-    assert "skip_failed" not in failed.text
+    assert "exclude=" not in failed.text
     assert project.planned() == {}
 
 
@@ -53,7 +54,7 @@ def test_the_table_follows_from_the_config_alone(two, tmp_path):
     results = project.folder / "results"
     assert (project.folder / TABLE).read_text() == (results / "another/table.csv").read_text()
     run = project.snakemake()
-    assert run.ok and run.jobs() == {"all_runs": 1}, run.text
+    assert run.ok and run.jobs() == {"copy_table": 1}, run.text
     assert (project.folder / TABLE).read_text() == (results / "toy/table.csv").read_text()
     assert project.planned() == {}
     assert project.planned("--config", "dataset=new")["make_tables"] == 1
@@ -62,13 +63,25 @@ def test_the_table_follows_from_the_config_alone(two, tmp_path):
 def test_the_table_of_all_runs_has_all_data_sets(two):
     results = two.folder / "results"
     table = pd.read_csv(two.folder / ALL_RUNS)
-    assert list(table["dataset"]) == ["another"] * 3 + ["toy"] * 8
+    assert list(table["dataset"]) == ["another"] * 2 + ["toy"] * 8
     of_each = [pd.read_csv(results / name / "table.csv") for name in ("another", "toy")]
-    pd.testing.assert_frame_equal(table, pd.concat(of_each, ignore_index=True))
+    pd.testing.assert_frame_equal(
+        table, pd.concat(of_each, ignore_index=True), check_like=True, check_dtype=False
+    )
     readable = (results / "all_runs.md").read_text()
     assert readable.count("errors of another\n") == readable.count("errors of toy\n") == 1
-    # Both data sets are complete.
-    assert run_another(two, "--dry-run", target=[TABLE, ALL_RUNS]).jobs() == {}
+    # Nothing tells whether the other tables have changed, so they are always joined again.
+    assert run_another(two, "--dry-run", target=[TABLE, ALL_RUNS]).jobs() == {"all_runs": 1}
+
+
+def test_a_data_set_can_update_its_table_while_another_writes_the_shared_tables(history):
+    own = "results/b/table.csv"
+    assert history.run(own, dataset="b").ok
+    # The killed run keeps its locks.
+    assert not history.run(TABLE, ALL_RUNS, "--force", fault=Fault("survivor")).ok
+    assert "Directory cannot be locked" in history.run("--force").text
+    run = history.run(own, "--force", dataset="b")
+    assert run.ok and run.jobs() == {"make_tables": 1}, run.text
 
 
 def test_a_report_shows_its_own_data_set(two):
@@ -88,7 +101,7 @@ def test_a_data_set_that_is_removed_leaves_the_table(two, tmp_path):
 
 
 def test_a_sequence_outside_the_config_is_not_a_target(project):
-    run = project.snakemake("--dry-run", target="results/toy/nobody/pose_1.h5")
+    run = project.snakemake("--dry-run", target="results/toy/nobody/frames.h5")
     assert not run.ok
     assert "The config has no sequence 'nobody'" in run.text
 
@@ -96,7 +109,8 @@ def test_a_sequence_outside_the_config_is_not_a_target(project):
 def test_a_result_of_a_sequence_outside_the_config_can_be_an_input(project):
     config = project.config
     del config["sequences"]["Walking 1"]
-    config["flow"]["weights"] = "results/toy/Walking 1/weights_2.pt"
+    config["flows"]["small"]["weights"] = "results/toy/Walking 1/paper/toy.small.fast/weights_1.pt"
     project.write_config(config)
-    planned = project.planned("--forceall", target="results/toy/right/flow_1.h5")
+    target = "results/toy/right/ours/toy.small.ours/small/flow_1.h5"
+    planned = project.planned("--forceall", target=target)
     assert planned["estimate_flow"] == planned["adapt_flow"] == planned["extract_frames"] == 1

@@ -25,9 +25,11 @@ def distances_from_flow(folder):
     This shows that the refinement uses the flow. Errors do not, because smoothing alone reduces
     them, too.
     """
-    estimate, refined = (read_pose(folder / f"pose_{cycle}.h5") for cycle in (0, 1))
-    keypoints, header = read_keypoints(folder / "keypoints.h5"), read_header(folder / "pose_0.h5")
-    with open_flows(folder / "flow_0.h5") as flows:
+    first = folder / "estimators/mediapipe"
+    estimate, header = read_pose(first / "pose_0.h5"), read_header(first / "pose_0.h5")
+    keypoints = read_keypoints(first / "keypoints.h5")
+    refined = read_pose(folder / "ours/mediapipe.raft-int8.ours/pose_1.h5")
+    with open_flows(folder / "flows/raft-int8/flow_0.h5") as flows:
         given = (estimate, keypoints, flows, PinholeCamera.from_header(header), header.time)
         without = refine_pose(*given, fb_errors=flows.fb_errors, follow_flow=False).pose
         return [
@@ -48,16 +50,15 @@ def test_demo_gets_better(tmp_path):
     config["downloads"]["raft-sintel"] = {key: weights[key] for key in weights.keys() - {"url"}}
     # Smaller frames take a third of the time.
     config["frames"] |= {"first": 30, "count": None, "width": 224}
-    # test_both_methods.py runs the paper's method, too.
-    config["mode"] = "ours"
+    # The next test has the paper's method.
+    config["methods"] = [{"algorithm": "ours"}]
     path.write_text(yaml.safe_dump(config))
     run = demo.snakemake(*ONE_THREAD)
     assert run.ok, run.text
     table = demo.read_table()
-    errors = table.query("method == 'ours'").set_index(["sequence", "cycle"])[IMPROVED]
+    errors = table.set_index("method")[IMPROVED]
     assert set(table["sequence"]) == {"cam04"}
-    better = errors.loc["cam04", 1] < errors.loc["cam04", 0]
-    assert better.all(), errors.loc["cam04"]
+    assert (errors.loc["ours"] < errors.loc["first estimate"]).all(), errors
     with_flow, without = distances_from_flow(demo.folder / "results" / "demo" / "cam04")
     assert with_flow < 0.9 * without
     assert "Nothing to be done" in demo.snakemake(*ONE_THREAD).text
@@ -70,11 +71,10 @@ def test_the_fast_finetuning_lowers_the_error_of_rafts_flow(downloads):
     view = demo["sequences"]["cam04"]
     clip = flowpose.estimate_pose(
         downloads(view["video"]),
-        preset="none",
-        mode="paper",
+        algorithm="paper",
         crop=view["crop"],
         frames=demo["frames"] | {"width": 192},
-        estimates={"file": ROOT / view["estimates"]["file"], "camera": "cam04"},
+        estimator={"file": ROOT / view["estimators"]["mediapipe"]["file"], "camera": "cam04"},
         flow={"weights": downloads(FlowSettings().weights)},
     )
     joints = read_multiview(ROOT / view["truth"]["file"], "cam04").joints_2d[clip.header.index]

@@ -19,15 +19,17 @@ from toy import ONE_THREAD, TABLE
 
 pytestmark = pytest.mark.slow
 
+PAPER, OURS = "paper/toy.small.fast", "ours/toy.small.ours"
 # The script of each stage, and an output. Tests delete the output, so that the stage runs again.
 STAGES = {
-    "adapt_flow": "flow_2.h5",
-    "finetune": "weights_2.pt",
-    "refine_pose": "pose_1.h5",
-    "score_poses": "pose_scores.h5",
-    "score_flow": "flow_scores_1.h5",
-    "estimate_flow": "flow_0.h5",
-    "assemble_estimates": "pose_0.h5",
+    "adapt_flow": f"{OURS}/small/flow_1.h5",
+    "finetune": f"{PAPER}/paper/weights_2.pt",
+    "refine_pose": f"{OURS}/pose_1.h5",
+    "score": "scores/first.toy.small.h5",
+    "optimise_pose": f"{PAPER}/paper/pose_1.h5",
+    "estimate_finetuned_flow": f"{PAPER}/flow_1.h5",
+    "estimate_flow": "flows/small/flow_0.h5",
+    "assemble_estimates": "estimators/toy/pose_0.h5",
     "assemble_truth": "truth.h5",
     "extract_frames": "frames.h5",
     "make_tables": "../table.csv",
@@ -100,7 +102,7 @@ def test_kill(broken, number):
     table = (results / "table.csv").read_bytes()
     script, file = list(STAGES.items())[number % len(STAGES)]
     whole_run = number % 2 == 0
-    target = f"results/toy/right/{file}"
+    target = os.path.normpath(f"results/toy/right/{file}")
     (broken.folder / target).unlink()
     with started(broken, target, TABLE) as run:
         job = wait_for(lambda: jobs(script, broken.folder), run)[0]
@@ -112,10 +114,8 @@ def test_kill(broken, number):
         assert unlocked.ok, unlocked.text
     again = broken.snakemake(target=[target, TABLE])
     assert again.ok, again.text
-    # The job of a killed Snakemake goes on, and may start more slowly than the whole second run.
-    # Its result is then newer than those that follow.
+    # The job of a killed Snakemake goes on, and may even end after the second run.
     assert psutil.wait_procs([job], timeout=120)[0]
-    assert broken.snakemake(target=[target, TABLE]).ok
     assert (results / "table.csv").read_bytes() == table
     assert not list(results.rglob("*.part"))
     assert broken.planned(target=[target, TABLE]) == {}
@@ -123,9 +123,9 @@ def test_kill(broken, number):
 
 def test_an_interrupted_finetuning_continues(project, tmp_path):
     """After a kill halfway, its files are identical to those of a run without a kill."""
-    project.write_config(project.config | {"finetuning": {"epochs": 24}})
+    project.set("finetunings.fast.epochs", 12)
     made = ("weights_1.h5", "weights_1.pt")
-    target = "results/toy/right/weights_1.pt"
+    target = f"results/toy/right/{PAPER}/weights_1.pt"
     folder = (project.folder / target).parent
     checkpoints = project.folder / "results/checkpoints"
     earlier = set(checkpoints.glob("*.checkpoint"))
@@ -139,21 +139,23 @@ def test_an_interrupted_finetuning_continues(project, tmp_path):
     again = project.snakemake(target=target)
     assert again.ok, again.text
     message = r"resuming interrupted training after step \d+"
-    assert re.search(f"finetune right 1: {message}", again.text)
-    assert re.search(message, (folder / "logs" / "finetune.1.log").read_text())
+    assert re.search(f"finetune right toy small fast: {message}", again.text)
+    assert re.search(message, (folder / "../../logs/finetune.toy.small.fast.log").read_text())
     for name in (*made, "weights_1.loss.csv"):
-        expected = whole.folder / "results" / "toy" / "right" / name
+        expected = whole.folder / "results" / "toy" / "right" / PAPER / name
         assert (folder / name).read_bytes() == expected.read_bytes()
 
 
 def test_two_runs_at_once_and_an_interrupted_one(project):
     table = (project.folder / "results" / "table.csv").read_bytes()
-    target = "results/toy/right/pose_1.h5"
+    target = f"results/toy/right/{OURS}/pose_1.h5"
     (project.folder / target).unlink()
     with started(project, target, TABLE) as run:
-        wait_for(lambda: jobs("refine_pose", project.folder), run)
+        job = wait_for(lambda: jobs("refine_pose", project.folder), run)[0]
+        job.suspend()
         # Its other settings must outdate nothing.
         second = project.snakemake("--config", "frames={step: 1}")
+        job.resume()
         assert not second.ok
         assert "Directory cannot be locked" in second.text and "--unlock" in second.text
         run.send_signal(signal.SIGINT)
@@ -186,17 +188,19 @@ def test_full_disk(project, small_disk):
     config["sequences"] = dict.fromkeys(stages, config["sequences"]["right"])
     project.write_config(config)
     made = project.folder / "results" / "toy" / "right"
+    settings = shutil.copytree(made.with_name(".settings"), small_disk / "toy/.settings")
     targets = []
     for stage, file in stages.items():
+        shutil.copytree(settings / "sequences/right", settings / "sequences" / stage)
         # Replacing old logs would free some space.
         shutil.copytree(made, small_disk / "toy" / stage, ignore=shutil.ignore_patterns("logs"))
         target = small_disk / "toy" / stage / file
         # Snakemake deletes all outputs of a job before it starts, which would free some space.
-        for output in (file, *MADE_WITH.get(stage, ())):
+        for output in (target.name, *MADE_WITH.get(stage, ())):
             target.with_name(output).unlink()
         targets.append(str(target))
     fill(small_disk)
-    run = project.snakemake("--config", "allow_full_disk=true", target=targets)
+    run = project.snakemake(target=targets)
     assert not run.ok
     assert "Traceback" not in run.text
     for target in targets:
@@ -232,12 +236,10 @@ def read_only_inputs(project):
 def test_inputs_may_be_read_only(project, read_only_inputs):
     with pytest.raises(OSError, match="Read-only"):
         (read_only_inputs / "new").touch()
-    made = ["frames.h5", "truth.h5", "keypoints.h5", "pose_0.h5", "flow_0.h5"]
-    targets = [f"results/toy/right/{name}" for name in made]
+    stages = ("extract_frames", "assemble_truth", "assemble_estimates", "estimate_flow")
+    targets = [f"results/toy/right/{STAGES[stage]}" for stage in stages]
     for target in targets:
         (project.folder / target).unlink()
     run = project.snakemake(target=targets)
     assert run.ok, run.text
-    assert run.jobs() == dict.fromkeys(
-        ("extract_frames", "assemble_truth", "assemble_estimates", "estimate_flow"), 1
-    )
+    assert run.jobs() == dict.fromkeys(stages, 1)

@@ -5,6 +5,7 @@ import zipfile
 
 import pytest
 from toy import CONFIG, Project, copy_sources, write_inputs
+from toy_jobs import without_settings
 from web import serving
 
 from flowpose.storage.atomic import sha256
@@ -26,8 +27,8 @@ def test_a_video_and_weights_are_fetched_once(tmp_path):
         zipped.write(inputs / "raft.pth", "models/raft.pth")
     (inputs / "raft.pth").unlink()
     sequence = CONFIG["sequences"]["Walking 1"] | {"video": f"{DOWNLOADS}/clip/{VIDEO}"}
-    flow = CONFIG["flow"] | {"weights": f"{DOWNLOADS}/raft/models/raft.pth"}
-    config = CONFIG | {"sequences": {"Walking 1": sequence}, "flow": flow}
+    flow = CONFIG["flows"]["small"] | {"weights": f"{DOWNLOADS}/raft/models/raft.pth"}
+    config = CONFIG | {"sequences": {"Walking 1": sequence}, "flows": {"small": flow}}
     frames = "results/toy/Walking 1/frames.h5"
     with serving() as server:
         server.files = {f"/{file.name}": file.read_bytes() for file in (video, archive)}
@@ -36,17 +37,25 @@ def test_a_video_and_weights_are_fetched_once(tmp_path):
         project.write_config(config | {"downloads": {"clip": clip, "raft": raft}})
         run = project.snakemake(target=frames)
         assert run.ok, run.text
-        assert run.jobs() == {"fetch_download": 1, "unpack_download": 1, "extract_frames": 1}
+        assert without_settings(run.jobs()) == {
+            "fetch_download": 1,
+            "unpack_download": 1,
+            "extract_frames": 1,
+        }
         run = project.snakemake(target="fetch")
         assert run.ok, run.text
-        assert run.jobs() == {"fetch_download": 1, "unpack_download": 1, "fetch": 1}
+        assert without_settings(run.jobs()) == {
+            "fetch_download": 1,
+            "unpack_download": 1,
+            "fetch": 1,
+        }
         # A new URL counts even if only the download is made again.
         clip["url"] += "?download=1"
         server.files[f"/{VIDEO}?download=1"] = video.read_bytes()
         project.write_config(config | {"downloads": {"clip": clip, "raft": raft}})
         run = project.snakemake(target="fetch")
         assert run.ok and run.jobs()["fetch_download"] == 1, run.text
-        assert project.planned(target=frames) == {"extract_frames": 1}
+        assert without_settings(project.planned(target=frames)) == {"extract_frames": 1}
         # Another video with the same name replaces it.
         other = (inputs / "right.avi").read_bytes()
         server.files[f"/new/{VIDEO}"] = other
@@ -55,13 +64,12 @@ def test_a_video_and_weights_are_fetched_once(tmp_path):
         shutil.rmtree(project.folder / ".snakemake")
         run = project.snakemake(target=frames)
         assert run.ok and run.jobs()["extract_frames"] == 1, run.text
-        assert "downloads.clip changed: 3 jobs" in run.text
         assert project.planned(target=frames) == {}
         # A copy of the results is current without the downloads.
         shutil.copytree(
             project.folder, tmp_path / "copy", ignore=shutil.ignore_patterns("downloads")
         )
-        assert not Project(tmp_path / "copy").snakemake(target=frames).jobs()
+        assert Project(tmp_path / "copy").planned(target=frames) == {}
     assert (project.folder / DOWNLOADS / "clip" / VIDEO).read_bytes() == other
     assert (project.folder / DOWNLOADS / "raft" / "models" / "raft.pth").stat().st_size > 1_000_000
 

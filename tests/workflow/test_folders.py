@@ -14,8 +14,8 @@ from flowpose.readers.keypoints import BODY_25
 
 pytestmark = pytest.mark.slow
 
-POSE = "results/toy/right/pose_0.h5"
-CROPS = "results/toy/right/crops.h5"
+POSE = "results/toy/right/estimators/toy/pose_0.h5"
+AGAIN = {"write_settings": 1, "assemble_estimates": 1}
 FOLDER = "inputs/openpose"
 
 
@@ -35,10 +35,10 @@ def with_folder(finished, tmp_path_factory) -> Project:
     project = finished.copy(tmp_path_factory.mktemp("folder") / "project")
     pixels = np.load(project.folder / "inputs" / "estimates.npz")["image_px"][1]
     write_openpose(project.folder / FOLDER, convert_joints(pixels, MEDIAPIPE_33, METRO_14))
-    pose = {"format": "mediapipe"} | project.config["sequences"]["right"]["estimates"]
+    pose = {"format": "mediapipe"} | project.config["sequences"]["right"]["estimators"]["toy"]
     keypoints = {"format": "openpose", "folder": FOLDER}
-    project.set("sequences.right.estimates", {"pose": pose, "keypoints": keypoints})
-    run = project.snakemake(target=CROPS)
+    project.set("sequences.right.estimators.toy", {"pose": pose, "keypoints": keypoints})
+    run = project.snakemake(target=POSE)
     assert run.ok and run.jobs()["assemble_estimates"] == 1, run.text
     return project
 
@@ -56,21 +56,21 @@ def test_removed_added_and_changed_files_are_noticed(project):
     first, extra = json_of(project, 0), json_of(project, N_FRAMES)
     text = first.read_text()
     first.write_text(text.replace("1.0", "0.5"))
-    assert project.planned(target=POSE) == {"assemble_estimates": 1}
-    assert f"{FOLDER} changed: 1 job" in project.snakemake("--dry-run", target=POSE).text
+    assert project.planned(target=POSE) == AGAIN
     first.write_text(text)
     assert project.planned(target=POSE) == {}
     shutil.copy(first, extra)
-    assert project.planned(target=POSE) == {"assemble_estimates": 1}
+    assert project.planned(target=POSE) == AGAIN
     extra.unlink()
     json_of(project, 3).unlink()
     run = project.snakemake(target=POSE)
-    assert run.ok and run.jobs() == {"assemble_estimates": 1}, run.text
+    assert run.ok and run.jobs() == AGAIN, run.text
 
 
-def test_results_outlive_the_folder_they_came_from(project):
+def test_a_deleted_folder_is_an_error(project):
     shutil.rmtree(project.folder / FOLDER)
-    assert project.planned(target=CROPS) == {}
+    run = project.snakemake("--dry-run", target=POSE)
+    assert not run.ok and f"keypoints.folder: {FOLDER}: no such file or folder" in run.text
 
 
 @pytest.mark.parametrize("flat", [False, True])
@@ -84,7 +84,7 @@ def test_a_folder_is_fetched(project, flat):
     with serving() as server:
         server.files["/keypoints.zip"] = Path(archive).read_bytes()
         project.set("downloads.op.url", server.url("/keypoints.zip"))
-        project.set("sequences.right.estimates.keypoints.folder", downloaded)
+        project.set("sequences.right.estimators.toy.keypoints.folder", downloaded)
         run = project.snakemake(target="fetch")
     assert run.ok and run.jobs()["unpack_download"] == 1, run.text
     assert len(list((project.folder / downloaded).glob("*.json"))) == N_FRAMES

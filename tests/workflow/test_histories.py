@@ -1,180 +1,149 @@
 """Whatever has happened to a project, its table is not stale, and no training is lost or repeated.
 
 The environment variable HISTORIES is the number of random histories: see `make test-histories`.
+Snakemake is the real one. The refinements of the pose, our flow on the crops, and the plot are
+stand-ins: see stand_ins.py.
 """
 
 import os
+import random
 import shutil
-import tempfile
 from collections import Counter
-from pathlib import Path
+from itertools import cycle, islice
 
+import pandas as pd
 import pytest
-from forked_snakemake import Fault
-from history import INPUTS, NETWORK_CODE, SETTINGS, WEIGHTS, WITHOUT_EFFECT, History
-from hypothesis import HealthCheck, Phase, seed, settings
-from hypothesis import strategies as st
-from hypothesis.stateful import (
-    RuleBasedStateMachine,
-    initialize,
-    precondition,
-    rule,
-    run_state_machine_as_test,
+import torch
+from faulty_runs import Fault
+from history import FIRST_FLOW, OUR_POSE, WEIGHTS, History
+from toy import TABLE
+
+# Each history flips the next of these for good, and the next history goes on from there. So old
+# results pile up, and all histories share a few dozen clean runs.
+SWITCHES = (
+    *("epochs", "added method", "video", "name", "network code", "cycles", "sparse", "truth"),
+    *("height", "other part", "training code", "gain", "steps", "filter code", "listed file"),
+    *("estimates", "order", "crop flow", "frames"),
 )
-from toy import ROOT, TABLE
-
-N_WORKERS, N_STEPS = 2, 6
-FIRST_FLOW = "results/a/right/flow_0.h5"
-FAULTS = st.builds(
-    Fault, st.sampled_from(["refused", "error", "job", "run"]), st.integers(0, 4), st.integers(0, 1)
-)
-# Hypothesis leaves most rules out of a history, so a rule of their own would make faults rare.
-MAYBE_FAULTS = st.none() | FAULTS
-FORCING = [("--forceall",), (FIRST_FLOW, "--forcerun", FIRST_FLOW)]
-TARGETS = [
-    f"results/a/right/{name}"
-    for name in ("flow/flo", "pose.npz", "flow_scores_0.h5", "weights_1.pt")
-]
+# A history may also try one of these, and undo it later.
+TRIALS = (*(name for name in SWITCHES if name != "gain"), "device")
+TRIALS += ("removed method", "exclude") * 4
+FAULTS = ("refused", "error", "job", "run", "survivor", "survivor", "late survivor")
+RUNS = ("fault", "fault", "forced", "one target")
+EVENTS = (*RUNS, "only settings", "second data set")
+LOSSES = ("no .snakemake", "no .snakemake", "no result", "no flows", "no settings file")
+LAST_FLOW = WEIGHTS.replace("weights_1.pt", "flow_1.h5")
+TARGETS = (FIRST_FLOW, WEIGHTS, LAST_FLOW, "results/a/right/pose.npz")
+TARGETS += ("results/a/right/scores/first.toy.own.h5",)
+FORCED = (*TARGETS, "results/a/right/frames.h5", "results/a/table.csv")
 
 
-@pytest.fixture(scope="session")
-def store(shared_folder) -> Path:
-    (shared_folder / "histories").mkdir(exist_ok=True)
-    return shared_folder / "histories"
+def draw_steps(rng: random.Random, switch: str) -> list[str]:
+    """Two or three runs, with changes and losses at any place before, between or after them."""
+    steps = [rng.choice(RUNS), *rng.choices(EVENTS, k=rng.randint(1, 2))]
+    changes = [switch]
+    if rng.random() < 0.5:
+        changes.append(trial := rng.choice(TRIALS))
+        steps.insert(rng.randint(1, len(steps)), trial)
+    for step in changes:
+        steps.insert(rng.choice([0, 0, 1]), step)
+    for step in rng.sample(LOSSES, rng.randint(0, 2)):
+        steps.insert(rng.randint(1, len(steps)), step)
+    return steps
 
 
-@pytest.fixture
-def history(tmp_path, store) -> History:
-    return History.finished(tmp_path / "project", store)
+def run_with_fault(history: History, rng: random.Random, *arguments: str) -> str:
+    kinds = FAULTS + ("survivors end",) * 4 * any(history.folder.glob("*.paused"))
+    fault = Fault(rng.choice(kinds), rng.choice([0, 0, 0, 1, 1, 2, 3, 5, 8]), rng.randrange(5) // 4)
+    run = history.fail(fault, *arguments)
+    return "no fault" if run.ok and fault.kind in FAULTS else fault.kind
 
 
-class RandomHistory(RuleBasedStateMachine):
-    """Its rules only note the steps. At the end, they are played on a finished data set.
-
-    Hypothesis likes to repeat a step, or most of a history. Playing those would waste minutes.
-    """
-
-    def __init__(self, store: Path, played: dict[tuple, list[str]], n_histories: int) -> None:
-        super().__init__()
-        self.store, self.played, self.n_histories = store, played, n_histories
-        self.steps, self.is_module = [], False
-
-    @initialize(is_module=st.sampled_from([False, False, True]))
-    def choose_workflow(self, is_module):
-        self.is_module = is_module
-
-    @rule(name=st.sampled_from([*SETTINGS, *WITHOUT_EFFECT]), fault=MAYBE_FAULTS)
-    def change_setting(self, name, fault):
-        self.steps.append(("setting", name, fault))
-
-    @rule(name=st.sampled_from([*INPUTS, *NETWORK_CODE]), fault=MAYBE_FAULTS)
-    def edit_file(self, name, fault):
-        self.steps.append(("input" if name in INPUTS else "network", name, fault))
-
-    @precondition(lambda self: any(isinstance(name, str) for _, name, _ in self.steps))
-    @rule(fault=MAYBE_FAULTS)
-    def revert(self, fault):
-        self.steps.append(("revert", None, fault))
-
-    @rule(number=st.integers(0, 99), fault=MAYBE_FAULTS)
-    def delete_result(self, number, fault):
-        self.steps.append(("deletion", number, fault))
-
-    @rule(fault=MAYBE_FAULTS)
-    def delete_records_of_snakemake(self, fault):
-        self.steps.append(("no .snakemake", None, fault))
-
-    @rule(options=st.sampled_from(FORCING), fault=MAYBE_FAULTS)
-    def edit_untracked_file_and_force(self, options, fault):
-        self.steps.append(("forced", options, fault))
-
-    @rule(file=st.sampled_from(TARGETS), name=st.sampled_from([*SETTINGS, *NETWORK_CODE]))
-    def change_and_make_one_target(self, file, name):
-        self.steps.append(("one target", (file, name), None))
-
-    @rule()
-    def run_second_data_set(self):
-        self.steps.append(("second data set", None, None))
-
-    def teardown(self):
-        kinds = tuple(kind for kind, _, _ in self.steps)
-        is_varied = len(kinds) == N_STEPS and max(map(kinds.count, kinds)) <= 2
-        if is_varied and kinds not in self.played and len(self.played) < self.n_histories:
-            folder = Path(tempfile.mkdtemp(dir=self.store), "project")
-            events = play(History.finished(folder, self.store, self.is_module), self.steps)
-            self.played[kinds] = events
-            shutil.rmtree(folder)
-            # To follow the progress.
-            with (self.store / "passed.txt").open("a") as file:
-                print(*events, sep=", ", file=file)
-
-
-def play(history: History, steps: list[tuple]) -> list[str]:
-    """Take the steps, and compare the result with a clean run. Return what has happened."""
-    events, earlier = [], frozenset()
-    for kind, value, fault in steps:
-        events.append(kind)
-        if kind == "deletion":
-            paths = list(history.read_results())
-            (history.folder / paths[value % len(paths)]).unlink()
-        elif kind == "no .snakemake":
-            history.forget()
-        elif kind == "forced":
-            history.switch("gain")
-            earlier ^= {"gain"}
-            assert (run := history.run(*value)).ok, run.text
-        elif kind == "one target":
-            history.switch(value[1])
-            assert (run := history.run(value[0])).ok, run.text
-        elif kind == "second data set":
-            # It is refused if its weights have been deleted.
+def take_step(history: History, step: str, rng: random.Random) -> str:
+    """Do something to the project, and say what has happened."""
+    folder, sequence = history.folder, rng.choice(["left", "right"])
+    match step:
+        case "fault":
+            # With nothing to do, there would be no job to strike.
+            return run_with_fault(history, rng, "--forcerun", "copy_table")
+        case "forced":
+            file = rng.choice(FORCED).replace("right", sequence)
+            targets = rng.choice([[file], [file, TABLE]])
+            return f"forced, {run_with_fault(history, rng, *targets, '--forcerun', file)}"
+        case "one target":
+            succeed(history, rng.choice(TARGETS).replace("right", sequence))
+        case "only settings":
+            succeed(history, "--until", "write_settings")
+        case "second data set":
             run = history.run(dataset="b")
-            assert run.ok or not (history.folder / WEIGHTS).exists(), run.text
-        else:
-            switches = earlier if kind == "revert" else history.switches ^ {value}
-            earlier = history.switches
-            history.set(switches)
-        if fault:
-            events.append("success" if history.fail(fault).ok else f"fault: {fault.kind}")
-    dates = history.read_dates()
-    assert history.run("--dry-run").ok and history.read_dates() == dates
+            assert run.ok or not (folder / WEIGHTS).exists(), run.text
+        case "no .snakemake":
+            history.forget()
+        case "no result":
+            (folder / rng.choice(list(history.read_results()))).unlink(missing_ok=True)
+        case "no flows":
+            delete_flows(history)
+        case "no settings file":
+            rng.choice(sorted(folder.glob("results/a/.settings/**/*.json"))).unlink()
+        case _:
+            history.switch(step)
+    if step == "gain":
+        succeed(history, FIRST_FLOW, FIRST_FLOW.replace("right", "left"), "--force")
+    return step
+
+
+def succeed(history: History, *arguments: str) -> str:
+    run = history.run(*arguments)
+    assert run.ok, f"the run has failed\n{run.text}"
+    return run.text
+
+
+def delete_flows(history: History) -> None:
+    for path in history.folder.glob("results/a/**/flow_*.h5"):
+        path.unlink(missing_ok=True)
+
+
+def check_end(history: History) -> None:
+    """The table must be right before the last survivors end, and after that."""
     history.check_table()
-    # Nobody has forced the second data set after an edit of the untracked file.
-    has_second = "second data set" in events and "forced" not in events
-    if has_second and (history.folder / WEIGHTS).exists():
-        history.check_table("b")
-    return events
+    if any(history.folder.glob("*.survivor")):
+        history.end_survivors()
+        history.compare_tables()
+        history.check_table()
+    assert history.planned() == {}
 
 
 @pytest.mark.slow
 @pytest.mark.histories
-@pytest.mark.parametrize("worker", range(N_WORKERS))
-def test_random_histories(store, worker):
-    played, n_histories = {}, int(os.environ.get("HISTORIES", N_WORKERS)) // N_WORKERS
-    options = settings(
-        max_examples=200 + 20 * n_histories,
-        stateful_step_count=N_STEPS + 1,
-        # Shrinking a history would take hours.
-        phases=[Phase.generate],
-        suppress_health_check=list(HealthCheck),
-        derandomize=False,
-        database=None,
-    )
-    machine = seed(worker)(lambda: RandomHistory(store, played, n_histories))
-    run_state_machine_as_test(machine, settings=options)
-    assert len(played) == n_histories
-    counts = Counter(event for events in played.values() for event in events)
+@pytest.mark.parametrize("direction", [1, -1])
+def test_random_histories(installation, tmp_path, direction):
+    """A history that fails keeps its folder, and the next one starts from a clean run."""
+    n_histories = (int(os.environ.get("HISTORIES", 2)) + (direction > 0)) // 2
+    history, counts, failures = History.finished(tmp_path / "0", installation), Counter(), []
+    for number, switch in enumerate(islice(cycle(SWITCHES[::direction]), n_histories), 1):
+        rng, goal, events = random.Random(f"{direction} {number}"), history.switches ^ {switch}, []
+        try:
+            for step in draw_steps(rng, switch):
+                events += take_step(history, step, rng).split(", ")
+            check_end(history)
+            print(f"{number} passed: {', '.join(events)}", flush=True)
+        except (AssertionError, OSError) as error:
+            failures.append(f"{number} FAILED in {history.folder}: {', '.join(events)}: {error}")
+            print(failures[-1], flush=True)
+            history.end_survivors()
+            history = History.finished(tmp_path / str(number), installation, *goal)
+        counts.update(events)
     print(*(f"{n:5} {name}" for name, n in sorted(counts.items())), sep="\n")
+    assert not failures, "\n".join(failure.splitlines()[0] for failure in failures)
 
 
-@pytest.mark.parametrize("is_module", [False, pytest.param(True, marks=pytest.mark.slow)])
-def test_a_job_that_fails_without_a_log_does_not_leave_the_table_current(history, is_module):
-    history.is_module = is_module
+# --- Jobs that fail or survive ---
+
+
+def test_a_job_that_fails_without_a_log_does_not_leave_the_table_current(history):
     history.switch("epochs")
-    run = history.fail(Fault("refused"))
-    assert not run.ok
-    assert "finetuning.epochs changed from 2 to 3: 1 finetuning" in history.run("--dry-run").text
-    history.check_table()
+    assert not history.fail(Fault("refused")).ok
+    assert ".settings/finetunings/fast.json" in history.check_table().text
 
 
 def test_a_trial_of_other_settings_and_a_failure_cost_no_training(history):
@@ -182,149 +151,182 @@ def test_a_trial_of_other_settings_and_a_failure_cost_no_training(history):
     history.switch("epochs")
     # After the checkpoint of the first epoch.
     assert not history.fail(Fault("job", file=1)).ok
-    assert "resuming interrupted training after step 2" in history.run(WEIGHTS).text
+    assert "resuming interrupted training after step 2" in succeed(history, WEIGHTS)
     history.switch("epochs")
-    assert "trained before; reusing checkpoint" in history.run(WEIGHTS).text
-    assert history.read_results() == before and len(history.trainings) == 2
+    assert "trained before; reusing checkpoint" in succeed(history, WEIGHTS)
+    assert history.read_results() == before and len(history.list_trainings()) == 2
 
 
-@pytest.mark.slow
-def test_a_file_that_only_a_traceback_has_opened_repeats_no_training(history):
-    assert not history.fail(Fault("error"), FIRST_FLOW, "--force").ok
-    assert "reusing checkpoint" in history.run(WEIGHTS, "--force").text
-
-
-def test_a_change_that_is_undone_does_not_outdate_the_jobs_that_never_began(history):
+def test_a_surviving_training_does_not_replace_the_weights_of_other_frames(history):
     history.switch("epochs")
-    run = history.run("--omit-from", "finetune")
-    assert run.ok and not run.jobs(), run.text
-    history.switch("epochs")
-    assert history.run("--dry-run").jobs() == {}
-
-
-@pytest.mark.slow
-def test_a_forced_run_trains_again_if_the_first_flow_is_another_one(history):
-    history.switch("gain")
-    run = history.run("--forceall")
-    assert run.ok and "forced: " in run.text and "reusing checkpoint" not in run.text
+    assert not history.fail(Fault("survivor"), WEIGHTS).ok
+    history.switch("frames")
     history.check_table()
+    before = history.read_results()
+    history.end_survivors()
+    assert history.read_results() == before and history.planned(WEIGHTS, TABLE) == {}
+
+
+def test_a_surviving_job_with_the_same_settings_does_not_disturb_the_new_one(history):
+    """Both would write the same temporary file. The old one ends just as the new one does."""
+    before = history.read_results()
+    assert not history.fail(Fault("survivor"), FIRST_FLOW, "--force").ok
+    run = history.run(FIRST_FLOW, fault=Fault("survivors end"))
+    assert run.ok and "waiting for another job that does the same" in run.text, run.text
+    assert history.read_results() == before
+
+
+@pytest.mark.slow
+def test_a_survivor_that_starts_after_the_next_run_does_not_write_its_old_table(history):
+    assert not history.fail(Fault("late survivor"), "--forcerun", "make_tables").ok
+    history.switch("name")
+    check_end(history)
+
+
+@pytest.mark.slow
+def test_a_run_that_is_refused_does_not_disturb_a_running_job(history):
+    before = history.read_results()
+    # This leaves Snakemake's lock, and a job in the middle of its work.
+    history.run(FIRST_FLOW, "--force", fault=Fault("survivor"))
+    dates, run = history.read_dates(), history.run("--config", "flows={own: {precision: tf32}}")
+    assert not run.ok and "Directory cannot be locked" in run.text
+    assert history.read_dates() == dates
+    history.end_survivors()
+    assert history.read_results() == before
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("damage", ["deleted", "cut off", "not written"])
+def test_a_bad_settings_file_does_not_hide_a_change(history, damage):
+    history.switch("epochs")
+    path = history.folder / "results/a/.settings/finetunings/fast.json"
+    if damage == "deleted":
+        path.unlink()
+    elif damage == "cut off":
+        path.write_text(path.read_text()[:20])
+        os.utime(path, (1e9, 1e9))
+    else:
+        rules = history.installation.home / "workflow/rules/settings.smk"
+        rules.write_text((text := rules.read_text()).replace('"printf', '"false'))
+        run = history.run()
+        rules.write_text(text)
+        assert not run.ok and run.jobs() == {"write_settings": 2} and not path.exists()
+    history.check_table()
+
+
+# --- Deleted results ---
+
+
+def test_a_new_flow_reaches_the_table_even_if_it_is_deleted_before(history):
+    """Snakemake then has no date to compare."""
+    history.switch("epochs")
+    succeed(history, LAST_FLOW)
+    delete_flows(history)
+    history.check_table()
+
+
+@pytest.mark.slow
+def test_a_deleted_flow_that_is_only_made_again_takes_nothing_with_it(history):
+    (history.folder / LAST_FLOW).unlink()
+    assert not history.fail(Fault("job"), LAST_FLOW).ok
+    assert history.planned() == {}
+    succeed(history, LAST_FLOW)
+    delete_flows(history)
+    assert history.planned() == {}
+
+
+# --- The user's network ---
+
+
+@pytest.mark.slow
+def test_an_edit_that_keeps_the_date_and_the_size_does_not_run_old_bytecode(history):
+    """The second data set gets its weights from the first."""
+    history.check_table("b")
+    history.switch("network code")
+    history.check_table()
+    history.check_table("b")
 
 
 @pytest.mark.slow
 def test_a_forced_job_reaches_its_successors_in_the_next_run(history):
     history.switch("gain")
     assert history.run(FIRST_FLOW, "--force").jobs() == {"estimate_flow": 1}
-    assert f"{FIRST_FLOW} is newer: 1 finetuning" in history.run("--dry-run").text
     history.check_table()
+    assert len(history.list_trainings()) == 2
 
 
 @pytest.mark.slow
-def test_a_temporary_flow_that_was_made_again_for_another_target_reaches_the_table(history):
-    """It is deleted by then, so Snakemake has no date to compare. Nor has a job that fails."""
-    history.switch("keep")
-    history.switch("epochs")
-    assert history.run("results/a/right/flow/flo").ok
-    assert not (history.folder / "results/a/right/flow_1.h5").exists()
-    assert not history.fail(Fault("error"), "results/a/right/pose_1.h5").ok
-    assert "results/a/right/flow_1.h5 was made again" in history.run("--dry-run").text
-    waived = History(history.folder.with_name("waived"), history.store)
-    shutil.copytree(history.folder, waived.folder)
-    assert waived.run("--touch").ok and waived.run("--dry-run").jobs() == {}
-    history.check_table()
+def test_a_forced_run_trains_again_if_other_parameters_are_frozen(history):
+    before = torch.load(history.folder / WEIGHTS)
+    history.switch("frozen")
+    assert "reusing checkpoint" not in succeed(history, "--forceall")
+    assert not torch.equal(torch.load(history.folder / WEIGHTS)["bias"], before["bias"])
+    history.compare_tables()
 
 
 @pytest.mark.slow
-def test_a_temporary_flow_that_was_made_again_reaches_a_rule_without_a_record(history):
-    target = "size.txt"
-    rule = "rule size:\n  input: flow='results/a/right/flow_1.h5', settings=settings_file()\n"
-    rule += "  output: 'size.txt'\n  shell: 'wc -c {input.flow} > {output}'\n"
-    history.switch("keep")
-    (history.folder / "own.smk").write_text(f"include: '{ROOT}/Snakefile'\n{rule}")
-    options = ["--snakefile", "own.smk", "--rerun-triggers", "mtime"]
-    assert history.run(target, *options).ok
-    history.switch("epochs")
-    assert history.run(TABLE, *options).ok
-    assert "size" in history.run(target, "--dry-run", *options).jobs()
+def test_two_networks_may_have_files_of_the_same_names(history):
+    network = (history.folder / "network.py").read_text()
+    network += "import runpy\nSHIFT = runpy.run_path(__file__[:-6] + 'cfg.py')['SHIFT']\n"
+    flows = {}
+    for shift, name in enumerate(("v1", "v2")):
+        (history.folder / name).mkdir()
+        (history.folder / name / "net.py").write_text(network)
+        (history.folder / name / "cfg.py").write_text(f"SHIFT = {shift}")
+        flows[name] = {"model": f"{name}/net.py:build", "files": [f"{name}/cfg.py"]}
+    methods = [{"algorithm": "first", "estimator": "toy", "flow": ["own", *flows]}]
+    options = ["--config", f"flows={flows}", f"methods={methods}"]
+    succeed(history, *options)
+    table = pd.read_csv(history.folder / TABLE).query("sequence == 'right'").set_index("flow")
+    own, v1, v2 = (table.select_dtypes("number").loc[name] for name in ("own", *flows))
+    assert v1.equals(own) and not v2.equals(own)
+    (history.folder / "v2/cfg.py").write_text("SHIFT = 2")
+    assert history.planned(*options)["estimate_flow"] == 1
 
 
-@pytest.mark.slow
-def test_a_new_data_set_does_not_run_old_bytecode_of_a_file_that_its_plan_cannot_see(history):
-    history.switch("shift")
-    assert history.run("results/a/right/flow_0.h5").ok
-    history.switch("shift")
-    history.check_table("b")
-
-
-def test_a_killed_job_that_only_makes_a_deleted_flow_again_takes_nothing_with_it(history):
-    flow = "results/a/right/flow_1.h5"
-    (history.folder / flow).unlink()
-    assert not history.fail(Fault("job"), flow).ok
-    assert history.run("--dry-run").jobs() == {}
+# --- Copied and adopted results ---
 
 
 @pytest.mark.slow
 def test_results_that_are_copied_without_dates_cost_no_training(history):
-    history.mix_up_dates(seed=0)
+    history.mix_up_dates()
     history.check_table()
-    assert len(history.trainings) == 1
+    assert len(history.list_trainings()) == 1
 
 
 @pytest.mark.slow
 def test_results_that_are_copied_and_touched_are_current_until_something_changes(history):
-    history.mix_up_dates(seed=0)
-    assert history.run("--touch").ok
+    history.mix_up_dates()
+    succeed(history, "--touch")
     history.switch("device")
-    assert history.run("--dry-run").jobs() == {}
-    history.switch("epochs")
-    for run in (history.run("--dry-run"), history.run()):
-        assert "finetuning.epochs changed from 2 to 3: 1 finetuning and 6 later jobs\n" in run.text
-        assert sum(run.jobs().values()) == 7
-    history.check_table()
+    assert history.planned() == {}
+    history.switch("device", "epochs")
+    assert "estimate_flow" not in history.check_table().jobs()
 
 
 @pytest.mark.slow
-def test_results_that_replace_those_of_an_earlier_run_are_current(history, store, tmp_path):
-    """Snakemake's own records are still those of the earlier run."""
-    cluster = History.finished(tmp_path / "cluster", store)
-    for project in (history, cluster):
-        project.switch("epochs")
-    assert cluster.run().ok
-    shutil.copytree(cluster.folder / "results", history.folder / "results", dirs_exist_ok=True)
-    assert history.run("--dry-run").jobs() == {}
+def test_results_that_are_copied_with_their_dates_are_current(history):
+    """At first, Snakemake's own records are still those of the earlier run."""
+    history.switch("epochs")
+    shutil.copytree(history.run_clean() / "results", history.folder / "results", dirs_exist_ok=True)
+    assert history.planned() == {}
+    history.forget()
+    assert history.planned() == {}
     history.switch("epochs")
     history.check_table()
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("is_module", [False, True])
-def test_an_outdated_result_that_cannot_be_made_again_is_an_error(history, is_module):
-    history.is_module = is_module
-    history.switch("frames")
-    (history.folder / "inputs/right.avi").unlink()
-    run = history.run()
-    assert not run.ok and "sequences.right.video: inputs/right.avi: no such file" in run.text
-
-
-def test_a_job_does_not_start_without_a_file_that_was_deleted_after_its_use(history):
-    """Its own settings are the same, but an earlier job runs again."""
-    (history.folder / "inputs/truth.npz").rename(history.folder / "truth.npz")
-    before = history.read_dates()
-    run = history.run("--forcerun", "extract_frames")
-    assert not run.ok and "sequences.right.truth.file: inputs/truth.npz: no such file" in run.text
-    assert history.read_dates() == before
+def test_results_can_be_adopted_after_an_edit(history):
+    before = history.read_results()
+    history.switch("training code", "sparse")
+    assert history.run("--until", "write_settings").jobs().keys() == {"write_settings"}
+    assert history.planned(WEIGHTS, OUR_POSE) == {"finetune": 1, "refine_pose": 1}
+    succeed(history, "--touch")
+    assert history.planned() == {} and history.read_results() == before
 
 
 @pytest.mark.slow
-def test_a_video_that_a_rule_of_the_users_makes_is_made_again_with_all_that_follows(history):
-    """It does not exist yet when the run is planned."""
-    history.is_module = True
-    (history.folder / "inputs/right.avi").unlink()
-    shutil.rmtree(history.folder / "results/a")
-    shutil.copy(history.store / "inputs/right.avi", history.folder / "raw.avi")
-    with (history.folder / "user.smk").open("a") as file:
-        file.write("rule film:\n  input: 'raw.avi'\n  output: 'inputs/right.avi'\n")
-        file.write("  shell: 'cp {input} {output}'\n")
-    history.check_table()
-    shutil.copy(history.store / "inputs/other.avi", history.folder / "raw.avi")
-    history.switches |= {"video"}
+def test_touch_alone_does_not_hide_a_change(history):
+    history.switch("epochs")
+    succeed(history, "--touch")
     history.check_table()

@@ -1,21 +1,17 @@
 """Our method runs on a small synthetic data set in the formats of Human3.6M."""
 
-import re
 import shutil
 import subprocess
 import sys
-from datetime import datetime
 
 import mini_human36m as mini
 import numpy as np
 import pandas as pd
 import pytest
-import torch
 import yaml
 from human36m_files import write_cdf
 from mini_human36m_body import Camera
 from snakemake.utils import update_config
-from torchvision.models.optical_flow import raft_small
 from toy import ROOT, Project, copy_sources
 
 from flowpose.datasets.h36m_names import canonical_action
@@ -31,20 +27,19 @@ pytestmark = pytest.mark.slow
 NAMES = ("S9 Walking 1", "S9 TakingPhoto 1", "S11 Directions", "S11 TakingPhoto")
 RECORDINGS = [r for r in mini.RECORDINGS if f"{r.subject} {r.action}" in NAMES]
 LABELS = "results/h36m/labels"
+WALKING = "results/h36m/S9 Walking 1"
+OURS = {"algorithm": "ours", "estimator": "metro", "flow": "dis"}
+TABLES = {"make_tables": 1, "copy_table": 1}
 
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory) -> Project:
-    """config/h36m.yaml with our method, a small RAFT and small frames, without the data set."""
+    """config/h36m.yaml with our method, no network and small frames, without the data set."""
     folder = tmp_path_factory.mktemp("human36m") / "project"
     copy_sources(folder)
     config = yaml.safe_load((ROOT / "config" / "h36m.yaml").read_text())
     config["human36m"]["raw"] = {subject: f"data/h36m/{subject}" for subject in ("S9", "S11")}
-    config |= {"mode": "ours", "device": "cpu", "cycles": 1, "frames": {"width": 128}}
-    config["flow"] = {"model": "raft_small", "weights": "raft.pth", "iterations": 2}
-    del config["finetuning"]
-    torch.manual_seed(0)
-    torch.save(raft_small().state_dict(), folder / "raft.pth")
+    config |= {"methods": [OURS], "frames": {"width": 128}}
     project = Project(folder)
     project.write_config(config)
     return project
@@ -61,7 +56,7 @@ def finished_errors(project) -> dict[str, float]:
 
 @pytest.fixture
 def table(project, finished_errors) -> pd.DataFrame:
-    return project.read_table().set_index(["sequence", "cycle"])
+    return project.read_table().set_index(["sequence", "algorithm"]).sort_index()
 
 
 def test_missing_estimates_in_the_users_folders_are_named(project, finished_errors, tmp_path):
@@ -77,67 +72,53 @@ def test_missing_estimates_in_the_users_folders_are_named(project, finished_erro
     assert not run.ok and all(f"    {path}\n" in run.text for path in missing), run.text
 
 
-def test_estimates_that_are_or_were_there_are_not_fetched(project, finished_errors, tmp_path):
-    project = project.copy(tmp_path / "project")
+def test_estimates_that_are_there_are_not_fetched(project, finished_errors):
+    planned = Project(project.folder, "config/h36m.yaml").planned(target="fetch")
     # Only RAFT's weights.
-    assert project.planned(target="fetch") == {"fetch_download": 1, "fetch": 1}
-    shutil.rmtree(project.folder / "metro_estimates_h36m")
-    assert "fetch_download" not in project.planned()
+    assert planned == {"fetch_download": 1, "unpack_download": 1, "fetch": 1}
 
 
 def test_the_poses_have_the_camera_of_the_data_set(project, table):
-    header = read_header(project.folder / "results/h36m/S9 Walking 1/pose_0.h5")
+    header = read_header(project.folder / WALKING / "estimators/metro/pose_0.h5")
     assert header.video.intrinsics == pytest.approx([*Camera.focal_px, *Camera.centre_px])
     truth = mini.Truth.of(RECORDINGS[0], 30).camera[mini.FIRST :: mini.STEP]
-    pose = read_pose(project.folder / "results/h36m/S9 Walking 1/pose_1.h5")
+    pose = read_pose(project.folder / WALKING / "ours/metro.dis.ours/pose_1.h5")
     # With a guessed focal length, the person would be 26 % nearer.
     assert pose.root_translation[:, 2].mean() == pytest.approx(truth[:, 0, 2].mean(), rel=0.05)
 
 
 def test_table(project, finished_errors, table):
     """The first MPJPE is the known error of METRO's estimates. S11 Directions has no labels."""
-    assert "labels are left out" in table.loc["S11 Directions"]["missing"].item()
-    del finished_errors["S11 Directions"]
-    for name, error in finished_errors.items():
-        assert table.loc[(name, 0), "mpjpe_mm"] == pytest.approx(error, abs=0.01), name
-    frames = table.xs(0, level="cycle")
+    assert "labels are left out" in table.loc[("S11 Directions", "ours"), "missing"]
+    table = table.drop("S11 Directions")
+    for name in finished_errors.keys() - {"S11 Directions"}:
+        error = finished_errors[name]
+        assert table.loc[(name, "first"), "mpjpe_mm"] == pytest.approx(error, abs=0.01), name
+    frames = table.xs("first", level="algorithm")
     assert (frames[["n_frames", "n_scored"]] == 6).all(axis=None)
     # S11 Photo has a frame without METRO's estimate. It is scored, too.
     assert frames.query("n_interpolated > 0").index.tolist() == ["S11 Photo"]
-    assert table.loc[("S9 Photo 1", 0), ["subject", "action"]].tolist() == ["S9", "Photo 1"]
-    mean = table.groupby("cycle").mean(numeric_only=True)
-    assert mean.loc[1, "epe_px"] < mean.loc[0, "epe_px"]
-    assert mean.loc[1, "accel_mm"] < mean.loc[0, "accel_mm"]
+    assert table.loc[("S9 Photo 1", "first"), ["subject", "action"]].tolist() == ["S9", "Photo 1"]
+    mean = table.groupby("algorithm").mean(numeric_only=True)
+    assert mean.loc["ours", "epe_px"] < mean.loc["first", "epe_px"]
+    assert mean.loc["ours", "accel_mm"] < mean.loc["first", "accel_mm"]
 
 
-def test_raft_waits_for_the_check_although_cores_are_free(project, finished_errors, tmp_path):
+def test_the_check_has_the_first_errors_of_the_table(project, table, tmp_path):
     project = project.copy(tmp_path / "project")
-    project.edit(
-        "workflow/scripts/check_data.py", "with job", "import time; time.sleep(3)\nwith job"
-    )
-    check, flow = (f"results/h36m/{name}" for name in ("check.md", "S9 Walking 1/flow_0.h5"))
-    (project.folder / flow).unlink()
-    run = project.snakemake("--cores", "12", target=[check, flow])
-    assert run.ok and run.jobs() == {"check_data": 1, "estimate_flow": 1}, run.text
-    log = (project.folder / flow).parent / "logs" / "estimate_flow.flow_0.log"
-    started = datetime.strptime(log.read_text()[:23], "%Y-%m-%d %H:%M:%S,%f").timestamp()
-    assert (project.folder / check).stat().st_mtime < started
-
-
-def test_the_check_has_the_first_errors_of_the_table(project, finished_errors, table):
-    results = project.folder / "results"
-    checked = pd.read_csv(results / "h36m/check.csv").set_index("sequence")
-    first = table.xs(0, level="cycle")
+    run = project.snakemake(target="check")
+    assert run.ok and run.jobs() == {"check_data": 1, "check": 1}, run.text
+    assert "|54.04|36.75|" in run.text.replace(" ", "") and "The cost of 15 pairs" in run.text
+    checked = project.read_table("results/h36m/check.metro.csv").set_index("sequence")
+    first = table.xs("first", level="algorithm").drop("S11 Directions")
     for name in ("mpjpe_mm", "pa_mpjpe_mm", "n_scored"):
         np.testing.assert_allclose(checked.loc[first.index, name], first[name].astype(float), 1e-3)
-    run = project.copy(project.folder.with_name("check")).snakemake(target="check")
-    assert run.ok and run.jobs() == {"check": 1} and "54.04 |           36.75" in run.text
 
 
 def test_own_poses_are_checked_and_compared_with_metros(project, finished_errors, table, tmp_path):
     """The own poses are the truth, with the head 14 cm too far away: an MPJPE of 10 mm."""
     project = project.copy(tmp_path / "project")
-    truth = read_truth(project.folder / "results/h36m/S9 Walking 1/truth.h5")
+    truth = read_truth(project.folder / WALKING / "truth.h5")
     joints_3d, joints_2d = (
         np.repeat(joints, mini.STEP, axis=0)
         for joints in (truth.joints_3d, truth.metro_joints_2d())
@@ -147,34 +128,37 @@ def test_own_poses_are_checked_and_compared_with_metros(project, finished_errors
     joints_2d = joints_2d * 1000 / 128
     path = project.folder / "S9 Walking 1.npz"
     np.savez(path, joints=METRO_14.joints, joints_3d=joints_3d, joints_2d=joints_2d)
-    own = {"estimates": {"pose": {"format": "npz", "file": "{subject} {action}.npz"}}}
-    config = project.config
-    config["human36m"] |= {"subjects": ["S9"], "actions": ["Walking"]}
+    project.set("estimators.mine", {"format": "npz", "file": "{subject} {action}.npz"})
+    project.set("human36m.subjects", ["S9"])
+    project.set("human36m.actions", ["Walking"])
+    refined = OURS | {"estimator": "mine", "crop_flow": "none"}
 
-    project.write_config(config | own)
+    project.set("methods", [refined])
     run = project.snakemake(target="check")
     assert run.ok and " 10.00 |" in run.text and "54.04" not in run.text, run.text
 
-    project.write_config(config | {"ablation": {"mine": own | {"flow": {"adaptation": "none"}}}})
-    run = project.snakemake(target="ablation")
+    first = OURS | {"algorithm": "first"}
+    own = first | {"estimator": "mine", "name": "mine", "compared_with": "first estimate"}
+    project.set("methods", [first, own, refined])
+    run = project.snakemake()
     assert run.ok and not run.jobs().keys() & {"extract_frames", "estimate_flow"}, run.text
-    rows = pd.read_csv(project.folder / "results/h36m/ablation.csv", index_col="variant")
-    metro, mine = finished_errors["S9 Walking 1"], rows.loc["mine, as estimated"]
+    rows = project.read_table("results/h36m/summary.csv").set_index("method")
+    metro, mine = finished_errors["S9 Walking 1"], rows.loc["mine"]
     assert mine["mpjpe_mm"] == pytest.approx(10, abs=0.01)
     assert mine["mpjpe_mm_difference"] == pytest.approx(10 - metro, abs=0.02)
-    after = rows.loc["mine"]
+    after = rows.loc["ours"]
     assert after["mpjpe_mm_difference"] == pytest.approx(after["mpjpe_mm"] - 10, abs=0.02)
 
 
 def test_a_part_is_tried_and_its_sequences_are_kept(project, finished_errors, table, tmp_path):
     project = project.copy(tmp_path / "project")
     part = ["--config", "human36m={subjects: [S9], actions: [Walking]}"]
-    tables = {"check_data": 1, "make_tables": 1, "all_runs": 1}
+    tables = {"write_settings": 1} | TABLES
     assert project.snakemake(*part).jobs() == tables
     assert set(project.read_table()["sequence"]) == {"S9 Walking 1"}
     assert project.planned() == tables
     # The estimates have six frames.
-    target = "results/h36m/S9 Walking 1/pose_0.h5"
+    target = f"{WALKING}/estimators/metro/pose_0.h5"
     whole = read_pose(project.folder / target)
     run = project.snakemake(*part, "frames={count: 3}", target=target)
     assert run.ok, run.text
@@ -185,46 +169,44 @@ def test_a_bad_sequence_costs_only_itself(project, finished_errors, table, tmp_p
     project = project.copy(tmp_path / "project")
     metro = project.folder / "metro_estimates_h36m/S9/Walking 1.60457274_results.npz"
     metro.write_bytes(metro.read_bytes()[:1000])
-    run = project.snakemake()
-    assert not run.ok and "check_data: S9 Walking 1: metro_estimates_h36m/S9/Walk" in run.text
-    again = project.snakemake()
-    assert not again.ok and "check_data" not in again.jobs()
-    assert "check.md: INCOMPLETE, without S9" in again.text
-    assert not project.snakemake(target="check").ok
-    assert project.snakemake("--config", "skip_failed=true").ok
-    for name in ("check.md", "table.md", "by_action.md", "by_action.csv", "summary.tex"):
+    run = project.snakemake(target="check")
+    assert not run.ok and "check_data metro: S9 Walking 1: metro_estimates_h36m/S9/Walk" in run.text
+    run, exclude = project.snakemake(), "exclude=[S9 Walking 1]"
+    assert not run.ok and f"add '{exclude}' to --config" in run.text, run.text
+    run = project.snakemake("--config", exclude)
+    assert run.ok and run.jobs().keys() <= {"write_settings", *TABLES}, run.text
+    for name in ("check.metro.md", "table.md", "by_action.md", "table.tex"):
         first_line = (project.folder / "results/h36m" / name).read_text().splitlines()[0]
         assert "INCOMPLETE, without S9 Walking 1" in first_line and "Directions" not in first_line
-    rest = project.read_table().set_index(["sequence", "cycle"])
-    assert rest.loc[("S9 Photo 1", 1), "mpjpe_mm"] == table.loc[("S9 Photo 1", 1), "mpjpe_mm"]
-    assert "labels are left out" in rest.loc["S11 Directions"]["missing"].item()
+    rest = project.read_table().set_index(["sequence", "algorithm"]).sort_index()
+    assert (
+        rest.loc[("S9 Photo 1", "ours"), "mpjpe_mm"]
+        == table.loc[("S9 Photo 1", "ours"), "mpjpe_mm"]
+    )
+    assert "labels are left out" in rest.loc[("S11 Directions", "ours"), "missing"]
 
 
 @pytest.mark.parametrize("rule", ["check_data", "make_labels"])
-def test_raft_does_not_start_if_no_sequence_can_be_scored(project, finished_errors, tmp_path, rule):
+def test_the_check_fails_if_no_sequence_can_be_scored(project, finished_errors, tmp_path, rule):
     project = project.copy(tmp_path / "project")
-    for path in project.folder.glob("results/h36m/*/flow_scores_0.h5"):
-        path.unlink()
-        path.with_name("flow_0.h5").unlink()
     (project.folder / "bad.npz").write_text("no labels")
     files = {"labels_3d": "bad.npz", "labels_2d": "bad.npz"}
     labels = {"raw": {"S9": "bad.npz"}} if rule == "make_labels" else files
     project.write_config(project.config | {"human36m": labels})
-    run = project.snakemake()
-    assert not run.ok and f"{rule}.log: {rule}: " in run.text and "bad.npz" in run.text, run.text
-    assert re.search(f"estimate_flow .*: not started, as .*{rule}.log has an error", run.text)
-    assert not list(project.folder.glob("results/h36m/*/flow_0.h5"))
+    run = project.snakemake(target="check")
+    reasons = [line for line in run.text.splitlines() if f".log: {rule}" in line]
+    assert not run.ok and reasons and "bad.npz" in reasons[-1], run.text
 
 
 def test_actions(project, table):
     actions = pd.read_csv(project.folder / "results" / "h36m" / "by_action.csv")
-    assert set(actions.pop("method")) == {"ours"}
-    actions = actions.set_index(["metric", "when"])
+    assert set(actions.pop("method")) == {"first estimate", "ours"}
+    actions = actions.set_index(["metric", "algorithm"])
     means = ["mean over frames", "mean over actions", "low", "high"]
     assert list(actions.columns) == ["Photo", "Walking", *means]
-    for when, cycle in (("before", 0), ("after", 1)):
-        found = actions.loc[("mpjpe_mm", when)]
-        of = table.xs(cycle, level="cycle")[["mpjpe_mm", "n_scored"]]
+    for algorithm in ("first", "ours"):
+        found = actions.loc[("mpjpe_mm", algorithm)]
+        of = table.xs(algorithm, level="algorithm").drop("S11 Directions")
         photo = of[of.index.str.contains("Photo")]
         pooled = np.average(photo["mpjpe_mm"], weights=photo["n_scored"])
         assert found["Photo"] == pytest.approx(pooled, rel=1e-4)
@@ -242,7 +224,7 @@ def test_all_joints_are_projected_on_request(project, finished_errors, tmp_path)
     config["human36m"]["joints_2d"] = 32
     more.write_config(config)
     run = more.snakemake(target=f"{LABELS}/data_2d_h36m_gt.npz")
-    assert run.ok and run.jobs() == {"make_labels": 1}, run.text
+    assert run.ok and run.jobs() == {"write_settings": 1, "make_labels": 1}, run.text
     labels = read_pickled(more.folder / LABELS / "data_2d_h36m_gt.npz", "positions_2d")
     assert {view.shape for view in labels["S9"]["Walking 1"]} == {(30, 32, 2)}
 
@@ -252,9 +234,8 @@ def test_a_changed_raw_file_runs_again_what_is_made_from_it(project, finished_er
     assert changed.planned() == {}
     folder = changed.folder / "data" / "h36m" / "S9" / "MyPoseFeatures" / "D3_Positions"
     shutil.copy(folder / "TakingPhoto 1.cdf", folder / "Walking 1.cdf")
-    scores = {"score_poses": 3, "score_flow": 6}
-    tables = {"check_data": 1, "make_tables": 1, "all_runs": 1}
-    assert changed.planned() == {"make_labels": 1, "assemble_truth": 3, **scores, **tables}
+    labels = {"write_settings": 1, "make_labels": 1, "assemble_truth": 3}
+    assert changed.planned() == labels | {"score": 6} | TABLES
 
 
 def test_a_bad_raw_file_is_named_and_its_action_left_out(project, finished_errors, tmp_path):
@@ -282,15 +263,17 @@ def test_our_network_can_be_trained_and_used_instead_of_metro(project, finished_
     subprocess.run([sys.executable, ROOT / "training/train_lifter.py", *options], check=True)
     config = project.config
     update_config(config, yaml.safe_load((ROOT / "config/h36m_lifter.yaml").read_text()))
-    project.write_config(
-        config | {"flow": {"model": "dis", "adaptation": "none"}, "finetuning": {}}
-    )
+    project.write_config(config)
     shutil.rmtree(project.folder / "metro_estimates_h36m")
-    target = "results/h36m-lifter/S9 Walking 1/pose_1.h5"
+    # These are DCPose's files and RAFT's weights.
+    assert project.planned()["fetch_download"] == 2
+    project.edit("config/toy.yaml", "resources/downloads/dcpose", "dcpose_estimates_h36m")
+    project.set("methods", [config["methods"][0] | {"flow": "dis"}])
+    target = "results/h36m-lifter/S9 Walking 1/ours/dcpose.dis.own-lifter/pose_1.h5"
     run = project.snakemake(target=target)
     assert run.ok, run.text
     trained = read_pose(project.folder / target).joints_3d
     shutil.copy(WEIGHTS_FILE, weights)
-    assert project.snakemake(target=target).jobs() == {"refine_pose": 1}
+    assert project.snakemake(target=target).jobs() == {"write_settings": 1, "refine_pose": 1}
     apart = np.linalg.norm(read_pose(project.folder / target).joints_3d - trained, axis=-1)
     assert 0.005 < apart.mean() < 0.2

@@ -7,7 +7,9 @@ checksum, the size of the frames and the length of the training.
 
 import hashlib
 import io
+import json
 import os
+import re
 import shlex
 import shutil
 import zipfile
@@ -27,6 +29,7 @@ from flowpose.datasets.h36m_raw import read_raw, write_labels
 
 PAPER = "results/table.csv --configfile config/h36m.yaml"
 CHECK = "check --configfile config/h36m.yaml"
+FETCH = "fetch --configfile config/h36m.yaml"
 TRIAL = (
     f'{PAPER} --config dataset=trial "human36m={{subjects: [S9], actions: [Walking 1]}}" '
     '"frames={count: 5, width: 200}"'
@@ -42,8 +45,9 @@ requests.adapters.HTTPAdapter.send = web.redirect_https({address!r})
 """
 
 
-def run(folder, arguments, *more) -> Run:
-    code, text = run_snakemake(["--cores", "2", *shlex.split(arguments), *more], folder, False)
+def run(folder, arguments, *more, fork_jobs=False) -> Run:
+    """Forked jobs start faster, but their downloads do not reach the server."""
+    code, text = run_snakemake(["--cores", "2", *shlex.split(arguments), *more], folder, fork_jobs)
     return Run(code == 0, text)
 
 
@@ -108,7 +112,7 @@ def test_these_are_the_documented_commands():
     assert all(f"snakemake --cores 2 {command} " in page for command in (CHECK, TRIAL, PAPER))
     recipe = (ROOT / "Makefile").read_text().partition("\nh36m:")[2].partition("\n\n")[0]
     commands = [f"\t$(SNAKEMAKE) {command} $(CONFIG)" for command in (PAPER, OURS)]
-    assert recipe.splitlines()[1:] == commands
+    assert recipe.splitlines()[1:] == [f"\t$(SNAKEMAKE) {CHECK}", *commands]
 
 
 def test_all_missing_licensed_files_are_named_by_the_planning(folder):
@@ -124,7 +128,7 @@ def test_all_missing_licensed_files_are_named_by_the_planning(folder):
     ) in failed.text
     assert "\n## Human3.6M\n" in (ROOT / "docs/benchmarks.md").read_text()
     # Downloads alone need no licensed files.
-    assert run(folder, "fetch --configfile config/h36m.yaml -n").jobs()["fetch_download"] == 3
+    assert run(folder, FETCH, "-n").jobs()["fetch_download"] == 3
 
 
 @pytest.mark.slow
@@ -138,36 +142,44 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
     checked = run(folder, CHECK)
     assert checked.ok and f"{sum(errors) / 2:.2f}" in checked.text, checked.text
     assert not (folder / "resources/downloads/raft-things").exists()
-    assert run(folder, TRIAL, "-n").jobs()["finetune"] == 2
-    refused = run(folder, PAPER)
+    trial = run(folder, TRIAL, "-n").jobs()
+    assert trial["finetune"] == trial["finetune_again"] == 1
+    refused = run(folder, FETCH)
     assert not refused.ok, refused.text
     assert "no raft-things.pth with the SHA-256 fcfa4125d6418f4de95d84" in refused.text
-    assert not list(folder.glob("results/h36m/*/flow_0.h5"))
+    assert not (folder / "resources/downloads/raft-things/raft-things.pth").exists()
 
     small = [*ONE_THREAD, "--config", "frames={width: 128}", "device=cpu"]
     small += [f"downloads={{raft-things: {{sha256: '{sha256}'}}}}"]
-    paper = run(folder, PAPER, *small, "finetuning={epochs: 1}")
-    assert paper.ok and paper.jobs()["finetune"] == 4, paper.text
-    trained = torch.load(folder / "results/h36m/S9 Walking 1/weights_2.pt")
+    assert run(folder, FETCH, *small).ok
+    paper = run(folder, PAPER, *small, "finetunings={exact: {epochs: 1}}", fork_jobs=True)
+    assert paper.ok and paper.jobs()["finetune_again"] == 2, paper.text
+    results = folder / "results/h36m/S9 Walking 1/paper/metro.raft-exact.exact"
+    trained = torch.load(results / "paper/weights_2.pt")
     initial = torch.load(folder / "resources/downloads/raft-things/raft-things.pth")
     first_layer = "feature_encoder.convnormrelu.0.weight"
     assert not torch.equal(trained[first_layer], initial[first_layer])
 
-    server.requests.clear()
-    ours = run(folder, OURS, *small)
-    assert ours.ok and not server.requests, ours.text
-    assert set(pd.read_csv(folder / TABLE)["dataset"]) == {"h36m-ours"}
+    ours = run(folder, OURS, *small, fork_jobs=True)
+    assert ours.ok and "fetch_download" not in ours.jobs(), ours.text
+    # The target `all_runs` keeps the paper's table.
+    assert set(pd.read_csv(folder / TABLE)["dataset"]) == {"h36m"}
     table = pd.read_csv(folder / "results" / "all_runs.csv")
-    cycles = table.query("method != 'Gaussian filter'").groupby(["dataset", "cycle"])
-    means, jitter = cycles["mpjpe_mm"].mean(), cycles["accel_mm"].mean()
-    assert sorted(means.index) == [
-        *(("h36m", cycle) for cycle in range(3)),
-        *(("h36m-ours", cycle) for cycle in range(2)),
-    ]
+    rows = table.query("algorithm != 'filter'").groupby(["dataset", "method"])
+    means, jitter = rows["mpjpe_mm"].mean(), rows["accel_mm"].mean()
+    first, once, twice = "first estimate", "paper, 1 cycle", "paper, 2 cycles"
+    assert list(means["h36m"].index) == [first, once, twice]
+    assert list(means["h36m-ours"].index) == [first, "ours"]
     # Both start from METRO's estimates.
-    assert means.xs(0, level="cycle").tolist() == pytest.approx([sum(errors) / 2] * 2, abs=0.01)
+    assert means[:, first].tolist() == pytest.approx([sum(errors) / 2] * 2, abs=0.01)
     # METRO's errors are independent in each frame, so both methods must reduce the jitter.
-    assert jitter["h36m", 1] < 0.8 * jitter["h36m", 0]
-    assert jitter["h36m-ours", 1] < 0.8 * jitter["h36m-ours", 0]
+    assert jitter["h36m", once] < 0.8 * jitter["h36m", first]
+    assert jitter["h36m-ours", "ours"] < 0.8 * jitter["h36m-ours", first]
     # The paper's last cycle only finetunes RAFT.
-    assert means["h36m", 2] == means["h36m", 1]
+    assert means["h36m", twice] == means["h36m", once]
+    # Our method does not inherit the paper's precision. Only a test on this CPU may refuse int8.
+    (flow,) = folder.glob("results/h36m-ours/.settings/flows/*.json")
+    assert json.loads(flow.read_text())["values"]["precision"] == "int8"
+    logs = list(folder.glob("results/h36m-ours/*/logs/*_flow.*.log"))
+    assert len(logs) == 4
+    assert all(re.search("runs in int8|not used: int8 ", log.read_text()) for log in logs)

@@ -1,4 +1,4 @@
-"""`precision: fast` on a CPU: each checkpoint is compiled once. And RAFT only on the crops."""
+"""`precision: int8` on a CPU: each checkpoint is compiled once. And RAFT only on the crops."""
 
 import shutil
 from pathlib import Path
@@ -7,48 +7,54 @@ import cv2
 import numpy as np
 import pandas as pd
 import pytest
+from toy import CONFIG, ESTIMATES, OURS
+from toy_jobs import without_settings
 
 import flowpose
 from flowpose.storage.flow_file import open_flows
 
 pytestmark = pytest.mark.slow
 
-WEIGHTS = {"weights": "inputs/raft.pth", "iterations": 2}
+INT8 = CONFIG["flows"]["small"] | {"precision": "int8"}
 
 
 def test_all_jobs_share_one_compilation_and_a_gpu_needs_none(project):
-    flow = {"model": "raft_small", "adaptation": "fuse", **WEIGHTS}
-    config = project.config | {"cycles": 1, "flow": flow, "finetuning": {}}
+    config = project.config | {"flows": {"small": INT8}, "methods": [OURS]}
+    cache = project.folder / "results/.cache/int8"
     project.write_config(config | {"device": "cuda"})
-    run = project.snakemake(target="results/toy/right/flow_0.h5")
-    assert "this job needs a GPU" in run.text and not (project.folder / "results/.int8").exists()
+    run = project.snakemake(target="results/toy/right/flows/small/flow_0.h5")
+    assert "this job needs a GPU" in run.text and not cache.exists()
 
     project.write_config(config)
-    run = project.snakemake()
+    flows = [f"results/toy/{name}/ours/toy.small.ours/small/flow_1.h5" for name in ESTIMATES]
+    run = project.snakemake(target=flows)
     assert run.ok, run.text
     logs = [path.read_text() for path in project.folder.glob("results/toy/*/logs/*_flow.*.log")]
     assert sum("times as fast" in log for log in logs) == 1
     assert sum("runs in int8" in log for log in logs) == 4
     # It is no input of these jobs.
-    shutil.rmtree(project.folder / "results/.int8")
-    assert project.planned() == {}
+    shutil.rmtree(cache)
+    assert project.planned(target=flows) == {}
 
 
 def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypatch):
     monkeypatch.chdir(project.folder)
-    settings = project.config | {"preset": "none", "cycles": 1, "crop": [8, 4, 112, 120]}
-    settings |= {"flow": {"model": "dis", "crop_model": "raft_small", **WEIGHTS}, "finetuning": {}}
-    settings["estimates"] = settings.pop("sequences")["right"]["estimates"]
-    config = settings | {"video": "inputs/right.avi", "dataset": "int8"}
+    project.keep_only("right")
+    settings = {"crop": [8, 4, 112, 120], "frames": CONFIG["frames"] | {"max_side": None}}
+    config = project.config | settings | {"flows": {"small": INT8}}
+    config["methods"] = [OURS | {"flow": "dis", "crop_flow": "small"}]
     project.write_config(config)
-    folder = Path("results/int8/right")
+    folder = Path("results/toy/right")
     target = f"{folder}/whole_flow/flo"
     run = project.snakemake(target=target)
     assert run.ok, run.text
 
-    del settings["dataset"]
-    result = flowpose.process_video("inputs/right.avi", **settings)
-    with open_flows(folder / "flow_0.h5") as first, open_flows(folder / "flow_1.h5") as flows:
+    parts = {"estimator": ESTIMATES["right"], "crop_flow": INT8, "refinement": "ours"}
+    result = flowpose.process_video("inputs/right.avi", device="cpu", **settings, **parts)
+    with (
+        open_flows(folder / "flows/dis/flow_0.h5") as first,
+        open_flows(folder / "ours/toy.dis.ours/small/flow_1.h5") as flows,
+    ):
         assert (first.precision, flows.precision) == ("exact", "fast")
         np.testing.assert_array_equal([item.flow for item in result.flows], list(flows))
         row = pd.read_csv(f"{target}/pixels.csv").iloc[0]
@@ -59,8 +65,9 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
     # A GPU would compute in another precision, but that is no reason to compute it again.
     project.write_config(config | {"device": "cuda"})
     assert project.planned(target=target) == {}
-    project.write_config(config | {"flow": config["flow"] | {"iterations": 3}})
-    assert project.planned(target=target) == {"adapt_flow": 1, "export_flow": 1}
+    project.write_config(config | {"flows": {"small": INT8 | {"iterations": 3}}})
+    assert without_settings(project.planned(target=target)) == {"adapt_flow": 1, "export_flow": 1}
+    project.write_config(config)
     with Path("inputs/raft.pth").open("ab") as weights:
         weights.write(b"\0")
     assert "adapt_flow" in project.planned(target=target)

@@ -3,23 +3,27 @@
 import re
 
 import pytest
+from toy import NETWORK_RULES, VIDEOS
 
-from flowpose.settings import Settings
+from flowpose.settings import FinetuningSettings, FlowSettings
 from planning.memory import flow_job_mb
 
-ADAPTED = [f"results/toy/{sequence}/flow_1.h5" for sequence in ("Walking 1", "right")]
+ADAPTED = [f"results/toy/{sequence}/ours/toy.small.ours/small/flow_1.h5" for sequence in VIDEOS]
 
 
 def asked(project, finetuning=None):
     """The memory that a flow job of the toy project requests, MB."""
     frames = str(project.folder / "results" / "toy" / "right" / "frames.h5")
-    return flow_job_mb(frames, finetuning, gpu=False)
+    return flow_job_mb(
+        frames, FlowSettings(**project.config["flows"]["small"]), finetuning, gpu=False
+    )
 
 
 def asked_by_rule(text):
     """The memory that each rule requests according to the output of a run, MB."""
     jobs = re.findall(r"^(?:local)?rule (\w+):\n((?:    .*\n)*)", text, re.MULTILINE)
-    return {rule: int(re.search(r"mem_mb=(\d+)", said)[1]) for rule, said in jobs}
+    found = {rule: re.search(r"mem_mb=(\d+)", said) for rule, said in jobs}
+    return {rule: int(memory[1]) for rule, memory in found.items() if memory}
 
 
 @pytest.fixture
@@ -43,18 +47,17 @@ def test_the_memory_follows_from_the_size_that_the_frames_job_has_noted(project)
 
 
 def test_jobs_ask_for_what_they_may_hold(project):
-    expected = {
-        "pose_1.h5": {"refine_pose": 1000},
-        "weights_2.pt": {"finetune": asked(project, Settings.parse({}))},
-        "flow_2.h5": {"adapt_flow": asked(project)},
-        "flow_0.h5": {"estimate_flow": asked(project)},
+    project.set("finetunings.fast.mode", "exact")
+    project.set("flows.small.iterations", 20)
+    training = asked(project, FinetuningSettings(mode="exact"))
+    assert training > asked(project)
+    run = project.snakemake("--dry-run")
+    assert run.ok, run.text
+    assert asked_by_rule(run.text) == {
+        **dict.fromkeys(NETWORK_RULES, asked(project)),
+        **dict.fromkeys(["finetune", "finetune_again"], training),
+        **dict.fromkeys(["refine_pose", "optimise_pose"], 1000),
     }
-    for name, memory in expected.items():
-        target = f"results/toy/right/{name}"
-        (project.folder / target).unlink()
-        run = project.snakemake("--dry-run", target=target)
-        assert run.ok, run.text
-        assert asked_by_rule(run.text) == memory
 
 
 @pytest.mark.parametrize(("jobs_that_fit", "side_by_side"), [(2, True), (1.5, False)])

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 import yaml
+from faulty_runs import Fault
 from toy import CONFIG, ROOT, Project, Run
 
 # Like the output of snakedeploy, but with a prefix for the names of rules in the last line.
@@ -64,21 +65,49 @@ def test_results_are_current_wherever_the_workflow_lies(finished, tmp_path):
     assert run.jobs() == {} and "Nothing to be done" in run.text
 
 
-def test_results_are_current_in_a_module(finished, tmp_path):
-    """The profile of the user's workflow decides which changes re-run jobs."""
+@pytest.mark.slow
+def test_results_can_be_adopted_by_a_module(finished, tmp_path):
+    """Its settings files differ, because it knows the user's files by their paths and dates."""
     folder = without_sources(finished, tmp_path / "user", "profiles")
-    project = deploy(folder, repr(str(SNAKEFILE)), CONFIG)
-    summary, report = "results/toy/summary.tex", ["--report", "report.zip", "--report-after-run"]
-    run = project.snakemake(*report, "--forcerun", "flowpose_make_tables", target=summary)
+    project, table = deploy(folder, repr(str(SNAKEFILE)), CONFIG), "results/toy/table.tex"
+    assert project.snakemake("--until", "flowpose_write_settings", target=table).ok
+    assert project.snakemake("--touch", target=table).ok
+    report = ["--report", "report.zip", "--report-after-run"]
+    run = project.snakemake(*report, "--forcerun", "flowpose_make_tables", target=table)
     assert run.ok and run.jobs() == {"flowpose_make_tables": 1}, run.text
-    assert project.planned(target=summary) == {}
+    assert project.planned(target=table) == {}
     # The report of the user's workflow must not have the introduction of flowpose.
     with zipfile.ZipFile(folder / "report.zip") as archive:
         page = archive.read("report/report.html").decode()
-    assert "Means over the sequences for the first estimate" in page
+    assert "Means over the sequences for each method" in page and "How to read it" not in page
 
 
 @pytest.mark.slow
+def test_the_table_of_a_module_follows_a_failed_job_and_a_video_that_is_made_again(history):
+    """The video does not exist yet when the first run is planned."""
+    rule = "rule film:\n  input: 'raw.avi'\n  output: 'inputs/right.avi'\n"
+    history.use_as_module(rule + "  shell: 'cp {input} {output}'\n")
+    (history.folder / "inputs/right.avi").rename(history.folder / "raw.avi")
+    history.check_table()
+    history.switch("epochs")
+    assert not history.fail(Fault("refused")).ok
+    history.check_table()
+    shutil.copy(history.installation.inputs / "other.avi", history.folder / "raw.avi")
+    history.switches |= {"video"}
+    history.check_table()
+    assert history.planned() == {}
+
+
+@pytest.mark.slow
+def test_an_outdated_result_of_a_module_that_cannot_be_made_again_is_an_error(history):
+    history.use_as_module()
+    assert history.run().ok
+    history.switch("frames")
+    (history.folder / "inputs/right.avi").unlink()
+    run = history.run()
+    assert not run.ok and "inputs/right.avi" in run.text, run.text
+
+
 def test_a_rule_of_the_users_may_make_a_video(finished, tmp_path):
     """This works although the rule comes after the module."""
     folder = without_sources(finished, tmp_path / "user", "profiles")

@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 import pytest
-from toy import ONE_THREAD, ROOT
+from toy import ONE_THREAD, ROOT, Run
 
 
 @pytest.mark.slow
@@ -28,20 +28,18 @@ def test_the_lowest_version_that_is_allowed_works(project, tmp_path):
     assert snakemake("--version").strip() == version
     toy = ["--cores", "2", "--configfile", "config/toy.yaml", *ONE_THREAD]
     assert "Nothing to be done" in snakemake(*toy, "--dry-run", "results/table.csv")
-    changed = ["--config", "pose={repair: false}", "--", "results/table.csv"]
-    plan = snakemake(*toy, "--dry-run", *changed)
-    assert "refine_pose" in plan
-    assert "Work: 2 sequences, 8 pairs of frames, 20 network flows, 12 training steps" in plan
-    made = [f"results/toy/right/{stage}.h5" for stage in ("flow_0", "pose_1")]
-    for path in made:
-        (project.folder / path).unlink()
-    snakemake(*toy, "--", *made)
-    assert all((project.folder / path).is_file() for path in made)
+    pose = "results/toy/right/ours/toy.small.ours/pose_1.h5"
+    text = snakemake(*toy, "--config", "refinements={ours: {repair: false}}", "--", pose)
+    assert Run(True, text).jobs() == {"write_settings": 1, "refine_pose": 1}
+    flow = "results/toy/right/flows/dis/flow_0.h5"
+    snakemake(*toy, "--", flow)
+    assert (project.folder / flow).is_file()
+    project.set("methods", project.config["methods"][:1])
     (project.folder / "inputs" / "right.avi").write_text("no video")
     text = snakemake(*toy, "--keep-going", "--", "results/table.csv", fails=True)
     assert (
         "right/logs/extract_frames.log: extract_frames right: inputs/right.avi: not a video that"
         in text
     )
-    assert "add skip_failed=true" in text
+    assert "add 'exclude=[right]' to --config" in text
     assert "make_tables" in snakemake(*toy, "--dry-run", "results/table.csv")

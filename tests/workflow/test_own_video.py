@@ -8,7 +8,8 @@ import cv2
 import h5py
 import numpy as np
 import pytest
-from toy import N_FRAMES, SIDE
+from toy import ESTIMATES, N_FRAMES, SIDE
+from toy_jobs import without_settings
 from video_files import all_frames
 
 from flowpose.pose.person_crop import find_person_box
@@ -37,16 +38,16 @@ def project(finished, tmp_path_factory):
             cv2.imwrite(str(inputs / "pictures" / f"{n}.png"), picture[..., ::-1])
     estimates = ["inputs/estimates.npz", "right"]
     rows = [
-        ["video", "fps", "crop", "frames.step", "estimates.file", "estimates.camera"],
+        ["video", "fps", "crop", "frames.step", "estimators.toy.file", "estimators.toy.camera"],
         [VIDEO.replace('"', '""').join('""'), "", "null", "3", *estimates],
         ["inputs/pictures", "50", "person", "", *estimates],
     ]
     text = "\n".join("\t".join(row) for row in rows)
     (project.folder / "clips.tsv").write_text(text)
-    project.write_config(project.config | {"sequences": "clips.tsv"})
+    project.write_config(project.config | {"sequences": "clips.tsv", "follow": "toy"})
     run = project.snakemake(target=FRAMES)
     assert run.ok, run.text
-    assert run.jobs() == {"extract_frames": 2}
+    assert without_settings(run.jobs()) == {"extract_frames": 2}
     return project
 
 
@@ -76,10 +77,10 @@ def test_what_frames_are_made_of_re_runs_them(project, tmp_path):
     shutil.copy(inputs / "estimates.npz", inputs / "estimates.old")
     with (inputs / "estimates.npz").open("ab") as stream:
         stream.write(b"\0")
-    assert project.planned(target=FRAMES) == {"extract_frames": 1}
+    assert without_settings(project.planned(target=FRAMES)) == {"extract_frames": 1}
     shutil.copy(inputs / "estimates.old", inputs / "estimates.npz")
     shutil.copy(inputs / "pictures" / "8.png", inputs / "pictures" / "9.png")
-    assert project.planned(target=FRAMES) == {"extract_frames": 1}
+    assert without_settings(project.planned(target=FRAMES)) == {"extract_frames": 1}
 
 
 def test_another_video_of_the_same_name_is_refused(project, tmp_path):
@@ -102,7 +103,7 @@ def test_another_video_of_the_same_name_is_refused(project, tmp_path):
     ],
 )
 def test_videos_on_the_command_line_take_the_place_of_the_demo(project, named, name):
-    """The other settings are those of the preset."""
+    """The other settings are the defaults for an own video."""
     project = replace(project, configfile=None)
     run = project.snakemake("--dry-run", "--config", named, target="all")
     assert run.ok and f"results/video/{name}/overlay.mp4" in run.text, run.text
@@ -111,13 +112,30 @@ def test_videos_on_the_command_line_take_the_place_of_the_demo(project, named, n
 
 def test_the_pose_does_not_wait_for_raft(project):
     project = replace(project, configfile=None)
-    config = ["--config", "video=inputs/right.avi", "flow={model: raft_large}"]
+    methods = "methods=[{algorithm: ours, flow: raft, refinement: ours-sparse}]"
+    config = ["--config", "video=inputs/right.avi", methods]
     pose, flow = (
         project.planned(*config, target=f"results/video/right/{name}")
         for name in ("pose.csv", "flow/flo")
     )
     assert [rule for rule in pose if "flow" in rule] == [] and "extract_frames" not in pose
     assert flow["estimate_flow"] == 1
+
+
+def test_the_crop_of_a_video_can_follow_an_own_estimator_in_place_of_the_tracker(project, tmp_path):
+    project, target = project.copy(tmp_path / "project"), "results/video/right/pose.npz"
+    config = {"video": "inputs/right.avi", "estimators": {"mine": ESTIMATES["right"]}}
+    project.write_config(config | {"methods": [{"algorithm": "filter", "estimator": "mine"}]})
+    assert project.planned(target=target)["find_people"] == 1
+    assert "for that, set follow: mine" in project.snakemake(target="check").text
+
+    run = project.snakemake("--config", "follow=mine", target=target)
+    assert run.ok and "set follow" not in run.text, run.text
+    assert not run.jobs().keys() & {"find_people", "fetch_download"}
+    paths = (project.folder / path for path in ("results/video/right/frames.h5", FRAMES[1]))
+    own, of_pictures = map(h5py.File, paths)
+    with own, of_pictures:
+        assert tuple(own.attrs["crop_px"]) == tuple(of_pictures.attrs["crop_px"])
 
 
 def test_a_video_means_the_same_in_a_file_as_on_the_command_line(project):
@@ -128,4 +146,4 @@ def test_a_video_means_the_same_in_a_file_as_on_the_command_line(project):
         for arguments in (["--configfile", "mine.yaml"], keys)
     ]
     files = [sorted(re.findall(r"^results/.*", plan, re.MULTILINE)) for plan in plans]
-    assert files[0] == files[1] and "results/video/right/cache/pose_1.h5" in plans[0]
+    assert files[0] == files[1] and "right/ours/mediapipe.dis.ours-sparse/pose_1.h5" in plans[0]

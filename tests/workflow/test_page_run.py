@@ -6,6 +6,7 @@ import numpy as np
 import pandas as pd
 import pytest
 from toy import N_FRAMES, SIDE, use_spots
+from toy_jobs import without_settings
 from video_files import decode, write_video
 
 
@@ -18,8 +19,10 @@ def spots(project):
 def test_the_page_and_the_overlay_have_the_flow_if_there_is_a_table_or_a_truth(project):
     folder, target = project.folder / "results/toy/right", "results/toy/right/page.html"
 
+    project.keep_only("right")
+
     def draw(exports):
-        run = project.snakemake("--force", "--config", f"exports=[{exports}]", target=target)
+        run = project.snakemake("--config", f"exports=[{exports}]", target=target)
         assert run.ok, run.text
         header, _ = decode(folder / "overlay.mp4", range(N_FRAMES // 2))
         page = (folder / "page.html").read_text()
@@ -40,7 +43,8 @@ def test_two_own_videos_have_a_page_each(project, spots):
         write_video(project.folder / f"{name}.mkv", pictures, "ffv1", fps=30)
         targets = ["results/video/table.csv", f"results/video/{name}/page.html"]
         run = project.snakemake("--config", f"video={name}.mkv", target=targets)
-        assert run.ok and run.text.rstrip().endswith(f"results/video/{name}/page.html"), run.text
+        link = (folder / name / "page.html").resolve().as_uri()
+        assert run.ok and f"Open in a browser: {link}\n" in run.text, run.text
         page = (folder / name / "page.html").read_text()
         assert "This page shows person 1 in people.png. It covers 0.0 to 0.4 s" in page
         assert ("The legs are not visible from 0.0 to 0.4 s" in page) == (name == "tuesday")
@@ -56,21 +60,22 @@ def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_reque
     project, folder = replace(project, configfile=None), project.folder / "results/video/a"
     per_video = ["find_people", "assemble_estimates", "refine_pose", "draw_page"]
     planned = project.planned("--config", "video=a.mp4", target="all")
-    assert planned == dict.fromkeys([*per_video, "all"], 1) | {"export_pose": 2}
+    assert without_settings(planned) == dict.fromkeys([*per_video, "all"], 1) | {"export_pose": 2}
     run = project.snakemake("--quiet=all", "--config", "video=a.mp4", target="all", fork_jobs=False)
     assert run.ok and len(run.text.splitlines()) < 30, run.text
     # The second time is for the overlay.
     assert (project.folder / "decoded.txt").read_text() == "decoding\n" * 2
     for_people = "overlay.mp4 page.html people.png people.tsv pose.csv pose.npz"
-    assert sorted(path.name for path in folder.glob("[!.]*")) == ["cache", *for_people.split()]
-    cached = sorted(path.stem for path in folder.glob("cache/*.h5"))
+    others = "estimators logs ours people.h5"
+    assert {path.name for path in folder.iterdir()} == {*for_people.split(), *others.split()}
+    cached = sorted(path.stem for path in folder.rglob("*.h5"))
     assert cached == ["keypoints", "people", "pose_0", "pose_1"]
 
     target = "results/video/a/pose.csv"
     planned = project.planned("--config", "video=a.mp4", "height=1.8", target=target)
-    assert planned == {"refine_pose": 1, "export_pose": 1}
+    assert without_settings(planned) == {"refine_pose": 1, "export_pose": 1}
     planned = project.planned("--config", "video=a.mp4", target="results/video/a/flow/flo")
-    assert set(planned) == {
+    assert set(without_settings(planned)) == {
         "extract_frames",
         "estimate_flow",
         "extract_crops",

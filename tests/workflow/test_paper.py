@@ -1,10 +1,11 @@
-"""A run with `mode: paper` gives the same errors and flows as the authors' code."""
+"""A run of the paper's method gives the same errors and flows as the authors' code."""
 
 from pathlib import Path
 
 import h5py
 import numpy as np
 import pytest
+import yaml
 from golden.random_raft import write_random_raft
 from golden_compare import CPU, Row, as_rounded
 from mini_human36m import locate_estimates
@@ -16,7 +17,6 @@ CASE = "S9/Walking.60457274/"
 COUNTED = 32 * 7
 CONFIG = {
     "dataset": "golden",
-    "mode": "paper",
     "device": "cpu",
     "human36m": {
         "folder": "ws_s0/data/h36m",
@@ -24,10 +24,14 @@ CONFIG = {
         "labels_2d": "ws_s0/data/h36m/data_2d_h36m_gt.npz",
         "subjects": ["S9"],
     },
-    "estimates": locate_estimates("ws_s0"),
-    "flow": {"weights": "raft-random.pth"},
-    "finetuning": {"mode": "exact", "epochs": 2, "limb_width": "30 px"},
+    "frames": {"jpeg": True},
+    "estimators": {"metro": locate_estimates("ws_s0")},
+    "flows": {"raft-exact": {"weights": "raft-random.pth"}},
+    "finetunings": {"exact": {"epochs": 2, "limb_width": "30 px"}},
+    "methods": yaml.safe_load((ROOT / "config/h36m.yaml").read_text())["methods"],
 }
+ROWS = ("first estimate", "paper, 1 cycle", "paper, 2 cycles")
+PAPER = "paper/metro.raft-exact.exact"
 
 
 @pytest.fixture(scope="module")
@@ -55,24 +59,24 @@ def assert_agrees(row):
 
 @pytest.mark.slow
 def test_errors_of_every_cycle(folder, golden):
-    table = Project(folder).read_table().set_index(["sequence", "cycle"]).loc["S9 Walking"]
-    for cycle in range(3):
+    table = Project(folder).read_table().set_index(["sequence", "method"]).loc["S9 Walking"]
+    for cycle, row in enumerate(ROWS):
         expected = golden[f"{CASE}epe_sum_cycle{cycle}"] / COUNTED
-        off = abs(table.loc[cycle, "epe_reference"] / expected - 1)
+        off = abs(table.loc[row, "epe_reference"] / expected - 1)
         assert_agrees(Row(f"EPE of cycle {cycle}", off, 3e-5))
     before, after = (golden[f"{CASE}mpjpe_{name}"].mean() for name in ("orig", "optim"))
-    assert table.loc[0, "mpjpe_mm"] == pytest.approx(before, rel=1e-5)
+    assert table.loc[ROWS[0], "mpjpe_mm"] == pytest.approx(before, rel=1e-5)
     # The refinement may stop a few steps earlier or later.
-    assert table.loc[2, "mpjpe_mm"] == pytest.approx(after, abs=0.3)
+    assert table.loc[ROWS[2], "mpjpe_mm"] == pytest.approx(after, abs=0.3)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("stage", "name", "tolerance"),
     [
-        ("flow_0", "flow0/infer1_mode0", 1e-5),
-        ("flow_1", "flow0/infer3_mode0", 2e-3),
-        ("flow_2", "flow1/infer2_mode0", 1.5e-2),
+        ("flows/raft-exact/flow_0", "flow0/infer1_mode0", 1e-5),
+        (f"{PAPER}/flow_1", "flow0/infer3_mode0", 2e-3),
+        (f"{PAPER}/paper/flow_2", "flow1/infer2_mode0", 1.5e-2),
     ],
 )
 def test_flow_of_every_cycle(folder, golden, stage, name, tolerance):
@@ -84,5 +88,5 @@ def test_flow_of_every_cycle(folder, golden, stage, name, tolerance):
     is_near = np.linalg.norm(pixels - joints, axis=-1).min(1) < 23
     assert is_near.mean() > 0.15
     assert_agrees(Row(stage, float(errors[is_near].max()), tolerance))
-    # Far from the person, the file is rounded to 1/32 px.
+    # Far from the person, a finetuned flow is rounded to 1/32 px.
     assert_agrees(Row(f"{stage}, everywhere", float(errors.max()), tolerance + 1 / 64))

@@ -3,22 +3,151 @@
 import os
 import re
 import shutil
+from collections import Counter
 from pathlib import Path
 
 import pytest
-from toy import TABLE
-from toy_jobs import EDITS, OF_ONE_ESTIMATE, TABLES
+import torch
+from history import make_methods
+from toy import CONFIG, NETWORK_RULES, OURS, PAPER, TABLE
 
 LIBRARY = "workflow/scripts/flowpose"
+RIGHT = "results/toy/right"
+WEIGHTS = f"{RIGHT}/paper/toy.small.fast/weights_1.pt"
+OUR_POSE = "ours/toy.small.ours/pose_1.h5"
+NO_REPAIR = ("--config", "refinements={ours: {repair: false}}")
+
+# The jobs that follow from a change in one sequence. Twice such a list stands for both sequences.
+SCORES = ["score"] * 4
+FROM_OUR_FLOW = ["adapt_flow", "score"]
+FROM_OUR_POSE = ["refine_pose", *FROM_OUR_FLOW]
+FROM_PAPER_POSE = ["optimise_pose", "finetune_again", "estimate_finetuned_flow_again", "score"]
+FROM_WEIGHTS = ["finetune", "estimate_finetuned_flow", *FROM_PAPER_POSE]
+AFTER_FIRST_FLOW = ["score", *FROM_WEIGHTS, *FROM_OUR_POSE]
+FROM_FLOW = ["estimate_flow", *AFTER_FIRST_FLOW]
+FROM_ESTIMATE = ["assemble_estimates", "extract_crops", "filter_pose", "score", *AFTER_FIRST_FLOW]
+FROM_TRUTH = ["assemble_truth", *SCORES]
+FROM_VIDEO = ["extract_frames", "assemble_truth", "estimate_flow", *FROM_ESTIMATE]
+TABLES = ["make_tables", "copy_table"]
+
+FILTER = CONFIG["methods"][0]
+# A key with its new value, or a file that is edited; and the jobs before the tables.
+CHANGES = [
+    ("refinements.ours.sigma_bone_m", 0.02, 2 * FROM_OUR_POSE),
+    ("refinements.paper.steps", 2, 2 * FROM_PAPER_POSE),
+    ("finetunings.fast.epochs", 3, 2 * FROM_WEIGHTS),
+    ("flows.small.iterations", 3, 2 * FROM_FLOW),
+    ("methods", [FILTER, PAPER | {"cycles": 3}, OURS], 2 * FROM_PAPER_POSE),
+    ("methods", [FILTER, PAPER | {"cycles": 1}, OURS], 2 * ["score"]),
+    ("methods", [FILTER, OURS], []),
+    ("sequences", {"right": CONFIG["sequences"]["right"]}, []),
+    ("sequences.again", CONFIG["sequences"]["right"], FROM_VIDEO),
+    ("sequences.right.height", 1.7, FROM_OUR_POSE),
+    ("sequences.right.estimators.toy.camera", "left", FROM_ESTIMATE),
+    ("sequences.right.video", "inputs/Walking 1.60457274.avi", FROM_VIDEO),
+    ("inputs/right.avi", None, FROM_VIDEO),
+    ("inputs/truth.npz", None, 2 * FROM_TRUTH),
+    ("inputs/raft.pth", None, 2 * FROM_FLOW),
+    (f"{LIBRARY}/pose/refinement/energy.py", None, 2 * FROM_OUR_POSE),
+    (f"{LIBRARY}/flow/guidance.py", None, 2 * FROM_OUR_FLOW),
+    # The photometric error of every flow is measured on the limbs.
+    (f"{LIBRARY}/flow/limbs.py", None, 2 * ["adapt_flow", *SCORES]),
+    (f"{LIBRARY}/paper/targets.py", None, 2 * FROM_WEIGHTS),
+    (f"{LIBRARY}/metrics/text_tables.py", None, []),
+    (f"{LIBRARY}/datasets/joint_labels.py", None, 2 * FROM_TRUTH),
+    # Only one sequence has this reader.
+    (f"{LIBRARY}/readers/paper.py", None, FROM_ESTIMATE),
+]
 
 
-def test_the_jobs_with_new_settings_files_run(project):
-    """Here the code, and an input with an old date. test_changes.py has all other changes."""
-    project.edit(f"{LIBRARY}/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 100")
-    with (path := project.folder / "inputs/estimates.npz").open("ab") as stream:
-        stream.write(b"\0")
+def append_to(path: Path) -> None:
+    """Edit any file, and give it an old date, as mv, cp -p, rsync -a and unzip may."""
+    with path.open("ab") as stream:
+        stream.write(b"EDITED = True\n")
     os.utime(path, (1e9, 1e9))
-    assert project.planned() == OF_ONE_ESTIMATE | {"score_poses": 2}
+
+
+def stages(jobs: dict[str, int]) -> dict[str, int]:
+    return {rule: n for rule, n in jobs.items() if rule != "write_settings"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "value", "jobs"), CHANGES, ids=[name for name, *_ in CHANGES])
+def test_a_change_reruns_what_depends_on_it(project, name, value, jobs):
+    if value is None:
+        append_to(project.folder / name)
+    else:
+        project.set(name, value)
+    assert stages(project.planned()) == Counter(jobs + TABLES)
+
+
+def test_two_changes_at_once(project):
+    append_to(project.folder / LIBRARY / "metrics/pose.py")
+    append_to(project.folder / "inputs/estimates.npz")
+    assert stages(project.planned()) == Counter(FROM_ESTIMATE + SCORES + TABLES)
+
+
+@pytest.mark.slow
+def test_edits_of_other_code_repeat_no_job_of_the_papers_method(project):
+    append_to(project.folder / LIBRARY / "viz/figures.py")
+    assert stages(project.planned(target=[TABLE, f"{RIGHT}/figure.png"])) == {"draw_figures": 1}
+    for folder in ("viz", "exports", "metrics", "pose/estimation", "pose/refinement", "api"):
+        files = list(project.folder.glob(f"{LIBRARY}/{folder}/*.py"))
+        assert files, folder
+        for file in files:
+            append_to(file)
+    project.set("methods", [PAPER])
+    jobs = project.planned()
+    assert "score" in jobs and not jobs.keys() & {*NETWORK_RULES, "optimise_pose"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("file", "old", "new"),
+    [
+        ("flow/raft/estimator.py", "CONTINUED_ITERATIONS = 3", "CONTINUED_ITERATIONS = 1"),
+        ("flow/schedule.py", "settings.epochs * n_pairs", "settings.epochs * n_pairs // 2"),
+    ],
+)
+def test_an_edit_of_any_code_of_the_training_gives_other_weights(project, file, old, new):
+    before = torch.load(project.folder / WEIGHTS)
+    project.edit(f"{LIBRARY}/{file}", old, new)
+    run = project.snakemake(target=WEIGHTS)
+    assert run.ok and "reusing checkpoint" not in run.text, run.text
+    after = torch.load(project.folder / WEIGHTS)
+    assert not all(torch.equal(before[name], after[name]) for name in before)
+
+
+def test_adding_renaming_and_reordering_methods_repeats_no_flow_and_no_pose(history):
+    """The new row shares its training with an old one."""
+    history.switch("added method")
+    assert stages(history.run().jobs()) == Counter(["optimise_pose", "score", *TABLES])
+    history.switch("order", "name")
+    assert stages(history.planned()) == Counter(TABLES)
+
+
+@pytest.mark.slow
+def test_a_new_algorithm_or_estimator_repeats_nothing_even_if_the_crop_follows_a_person(history):
+    paper, smooth, ours = make_methods(lambda _: False)
+    options = ["--config", "crop=person", "follow=toy"]
+    assert (run := history.run(*options, f"methods={[paper]}")).ok, run.text
+    before = history.read_dates()
+    shutil.copy(history.installation.inputs / "other.npz", history.folder)
+    options.append("estimators={new: {file: other.npz, camera: left}}")
+    methods = [ours | {"estimator": ["new", "toy"]}, smooth, paper]
+    run = history.run(*options, f"methods={methods}")
+    new = ["assemble_estimates", "filter_pose", *2 * ["refine_pose"], *SCORES]
+    assert run.ok and stages(run.jobs()) == Counter(new + TABLES), run.text
+    kept = {path: date for path, date in before.items() if "toy.own.fast" in str(path)}
+    assert kept and kept.items() <= history.read_dates().items()
+
+
+@pytest.mark.slow
+def test_a_users_file_counts_by_its_content_also_in_the_folder_of_the_results(history):
+    arguments = ["inputs/right/frames.h5", "--config", "results=.", "dataset=inputs"]
+    assert (run := history.run(*arguments)).ok, run.text
+    history.switch("video")
+    assert stages(history.planned(*arguments)) == {"extract_frames": 1}
 
 
 def test_edits_that_change_no_result(project):
@@ -29,12 +158,8 @@ def test_edits_that_change_no_result(project):
     for file, old, new in (
         # Comments and docstrings.
         ("flow/guidance.py", "_FADE_M = 0.05", "_FADE_M = 0.05  # 5 cm"),
-        # A new key, which no job has among its parameters.
-        (
-            "settings/method.py",
-            "    mediapipe_model: File",
-            "    new: int = 1\n    mediapipe_model: File",
-        ),
+        # A new key, which is in no settings file.
+        ("../planning/configuration.py", "    show: Text", "    new: int = 1\n    show: Text"),
         ("metrics/pose.py", '"""Metrics of', '"""The metrics of'),
         # Code of pictures, on which the table does not depend.
         ("viz/figures.py", "_MIN_RANGE_DEG = 30", "_MIN_RANGE_DEG = 40"),
@@ -50,9 +175,11 @@ def test_edits_that_change_no_result(project):
         ("../jobs.py", "_LOG_INTERVAL_S = 15", "_LOG_INTERVAL_S = 16"),
     ):
         project.edit(f"{LIBRARY}/{file}", old, new)
-    for file, old, new, _ in EDITS:
-        project.edit(f"{LIBRARY}/{file}", old, new)
-        project.edit(f"{LIBRARY}/{file}", new, old)
+    project.edit(f"{LIBRARY}/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 100")
+    project.edit(f"{LIBRARY}/metrics/pose.py", "_PCK_MM = 100", "_PCK_MM = 150")
+    (project.folder / "inputs/right.avi").rename(project.folder / "moved.avi")
+    project.set("sequences.right.video", "moved.avi")
+    project.set("refinements.unused.repair", False)
     project.set("device", "cuda")
     project.set("allow_missing", True)
     # The order of keys in the config.
@@ -71,59 +198,54 @@ def test_the_date_of_a_users_file_does_not_count(project):
         path.touch()
     shutil.rmtree(project.folder / ".snakemake")
     assert project.planned(target="all") == {}
+    assert not list(project.folder.glob(".snakemake/metadata/*"))
 
 
+@pytest.mark.slow
 def test_only_a_run_that_starts_outdates_anything(project):
-    before, changed = (
-        read_dates(project),
-        ["--config", "finetuning={epochs: 1000000, max_steps: null}"],
-    )
-    assert project.planned(*changed)["finetune"] == 4
+    before, changed = read_dates(project), ["--config", "finetunings={fast: {epochs: 5}}"]
+    assert project.planned(*changed)["finetune"] == 2
     summary = project.snakemake("--summary", *changed).text
-    pending = re.findall(r"^results/toy/right/(\S+)\t.*\tupdate pending$", summary, re.MULTILINE)
-    assert {"weights_1.pt", "flow_2.h5"} <= set(pending) and "flow_1.h5" not in pending
-    listed = project.snakemake("--list-changes", "params", *changed).text
-    assert set(re.findall(r"^results/toy/right/(\w+)", listed, re.M)) == {"weights_1", "weights_2"}
-    stopped = project.snakemake(*changed)
-    assert not stopped.ok and "allow_long_run" in stopped.text and "rsync -a" in stopped.text
-    # Here the planning fails, after it has come by the finetunings.
-    project.set("sequences.right.truth.file", "inputs/none.npz")
-    assert not project.snakemake(*changed).ok
-    assert read_dates(project) == before
+    pending = re.findall(rf"^{RIGHT}/\S+/(\S+)\t.*\tupdate pending$", summary, re.MULTILINE)
+    assert {"weights_1.pt", "flow_2.h5"} <= set(pending) and "flow_0.h5" not in pending
+    assert not project.snakemake(*changed, "sequences={right: {truth: {file: none.npz}}}").ok
+    # The terminal is closed at the end of the planning.
+    hang_up = "onstart:\n    import signal\n    signal.signal(signal.SIGHUP, signal.SIG_DFL)\n"
+    hang_up += "    signal.raise_signal(signal.SIGHUP)\n"
+    project.edit("workflow/rules/messages.smk", "onstart:\n", hang_up)
+    run = project.snakemake(*changed)
+    assert not run.ok and "Building DAG" in run.text and "Error" not in run.text
+    assert read_dates(project) == before and project.planned() == {}
 
 
 def test_a_dry_run_of_several_targets_with_new_settings(project):
     """Snakemake lists the folder of a target's input once, and sees no later file in it."""
-    targets = [f"results/toy/{name}/pose_1.h5" for name in project.config["sequences"]]
-    assert project.planned("--config", "pose={repair: false}", target=targets) == {"refine_pose": 2}
+    targets = [f"results/toy/{name}/{OUR_POSE}" for name in project.config["sequences"]]
+    assert project.planned(*NO_REPAIR, target=targets) == {"write_settings": 1, "refine_pose": 2}
 
 
-def test_touch_waives_an_edit(project):
-    project.edit(f"{LIBRARY}/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 100")
-    table = (project.folder / TABLE).read_text()
-    assert project.snakemake("--touch").jobs() == {"score_poses": 2, **TABLES}
-    assert project.planned() == {} and (project.folder / TABLE).read_text() == table
+def test_dates_in_the_future_hide_no_change(project):
+    os.utime(project.folder / RIGHT / OUR_POSE, (4e9, 4e9))
+    assert project.planned(*NO_REPAIR)["refine_pose"] == 2
+    os.utime(project.folder / "results/toy/.settings/refinements/ours.json", (4e9, 4e9))
+    run = project.snakemake(*NO_REPAIR)
+    assert not run.ok and "ours.json: it is out of date, but its modification time" in run.text
 
 
-def test_an_outdated_result_from_the_future_is_an_error(project):
-    """No settings file could be newer."""
-    os.utime(project.folder / "results/toy/right/pose_1.h5", (4e9, 4e9))
-    run = project.snakemake("--config", "pose={repair: false}")
-    assert not run.ok and "pose_1.h5: it is out of date, but its modification time" in run.text
-
-
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "rule"),
     [
         (f"{LIBRARY}/pose/ground_truth.py", "extract_frames"),
         ("inputs/truth.npz", "extract_frames"),
         ("inputs/truth.npz", "assemble_truth"),
-        ("results/toy/right/.settings/truth_h5/settings.json", "assemble_truth"),
+        ("results/toy/.settings/sequences/right/truth.json", "assemble_truth"),
     ],
 )
 def test_a_job_fails_if_its_code_or_its_files_are_edited_during_the_run(project, file, rule):
     """Otherwise its result would count as current once the edit is undone."""
-    edit = f"snakemake.rule == {rule!r} and Path({file!r}).open('a').write('EDITED = 1')"
+    text = " " if file.endswith(".json") else "EDITED = 1"
+    edit = f"snakemake.rule == {rule!r} and Path({file!r}).open('a').write({text!r})"
     project.edit("workflow/scripts/jobs.py", "yield provenance", f"{edit}; yield provenance")
     target = "results/toy/right/truth.h5"
     run = project.snakemake("--forceall", target=target)
@@ -131,88 +253,64 @@ def test_a_job_fails_if_its_code_or_its_files_are_edited_during_the_run(project,
     assert not run.ok and message in run.text and not (project.folder / target).exists()
 
 
+@pytest.mark.slow
 def test_a_rule_of_ones_own_reruns_when_it_should(project):
     """It is the example in the README of the rules."""
     page = (project.folder / "workflow/rules/README.md").read_text()
-    rule = re.search("```python\n(.*?)```", page, re.DOTALL)[1]
+    rule = re.search("```python\n(rule measure_speed.*?)```", page, re.DOTALL)[1]
     project.edit("workflow/rules/exports.smk", "rule export_pose:", f"{rule}\n\nrule export_pose:")
-    script = "from flowpose.storage.flow_file import open_flows\n"
-    script += (
-        "with open_flows(snakemake.input.flow) as flows, open(snakemake.output[0], 'w') as csv:\n"
-    )
-    script += "    share = (abs(flows[0]) > snakemake.params.threshold).mean()\n"
-    script += "open(snakemake.output[0], 'w').write(str(share))\n"
+    script = "from jobs import job, read_settings\nwith job(snakemake):\n"
+    script += "    threshold = read_settings(snakemake.input.settings)['threshold']\n"
+    script += "    open(snakemake.output[0], 'w').write(str(threshold))\n"
     (project.folder / "workflow/scripts/measure_speed.py").write_text(script)
     project.set("custom.threshold", 1)
-    target, own = "results/toy/right/speed.csv", {"measure_speed": 1}
+    target, own = f"{RIGHT}/flows/small/speed.csv", {"measure_speed": 1, "write_settings": 1}
     run = project.snakemake(target=target)
-    assert run.ok and run.jobs() == own, run.text
+    assert run.ok and (project.folder / target).read_text() == "1", run.text
     shutil.rmtree(project.folder / ".snakemake")
-    assert project.planned("--config", "finetuning={epochs: 3}", target=target) == {}
-    run = project.snakemake("--dry-run", "--config", "custom={threshold: 2}", target=target)
-    assert run.jobs() == own and "threshold changed from 1 to 2: 1 job" in run.text
-    planned = project.planned("--config", "pose={repair: false}", target=target)
-    assert planned == own | {"refine_pose": 1, "adapt_flow": 1}
-    project.edit("workflow/scripts/measure_speed.py", "mean()", "sum()")
+    assert project.planned(*NO_REPAIR, target=target) == {}
+    assert project.planned("--config", "custom={threshold: 2}", target=target) == own
+    planned = project.planned("--config", "flows={small: {iterations: 3}}", target=target)
+    assert planned == own | {"estimate_flow": 1}
+    project.edit("workflow/scripts/measure_speed.py", "str(", "repr(")
     assert project.planned(target=target) == own
 
 
-def test_planning_writes_no_records_of_snakemake(project):
-    shutil.rmtree(project.folder / ".snakemake")
-    assert project.planned(target="all") == {}
-    assert not list(project.folder.glob(".snakemake/metadata/*"))
-
-
-def test_a_job_that_failed_with_new_settings_is_tried_again(project):
-    """Snakemake has deleted its old result. The files of later jobs must not pass for current."""
-    project.keep_only("right")
-    project.set("pose.repair", False)
-    (project.folder / "results/toy/right/pose_1.h5").unlink()
-    run = project.snakemake("--dry-run")
-    assert "pose.repair changed from true to false: 2 finetunings and " in run.text
-    assert (run.jobs()["refine_pose"], run.jobs()["make_tables"]) == (2, 1)
+def test_a_rule_can_be_inherited_with_another_output(project):
+    with (project.folder / "workflow/rules/ours.smk").open("a") as file:
+        file.write("use rule refine_pose as mine with:\n    output: OURS_1 + '/mine.h5'\n")
+    target = f"{RIGHT}/ours/toy.small.ours/mine.h5"
+    run = project.snakemake(target=[TABLE, target])
+    assert run.ok and run.jobs() == {"mine": 1}, run.text
+    assert stages(project.planned(*NO_REPAIR, target=target)) == {"mine": 1}
 
 
 @pytest.mark.parametrize(
-    ("key", "path", "deleted"),
+    ("key", "path"),
     [
-        ("sequences.right.video", "inputs/rihgt.avi", True),
-        ("flow.weights", "inputs/weights_2.pth", False),
+        ("sequences.right.video", "inputs/rihgt.avi"),
+        ("flows.small.weights", "inputs/weights_2.pth"),
+        ("sequences.right.video", "inputs/right.avi"),
     ],
 )
-def test_a_mistyped_path_is_an_error_also_if_there_are_results(project, key, path, deleted):
-    """This is so even with --keep-going, and if the correct file was deleted after its use."""
-    if deleted:
-        shutil.rmtree(project.folder / "inputs")
+def test_a_mistyped_or_deleted_file_is_an_error_also_if_there_are_results(project, key, path):
+    (project.folder / path).unlink(missing_ok=True)
     project.set(key, path)
-    run = project.snakemake("--dry-run", "--keep-going")
+    before, run = read_dates(project), project.snakemake("--keep-going")
     assert not run.ok and "Traceback" not in run.text
-    assert f": {path}: no such file or folder (" in run.text
-
-
-def test_results_outlive_the_video_they_came_from(project):
-    (project.folder / "inputs" / "right.avi").unlink()
-    assert project.planned() == {}
+    assert f"{key}: {path}: no such file or folder (" in run.text
+    assert read_dates(project) == before
 
 
 def test_removed_files(project):
-    """If the table exists, deleted files are made again only if they are targets."""
-    folder = "results/toy/right"
-    (project.folder / folder / "weights_1.pt").unlink()
-    assert project.planned(target=f"{folder}/weights_1.pt") == {"finetune": 1}
-    for file in ("frames.h5", "pose_1.h5", "pose_scores.h5", "flow_scores_0.h5"):
-        (project.folder / folder / file).unlink()
+    """They are made again only if they are targets, or if a job that must run needs them."""
+    (project.folder / WEIGHTS).unlink()
+    assert project.planned(target=WEIGHTS) == {"finetune": 1}
+    for file in ("frames.h5", OUR_POSE, "flows/small/flow_0.h5", "scores/first.toy.small.h5"):
+        (project.folder / RIGHT / file).unlink()
     assert project.planned() == {}
-
-
-def test_removed_file_that_is_needed_again(project):
-    """A deleted file is made again if a job that must run needs it."""
-    (project.folder / "results" / "toy" / "right" / "flow_0.h5").unlink()
     project.set("sequences.right.truth.camera", "left")
-    project.set("finetuning.epochs", 3)
-    planned = project.planned()
-    # The first flow, and those of the four finetuned networks.
-    assert (planned["assemble_truth"], planned["estimate_flow"]) == (1, 5)
+    assert stages(project.planned()) == Counter(FROM_VIDEO + TABLES)
 
 
 def test_a_config_file_replaces_the_demo(project):

@@ -1,5 +1,6 @@
 """The configs of MPI-Sintel on a mini data set with its folders, names and sizes."""
 
+from itertools import product
 from pathlib import Path
 
 import cv2
@@ -9,6 +10,7 @@ import pytest
 import torch
 import yaml
 from scoring import DENSE_METRICS
+from snakemake.utils import update_config
 from torchvision.models.optical_flow import raft_small
 from toy import Project, new_project
 
@@ -25,31 +27,21 @@ FIRST, COUNT = 1, 4
 SCALE = 4
 PIXELS = (slice(2, None, SCALE),) * 2
 RESULTS = f"results/mini-sintel/{SCENE}"
-IN_2D = f"{SCENE} in 2D"
+OURS = {"algorithm": "ours", "flow": "dis"}
+DENSE = [metric.name for metric in DENSE_METRICS]
 
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory) -> Project:
-    config = mini_sintel.mini_config([SCENE]) | {"device": "cpu", "ablation": {}}
+    config = mini_sintel.mini_config([SCENE]) | {"device": "cpu"}
     config["sequences"][SCENE]["frames"] = {"first": FIRST, "count": COUNT}
-    keypoints = config["sequences"][SCENE]["estimates"]["keypoints"]
-    config["sequences"][IN_2D] = config["sequences"][SCENE] | {
-        "estimates": {"pose": {"format": "none"}, "keypoints": keypoints}
-    }
     config["frames"] = {"step": 1, "width": 1024 // SCALE}
-    config["flow"] = {
-        "model": "raft_small",
-        "weights": "raft.pth",
-        "iterations": 2,
-        "precision": "exact",
-        "adaptation": "finetune",
-    }
-    config["finetuning"] = {"epochs": 1}
+    estimators = config["estimators"]
+    estimators["joints-2d"] = estimators["noisy"] | {"pose": {"format": "none"}}
+    config["methods"] = [OURS | {"estimator": list(estimators)}]
     project = new_project(tmp_path_factory.mktemp("sintel") / "project", config)
     mini_sintel.write_scenes(project.folder / mini_sintel.FOLDER, N_FRAMES, [SCENE])
     hide_person(project.folder / mini_sintel.FOLDER / "estimates" / f"{SCENE}.npz")
-    torch.manual_seed(0)
-    torch.save(raft_small().state_dict(), project.folder / "raft.pth")
     run = project.snakemake()
     assert run.ok, run.text
     return project
@@ -73,12 +65,13 @@ def read(project: Project, kind: str, suffix: str, imread) -> np.ndarray:
 
 
 def test_errors_are_over_all_pixels_of_the_published_files(project):
-    table = project.read_table().set_index(["sequence", "cycle"]).loc[SCENE]
-    assert np.isfinite(table[[metric.name for metric in DENSE_METRICS]]).all(axis=None)
+    table = project.read_table().query("estimator == 'noisy'").set_index("algorithm")
+    assert np.isfinite(table[DENSE]).all(axis=None)
     truth = read(project, "training/flow", ".flo", cv2.readOpticalFlow) / SCALE
     occluded = read(project, "training/occlusions", ".png", cv2.imread).any(-1)
-    for cycle in (0, 1):
-        with open_flows(project.folder / RESULTS / f"flow_{cycle}.h5") as flows:
+    files = {"first": "flows/dis/flow_0.h5", "ours": "ours/noisy.dis.ours/dis/flow_1.h5"}
+    for algorithm, file in files.items():
+        with open_flows(project.folder / RESULTS / file) as flows:
             errors = np.linalg.norm([flows[t] - truth[t] for t in range(COUNT - 1)], axis=-1)
         expected = {
             "epe_everywhere_px": errors.mean(),
@@ -86,13 +79,13 @@ def test_errors_are_over_all_pixels_of_the_published_files(project):
             "epe_unmatched_px": errors[occluded].mean(),
             "epe_below_3_percent": 100 * (errors < 3).mean(),
         }
-        found = table.loc[cycle, list(expected)].astype(float)
+        found = table.loc[algorithm, list(expected)].astype(float)
         np.testing.assert_allclose(found, list(expected.values()), rtol=1e-4)
 
 
 def test_without_masks_the_person_is_the_body_at_the_keypoints(project):
     """It is drawn narrower than a real one, so that it lies inside."""
-    with open_true_flow(project.folder / RESULTS / "true_flow.h5") as fields:
+    with open_true_flow(project.folder / RESULTS / "estimators/noisy/true_flow.h5") as fields:
         drawn = np.stack([fields[t].person for t in range(len(fields))])
     assert not drawn[-1].any()
     drawn, person = drawn[:-1], read(project, "persons", ".png", cv2.imread).any(-1)[:-1]
@@ -101,10 +94,10 @@ def test_without_masks_the_person_is_the_body_at_the_keypoints(project):
 
 
 def test_2d_joints_alone_give_a_pose_in_space(project):
-    table = project.read_table().set_index(["sequence", "cycle"]).loc[IN_2D]
-    assert np.isfinite(table[[metric.name for metric in DENSE_METRICS]]).all(axis=None)
-    assert table.loc[1, "pose_accel_m_s2"] < table.loc[0, "pose_accel_m_s2"]
-    assert table.loc[0, "pose_detections_px"] < 1e-3 < table.loc[1, "pose_detections_px"]
+    table = project.read_table().query("estimator == 'joints-2d'").set_index("algorithm")
+    assert np.isfinite(table[DENSE]).all(axis=None)
+    assert table.loc["ours", "pose_accel_m_s2"] < table.loc["first", "pose_accel_m_s2"]
+    assert table.loc["first", "pose_detections_px"] < 1e-3 < table.loc["ours", "pose_detections_px"]
 
 
 def test_a_scene_without_a_person_keeps_its_flow(project, tmp_path):
@@ -119,35 +112,48 @@ def test_a_scene_without_a_person_keeps_its_flow(project, tmp_path):
     cv2.writeOpticalFlow(f"{project.folder}/flow/frame_0002.flo", true)
     empty = {"video": "images", "true_flow": {"folder": "flow"}}
     config = project.config | {"sequences": {"empty": empty}, "frames": {"first": 0, "step": 1}}
-    project.write_config(config)
+    project.write_config(config | {"follow": "mediapipe", "methods": [OURS]})
     run = project.snakemake(target="all")
     assert run.ok, run.text
-    table = project.read_table().set_index("sequence").loc["empty"]
+    table = project.read_table().set_index("algorithm").loc[["first", "ours"]]
     assert set(table["missing"]) == {"nobody was found, so the first flow is kept"}
     results = project.folder / "results" / "mini-sintel" / "empty"
-    with open_flows(results / "flow_0.h5") as first, open_flows(results / "flow_1.h5") as last:
+    with (
+        open_flows(results / "flows/dis/flow_0.h5") as first,
+        open_flows(results / "ours/mediapipe.dis.ours/dis/flow_1.h5") as last,
+    ):
         np.testing.assert_array_equal([first[t] for t in range(3)], [last[t] for t in range(3)])
         expected = np.linalg.norm(first[1] - true, axis=-1).mean()
     np.testing.assert_allclose(table["epe_everywhere_px"], expected, rtol=1e-4)
 
 
-def test_the_paper_refines_2d_joints_with_its_own_weights(project):
-    paper = yaml.safe_load((project.folder / "config" / "sintel_paper.yaml").read_text())
-    config = project.config | {
-        key: paper[key] for key in ("dataset", "mode", "paper", "finetuning")
-    }
-    pose = paper["sequences"][SCENE]["estimates"]["pose"]
-    assert pose == config["sequences"][IN_2D]["estimates"]["pose"]
-    config["finetuning"]["epochs"] = 1
-    del config["flow"]["adaptation"]
+def test_both_configs_are_planned_as_they_are(project, tmp_path):
+    project = project.copy(tmp_path / "project")
+    for kind, scene in product(("final", "flow", "occlusions"), mini_sintel.SCENES):
+        link = project.folder / "data/sintel/training" / kind / scene
+        link.parent.mkdir(parents=True, exist_ok=True)
+        link.symlink_to(project.folder / mini_sintel.FOLDER / "training" / kind / SCENE)
+    ours = Project(project.folder, "config/sintel.yaml").planned(target="all")
+    assert ours["find_people"] == ours["adapt_flow"] == ours["score_true_flow"] == 4
+    configs = ["config/sintel.yaml", "config/sintel_paper.yaml"]
+    paper = Project(project.folder, configs).planned(target="all")
+    assert paper["find_people"] == paper["finetune_again"] == 4 and "adapt_flow" not in paper
+
+
+def test_the_paper_refines_2d_joints_with_its_own_weights(project, tmp_path):
+    project = project.copy(tmp_path / "project")
+    config = project.config
+    update_config(config, yaml.safe_load((project.folder / "config/sintel_paper.yaml").read_text()))
+    config["flows"]["raft-exact"] = {"model": "raft_small", "weights": "raft.pth", "iterations": 2}
+    config["finetunings"]["exact"]["epochs"] = 1
     project.write_config(config)
-    project.keep_only(IN_2D)
+    torch.manual_seed(0)
+    torch.save(raft_small().state_dict(), project.folder / "raft.pth")
     run = project.snakemake()
     assert run.ok, run.text
-    results = project.folder / "results" / "sintel-paper" / IN_2D
-    before, after = (
-        read_pose(results / f"pose_{cycle}.h5").keypoints_with_confidence for cycle in (0, 1)
-    )
+    results = project.folder / "results" / "sintel-paper" / SCENE
+    files = ("estimators/joints-2d/pose_0.h5", "paper/joints-2d.raft-exact.exact/paper/pose_1.h5")
+    before, after = (read_pose(results / file).keypoints_with_confidence for file in files)
     moved = np.abs(after - before)[0, :, :2]
     # In the first frame, the flow pulls with 300 at most, and the detection with 400 d.
     assert 0.1 < moved.max() < 0.76

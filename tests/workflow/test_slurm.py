@@ -16,6 +16,8 @@ from toy import (
     CONFIG,
     NETWORK_RULES,
     ONE_THREAD,
+    OURS,
+    PAPER,
     ROOT,
     TABLE,
     Project,
@@ -27,7 +29,12 @@ from toy import (
 SLURM = ROOT / "tests" / "slurm"
 PROFILE = ROOT / "profiles" / "slurm"
 STATUS = ["--slurm-status-command", "squeue", "--slurm-init-seconds-before-status-checks", "1"]
-TOY = ["--configfile", "config/toy.yaml", *ONE_THREAD, "--", TABLE]
+TOY = ["--configfile", "config/toy.yaml", *ONE_THREAD, "--"]
+# The names of Human3.6M have spaces, too.
+SEQUENCE = "Walking 1"
+RESULTS = f"results/toy/{SEQUENCE}"
+# Their wildcard `row` is empty, or has slashes. It must reach the node as it is.
+EXPORTS = [f"{RESULTS}/figure.png", f"{RESULTS}/methods/paper/pose.csv"]
 GPUS = {"0", "1", "2", "3"}
 
 
@@ -63,7 +70,7 @@ class Submitted:
         return self.output.read_text()
 
     def end(self) -> Run:
-        return Run(self.process.wait(300) == 0, self.text)
+        return Run(self.process.wait(900) == 0, self.text)
 
 
 def jobs(comment: str) -> list[str]:
@@ -78,7 +85,7 @@ def jobs(comment: str) -> list[str]:
 
 
 def wait(condition: Callable[[], object], what: str) -> None:
-    end = time.monotonic() + 200
+    end = time.monotonic() + 400
     while not condition():
         assert time.monotonic() < end, f"waited in vain for {what}"
         time.sleep(0.1)
@@ -115,12 +122,12 @@ def hungry(slurm, tmp_path_factory) -> Iterator[Submitted]:
 
 @pytest.fixture(scope="module")
 def local(hungry, tmp_path_factory) -> Project:
-    """The toy project with one sequence and one cycle, run without SLURM."""
-    sequences = {"right": CONFIG["sequences"]["right"]}
-    config = CONFIG | {"cycles": 1, "sequences": sequences}
+    """The toy project with one sequence, run without SLURM."""
+    config = CONFIG | {"methods": [PAPER, OURS]}
     project = new_project(tmp_path_factory.mktemp("local") / "project", config)
     write_inputs(project.folder / "inputs")
-    run = project.snakemake()
+    project.keep_only(SEQUENCE)
+    run = project.snakemake(target=[TABLE, EXPORTS[1]])
     assert run.ok, run.text
     return project
 
@@ -131,7 +138,7 @@ def pipeline(hungry, local, tmp_path_factory) -> tuple[Project, Run, Run]:
     project = local.copy(tmp_path_factory.mktemp("pipeline") / "project")
     shutil.rmtree(project.folder / "results")
     shutil.rmtree(project.folder / ".snakemake")
-    with Submitted(project.folder, *TOY) as run:
+    with Submitted(project.folder, *TOY, TABLE, *EXPORTS) as run:
         wait((hungry.folder / "other_gpu").exists, "two jobs on GPUs")
         (job,) = jobs("rule_finetune")
         end_now = ["scontrol", "update", f"JobId={job}", "EndTime=now"]
@@ -142,7 +149,7 @@ def pipeline(hungry, local, tmp_path_factory) -> tuple[Project, Run, Run]:
         run.process.send_signal(signal.SIGINT)
         cancelled = run.end()
     wait(lambda: not jobs(".*_wildcards_.*"), "the end of the other jobs")
-    with Submitted(project.folder, *TOY) as run:
+    with Submitted(project.folder, *TOY, TABLE, *EXPORTS) as run:
         return project, cancelled, run.end()
 
 
@@ -151,15 +158,25 @@ def test_cancelled_run_resumes_to_the_table_of_a_local_one(pipeline, local):
     assert not cancelled.ok
     assert resumed.ok, resumed.text
     assert "extract_frames" not in resumed.jobs()
-    assert (project.folder / TABLE).read_bytes() == (local.folder / TABLE).read_bytes()
+    for file in (TABLE, EXPORTS[1]):
+        assert (project.folder / file).read_bytes() == (local.folder / file).read_bytes()
+    assert project.planned(target=[TABLE, *EXPORTS]) == {}
 
 
 def test_stages_around_the_flows_share_a_job(pipeline):
-    """Three stages before the flow run in one SLURM job."""
-    _, cancelled, _ = pipeline
-    assert len(re.findall(r"submitted.*/group_prepare_", cancelled.text)) == 1
-    for rule in ("extract_frames", "assemble_truth", "assemble_estimates"):
-        assert f"slurm_logs/rule_{rule}/" not in cancelled.text
+    text = "".join(run.text for run in pipeline[1:])
+    assert len(re.findall(r"submitted.*/group_prepare_", text)) == 1
+    assert re.search(r"submitted.*/group_measure_draw_figures_score", text)
+    # The settings and the tables are written on the login node.
+    alone = set(re.findall(r"submitted.*/slurm_logs/rule_(\w+)/", text))
+    assert alone == {*NETWORK_RULES, "refine_pose", "optimise_pose", "export_pose"}
+
+
+@pytest.mark.parametrize("rule", NETWORK_RULES)
+def test_each_job_with_a_network_asks_for_a_gpu_and_its_memory(pipeline, rule):
+    text = "".join(run.text for run in pipeline[1:])
+    resources = re.search(rf"rule {rule}:\n(?:.+\n)*? +resources: (.*)", text)[1].split(", ")
+    assert {"gpu=1", "mem_mb=8000", "slurm_partition=gpu"} <= set(resources)
 
 
 def test_gpu_jobs_of_one_time_hold_different_gpus(hungry, pipeline):
@@ -169,9 +186,9 @@ def test_gpu_jobs_of_one_time_hold_different_gpus(hungry, pipeline):
 
 def test_log_names_the_gpu(pipeline):
     project, _, _ = pipeline
-    folder = project.folder / "results/toy/right/logs"
+    folder = project.folder / RESULTS / "logs"
     logs = [path.read_text() for rule in NETWORK_RULES for path in folder.glob(f"{rule}.*.log")]
-    assert len(logs) == 4
+    assert len(logs) == len(NETWORK_RULES)
     assert all(re.search(r"has reserved GPU [0-3]$", log, re.MULTILINE) for log in logs)
 
 
@@ -179,13 +196,13 @@ def test_a_gpu_job_gets_the_memory_for_a_gpu_although_this_machine_has_none(pipe
     """The nodes have none either, so the job fails after SLURM has started it."""
     project = pipeline[0].copy(pipeline[0].folder.parent / "gpu")
     project.write_config(project.config | {"device": "auto"})
-    (project.folder / (flow := "results/toy/right/flow_0.h5")).unlink()
-    with Submitted(project.folder, "--retries", "0", *TOY[:-1], flow) as run:
+    (project.folder / (flow := f"{RESULTS}/flows/small/flow_0.h5")).unlink()
+    with Submitted(project.folder, "--retries", "0", *TOY, flow) as run:
         text = run.end().text
     job = re.search(r"with SLURM jobid (\d+)", text)[1]
     description = subprocess.check_output(["scontrol", "show", "job", job], text=True)
     assert "MinMemoryNode=8000M" in description and "Partition=gpu" in description
-    log = project.folder / "results/toy/right/logs/estimate_flow.flow_0.log"
+    log = project.folder / RESULTS / "logs/estimate_flow.small.log"
     assert "this job needs a GPU" in log.read_text()
 
 

@@ -6,6 +6,7 @@ import pytest
 from toy import Project, copy_sources, use_spots
 
 from flowpose.geometry.skeletons import METRO_14
+from flowpose.settings.parts import OWN_VIDEO_METHOD
 from flowpose.storage.frames_file import read_header
 
 pytestmark = pytest.mark.slow
@@ -13,7 +14,8 @@ pytestmark = pytest.mark.slow
 CONFIGS = ["config/3dpw.yaml", "config/toy.yaml"]
 # The x and the side of each labelled person's spot. A bystander is larger than both.
 COUPLE, BYSTANDER = [(380, 10), (60, 12)], (220, 14)
-WITHOUT_RAFT = {"flow": {"crop_model": "dis"}, "frames": {"max_side": 96}}
+WITHOUT_RAFT = {"methods": [OWN_VIDEO_METHOD], "frames": {"max_side": 96}}
+EXCLUDE = "exclude=[flat_guitar_01_0]"
 
 
 @pytest.fixture(scope="module")
@@ -31,24 +33,30 @@ def couple(tmp_path_factory):
     (data / "imageFiles" / "downtown_cafe_01").mkdir()
     project.write_config(WITHOUT_RAFT)
     run = project.snakemake()
-    assert project.snakemake("--config", "skip_failed=true").ok
+    rest = project.snakemake("--config", EXCLUDE)
+    assert rest.ok, rest.text
     return project, run
+
+
+def test_the_config_itself_adds_a_filter_and_raft_on_the_crops(couple):
+    planned = Project(couple[0].folder, CONFIGS[0]).planned("--config", EXCLUDE)
+    assert planned["filter_pose"] == planned["adapt_flow"] == 2
+    assert planned["fetch_download"] == 1 and "find_people" not in planned
 
 
 def test_each_labelled_person_is_a_sequence_and_a_video_is_searched_once(couple):
     project, run = couple
     assert run.jobs()["find_people"] == 2 and run.jobs()["refine_pose"] == 2, run.text
-    table = project.read_table().set_index(["sequence", "cycle"]).sort_index()
+    table = project.read_table().set_index(["sequence", "method"]).sort_index()
     for name in ("downtown_arguing_00_0", "downtown_arguing_00_1"):
-        first = table.loc[name, 0]
+        first = table.loc[name, "first estimate"]
         assert (first["n_frames"], first["n_scored"]) == (40, 40 - len(mini.INVALID))
         # Another person would be hundreds of px away.
-        assert first["error_2d_px" if "error_2d_px" in table else "motion_px"] < 2
+        assert first["error_2d_px"] < 2
         assert first["pa_mpjpe_mm"] < 1
     for person_id, (x, side) in enumerate(COUPLE):
-        header = read_header(
-            project.folder / f"results/3dpw/downtown_arguing_00_{person_id}/cache/pose_0.h5"
-        )
+        folder = project.folder / f"results/3dpw/downtown_arguing_00_{person_id}"
+        header = read_header(folder / "estimators/mediapipe/pose_0.h5")
         assert header.video.intrinsics == (300, 301, 240, 120) and header.fps == pytest.approx(30)
         left, _, width, _ = header.crop.at(0).box
         assert left < x < left + width and width < 12 * side
@@ -57,7 +65,8 @@ def test_each_labelled_person_is_a_sequence_and_a_video_is_searched_once(couple)
 def test_the_tables_say_which_joints_they_have_and_what_is_missing(couple):
     project, run = couple
     assert not run.ok and "flat_guitar_01.pkl: not a readable pickle file" in run.text
-    for name in ("table.md", "3dpw/summary.md", "3dpw/summary.tex"):
+    assert f"add '{EXCLUDE}' to --config" in run.text
+    for name in ("table.md", "3dpw/table.tex"):
         text = (project.folder / "results" / name).read_text()
         assert "without flat_guitar_01_0" in text.partition("\n")[0]
         assert "14 of SMPL's own" in " ".join(text.split())
@@ -73,9 +82,10 @@ def test_given_estimates_take_the_place_of_mediapipe(couple, tmp_path):
         joints[:, METRO_14.index["head"], 2] += 0.14
         path = project.folder / f"mine/downtown_arguing_00_{person_id}.npz"
         np.savez(path, joints=METRO_14.joints, joints_2d=pixels, joints_3d=joints)
-    config = {"dataset": "mine", "threedpw": {"videos": ["downtown_arguing_00"]}, "cycles": 0}
-    config["estimates"] = {"format": "npz", "file": "mine/{sequence}.npz"}
-    project.write_config(config | WITHOUT_RAFT)
+    config = {"dataset": "mine", "threedpw": {"videos": ["downtown_arguing_00"]}, "follow": "mine"}
+    config["estimators"] = {"mine": {"format": "npz", "file": "mine/{sequence}.npz"}}
+    config["methods"] = [{"algorithm": "first", "estimator": "mine"}]
+    project.write_config(WITHOUT_RAFT | config)
     run = project.snakemake()
     assert run.ok and "find_people" not in run.jobs(), run.text
     table = project.read_table()

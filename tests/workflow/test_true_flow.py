@@ -2,10 +2,9 @@
 
 import cv2
 import numpy as np
-import pandas as pd
 import pytest
-from toy import N_FRAMES, SIDE, STEP, TABLE
-from toy_jobs import TABLES
+from toy import N_FRAMES, SIDE, STEP
+from toy_jobs import TABLES, without_settings
 
 from flowpose.storage.truth_file import read_truth
 
@@ -34,22 +33,24 @@ def project(finished, tmp_path_factory):
     return project
 
 
-def test_adding_a_true_flow_only_repeats_the_scores_of_flows(project):
-    run, jobs = project.snakemake(), {"assemble_true_flow": 1, "score_flow": 3, **TABLES}
-    assert run.ok and run.jobs() == jobs, run.text
-    table = project.read_table().set_index("sequence")
+def test_adding_a_true_flow_only_repeats_the_scores(project):
+    run = project.snakemake()
+    jobs = {"assemble_true_flow": 1, "score_true_flow": 1, "score": 4, **TABLES}
+    assert run.ok and without_settings(run.jobs()) == jobs, run.text
+    table = project.read_table().dropna(subset="flow").set_index("sequence")
     assert table.loc["Walking 1", DENSE].isna().all(axis=None)
     assert (table.loc["right", DENSE] > 0).all(axis=None)
-    true = pd.read_csv(project.folder / TABLE).query("method == 'true flow'").squeeze()
+    true = project.read_table().query("method == 'true flow'").squeeze()
     assert true["sequence"] == "right" and (true[DENSE] == 0).all() and np.isnan(true["mpjpe_mm"])
     motion = np.diff(read_truth(project.folder / "results/toy/right/truth.h5").joints_2d, axis=0)
     assert true["epe_px"] == pytest.approx(np.linalg.norm(motion - [3, -2], axis=-1).mean(), 1e-4)
     page = (project.folder / "results/table.md").read_text()
-    assert page.index("EPE on the person") < page.index("| true flow") < page.index("MPJPE")
+    assert page.index("EPE on the person") < page.index("MPJPE") and "| true flow" in page
     share = 60 * 20 / SIDE**2
     for row in table.loc["right"].itertuples():
         everywhere = share * row.epe_person_px + (1 - share) * row.epe_background_px
         assert row.epe_everywhere_px == pytest.approx(everywhere, rel=1e-4)
     assert project.planned() == {}
     (project.folder / "inputs/dense/flow/999.flo").touch()
-    assert project.planned() == jobs
+    # The filter has no flow.
+    assert without_settings(project.planned()) == jobs | {"score": 3}

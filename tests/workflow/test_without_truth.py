@@ -3,25 +3,30 @@
 import h5py
 import numpy as np
 import pytest
+from toy import OURS, PAPER
+from toy_jobs import TABLES, without_settings
 
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import root_relative
+from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import read_pose
 
 pytestmark = pytest.mark.slow
 
-COUNTS = ["dataset", "method", "sequence", "cycle", "n_frames", "n_scored"]
 PLAUSIBLE = ["pose_detections_px", "bone_sd_mm", "pose_accel_m_s2", "pose_jerk_m_s3"]
-PHOTOMETRIC = ["photometric_error", "network_photometric_error"]
 AGREEMENT = ["pose_flow_px", "pose_flow_height_percent"]
+
+
+def list_metrics(table):
+    return [name for name in table if name in METRICS_BY_NAME]
 
 
 @pytest.fixture(scope="module")
 def project(finished, tmp_path_factory):
     """The finished toy project. Afterwards, its ground truth was removed from the config."""
     project = finished.copy(tmp_path_factory.mktemp("untrue") / "project")
-    config = project.config
+    config = project.config | {"methods": [OURS]}
     for sequence in config["sequences"].values():
         del sequence["truth"]
     project.write_config(config)
@@ -32,18 +37,16 @@ def project(finished, tmp_path_factory):
 def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
     run = project.snakemake(target="all")
     assert run.ok, run.text
-    tables = {"make_tables": 1, "all_runs": 1}
-    pictures = {"draw_figures": 1, "all": 1}
-    jobs = {"assemble_truth": 1, "score_poses": 1, "score_flow": 3, **tables, **pictures}
-    assert run.jobs() == jobs
+    jobs = {"assemble_truth": 1, "score": 2, **TABLES, "draw_figures": 1, "all": 1}
+    assert without_settings(run.jobs()) == jobs
     table = project.read_table()
-    assert list(table.columns) == [*COUNTS, *PLAUSIBLE, *PHOTOMETRIC, *AGREEMENT]
+    assert list_metrics(table) == [*PLAUSIBLE, "photometric_error", *AGREEMENT]
     assert np.isfinite(table[[*PLAUSIBLE, "photometric_error", *AGREEMENT]]).all(axis=None)
     # The refinement makes the pose smoother, its bones more constant, and its motion like the flow.
-    cycles = table.set_index("cycle")
+    rows = table.set_index("method")
     for name in ("bone_sd_mm", "pose_accel_m_s2", "pose_jerk_m_s3", "pose_flow_px"):
-        assert cycles.loc[2, name] < cycles.loc[0, name], name
-    assert list(table["n_frames"]) == [5] * 3
+        assert rows.loc["ours", name] < rows.loc["first estimate", name], name
+    assert list(table["n_frames"]) == [5, 5]
     assert (table["n_scored"] == 0).all()
     readable = (project.folder / "results" / "table.md").read_text()
     assert "MPJPE" not in readable and "nan" not in readable
@@ -56,7 +59,8 @@ def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
 def test_with_joints_marked_in_the_picture_errors_are_those_there(project):
     """The 2D ground truth is the refined pose, shifted by (3, 4) px."""
     sequence = project.folder / "results" / "toy" / "right"
-    with h5py.File(sequence / "frames.h5") as h5, h5py.File(sequence / "pose_2.h5") as pose:
+    refined = sequence / "ours/toy.small.ours/pose_1.h5"
+    with h5py.File(sequence / "frames.h5") as h5, h5py.File(refined) as pose:
         n, index, joints = int(h5.attrs["video_frames"]), h5["index"][:], pose["joints_2d"][:]
     marked = np.full((n, 14, 2), np.nan)
     marked[index] = joints + [3, 4]
@@ -69,10 +73,9 @@ def test_with_joints_marked_in_the_picture_errors_are_those_there(project):
     run = project.snakemake()
     assert run.ok, run.text
     table = project.read_table()
-    flow = ["epe_px", "epe_height_percent", "photometric_error"]
-    flow += ["network_epe_px", "network_photometric_error", "epe_reference", "pose_flow_px"]
+    flow = ["epe_px", "epe_height_percent", "photometric_error", "epe_reference", *AGREEMENT]
     errors = ["motion_px", "error_2d_px", "pck_2d_percent"]
-    assert list(table.columns) == [*COUNTS, *errors, *PLAUSIBLE, *flow]
+    assert list_metrics(table) == [*errors, *PLAUSIBLE, *flow]
     last = table[table["sequence"] == "right"].iloc[-1]
     assert last["error_2d_px"] == pytest.approx(5, rel=1e-4)
     assert last["motion_px"] == pytest.approx(0, abs=1e-4)
@@ -81,7 +84,8 @@ def test_with_joints_marked_in_the_picture_errors_are_those_there(project):
 def test_own_labels_in_3d_score_all_frames_of_an_estimate_with_a_bad_one(project):
     """The labels are the estimate before one of its five poses shrank, and another was lost."""
     sequence = project.folder / "results" / "toy" / "right"
-    pose, header = read_pose(sequence / "pose_0.h5"), read_header(sequence / "frames.h5")
+    pose = read_pose(sequence / "estimators/toy/pose_0.h5")
+    header = read_header(sequence / "frames.h5")
     rows = np.searchsorted(header.index, np.arange(header.video.n_frames))
     arrays = {"joints_3d": pose.joints_camera[rows], "joints_2d": pose.joints_2d[rows]}
     np.savez(project.folder / "inputs/labels.npz", joints=METRO_14.joints, **arrays)
@@ -90,15 +94,16 @@ def test_own_labels_in_3d_score_all_frames_of_an_estimate_with_a_bad_one(project
     np.savez(project.folder / "inputs/mine.npz", joints=METRO_14.joints, **arrays)
     entry = {
         "video": project.config["sequences"]["right"]["video"],
-        "estimates": {"format": "npz", "file": "inputs/mine.npz"},
+        "estimators": {"toy": {"format": "npz", "file": "inputs/mine.npz"}},
         "truth": {"format": "npz", "file": "inputs/labels.npz"},
     }
-    config = {"dataset": "mine", "mode": "both", "flow": {"model": "dis"}, "paper": {"steps": 20}}
-    project.write_config(config | {"frames": project.config["frames"], "sequences": {"a": entry}})
+    methods = [PAPER | {"finetuning": "none"}, OURS | {"crop_flow": "none"}]
+    config = {"dataset": "mine", "methods": [method | {"flow": "dis"} for method in methods]}
+    project.write_config(project.config | config | {"sequences": {"a": entry}})
     run = project.snakemake()
     assert run.ok and f"impossible in these frames: {header.index[2]}." in run.text, run.text
-    table = project.read_table().set_index(["method", "cycle"])
-    assert (table["n_scored"] == 5).all() and table["n_interpolated"].tolist() == [1, 1, 1, 2]
+    table = project.read_table().set_index("method")
+    assert (table["n_scored"] == 5).all() and table["n_interpolated"].tolist() == [1, 1, 2]
     shrunk_mm = 600 * np.linalg.norm(root_relative(pose.joints_3d)[2], axis=-1).mean()
     errors = table["mpjpe_mm"]
-    assert errors["ours", 0] >= shrunk_mm / 5 > 1.5 * errors["ours", 1]
+    assert errors["first estimate"] >= shrunk_mm / 5 > 1.5 * errors["ours"]

@@ -1,42 +1,54 @@
-# The check of Human3.6M: the errors of the first estimates, before a network runs.
-include: "functions/check.smk"
+# What to know before a long run: its cost, and for Human3.6M the errors of the first estimates.
+
+
+rule check:
+    """State the time and the disk for each method. METRO's errors are shown beside its published ones."""
+    input:
+        tables=checked_tables,
+        videos=lambda w: [given(item.video) for item in dataset.sequences.values()],
+    log:
+        f"{DATASET_LOGS}/check.log",
+    localrule: True
+    conda:
+        ENVIRONMENT
+    params:
+        methods=lambda w: {
+            method.name: {"parts": method.parts, "settings": study.list_settings(method)}
+            for method in study.methods
+        },
+        sequences=lambda w: {
+            name: {
+                "video": item.video,
+                "settings": item.select("fps", "frames", "crop"),
+                "has_true_flow": bool(item.true_flow),
+            }
+            for name, item in dataset.sequences.items()
+        },
+    script:
+        "../scripts/check.py"
 
 
 rule check_data:
-    """The errors of the first estimates, and the sequences with bad files. It fails only if all are bad."""
+    """The errors of an estimator, and the sequences with bad files. It fails only if all are bad."""
     input:
-        unpack(checked_files),
-        settings=settings_file(checked_code),
+        checked_files,
+        trigger=lambda w: run_if(True),
     output:
-        CHECK,
+        multiext(f"{DATASET}/check.{{estimator}}", ".csv", ".md"),
     log:
-        CHECK_LOG,
-    priority: CHECK_PRIORITY
+        f"{DATASET_LOGS}/check_data.{{estimator}}.log",
     # Its warnings must reach the terminal.
     localrule: True
     conda:
         TORCH_ENVIRONMENT
     threads: 4
     resources:
-        data_check_lock=WHOLE_LOCK,
         mem_mb=2000,
     params:
-        recordings=checked_recordings,
-        formats=checked_formats,
-        missing=dataset.missing,
+        sequences=checked_sequences,
+        missing=lambda w: {
+            name: reason for name, reason in dataset.missing.items() if name not in CONFIG.exclude
+        },
         difference=difference_from_metro,
     script:
         "../scripts/check_data.py"
-
-
-rule check:
-    """Score the first estimates of Human3.6M alone. METRO's are shown beside its published result."""
-    input:
-        CHECK,
-    log:
-        f"{FOLDER}/logs/{DATASET}/check.log",
-    localrule: True
-    conda:
-        ENVIRONMENT
-    script:
-        "../scripts/check.py"

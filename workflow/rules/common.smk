@@ -1,173 +1,358 @@
-# What several files of rules use. README.md shows how to add a rule.
-from operator import attrgetter
+# The paths and functions that the rules share. README.md shows how to add an algorithm or a rule.
+# `w` stands for the wildcards of a job. methods.smk defines `study` and `dataset`.
+import time
+from functools import cache
 
+from flowpose.errors import check
+from flowpose.settings.parts import NONE
 from planning.dataset import any_of
 from planning.gpus import has_gpu
-from planning.named_videos import check_same_video
-from planning.options import get_capacity
-from planning.sharing import find_owner
-from planning.tracking import Tracker
+from planning.human36m import compare_with_test_set
+from planning.memory import flow_job_mb
+from planning.networks import locate_weights
+from planning.stage_settings import ESTIMATE_KEYS, format_settings, is_current, locate_settings
 
-FOLDER = config["results"]
-DATASET = config["dataset"]
-# The folder of the data set, and within it that of a sequence. The wildcard is `cam01`, or
-# `paper/cam01` for a variant of the config: the other method, a control, or a row of an ablation.
-TABLES = dataset.folder
-RESULTS = f"{TABLES}/{{sequence}}"
-# Its HDF5 files, which may be in a subfolder.
-CACHE = RESULTS + dataset.cache
-LOGS = f"{CACHE}/logs"
-# RAFT's encoded frames are kept here during a run, in a folder for each sequence.
-ENCODINGS = f"{TABLES}/.encodings"
+# --- Paths. Each names the parts on which its file depends. ---
 
-ENVIRONMENT = "../../envs/base.yaml"
-TORCH_ENVIRONMENT = "../../envs/torch.yaml"
-# The GPUs of a job with a flow network. On a cluster, the profile sets this resource.
-GPUS = int(bool(dataset.networks()) and has_gpu(config["device"], uses_conda=dataset.uses_conda))
-# Many users only need the pose, so its jobs run first.
-POSE_PRIORITY = 10
-# Human3.6M is fetched and checked before anything else. Meanwhile, its jobs hold all of the resource
-# `data_check_lock`, of which a job with a network needs 1. If the check were an input of these jobs,
-# each new check would start them again. So they read its log, and stop if it has failed.
-CHECK_PRIORITY = 100
-WHOLE_LOCK = 10_000 if config["human36m"] else 0
-OWN_KEYS = {key for entry in dataset.sequences.values() for key in entry}
-# Whether all sequences have the same settings.
-ARE_ALIKE = len(dataset.variants) == 1 and OWN_KEYS == {"video"}
-DELETES_FILES = not all(config["keep"].values()) or any(
-    settings.has_short_cycles for settings in dataset.variants.values()
-)
-RANKS = {name: n for n, name in enumerate(dataset.sequences)}
-
-tracker = Tracker(workflow, dataset)
-# `given(path)` makes an input of a file that the config names.
-given, settings_file = tracker.given, tracker.settings_file
+DATASET = CONFIG.folder
+SEQUENCE = f"{DATASET}/{{sequence}}"
+FRAMES = f"{SEQUENCE}/frames.h5"
+TRUTH = f"{SEQUENCE}/truth.h5"
+FIRST_POSE = f"{SEQUENCE}/estimators/{{estimator}}/pose_0.h5"
+KEYPOINTS = f"{SEQUENCE}/estimators/{{estimator}}/keypoints.h5"
+TRUE_FLOW = f"{SEQUENCE}/estimators/{{estimator}}/true_flow.h5"
+FIRST_FLOW = f"{SEQUENCE}/flows/{{flow}}/flow_0.h5"
+# The wildcard is the algorithm with all its parts, such as `filter.mediapipe.gaussian`.
+SCORES = f"{SEQUENCE}/scores/{{method}}.h5"
+# What a user takes away. The wildcard is `methods/<name>/`, or empty for the method `show`.
+EXPORTS = f"{SEQUENCE}/{{row}}"
+LOGS = f"{SEQUENCE}/logs"
+DATASET_LOGS = f"{CONFIG.results}/logs/{CONFIG.dataset}"
 
 
 wildcard_constraints:
-    sequence=dataset.sequence_pattern(),
+    sequence=r"[^/.][^/]*",
+    estimator=r"[\w-]+",
+    flow=r"[\w-]+",
+    crop_flow=r"[\w-]+",
+    finetuning=r"[\w-]+",
+    refinement=r"[\w-]+",
     cycle=r"[1-9]\d*",
+    row=r"(?:methods/[^/]+/)?",
+
+
+ENVIRONMENT = "../../envs/base.yaml"
+TORCH_ENVIRONMENT = "../../envs/torch.yaml"
+# Bad files are found before a network runs, and many users only need the pose.
+INPUT_PRIORITY = 10
+# A sequence is finished before the next one begins, while its encoded frames are in the cache.
+CYCLE_PRIORITY = 5
+# The constraint for the cycles from 2 on.
+LATER_CYCLES = r"[2-9]|[1-9]\d+"
+
+
+class Cycles:
+    """The paths of a result in the cycles 0, 1 and so on. The last one serves all later cycles."""
+
+    def __init__(self, *paths):
+        self.paths = paths
+
+    def after(self, cycle):
+        """The path after a cycle. Its other wildcards stay."""
+        return self.paths[min(cycle, len(self.paths) - 1)].replace("{cycle}", str(cycle))
+
+    def current(self, w):
+        """The input from the job's own cycle."""
+        return self.after(int(w.cycle)).format(**w)
+
+    def previous(self, w):
+        """The input from the cycle before."""
+        return self.after(int(w.cycle) - 1).format(**w)
+
+
+# --- Settings and code as inputs; see settings.smk ---
+
+TRIGGER = Path(".snakemake/flowpose/triggers", CONFIG.dataset)
+if not TRIGGER.exists():
+    TRIGGER.parent.mkdir(parents=True, exist_ok=True)
+    TRIGGER.touch()
+# The settings files on which the targets of this run depend.
+needed_settings = set()
+
+
+def settings(key):
+    """The input with some settings, such as "refinements/{refinement}"."""
+    return locate_settings(DATASET, key)
+
+
+def code(script):
+    """The input that changes with a script in workflow/scripts, and with all that it imports."""
+    return settings(f"code/{script}")
+
+
+@cache
+def run_if(condition):
+    """An input that is newer than all results if the condition is true, and ancient otherwise."""
+    if not condition:
+        return ancient(str(TRIGGER))
+    TRIGGER.write_text(str(time.time()))
+    return str(TRIGGER)
+
+
+@cache
+def settings_text(key):
+    with exit_on_input_error():
+        return format_settings(dataset, key, USES_CONDA)
+
+
+def new_settings(w):
+    # A dry run of many new videos need not hash them.
+    is_only_planned = workflow.dryrun and not Path(settings(w.key)).exists()
+    return "" if is_only_planned else settings_text(w.key)
+
+
+def run_if_settings_differ(w):
+    needed_settings.add(w.key)
+    path = Path(settings(w.key))
+    if not path.exists():
+        return run_if(True)
+    with exit_on_input_error():
+        differs = not is_current(dataset, w.key, settings_text(w.key))
+        trigger = run_if(differs)
+        is_stuck = differs and path.stat().st_mtime >= TRIGGER.stat().st_mtime
+        problem = "it is out of date, but its modification time is in the future"
+        check(not is_stuck, path, problem, "check the clock of this machine")
+    return trigger
+
+
+# --- The files that the config names ---
+
+
+def given(path):
+    """The input for such a file. Its date does not count, as a settings file has its digest."""
+    if not path or IS_MODULE or dataset.is_made(path):
+        return path or []
+    if not Path(path).exists():
+        sys.exit(dataset.describe_missing(path))
+    return ancient(path)
+
+
+def missing_files(w):
+    """If no rule can make one, Snakemake silently keeps old results, unless the target needs it."""
+    return dataset.list_missing() if IS_MODULE else []
+
+
+def all_given(paths):
+    return {name: given(path) for name, path in paths.items()}
+
+
+def video(w):
+    return given(dataset[w.sequence].video)
+
+
+def estimates(w):
+    return dataset[w.sequence].locate_estimates(w.estimator)
+
+
+def images_for_estimates(w):
+    """If the frames follow this estimator's people.h5, that has all that is needed of them."""
+    sequence = dataset[w.sequence]
+    if not (sequence.follows_tracker and sequence.followed == w.estimator):
+        return {"frames": FRAMES.format(**w), "video": video(w)}
+    # The tracks of an earlier run may be of another video.
+    return {"video": video(w)} if sequence.get_estimator(w.estimator).keypoints else {}
+
+
+def pretrained(flow):
+    """The input `weights` of a flow. Only a network has it, and an own one may leave it empty."""
+    network = CONFIG.flows[flow]
+    return {"weights": given(locate_weights(network))} if network.is_network else {}
+
+
+def true_flow_if_exact(w):
+    """Whether the sequence has a true flow. That changes only the flows of an exact inference."""
+    is_exact = CONFIG.flows[w.flow].inference == "exact"
+    return settings(f"sequences/{w.sequence}/has_true_flow") if is_exact else []
+
+
+def lifter(w):
+    """The weights of our network for the depth, if the refinement names a file."""
+    network = study.refinements[w.refinement].network
+    return given(network) if isinstance(network, str) else []
+
+
+# --- Environments and resources ---
+
+
+def environment_of_flow(flow):
+    return f"../../envs/{CONFIG.flows[flow].kind.environment}.yaml"
+
+
+def environment_of_readers(sources):
+    needs_torch = any(reader.needs_torch for reader in sources.readers)
+    return TORCH_ENVIRONMENT if needs_torch else ENVIRONMENT
+
+
+def gpus_of_flow(flow):
+    """On a cluster, the profile sets this resource."""
+    return int(CONFIG.flows[flow].is_network and has_gpu(CONFIG.device, uses_conda=USES_CONDA))
+
+
+def memory_of_flow(frames, flow, finetuning=None):
+    """It follows from the size of the frames, MB."""
+    network, training = CONFIG.flows[flow], CONFIG.finetunings.get(finetuning)
+    return flow_job_mb(frames, network, training, gpu=bool(gpus_of_flow(flow)))
+
+
+def memory_of_refinement(w, input, attempt):
+    """It grows with the flow, MB."""
+    flow_mb = Path(input.flow).stat().st_size // 2**20 if input.flow else 0
+    return attempt * (1000 + flow_mb // 2)
+
+
+def threads_of_video(w):
+    """Up to 4 threads. Several videos at a time make better use of the cores."""
+    return min(4, max(1, workflow.cores // max(1, len(dataset.sequences))))
+
+
+# --- The results of methods ---
 
 
 def list_targets():
     """The files of a run without a target."""
-    exports = config["exports"]
-    titles = [Path(variant, name) for name in dataset.sequences for variant in dataset.methods]
-    of_sequence = [export for export in exports if export != "table.csv"]
-    targets = expand(f"{RESULTS}/{{export}}", sequence=titles, export=of_sequence)
-    if "table.csv" in exports:
-        targets.append(f"{FOLDER}/table.csv")
-    if "figure.png" in exports and config["with_paper"] and titles:
-        targets.append(f"{TABLES}/figure.png")
-    if config["ablation"]:
-        targets.append(f"{TABLES}/ablation.csv")
-    return targets
+    exports = [name for name in CONFIG.exports if name != "table.csv"]
+    targets = expand(f"{SEQUENCE}/{{export}}", sequence=list(dataset.sequences), export=exports)
+    return [f"{CONFIG.results}/table.csv", *targets] if "table.csv" in CONFIG.exports else targets
 
 
-# --- Inputs ---
+def scored_results(w):
+    """The final pose and flow of a method, and all that they are compared with."""
+    method = study[w.method]
+    files = {
+        "pose": study.locate(method, "pose", w.sequence),
+        "estimate": FIRST_POSE.format(**w, **method.parts),
+        "keypoints": KEYPOINTS.format(**w, **method.parts),
+    }
+    if method.has("flow"):
+        files["flow"] = study.locate(method, "flow", w.sequence)
+        files["frames"] = FRAMES.format(**w)
+    return files | true_flow_for(method, w.sequence)
 
 
-def sequence_of(wildcards):
-    """The sequence of a job, with its settings."""
-    return dataset.sequence(wildcards.sequence)
+def true_flow_for(method, sequence):
+    if not (method.has("flow") and dataset[sequence].true_flow):
+        return {}
+    return {"true_flow": TRUE_FLOW.format(sequence=sequence, **method.parts)}
 
 
-def locate(sequence, file):
-    """The path of a file in CACHE. If an earlier variant has the same result, it is that one's."""
-    owner = find_owner(dataset, sequence, file.rpartition(".")[0])
-    return f"{owner.cache}/{file}"
-
-
-def shared(file):
-    """The input for a file in CACHE, such as "flow_{cycle}.h5". Variants may share it; see `locate`."""
-    if len(dataset.variants) == 1:
-        return f"{CACHE}/{file}"
-    return lambda wildcards: locate(sequence_of(wildcards), file.format(**wildcards))
-
-
-def video_of(sequence):
-    """The video of a sequence. It must not replace the results of another one with its name."""
-    video = sequence.entry.get("video")
+def all_scores(w):
     with exit_on_input_error():
-        check_same_video(video or "", sequence.folder)
-    return given(video)
+        dataset.check_human36m()
+        check(dataset.sequences, CONFIG.dataset, "no sequences", "are all excluded or missing?")
+    methods = list(dict.fromkeys(method.id for method in study.methods))
+    with_true_flow = [name for name, item in dataset.sequences.items() if item.true_flow]
+    return [
+        *expand(SCORES, sequence=list(dataset.sequences), method=methods),
+        *expand(SCORES, sequence=with_true_flow, method=dataset.true_flow_id),
+    ]
 
 
-def video(wildcards):
-    return video_of(sequence_of(wildcards))
+def has_other_content(path, original):
+    path, original = Path(path), Path(original)
+    return not (path.exists() and original.exists()) or path.read_bytes() != original.read_bytes()
 
 
-def pose_after(sequence, cycle):
-    """The pose after a cycle. The last of several cycles of the paper's method keeps the pose."""
-    keeps_pose = sequence.is_paper and 1 < cycle == sequence.settings.cycles
-    return locate(sequence, f"pose_{cycle - 1 if keeps_pose else cycle}.h5")
+def exported(w):
+    """The method of an export or a figure."""
+    if w.row not in study.by_folder:
+        sys.exit(f"{w.row}: no such method (the folders are{' '.join(study.by_folder)})")
+    return study.by_folder[w.row]
 
 
-def flow_after(sequence, cycle):
-    """The flow after a cycle. Without an adaptation, it is the first one."""
-    keeps_flow = sequence.settings.flow.adaptation == "none"
-    return locate(sequence, f"flow_{0 if keeps_flow else cycle}.h5")
+def exported_poses(w):
+    method = exported(w)
+    before = FIRST_POSE.format(**w, **method.parts)
+    return {"before": before, "after": study.locate(method, "pose", w.sequence)}
 
 
-def first_and_last(file_after, sequence):
-    """The files of cycle 0 and of the last cycle, or only one if they are the same."""
-    files = (file_after(sequence, cycle) for cycle in (0, sequence.settings.cycles))
-    return list(dict.fromkeys(files))
+def exported_flow(w):
+    if not exported(w).has("flow"):
+        sys.exit(f"{exported(w).name}: this method has no flow to export (set show to another row)")
+    return study.locate(exported(w), "flow", w.sequence)
 
 
-def last_pose(wildcards):
-    sequence = sequence_of(wildcards)
-    return pose_after(sequence, sequence.settings.cycles)
+def exported_estimator(w):
+    """These settings have the frame rate of the video."""
+    return settings(f"sequences/{w.sequence}/estimators/{exported(w).parts['estimator']}")
 
 
-def true_flow(wildcards):
-    sequence = sequence_of(wildcards)
-    return locate(sequence, "true_flow.h5") if sequence.has_true_flow else []
+def evaluation(w):
+    """The scores and the flows before and after a method."""
+    method = exported(w)
+    rows = study.get_first_estimate(method), method
+    scores = [SCORES.format(**w, method=row.id) for row in rows]
+    flows = [study.locate(row, "flow", w.sequence) for row in rows if method.has("flow")]
+    return {"truth": TRUTH.format(**w), "scores": scores, "flows": flows}
 
 
-# --- Parameters, outputs and resources ---
+def evaluation_on_page(w):
+    return evaluation(w) if dataset.evaluates_pages else {}
 
 
-def by_sequence(get):
-    """The parameter for a function of a sequence's settings."""
-    # Snakemake plans faster with a value than with a function.
-    if ARE_ALIKE:
-        return get(dataset.sequence(next(iter(dataset.sequences))))
-    return lambda wildcards: get(sequence_of(wildcards))
+def example_methods():
+    """The last main method of each algorithm that has a flow, after their first estimate."""
+    with_flow = [method for method in study.list_main() if method.has("flow")]
+    if not with_flow:
+        sys.exit(f"{DATASET}/figure.png: no method has a flow (comparison.pdf shows their errors)")
+    last = {method.algorithm: method for method in with_flow if method.algorithm != FIRST}
+    return [study.get_first_estimate(with_flow[-1]), *list(last.values())[-3:]]
 
 
-def setting(key):
-    """The parameter for a key or a section of the config. A sequence may have its own value."""
-    return by_sequence(lambda sequence: sequence.values.get(key, config[key]))
+def example_results(w):
+    sequence, methods = next(iter(dataset.sequences)), example_methods()
+    return {
+        "frames": FRAMES.format(sequence=sequence),
+        "truth": TRUTH.format(sequence=sequence),
+        "example_poses": [study.locate(method, "pose", sequence) for method in methods],
+        "example_flows": [study.locate(method, "flow", sequence) for method in methods],
+        "losses": [path for item in methods for path in study.locate(item, "losses", sequence)],
+    }
 
 
-def fact(name):
-    """The parameter for a property of a sequence, such as `has_true_flow`."""
-    return by_sequence(attrgetter(name))
+# --- The check ---
 
 
-def kept(name, path):
-    """The output for a result. It is temporary if `keep` in the config says so."""
-    return path if dataset.keeps(name) else temp(path)
+def checked_tables(w):
+    """Only the first estimates of Human3.6M are scored."""
+    with exit_on_input_error():
+        dataset.check_human36m()
+    estimators = study.list_names("estimator") if CONFIG.human36m else []
+    return expand(f"{DATASET}/check.{{estimator}}.csv", estimator=estimators)
 
 
-def runs_on_gpu():
-    """Whether the jobs with a network get a GPU. A cluster's login node need not have one."""
-    on_cluster = get_capacity(workflow).cluster_jobs is not None
-    return bool(GPUS or (on_cluster and config["device"] != "cpu"))
+def checked_files(w):
+    paths = []
+    for item in dataset.sequences.values():
+        files = item.locate_estimates(w.estimator).files | item.truth.files
+        paths += [item.video, *files.values()]
+    return list(map(given, dict.fromkeys(paths)))
 
 
-def threads_of_video(wildcards):
-    """Up to 4 threads. On one machine, several videos at a time make better use of its cores."""
-    capacity = get_capacity(workflow)
-    if capacity.cluster_jobs is not None:
-        return 4
-    return min(4, max(1, capacity.cores // max(1, len(dataset.sequences))))
+def checked_sequences(w):
+    return {
+        name: {
+            "video": item.video,
+            "settings": item.select(*ESTIMATE_KEYS),
+            "calibrated_size": item.entry["calibrated_size"],
+            **item.locate_estimates(w.estimator),
+            **item.truth,
+        }
+        for name, item in dataset.sequences.items()
+    }
 
 
-def in_order(wildcards):
-    """A priority below 1. If files are deleted after their use, it finishes one sequence at a time."""
-    name = Path(wildcards.sequence).name
-    if not DELETES_FILES or name not in RANKS:
-        return 0
-    return 1 - (RANKS[name] + 1) / len(RANKS)
+def difference_from_metro(w):
+    """Why the errors need not be the published ones. It is None for another estimator."""
+    if (CONFIG.estimators[w.estimator].pose or {}).get("format") != "metro":
+        return None
+    return compare_with_test_set(config["human36m"], CONFIG.frames, len(dataset.sequences))

@@ -1,4 +1,5 @@
 # Reads the config, validates it, and fills in its defaults.
+import gc
 import sys
 from pathlib import Path
 
@@ -8,12 +9,15 @@ IS_MODULE = Path(workflow.basedir).resolve() not in (HOME, HOME / "workflow")
 sys.path.insert(0, str(HOME / "workflow" / "scripts"))
 
 from planning.configuration import Config, locate_demo_files
-from planning.dataset import Dataset
 from planning.given_files import exit_on_input_error
-from planning.networks import check_networks
-from planning.options import check_no_storage, deploys_software, mend_list_changes
 
-mend_list_changes()
+# Planning makes many objects, but little garbage. Searching it would take a tenth longer.
+gc.set_threshold(100_000)
+
+# If jobs run in conda environments, Snakemake's own may lack their packages.
+USES_CONDA = bool(workflow.deployment_settings.deployment_method)
+if workflow.storage_settings.default_storage_provider:
+    sys.exit("--default-storage-provider: not supported (use a file system that all nodes share)")
 
 # A config without videos of its own changes the demo.
 if not Config.names_videos(config):
@@ -22,9 +26,8 @@ if not Config.names_videos(config):
     configfile: str(DEMO if DEMO.exists() else HOME / DEMO)
 
 
+USER_KEYS = locate_demo_files(config, HOME)
 with exit_on_input_error():
-    check_no_storage(workflow)
-    dataset = Dataset(locate_demo_files(config, HOME), IS_MODULE, deploys_software(workflow))
-    check_networks(dataset.networks(), dataset.uses_conda)
+    CONFIG = Config.read(USER_KEYS)
 # Scripts and the report see the complete config, too.
-config = dataset.config
+config = CONFIG.model_dump(mode="json") | {"folder": CONFIG.folder}

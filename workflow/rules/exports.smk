@@ -1,64 +1,53 @@
 # Files for other tools, made where the config's `exports` lists them, or by name.
-include: "functions/exports.smk"
+from flowpose.exports.writers import POSE_WRITERS
 
 
 rule export_pose:
-    """The pose before and after the method, in one file."""
+    """The pose before and after a method, in one file."""
     input:
-        before=shared("pose_0.h5"),
-        after=last_pose,
-        settings=settings_file(code_of_writer),
+        unpack(exported_poses),
+        code=code("export_pose"),
+        method=settings("{row}method"),
     output:
-        f"{RESULTS}/{{export}}",
+        f"{EXPORTS}{{export}}",
     log:
-        f"{LOGS}/export_pose.{{export}}.log",
+        f"{LOGS}/{{row}}export_pose.{{export}}.log",
     wildcard_constraints:
         export=any_of(name for name in POSE_WRITERS if name != "openpose"),
-    priority: POSE_PRIORITY
+    priority: INPUT_PRIORITY
     conda:
         ENVIRONMENT
-    params:
-        writer=lambda wildcards: POSE_WRITERS[wildcards.export],
     script:
         "../scripts/export_pose.py"
 
 
-rule export_openpose:
-    """The pose in the format of OpenPose, with a file for each frame."""
-    input:
-        before=shared("pose_0.h5"),
-        after=last_pose,
-        settings=settings_file(),
+# OpenPose has a file for each frame.
+use rule export_pose as export_openpose with:
     output:
-        directory(f"{RESULTS}/openpose"),
+        directory(f"{EXPORTS}openpose"),
     log:
-        f"{LOGS}/export_openpose.log",
-    conda:
-        ENVIRONMENT
-    script:
-        "../scripts/export_openpose.py"
+        f"{LOGS}/{{row}}export_openpose.log",
 
 
 rule export_flow:
-    """The last flow in the crop or in the whole image, with a file for each pair of frames."""
+    """The final flow in the crop or in the whole image, with a file for each pair of frames."""
     input:
-        flow=last_flow,
-        # It has the numbers of the frames, as frames.h5 may be deleted.
-        before=shared("pose_0.h5"),
-        video=lambda wildcards: (video(wildcards) if wildcards.extent == "whole_flow" else []),
-        settings=settings_file(),
+        code=code("export_flow"),
+        method=settings("{row}method"),
+        settings=settings("sequences/{sequence}/frames"),
+        video=video,
+        frames=FRAMES,
+        flow=exported_flow,
     output:
-        directory(f"{RESULTS}/{{extent}}/{{format}}"),
+        directory(f"{EXPORTS}{{extent}}/{{format}}"),
     log:
-        f"{LOGS}/export_flow.{{extent}}.{{format}}.log",
+        f"{LOGS}/{{row}}export_flow.{{extent}}.{{format}}.log",
     wildcard_constraints:
         extent="flow|whole_flow",
         format="flo|kitti",
     conda:
         ENVIRONMENT
     resources:
-        mem_mb=lambda wildcards, attempt: attempt * 2000,
-    params:
-        fps=setting("fps"),
+        mem_mb=lambda w, attempt: attempt * 2000,
     script:
         "../scripts/export_flow.py"

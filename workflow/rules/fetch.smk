@@ -1,27 +1,31 @@
 # Downloads of videos, estimates and weights.
-include: "functions/fetch.smk"
+from flowpose.settings import DOWNLOADS
+from flowpose.storage.manifest import has_other_source
+from planning.networks import CHECKPOINTS
+
+PACKAGES = CONFIG.list_downloads()
+# The list of the files in a download.
+MANIFEST = f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256"
 
 
 wildcard_constraints:
-    package=any_of(config["downloads"]),
+    package=any_of(PACKAGES),
 
 
 rule fetch_download:
     """Download the files of a package, and list them in a manifest."""
     input:
-        settings=lambda wildcards: tracker.source_file(wildcards.package),
+        trigger=lambda w: run_if(has_other_source(Path(MANIFEST.format(**w)), PACKAGES[w.package])),
     output:
         MANIFEST,
     log:
         f"{DOWNLOADS}/logs/{{package}}/fetch_download.log",
-    priority: CHECK_PRIORITY
+    priority: INPUT_PRIORITY
     localrule: True
     conda:
         ENVIRONMENT
-    resources:
-        data_check_lock=WHOLE_LOCK,
     params:
-        source=lambda wildcards: config["downloads"][wildcards.package],
+        source=lambda w: PACKAGES[w.package],
     script:
         "../scripts/fetch_download.py"
 
@@ -31,17 +35,15 @@ rule unpack_download:
     input:
         MANIFEST,
     output:
-        MEMBER,
+        f"{DOWNLOADS}/{{package}}/{{member}}",
     log:
         f"{DOWNLOADS}/logs/{{package}}/{{member}}/unpack_download.log",
     wildcard_constraints:
         member="(?!fetched/).+",
-    priority: CHECK_PRIORITY
+    priority: INPUT_PRIORITY
     localrule: True
     conda:
         ENVIRONMENT
-    resources:
-        data_check_lock=WHOLE_LOCK,
     script:
         "../scripts/unpack_download.py"
 
@@ -52,7 +54,7 @@ rule fetch_checkpoint:
         f"{CHECKPOINTS}/{{model}}/{{checkpoint}}.ckpt",
     log:
         f"{DOWNLOADS}/logs/ptlflow.checkpoints/{{model}}/{{checkpoint}}.log",
-    priority: CHECK_PRIORITY
+    priority: INPUT_PRIORITY
     localrule: True
     conda:
         "../../envs/ptlflow.yaml"
@@ -63,5 +65,7 @@ rule fetch_checkpoint:
 rule fetch:
     """Only download: everything that the config needs."""
     input:
-        list_downloads,
+        lambda w: dataset.list_downloads(),
+        # Human3.6M has no sequences until its licensed videos are there.
+        lambda w: expand(MANIFEST, package=dataset.list_packages()),
     localrule: True

@@ -1,38 +1,37 @@
-# The figures and the page of each sequence, and a figure of both methods.
-include: "functions/figures.smk"
+# The figures and the page of a method in a sequence, and a figure of all methods.
 
 
 rule draw_figures:
-    """What the method did to a sequence, in two figures."""
+    """What a method did to a sequence, in two figures."""
     input:
-        unpack(drawn_cycles),
-        frames=shared("frames.h5"),
-        truth=shared("truth.h5"),
-        true_flow=true_flow,
-        pose_scores=shared("pose_scores.h5"),
-        settings=settings_file(),
+        unpack(exported_poses),
+        unpack(evaluation),
+        unpack(lambda w: true_flow_for(exported(w), w.sequence)),
+        code=code("draw_figures"),
+        method=settings("{row}method"),
+        frames=FRAMES,
+        losses=lambda w: study.locate(exported(w), "losses", w.sequence),
     output:
         figure=report(
-            f"{RESULTS}/figure.png",
+            f"{EXPORTS}figure.png",
             caption="../report/figure.rst",
             category="Sequences",
-            labels={"sequence": "{sequence}", "picture": "what changed"},
+            labels={"sequence": "{row}{sequence}", "picture": "what changed"},
         ),
         angles=report(
-            f"{RESULTS}/angles.png",
+            f"{EXPORTS}angles.png",
             caption="../report/angles.rst",
             category="Sequences",
-            labels={"sequence": "{sequence}", "picture": "joint angles over time"},
+            labels={"sequence": "{row}{sequence}", "picture": "joint angles over time"},
         ),
-        figure_pdf=f"{RESULTS}/figure.pdf",
-        angles_pdf=f"{RESULTS}/angles.pdf",
+        figure_pdf=f"{EXPORTS}figure.pdf",
+        angles_pdf=f"{EXPORTS}angles.pdf",
     log:
-        f"{LOGS}/draw_figures.log",
-    priority: in_order
+        f"{LOGS}/{{row}}draw_figures.log",
     conda:
         ENVIRONMENT
     params:
-        title="{sequence}",
+        title=lambda w: f"{w.sequence}: {exported(w).name}",
     script:
         "../scripts/draw_figures.py"
 
@@ -40,55 +39,55 @@ rule draw_figures:
 rule draw_page:
     """The video with the poses, and a page with it and with the angles and errors over time."""
     input:
+        unpack(exported_poses),
         unpack(evaluation_on_page),
+        code=code("draw_page"),
+        method=settings("{row}method"),
+        pages=settings("pages"),
+        estimator=exported_estimator,
         video=video,
-        before=shared("pose_0.h5"),
-        after=last_pose,
-        settings=settings_file(),
     output:
         report(
-            f"{RESULTS}/page.html",
+            f"{EXPORTS}page.html",
             caption="../report/page.rst",
             category="Pages",
-            labels={"sequence": "{sequence}"},
+            labels={"sequence": "{row}{sequence}"},
         ),
-        f"{RESULTS}/overlay.mp4",
+        f"{EXPORTS}overlay.mp4",
     log:
-        f"{LOGS}/draw_page.log",
-    benchmark:
-        f"{LOGS}/page.benchmark.tsv"
-    priority: in_order
+        f"{LOGS}/{{row}}draw_page.log",
     conda:
         ENVIRONMENT
     threads: threads_of_video
     params:
-        fps=setting("fps"),
-        title="{sequence}",
+        title=lambda w: f"{w.sequence}: {exported(w).name}",
     script:
         "../scripts/draw_page.py"
 
 
-if config["with_paper"] and dataset.sequences:
-
-    rule draw_methods:
-        """The first estimate and both methods in one figure."""
-        input:
-            unpack(scores_of_methods),
-            unpack(example_of_methods),
-            settings=settings_file(),
-        output:
-            report(
-                f"{TABLES}/figure.png",
-                caption="../report/methods.rst",
-                category="Data set",
-                labels={"shows": "the first estimate and both methods"},
-            ),
-            f"{TABLES}/figure.pdf",
-        log:
-            f"{FOLDER}/logs/{DATASET}/draw_methods.log",
-        conda:
-            ENVIRONMENT
-        params:
-            contents=table_contents,
-        script:
-            "../scripts/draw_methods.py"
+rule draw_methods:
+    """The first estimate and the methods in one figure."""
+    input:
+        unpack(example_results),
+        code=code("draw_methods"),
+        settings=settings("tables"),
+        scores=all_scores,
+    output:
+        report(
+            f"{DATASET}/figure.png",
+            caption="../report/methods.rst",
+            category="Data set",
+            labels={"shows": "the first estimate and the methods"},
+        ),
+        f"{DATASET}/figure.pdf",
+    log:
+        f"{DATASET_LOGS}/draw_methods.log",
+    # On a cluster, its parameters would come from a config that may have been edited since.
+    localrule: True
+    conda:
+        ENVIRONMENT
+    params:
+        contents=lambda w: dataset.describe_tables(),
+        examples=lambda w: [method.name for method in example_methods()],
+    script:
+        "../scripts/draw_methods.py"

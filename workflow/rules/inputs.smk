@@ -1,111 +1,66 @@
-# Videos, estimates and ground truth of any format become HDF5 files of the frames that are used.
-include: "functions/inputs.smk"
+# Videos and ground truth of any format become HDF5 files of the frames that are used.
+from flowpose.settings import DETECTOR, LANDMARKS
 
 
 rule find_people:
-    """Track all people with MediaPipe Pose and optical flow, for sequences without estimates."""
+    """Track all people with MediaPipe Pose and optical flow, for estimators without files."""
     input:
+        code=code("find_people"),
+        settings=settings("sequences/{sequence}/people"),
         video=video,
         detector=DETECTOR,
-        landmarks=lambda wildcards: given(sequence_of(wildcards).settings.mediapipe_model),
-        settings=settings_file(code_of_tracker),
+        landmarks=LANDMARKS,
     output:
-        people=f"{CACHE}/people.h5",
-        table=f"{RESULTS}/people.tsv",
-        picture=f"{RESULTS}/people.png",
+        people=f"{SEQUENCE}/people.h5",
+        table=f"{SEQUENCE}/people.tsv",
+        picture=f"{SEQUENCE}/people.png",
     log:
         f"{LOGS}/find_people.log",
-    benchmark:
-        f"{LOGS}/people.benchmark.tsv"
-    priority: POSE_PRIORITY
+    wildcard_constraints:
+        # The sequences in people.tsv read the people.h5 of one that is no longer in the config.
+        sequence=any_of([*dataset.sequences, *dataset.missing]),
+    priority: INPUT_PRIORITY
     conda:
         ENVIRONMENT
     threads: threads_of_video
-    params:
-        fps=setting("fps"),
-        frames=by_sequence(searched_frames),
-        crop=by_sequence(searched_crop),
-        allow_nobody=fact("allows_nobody"),
     script:
         "../scripts/find_people.py"
 
 
 rule extract_frames:
-    """Decode the frames that are used, cropped and scaled."""
+    """Decode the frames that are used, cropped and scaled. All methods have the same ones."""
     input:
-        unpack(PERSON.files),
+        unpack(lambda w: all_given(dataset[w.sequence].followed_sources.files)),
+        code=code("extract_frames"),
+        settings=settings("sequences/{sequence}/frames"),
         video=video,
-        settings=settings_file(PERSON.code),
     output:
-        kept("frames", f"{CACHE}/frames.h5"),
+        FRAMES,
     log:
         f"{LOGS}/extract_frames.log",
         # The memory that flow jobs reserve depends on it.
         size_px=f"{LOGS}/extract_frames.size",
-    benchmark:
-        f"{LOGS}/frames.benchmark.tsv"
-    priority: in_order
+    priority: INPUT_PRIORITY
     conda:
-        by_sequence(PERSON.environment)
-    # With fewer cores than a network, this would run for all videos while the network waits.
-    threads: 1 if dataset.keeps("frames") else 4
-    params:
-        fps=setting("fps"),
-        frames=setting("frames"),
-        crop=setting("crop"),
-        person=setting("person"),
-        estimates=PERSON.formats,
-        only_with_person=fact("is_tracked"),
-        fixed_crop=fact("has_fixed_crop"),
+        lambda w: environment_of_readers(dataset[w.sequence].followed_sources)
     script:
         "../scripts/extract_frames.py"
-
-
-rule assemble_estimates:
-    """The estimated pose and keypoints in the frames that are used, and the sparse flow."""
-    input:
-        unpack(ESTIMATES.files),
-        unpack(images_for_estimates),
-        settings=settings_file(ESTIMATES.code),
-    output:
-        pose=f"{CACHE}/pose_0.h5",
-        keypoints=f"{CACHE}/keypoints.h5",
-    log:
-        f"{LOGS}/assemble_estimates.log",
-    priority: POSE_PRIORITY
-    conda:
-        by_sequence(ESTIMATES.environment)
-    params:
-        mode=setting("mode"),
-        fps=setting("fps"),
-        frames=setting("frames"),
-        crop=setting("crop"),
-        person=setting("person"),
-        focal_length=setting("focal_length"),
-        intrinsics=setting("intrinsics"),
-        estimates=ESTIMATES.formats,
-        fixed_crop=fact("has_fixed_crop"),
-        calibrated_size=fact("calibrated_size"),
-    script:
-        "../scripts/assemble_estimates.py"
 
 
 rule assemble_truth:
     """The ground truth of the joints, in the frames that are used."""
     input:
-        unpack(TRUTH.files),
-        frames=shared("frames.h5"),
-        settings=settings_file(TRUTH.code),
+        unpack(lambda w: all_given(dataset[w.sequence].truth.files)),
+        code=code("assemble_truth"),
+        settings=settings("sequences/{sequence}/truth"),
+        frames=FRAMES,
     output:
-        f"{CACHE}/truth.h5",
+        TRUTH,
     log:
         f"{LOGS}/assemble_truth.log",
-    # Before the flows, so that bad labels are found early.
-    priority: 1
+    priority: INPUT_PRIORITY
     conda:
-        by_sequence(TRUTH.environment)
-    params:
-        truth=lambda wildcards: TRUTH.formats(wildcards)["truth"],
+        lambda w: environment_of_readers(dataset[w.sequence].truth)
     script:
         "../scripts/assemble_truth.py"
 
@@ -113,44 +68,37 @@ rule assemble_truth:
 rule assemble_true_flow:
     """The ground truth of the flow, for the same frames. Without masks, it needs the person."""
     input:
-        unpack(TRUE_FLOW.files),
-        estimate=shared("pose_0.h5"),
-        keypoints=shared("keypoints.h5"),
-        settings=settings_file(TRUE_FLOW.code),
+        unpack(lambda w: all_given(dataset[w.sequence].true_flow.files)),
+        code=code("assemble_true_flow"),
+        settings=settings("sequences/{sequence}/true_flow"),
+        estimate=FIRST_POSE,
+        keypoints=KEYPOINTS,
     output:
-        f"{CACHE}/true_flow.h5",
+        TRUE_FLOW,
     log:
-        f"{LOGS}/assemble_true_flow.log",
-    priority: 1
+        f"{LOGS}/assemble_true_flow.{{estimator}}.log",
+    priority: INPUT_PRIORITY
     conda:
-        by_sequence(TRUE_FLOW.environment)
-    params:
-        true_flow=lambda wildcards: TRUE_FLOW.formats(wildcards).get("true_flow"),
+        ENVIRONMENT
     script:
         "../scripts/assemble_true_flow.py"
 
 
-if config["human36m"] and config["human36m"]["raw"]:
+if CONFIG.human36m and CONFIG.human36m.raw:
 
     rule make_labels:
         """The labels of Human3.6M in the format of VideoPose3D, from the original files."""
         input:
-            unpack(raw_positions),
-            settings=settings_file(),
+            unpack(lambda w: all_given(CONFIG.human36m.locate_raw())),
+            code=code("make_labels"),
+            settings=settings("labels"),
         output:
-            labels_3d=f"{dataset.labels}/data_3d_h36m.npz",
-            labels_2d=f"{dataset.labels}/data_2d_h36m_gt.npz",
+            labels_3d=f"{DATASET}/labels/data_3d_h36m.npz",
+            labels_2d=f"{DATASET}/labels/data_2d_h36m_gt.npz",
         log:
-            f"{dataset.labels}/logs/make_labels.log",
-        priority: CHECK_PRIORITY
+            f"{DATASET_LOGS}/make_labels.log",
+        priority: INPUT_PRIORITY
         conda:
             TORCH_ENVIRONMENT
-        resources:
-            data_check_lock=WHOLE_LOCK,
-        params:
-            human36m={
-                "joints_2d": config["human36m"]["joints_2d"],
-                "subjects": list(config["human36m"]["raw"]),
-            },
         script:
             "../scripts/make_labels.py"

@@ -1,113 +1,160 @@
-# The three steps of the paper: estimate the flow, finetune the network, and refine the pose.
-# Our method takes the same steps with stages of its own; method.smk has what it adds.
+# The paper's method. Each cycle finetunes the network toward the pose, estimates the flow with the
+# new weights, and optimises the pose against that flow:
 #
-# Cycle k of the paper's method:  weights_k.pt -> flow_k.h5 -> pose_k.h5
-# Cycle k of our method:          pose_k.h5 -> flow_k.h5 (-> weights_k.pt -> network_flow_k.h5)
-include: "functions/paper.smk"
+#     pose_0, flow_0 -> weights_1 -> flow_1 -> pose_1 -> weights_2 -> flow_2
+from flowpose.settings import PaperSettings
 
+# The first finetuning comes before any refinement, so all refinements share it.
+PAPER_1 = f"{SEQUENCE}/paper/{{estimator}}.{{flow}}.{{finetuning}}"
+PAPER = f"{PAPER_1}/{{refinement}}"
+PAPER_WEIGHTS = Cycles(None, f"{PAPER_1}/weights_1.pt", f"{PAPER}/weights_{{cycle}}.pt")
+PAPER_LOSS = Cycles(None, f"{PAPER_1}/weights_1.h5", f"{PAPER}/weights_{{cycle}}.h5")
+PAPER_FLOW = Cycles(FIRST_FLOW, f"{PAPER_1}/flow_1.h5", f"{PAPER}/flow_{{cycle}}.h5")
+PAPER_POSE = Cycles(FIRST_POSE, f"{PAPER}/pose_{{cycle}}.h5")
 
-rule estimate_flow:
-    """The flow of `flow.model`, before or after a finetuning.
-
-    In our method, `adapt_flow` makes flow_k.h5 for k > 0, and this rule makes network_flow_k.h5.
-    """
-    input:
-        unpack(weights_of_cycle),
-        unpack(estimate_in_exact_mode),
-        frames=shared("frames.h5"),
-        flow=continued_flow,
-        settings=settings_file(code_of_flow),
-    output:
-        kept("flow", f"{CACHE}/{{flow}}.h5"),
-    log:
-        f"{LOGS}/estimate_flow.{{flow}}.log",
-    benchmark:
-        f"{LOGS}/{{flow}}.benchmark.tsv"
-    wildcard_constraints:
-        flow=r"(?:network_)?flow_\d+",
-    priority: in_order
-    conda:
-        by_sequence(environment_of_flow)
-    threads: 4
-    resources:
-        data_check_lock=1,
-        gpu=gpus_of_flow,
-        mem_mb=memory_of_flow,
-    params:
-        flow=lambda wildcards: describe_estimator(sequence_of(wildcards).settings.flow),
-        is_exact=is_exact,
-        rounds_background=rounds_background,
-        backward=needs_backward_flow,
-        int8=estimates_in_int8,
-        encodings=encodings_of_flow,
-        deletes_encodings=is_last_flow,
-    script:
-        "../scripts/estimate_flow.py"
+ALGORITHMS["paper"] = Algorithm(
+    parts={
+        "estimator": "mediapipe",
+        "flow": "raft",
+        "finetuning": "fast",
+        "refinement": "paper",
+        "cycles": 2,
+    },
+    refinement=PaperSettings,
+    # The paper ends with a finetuning, but a single cycle should improve the pose, too.
+    pose=lambda parts: PAPER_POSE.after(max(1, parts["cycles"] - 1)),
+    flow=lambda parts: PAPER_FLOW.after(0 if parts["finetuning"] == NONE else parts["cycles"]),
+    losses=lambda parts: [
+        PAPER_LOSS.after(k + 1) for k in range(parts["cycles"]) if parts["finetuning"] != NONE
+    ],
+)
 
 
 rule finetune:
-    """Train the network on one sequence.
+    """Train the network toward its own flow, with the motion of the pose drawn over it.
 
     Each training is kept in results/checkpoints, under a fingerprint of what was trained. If it is
     there already, this job only copies the weights, or continues after the last epoch.
     """
     input:
-        frames=shared("frames.h5"),
-        weights=previous_weights,
-        pose=drawn_pose,
-        flow=flow_to_learn,
-        settings=settings_file(code_of_finetuning),
+        unpack(lambda w: pretrained(w.flow)),
+        code=code("finetune"),
+        network=settings("flows/{flow}"),
+        finetuning=settings("finetunings/{finetuning}"),
+        frames=FRAMES,
+        pose=FIRST_POSE,
+        flow=FIRST_FLOW,
     output:
-        weights=f"{CACHE}/weights_{{cycle}}.pt",
-        loss=f"{CACHE}/weights_{{cycle}}.h5",
+        weights=f"{PAPER_1}/weights_1.pt",
+        loss=f"{PAPER_1}/weights_1.h5",
     log:
-        f"{LOGS}/finetune.{{cycle}}.log",
-        loss=f"{CACHE}/weights_{{cycle}}.loss.csv",
+        f"{LOGS}/finetune.{{estimator}}.{{flow}}.{{finetuning}}.log",
+        loss=f"{PAPER_1}/weights_1.loss.csv",
     benchmark:
-        f"{LOGS}/weights_{{cycle}}.benchmark.tsv"
-    wildcard_constraints:
-        sequence=dataset.sequence_pattern("finetune"),
-    priority: in_order
+        f"{LOGS}/finetune.{{estimator}}.{{flow}}.{{finetuning}}.tsv"
+    priority: CYCLE_PRIORITY
     conda:
-        by_sequence(environment_of_flow)
+        lambda w: environment_of_flow(w.flow)
     threads: 4
     resources:
-        data_check_lock=1,
-        gpu=GPUS,
-        mem_mb=memory_of_finetuning,
-    params:
-        mode=setting("mode"),
-        flow=trained_network,
-        finetuning=setting("finetuning"),
-        encodings=encodings_of_finetuning,
-        deletes_encodings=lambda wildcards, output: not sequence_of(wildcards).is_paper,
+        gpu=lambda w: gpus_of_flow(w.flow),
+        mem_mb=lambda w, input, attempt: attempt
+        * memory_of_flow(input.frames, w.flow, w.finetuning),
     script:
         "../scripts/finetune.py"
 
 
-rule refine_pose:
-    """The estimated pose, refined against a flow. Each cycle starts from the first estimate."""
+rule estimate_finetuned_flow:
+    """The flow of the new weights. After a fast finetuning, RAFT continues the earlier flow."""
     input:
-        estimate=shared("pose_0.h5"),
-        keypoints=shared("keypoints.h5"),
-        flow=guiding_flow,
-        network=depth_network,
-        settings=settings_file(code_of_refinement),
+        code=code("estimate_finetuned_flow"),
+        network=settings("flows/{flow}"),
+        finetuning=settings("finetunings/{finetuning}"),
+        frames=FRAMES,
+        weights=f"{PAPER_1}/weights_1.pt",
+        flow=FIRST_FLOW,
+        # Without a true flow, an exact flow is rounded far from the person, to save disk.
+        true_flow=true_flow_if_exact,
+        estimate=FIRST_POSE,
+        keypoints=KEYPOINTS,
     output:
-        f"{CACHE}/pose_{{cycle}}.h5",
+        f"{PAPER_1}/flow_1.h5",
     log:
-        f"{LOGS}/refine_pose.{{cycle}}.log",
+        f"{LOGS}/estimate_finetuned_flow.{{estimator}}.{{flow}}.{{finetuning}}.log",
     benchmark:
-        f"{LOGS}/pose_{{cycle}}.benchmark.tsv"
-    priority: POSE_PRIORITY
+        f"{LOGS}/estimate_finetuned_flow.{{estimator}}.{{flow}}.{{finetuning}}.tsv"
+    priority: CYCLE_PRIORITY
     conda:
-        by_sequence(environment_of_refinement)
+        lambda w: environment_of_flow(w.flow)
+    threads: 4
+    resources:
+        gpu=lambda w: gpus_of_flow(w.flow),
+        mem_mb=lambda w, input, attempt: attempt * memory_of_flow(input.frames, w.flow),
+    script:
+        "../scripts/estimate_finetuned_flow.py"
+
+
+rule optimise_pose:
+    """Minimise the paper's energy against the cycle's flow, starting from the first estimate."""
+    input:
+        code=code("optimise_pose"),
+        refinement=settings("refinements/{refinement}"),
+        estimate=FIRST_POSE,
+        keypoints=KEYPOINTS,
+        flow=branch(lambda w: w.finetuning == NONE, then=FIRST_FLOW, otherwise=PAPER_FLOW.current),
+    output:
+        f"{PAPER}/pose_{{cycle}}.h5",
+    log:
+        f"{LOGS}/optimise_pose.{{estimator}}.{{flow}}.{{finetuning}}.{{refinement}}.{{cycle}}.log",
+    priority: CYCLE_PRIORITY
+    conda:
+        TORCH_ENVIRONMENT
     resources:
         mem_mb=memory_of_refinement,
-    params:
-        mode=setting("mode"),
-        paper=setting("paper"),
-        pose=setting("pose"),
-        height=setting("height"),
     script:
-        "../scripts/refine_pose.py"
+        "../scripts/optimise_pose.py"
+
+
+# --- The later cycles start from the results of the cycle before. ---
+
+
+use rule finetune as finetune_again with:
+    input:
+        code=code("finetune"),
+        network=settings("flows/{flow}"),
+        finetuning=settings("finetunings/{finetuning}"),
+        frames=FRAMES,
+        weights=PAPER_WEIGHTS.previous,
+        pose=PAPER_POSE.previous,
+        flow=PAPER_FLOW.previous,
+    output:
+        weights=f"{PAPER}/weights_{{cycle}}.pt",
+        loss=f"{PAPER}/weights_{{cycle}}.h5",
+    log:
+        f"{LOGS}/finetune.{{estimator}}.{{flow}}.{{finetuning}}.{{refinement}}.{{cycle}}.log",
+        loss=f"{PAPER}/weights_{{cycle}}.loss.csv",
+    benchmark:
+        f"{LOGS}/finetune.{{estimator}}.{{flow}}.{{finetuning}}.{{refinement}}.{{cycle}}.tsv"
+    wildcard_constraints:
+        cycle=LATER_CYCLES,
+
+
+use rule estimate_finetuned_flow as estimate_finetuned_flow_again with:
+    input:
+        code=code("estimate_finetuned_flow"),
+        network=settings("flows/{flow}"),
+        finetuning=settings("finetunings/{finetuning}"),
+        frames=FRAMES,
+        weights=PAPER_WEIGHTS.current,
+        flow=PAPER_FLOW.previous,
+        true_flow=true_flow_if_exact,
+        estimate=FIRST_POSE,
+        keypoints=KEYPOINTS,
+    output:
+        f"{PAPER}/flow_{{cycle}}.h5",
+    log:
+        f"{LOGS}/estimate_finetuned_flow.{{estimator}}.{{flow}}.{{finetuning}}.{{refinement}}.{{cycle}}.log",
+    benchmark:
+        f"{LOGS}/estimate_finetuned_flow.{{estimator}}.{{flow}}.{{finetuning}}.{{refinement}}.{{cycle}}.tsv"
+    wildcard_constraints:
+        cycle=LATER_CYCLES,

@@ -1,148 +1,124 @@
-# Errors of each frame and joint, and their means in tables.
-include: "functions/tables.smk"
+# The errors of each frame and joint, and their means in tables.
 
 
-rule score_poses:
-    """How far the poses of all cycles, and a filtered one, are from the truth and the keypoints."""
+rule score:
+    """How far the final pose and flow of a method are from the truth, and from each other."""
     input:
-        poses=all_poses,
-        truth=shared("truth.h5"),
-        keypoints=shared("keypoints.h5"),
-        settings=settings_file(),
+        unpack(scored_results),
+        code=code("score"),
+        has_true_flow=settings("sequences/{sequence}/has_true_flow"),
+        truth=TRUTH,
     output:
-        f"{CACHE}/pose_scores.h5",
+        SCORES,
     log:
-        f"{LOGS}/score_poses.log",
+        f"{LOGS}/score.{{method}}.log",
+    wildcard_constraints:
+        method=any_of(method.id for method in study.methods),
     conda:
         ENVIRONMENT
     script:
-        "../scripts/score_poses.py"
+        "../scripts/score.py"
 
 
-rule score_flow:
-    """How far a cycle's flow is from the true motion, and from that of its pose."""
+rule score_true_flow:
+    """The errors that even the true flow has, such as that at the joints."""
     input:
-        pose=pose_of_cycle,
-        flow=flow_of_cycle,
-        network_flow=network_flow_of_cycle,
-        truth=shared("truth.h5"),
-        true_flow=true_flow,
-        # These give all cycles the same pixels for the photometric error.
-        frames=shared("frames.h5"),
-        estimate=shared("pose_0.h5"),
-        keypoints=shared("keypoints.h5"),
-        settings=settings_file(),
+        code=code("score_true_flow"),
+        true_flow=TRUE_FLOW,
+        estimate=FIRST_POSE,
+        keypoints=KEYPOINTS,
+        frames=FRAMES,
+        truth=TRUTH,
     output:
-        f"{CACHE}/flow_scores_{{cycle}}.h5",
+        f"{SEQUENCE}/scores/truth.{{estimator}}.h5",
     log:
-        f"{LOGS}/score_flow.{{cycle}}.log",
-    wildcard_constraints:
-        # Cycle 0, too.
-        cycle=r"\d+",
-    priority: in_order
+        f"{LOGS}/score_true_flow.{{estimator}}.log",
     conda:
         ENVIRONMENT
     params:
-        mode=setting("mode"),
+        method="truth.{estimator}",
     script:
-        "../scripts/score_flow.py"
+        "../scripts/score_true_flow.py"
 
 
 rule make_tables:
-    """Mean metrics of every sequence and cycle, of the data set, and for Human3.6M of every action."""
+    """The means of each method, and their paired differences. Human3.6M also has those of each action."""
     input:
-        unpack(scores_of_methods),
-        controls=lambda wildcards: pose_scores_of(dataset.controls.values()),
-        check=finished_check,
-        settings=settings_file(),
+        code=code("make_tables"),
+        settings=settings("tables"),
+        scores=all_scores,
+        missing=missing_files,
     output:
         csv=report(
-            f"{TABLES}/table.csv",
+            f"{DATASET}/table.csv",
             caption="../report/table.rst",
             category="Table",
-            labels={"shows": "means of every sequence and cycle"},
+            labels={"shows": "means of every method and sequence"},
         ),
-        md=f"{TABLES}/table.md",
-        summary_csv=f"{TABLES}/summary.csv",
-        summary_md=f"{TABLES}/summary.md",
-        summary_tex=report(
-            f"{TABLES}/summary.tex",
+        md=f"{DATASET}/table.md",
+        tex=report(
+            f"{DATASET}/table.tex",
             caption="../report/summary.rst",
             category="Data set",
             labels={"shows": "means and intervals, for LaTeX"},
         ),
-        by_action=(
-            multiext(f"{TABLES}/by_action", ".csv", ".md", ".tex") if config["human36m"] else []
+        summary=f"{DATASET}/summary.csv",
+        comparison=report(
+            f"{DATASET}/comparison.pdf",
+            caption="../report/comparison.rst",
+            category="Data set",
+            labels={"shows": "the differences between methods"},
         ),
+        by_action=multiext(f"{DATASET}/by_action", ".csv", ".md", ".tex") if CONFIG.human36m else [],
     log:
-        f"{FOLDER}/logs/{DATASET}/make_tables.log",
+        f"{DATASET_LOGS}/make_tables.log",
     # This job is too short for the queue of a cluster.
     localrule: True
     conda:
         ENVIRONMENT
     params:
-        contents=table_contents,
+        contents=lambda w: dataset.describe_tables(),
     script:
         "../scripts/make_tables.py"
 
 
-if config["ablation"]:
-
-    rule ablation:
-        """Mean metrics of the variants of the config, and their differences."""
-        input:
-            unpack(scores_of_rows),
-            check=finished_check,
-            settings=settings_file(),
-        output:
-            csv=report(
-                f"{TABLES}/ablation.csv",
-                caption="../report/ablation.rst",
-                category="Ablation",
-                labels={"shows": "as a table"},
-            ),
-            md=f"{TABLES}/ablation.md",
-            tex=f"{TABLES}/ablation.tex",
-        log:
-            f"{FOLDER}/logs/{DATASET}/ablation.log",
-        localrule: True
-        conda:
-            ENVIRONMENT
-        params:
-            contents=table_contents,
-            rows=describe_rows,
-        script:
-            "../scripts/ablation.py"
+rule copy_table:
+    """This config's table, at a path that is the same for all configs."""
+    input:
+        tables=multiext(f"{DATASET}/table", ".csv", ".md"),
+        missing=missing_files,
+        # The copy may be that of another data set.
+        trigger=lambda w: run_if(
+            has_other_content(f"{CONFIG.results}/table.csv", f"{DATASET}/table.csv")
+        ),
+    output:
+        multiext(f"{CONFIG.results}/table", ".csv", ".md"),
+    log:
+        f"{DATASET_LOGS}/copy_table.log",
+    localrule: True
+    conda:
+        ENVIRONMENT
+    script:
+        "../scripts/copy_table.py"
 
 
 rule all_runs:
-    """This config's table at a path that is the same for all configs, and one of all data sets."""
+    """One table of all data sets. The others are no inputs, because Snakemake would lock them."""
     input:
-        tables=multiext(f"{TABLES}/table", ".csv", ".md"),
-        others=other_tables,
-        settings=settings_file(),
+        table=f"{DATASET}/table.csv",
+        trigger=lambda w: run_if(True),
     output:
-        copies=multiext(f"{FOLDER}/table", ".csv", ".md"),
-        joined=multiext(f"{FOLDER}/all_runs", ".csv", ".md"),
+        multiext(f"{CONFIG.results}/all_runs", ".csv", ".md"),
     log:
-        f"{FOLDER}/logs/all_runs.log",
+        f"{DATASET_LOGS}/all_runs.log",
     localrule: True
     conda:
         ENVIRONMENT
     params:
-        dataset=DATASET,
+        others=lambda w: [
+            str(path)
+            for path in Path(CONFIG.results).glob("*/table.csv")
+            if path.parent.name != CONFIG.dataset
+        ],
     script:
         "../scripts/all_runs.py"
-
-
-rule verify:
-    """Check that the results are not damaged."""
-    log:
-        f"{FOLDER}/logs/verify.log",
-    localrule: True
-    conda:
-        ENVIRONMENT
-    params:
-        folder=FOLDER,
-    script:
-        "../scripts/verify.py"

@@ -42,101 +42,6 @@ $defs:
         title: Sha256
     title: Download
     type: object
-  EnergySettings:
-    additionalProperties: false
-    description: 'The weights of the energy of the pose (docs/method.md).
-
-
-      Each residual is divided by its sigma, which is the size that it is expected to have. So a
-
-      smaller sigma makes a term stronger. Lengths are in m at the person, also those in the image.
-
-      Time is in units of 0.1 s: a speed of 1 m/s is 0.1 m.'
-    properties:
-      sigma_prior_m:
-        default: 0.05
-        description: expected distance of a joint from the first estimate. A smaller sigma makes its term
-          of [the energy](../docs/method.md#refining-the-pose) stronger. Speeds are in m per 0.1 s
-        exclusiveMinimum: 0
-        title: Sigma Prior M
-        type: number
-      sigma_keypoint_m:
-        default: 0.03
-        description: distance of a projected joint from its keypoint
-        exclusiveMinimum: 0
-        title: Sigma Keypoint M
-        type: number
-      sigma_flow_m:
-        default: 0.03
-        description: difference between a projected joint's motion and the flow
-        exclusiveMinimum: 0
-        title: Sigma Flow M
-        type: number
-      sigma_flow_per_speed:
-        default: 0.2
-        description: fraction of the joint's speed that is added to that sigma, as the flow's error grows
-          with it
-        exclusiveMinimum: 0
-        title: Sigma Flow Per Speed
-        type: number
-      sigma_bone_m:
-        default: 0.01
-        description: rate of change of a bone's length
-        exclusiveMinimum: 0
-        title: Sigma Bone M
-        type: number
-      sigma_trunk_m:
-        default: 0.05
-        description: the same for the distance from hip to shoulder, where the back bends
-        exclusiveMinimum: 0
-        title: Sigma Trunk M
-        type: number
-      sigma_contact_m:
-        default: 0.02
-        description: speed of an ankle whose foot is on the ground
-        exclusiveMinimum: 0
-        title: Sigma Contact M
-        type: number
-      sigma_stance_m:
-        default: 0.004
-        description: the same if the contact lasts for half a second
-        exclusiveMinimum: 0
-        title: Sigma Stance M
-        type: number
-      sigma_acceleration_m:
-        default: 0.05
-        description: acceleration of a joint relative to the root; more where the estimate moves fast
-        exclusiveMinimum: 0
-        title: Sigma Acceleration M
-        type: number
-      sigma_acceleration_per_speed:
-        default: 0.3
-        description: fraction of the joint's speed that is added to that sigma, as fast limbs accelerate
-          more
-        exclusiveMinimum: 0
-        title: Sigma Acceleration Per Speed
-        type: number
-      sigma_root_xy_m:
-        default: 0.1
-        description: acceleration of the root parallel to the image
-        exclusiveMinimum: 0
-        title: Sigma Root Xy M
-        type: number
-      sigma_root_z_m:
-        default: 0.004
-        description: acceleration of the root in depth. It is small, because errors in the person's scale
-          look like motion. In a jump, it rises up to `sigma_root_xy_m`
-        exclusiveMinimum: 0
-        title: Sigma Root Z M
-        type: number
-      sigma_rotation_deg:
-        default: 12.0
-        description: global rotation of the estimate relative to the true pose
-        exclusiveMinimum: 0
-        title: Sigma Rotation Deg
-        type: number
-    title: EnergySettings
-    type: object
   EstimateSettings:
     anyOf:
     - additionalProperties: false
@@ -547,8 +452,7 @@ $defs:
             type: object
           - type: 'null'
           default: null
-          description: the 2D keypoints. MediaPipe provides whichever of the two is `null`. With `human36m`,
-            the defaults are METRO and DCPose
+          description: the 2D keypoints. MediaPipe provides whichever of the two is `null`
           title: Keypoints
       title: EstimateSettings
       type: object
@@ -584,17 +488,18 @@ $defs:
           limit, which is the default in exact mode. 0 gives a control without training
         title: Max Steps
       learning_rate:
-        default: 6.0e-05
-        description: 'Adam''s highest learning rate. For RAFT, it is `1.2e-4`, or `2.5e-4` with `mode:
-          paper`. In exact mode, it is constant: `1e-5`, or `2.5e-5` in our method'
-        exclusiveMinimum: 0
+        anyOf:
+        - exclusiveMinimum: 0
+          type: number
+        - type: 'null'
+        default: null
+        description: 'Adam''s highest learning rate. `null` takes the network''s own: `2.5e-4` for RAFT,
+          of which only a part is trained, and `6e-5` for others. In exact mode, it is constant, and `1e-5`'
         title: Learning Rate
-        type: number
       batch_norm:
         default: frozen
-        description: 'with `train`, BatchNorm uses the statistics of each single image, which [can raise
-          the error](../docs/paper.md#the-fast-finetuning). That is the default in exact mode. Only for
-          `mode: paper`'
+        description: with `train`, BatchNorm uses the statistics of each single image, which [can raise
+          the error](../docs/paper.md#the-fast-finetuning). That is the default in exact mode.
         enum:
         - frozen
         - train
@@ -602,7 +507,7 @@ $defs:
         type: string
       loss:
         default: smooth_l1
-        description: '`smooth_l1`, `l1`, or `l2` for the squared distance; `l1` in our method'
+        description: '`smooth_l1`, `l1`, or `l2` for the squared distance'
         enum:
         - smooth_l1
         - l1
@@ -611,8 +516,8 @@ $defs:
         type: string
       limb_width:
         default: 3 %
-        description: 'width of the limbs that `mode: paper` draws into the target flow, in % of the frame''s
-          longer side or in px. The authors use `30 px` in frames of 1000 px'
+        description: width of the limbs that are drawn into the target flow, in % of the frame's longer
+          side or in px. The authors use `30 px` in frames of 1000 px
         pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|%)$
         title: Limb Width
         type: string
@@ -620,25 +525,16 @@ $defs:
     type: object
   FlowSettings:
     additionalProperties: false
-    description: The estimators of the dense optical flow.
+    description: An estimator of the dense optical flow.
     properties:
       model:
         default: raft_large
-        description: 'the flow estimator for full frames: `raft_large`, `raft_small`, or `dis` (dense
-          inverse search), which is much faster and nearly as good for the pose. Or [any other](../docs/own-network.md):
-          `ptlflow:MODEL`, `FILE.py:FUNCTION`, or `folder:PATH`'
+        description: '`raft_large`, `raft_small`, or `dis` (dense inverse search), which is much faster
+          and nearly as good for the pose. Or [any other](../docs/own-network.md): `ptlflow:MODEL`, `FILE.py:FUNCTION`,
+          or `folder:PATH`'
         pattern: ^((raft_large)|(raft_small)|(dis)|folder:((?:[^{}]|\{\w+\})+)|ptlflow:(raft|raft_small)|ptlflow:(\w+)|([^{}]+\.py):\w+)$
         title: Model
         type: string
-      crop_model:
-        anyOf:
-        - pattern: ^((raft_large)|(raft_small)|(dis)|folder:((?:[^{}]|\{\w+\})+)|ptlflow:(raft|raft_small)|ptlflow:(\w+)|([^{}]+\.py):\w+)$
-          type: string
-        - type: 'null'
-        default: null
-        description: the estimator for the zoomed crops of the person, if it is not `model`. After `dis`,
-          `raft_large` gives RAFT's flow on the person in half the time
-        title: Crop Model
       weights:
         anyOf:
         - pattern: ^[^{}]+$
@@ -648,40 +544,46 @@ $defs:
         description: a checkpoint of the network, such as a finetuned one. Only `raft_large` has a default.
           A ptlflow model also accepts a checkpoint name, such as `things`
         title: Weights
+      files:
+        default: []
+        description: further files or folders that your own network reads, such as its config. Its flows
+          and finetunings are repeated if one of them changes
+        items:
+          pattern: ^[^{}]+$
+          type: string
+        title: Files
+        type: array
       iterations:
         anyOf:
         - minimum: 1
           type: integer
         - type: 'null'
-        default: 6
-        description: 'RAFT''s iterations for each pair of frames; 20 with `mode: paper` or `both`. Except
-          in the paper''s exact mode, it [stops earlier](../docs/paper.md#the-fast-finetuning) once the
-          flow has settled. Other networks use their own default unless this is set'
+        default: 20
+        description: RAFT's iterations for each pair of frames. Other networks use their own default unless
+          this is set
         title: Iterations
+      inference:
+        default: fast
+        description: with `fast`, RAFT [stops early](../docs/paper.md#the-fast-finetuning) once the flow
+          has settled. `exact` runs the network as the paper's authors do, and stores every digit
+        enum:
+        - fast
+        - exact
+        title: Inference
+        type: string
       precision:
         default: auto
         description: '`exact` is float32. `tf32` is the same on a CPU, and [faster on a GPU](../docs/cluster.md#gpus).
-          `fast` is mixed precision with bfloat16, which only RAFT offers; on a CPU, our method estimates
-          its flows in [int8](../docs/method.md#raft-in-int8) instead, if that is faster and accurate.
-          `auto` is `fast` where the hardware supports it, except in the exact finetuning'
+          Only RAFT offers the others. `fast` is mixed precision with bfloat16. `auto` is `fast` where
+          the hardware supports it, except in an exact inference or finetuning. `int8` runs the pretrained
+          network in [int8](../docs/method.md#raft-in-int8) on a CPU, and is `auto` otherwise'
         enum:
         - auto
         - exact
         - tf32
         - fast
+        - int8
         title: Precision
-        type: string
-      adaptation:
-        default: fuse
-        description: '`fuse` estimates the flow again, [guided by the pose](../docs/method.md#adapting-the-flow).
-          `finetune` then also trains the network toward the result. `none` keeps the first flow. `mode:
-          paper` has `finetune`, or [`none`](../docs/paper.md#without-the-finetuning) if you say so or
-          if `model` is no network'
-        enum:
-        - fuse
-        - finetune
-        - none
-        title: Adaptation
         type: string
     title: FlowSettings
     type: object
@@ -755,7 +657,7 @@ $defs:
       jpeg:
         default: false
         description: '`true` compresses the frames of a video file after scaling, as the paper''s authors
-          do. That is the default with `mode: paper` and `finetuning.mode: exact`'
+          do'
         title: Jpeg
         type: boolean
     title: FrameSettings
@@ -850,159 +752,122 @@ $defs:
         type: boolean
     title: Human36m
     type: object
-  Keep:
+  MethodEntry:
     additionalProperties: false
-    description: Which large files stay after a run.
+    description: An algorithm, and the parts that it picks. Lists give a method for each combination.
     properties:
-      frames:
-        default: true
-        description: '`false` deletes `frames.h5` and `crops.h5` after their last use'
-        title: Frames
-        type: boolean
-      flows:
-        default: true
-        description: the same for flows. Finetuned weights are always kept, and so are frames with `frames.jpeg`,
-          which are small
-        title: Flows
-        type: boolean
-    title: Keep
-    type: object
-  PaperSettings:
-    additionalProperties: false
-    description: 'How `mode: paper` refines the pose. The defaults are the authors''.'
-    properties:
-      steps:
-        default: 1500
-        description: 'maximum number of Adam steps for the pose of `mode: paper`'
-        minimum: 1
-        title: Steps
-        type: integer
-      learning_rate:
-        default: 0.001
-        description: learning rate of those steps
-        exclusiveMinimum: 0
-        title: Learning Rate
-        type: number
-      weights:
-        $ref: '#/$defs/PaperWeights'
-    title: PaperSettings
-    type: object
-  PaperWeights:
-    additionalProperties: false
-    description: The weights of the terms of the paper's energy. The defaults are the authors'.
-    properties:
-      prior:
-        default: 400.0
-        description: weight of the estimate in [their energy](../docs/paper.md#5-pose-optimisation)
-        minimum: 0
-        title: Prior
-        type: number
-      temporal:
-        default: 300.0
-        description: weight of the joints' motion
-        minimum: 0
-        title: Temporal
-        type: number
-      bones:
-        default: 10000.0
-        description: weight of changes in bone length
-        minimum: 0
-        title: Bones
-        type: number
-      camera:
-        default: 0.1
-        description: weight of the camera's motion
-        minimum: 0
-        title: Camera
-        type: number
-      keypoints:
-        default: 0.01
-        description: weight of the keypoints
-        minimum: 0
-        title: Keypoints
-        type: number
-      flow:
-        default: 0.01
-        description: weight of the flow
-        minimum: 0
-        title: Flow
-        type: number
-    title: PaperWeights
-    type: object
-  PoseSettings:
-    additionalProperties: false
-    description: How our method refines the pose.
-    properties:
-      flow:
-        default: dense
-        description: 'the flow against which the first cycle refines the pose. `sparse` is the flow at
-          the joints alone: then the pose needs neither frames nor a dense flow'
-        enum:
-        - dense
-        - sparse
-        title: Flow
-        type: string
-      network:
+      algorithm:
         anyOf:
-        - type: boolean
-        - pattern: ^[^{}]+$
+        - minLength: 1
           type: string
-        default: true
-        description: whether [our network](../docs/lifter.md) corrects MediaPipe's depth, or a file with
-          other weights
-        title: Network
-      repair:
-        default: true
-        description: whether left/right swaps and outliers are repaired
-        title: Repair
-        type: boolean
-      follow_flow:
-        default: true
-        description: '`false` uses the flow only for the repair and for foot contacts'
-        title: Follow Flow
-        type: boolean
-      smooth:
-        anyOf:
-        - enum:
-          - gaussian
-          - savitzky_golay
-          type: string
-        - type: 'null'
-        default: null
-        description: '`gaussian` or `savitzky_golay` only smooths the estimate, for comparison. It ignores
-          a camera''s motion'
-        title: Smooth
-      energy:
-        $ref: '#/$defs/EnergySettings'
-    title: PoseSettings
-    type: object
-  Published:
-    additionalProperties: false
-    description: 'The paper''s results, which the table of `mode: paper` shows beside yours.'
-    properties:
-      mpjpe_mm:
-        anyOf:
         - items:
-            exclusiveMinimum: 0
-            type: number
-          maxItems: 2
-          minItems: 2
+            minLength: 1
+            type: string
+          minItems: 1
+          type: array
+        description: '`ours`, `paper`, `filter`, or `first` for the first estimate alone'
+        title: Algorithm
+      estimator:
+        anyOf:
+        - minLength: 1
+          type: string
+        - items:
+            minLength: 1
+            type: string
+          minItems: 1
           type: array
         - type: 'null'
         default: null
-        description: 'the paper''s MPJPE before and after, for the table of `mode: paper`'
-        title: Mpjpe Mm
-      epe_px:
+        description: the first estimate of the pose, and the keypoints
+        title: Estimator
+      flow:
         anyOf:
+        - minLength: 1
+          type: string
         - items:
-            exclusiveMinimum: 0
-            type: number
+            minLength: 1
+            type: string
+          minItems: 1
           type: array
         - type: 'null'
         default: null
-        description: the paper's EPE in each cycle, starting at cycle 0
-        title: Epe Px
-    title: Published
+        description: the estimator of the first flow, which `paper` finetunes
+        title: Flow
+      crop_flow:
+        anyOf:
+        - minLength: 1
+          type: string
+        - items:
+            minLength: 1
+            type: string
+          minItems: 1
+          type: array
+        - type: 'null'
+        default: null
+        description: the flow that `ours` runs on zoomed crops of the person, if it is not `flow`. `none`
+          keeps the first flow, which is the default for a folder of flows
+        title: Crop Flow
+      finetuning:
+        anyOf:
+        - minLength: 1
+          type: string
+        - items:
+            minLength: 1
+            type: string
+          minItems: 1
+          type: array
+        - type: 'null'
+        default: null
+        description: how `paper` trains; `none` keeps the first flow
+        title: Finetuning
+      refinement:
+        anyOf:
+        - minLength: 1
+          type: string
+        - items:
+            minLength: 1
+            type: string
+          minItems: 1
+          type: array
+        - type: 'null'
+        default: null
+        description: how the pose is refined
+        title: Refinement
+      cycles:
+        anyOf:
+        - minimum: 1
+          type: integer
+        - items:
+            minimum: 1
+            type: integer
+          minItems: 1
+          type: array
+        - type: 'null'
+        default: null
+        description: the number of cycles. The paper's last of several cycles keeps the pose. A method
+          that keeps the first flow always has one cycle
+        title: Cycles
+      name:
+        anyOf:
+        - minLength: 1
+          type: string
+        - type: 'null'
+        default: null
+        description: the name of its row, in place of the algorithm. If several rows have the same name,
+          the parts that differ are added
+        title: Name
+      compared_with:
+        anyOf:
+        - minLength: 1
+          type: string
+        - type: 'null'
+        default: null
+        description: the name of the row from which its differences are taken, in place of its first estimate.
+          Of a grid, that is the row with the most parts in common
+        title: Compared With
+    required:
+    - algorithm
+    title: MethodEntry
     type: object
   SequenceEntry:
     additionalProperties: false
@@ -1052,7 +917,7 @@ $defs:
           type: number
         - type: 'null'
         default: null
-        description: the person's height in m, which scales the joints and the trajectory
+        description: the person's height in m, to which our method scales the joints and the trajectory
         title: Height
       crop:
         anyOf:
@@ -1087,8 +952,24 @@ $defs:
         title: Person
       frames:
         $ref: '#/$defs/FrameSettings'
-      estimates:
-        $ref: '#/$defs/EstimateSettings'
+      estimators:
+        default: {}
+        description: '[pose estimators](#estimators) by their names'
+        patternProperties:
+          ^[\w-]+$:
+            $ref: '#/$defs/EstimateSettings'
+        title: Estimators
+        type: object
+      follow:
+        anyOf:
+        - pattern: ^[\w-]+$
+          type: string
+        - type: 'null'
+        default: null
+        description: 'the estimator whose person the frames follow, in all methods. `crop: person` is
+          around its keypoints, and takes `mediapipe` if this is not set. If the estimator is flowpose''s
+          own tracker, the frames also begin and end with its person'
+        title: Follow
       video:
         description: a video, or a folder of numbered images
         pattern: ^[^{}]+$
@@ -1115,21 +996,6 @@ $defs:
           - file
           - person_id
           title: 3dpw
-          type: object
-        - additionalProperties: false
-          properties:
-            format:
-              const: annotated
-              title: Format
-              type: string
-            file:
-              pattern: ^[^{}]+$
-              title: File
-              type: string
-          required:
-          - format
-          - file
-          title: annotated
           type: object
         - additionalProperties: false
           properties:
@@ -1327,38 +1193,47 @@ $defs:
         title: Videos
     title: ThreeDpw
     type: object
-  Variant:
+  PaperWeights:
     additionalProperties: false
-    description: The keys that a row of an ablation changes. They are validated with the whole config.
+    description: The weights of the terms of the paper's energy. The defaults are the authors'.
     properties:
-      compared_with:
-        anyOf:
-        - minLength: 1
-          type: string
-        - type: 'null'
-        default: null
-        title: Compared With
-      mode:
-        default: null
-        title: Mode
-      cycles:
-        default: null
-        title: Cycles
-      estimates:
-        $ref: '#/$defs/EstimateSettings'
+      prior:
+        default: 400.0
+        description: weight of the estimate in [their energy](../docs/paper.md#5-pose-optimisation)
+        minimum: 0
+        title: Prior
+        type: number
+      temporal:
+        default: 300.0
+        description: weight of the joints' motion
+        minimum: 0
+        title: Temporal
+        type: number
+      bones:
+        default: 10000.0
+        description: weight of changes in bone length
+        minimum: 0
+        title: Bones
+        type: number
+      camera:
+        default: 0.1
+        description: weight of the camera's motion
+        minimum: 0
+        title: Camera
+        type: number
+      keypoints:
+        default: 0.01
+        description: weight of the keypoints
+        minimum: 0
+        title: Keypoints
+        type: number
       flow:
-        default: null
+        default: 0.01
+        description: weight of the flow
+        minimum: 0
         title: Flow
-      finetuning:
-        default: null
-        title: Finetuning
-      pose:
-        default: null
-        title: Pose
-      paper:
-        default: null
-        title: Paper
-    title: Variant
+        type: number
+    title: PaperWeights
     type: object
 additionalProperties: false
 description: A config of flowpose. config/README.md explains its keys.
@@ -1407,7 +1282,7 @@ properties:
       type: number
     - type: 'null'
     default: null
-    description: the person's height in m, which scales the joints and the trajectory
+    description: the person's height in m, to which our method scales the joints and the trajectory
     title: Height
   crop:
     anyOf:
@@ -1442,60 +1317,24 @@ properties:
     title: Person
   frames:
     $ref: '#/$defs/FrameSettings'
-  estimates:
-    $ref: '#/$defs/EstimateSettings'
-  preset:
-    default: none
-    description: '`video` gives [the defaults for own videos](#the-preset-for-own-videos). It is the default
-      with `video` or `videos`, without `dataset`, and in Python'
-    enum:
-    - video
-    - none
-    title: Preset
-    type: string
-  mode:
-    default: ours
-    description: '`ours` is our method, and `paper` that of [the authors'' code](../docs/paper.md). [`both`](#both-methods)
-      starts them from the same frames and flow, for one table'
-    enum:
-    - ours
-    - paper
-    - both
-    title: Mode
-    type: string
-  cycles:
-    default: 1
-    description: number of cycles of flow adaptation and pose refinement; 0 only evaluates the initial
-      estimates. With the paper's finetuning it is 2, and the last of several cycles keeps the pose, as
-      in the paper
-    minimum: 0
-    title: Cycles
-    type: integer
-  device:
-    default: auto
-    description: '`cpu`, `cuda`, or `auto` for a GPU if there is one'
-    enum:
-    - auto
-    - cpu
-    - cuda
-    title: Device
-    type: string
-  mediapipe_model:
-    default: resources/downloads/mediapipe/mediapipe/modules/pose_landmark/pose_landmark_full.tflite
-    description: MediaPipe's landmark model. The "heavy" model did not improve the refined poses
-    pattern: ^[^{}]+$
-    title: Mediapipe Model
-    type: string
-  flow:
-    $ref: '#/$defs/FlowSettings'
-  finetuning:
+  estimators:
+    default: {}
+    description: '[pose estimators](#estimators) by their names'
+    patternProperties:
+      ^[\w-]+$:
+        $ref: '#/$defs/EstimateSettings'
+    title: Estimators
+    type: object
+  follow:
     anyOf:
-    - $ref: '#/$defs/FinetuningSettings'
+    - pattern: ^[\w-]+$
+      type: string
     - type: 'null'
-  pose:
-    $ref: '#/$defs/PoseSettings'
-  paper:
-    $ref: '#/$defs/PaperSettings'
+    default: null
+    description: 'the estimator whose person the frames follow, in all methods. `crop: person` is around
+      its keypoints, and takes `mediapipe` if this is not set. If the estimator is flowpose''s own tracker,
+      the frames also begin and end with its person'
+    title: Follow
   dataset:
     description: name of the data set; results are in `results/<dataset>/`
     pattern: ^[A-Za-z0-9_][A-Za-z0-9_ -]*$
@@ -1527,6 +1366,214 @@ properties:
       title: Sequences
       type: object
     - type: string
+  exclude:
+    default: []
+    description: sequences to leave out. The tables name them
+    items:
+      minLength: 1
+      type: string
+    title: Exclude
+    type: array
+  flows:
+    default: {}
+    description: '[flow estimators](#flows) by their names'
+    patternProperties:
+      ^[\w-]+$:
+        $ref: '#/$defs/FlowSettings'
+    title: Flows
+    type: object
+  finetunings:
+    default: {}
+    description: '[ways to train a network](#finetunings) by their names'
+    patternProperties:
+      ^[\w-]+$:
+        $ref: '#/$defs/FinetuningSettings'
+    title: Finetunings
+    type: object
+  refinements:
+    default: {}
+    description: '[ways to refine a pose](#refinements) by their names'
+    patternProperties:
+      ^[\w-]+$:
+        anyOf:
+        - additionalProperties: false
+          description: How the algorithm `filter` smooths the pose.
+          properties:
+            filter:
+              default: gaussian
+              description: '`gaussian` or `savitzky_golay`. Both ignore a camera''s motion'
+              enum:
+              - gaussian
+              - savitzky_golay
+              title: Filter
+              type: string
+          title: FilterSettings
+          type: object
+        - additionalProperties: false
+          description: How the paper's method refines the pose. The defaults are the authors'.
+          properties:
+            steps:
+              default: 1500
+              description: maximum number of Adam steps for the pose
+              minimum: 1
+              title: Steps
+              type: integer
+            learning_rate:
+              default: 0.001
+              description: learning rate of those steps
+              exclusiveMinimum: 0
+              title: Learning Rate
+              type: number
+            weights:
+              $ref: '#/$defs/PaperWeights'
+          title: PaperSettings
+          type: object
+        - additionalProperties: false
+          description: How our method refines the pose.
+          properties:
+            sigma_prior_m:
+              default: 0.05
+              description: expected distance of a joint from the first estimate. A smaller sigma makes
+                its term of [the energy](../docs/method.md#refining-the-pose) stronger. Speeds are in
+                m per 0.1 s
+              exclusiveMinimum: 0
+              title: Sigma Prior M
+              type: number
+            sigma_keypoint_m:
+              default: 0.03
+              description: distance of a projected joint from its keypoint
+              exclusiveMinimum: 0
+              title: Sigma Keypoint M
+              type: number
+            sigma_flow_m:
+              default: 0.03
+              description: difference between a projected joint's motion and the flow
+              exclusiveMinimum: 0
+              title: Sigma Flow M
+              type: number
+            sigma_flow_per_speed:
+              default: 0.2
+              description: fraction of the joint's speed that is added to that sigma, as the flow's error
+                grows with it
+              exclusiveMinimum: 0
+              title: Sigma Flow Per Speed
+              type: number
+            sigma_bone_m:
+              default: 0.01
+              description: rate of change of a bone's length
+              exclusiveMinimum: 0
+              title: Sigma Bone M
+              type: number
+            sigma_trunk_m:
+              default: 0.05
+              description: the same for the distance from hip to shoulder, where the back bends
+              exclusiveMinimum: 0
+              title: Sigma Trunk M
+              type: number
+            sigma_contact_m:
+              default: 0.02
+              description: speed of an ankle whose foot is on the ground
+              exclusiveMinimum: 0
+              title: Sigma Contact M
+              type: number
+            sigma_stance_m:
+              default: 0.004
+              description: the same if the contact lasts for half a second
+              exclusiveMinimum: 0
+              title: Sigma Stance M
+              type: number
+            sigma_acceleration_m:
+              default: 0.05
+              description: acceleration of a joint relative to the root; more where the estimate moves
+                fast
+              exclusiveMinimum: 0
+              title: Sigma Acceleration M
+              type: number
+            sigma_acceleration_per_speed:
+              default: 0.3
+              description: fraction of the joint's speed that is added to that sigma, as fast limbs accelerate
+                more
+              exclusiveMinimum: 0
+              title: Sigma Acceleration Per Speed
+              type: number
+            sigma_root_xy_m:
+              default: 0.1
+              description: acceleration of the root parallel to the image
+              exclusiveMinimum: 0
+              title: Sigma Root Xy M
+              type: number
+            sigma_root_z_m:
+              default: 0.004
+              description: acceleration of the root in depth. It is small, because errors in the person's
+                scale look like motion. In a jump, it rises up to `sigma_root_xy_m`
+              exclusiveMinimum: 0
+              title: Sigma Root Z M
+              type: number
+            sigma_rotation_deg:
+              default: 12.0
+              description: global rotation of the estimate relative to the true pose
+              exclusiveMinimum: 0
+              title: Sigma Rotation Deg
+              type: number
+            flow:
+              default: dense
+              description: 'the flow against which the first cycle refines the pose. `sparse` is the flow
+                at the joints alone: then the pose needs neither frames nor a dense flow'
+              enum:
+              - dense
+              - sparse
+              title: Flow
+              type: string
+            network:
+              anyOf:
+              - type: boolean
+              - pattern: ^[^{}]+$
+                type: string
+              default: true
+              description: whether [our network](../docs/lifter.md) corrects MediaPipe's depth, or a file
+                with other weights
+              title: Network
+            repair:
+              default: true
+              description: whether left/right swaps and outliers are repaired
+              title: Repair
+              type: boolean
+            follow_flow:
+              default: true
+              description: '`false` uses the flow only for the repair and for foot contacts'
+              title: Follow Flow
+              type: boolean
+          title: PoseSettings
+          type: object
+    title: Refinements
+    type: object
+  methods:
+    default:
+    - algorithm: ours
+    description: '[the rows of the table](#methods)'
+    items:
+      $ref: '#/$defs/MethodEntry'
+    minItems: 1
+    title: Methods
+    type: array
+  show:
+    anyOf:
+    - minLength: 1
+      type: string
+    - type: 'null'
+    default: null
+    description: the row whose page, figures and exports are directly in the folder of a sequence. By
+      default, it is the last one without `compared_with`
+    title: Show
+  device:
+    default: auto
+    description: '`cpu`, `cuda`, or `auto` for a GPU if there is one'
+    enum:
+    - auto
+    - cpu
+    - cuda
+    title: Device
+    type: string
   results:
     default: results
     description: folder for all results
@@ -1558,57 +1605,21 @@ properties:
       type: string
     title: Exports
     type: array
-  cache_folder:
-    anyOf:
-    - pattern: ^[\w-]+$
-      type: string
-    - type: 'null'
-    default: null
-    description: a subfolder of each sequence for its HDF5 files and logs
-    title: Cache Folder
   allow_missing:
     default: false
     description: '`true` skips sequences whose files are missing'
     title: Allow Missing
     type: boolean
-  skip_failed:
-    default: false
-    description: '`true` skips sequences that have failed. A run without it retries them'
-    title: Skip Failed
-    type: boolean
-  allow_long_run:
-    default: false
-    description: '`true` starts a run that [may take days without a GPU](../docs/cluster.md#the-cost-of-a-run)'
-    title: Allow Long Run
-    type: boolean
-  allow_full_disk:
-    default: false
-    description: '`true` starts a run that would not fit on the disk'
-    title: Allow Full Disk
-    type: boolean
-  ablation:
-    additionalProperties:
-      $ref: '#/$defs/Variant'
-    default: {}
-    description: '[variants to compare](#ablation)'
-    title: Ablation
-    type: object
-  control:
-    default: false
-    description: '`true` adds [a row "without flow"](../docs/results.md#tables) to the tables. It shows
-      how much the flow contributes to the pose'
-    title: Control
-    type: boolean
   metrics:
     anyOf:
     - items:
-        pattern: ^(mpjpe_mm|pa_mpjpe_mm|n_mpjpe_mm|accel_mm|accel_m_s2|path_mm|pck_150_percent|auc_150_percent|flexion_deg|motion_px|error_2d_px|pck_2d_percent|pose_detections_px|bone_sd_mm|pose_accel_m_s2|pose_jerk_m_s3|epe_person_px|epe_border_px|epe_background_px|epe_everywhere_px|epe_matched_px|epe_unmatched_px|epe_below_1_percent|epe_below_3_percent|epe_below_5_percent|fl_percent|epe_px|epe_height_percent|photometric_error|network_epe_px|network_epe_person_px|network_epe_background_px|network_photometric_error|epe_reference|pose_flow_px|pose_flow_height_percent)$
+        pattern: ^(mpjpe_mm|pa_mpjpe_mm|n_mpjpe_mm|accel_mm|accel_m_s2|path_mm|pck_150_percent|auc_150_percent|flexion_deg|motion_px|error_2d_px|pck_2d_percent|pose_detections_px|bone_sd_mm|pose_accel_m_s2|pose_jerk_m_s3|epe_person_px|epe_border_px|epe_background_px|epe_everywhere_px|epe_matched_px|epe_unmatched_px|epe_below_1_percent|epe_below_3_percent|epe_below_5_percent|fl_percent|epe_px|epe_height_percent|photometric_error|epe_reference|pose_flow_px|pose_flow_height_percent)$
         type: string
       minItems: 1
       type: array
     - type: 'null'
     default: null
-    description: the [metrics](../docs/results.md#metrics) of `table.md` and of the [tables for papers](../docs/results.md#tables-for-a-paper),
+    description: the [metrics](../docs/results.md#metrics) of `table.md`, `table.tex` and `comparison.pdf`,
       such as `[mpjpe_mm, epe_px]`
     title: Metrics
   downloads:
@@ -1625,10 +1636,6 @@ properties:
     description: any keys for [rules that you add](../workflow/rules/README.md#a-rule-of-your-own)
     title: Custom
     type: object
-  keep:
-    $ref: '#/$defs/Keep'
-  published:
-    $ref: '#/$defs/Published'
   human36m:
     anyOf:
     - $ref: '#/$defs/Human36m'

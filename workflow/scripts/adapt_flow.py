@@ -1,6 +1,7 @@
 """Estimate the flow again on the crops, with the pose as a guide."""
 
-from jobs import get_device, get_int8_raft, job, progress
+from jobs import digest_network_code, get_cache, get_device, job, progress, read_settings
+from flowpose.flow.disk_cache import Cache
 from flowpose.flow.opening import open_estimator
 from flowpose.settings import FlowSettings
 from flowpose.stages.adapt_flow import adapt_flow
@@ -8,27 +9,23 @@ from flowpose.storage.flow_file import open_flows, write_flows
 from flowpose.storage.frames_file import open_frames, read_header
 from flowpose.storage.pose_file import read_pose
 
-inputs = snakemake.input
-flow, device = FlowSettings(**snakemake.params.flow), get_device(snakemake)
+inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
 
 with (
     job(snakemake) as provenance,
-    open_estimator(
-        flow,
-        inputs.get("weights") or None,
-        get_int8_raft(snakemake, provenance),
-        device,
-        snakemake.threads,
-    ) as estimator,
     open_flows(inputs.flow) as flows,
     open_frames(inputs.crops) as crops,
 ):
-    pose, header = read_pose(inputs.pose), read_header(inputs.estimate)
-    adapted = adapt_flow(flows.results, pose, header, crops, read_header(inputs.crops), estimator)
-    write_flows(
-        snakemake.output[0],
-        progress(snakemake, "pair", len(flows))(adapted),
-        provenance,
-        precision=estimator.precision,
-        device=estimator.device,
-    )
+    flow, weights = FlowSettings(**read_settings(inputs.network)), inputs.get("weights") or None
+    pose = read_pose(inputs.pose)
+    header, crop_header = read_header(inputs.estimate), read_header(inputs.crops)
+    cache = Cache(get_cache(snakemake), digest_network_code(snakemake))
+    with open_estimator(flow, weights, device, threads, cache) as estimator:
+        adapted = adapt_flow(flows.results, pose, header, crops, crop_header, estimator)
+        write_flows(
+            snakemake.output[0],
+            progress(snakemake, "pair", len(flows))(adapted),
+            provenance,
+            precision=estimator.precision,
+            device=estimator.device,
+        )

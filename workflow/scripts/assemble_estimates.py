@@ -1,22 +1,22 @@
 """Make the first estimate of the pose, with its keypoints and the flow at these."""
 
-from jobs import get_source, get_video_settings, job, progress
+from jobs import get_source, get_video_settings, job, progress, read_settings
 from flowpose.pose.sources import read_sources
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import write_first_estimate
 
 with job(snakemake) as provenance:
-    inputs, params = snakemake.input, snakemake.params
-    sources = [get_source(inputs, kind, params.estimates) for kind in ("pose", "keypoints")]
+    inputs, values = snakemake.input, read_settings(snakemake.input.estimator)
+    sources = [get_source(inputs, kind, values["formats"]) for kind in ("pose", "keypoints")]
+    size = values["calibrated_size"]
     estimate = assemble_estimates(
         read_sources(*sources),
-        get_video_settings(params),
+        get_video_settings(values),
         video=inputs.get("video"),
         header=read_header(inputs.frames) if inputs.get("frames") else None,
-        fixed_crop=params.fixed_crop,
-        as_paper=params.mode == "paper",
-        calibrated_size=params.calibrated_size,
+        fixed_crop=values["fixed_crop"],
+        calibrated_size=tuple(size) if size else None,
         progress=progress(snakemake, "frame"),
     )
     write_first_estimate(snakemake.output.pose, snakemake.output.keypoints, estimate, provenance)

@@ -1,12 +1,13 @@
 """Read the true flow of a data set, for the frames that are used."""
 
-from jobs import get_source, job
+from jobs import get_source, job, read_settings
 from flowpose.flow.ground_truth import assemble_true_flow
 from flowpose.formats import read_source
 from flowpose.storage.pose_file import read_first_estimate
 from flowpose.storage.true_flow_file import write_true_flow
 
 with job(snakemake) as provenance:
-    files = read_source("true_flow", get_source(snakemake.input, "true_flow", snakemake.params))
+    formats = read_settings(snakemake.input.settings)["formats"]
+    files = read_source("true_flow", get_source(snakemake.input, "true_flow", formats))
     first = read_first_estimate(snakemake.input.estimate, snakemake.input.keypoints)
     write_true_flow(snakemake.output[0], assemble_true_flow(files, first), provenance)

@@ -1,12 +1,13 @@
 """Resample the true joints of any data set to the frames that are used."""
 
-from jobs import get_source, job
+from jobs import get_source, job, read_settings
 from flowpose.formats import read_source
 from flowpose.pose.ground_truth import assemble_truth
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.truth_file import write_truth
 
 with job(snakemake) as provenance:
-    labels = read_source("truth", get_source(snakemake.input, "truth", snakemake.params))
+    formats = read_settings(snakemake.input.settings)["formats"]
+    labels = read_source("truth", get_source(snakemake.input, "truth", formats))
     truth = assemble_truth(labels, read_header(snakemake.input.frames))
     write_truth(snakemake.output[0], truth, provenance)

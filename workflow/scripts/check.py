@@ -1,7 +1,14 @@
-"""Show the result of check_data, and fail if a sequence has bad files."""
+"""Show the cost of the methods and the results of check_data. Fail if a sequence has bad files."""
+
+from pathlib import Path
 
 from jobs import job
 from flowpose.metrics.check_table import show_check
+from planning.cost import describe_cost
 
 with job(snakemake):
-    show_check(*snakemake.input)
+    params = snakemake.params
+    cost = describe_cost(params.methods, params.sequences, snakemake.config["folder"])
+    print(f"\n{cost}\n", flush=True)
+    for table in map(Path, snakemake.input.tables):
+        show_check(table, table.with_suffix(".md"))

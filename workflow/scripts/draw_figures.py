@@ -1,7 +1,7 @@
 """Draw the figures of a sequence, before and after the method."""
 
 from jobs import job
-from flowpose.metrics.sequence import MetricFiles, read_sequence_metrics
+from flowpose.metrics.sequence import read_scores
 from flowpose.pose.comparison_files import read_pose_comparison
 from flowpose.storage.loss_file import read_loss
 from flowpose.viz.figures import draw_angle_curves, draw_figure
@@ -10,20 +10,18 @@ from flowpose.viz.scene import read_scene
 
 with job(snakemake):
     inputs, output, title = snakemake.input, snakemake.output, snakemake.params.title
-    metrics = read_sequence_metrics(MetricFiles(inputs.pose_scores, inputs.flow_scores))
-    scene = read_scene(inputs.poses, inputs.truth)
-    preview = extract_preview(
-        inputs.frames, inputs.flows, inputs.flow_scores, inputs.true_flow or None
-    )
-    losses = [read_loss(path) for path in inputs.losses]
+    scores = [read_scores(path) for path in dict.fromkeys(inputs.scores)]
+    scene = read_scene([*dict.fromkeys([inputs.before, inputs.after])], inputs.truth)
+    flows, true_flow = inputs.get("flows") or [], inputs.get("true_flow") or None
+    preview = extract_preview(inputs.frames, flows, scores, true_flow)
+    losses = [read_loss(path) for path in inputs.get("losses") or []]
     draw_figure(
-        preview, scene, metrics, output.figure, output.figure_pdf, title=title, losses=losses
+        preview, scene, scores, output.figure, output.figure_pdf, title=title, losses=losses
     )
     draw_angle_curves(
-        read_pose_comparison(inputs.poses[0], inputs.poses[-1]),
+        read_pose_comparison(inputs.before, inputs.after),
         scene.truth.joints_3d,
         output.angles,
         output.angles_pdf,
         title=title,
-        cycles=len(metrics.flows) - 1,
     )

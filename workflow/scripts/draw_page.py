@@ -1,20 +1,20 @@
 """Draw the overlay and the page of a sequence. With scores, they show the flow and the errors."""
 
-from jobs import job, progress
+from jobs import job, progress, read_settings
 from flowpose.pose.comparison_files import read_pose_comparison
 from flowpose.video.source import VideoSource
 from flowpose.viz.page import draw_page
 
 with job(snakemake):
-    inputs, fps = snakemake.input, snakemake.params.fps
+    inputs = snakemake.input
+    fps = read_settings(inputs.estimator)["fps"]
     pose, evaluation = read_pose_comparison(inputs.before, inputs.after), None
-    if inputs.get("flows"):
+    if inputs.get("scores"):
         # The page of an own video does not wait for these imports.
         from flowpose.viz.evaluation import read_evaluation
 
-        evaluation = read_evaluation(
-            inputs.after, inputs.truth, inputs.pose_scores, inputs.flow_scores, inputs.flows
-        )
+        flows = inputs.get("flows") or []
+        evaluation = read_evaluation(inputs.after, inputs.truth, inputs.scores, flows)
     video = VideoSource(inputs.video, snakemake.threads, fps, progress(snakemake, "frame"))
     title = snakemake.params.title
     draw_page(*snakemake.output, pose, video, title=title, evaluation=evaluation)

@@ -1,19 +1,19 @@
 """Write the flow after the method in a format of other tools, for the crop or the whole image."""
 
-from jobs import job, progress
+from jobs import job, progress, read_settings
 from flowpose.exports.flow_formats import export_flow
 from flowpose.flow.whole_image import extend_flow, show_whole_image
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import read_header
 from flowpose.video.frame_extraction import FrameExtraction
 
-inputs, params, bar = snakemake.input, snakemake.params, progress(snakemake, "frame")
+inputs, bar = snakemake.input, progress(snakemake, "frame")
 
 with job(snakemake), open_flows(inputs.flow) as flows:
-    header = read_header(inputs.before)
-    if inputs.video:
-        whole = show_whole_image(header)
-        images = FrameExtraction(inputs.video, whole, params.fps, progress=bar)
+    header = read_header(inputs.frames)
+    if snakemake.wildcards.extent == "whole_flow":
+        whole, fps = show_whole_image(header), read_settings(inputs.settings)["fps"]
+        images = FrameExtraction(inputs.video, whole, fps, progress=bar)
         fields, header = extend_flow(flows, header, images), whole
     else:
         fields = (flows[t] for t in bar(range(len(flows))))

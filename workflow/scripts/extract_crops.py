@@ -1,6 +1,6 @@
 """Cut zoomed crops of the person out of the video."""
 
-from jobs import job, progress
+from jobs import job, progress, read_settings
 from flowpose.stages.extract_crops import extract_crops
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import read_pose
@@ -12,7 +12,7 @@ with job(snakemake) as provenance:
         inputs.video,
         read_pose(inputs.estimate),
         read_header(inputs.estimate),
-        fps=snakemake.params.fps,
+        fps=read_settings(inputs.estimator)["fps"],
         progress=progress(snakemake, "frame"),
     )
     write_frames(snakemake.output[0], crops, provenance)

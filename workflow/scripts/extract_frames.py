@@ -1,20 +1,20 @@
 """Decode, crop and scale the frames that are used."""
 
-from jobs import get_source, get_video_settings, job, progress
+from jobs import get_source, get_video_settings, job, progress, read_settings
 from flowpose.pose.sources import read_sources
 from flowpose.stages.extract_frames import extract_frames
 from flowpose.storage.atomic import write_text
 from flowpose.video.frame_extraction import write_frames
 
 with job(snakemake) as provenance:
-    inputs, params = snakemake.input, snakemake.params
-    sources = [get_source(inputs, kind, params.estimates) for kind in ("pose", "keypoints")]
+    inputs, values = snakemake.input, read_settings(snakemake.input.settings)
+    sources = [get_source(inputs, kind, values["formats"]) for kind in ("pose", "keypoints")]
     frames = extract_frames(
         inputs.video,
         read_sources(*sources),
-        get_video_settings(params),
-        only_with_person=params.only_with_person,
-        fixed_crop=params.fixed_crop,
+        get_video_settings(values),
+        only_with_person=values["only_with_person"],
+        fixed_crop=values["fixed_crop"],
         threads=snakemake.threads,
         progress=progress(snakemake, "frame"),
     )

@@ -4,8 +4,6 @@ from pathlib import Path
 
 from jobs import job
 from flowpose.storage.download import fetch_download
-from flowpose.storage.provenance import read_last_record
 
 with job(snakemake):
-    manifest = Path(snakemake.output[0])
-    fetch_download(manifest, snakemake.params.source, read_last_record(manifest))
+    fetch_download(Path(snakemake.output[0]), snakemake.params.source)

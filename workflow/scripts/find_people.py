@@ -1,19 +1,20 @@
 """Find everybody in the video with MediaPipe Pose."""
 
-from jobs import get_video_settings, job, progress
+from jobs import get_video_settings, job, progress, read_settings
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.estimation.overview import draw_people, write_people_table
 from flowpose.stages.find_people import find_people
 from flowpose.storage.people_file import write_people
 
 with job(snakemake) as provenance:
-    inputs, params, output = snakemake.input, snakemake.params, snakemake.output
-    settings = get_video_settings(params)
+    inputs, output = snakemake.input, snakemake.output
+    values = read_settings(inputs.settings)
+    settings = get_video_settings(values)
     people = find_people(
         inputs.video,
         MediaPipe(inputs.detector, inputs.landmarks, snakemake.threads),
         settings,
-        allow_nobody=params.allow_nobody,
+        allow_nobody=values["allow_nobody"],
         progress=progress(snakemake, "frame"),
     )
     write_people(output.people, people, provenance)

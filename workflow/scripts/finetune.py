@@ -1,45 +1,61 @@
-"""Finetune the network toward the motion of a pose, or in our method toward the adapted flow."""
+"""Finetune the network toward the motion of a pose.
+
+The fingerprint does not cover this script. So all that decides the weights belongs into the stage.
+"""
 
 from pathlib import Path
 
-from jobs import describe_training, get_device, job, progress, use_encodings
+from jobs import (
+    digest_network_code,
+    digest_training_code,
+    get_cache,
+    get_device,
+    job,
+    progress,
+    read_settings,
+)
 from flowpose.flow.checkpoints import CheckpointFile, resumable_training
-from flowpose.flow.opening import open_network
+from flowpose.flow.disk_cache import Cache
+from flowpose.flow.network import open_network
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages._fingerprint import compute_fingerprint
-from flowpose.stages.finetune import finetune
-from flowpose.stages.paper_finetune import paper_finetune
+from flowpose.stages.finetune import configure_for_training, finetune
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import open_frames
 from flowpose.storage.loss_file import write_loss
 from flowpose.storage.pose_file import read_pose
+from planning.cost import Extent, check_time_without_gpu, time_finetuning
 
-inputs, output, params = snakemake.input, snakemake.output, snakemake.params
-flow, device = FlowSettings(**params.flow), get_device(snakemake)
-settings = FinetuningSettings(**params.finetuning)
+inputs, output = snakemake.input, snakemake.output
+device, threads = get_device(snakemake), snakemake.threads
+checkpoints = Path(snakemake.config["results"], "checkpoints")
 
 with (
     job(snakemake) as provenance,
-    use_encodings(snakemake) as encodings,
-    open_network(flow, inputs.weights or None, device, snakemake.threads, encodings) as network,
     open_frames(inputs.frames) as frames,
     open_flows(inputs.flow) as flows,
 ):
-    pose = read_pose(inputs.pose) if inputs.pose else None
-    description = describe_training(snakemake, "paper_finetune" if pose else "finetune")
-    fingerprint = compute_fingerprint(description, network.model, frames, flows, pose)
-    folder = Path(snakemake.config["results"], "checkpoints")
-    file = CheckpointFile(folder / f"{fingerprint}.checkpoint", network.hardware)
-    with resumable_training(
-        file,
-        output.weights,
-        progress=progress(snakemake, "step"),
-        loss_csv=snakemake.log.loss,
-        memory_mb=snakemake.resources.mem_mb,
-    ) as options:
-        if pose:
-            loss = paper_finetune(frames, pose, network, settings, options, flows)
-        else:
-            loss = finetune(frames, flows, network, settings, options)
-    network.save(output.weights)
+    settings = FinetuningSettings(**read_settings(inputs.finetuning))
+    flow = configure_for_training(FlowSettings(**read_settings(inputs.network)), settings)
+    pose = read_pose(inputs.pose)
+    cache = Cache(get_cache(snakemake), digest_network_code(snakemake), frames)
+    with open_network(flow, inputs.get("weights") or None, device, threads, cache) as network:
+        code = digest_training_code(snakemake)
+        fingerprint = compute_fingerprint(
+            frames, pose, network, settings, flows, flow=flow, code=code
+        )
+        file = CheckpointFile(checkpoints / f"{fingerprint}.checkpoint", network.hardware)
+        with resumable_training(
+            file,
+            output.weights,
+            progress=progress(snakemake, "step"),
+            loss_csv=snakemake.log.loss,
+            memory_mb=snakemake.resources.mem_mb,
+        ) as options:
+            lacks_gpu = device == "auto" and network.device == "cpu"
+            if settings.mode == "exact" and lacks_gpu and not options.is_finished:
+                extent = Extent(len(flows), frames[0][..., 0].size)
+                check_time_without_gpu(time_finetuning(flow, settings, extent))
+            loss = finetune(frames, pose, network, settings, options, flows)
+        network.save(output.weights)
     write_loss(output.loss, loss, provenance, file.hardware)

@@ -6,7 +6,7 @@ from flowpose.storage.flow_file import write_flows
 from flowpose.storage.frames_file import read_header
 
 with job(snakemake) as provenance:
-    header = read_header(snakemake.input.estimate)
+    header = read_header(snakemake.input.frames)
     flows = import_flow(snakemake.input.folder, header)
     bar = progress(snakemake, "pair", len(header.index) - 1)
     write_flows(snakemake.output[0], bar(flows), provenance)

@@ -1,39 +1,32 @@
-"""The log, progress bar, error messages and record of a rule's script."""
+"""The log, settings, progress bar and error messages of a rule's script."""
 
 import gc
+import json
 import logging
 import os
 import platform
-import re
-import shutil
 import signal
 import sys
+import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 from flowpose.errors import FlowposeError, check
 from flowpose.settings import FlowSettings, VideoSettings
-from flowpose.storage.atomic import sha256
 from flowpose.storage.locks import exclusive
 from flowpose.storage.manifest import FOLDER_MANIFEST, check_folder
-from flowpose.storage.notes import start_notes
-from flowpose.storage.provenance import (
-    DAMAGED,
-    Provenance,
-    get_software_versions,
-    locate_record,
-    read_record,
-    retire_record,
-    write_record,
-)
-from planning.code_digest import digest_value, list_edited
+from flowpose.storage.provenance import Provenance, get_software_versions
+from planning.code_digest import digest_modules, digest_value, list_edited
 from planning.given_files import digest_file
-from planning.network_code import digest_network, find_network_file
-from planning.networks import digest_int8_code, digest_training_code
-from planning.settings_files import are_equal, list_params, read_settings
+from planning.later_results import backdate_later_results, note_inputs
+from planning.network_code import delete_bytecode, digest_network
+
+# Snakemake has written the job's inputs and parameters into this file. Python may start much later.
+_SCRIPT = Path(sys.argv[0])
+_STARTED = _SCRIPT.stat().st_mtime if _SCRIPT.is_file() else time.time()
 
 # Ctrl-C during the imports ends a script without a traceback. So scripts import this module first.
 signal.signal(signal.SIGINT, signal.SIG_DFL)
@@ -63,7 +56,7 @@ def job(snakemake) -> Iterator[Provenance]:
     """Run the body of a rule's script with a log, and yield the provenance for its HDF5 outputs.
 
     An error ends the script, and is the last line of the log. The job also fails if its code or
-    its files are edited after the planning. After a success, each output gets a record.
+    its inputs change after the planning.
     """
     # The modules are not searched for garbage again, not even at the exit.
     gc.freeze()
@@ -72,46 +65,32 @@ def job(snakemake) -> Iterator[Provenance]:
     signal.signal(signal.SIGTERM, _raise_on_sigterm)
     log = Path(snakemake.log[0])
     # If Snakemake was killed, an earlier run's process may still work on the same job.
-    lock = ExitStack()
     # The log itself cannot be the lock, because Snakemake deletes it before each job.
-    lock.enter_context(exclusive(log.with_name(f".{log.stem}.lock")))
-    _start_log(snakemake, log)
-    try:
-        if snakemake.resources.get("data_check_lock") == 1:
-            _stop_if_failed(snakemake.config["check_logs"])
-        for output in snakemake.output:
-            retire_record(output)
-        planned = read_settings(snakemake.input.get("settings", "")) or {}
-        provenance = _collect_provenance(snakemake, planned)
-        _check_damage(provenance.inputs)
-        _check_plan(snakemake, planned, provenance.inputs)
-        if network := find_network_file(snakemake.params):
-            folder = snakemake.config["folder"]
-            snakemake.network_files = start_notes(folder, network, planned["network"])
+    with exclusive(log.with_name(f".{log.stem}.lock")), _log_result(snakemake, log):
+        provenance = _collect_provenance(snakemake)
+        _check_unchanged(snakemake, provenance.inputs)
+        for path in map(Path, snakemake.input):
+            if path.name == FOLDER_MANIFEST:
+                check_folder(path)
+        for content in _read_all_settings(snakemake).values():
+            delete_bytecode(content["network"])
+        if is_of_sequence := snakemake.wildcards.get("sequence"):
+            note_inputs(log, provenance.inputs, snakemake.output)
         yield provenance
         try:
-            _check_plan(snakemake, planned, provenance.inputs)
-        except FlowposeError:
+            _check_unchanged(snakemake, provenance.inputs)
+        except Exception:
             # Snakemake would delete them, unless it was killed.
             for output in filter(Path.is_file, map(Path, snakemake.output)):
                 output.unlink()
             raise
-        for output in snakemake.output:
-            write_record(output, provenance)
-    except KeyboardInterrupt:
-        logging.error("interrupted")
-        sys.exit(130)
-    except Exception as error:
-        message = str(error)
-        if not isinstance(error, FlowposeError):
-            logging.error(traceback.format_exc())
-            message = f"{type(error).__name__}: {error} (traceback: {log})"
-        logging.error("failed: %s: %s", _describe_job(snakemake), message)
-        sys.exit(f"\n{_describe_job(snakemake)}: {message}\n")
-    else:
-        logging.info("finished")
-    finally:
-        lock.close()
+        if is_of_sequence:
+            backdate_later_results(log, snakemake.output)
+
+
+def read_settings(path: str) -> dict[str, Any]:
+    """Read the values in a settings file; see rules/settings.smk."""
+    return _read_json(path)["values"]
 
 
 def get_source(inputs, kind: str, formats) -> dict[str, Any] | None:
@@ -120,7 +99,7 @@ def get_source(inputs, kind: str, formats) -> dict[str, Any] | None:
     Args:
         inputs: The job's `snakemake.input`, with names such as `pose_file`.
         kind: "pose", "keypoints", "truth" or "true_flow".
-        formats: The parameter that has the format of each kind, with its other keys.
+        formats: The format of each kind, with its other keys.
 
     Returns:
         The argument for `read_source`. None if the job does not read this input.
@@ -136,32 +115,34 @@ def get_source(inputs, kind: str, formats) -> dict[str, Any] | None:
     return source | files
 
 
-def get_video_settings(params) -> VideoSettings:
-    """Collect the keys of a video, such as `frames` and `crop`, among a job's parameters."""
-    names = VideoSettings.model_fields.keys() - {"estimates"}
-    return VideoSettings(**{name: value for name, value in params.items() if name in names})
+def get_video_settings(values: Mapping[str, Any]) -> VideoSettings:
+    """Collect the keys of a video, such as `frames` and `crop`, among a job's settings."""
+    names = VideoSettings.model_fields.keys() & values.keys()
+    return VideoSettings(**{name: values[name] for name in names})
 
 
-def describe_training(snakemake, stage: str) -> dict[str, Any]:
-    """List the settings and the code on which a finetuning depends, without any paths.
+def digest_network_code(snakemake) -> str:
+    """Hash the code and the listed files of a job's network, without their paths."""
+    content = _read_json(snakemake.input.network)
+    return digest_value([content["code"], list(content["network"].values())])
 
-    Call it once the network is loaded, so that all its files are noted.
+
+def digest_training_code(snakemake) -> str:
+    """Hash the stage of the finetuning and the network, with all that they import.
+
+    Call it once the network is loaded.
 
     Raises:
         InputError: Code was edited after the planning. Its digests need not be those of what runs.
     """
-    params, flow = snakemake.params, FlowSettings(**snakemake.params.flow)
-    # Not all noted files: earlier jobs may have opened others, for example for a traceback.
-    # It is a copy, because hashing a file opens it, too.
-    loaded = set(getattr(snakemake, "network_files", ()))
-    network = digest_network(params, snakemake.config["folder"], loaded)
-    code = digest_training_code(stage, flow.kind, snakemake.config["uses_conda"])
-    _check_plan(snakemake, read_settings(snakemake.input.settings) or {}, {})
-    return {
-        "flow": params.flow | {"model": Path(flow.model).name},
-        "finetuning": params.finetuning,
-        "code": [code, sorted(network.values())],
-    }
+    code = [digest_modules("flowpose.stages.finetune"), digest_network_code(snakemake)]
+    _check_unchanged(snakemake, {})
+    return digest_value(code)
+
+
+def get_cache(snakemake) -> Path:
+    """Get the folder for files that only save time. Anybody may delete it at any time."""
+    return Path(snakemake.config["results"], ".cache")
 
 
 def get_device(snakemake) -> str:
@@ -173,43 +154,9 @@ def get_device(snakemake) -> str:
     return "cuda" if device == "auto" and snakemake.resources.gpu else device
 
 
-def get_int8_raft(snakemake, provenance: Provenance) -> Any:
-    """Get the `Int8Raft` of a job's weights, or None if the job does not run RAFT in int8.
-
-    The first job on a CPU compiles it for all others. No rule does that, because a rule would also
-    run for jobs on a GPU, or else a change of the device would outdate all flows.
-    """
-    from flowpose.flow.opening import uses_gpu
-    from flowpose.storage.int8_file import read_int8_raft, write_int8_raft
-
-    if not snakemake.params.int8 or uses_gpu(get_device(snakemake)):
-        return None
-    weights = snakemake.input.weights
-    digest = digest_value([provenance.inputs[weights], digest_int8_code()])
-    path = Path(snakemake.config["results"], ".int8", f"{digest}.h5")
-    with exclusive(path.with_suffix(".lock")):
-        if not path.exists():
-            from flowpose.flow.raft.compilation import compile_raft
-
-            write_int8_raft(path, compile_raft(weights, snakemake.params.flow["model"]), provenance)
-    return read_int8_raft(path)
-
-
-@contextmanager
-def use_encodings(snakemake) -> Iterator[str | None]:
-    """Yield a job's folder of encoded frames, if it has one. The last job of a sequence deletes it.
-
-    It is no temporary output, because making that again would repeat all jobs that have read it.
-    """
-    folder = snakemake.params.encodings
-    yield folder
-    if folder and snakemake.params.deletes_encodings:
-        shutil.rmtree(folder, ignore_errors=True)
-
-
 def _describe_job(snakemake) -> str:
     """The rule of a job and its wildcards, for messages."""
-    return " ".join([snakemake.rule, *map(str, snakemake.wildcards)])
+    return " ".join([snakemake.rule, *filter(None, map(str, snakemake.wildcards))])
 
 
 def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iterable], Iterable]:
@@ -245,11 +192,23 @@ def _raise_on_sigterm(*_: object) -> None:
     raise FlowposeError("terminated by a user or by the cluster's time limit")
 
 
-def _stop_if_failed(logs: Iterable[str]) -> None:
-    """Raise a FlowposeError if the job of one of these logs has failed."""
-    for log in map(Path, logs):
-        if log.exists() and re.search(r"^\S+ \S+ failed: ", log.read_text(), re.MULTILINE):
-            raise FlowposeError(f"not started, as {log} has an error (correct it, and run check)")
+@contextmanager
+def _log_result(snakemake, log: Path) -> Iterator[None]:
+    """Start the log, and end it with a line that says how the job has ended."""
+    _start_log(snakemake, log)
+    try:
+        yield
+    except KeyboardInterrupt:
+        logging.error("interrupted")
+        sys.exit(130)
+    except Exception as error:
+        message = str(error)
+        if not isinstance(error, FlowposeError):
+            logging.error(traceback.format_exc())
+            message = f"{type(error).__name__}: {error} (traceback: {log})"
+        logging.error("failed: %s: %s", _describe_job(snakemake), message)
+        sys.exit(f"\n{_describe_job(snakemake)}: {message}\n")
+    logging.info("finished")
 
 
 def _start_log(snakemake, log: Path) -> None:
@@ -272,53 +231,61 @@ def _start_log(snakemake, log: Path) -> None:
         logging.info("%s has reserved GPU %s", platform.node(), gpus)
 
 
-def _collect_provenance(snakemake, planned: Mapping[str, Any]) -> Provenance:
+def _read_json(path: str) -> dict[str, Any]:
+    return json.loads(Path(path).read_bytes())
+
+
+def _read_all_settings(snakemake) -> dict[str, dict[str, Any]]:
+    """Read the settings files among a job's inputs, by their paths."""
+    paths = (path for path in snakemake.input if "/.settings/" in path)
+    return {str(path): _read_json(path) for path in paths}
+
+
+def _collect_provenance(snakemake) -> Provenance:
     """The provenance of a job's outputs."""
-    settings = snakemake.input.get("settings")
+    settings = _read_all_settings(snakemake)
+    values = {
+        path.partition("/.settings/")[2].removesuffix(".json"): content["values"]
+        for path, content in settings.items()
+        if content["values"]
+    }
+    paths = [str(path) for path in snakemake.input if path != snakemake.input.get("trigger")]
     return Provenance(
         stage=snakemake.rule,
-        parameters=dict(snakemake.params.items()),
+        parameters=values | dict(snakemake.params.items()),
         threads=snakemake.threads,
-        code=digest_value(planned.get("code")),
-        inputs={str(path): sha256(path) for path in snakemake.input if path != settings},
+        code=digest_value([[item["code"], item["network"]] for item in settings.values()]),
+        inputs={path: digest_file(path) or "" for path in paths},
         software=get_software_versions(),
     )
 
 
-def _check_damage(checksums: Mapping[str, str]) -> None:
-    """Raise an InputError if an earlier result or a download is not as it was written."""
-    for path, checksum in checksums.items():
-        record = read_record(locate_record(path))
-        remedy = "delete it, and run the workflow to make it again"
-        check(not record or record.sha256 == checksum, path, DAMAGED, remedy)
-        if Path(path).name == FOLDER_MANIFEST:
-            check_folder(Path(path))
+def _check_unchanged(snakemake, checksums: Mapping[str, str]) -> None:
+    """Raise an InputError unless the code and the inputs of a job are those of its plan.
 
-
-def _check_plan(snakemake, planned: Mapping[str, Any], checksums: Mapping[str, str]) -> None:
-    """Raise an InputError unless a job is as its settings file says.
-
-    Otherwise its results would count as current once the edit is undone.
-
-    Args:
-        planned: The content of that file.
-        checksums: The SHA-256 of the inputs that are to be checked, when the job started.
+    Otherwise its results would count as current, although they are not. `checksums` has the SHA-256
+    of the inputs when the job started.
     """
-    if "code" not in planned:
-        return
-    edited = list_edited(planned["code"])
-    # The job of a killed run goes on, even if a later run has other settings.
-    if not are_equal(read_settings(snakemake.input.settings), planned):
-        edited.append(snakemake.input.settings)
-    network = digest_network(snakemake.params, snakemake.config["folder"])
-    edited += dict(network.items() ^ planned["network"].items())
-    # On a cluster, each job reads the config again.
-    params = list_params(dict(snakemake.params.items()))
-    edited += [name for name in params if planned["params"].get(name, params[name]) != params[name]]
-    # A user's file may have another path than it had when the settings file was written.
-    paths = {checksum: path for path, checksum in checksums.items()}
-    for path, checksum in planned["files"].items() if checksums else ():
-        if checksum not in paths or digest_file(paths[checksum]) != checksum:
-            edited.append(path)
+    changed = [path for path, old in checksums.items() if (digest_file(path) or "") != old]
+    for path, content in _read_all_settings(snakemake).items():
+        # The job of a killed run goes on, even if a later run has other settings.
+        if _STARTED < Path(path).stat().st_mtime < time.time():
+            changed.append(path)
+        changed += _list_changed_files(snakemake, content)
     problem = "changed after this run was planned"
-    check(not edited, ", ".join(edited), problem, "run the same command again")
+    check(not changed, ", ".join(dict.fromkeys(changed)), problem, "run the same command again")
+
+
+def _list_changed_files(snakemake, content: Mapping[str, Any]) -> list[str]:
+    """List the code and the user's files that differ from their digests in a settings file."""
+    changed = list_edited(content["code"])
+    if content["network"]:
+        network = digest_network(FlowSettings(**content["values"]))
+        changed += dict(network.items() ^ content["network"].items())
+    for name, file in content["files"].items():
+        path = snakemake.input.get(name)
+        # Finetuned weights take the place of the user's own.
+        is_given = path and not path.startswith(f"{snakemake.config['folder']}/")
+        if is_given and "sha256" in file and digest_file(path) != file["sha256"]:
+            changed.append(path)
+    return changed

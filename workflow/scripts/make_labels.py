@@ -1,9 +1,10 @@
 """Make the labels of Human3.6M from its original files."""
 
-from jobs import job
+from jobs import job, read_settings
 from flowpose.datasets.h36m_raw import make_labels
 
 with job(snakemake):
-    raw = {name: path for name, path in snakemake.input.items() if name != "settings"}
-    output, joints_2d = snakemake.output, snakemake.params.human36m["joints_2d"]
+    inputs, output = snakemake.input, snakemake.output
+    raw = {name: path for name, path in inputs.items() if name not in ("code", "settings")}
+    joints_2d = read_settings(inputs.settings)["joints_2d"]
     make_labels(raw, output.labels_3d, output.labels_2d, joints_2d)

@@ -1,8 +1,20 @@
-"""Write the tables of a data set."""
+"""Write the tables of a data set, and plot the differences between its methods."""
 
 from jobs import job
-from flowpose.metrics.dataset_tables import TableContents, make_tables
+from flowpose.metrics.action_table import write_action_table
+from flowpose.metrics.csv_tables import build_summary, build_table
+from flowpose.metrics.study import Study, read_means
+from flowpose.metrics.text_tables import write_text_tables
+from flowpose.storage.tables import write_csv
+from flowpose.viz.differences import draw_differences
 
 with job(snakemake):
-    inputs, contents = snakemake.input, TableContents(**snakemake.params.contents)
-    make_tables(contents, inputs.poses, inputs.flows, list(snakemake.output), inputs.controls)
+    study, output = Study.from_dict(snakemake.params.contents), snakemake.output
+    means = read_means(study, list(snakemake.input.scores))
+    summary = build_summary(study, means)
+    write_csv(build_table(study, means), output.csv)
+    write_csv(summary, output.summary)
+    write_text_tables(study, means, summary, output.md, output.tex)
+    draw_differences(study, means, output.comparison)
+    if output.get("by_action"):
+        write_action_table(study, means, *output.by_action)

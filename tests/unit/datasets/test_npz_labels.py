@@ -79,12 +79,11 @@ def in_3d(body):
     return {"joints": METRO_14.joints, "joints_3d": joints, "joints_2d": pixels}
 
 
-@pytest.mark.parametrize("name", ["npz", "annotated"])
-def test_the_file_of_an_estimate_can_be_the_truth(in_3d, tmp_path, name):
+def test_the_file_of_an_estimate_can_be_the_truth(in_3d, tmp_path):
     confidence = np.ones((F, 14))
     confidence[1, 6] = 0
     np.savez(tmp_path / "a.npz", **in_3d, confidence=confidence)
-    labels = read_source("truth", {"format": name, "file": tmp_path / "a.npz"})
+    labels = read_source("truth", {"format": "npz", "file": tmp_path / "a.npz"})
     for array in ("joints_3d", "joints_2d"):
         in_3d[array][1, 6] = np.nan
         np.testing.assert_array_equal(getattr(labels, array), in_3d[array])

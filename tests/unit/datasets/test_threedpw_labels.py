@@ -11,7 +11,7 @@ from scipy.spatial.transform import Rotation
 from flowpose.datasets.threedpw import read_labels, read_recording, select_labelled_rows
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import METRO_14, MIRRORED
-from flowpose.metrics.pose import score_poses
+from flowpose.metrics.pose import score_pose
 from flowpose.storage.truth_file import read_truth, write_truth
 from flowpose.types.camera import CameraEstimate
 from flowpose.types.ground_truth import GroundTruth
@@ -137,6 +137,8 @@ def test_a_refined_pose_is_scored_in_the_camera_of_each_frame(moving_camera, pro
         [RefinedPose(first), RefinedPose(refined)],
         Keypoints(pixels, np.ones((40, 14))),
     )
-    scores = score_poses(poses, read_truth(tmp_path / "truth.h5"), keypoints).metrics[1]
+    scores = score_pose(
+        poses[1], poses[0].pose, read_truth(tmp_path / "truth.h5"), keypoints
+    ).metrics
     for name in ("mpjpe_mm", "path_mm"):
         assert scores[name].mean() < 1e-6 if moving_camera else scores[name].mean() > 50

@@ -3,7 +3,8 @@
 import random
 import time
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import replace
+from pathlib import Path
+from unittest.mock import patch
 
 import numpy as np
 import pytest
@@ -13,6 +14,7 @@ from malicious_pickle import Command
 from one_convolution import OneConvolution, make_network
 from torchvision.models.optical_flow import raft_large, raft_small
 
+from flowpose.errors import FlowposeError
 from flowpose.flow import checkpoints
 from flowpose.flow.checkpoints import (
     Checkpoint,
@@ -23,11 +25,8 @@ from flowpose.flow.checkpoints import (
 )
 from flowpose.flow.custom_network import CustomNetwork
 from flowpose.flow.raft.network import RaftNetwork
-from flowpose.paper import targets
 from flowpose.settings import FinetuningSettings
-from flowpose.stages._fingerprint import compute_fingerprint
 from flowpose.stages.finetune import finetune
-from flowpose.stages.paper_finetune import paper_finetune
 
 N_PAIRS = 2
 SCENE = make_scene(N_PAIRS + 1)
@@ -44,7 +43,7 @@ class InterruptionError(Exception):
 def run_finetuning(mode, network, options, **keys):
     """Take six steps, with a checkpoint after every second one. Returns the losses."""
     settings = FinetuningSettings(mode=mode, epochs=3, **keys)
-    return paper_finetune(SCENE.frames, SCENE.pose, network, settings, options, SCENE.true_flows)
+    return finetune(SCENE.frames, SCENE.pose, network, settings, options, SCENE.true_flows)
 
 
 class Steps:
@@ -115,33 +114,37 @@ def test_a_checkpoint_resumes_with_other_threads(tmp_path, two_threads, caplog):
     assert "resuming interrupted training after step 2" in caplog.text
 
 
-def test_the_fingerprint_is_of_all_that_is_trained(monkeypatch):
-    given = {
-        "description": {"finetuning": {"epochs": 2, "limb_width": "9 px"}},
-        "model": torch.nn.Linear(2, 2),
-        "frames": SCENE.frames,
-        "flows": SCENE.true_flows,
-        "pose": SCENE.pose,
-    }
-    moved = SCENE.pose.joints_2d.copy()
-    moved[-1, 0] += 0.01
-    changes = {
-        "description": {"finetuning": {"epochs": 3, "limb_width": "9 px"}},
-        "model": torch.nn.Linear(2, 2),
-        "frames": SCENE.frames[::-1],
-        "flows": [flow + 1e-3 for flow in SCENE.true_flows],
-        "pose": replace(SCENE.pose, joints_2d=moved),
-    }
-    own = compute_fingerprint(**given)
-    for name, value in changes.items():
-        assert compute_fingerprint(**given | {name: value}) != own, name
-    # The targets have no depth.
-    deeper = replace(SCENE.pose, joints_3d=SCENE.pose.joints_3d * 2)
-    assert compute_fingerprint(**given | {"pose": deeper}) == own
-    # An edit of the drawing counts, although the joints are the same.
-    draw = targets.draw_skeleton_target
-    monkeypatch.setattr(targets, "draw_skeleton_target", lambda *given: 2 * draw(*given))
-    assert compute_fingerprint(**given) != own
+@pytest.fixture
+def finished_path(tmp_path):
+    open_file(tmp_path).write(Checkpoint({}, [0.5]))
+    return open_file(tmp_path).path
+
+
+def test_a_finished_checkpoint_is_not_replaced_or_deleted_by_another_job(finished_path, tmp_path):
+    content = finished_path.read_bytes()
+    with (
+        pytest.raises(DivergenceError),
+        resumable_training(open_file(tmp_path), tmp_path / "a.pt") as options,
+    ):
+        options.save(Checkpoint({}, [0.7], {"state": {}}))
+        options.save(Checkpoint({}, [0.7]))
+        raise DivergenceError
+    assert finished_path.read_bytes() == content
+
+
+def test_a_read_error_is_not_taken_for_damage(finished_path, tmp_path):
+    with patch.object(Path, "read_bytes", side_effect=OSError(5, "Input/output error")):
+        with pytest.raises(FlowposeError, match=r"d1gest.checkpoint: cannot be read: Input/output"):
+            open_file(tmp_path).read()
+        open_file(tmp_path).write(Checkpoint({}, [0.7]))
+    assert open_file(tmp_path).read().losses == [0.5]
+
+
+def test_a_damaged_checkpoint_is_trained_again_and_replaced(finished_path, tmp_path):
+    finished_path.write_bytes(finished_path.read_bytes()[:-50])
+    with resumable_training(open_file(tmp_path), tmp_path / "a.pt") as options:
+        run_finetuning("fast", make_network(), options)
+    assert len(open_file(tmp_path).read().losses) == 6
 
 
 def test_a_finished_checkpoint_keeps_its_hardware(tmp_path):
@@ -186,7 +189,7 @@ def test_a_training_that_diverges_stops_and_leaves_no_checkpoint(tmp_path, broke
             open_file(tmp_path), tmp_path / "a.pt", progress=break_second_step
         ) as options,
     ):
-        finetune(SCENE.frames, SCENE.true_flows, network, settings, options)
+        finetune(SCENE.frames[:2], SCENE.pose, network, settings, options, SCENE.true_flows[:1])
     assert not list(tmp_path.glob("[!.]*"))
 
 

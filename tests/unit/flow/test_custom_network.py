@@ -5,17 +5,15 @@ import sys
 import numpy as np
 import pytest
 import torch
-from guided_scene import make_scene
+from guided_scene import make_pose, make_scene
 from torch import nn
 
 from flowpose.errors import InputError
 from flowpose.flow.checkpoints import TrainingOptions
 from flowpose.flow.custom_network import CustomNetwork
-from flowpose.flow.opening import open_network
+from flowpose.flow.network import open_network
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.finetune import finetune
-from flowpose.stages.paper_estimate_flow import paper_estimate_flow
-from flowpose.stages.paper_finetune import paper_finetune
 
 SCENE = make_scene(shape=(100, 150))
 EXACT = FinetuningSettings(mode="exact", epochs=3, learning_rate=1e-2)
@@ -49,7 +47,7 @@ def estimate(module, **fields):
 
 def train(module, settings=EXACT):
     network = CustomNetwork(module.eval())
-    return paper_finetune(SCENE.frames, SCENE.pose, network, settings, TrainingOptions())
+    return finetune(SCENE.frames, SCENE.pose, network, settings, TrainingOptions())
 
 
 @pytest.mark.parametrize(("stride", "shape"), [(None, (128, 192)), (8, (128, 152))])
@@ -62,13 +60,13 @@ def test_a_module_gets_padded_rgb_from_0_to_1_and_its_padding_is_removed(stride,
     module.stride = stride
     expected = np.stack([SCENE.frames[:-1, ..., 0], SCENE.frames[1:, ..., 2]], axis=-1) / 255
     np.testing.assert_allclose(estimate(module), expected[0], atol=1e-6)
-    flows = list(paper_estimate_flow(SCENE.frames, CustomNetwork(module)))
+    flows = list(CustomNetwork(module).estimate_exactly(SCENE.frames))
     np.testing.assert_allclose(flows, expected, atol=1e-6)
 
 
 @pytest.mark.parametrize("mode", ["fast", "exact"])
 def test_each_step_trains_on_the_frames_and_the_target_of_its_own_pair(mode):
-    """Frame t has the grey level t, and the target of pair t is 10 t. Pair 1 is held out."""
+    """Frame t has the grey level t, and the target of pair t is 10 t."""
     frames = np.uint8(np.arange(5)[:, None, None, None] * np.ones((64, 64, 3)))
     targets, seen = np.float32(10 * frames[:-1, ..., :2]), []
 
@@ -76,12 +74,14 @@ def test_each_step_trains_on_the_frames_and_the_target_of_its_own_pair(mode):
         seen.append([round(255 * item.mean().item()) for item in (images, next_images)])
         return layer(images) * 1e-6
 
-    settings = FinetuningSettings(mode=mode, epochs=2, loss="l1")
-    losses = finetune(frames, targets, CustomNetwork(Function(record)), settings, TrainingOptions())
-    in_order = [[0, 1], [2, 3], [3, 4]]
-    assert sorted(seen[:3]) == sorted(seen[3:]) == in_order
+    settings = FinetuningSettings(mode=mode, epochs=2, loss="l1", batch_norm="frozen")
+    # The skeleton is outside the frames, so it changes no target.
+    pose, network = make_pose(5, (64, 1000), (0, 0)), CustomNetwork(Function(record))
+    losses = finetune(frames, pose, network, settings, TrainingOptions(), targets)
+    in_order = [[0, 1], [1, 2], [2, 3], [3, 4]]
+    assert sorted(seen[:4]) == sorted(seen[4:]) == in_order
     assert (seen == 2 * in_order) == (mode == "exact")
-    np.testing.assert_allclose(losses, [[0, 20, 30]] * 2, atol=1e-3)
+    np.testing.assert_allclose(losses, [[0, 10, 20, 30]] * 2, atol=1e-3)
 
 
 def test_of_a_list_of_flows_the_last_is_the_result():
@@ -155,27 +155,23 @@ def test_a_module_without_weights_estimates_but_is_not_trained():
 
 
 @pytest.mark.parametrize(
-    ("is_paper", "keys", "adapts"),
+    ("keys", "adapts"),
     [
-        (True, {"mode": "exact"}, True),
-        (True, {"mode": "exact", "batch_norm": "frozen"}, False),
-        (True, {"mode": "fast"}, False),
-        (True, {"mode": "fast", "batch_norm": "train"}, True),
-        (False, {"mode": "exact"}, False),
+        ({"mode": "exact"}, True),
+        ({"mode": "exact", "batch_norm": "frozen"}, False),
+        ({"mode": "fast"}, False),
+        ({"mode": "fast", "batch_norm": "train"}, True),
     ],
 )
-def test_the_loss_falls_and_batch_norm_adapts_only_where_asked(is_paper, keys, adapts):
+def test_the_loss_falls_and_batch_norm_adapts_only_where_asked(keys, adapts):
     settings = FinetuningSettings(epochs=3, learning_rate=1e-2, **keys)
     torch.manual_seed(0)
     module = Function(lambda layer, images, _: layer(images))
     norm, dropout = nn.BatchNorm2d(2), nn.Dropout()
     module.layer = nn.Sequential(module.layer, norm, dropout)
     dropout.register_forward_hook(lambda layer, *_: modes.add(layer.training))
-    modes, network = set(), CustomNetwork(module.eval())
-    if is_paper:
-        losses = train(module, settings)
-    else:
-        losses = finetune(SCENE.frames, SCENE.true_flows, network, settings, TrainingOptions())
+    modes = set()
+    losses = train(module, settings)
     assert losses[-1].mean() < losses[0].mean() and modes == {False}
     assert bool(norm.running_mean.any()) == adapts and not norm.training
 
@@ -224,6 +220,17 @@ def test_saved_weights_load_without_flowpose_and_with_it(load, tmp_path):
     network.save(tmp_path / "weights_1.pt")
     own.load_state_dict(torch.load(tmp_path / "weights_1.pt"))
     assert (own.bias == 7).all() and (load(weights=tmp_path / "weights_1.pt").model.bias == 7).all()
+
+
+@pytest.mark.parametrize("damage", ["empty", "cut", "flipped"])
+def test_damaged_weights_are_named_with_a_remedy(load, tmp_path, damage):
+    network, path = load(), tmp_path / "weights_1.pt"
+    network.save(path)
+    content = bytearray(path.read_bytes())
+    content[content.index(network.model.bias.detach().numpy().tobytes())] ^= 1
+    path.write_bytes({"empty": b"", "cut": content[:-100], "flipped": content}[damage])
+    with pytest.raises(InputError, match=r"weights_1.pt: damaged: .*\(delete it, and make"):
+        load(weights=path)
 
 
 @pytest.mark.parametrize("key", ["state_dict", "model"])

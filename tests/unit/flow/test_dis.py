@@ -29,7 +29,7 @@ def make_frames():
 
 
 def test_flow_is_the_motion_and_errors_are_large_only_where_it_is_not():
-    (flow, fb_error), _ = estimate_flow(make_frames(), DenseInverseSearch(threads=2), range(2))
+    (flow, fb_error), _ = estimate_flow(make_frames(), DenseInverseSearch(threads=2))
     assert fb_error.shape == (HEIGHT // 8, WIDTH // 8)
     rows, columns = SQUARE
     inside = flow[rows.start + 6 : rows.stop - 6, columns.start + 6 : columns.stop - 6]

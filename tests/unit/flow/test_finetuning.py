@@ -1,4 +1,4 @@
-"""Adapting RAFT's flow to a pose, and teaching RAFT the result."""
+"""Adapting RAFT's flow to a pose, and finetuning a network."""
 
 import copy
 import io
@@ -11,21 +11,25 @@ import psutil
 import pytest
 import torch
 from exact_raft import estimate_flow as estimate_exactly
-from guided_scene import make_scene
+from guided_scene import make_pose, make_scene
 from one_convolution import make_network
 from torchvision.models.optical_flow import raft_large, raft_small
 from tqdm import tqdm
 
-from flowpose._utils.streams import LazyStream
+from flowpose.errors import InputError
 from flowpose.flow.checkpoints import TrainingOptions
+from flowpose.flow.disk_cache import Cache
 from flowpose.flow.finetuning import plan_steps
+from flowpose.flow.network import request_precision
 from flowpose.flow.raft import training
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.flow.raft.torch_estimator import TorchEstimator
 from flowpose.flow.raft.weights import load_raft
+from flowpose.paper.targets import draw_target
+from flowpose.pose.assembly import make_empty_estimates
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
-from flowpose.stages.finetune import finetune
+from flowpose.stages.finetune import configure_for_training, finetune
 
 SCENE = make_scene()
 
@@ -37,18 +41,21 @@ def model(device):
 
 
 def run_finetuning(
-    model, epochs, *, scene=SCENE, teacher=None, iterations=1, options=None, folder=None, **settings
+    model, epochs, *, scene=SCENE, flows=None, iterations=1, options=None, folder=None, **settings
 ):
-    """Train RAFT toward the true flow, or without a model one convolution. Returns the losses."""
-    teacher = scene.true_flows if teacher is None else teacher
+    """Train RAFT toward the pose, or without a model one convolution. Returns the losses."""
+    flows = scene.true_flows if flows is None else flows
+    cache = folder and Cache(folder, "c0de", scene.frames)
     settings = FinetuningSettings(**{"epochs": epochs, "learning_rate": 1e-4} | settings)
-    network = RaftNetwork(model, iterations, encodings=folder) if model else make_network()
-    return finetune(scene.frames, teacher, network, settings, options or TrainingOptions())
+    network = RaftNetwork(model, iterations, cache=cache) if model else make_network()
+    return finetune(
+        scene.frames, scene.pose, network, settings, options or TrainingOptions(), flows
+    )
 
 
-def estimate(model, pairs=range(2)):
+def estimate(model):
     estimator = TorchEstimator(RaftNetwork(model, 4))
-    return np.stack([flow for flow, _ in estimate_flow(SCENE.frames, estimator, pairs)])
+    return np.stack([flow for flow, _ in estimate_flow(SCENE.frames, estimator)])
 
 
 def test_the_network_starts_from_the_motion_of_the_pose(model):
@@ -62,25 +69,48 @@ def test_the_network_starts_from_the_motion_of_the_pose(model):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("mode", "learning_rate"), [("exact", 2e-5), ("fast", 1.2e-4)])
-def test_both_modes_learn_also_for_the_pair_that_is_held_out(
-    downloads, device, mode, learning_rate
-):
-    model = load_raft(downloads(FlowSettings().weights)).to(device)
-    teacher, before = SCENE.true_flows + np.float32([0.5, -0.5]), estimate(model, range(1, 2))
-    losses = run_finetuning(
-        model, 16, teacher=teacher, iterations=6, mode=mode, learning_rate=learning_rate
+@pytest.mark.parametrize("mode", ["exact", "fast"])
+def test_both_modes_learn_the_motion_of_the_pose(downloads, device, mode):
+    """The pose moves 1.4 px otherwise than the person in the images."""
+    raft = RaftNetwork(load_raft(downloads(FlowSettings().weights)).to(device), 4)
+    pose, before = make_pose(3, (128, 128), (4, -3)), estimate(raft.model)
+    settings = FinetuningSettings(mode=mode, epochs=12, batch_norm="frozen", limb_width="8 px")
+    finetune(SCENE.frames, pose, raft, settings, TrainingOptions(), before)
+    is_drawn = (draw_target(before[0], pose, 0, "8 px") != before[0]).any(-1)
+    flows = before[0], estimate(raft.model)[0]
+    errors = [np.linalg.norm(flow[is_drawn] - [4, -3], axis=-1).mean() for flow in flows]
+    assert errors[1] < 0.75 * errors[0]
+
+
+def test_a_pose_without_anybody_is_refused():
+    nobody, _ = make_empty_estimates(3)
+    with pytest.raises(InputError, match=r"the pose has nobody.*exclude this sequence"):
+        finetune(SCENE.frames, nobody, make_network(), FinetuningSettings(), TrainingOptions())
+
+
+@pytest.mark.parametrize(
+    ("precision", "mode", "expected"),
+    [
+        ("auto", "fast", "auto"),
+        ("int8", "fast", "auto"),
+        ("auto", "exact", "exact"),
+        ("int8", "exact", "exact"),
+        ("fast", "exact", "fast"),
+    ],
+)
+def test_auto_is_float32_in_an_exact_inference_or_finetuning(precision, mode, expected):
+    trained = configure_for_training(
+        FlowSettings(precision=precision), FinetuningSettings(mode=mode)
     )
-    assert losses.shape == (16, 1) and losses[-1] < losses[0]
-    errors = [np.linalg.norm(flow - teacher[1], axis=-1) for flow in (before, estimate(model)[1])]
-    assert errors[1].mean() < 0.75 * errors[0].mean()
+    estimated = FlowSettings(precision=precision, inference=mode)
+    assert request_precision(trained) == request_precision(estimated) == expected
 
 
-def test_the_held_out_pairs_are_never_read():
-    scene, read = make_scene(7), set()
-    teacher = LazyStream(lambda t: read.add(t) or scene.true_flows[t], range(6))
-    run_finetuning(None, 1, scene=scene, teacher=teacher)
-    assert read == {0, 2, 3, 4}
+def test_raft_has_its_own_learning_rate(model):
+    """The first step of Adam is its learning rate."""
+    bias = model.update_block.flow_head.conv2.bias.data.zero_()
+    run_finetuning(model, 1, max_steps=1, learning_rate=None)
+    assert bias.abs().tolist() == pytest.approx([2.5e-4] * 2, rel=1e-3)
 
 
 def test_the_fast_mode_changes_neither_the_encoders_nor_batch_norm(device):
@@ -99,10 +129,10 @@ def test_the_fast_mode_encodes_each_frame_once_and_its_memory_does_not_grow(mode
     model.feature_encoder.register_forward_hook(lambda *_: calls.append(1))
     for run, n_frames in enumerate((5, 5, 25)):
         scene = make_scene(n_frames)
-        teacher = scene.true_flows
+        flows = scene.true_flows
         calls.clear()
         tracemalloc.start()
-        run_finetuning(model, 2, scene=scene, teacher=teacher, folder=tmp_path / str(run))
+        run_finetuning(model, 2, scene=scene, flows=flows, folder=tmp_path / str(run))
         peaks.append(tracemalloc.get_traced_memory()[1])
         tracemalloc.stop()
         assert len(calls) == len(np.unique(scene.frames, axis=0))
@@ -122,16 +152,18 @@ def test_frames_may_be_smaller_than_raft_accepts(model):
     assert np.isfinite(run_finetuning(model, 1, scene=make_scene(3, (70, 150)))).all()
 
 
-def test_a_fast_step_has_rafts_flow_and_gradients_in_its_last_four_iterations(model):
+def test_a_fast_step_has_rafts_flow_and_gradients_in_its_last_iteration(model):
     frames, has_gradient = make_scene(3, (122, 134)).frames[[0, 2, 1]], []
-    _, expected = estimate_exactly(model, frames, iterations=6)
-    forward = training.FastPass(RaftNetwork(model, 6), frames)
+    _, expected = estimate_exactly(model, frames, iterations=3)
+    forward = training.FastPass(
+        RaftNetwork(model, 6), frames, np.zeros((2, 122, 134, 2), np.float32)
+    )
     model.update_block.flow_head.register_forward_hook(
         lambda _, __, change: has_gradient.append(change.requires_grad)
     )
     flow = forward.predict(forward.load(1))[0].permute(1, 2, 0).detach().cpu()
     np.testing.assert_allclose(flow, expected, atol=0.005)
-    assert has_gradient == [False] * 2 + [True] * 4
+    assert has_gradient == [False, False, True]
 
 
 @pytest.mark.parametrize(
@@ -139,6 +171,7 @@ def test_a_fast_step_has_rafts_flow_and_gradients_in_its_last_four_iterations(mo
     [
         ({"mode": "exact"}, [1e-5] * 8),
         ({"mode": "exact", "max_steps": 2}, [1e-5] * 2),
+        ({"mode": "exact", "learning_rate": None}, [1e-5] * 8),
         ({}, [6e-5, 4e-5, 2e-5]),
         ({"max_steps": 0}, []),
     ],
@@ -147,28 +180,29 @@ def test_each_mode_has_its_own_epochs_and_learning_rates(keys, rates):
     """The gradient of the L1 loss is constant, so each step of Adam is its learning rate."""
     network = make_network()
     bias = network.model.bias.data.zero_()
-    far, settings = np.full_like(SCENE.true_flows, 100), FinetuningSettings(**keys, loss="l1")
-    assert len(finetune(SCENE.frames, far, network, settings, TrainingOptions())) == len(rates)
+    far = np.full_like(SCENE.true_flows[:1], 100)
+    settings = FinetuningSettings(**keys, loss="l1", batch_norm="frozen")
+    losses = finetune(SCENE.frames[:2], SCENE.pose, network, settings, TrainingOptions(), far)
+    assert len(losses) == len(rates)
     assert bias.tolist() == pytest.approx([sum(rates)] * 2, rel=1e-3)
 
 
 def test_the_steps_do_not_grow_with_the_video_and_come_from_all_of_it():
-    order, rates = plan_steps(10_000, FinetuningSettings(learning_rate=1))
+    _, order, rates = plan_steps(10_000, FinetuningSettings(learning_rate=1), 0.1)
     assert len(set(order)) == len(rates) == 160
     assert np.histogram(order, 5, (0, 10_000))[0].min() > 20
     assert np.argmax(rates) == 15 and max(rates) == 1 and 0 < rates[-1] < rates[0] < 0.1
-    assert len(plan_steps(10_000, FinetuningSettings(mode="exact"))[0]) == 80_000
+    assert len(plan_steps(10_000, FinetuningSettings(mode="exact"), 0.1).order) == 80_000
 
 
 def test_the_limit_may_end_an_epoch_early(tmp_path):
-    """This network has no iterations. It trains on four of the six pairs."""
     saved, csv = [], tmp_path / "loss.csv"
     options = TrainingOptions(save=lambda item: saved.append(copy.deepcopy(item)), loss_csv=csv)
-    losses = run_finetuning(None, 3, scene=make_scene(7), options=options, max_steps=6)
+    losses = run_finetuning(None, 3, scene=make_scene(5), options=options, max_steps=6)
     assert np.isfinite(losses).sum(1).tolist() == [4, 2]
     assert [(len(item.losses), bool(item.optimizer)) for item in saved] == [(4, True), (6, False)]
     for row in pd.read_csv(csv).itertuples():
-        expected = losses[row.epoch - 1, [0, 2, 3, 4].index(row.pair)]
+        expected = losses[row.epoch - 1, row.pair]
         assert row.loss == pytest.approx(expected, rel=1e-5)
 
 
@@ -182,8 +216,8 @@ def test_in_bfloat16_the_correlation_and_the_positions_stay_in_float32(model):
     )
     exact = run_finetuning(copy.deepcopy(model), 1, iterations=5)
     types.clear()
-    settings = FinetuningSettings(epochs=1)
-    losses = finetune(SCENE.frames, SCENE.true_flows, raft, settings, TrainingOptions())
+    settings = FinetuningSettings(epochs=1, learning_rate=1e-4)
+    losses = finetune(SCENE.frames, SCENE.pose, raft, settings, TrainingOptions(), SCENE.true_flows)
     assert types == {(torch.float32, torch.float32), torch.bfloat16}
     np.testing.assert_allclose(losses, exact, rtol=0.05)
     assert all(weights.grad is not None for weights in model.update_block.flow_head.parameters())
@@ -202,10 +236,10 @@ def test_the_loss_is_in_the_bar_and_in_a_file_that_grows(tmp_path):
         progress=lambda steps: tqdm(steps, file=screen),
         loss_csv=csv,
     )
-    losses = run_finetuning(None, 2, scene=make_scene(4), options=options).ravel()
+    losses = run_finetuning(None, 2, options=options).ravel()
     table = pd.read_csv(csv)
     assert n_lines == [2, 4] and f"loss={losses[2:].mean():.4g}" in screen.getvalue()
-    assert table.iloc[:, :3].to_numpy().tolist() == [[1, 1, 0], [2, 1, 2], [3, 2, 0], [4, 2, 2]]
+    assert table.iloc[:, :3].to_numpy().tolist() == [[1, 1, 0], [2, 1, 1], [3, 2, 0], [4, 2, 1]]
     np.testing.assert_allclose(table["loss"], losses, rtol=1e-5)
 
 

@@ -5,7 +5,7 @@ import os
 import subprocess
 import sys
 from pathlib import Path
-from unittest.mock import Mock
+from unittest.mock import Mock, patch
 
 import numpy as np
 import pytest
@@ -13,8 +13,10 @@ import torch
 from guided_scene import make_scene
 from torchvision.models.optical_flow import raft_small
 
+from flowpose.flow import opening
+from flowpose.flow.disk_cache import Cache
 from flowpose.flow.opening import open_estimator
-from flowpose.flow.raft import compilation
+from flowpose.flow.raft import compilation, int8_cache
 from flowpose.flow.raft.estimator import RaftEstimator
 from flowpose.flow.raft.openvino_estimator import OpenVinoEstimator
 from flowpose.settings import FlowSettings
@@ -22,45 +24,85 @@ from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.storage.int8_file import read_int8_raft, write_int8_raft
 
 SCRIPTS = Path(__file__).parents[3] / "workflow" / "scripts"
-SMALL = FlowSettings(model="raft_small", iterations=3)
+SMALL = FlowSettings(model="raft_small", iterations=3, precision="int8")
 
 
 @pytest.fixture(scope="module")
-def model():
+def weights(tmp_path_factory):
+    path = tmp_path_factory.mktemp("weights") / "raft.pth"
     torch.manual_seed(0)
-    return raft_small().eval()
+    torch.save(raft_small().state_dict(), path)
+    return path
 
 
 @pytest.fixture(scope="module")
-def int8(model):
-    return compilation.compile_raft(model, "raft_small")
+def int8(weights):
+    return compilation.compile_raft(weights, "raft_small")
 
 
 def estimate(frames, weights, int8, settings=SMALL, threads=1):
     """The precision that was chosen, and the flows."""
-    with open_estimator(settings, weights, int8, "cpu", threads) as estimator:
-        results = estimate_flow(frames, estimator, range(len(frames) - 1))
+    with (
+        patch.object(int8_cache, "get_int8_raft", return_value=int8),
+        open_estimator(settings, weights, "cpu", threads, Cache(Path(), "")) as estimator,
+    ):
+        results = estimate_flow(frames, estimator)
         return estimator.precision, np.stack([flow for flow, _ in results])
 
 
 # The networks were traced with images of 192 x 192 px. The second size needs padding to 128 px.
 # The third has so many cells that their number is not fixed in OpenVINO.
 @pytest.mark.parametrize("shape", [(136, 250), (70, 131), (480, 560)])
-def test_int8_is_near_float32_for_frames_of_any_size(model, int8, shape):
+def test_int8_is_near_float32_for_frames_of_any_size(weights, int8, shape):
     frames = make_scene(2, shape).frames
-    fast_name, fast = estimate(frames, model, int8)
+    fast_name, fast = estimate(frames, weights, int8)
     float32 = SMALL.model_copy(update={"precision": "exact"})
-    exact_name, exact = estimate(frames, model, None, float32)
+    exact_name, exact = estimate(frames, weights, None, float32)
     assert (fast_name, exact_name, fast.shape) == ("fast", "exact", (1, *shape, 2))
     assert 0 < np.abs(fast - exact).mean() < 0.1 * np.abs(exact).mean()
 
 
-def test_a_file_and_two_threads_give_the_same_flows(model, int8, tmp_path, provenance):
-    write_int8_raft(tmp_path / "int8.h5", int8, provenance)
-    assert read_int8_raft(tmp_path / "int8.h5") == int8
+def test_a_file_and_two_threads_give_the_same_flows(weights, int8, tmp_path):
+    write_int8_raft(tmp_path / "int8.zip", int8)
+    assert read_int8_raft(tmp_path / "int8.zip") == int8
     frames = make_scene(6).frames
-    (_, one), (_, two) = (estimate(frames, model, int8, threads=n) for n in (1, 2))
+    (_, one), (_, two) = (estimate(frames, weights, int8, threads=n) for n in (1, 2))
     np.testing.assert_array_equal(one, two)
+
+
+def test_it_is_compiled_again_only_after_damage_or_for_other_code_or_weights(int8, tmp_path):
+    weights, folder = tmp_path / "raft.pth", tmp_path / "cache"
+
+    def compiles(code="c0de"):
+        with patch.object(compilation, "compile_raft", return_value=int8) as compile_raft:
+            assert int8_cache.get_int8_raft(weights, "raft_small", Cache(folder, code)) == int8
+        return compile_raft.called
+
+    weights.write_text("first")
+    assert compiles() and not compiles()
+    (file,) = folder.glob("int8/*.zip")
+    content = bytearray(file.read_bytes())
+    content[len(content) // 2] ^= 1
+    for damaged in (content, content[:1000]):
+        file.write_bytes(damaged)
+        assert compiles() and not compiles()
+    assert compiles("edited") and not compiles()
+    weights.write_text("second")
+    assert compiles()
+
+
+@pytest.mark.parametrize(
+    ("precision", "on_gpu", "expected"),
+    [("int8", False, True), ("int8", True, False), ("auto", False, False), ("fast", False, False)],
+)
+def test_int8_runs_only_where_it_is_asked_for_on_a_cpu(
+    weights, int8, tmp_path, monkeypatch, precision, on_gpu, expected
+):
+    monkeypatch.setattr(opening, "uses_gpu", lambda _: on_gpu)
+    monkeypatch.setattr(compilation, "compile_raft", lambda *_: int8)
+    settings = SMALL.model_copy(update={"precision": precision})
+    with open_estimator(settings, weights, "cpu", 1, Cache(tmp_path, "")) as estimator:
+        assert isinstance(estimator, OpenVinoEstimator) == expected
 
 
 def test_a_thread_is_alone_in_its_first_call_of_each_network(int8):
@@ -80,7 +122,7 @@ def test_a_thread_is_alone_in_its_first_call_of_each_network(int8):
     [(1, 1, "int8 deviates by"), (np.nan, 1, "int8 deviates by"), (0, 100, "slower")],
 )
 def test_an_int8_that_is_off_or_slower_is_not_used(
-    model, int8, monkeypatch, caplog, tmp_path, provenance, offset_px, factor, problem
+    weights, int8, monkeypatch, caplog, tmp_path, offset_px, factor, problem
 ):
     """This stands for another CPU."""
 
@@ -90,18 +132,20 @@ def test_an_int8_that_is_off_or_slower_is_not_used(
 
     monkeypatch.setattr(compilation, "quantize_raft", lambda *_: int8.parts)
     monkeypatch.setattr(compilation, "_time_flow", time_flow)
-    write_int8_raft(tmp_path / "int8.h5", compilation.compile_raft(model, "raft_small"), provenance)
+    write_int8_raft(tmp_path / "int8.zip", compilation.compile_raft(weights, "raft_small"))
     (warning,) = (record for record in caplog.records if record.levelno == logging.WARNING)
     assert "float32" in warning.message and problem in warning.message
     with caplog.at_level(logging.INFO):
-        precision, _ = estimate(make_scene(2).frames, model, read_int8_raft(tmp_path / "int8.h5"))
+        precision, _ = estimate(
+            make_scene(2).frames, weights, read_int8_raft(tmp_path / "int8.zip")
+        )
     assert precision == "exact" and problem in caplog.messages[-2]
     assert caplog.messages[-1] == "raft_small runs in float32"
 
 
-def test_without_openvino_raft_runs_in_float32(model, monkeypatch):
+def test_without_openvino_raft_runs_in_float32(weights, monkeypatch):
     monkeypatch.setitem(sys.modules, "openvino", None)
-    int8 = compilation.compile_raft(model, "raft_small")
+    int8 = compilation.compile_raft(weights, "raft_small")
     assert not int8.parts and "install the package openvino" in int8.problem
 
 
@@ -128,7 +172,7 @@ def test_the_trained_raft_is_as_accurate_in_int8(downloads):
     errors = {}
     for int8 in (compilation.compile_raft(weights, "raft_large"), None):
         # Without int8, `auto` would be bfloat16 on a processor that has it.
-        settings = FlowSettings(precision="auto" if int8 else "exact")
+        settings = FlowSettings(iterations=6, precision="int8" if int8 else "exact")
         precision, flows = estimate(scene.frames, weights, int8, settings)
         errors[precision] = np.linalg.norm(flows - scene.true_flows, axis=-1).mean()
     assert errors["fast"] < 1.1 * errors["exact"] < 0.3

@@ -16,6 +16,7 @@ from torchvision.models.optical_flow import raft_large, raft_small
 from flowpose._utils.memory import estimate_inference_mb, estimate_training_mb
 from flowpose.flow import finetuning
 from flowpose.flow.checkpoints import TrainingOptions
+from flowpose.flow.disk_cache import Cache
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.flow.raft.recomputation import should_recompute
 from flowpose.flow.raft.torch_estimator import TorchEstimator
@@ -23,7 +24,7 @@ from flowpose.flow.raft.training import predict_flow
 from flowpose.flow.tensors import upload
 from flowpose.settings import FinetuningSettings
 from flowpose.stages.estimate_flow import estimate_flow
-from flowpose.stages.paper_finetune import paper_finetune
+from flowpose.stages.finetune import finetune
 
 # These use the large RAFT.
 pytestmark = pytest.mark.slow
@@ -43,7 +44,7 @@ def scene():
 
 def test_inference(model, scene):
     with Audit() as audit:
-        ((flow, _),) = estimate_flow(scene.frames, TorchEstimator(RaftNetwork(model, 2)), range(1))
+        ((flow, _),) = estimate_flow(scene.frames, TorchEstimator(RaftNetwork(model, 2)))
     assert flow.shape == (*PAPER_SHAPE, 2) and not audit.mixed
     assert 1000 < audit.peak_mb < estimate_inference_mb(*PAPER_SHAPE)
 
@@ -78,15 +79,16 @@ def test_adam_updates_all_tensors_at_once_on_a_device_and_several_threads_load(
     for raft in (RaftNetwork(raft_large(), 1), RaftNetwork(model, 1)):
         with Audit():
             options, settings = TrainingOptions(save=saved.append), FinetuningSettings(epochs=2)
-            paper_finetune(scene.frames, scene.pose, raft, settings, options, scene.true_flows)
+            finetune(scene.frames, scene.pose, raft, settings, options, scene.true_flows)
     groups = [item.optimizer["param_groups"][0] for item in saved[::2]]
     assert [group["foreach"] for group in groups] == [False, True]
     assert threads == [{"threads": 1}, {"threads": 2}]
 
 
 def test_a_device_keeps_no_encoded_frames(model, tmp_path):
+    frames = make_scene(2).frames
     with Audit() as audit:
-        RaftNetwork(model, 1, encodings=tmp_path).make_estimator().encode(make_scene(2).frames[0])
+        RaftNetwork(model, 1, cache=Cache(tmp_path, "", frames)).make_estimator().encode(frames[0])
     assert audit.n_waits == 0 and not list(tmp_path.iterdir())
 
 
@@ -102,7 +104,7 @@ def test_the_exact_recipe_in_mixed_precision_has_nearly_the_loss_of_float32(memo
         block.flow_head.register_forward_hook(lambda _, __, change: types.add(change.dtype))
         settings = FinetuningSettings(mode="exact", epochs=2)
         options = TrainingOptions(memory_mb=memory_mb)
-        losses[precision] = paper_finetune(scene.frames, scene.pose, raft, settings, options)
+        losses[precision] = finetune(scene.frames, scene.pose, raft, settings, options)
     assert types == {torch.float32, torch.bfloat16} and losses["fast"][1] != losses["fast"][0]
     np.testing.assert_allclose(losses["fast"][0], losses["exact"][0], rtol=0.05)
 
@@ -122,7 +124,7 @@ def test_a_checkpoint_from_the_cpu_is_resumed_on_the_device(model, mode):
 
     def run_finetuning(model, epochs, options):
         settings = FinetuningSettings(mode=mode, epochs=epochs)
-        paper_finetune(scene.frames, scene.pose, RaftNetwork(model, 1), settings, options)
+        finetune(scene.frames, scene.pose, RaftNetwork(model, 1), settings, options)
 
     run_finetuning(raft_large(), 2, TrainingOptions(save=lambda item: saved.append(deepcopy(item))))
     with Audit() as audit:

@@ -13,11 +13,11 @@ from guided_scene import make_scene
 
 from flowpose.errors import InputError
 from flowpose.flow.checkpoints import TrainingOptions
-from flowpose.flow.opening import open_network
+from flowpose.flow.network import open_network
 from flowpose.flow.ptlflow_models import build_model
 from flowpose.flow.weight_files import copy_module
-from flowpose.settings import FinetuningSettings, Settings
-from flowpose.stages.paper_finetune import paper_finetune
+from flowpose.settings import FinetuningSettings, FlowSettings
+from flowpose.stages.finetune import finetune
 
 IS_REQUESTED = "FLOWPOSE_ARCHITECTURES" in os.environ
 pytestmark = pytest.mark.skipif(not IS_REQUESTED, reason="left out: make test-architectures")
@@ -52,7 +52,7 @@ def offline(monkeypatch, tmp_path):
 def train_two_steps(name, weights):
     torch.manual_seed(0)
     torch.save({"state_dict": build_model(name).state_dict()}, weights)
-    flow = Settings.parse({"flow": {"model": f"ptlflow:{name}", "weights": weights}}).flow
+    flow = FlowSettings(model=f"ptlflow:{name}", weights=weights)
     scene = make_scene(2, (SIDES_PX.get(name, 128),) * 2)
     settings = FinetuningSettings(max_steps=2, learning_rate=1e-8)
     with open_network(flow, None, "cpu", threads=1) as network:
@@ -60,7 +60,7 @@ def train_two_steps(name, weights):
         # Two iterations reach all weights, and save time.
         network.iterations = 2 if network.takes("iterations") else None
         # Without flows, it first estimates them. That fills the caches of some models.
-        losses = paper_finetune(scene.frames, scene.pose, network, settings, TrainingOptions())
+        losses = finetune(scene.frames, scene.pose, network, settings, TrainingOptions())
     return network.model, losses
 
 

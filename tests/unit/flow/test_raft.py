@@ -86,10 +86,17 @@ def test_a_missing_checkpoint_is_named(tmp_path):
         load_raft(tmp_path / "none.pth", "raft_large")
 
 
-@pytest.mark.parametrize("content", [b"", b"no checkpoint", b"PK\x03\x04 no checkpoint"])
-def test_a_file_of_something_else_is_named(tmp_path, content):
+@pytest.mark.parametrize(
+    ("content", "problem"),
+    [
+        (b"", "damaged: it is empty"),
+        (b"no checkpoint", "not a checkpoint that loads without running"),
+        (b"PK\x03\x04 no checkpoint", "damaged: .*not a zip file"),
+    ],
+)
+def test_a_file_of_something_else_is_named(tmp_path, content, problem):
     (tmp_path / "raft.pth").write_bytes(content)
-    with pytest.raises(InputError, match=r"raft.pth: not a checkpoint that loads without running"):
+    with pytest.raises(InputError, match=f"raft.pth: {problem}"):
         load_raft(tmp_path / "raft.pth", "raft_large")
 
 

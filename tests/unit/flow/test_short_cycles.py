@@ -1,7 +1,6 @@
 """The paper's fast cycles with RAFT: settled and continued flows, windows, and encoded frames."""
 
 import copy
-import shutil
 
 import numpy as np
 import pytest
@@ -11,13 +10,14 @@ from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose.flow import disk_cache
 from flowpose.flow.checkpoints import TrainingOptions
-from flowpose.flow.disk_cache import FolderCache
+from flowpose.flow.disk_cache import Cache
 from flowpose.flow.raft.estimator import RaftEncoding, RaftEstimator, RaftParts
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.flow.raft.training import FastPass
-from flowpose.settings import FinetuningSettings
+from flowpose.settings import FinetuningSettings, FlowSettings
+from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 from flowpose.stages.estimate_flow import estimate_flow
-from flowpose.stages.paper_finetune import paper_finetune
+from flowpose.stages.finetune import finetune
 
 SCENE = make_scene(4)
 SHAPE = 160, 160  # 400 cells
@@ -73,17 +73,19 @@ def test_a_continued_flow_takes_three_iterations_and_keeps_what_they_hardly_chan
     np.testing.assert_array_equal(flow[8:], earlier[8:])
 
 
-def test_each_pair_continues_its_own_flow(model):
+@pytest.mark.parametrize(
+    ("inference", "mode", "expected_px"),
+    [("fast", "fast", [1, -2, 5]), ("fast", "exact", [0, 0, 0]), ("exact", "fast", [0, 0, 0])],
+)
+def test_each_pair_continues_its_own_flow_if_all_is_fast(model, inference, mode, expected_px):
     """With a flow head of zeros, the result is the start."""
     for weights in model.update_block.flow_head.parameters():
         weights.data.zero_()
     earlier = [np.full_like(SCENE.true_flows[0], value) for value in (1, -2, 5)]
-    estimator = RaftNetwork(model, 20).make_estimator()
-    for pairs in (range(3), range(0, 3, 2)):
-        found = estimate_flow(SCENE.frames, estimator, pairs, earlier_flows=earlier)
-        assert [np.unique(result.flow).tolist() for result in found] == [
-            [earlier[t][0, 0, 0]] for t in pairs
-        ]
+    settings = FlowSettings(inference=inference), FinetuningSettings(mode=mode)
+    found = list(estimate_finetuned_flow(SCENE.frames, earlier, RaftNetwork(model, 4), *settings))
+    assert [np.unique(result.flow).item() for result in found] == expected_px
+    assert all(result.fb_error is None for result in found)
 
 
 def test_a_step_trains_on_a_window_around_the_skeleton_and_every_fourth_elsewhere(model):
@@ -122,15 +124,15 @@ def test_a_step_computes_the_flow_that_the_estimator_continues():
 def run_cycle(model, folder, threads=1, **keys):
     """Estimate, finetune, and continue the flow, each with a network of its own, as jobs do."""
     model, settings = copy.deepcopy(model), FinetuningSettings(epochs=2, **keys)
-    raft = RaftNetwork(model, 4, encodings=folder)
+    raft = RaftNetwork(model, 4, cache=folder and Cache(folder, "c0de", SCENE.frames))
 
     def estimate(earlier=None):
         estimator = raft.make_estimator(threads)
-        results = estimate_flow(SCENE.frames, estimator, range(3), earlier_flows=earlier)
+        results = estimate_flow(SCENE.frames, estimator, earlier_flows=earlier)
         return [result.flow for result in results]
 
     first = estimate()
-    paper_finetune(SCENE.frames, SCENE.pose, raft, settings, TrainingOptions(), first)
+    finetune(SCENE.frames, SCENE.pose, raft, settings, TrainingOptions(), first)
     return [first, estimate(first), model.state_dict()]
 
 
@@ -142,7 +144,7 @@ def test_each_frame_is_encoded_once_and_the_results_are_those_without_a_folder(m
     assert len(calls) == 2 * len(SCENE.frames)
 
     # A killed job may leave a part of a file, and a disk may change a bit.
-    cut, flipped, empty, *_ = tmp_path.iterdir()
+    cut, flipped, empty, *_ = tmp_path.glob("encodings/*.npz")
     cut.write_bytes(cut.read_bytes()[:5000])
     content = bytearray(flipped.read_bytes())
     content[5000] ^= 1
@@ -162,24 +164,30 @@ def test_the_folder_changes_nothing_with_threads_or_batch_norm(tmp_path, two_thr
     torch.testing.assert_close(*results, rtol=0, atol=0)
 
 
-def test_other_encoders_do_not_take_these_frames(model, tmp_path):
-    RaftNetwork(model, 1, encodings=tmp_path).make_estimator().encode(SCENE.frames[0])
-    model.feature_encoder.conv.bias.data += 1
-    found, expected = (
-        RaftNetwork(model, 1, encodings=folder).make_estimator().encode(SCENE.frames[0]).features
-        for folder in (tmp_path, None)
-    )
-    assert torch.equal(found, expected) and len(list(tmp_path.iterdir())) == 3
+@pytest.mark.parametrize("change", ["weights", "precision", "code"])
+def test_other_encoders_do_not_take_these_frames(model, tmp_path, change):
+    def encode(cache, precision="exact"):
+        estimator = RaftNetwork(model, 1, precision, cache=cache).make_estimator()
+        return estimator.encode(SCENE.frames[0]).features.float()
+
+    cache = Cache(tmp_path, "c0de", SCENE.frames)
+    earlier = encode(cache, "fast" if change == "precision" else "exact")
+    if change == "weights":
+        model.feature_encoder.conv.bias.data += 1
+    if change == "code":
+        model.feature_encoder.register_forward_hook(lambda _, __, features: 2 * features)
+        cache = cache._replace(code="edited")
+    expected = encode(None)
+    assert torch.equal(encode(cache), expected) and not torch.equal(earlier, expected)
 
 
-def test_the_folder_has_a_limit_and_may_vanish(tmp_path, monkeypatch):
-    monkeypatch.setattr(disk_cache, "MAX_CACHE_BYTES", 25_000)
-    folder = tmp_path / "cache"
-    for first in (0, 5):
-        cache = FolderCache(folder)
-        for n in range(first, first + 5):
-            assert cache.get(str(n), lambda n=n: np.full(1000, n))[0] == n
-    assert sorted(path.stem for path in folder.iterdir()) == ["0", "1", "2"]
-    cache = FolderCache(tmp_path / "other")
-    shutil.rmtree(tmp_path / "other")
-    assert cache.get("0", lambda: np.ones(1)) == 1
+def test_a_new_sequence_takes_the_place_of_an_old_one(model, tmp_path, monkeypatch):
+    """The encodings of a sequence have 1.2 MB."""
+    monkeypatch.setattr(disk_cache, "MAX_CACHE_BYTES", 1.5e6)
+    calls = []
+    model.feature_encoder.register_forward_hook(lambda *_: calls.append(1))
+    for frames in (SCENE.frames, 255 - SCENE.frames, 255 - SCENE.frames):
+        raft = RaftNetwork(model, 1, cache=Cache(tmp_path, "c0de", frames))
+        list(estimate_flow(frames, raft.make_estimator()))
+    assert len(calls) == 2 * len(SCENE.frames)
+    assert sum(path.stat().st_size for path in tmp_path.rglob("*.npz")) <= 1.5e6

@@ -6,18 +6,16 @@ import pytest
 
 from flowpose.errors import InputError
 from flowpose.metrics.check_table import show_check, write_check
-from flowpose.metrics.metric import MetricValues
-from flowpose.metrics.pose import PoseScores
+from flowpose.metrics.metric import MetricValues, Scores
 from flowpose.settings import FrameSettings
-from flowpose.storage.tables import mark_incomplete, read_missing
 from planning.configuration import Human36m
-from planning.human36m import compare_with_test_set, recall_warnings
+from planning.human36m import compare_with_test_set
 
 
 def make_scores(n_frames, mpjpe_mm, pa_mpjpe_mm):
     errors = {"mpjpe_mm": mpjpe_mm, "pa_mpjpe_mm": pa_mpjpe_mm, "error_2d_px": 5.0}
     metrics = {name: MetricValues(np.full((n_frames, 14), value)) for name, value in errors.items()}
-    return PoseScores(True, np.ones(n_frames, bool), 10.0, [metrics], [{}])
+    return Scores(metrics, {"scored": np.ones(n_frames, bool)}, 10.0)
 
 
 @pytest.fixture
@@ -40,7 +38,7 @@ def test_only_the_complete_test_set_is_warned_of(paths, caplog, off_mm, differen
     scores = {"long": make_scores(30, *errors - 2), "short": make_scores(10, *errors + 6)}
     write_check(paths, scores, {}, difference)
     assert ("published result is 54.04 / 36.75 mm" in caplog.text) == warns
-    assert len(recall_warnings(str(paths[1]))) == warns
+    assert ("**MPJPE" in paths[1].read_text()) == warns
     assert pd.read_csv(paths[0]).iloc[0, 1:4].tolist() == pytest.approx([40, *errors])
     assert ("agree with METRO" in paths[1].read_text()) == (not warns and not difference)
 
@@ -50,6 +48,7 @@ def test_other_poses_are_not_shown_beside_metros_result(paths, caplog):
     assert not caplog.text and pd.read_csv(paths[0])["mpjpe_mm"].tolist() == [99, 99]
     text = paths[1].read_text()
     assert "your files" in text and "| walk" in text and "METRO" not in text
+    show_check(*paths)
 
 
 def test_a_bad_sequence_is_named_and_fails_the_target(paths, caplog, capsys):
@@ -58,6 +57,8 @@ def test_a_bad_sequence_is_named_and_fails_the_target(paths, caplog, capsys):
     with pytest.raises(InputError, match=r"S9 Walking 1: bad or missing files .*check\.md"):
         show_check(*paths)
     assert "54.04" in capsys.readouterr().out
+    assert pd.read_csv(paths[0]).iloc[-1, -1] == "a.npz: cut off"
+    assert paths[1].read_text().startswith("**INCOMPLETE, without S9 Walking 1**")
 
 
 @pytest.mark.parametrize(
@@ -72,13 +73,3 @@ def test_a_bad_sequence_is_named_and_fails_the_target(paths, caplog, capsys):
 def test_what_the_complete_test_set_is(human36m, frames, n_sequences, reason):
     section, settings = Human36m(**human36m).model_dump(), FrameSettings(step=5, **frames)
     assert compare_with_test_set(section, settings, n_sequences) == reason
-
-
-def test_a_marked_csv_file_is_still_the_same_table(tmp_path):
-    table = pd.DataFrame({"sequence": ["a", "b"], "missing": ['x: "bad", very\nbad', "no"]})
-    table.to_csv(path := tmp_path / "table.csv", index=False)
-    mark_incomplete([path], [])
-    assert read_missing(path) == [] and pd.read_csv(path).equals(table)
-    mark_incomplete([path], ["S9 Walking 1", "c"])
-    assert read_missing(path) == ["S9 Walking 1", "c"]
-    assert pd.read_csv(path).dropna(axis="columns").equals(table)

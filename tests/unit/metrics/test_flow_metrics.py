@@ -1,6 +1,9 @@
+from dataclasses import replace
+
 import numpy as np
 import pytest
 from scoring import flow_metrics
+from studies import make_scores
 from video_files import all_frames
 
 from flowpose.errors import InputError
@@ -12,9 +15,8 @@ from flowpose.metrics.flow import (
     end_point_errors,
     paper_end_point_errors,
     score_flow,
-    write_flow_scores,
 )
-from flowpose.metrics.metric import read_metrics
+from flowpose.metrics.sequence import read_scores, write_scores
 from flowpose.pose.assembly import make_empty_estimates
 from flowpose.storage import hdf5
 from flowpose.types.first_estimate import FirstEstimate
@@ -117,7 +119,7 @@ def test_paper_epe_rounds_half_to_even():
     assert error_sum(np.array([[4.5, 9.5]]), np.zeros((1, 2)), flow) == pytest.approx(5)
 
 
-@pytest.mark.parametrize("point", [(-1, 5), (5, 20)])
+@pytest.mark.parametrize("point", [(-31, 5), (5, 20)])
 def test_paper_epe_leaves_joints_off_the_image_out(point):
     points = np.array([point, (5, 7)], float)
     assert error_sum(points, np.array([[3, 4], [3, 4]])) == pytest.approx(5)
@@ -149,36 +151,28 @@ def evaluate(tmp_path, provenance):
     header = all_frames(np.arange(T) / 10, (WIDTH, HEIGHT))
     nobody = FirstEstimate(header, *make_empty_estimates(T))
 
-    def run(truth, *, pose=STILL, true_flow=None, as_paper=False):
-        path = tmp_path / "flow_scores_0.h5"
+    def run(truth, *, pose=STILL, true_flow=None):
+        path = tmp_path / "scores.h5"
         frames = np.zeros((T, HEIGHT, WIDTH, 3), np.uint8)
-        scores = score_flow(
-            flows, pose, truth, frames, nobody, true_flows=true_flow, as_paper=as_paper
-        )
-        write_flow_scores(path, scores, truth, provenance)
-        with hdf5.open_file(path) as h5:
-            return read_metrics(h5, FLOW_METRICS)
+        metrics = score_flow(flows, pose, truth, frames, nobody, true_flows=true_flow)
+        write_scores(path, replace(make_scores({}, T), metrics=metrics), truth.names_2d, provenance)
+        return read_scores(path).metrics
 
     return run
 
 
-def test_the_network_is_evaluated_apart_from_the_final_flow():
+def test_errors_on_the_person_ignore_the_background():
     """The images have a slope of 3 grey levels a px, and move by 1 px to the right."""
     ramps = 3 * np.arange(WIDTH) - 3 * np.arange(T)[:, None] + 50
     frames = np.broadcast_to(ramps[:, None, :, None], (T, HEIGHT, WIDTH, 3)).astype(np.uint8)
     person = np.zeros((HEIGHT, WIDTH), bool)
     person[5:15, 5:15] = True
     true = np.full((HEIGHT, WIDTH, 2), np.float32([1, 0.5]))
-    # Off the person, both flows are very wrong.
-    final, network = (
-        np.where(person[..., None], true + [px, 0], 9).astype(np.float32) for px in (1, 2)
-    )
-    known = {"true_flows": [GroundTruthFlow(true, person)] * (T - 1), "network_flows": {1: network}}
-    result = flow_metrics([final] * (T - 1), frames=frames, persons=[person] * (T - 1), **known)
-    assert np.flatnonzero(result["network_photometric_error"].valid).tolist() == [1]
-    names = ("epe_person_px", "photometric_error")
-    means = [result[prefix + name].mean() for prefix in ("", "network_") for name in names]
-    np.testing.assert_allclose(means, [1, 3, 2, 6], rtol=1e-5)
+    flow = np.where(person[..., None], true + [1, 0], 9).astype(np.float32)
+    known = {"true_flows": [GroundTruthFlow(true, person)] * (T - 1), "persons": [person] * (T - 1)}
+    result = flow_metrics([flow] * (T - 1), frames=frames, **known)
+    means = [result[name].mean() for name in ("epe_person_px", "photometric_error")]
+    np.testing.assert_allclose(means, [1, 3], rtol=1e-5)
 
 
 def test_the_file_has_all_metrics(tmp_path, truth, evaluate):
@@ -188,17 +182,15 @@ def test_the_file_has_all_metrics(tmp_path, truth, evaluate):
     assert result["epe_px"].values.shape == (T - 1, 14)
     assert result["epe_reference"].values.shape == (T - 1,)
     assert result["epe_height_percent"].values.shape == (T - 1, 14)
-    with hdf5.open_file(tmp_path / "flow_scores_0.h5") as h5:
+    with hdf5.open_file(tmp_path / "scores.h5") as h5:
         assert hdf5.read_text_attribute(h5["epe_px"], "unit") == "px"
         assert hdf5.read_joint_names(h5, "epe_px") == METRO_14.joints
 
 
 def test_the_paper_counts_joints_beyond_the_left_border(truth, evaluate):
-    truth.joints_2d[0, 4, 0] = -3
-    per_pair = [
-        evaluate(truth, as_paper=as_paper)["epe_reference"].values[0] for as_paper in (False, True)
-    ]
-    assert per_pair[1] > per_pair[0] + 0.1
+    truth.joints_2d[0] = np.nan
+    truth.joints_2d[:2, 4] = [-3, 5], [-2, 5.5]
+    assert evaluate(truth)["epe_reference"].values[0] == pytest.approx(4 / 32)
 
 
 def test_a_mean_of_nothing_is_nan(truth, evaluate):
@@ -222,13 +214,13 @@ def test_pose_and_flow_agree_where_the_pose_moves_as_the_flow_says(tmp_path, tru
     # All joints but one are one point: its box is 4 px high from then on.
     per_person_height = result["pose_flow_height_percent"].values[2, 2]
     assert per_person_height == pytest.approx(100 * 5 / 4, rel=1e-4)
-    with hdf5.open_file(tmp_path / "flow_scores_0.h5") as h5:
+    with hdf5.open_file(tmp_path / "scores.h5") as h5:
         assert hdf5.read_joint_names(h5, "pose_flow_px") == METRO_14.joints
 
 
 def test_each_metric_has_the_names_of_its_joints(tmp_path, truth, evaluate):
     evaluate(GroundTruth(truth.joints_3d, truth.joints_2d[:, :2], ("a", "b"), truth.time))
-    with hdf5.open_file(tmp_path / "flow_scores_0.h5") as h5:
+    with hdf5.open_file(tmp_path / "scores.h5") as h5:
         assert hdf5.read_joint_names(h5, "epe_px") == ("a", "b")
         assert hdf5.read_joint_names(h5, "pose_flow_px") == METRO_14.joints
 
@@ -239,7 +231,7 @@ def test_flows_of_another_length_than_the_truth_are_refused(tmp_path, truth, eva
         evaluate(short)
     with pytest.raises(InputError, match=r"pose: 3 frames, but .* has 6"):
         evaluate(truth, pose=pose_at(np.zeros((3, 14, 2))))
-    assert not (tmp_path / "flow_scores_0.h5").exists()
+    assert not (tmp_path / "scores.h5").exists()
 
 
 @pytest.fixture
@@ -274,5 +266,5 @@ def test_the_photometric_error_of_a_pair_compares_its_own_frames():
     frames = np.uint8(np.array([10, 12, 17])[:, None, None, None] * np.ones((16, 16, 3)))
     flows, joints = np.zeros((2, 16, 16, 2), np.float32), np.zeros((3, 14, 2))
     case = FlowCase(flows, joints, joints, frames, np.ones((2, 16, 16), bool))
-    errors = [case.compute_photometric_error(t, flow) for t, flow in enumerate(flows)]
+    errors = [case.compute_photometric_error(t) for t in range(2)]
     assert errors == pytest.approx([2, 5], abs=1e-3)

@@ -29,8 +29,6 @@ def test_all_metrics_are_divided_into_blocks_that_fit_the_page(cell):
     tex = format_latex_table(TEXTS, numbers, "caption", "tab:a")
     assert tex.isascii() and "Flow--pose consistency" in tex
     assert "resizebox" not in tex and "scriptsize" not in tex
-    # Two neighbours have the same title.
-    tex = re.sub(r"\\multicolumn\{2\}\{c\}\{.*?\}", "&", tex)
     widths, n_columns = [], 0
     for block in re.findall(r"\\toprule(.*?)\\bottomrule", tex, re.S):
         rows = [line.split("&") for line in re.findall(r"^(.*&.*) \\\\$", block, re.M)]

@@ -8,12 +8,11 @@ from flowpose.geometry.vectors import mask_points
 from flowpose.metrics.flow import (
     FLOW_METRICS,
 )
-from flowpose.metrics.metric import MetricValues, read_metrics
+from flowpose.metrics.metric import MetricValues
 from flowpose.metrics.pose import (
     POSE_METRICS,
 )
 from flowpose.metrics.sequence import METRICS
-from flowpose.storage import hdf5
 from flowpose.types.ground_truth import GroundTruthFlow
 
 T, HEIGHT, WIDTH = 6, 30, 40
@@ -59,7 +58,6 @@ def evaluate_flow(metric, flows, joints, fields):
         frames=frames,
         persons=persons,
         true_flows=fields,
-        network_flows=dict(enumerate(flows)),
     )
     return results[metric.name]
 
@@ -146,10 +144,3 @@ def test_means_leave_out_what_is_not_valid():
     np.testing.assert_array_equal(result.frame_means(), [2, 8, np.nan])
     per_frame = MetricValues(values[:, 0])
     np.testing.assert_array_equal(per_frame.frame_means(), [1, np.nan, np.nan])
-
-
-def test_numbers_that_a_file_marks_as_not_valid_are_ignored(tmp_path, provenance):
-    with hdf5.create(tmp_path / "scores.h5", provenance) as h5:
-        hdf5.add(h5, "mpjpe_mm", [30.0, 0.0], "frame")
-        hdf5.add(h5, "valid_mpjpe_mm", [True, False], "frame")
-        assert read_metrics(h5, POSE_METRICS[:1])["mpjpe_mm"].mean() == 30

@@ -9,7 +9,7 @@ FLOW = np.zeros((HEIGHT, WIDTH, 2), np.float32)
 
 def error_sum(points, next_points, flow=FLOW):
     """The sum of the errors of one field."""
-    return 32 * paper_end_point_errors(flow[None], np.stack([points, next_points]), True).values[0]
+    return 32 * paper_end_point_errors(flow[None], np.stack([points, next_points])).values[0]
 
 
 def test_joints_on_the_image_count_at_the_nearest_pixels():

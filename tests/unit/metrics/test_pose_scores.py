@@ -4,8 +4,8 @@ from far_poses import far_pose
 
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
-from flowpose.metrics.metric import read_metrics
-from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS, score_poses, write_pose_scores
+from flowpose.metrics.pose import POSE_METRICS, score_pose
+from flowpose.metrics.sequence import read_scores, write_scores
 from flowpose.storage import hdf5
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, RefinedPose, Repairs
@@ -24,15 +24,15 @@ def evaluate(tmp_path, truth, provenance):
 
     def run(*joints, missing=(), detections=None, repairs=None):
         poses = [far_pose(x, PX_PER_M, MIDDLE, missing) for x in joints]
-        path = tmp_path / "pose_scores.h5"
+        path = tmp_path / "scores.h5"
         keypoints = np.full((T, 14, 2), np.nan) if detections is None else detections
         detected = Keypoints(keypoints, np.isfinite(keypoints).all(-1).astype(float))
         refined = [RefinedPose(poses[0]), *(RefinedPose(pose, repairs) for pose in poses[1:])]
-        scores = score_poses(refined, truth, detected)
-        write_pose_scores(path, scores, provenance)
-        with hdf5.open_file(path) as h5:
-            groups = [h5[f"pose_{k}"] for k in range(len(poses))]
-            return hdf5.read(h5, "scored"), [read_metrics(g, POSE_METRICS) for g in groups]
+        stored = []
+        for scores in [score_pose(pose, poses[0], truth, detected) for pose in refined]:
+            write_scores(path, scores, truth.names_2d, provenance)
+            stored.append(read_scores(path))
+        return stored[-1].flags["scored"], [scores.metrics for scores in stored]
 
     return run
 
@@ -48,13 +48,13 @@ def test_every_pose_has_all_metrics(tmp_path, truth, evaluate):
     means = [metrics["mpjpe_mm"].mean() for metrics in (first, second)]
     assert means == pytest.approx([0, 1], abs=1e-9)
     assert scored.tolist() == [True] * T
-    with hdf5.open_file(tmp_path / "pose_scores.h5") as h5:
-        assert hdf5.read_text_attribute(h5["pose_1/mpjpe_mm"], "unit") == "mm"
-        assert hdf5.read_text_attribute(h5["pose_1/accel_mm"], "unit") == "mm/frame²"
-        assert hdf5.read_joint_names(h5["pose_0"], "mpjpe_mm") == METRO_14.joints
-        assert hdf5.read(h5["pose_1"], "repaired").tolist() == [True] + [False] * 5
-        assert hdf5.read(h5["pose_1"], "masked").tolist() == [False] * 2 + [True] * 4
-        assert hdf5.read_text_attribute(h5["pose_1/accel_m_s2"], "unit") == "m/s²"
+    with hdf5.open_file(tmp_path / "scores.h5") as h5:
+        assert hdf5.read_text_attribute(h5["mpjpe_mm"], "unit") == "mm"
+        assert hdf5.read_text_attribute(h5["accel_mm"], "unit") == "mm/frame²"
+        assert hdf5.read_joint_names(h5, "mpjpe_mm") == METRO_14.joints
+        assert hdf5.read(h5, "repaired").tolist() == [True] + [False] * 5
+        assert hdf5.read(h5, "masked").tolist() == [False] * 2 + [True] * 4
+        assert hdf5.read_text_attribute(h5["accel_m_s2"], "unit") == "m/s²"
     np.testing.assert_allclose(
         second["accel_m_s2"].values, second["accel_mm"].values / 1000 * 10**2, atol=1e-9
     )
@@ -75,7 +75,7 @@ def test_a_later_pose_may_not_lose_joints(truth, evaluate):
     """Or its errors would be averaged over fewer, easier ones."""
     lost = truth.joints_3d.copy()
     lost[1, 2] = np.nan
-    with pytest.raises(InputError, match="the pose of cycle 1: it lacks joints"):
+    with pytest.raises(InputError, match="the pose: it lacks joints"):
         evaluate(truth.joints_3d, lost)
 
 
@@ -94,9 +94,9 @@ def test_a_truth_for_images_of_another_size_is_refused(truth, evaluate, scale):
 
 @pytest.mark.parametrize("poses", [(5,), (T, 5)])
 def test_poses_of_another_length_than_the_truth_are_refused(tmp_path, truth, evaluate, poses):
-    with pytest.raises(InputError, match=r"the pose of cycle .: its shape is \(5, 14, 3\)"):
+    with pytest.raises(InputError, match=r"the pose: its shape is \(5, 14, 3\)"):
         evaluate(*(truth.joints_3d[:n] for n in poses))
-    assert not (tmp_path / "pose_scores.h5").exists()
+    assert not (tmp_path / "scores.h5").exists()
 
 
 def test_all_poses_count_the_joints_of_the_first(truth, evaluate):
@@ -142,9 +142,9 @@ def test_without_ground_truth_a_pose_has_its_plausibility_metrics(tmp_path, trut
             "pose_accel_m_s2",
             "pose_jerk_m_s3",
         ]
-    with hdf5.open_file(tmp_path / "pose_scores.h5") as h5:
-        assert hdf5.read_joint_names(h5["pose_1"], "bone_sd_mm")[0] == "r_ankle-r_knee"
-        assert hdf5.read_text_attribute(h5["pose_1/bone_sd_mm"], "axes") == "sequence bone"
+    with hdf5.open_file(tmp_path / "scores.h5") as h5:
+        assert hdf5.read_joint_names(h5, "bone_sd_mm")[0] == "r_ankle-r_knee"
+        assert hdf5.read_text_attribute(h5["bone_sd_mm"], "axes") == "sequence bone"
 
 
 def test_detections_are_used_as_the_repair_left_them(rng):
@@ -167,19 +167,17 @@ def test_detections_are_used_as_the_repair_left_them(rng):
     )
 
 
-def test_repairs_are_flagged_per_frame(tmp_path, provenance, truth):
+def test_repairs_are_flagged_per_frame(truth):
     """A frame is flagged if any of its joints or limbs is."""
     outliers, swapped = np.zeros((T, 14), bool), np.zeros((T, 3), bool)
     outliers[[1, 3], 4] = swapped[2, 1] = True
     pose = far_pose(truth.joints_3d, PX_PER_M, MIDDLE, (5,))
     poses = [RefinedPose(pose), RefinedPose(pose, Repairs(swapped, swapped & False, outliers))]
-    scores = score_poses(poses, truth, Keypoints(pose.joints_2d, np.zeros((T, 14))))
-    write_pose_scores(tmp_path / "scores.h5", scores, provenance)
-    with hdf5.open_file(tmp_path / "scores.h5") as h5:
-        flagged = [
-            {flag: np.flatnonzero(h5[f"pose_{k}/{flag}"]).tolist() for flag in REPAIR_FLAGS}
-            for k in (0, 1)
-        ]
+    keypoints = Keypoints(pose.joints_2d, np.zeros((T, 14)))
+    flagged = [
+        {name: np.flatnonzero(flags[name]).tolist() for name in flags if name != "scored"}
+        for flags in (score_pose(item, pose, truth, keypoints).flags for item in poses)
+    ]
     assert flagged == [
         {"interpolated": [5], "repaired": [], "masked": []},
         {"interpolated": [5], "repaired": [2], "masked": [1, 3]},

@@ -47,7 +47,7 @@ def test_the_pose_and_all_scores_keep_every_bit(first, flows, rng):
     for fields in (flows, list(round_far_from_person(flows, first))):
         settings = PaperSettings(steps=200)
         pose = refine_joints_3d(first.pose, first.keypoints, fields, first.camera, settings).pose
-        scores = score_flow(fields, pose, truth, frames, first, as_paper=True)
+        scores = score_flow(fields, pose, truth, frames, first)
         results.append([pose.joints_3d, *(item.values for item in scores.values())])
     for exact, rounded in zip(*results, strict=True):
         np.testing.assert_array_equal(rounded, exact)

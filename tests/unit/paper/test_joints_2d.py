@@ -1,4 +1,4 @@
-"""2D joints alone: how they become a pose, and their refinement and target in both modes."""
+"""2D joints alone: how they become a pose, and their refinement and target in both methods."""
 
 import json
 
@@ -14,7 +14,7 @@ from flowpose.geometry.skeletons import METRO_14, METRO_AND_NOSE
 from flowpose.paper.energy import PaperEnergy2D
 from flowpose.paper.targets import _draw_keypoint_target
 from flowpose.pose.assembly import assemble_pose
-from flowpose.pose.refinement.smoothing import FILTERS
+from flowpose.pose.refinement.smoothing import FILTERS, smooth_pose
 from flowpose.readers.paper import DCPOSE_17, read_dcpose
 from flowpose.settings import PaperWeights
 from flowpose.storage.pose_file import read_pose, write_pose
@@ -212,7 +212,6 @@ def test_joints_that_were_never_detected_change_no_others(estimates, tmp_path):
 
 @pytest.mark.parametrize("name", FILTERS)
 def test_joints_that_were_never_detected_are_not_smoothed(estimates, tmp_path, name):
-    pose, keypoints, camera, time = assemble(estimates, tmp_path)
-    flow = np.zeros((4, HEIGHT, WIDTH, 2), np.float32)
-    smoothed = refine_pose(pose, keypoints, flow, camera, time, smooth=name).pose
+    pose, _, camera, time = assemble(estimates, tmp_path)
+    smoothed = smooth_pose(pose, time, camera, name)
     np.testing.assert_array_equal(np.isnan(smoothed.joints_3d), np.isnan(pose.joints_3d))

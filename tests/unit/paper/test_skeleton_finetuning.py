@@ -17,8 +17,7 @@ from flowpose.flow.tensors import as_images
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14
 from flowpose.paper.targets import draw_skeleton_target, draw_target
 from flowpose.settings import FinetuningSettings
-from flowpose.stages.paper_estimate_flow import paper_estimate_flow
-from flowpose.stages.paper_finetune import paper_finetune
+from flowpose.stages.finetune import finetune
 from flowpose.types.pose import Pose
 
 HEIGHT, WIDTH, SIDE = 40, 50, 128
@@ -166,12 +165,12 @@ def test_each_pair_gets_the_motion_of_its_own_skeleton(device, rng, loss):
     pose = Pose(np.zeros((4, 14, 3)), np.zeros((4, 3)), joints)
     expected = [
         LOSSES[loss](np.abs(draw_skeleton_target(flow, *joints[t : t + 2], 4) - flow)).mean()
-        for t, flow in enumerate(paper_estimate_flow(frames, network))
+        for t, flow in enumerate(network.estimate_exactly(frames))
     ]
     settings = FinetuningSettings(
         mode="exact", epochs=1, learning_rate=1e-12, loss=loss, limb_width="8 px"
     )
-    losses = paper_finetune(frames, pose, network, settings, TrainingOptions())
+    losses = finetune(frames, pose, network, settings, TrainingOptions())
     np.testing.assert_allclose(losses, [expected], rtol=1e-3)
 
 
@@ -184,6 +183,6 @@ def test_batch_norm_learns_only_in_the_exact_mode(frames, device, mode, n_batche
         FinetuningSettings(mode=mode, epochs=1),
     )
     flows = np.zeros((2, *frames[0].shape[:2], 2), np.float32)
-    paper_finetune(frames, pose, raft, settings, TrainingOptions(), flows)
+    finetune(frames, pose, raft, settings, TrainingOptions(), flows)
     norm = raft.model.context_encoder.convnormrelu[1]
     assert norm.num_batches_tracked == n_batches and norm.running_mean.any() == bool(n_batches)

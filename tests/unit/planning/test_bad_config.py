@@ -1,11 +1,11 @@
 """A config that does not fit its files ends the planning. The message names the key."""
 
 import re
-from pathlib import Path
 
 import plans
 import pytest
 import yaml
+from plans import touch
 from test_settings import nested
 from toy import CONFIG, ROOT, TABLE, VIDEOS
 
@@ -20,15 +20,9 @@ def inputs(tmp_path, monkeypatch):
     touch(*(f"inputs/{name}" for name in (*VIDEOS.values(), *others.split())))
 
 
-def touch(*paths):
-    for path in map(Path, paths):
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.touch()
-
-
 def plan(config, target=TABLE):
     """List the rules that lead to a target."""
-    return [job.rule for job in plans.plan(config, [target], invents_files=False).values()]
+    return {job.rule for job in plans.plan(config, [target]).values()} - {"write_settings"}
 
 
 @pytest.mark.parametrize(
@@ -37,7 +31,7 @@ def plan(config, target=TABLE):
         ("sequences.right.video", "inputs/rihgt.avi", "inputs/right.avi"),
         ("sequences.right.true_flow.folder", "input/flow", "inputs"),
         ("sequences.right.truth.file", "results/inputs/thruth.npz", "results/inputs/truth.npz"),
-        ("flow.weights", "resources/downloads/rft/a.pth", "resources/downloads/raft"),
+        ("flows.small.weights", "resources/downloads/rft/a.pth", "resources/downloads/raft"),
     ],
 )
 def test_a_path_that_leads_nowhere_ends_the_plan(key, path, nearby):
@@ -47,12 +41,19 @@ def test_a_path_that_leads_nowhere_ends_the_plan(key, path, nearby):
     message = f"{key}: {path}: no such file or folder (did you mean {nearby}?)"
     with pytest.raises(SystemExit, match=re.escape(message)):
         plan(config)
-    assert plan(config, "results/toy/Walking 1/truth.h5") == ["extract_frames", "assemble_truth"]
+    assert plan(config, "results/toy/Walking 1/truth.h5") == {"extract_frames", "assemble_truth"}
 
 
-def test_the_check_says_what_it_is_for():
-    with pytest.raises(SystemExit, match=r"check: this target is for Human3.6M \(add --configfile"):
-        plan(CONFIG, "results/toy/check.csv")
+@pytest.mark.parametrize(
+    ("target", "message"),
+    [
+        ("methods/our/pose.npz", "no such method .*methods/ours/"),
+        ("methods/filter/flow/flo", "filter: this method has no flow"),
+    ],
+)
+def test_an_export_that_no_method_has_is_refused(target, message):
+    with pytest.raises(SystemExit, match=message):
+        plan(CONFIG, f"results/toy/right/{target}")
 
 
 def test_a_folder_of_videos_is_not_a_video():
@@ -64,7 +65,7 @@ def test_a_folder_of_videos_is_not_a_video():
 def test_weights_among_the_results_are_refused():
     """Snakemake would find a cycle, and silently leave out the finetuning that makes them."""
     with pytest.raises(SystemExit, match="is among the results of this data set"):
-        plan(merge(CONFIG, nested("flow.weights", "./results/toy/right/weights_1.pt")))
+        plan(merge(CONFIG, nested("flows.small.weights", "./results/toy/right/weights_1.pt")))
 
 
 @pytest.mark.parametrize(

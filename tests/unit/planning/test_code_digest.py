@@ -35,15 +35,18 @@ def scripts(tmp_path, monkeypatch):
     for name, text in FILES.items():
         (tmp_path / name).write_text(textwrap.dedent(text))
     yield tmp_path
+    code_digest.digest_modules.cache_clear()
     code_digest.digest_code.cache_clear()
 
 
 def digest(script="rule.py", *modules):
     """The digest that a new process would come to."""
     code_digest.digest_code.cache_clear()
+    code_digest.digest_modules.cache_clear()
     code_digest._parse.cache_clear()
+    code_digest._find_imports.cache_clear()
     code_digest._digest_module.cache_clear()
-    return code_digest.digest_code(script, *modules)
+    return code_digest.digest_code(script) | code_digest.digest_modules(*modules)
 
 
 def edit(path, old, new):
@@ -138,16 +141,6 @@ def test_a_module_that_is_imported_by_name_counts_where_it_is_named(scripts):
     assert digest() == without and digest("rule.py", "library.unused") != before
 
 
-def test_a_module_that_a_job_skips_does_not_count(scripts):
-    def digest_without_tools():
-        digest()
-        return code_digest.digest_code("rule.py", without=("library.tools",))
-
-    before = digest_without_tools()
-    (scripts / "library" / "tools.py").write_text("changed = True")
-    assert digest_without_tools() == before != digest()
-
-
 # Syntax whose tree or text differs between versions of Python, or that a digest might overlook.
 SAMPLE = r"""
 from __future__ import annotations
@@ -232,7 +225,9 @@ def test_no_change_of_syntax_is_overlooked(sample, old, new):
 
 def test_a_file_is_parsed_once_for_all_scripts_that_import_it(scripts, monkeypatch):
     parsed, parse = [], code_digest.ast.parse
-    monkeypatch.setattr(code_digest.ast, "parse", lambda text: parsed.append(text) or parse(text))
+    monkeypatch.setattr(
+        code_digest.ast, "parse", lambda text, *rest: parsed.append(text) or parse(text, *rest)
+    )
     (scripts / "second.py").write_text((scripts / "rule.py").read_text() + "import other\n")
     assert digest() != code_digest.digest_code("second.py")
     assert len(parsed) == len(set(parsed)) == 7

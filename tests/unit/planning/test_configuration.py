@@ -7,12 +7,13 @@ import jsonschema
 import mini_3dpw
 import pytest
 import yaml
+from plans import read_dataset
 from snakemake.utils import update_config
 
+from flowpose.api.settings import Settings
 from flowpose.errors import InputError
-from flowpose.settings import Settings
+from flowpose.settings import VideoSettings
 from planning.configuration import Config
-from planning.dataset import Dataset
 
 ROOT = Path(__file__).parents[3]
 # These are only added to others.
@@ -25,7 +26,7 @@ ADDED_TO = {
     "sintel_paper.yaml": "sintel.yaml",
 }
 RECORDING = {"file": "recording.npz", "camera": "cam01"}
-SEQUENCE = {"video": "video.mp4", "estimates": RECORDING, "truth": RECORDING}
+SEQUENCE = {"video": "video.mp4", "estimators": {"mediapipe": RECORDING}, "truth": RECORDING}
 
 
 @pytest.fixture
@@ -40,7 +41,7 @@ def problems(config):
 
 
 def load(name):
-    values = {"video": "my.mp4"} if name == "video.yaml" else {}
+    values = {}
     for file in filter(None, (ADDED_TO.get(name), name)):
         update_config(values, yaml.safe_load((ROOT / "config" / file).read_text()))
     return values
@@ -51,50 +52,51 @@ def test_configs_of_this_repository_fit_the_model_and_its_schema(name, tmp_path,
     # The sequences of 3DPW are listed from its labels.
     monkeypatch.chdir(tmp_path)
     mini_3dpw.write_pickle(tmp_path / "data/3dpw/sequenceFiles/test/walk.pkl", {})
-    assert Dataset(load(name)).variants
+    assert read_dataset(load(name)).study.methods
     schema = yaml.safe_load((ROOT / "workflow/schemas/config.schema.yaml").read_text())
     jsonschema.validate(load(name), schema)
     with pytest.raises(jsonschema.ValidationError):
-        jsonschema.validate(load(name) | {"pose": {"energy": {"sigma_flow_m": 0}}}, schema)
+        jsonschema.validate(load(name) | {"refinements": {"ours": {"sigma_flow_m": 0}}}, schema)
 
 
 @pytest.mark.parametrize(("name", "epochs"), [("h36m.yaml", 8), ("sintel_paper.yaml", 50)])
 def test_the_papers_experiments_have_its_schedule(name, epochs):
-    full = Config.read(load(name))
-    assert (full.mode, full.cycles, full.flow.model) == ("paper", 2, "raft_large")
-    assert (full.finetuning.epochs, full.flow.iterations) == (epochs, 20)
-    assert full.finetuning.mode == "exact"
-    assert full.flow.precision == ("tf32" if name == "h36m.yaml" else "exact")
+    study = read_dataset(load(name)).study
+    flow, finetuning = map(study.list_settings(study.shown).get, ("flow", "finetuning"))
+    assert (study.shown.algorithm, study.shown.parts["cycles"]) == ("paper", 2)
+    assert (flow["model"], flow["iterations"], flow["inference"]) == ("raft_large", 20, "exact")
+    assert (finetuning["mode"], finetuning["epochs"]) == ("exact", epochs)
+    assert flow["precision"] == ("tf32" if name == "h36m.yaml" else "exact")
+    assert Config.read(load(name)).frames.jpeg == (name == "h36m.yaml")
 
 
 @pytest.mark.parametrize("name", ["config.yaml", "scenes.yaml"])
 def test_the_remedy_for_a_missing_pytorch_works(name):
     values = load(name)
-    update_config(values, {"mode": "ours", "flow": {"model": "dis"}})
-    assert Dataset(values).weight_files() == []
+    update_config(values, {"methods": [{"algorithm": "ours", "flow": "dis"}]})
+    assert not any(flow.is_network for flow in read_dataset(values).flows.values())
 
 
 @pytest.mark.parametrize("more", [{}, {"dataset": "mine"}])
 def test_a_video_has_the_same_settings_in_any_config_and_in_python(more):
-    dataset = Dataset({"video": "my.mp4", "height": 1.7} | more)
-    expected = Settings.parse({"preset": "video", "height": 1.7})
-    assert dataset.settings("my").model_dump() == expected.model_dump()
-    assert dataset.cache == "/cache"
+    dataset = read_dataset({"video": "my.mp4", "height": 1.7} | more)
+    expected = Settings.parse({"height": 1.7}).model_dump(mode="json")
+    found = dataset["my"].select(*VideoSettings.model_fields)
+    found |= dataset.study.list_settings(dataset.study.shown)
+    assert found == {name: expected[name] for name in found}
 
 
-def test_a_data_set_has_the_preset_only_if_it_names_it(config):
-    assert Dataset(config).settings("walk").frames.step == 5
-    assert Dataset(config | {"preset": "video"}).settings("walk").frames.rate == 30
-    assert (
-        Dataset({"video": "my.mp4", "preset": "none", "dataset": "a"}).settings("my").crop is None
-    )
+def test_sequences_have_the_defaults_for_own_videos_only_without_a_dataset(config):
+    assert read_dataset(config)["walk"].settings.frames.step == 5
+    del config["dataset"]
+    assert read_dataset(config)["walk"].settings.frames.rate == 30
 
 
 def test_the_config_given_is_not_changed(config):
-    config["ablation"] = {"paper": {"mode": "paper"}}
-    config |= {"height": 1.7, "flow": {"iterations": 3}}
+    config["methods"] = [{"algorithm": ["ours", "paper"]}]
+    config |= {"height": 1.7, "flows": {"raft": {"iterations": 3}}}
     before = copy.deepcopy(config)
-    Dataset(config)
+    read_dataset(config)
     assert config == before
 
 
@@ -103,29 +105,29 @@ def test_the_config_given_is_not_changed(config):
 )
 def test_results_are_as_snakemake_writes_the_targets_in_them(config, results, expected):
     """Or `snakemake ./results/table.csv` would find no rule for it."""
-    assert Dataset(config | {"results": results}).folder == f"{expected}/mine"
+    assert read_dataset(config | {"results": results}).folder == f"{expected}/mine"
 
 
 def test_estimates_that_are_not_given_are_made(config):
     dcpose = {"format": "dcpose", "file": "d.json"}
-    config["sequences"]["walk"]["estimates"] = {"keypoints": dcpose}
-    dataset = Dataset(config)
-    assert dataset.source("walk", "pose") == {
+    config["sequences"]["walk"]["estimators"] = {"mediapipe": {"keypoints": dcpose}}
+    dataset = read_dataset(config)
+    assert dataset["walk"].locate_estimates("mediapipe")["pose"] == {
         "format": "people",
         "file": "results/mine/walk/people.h5",
     }
-    assert dataset.source("walk", "keypoints") == dcpose
+    assert dataset["walk"].locate_estimates("mediapipe")["keypoints"] == dcpose
 
 
 def test_truth_and_true_flow_have_default_formats_or_are_absent(config):
     config["sequences"]["walk"]["true_flow"] = {"folder": "flow", "persons": "masks"}
     config["sequences"]["other"] = {"video": "other.mp4"}
-    dataset = Dataset(config)
-    assert dataset.source("walk", "truth") == RECORDING | {"format": "multiview"}
+    dataset = read_dataset(config)
+    assert dataset["walk"].truth["truth"] == RECORDING | {"format": "multiview"}
     files = {"true_flow_folder": "flow", "true_flow_persons": "masks"}
-    assert dataset.sequence("walk").source_files("true_flow") == files
-    assert dataset.source("other", "truth") == {"format": "none"}
-    assert dataset.source("other", "true_flow") is None
+    assert dataset["walk"].true_flow.files == files
+    assert dataset["other"].truth["truth"] == {"format": "none"}
+    assert not dataset["other"].true_flow
 
 
 def test_all_errors_of_sequences_are_named(config):
@@ -149,10 +151,12 @@ def test_all_errors_of_sequences_are_named(config):
     ]
 
 
-def test_keys_of_sequences_without_effect_in_paper_mode_are_refused(config):
-    config["mode"] = "paper"
-    config["sequences"]["walk"]["height"] = 1.7
-    assert problems(config) == ["sequences.walk.height: no effect in mode: paper"]
+def test_an_excluded_sequence_is_named_for_the_tables(config):
+    config["sequences"]["other"] = {"video": "other.mp4"}
+    contents = read_dataset(config | {"exclude": ["walk"]}).describe_tables()
+    assert (contents["sequences"], list(contents["missing"])) == (["other"], ["walk"])
+    with pytest.raises(InputError, match=r"^exclude: there is no sequence 'wlak'"):
+        read_dataset(config | {"exclude": ["wlak"]})
 
 
 DRIVE = {"gdrive": "1" * 33}
@@ -192,7 +196,7 @@ def test_what_a_sequence_says_comes_first(config, common, own, changes):
     config["sequences"]["walk"] |= {"frames": own, "height": 1.8}
     assert "height: no effect, as every sequence sets its own" in problems(config)
     config["sequences"]["other"] = {"video": "other.mp4"}
-    settings = Dataset(config).settings("walk")
+    settings = read_dataset(config)["walk"].settings
     assert settings.frames.model_dump() == defaults | changes
     assert (settings.height, settings.fps) == (1.8, 3)
 
@@ -213,17 +217,17 @@ def test_only_one_thing_says_what_to_work_on(config, others):
     assert line.startswith(f"config: one of {sources} must be set")
 
 
-def test_a_person_is_refused_where_no_sequence_has_numbered_people(config):
-    with pytest.raises(InputError, match=r"^person: no effect"):
-        Config.read(config | {"person": 2})
-    config["sequences"]["own"] = {"video": "own.mp4"}
-    assert Config.read(config | {"person": 2}).person == 2
+def test_a_person_is_refused_in_a_sequence_without_numbered_people(config):
+    with pytest.raises(InputError, match=r"^person: no effect in walk"):
+        read_dataset(config | {"person": 2})
+    config["sequences"]["own"] = {"video": "own.mp4", "person": 2}
+    assert read_dataset(config)["own"].settings.person == 2
     config["sequences"]["walk"]["person"] = 2
-    with pytest.raises(InputError, match=r"^sequences.walk.person: no effect"):
-        Config.read(config)
+    with pytest.raises(InputError, match=r"^person: no effect in walk"):
+        read_dataset(config)
 
 
 def test_the_ablation_can_be_added_to_the_clips():
     values = load("evidence.yaml")
     update_config(values, yaml.safe_load((ROOT / "config/ablation.yaml").read_text()))
-    assert "ablation/mode-paper" in Dataset(values).variants
+    assert "no-repair" in read_dataset(values).study.refinements

@@ -1,23 +1,22 @@
-"""With any data set and either method, a key of the config outdates the results that depend on
-it, and no others. If it would change nothing, it is refused."""
+"""With any data set, a key of the config reaches the settings files that it concerns, and no
+others. If it would change nothing, it is refused."""
 
 import re
 from collections import defaultdict
-from functools import cache, reduce
-from itertools import product
+from functools import cache
 from pathlib import Path
 from typing import Literal, get_args, get_origin
 
 import mini_3dpw
 import pytest
-from plans import plan
-from pydantic import BaseModel
+from generate import load_algorithms
+from plans import make_settings, plan, read_dataset, touch
 from test_settings import nested
 
 from flowpose.errors import InputError
-from flowpose.settings import merge
-from planning import threedpw
-from planning.configuration import Config, SequenceEntry, Variant
+from flowpose.settings import EstimateSettings, FinetuningSettings, FlowSettings, merge
+from planning import stage_settings, threedpw
+from planning.configuration import Config, SequenceEntry
 from planning.dataset import Dataset
 
 GIVEN = {"format": "npz", "file": "walk.npz"}
@@ -26,7 +25,12 @@ DATA_SETS = {
     "sequences": {"sequences": {"walk": {"video": "a.mp4"}}},
     "a sequence with its own keys": {
         "sequences": {
-            "walk": {"video": "a.mp4", "estimates": GIVEN, "fps": 50, "frames": {"rate": 5}}
+            "walk": {
+                "video": "a.mp4",
+                "estimators": {"mediapipe": GIVEN},
+                "fps": 50,
+                "frames": {"rate": 5},
+            }
         }
     },
     "video": {"video": "a.mp4"},
@@ -35,26 +39,24 @@ DATA_SETS = {
     "Human3.6M from raw files": {"human36m": {"raw": {"S9": "raw"}}},
     "3DPW": {"threedpw": {}},
 }
-OTHER_MODEL = {"dis": "raft_large", "raft_large": "dis"}
+METHODS = [{"algorithm": "filter"}, {"algorithm": ["paper", "ours"], "flow": "own"}]
+STUDY = {
+    "dataset": "mine",
+    "methods": METHODS,
+    "flows": {"own": {"model": "my.py:build"}},
+    "estimators": {"earlier": {"keypoints": {"format": "people", "file": "{sequence}.h5"}}},
+}
 # For each key whose type does not suggest a value. It differs from that of every data set above.
 VALUES = {
-    "ablation": {"row": {"cycles": 3}},
     "action": "Walking",
-    "cache_folder": "other",
-    "compared_with": "as estimated",
     "crop": [0, 0, 64, 64],
     "custom": {"threshold": 1},
     "dataset": "other",
     "downloads": {"other": {"url": "https://example.org/other.zip"}},
-    "estimates.keypoints": {"format": "coco", "file": "{sequence}.json"},
-    "estimates.pose": {"format": "npz", "file": "{sequence}.pose.npz"},
     "exports": ["pose.bvh"],
-    "finetuning.limb_width": "9 px",
-    "finetuning.max_steps": 7,
-    "flow.crop_model": lambda config: OTHER_MODEL[config["flow"]["model"]],
-    "flow.model": lambda config: OTHER_MODEL[config["flow"]["model"]],
-    "flow.weights": "other.pth",
+    "files": ["my.yaml"],
     "focal_length": "26 mm",
+    "follow": "earlier",
     "fps": 24,
     "frames.count": 9,
     "frames.end": 2,
@@ -72,53 +74,47 @@ VALUES = {
     "human36m.raw": {"S9": "other"},
     "human36m.subjects": ["S11"],
     "intrinsics": [500, 500, 100, 100],
-    "mediapipe_model": "other.tflite",
+    "iterations": 3,
+    "keypoints": {"format": "coco", "file": "{sequence}.json"},
+    "learning_rate": 0.5,
+    "limb_width": "9 px",
+    "max_steps": 7,
+    "methods": METHODS[::-1],
     "metrics": ["epe_px"],
+    "model": "my.py:other",
     "person": 2,
-    "pose.smooth": "gaussian",
-    "published.epe_px": [3, 2, 1],
-    "published.mpjpe_mm": [2, 1],
+    "pose": {"format": "npz", "file": "{sequence}.pose.npz"},
+    "precision": "tf32",
     "results": "other",
     "sequences": {"run": {"video": "c.mp4"}},
+    "show": "paper",
     "subject": "S1",
     "threedpw.folder": "other",
     "threedpw.videos": ["walk"],
     "true_flow": {"folder": "flow"},
-    "truth": {"format": "annotated", "file": "truth.npz"},
+    "truth": {"format": "npz", "file": "truth.npz"},
     "video": "c.mp4",
     "videos": "other",
+    "weights": "other.pth",
 }
 # These decide what runs, and where. They must not outdate any result.
-WITHOUT_EFFECT = (
-    "allow_full_disk",
-    "allow_long_run",
-    "custom",
-    "device",
-    "downloads",
-    "exports",
-    "keep",
-    "results",
-    "skip_failed",
-)
-# The results of a sequence that a section may change. Other sections may change all of them.
-SCORES = r"|.*scores.*|figure|flo"
-AFTER = {
-    "published": "",
-    "metrics": "",
-    "control": "",
-    "subject": "",
+WITHOUT_EFFECT = ("custom", "device", "downloads", "exports", "results")
+# The settings files that a key may change, apart from that of the tables. Any other key may change
+# those of the sequences.
+CONCERNS = {
     "action": "",
     "dataset": "",
-    "compared_with": "",
-    "truth": r"truth" + SCORES,
-    "flow": r"(network_)?flow_\d|weights_.*|pose_[1-9]" + SCORES,
-    # It decides the default of `frames.jpeg`.
-    "finetuning.mode": ".*",
-    "finetuning": r"flow_[1-9]|weights_[1-9]|pose_[1-9]" + SCORES,
-    "pose": r"flow_[1-9]|pose_[1-9]" + SCORES,
-    "height": r"flow_[1-9]|pose_[1-9]" + SCORES,
-    "paper": r"flow_2|weights_2|pose_1" + SCORES,
+    "methods": "method",
+    "metrics": "",
+    "show": "method",
+    "subject": "",
+    "height": ".*/height",
+    "truth": ".*/truth",
+    "focal_length": ".*/estimators/.*",
+    "intrinsics": ".*/estimators/.*",
 }
+# These sections have parts, whose own keys are tried instead.
+PARTS = ("estimators", "flows", "finetunings", "refinements")
 
 
 @pytest.fixture
@@ -136,6 +132,11 @@ def files(tmp_path, monkeypatch):
             labels = mini_3dpw.make_labels(folder + name, [mini_3dpw.make_joints(60, 12)])
             mini_3dpw.write_pickle(Path(folder, f"{name}.pkl"), labels)
     mini_3dpw.write_pickle(Path("data/3dpw/sequenceFiles/train/walk.pkl"), labels)
+    touch("a.mp4", "walk.npz", "my.py", "my.yaml", "raw/Walking.cdf")
+    touch("data/h36m/data_3d_h36m.npz", "data/h36m/data_2d_h36m_gt.npz")
+    touch("data/3dpw/imageFiles/walk/0.jpg", "data/3dpw/imageFiles/run/0.jpg")
+    # Each path stands for another content.
+    monkeypatch.setattr(stage_settings, "digest_file", str)
     monkeypatch.setattr(Dataset, "check_human36m", lambda _: None)
     monkeypatch.setattr(threedpw, "_read_outline", cache(threedpw._read_outline))
 
@@ -145,7 +146,7 @@ def list_keys(model, prefix=""):
     for name, field in model.model_fields.items():
         # An optional section is annotated as `Section | None`.
         section = (*get_args(field.annotation), field.annotation)[0]
-        if isinstance(section, type) and issubclass(section, BaseModel):
+        if field.description is None:
             yield from list_keys(section, f"{prefix}{name}.")
         else:
             yield prefix + name, field
@@ -153,76 +154,80 @@ def list_keys(model, prefix=""):
 
 def choose_value(key, field, dataset):
     """Choose a value that a key does not have yet."""
+    if key == "exclude":
+        return list(dataset.sequences)[:1]
     if key in VALUES:
-        return VALUES[key](dataset.config) if callable(VALUES[key]) else VALUES[key]
-    *sections, last = key.split(".")
-    section = reduce(lambda parent, name: parent[name] or {}, sections, dataset.config)
-    value = section.get(last, field.default)
+        return VALUES[key]
     if get_origin(field.annotation) is Literal:
-        return next(item for item in get_args(field.annotation) if item not in (value, "auto"))
-    assert isinstance(value, int | float), f"add a value for {key} to VALUES"
-    return not value if isinstance(value, bool) else value + 1
+        return next(item for item in get_args(field.annotation) if item != field.default)
+    assert isinstance(field.default, int | float), f"add a value for {key} to VALUES"
+    return not field.default if isinstance(field.default, bool) else field.default + 1
 
 
-def list_places(values):
-    """Yield each place for keys, with a config that has it, and the field of each of its keys."""
-    fields = dict(list_keys(Config))
-    yield "", values, fields
-    if "sequences" in values:
-        yield "sequences.walk.", values, dict(list_keys(SequenceEntry))
-    # A row passes its sections on as they are, so one key of each is enough.
-    of_row = {"compared_with": None}
-    for name in dict(list_keys(Variant)).keys() - of_row.keys():
-        key = next(key for key in fields if f"{key}.".startswith(f"{name}."))
-        of_row[key] = fields[key]
-    row = {"ablation": {"row": {"compared_with": "as configured"}}}
-    yield "ablation.row.", values | row, of_row
+def list_settings_files(values):
+    """List those that the real rules need for a table, figures and exports, except for code."""
+    dataset = read_dataset(values)
+    folder = next(iter(dataset.sequences.values())).folder
+    jobs = plan(values, ["results/table.csv", f"{folder}/figure.png", f"{folder}/whole_flow/flo"])
+    return re.findall(r"/\.settings/(?!code/)(.*)\.json", "\n".join(jobs))
 
 
-def list_keys_of_results(values):
-    """Give `Job.key` of each result that leads to a table, a figure or an export of the flow."""
-    dataset = Dataset(values)
-    tables = ["table", "ablation"] if dataset.config["ablation"] else ["table"]
-    paths = [f"{dataset.folder}/{name}.csv" for name in tables]
-    for name in dataset.sequences:
-        paths += [f"{dataset.folder}/{name}/{file}" for file in ("figure.png", "whole_flow/flo")]
-    return {
-        (job.wildcards.get("sequence"), Path(path).name.partition(".")[0]): job.key
-        for path, job in plan(values, paths).items()
-        if path.startswith(dataset.folder)
-    }
+def describe(dataset, file):
+    """What counts of a settings file. None if its sequence is gone."""
+    if file.startswith("sequences/") and file.split("/")[1] not in dataset.sequences:
+        return None
+    return make_settings(dataset, file) | {"paths": None}
 
 
-def try_keys(values):
-    """Yield each key, with the keys of the results before and after; None if it is refused."""
-    for prefix, before, fields in list_places(values):
-        dataset, keys = Dataset(before), list_keys_of_results(before)
-        for key, field in fields.items():
-            after = merge(before, nested(prefix + key, choose_value(key, field, dataset)))
+def try_keys(values, places):
+    """Yield each place and key, with the settings files that it changes; None if it is refused."""
+    dataset = read_dataset(values)
+    before = {file: describe(dataset, file) for file in list_settings_files(values)}
+    for prefix, model in places.items():
+        for key, field in list_keys(model):
+            # What `allow_missing` changes depends on the files.
+            if key in (*PARTS, "allow_missing"):
+                continue
+            change = nested(prefix + key, choose_value(key, field, dataset))
             try:
-                yield prefix, key, keys, list_keys_of_results(after)
+                after = read_dataset(merge(values, change))
             except InputError:
-                yield prefix, key, keys, None
+                yield prefix, key, None
+            else:
+                yield (
+                    prefix,
+                    key,
+                    {file for file in before if describe(after, file) != before[file]},
+                )
+
+
+def test_a_key_of_a_part_changes_only_the_file_of_that_part(files):
+    places = {"flows.own.": FlowSettings, "finetunings.fast.": FinetuningSettings}
+    places["estimators.mediapipe."] = EstimateSettings
+    for name in ("filter", "paper", "ours"):
+        algorithm = load_algorithms()[name]
+        places[f"refinements.{algorithm.parts['refinement']}."] = algorithm.refinement
+    for prefix, key, changed in try_keys(STUDY | DATA_SETS["sequences"], places):
+        assert changed, prefix + key
+        names = [file.removeprefix("sequences/walk/") for file in changed - {"tables"}]
+        assert names == [prefix.rstrip(".").replace(".", "/")], key
 
 
 @pytest.mark.slow
-def test_a_key_changes_the_results_that_depend_on_it_or_is_refused(files):
+def test_any_other_key_changes_the_files_that_it_concerns_or_is_refused(files):
     wrong, is_accepted = defaultdict(list), defaultdict(bool)
-    for (name, data_set), mode in product(DATA_SETS.items(), ("ours", "paper")):
-        for prefix, key, old, new in try_keys({"dataset": "mine", "mode": mode} | data_set):
-            is_accepted[prefix + key] |= new is not None
-            # What `allow_missing` changes depends on the files.
-            if new is None or key == "allow_missing":
+    for name, data_set in DATA_SETS.items():
+        places = {"": Config} | (
+            {"sequences.walk.": SequenceEntry} if "sequences" in data_set else {}
+        )
+        for prefix, key, changed in try_keys(STUDY | data_set, places):
+            is_accepted[prefix + key] |= changed is not None
+            if changed is None:
                 continue
-            section = key.partition(".")[0]
-            changed = {place for place in old.keys() & new.keys() if old[place] != new[place]}
-            if (old == new) != (section in WITHOUT_EFFECT):
-                wrong[prefix + key].append(f"{name}, {mode}: changes {changed}")
-            allowed = AFTER.get(key, AFTER.get(section, ".*"))
-            if others := [
-                item for title, item in changed if title and not re.fullmatch(allowed, item)
-            ]:
-                wrong[prefix + key].append(f"{name}, {mode}: also changes {others}")
+            allowed = "tables|" + CONCERNS.get(key, "sequences/.*|labels")
+            is_within = all(re.fullmatch(allowed, file) for file in changed)
+            if not is_within or bool(changed) == (key in WITHOUT_EFFECT):
+                wrong[prefix + key].append(f"{name}: changes {changed}")
     assert not wrong, "\n".join(f"{key}: {cases}" for key, cases in wrong.items())
     # Otherwise, a wrong value would pass as a refused key.
     assert not [key for key in is_accepted if not is_accepted[key]]

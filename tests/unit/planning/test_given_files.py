@@ -1,15 +1,15 @@
 import os
 import time
-from dataclasses import replace
+from pathlib import Path
 
 import pytest
+from plans import read_dataset, touch
 
 from flowpose.errors import InputError
 from flowpose.storage.atomic import sha256
-from flowpose.storage.provenance import write_record
 from planning import given_files
-from planning.given_files import digest_file, suggest_path, was_read
-from planning.named_videos import check_same_video
+from planning.given_files import digest_file, suggest_path
+from planning.stage_settings import format_settings, is_current, locate_settings
 
 
 @pytest.fixture(autouse=True)
@@ -66,37 +66,21 @@ def test_a_path_that_does_not_exist_gets_a_similar_one(tmp_path, monkeypatch):
     assert suggest_path("raft.pth") == f"not in {tmp_path}"
 
 
-@pytest.fixture
-def results(tmp_path, provenance):
-    """Makes the record of frames that were decoded from a video."""
+def test_a_video_does_not_replace_the_results_of_another_of_its_name():
+    key = "sequences/clip/frames"
 
-    def made_from(video):
-        folder = tmp_path / "results" / "video" / "clip"
-        folder.mkdir(parents=True)
-        (frames := folder / "frames.h5").touch()
-        write_record(frames, replace(provenance, inputs={str(video): sha256(video)}))
-        return str(folder)
+    def describe(video, content):
+        touch(video)
+        Path(video).write_text(content)
+        dataset = read_dataset({"video": video})
+        return dataset, key, format_settings(dataset, key, uses_conda=False)
 
-    return made_from
-
-
-def test_it_is_known_from_which_files_results_were_made(tmp_path, results):
-    video = tmp_path / "clips" / "clip.mp4"
-    video.parent.mkdir()
-    video.write_text("1")
-    folder = results(video)
-    assert was_read(str(video), folder) and was_read(str(video.parent), folder)
-    assert not was_read(str(tmp_path / "clpi.mp4"), folder)
-
-
-def test_a_video_does_not_replace_the_results_of_another_of_its_name(tmp_path, results):
-    first, second, moved = (tmp_path / name / "clip.mp4" for name in "abc")
-    for path, content in ((first, "1"), (second, "2"), (moved, "1")):
-        path.parent.mkdir()
-        path.write_text(content)
-    folder = results(first)
-    check_same_video(str(first), folder)
-    check_same_video(str(moved), folder)
-    with pytest.raises(InputError, match=rf"would replace those of {first} in {folder}"):
-        check_same_video(str(second), folder)
-    check_same_video(str(second), str(tmp_path / "results" / "video" / "other"))
+    settings = locate_settings("results/video", key)
+    touch(settings, "results/video/clip/frames.h5")
+    Path(settings).write_text(describe("a/clip.mp4", "1")[2])
+    assert is_current(*describe("moved/clip.mp4", "1"))
+    assert not is_current(*describe("a/clip.mp4", "edited"))
+    with pytest.raises(InputError, match=r"replace those of a/clip.mp4 in results/video/clip"):
+        is_current(*describe("b/clip.mp4", "2"))
+    Path("results/video/clip/frames.h5").unlink()
+    assert not is_current(*describe("b/clip.mp4", "2"))

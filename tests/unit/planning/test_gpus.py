@@ -17,7 +17,9 @@ def nvidia_smi(tmp_path, monkeypatch):
         (tmp_path / "nvidia-smi").write_text(f"#!/bin/sh\necho '{answer}'\n")
         (tmp_path / "nvidia-smi").chmod(0o755)
 
-    return install
+    has_gpu.cache_clear()
+    yield install
+    has_gpu.cache_clear()
 
 
 def test_auto_falls_back_to_the_cpu_if_pytorch_cannot_use_the_gpu(nvidia_smi, capsys):

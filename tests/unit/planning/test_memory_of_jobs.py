@@ -6,7 +6,7 @@ from meta_device import audit_finetuning
 
 from flowpose._utils.memory import PROCESS_MB
 from flowpose.flow.raft.recomputation import should_recompute
-from flowpose.settings import Settings
+from flowpose.settings import FinetuningSettings, FlowSettings
 from planning.memory import flow_job_mb
 
 
@@ -26,11 +26,7 @@ def frames(tmp_path):
 @pytest.mark.parametrize(("shape", "recompute"), [((432, 432), False), ((1002, 1000), True)])
 def test_a_job_recomputes_only_if_its_frames_are_large(frames, shape, recompute):
     """It decides by the memory that it has asked for."""
-    asked = flow_job_mb(
-        frames(*shape),
-        Settings.parse({"mode": "paper", "finetuning": {"mode": "exact"}}),
-        gpu=False,
-    )
+    asked = flow_job_mb(frames(*shape), FlowSettings(), FinetuningSettings(mode="exact"), gpu=False)
     assert asked < 8000
     assert should_recompute(torch.device("cpu"), shape, iterations=20, memory_mb=asked) == recompute
 
@@ -38,16 +34,16 @@ def test_a_job_recomputes_only_if_its_frames_are_large(frames, shape, recompute)
 def test_a_fast_finetuning_fits_into_the_memory_that_it_asks_for(frames):
     """These are the largest frames for which it stores all activations."""
     shape = 775, 772
-    asked = flow_job_mb(frames(*shape), Settings.parse({"mode": "paper"}), gpu=False)
+    asked = flow_job_mb(frames(*shape), FlowSettings(), FinetuningSettings(), gpu=False)
     assert audit_finetuning("fast", shape, iterations=4)[0].peak_mb < asked - PROCESS_MB < 5000
 
 
 def test_a_job_on_a_gpu_asks_for_the_same_whatever_its_frames(frames):
-    assert flow_job_mb(frames(1002, 1000), gpu=True) == 8000
+    assert flow_job_mb(frames(1002, 1000), FlowSettings(), gpu=True) == 8000
 
 
 def test_frames_that_are_not_there_yet_are_named(tmp_path):
     """By this Snakemake knows that it has to ask again later."""
     with pytest.raises(FileNotFoundError) as error:
-        flow_job_mb(str(tmp_path / "missing.h5"), gpu=False)
+        flow_job_mb(str(tmp_path / "missing.h5"), FlowSettings(), gpu=False)
     assert error.value.filename == str(tmp_path / "missing.h5")

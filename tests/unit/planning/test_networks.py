@@ -1,37 +1,36 @@
-"""What `flow.model` may name, and what a run checks about it before the first job."""
+"""What the `model` of a flow may name, and what a run checks about it before the first job."""
 
-import os
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
-from plans import count_new, plan
+from plans import make_settings, plan, read_dataset, touch
 
 from flowpose.errors import InputError
-from flowpose.settings import Settings
 from planning import networks
-from planning.code_digest import SCRIPTS
-from planning.dataset import Dataset
 
 FOLDER, MODULE = "folder:flows/{sequence}", "my.py:build"
-FLOW = "results/video/a/cache/flow_0.h5"
+FLOW = "results/video/a/flows/own/flow_0.h5"
 
 
-def parse(flow, **others):
-    return Settings.parse({"flow": flow, **others})
+def configure(flow, **method):
+    methods = [{"algorithm": "ours", "flow": "own"} | method]
+    return {"video": "a.mp4", "flows": {"own": flow}, "methods": methods}
+
+
+def parse(flow, **method):
+    return read_dataset(configure(flow, **method)).flows["own"]
 
 
 def test_only_raft_gets_the_defaults_of_raft():
-    own = parse({"model": MODULE}, mode="paper")
-    assert (own.flow.weights, own.flow.iterations) == (None, None)
-    assert own.flow.precision == "exact"
-    rates = [item.finetuning.learning_rate for item in (own, parse({}, mode="paper"))]
-    assert rates == [6e-5, 2.5e-4]
-    assert parse({"model": "ptlflow:raft", "weights": "things"}, mode="paper").flow.iterations == 20
-    assert parse({"model": "dis", "crop_model": MODULE}).flow.weights is None
-    assert parse({"model": FOLDER}).flow.adaptation == "none"
-    assert parse({"model": FOLDER, "crop_model": "dis"}).flow.adaptation == "fuse"
+    own = parse({"model": MODULE})
+    assert (own.weights, own.iterations, own.precision) == (None, None, "exact")
+    assert parse({"model": "ptlflow:raft", "weights": "things"}).iterations == 20
+
+
+@pytest.mark.parametrize(("method", "crop_flow"), [({}, "none"), ({"crop_flow": "dis"}, "dis")])
+def test_a_folder_is_adapted_only_with_a_crop_flow(method, crop_flow):
+    study = read_dataset(configure({"model": FOLDER}, **method)).study
+    assert study.shown.parts["crop_flow"] == crop_flow
 
 
 @pytest.mark.parametrize(
@@ -39,32 +38,26 @@ def test_only_raft_gets_the_defaults_of_raft():
     [("ptlflow:gma", "things", None), ("ptlflow:gma", "a.ckpt", "a.ckpt"), (MODULE, "a", "a")],
 )
 def test_only_ptlflow_has_names_for_checkpoints(model, weights, file):
-    assert parse({"model": model, "weights": weights}).flow.weights_file == file
-
-
-def test_a_variant_with_another_network_keeps_nothing_that_is_rafts():
-    raft = {"mode": "paper", "finetuning": {"mode": "fast", "epochs": 3}}
-    raft["flow"] = {"weights": "raft.pth", "iterations": 3, "precision": "fast"}
-    own = Settings.parse_changed(raft, {"flow": {"model": MODULE}})
-    assert own == parse({"model": MODULE}, mode="paper", finetuning={"epochs": 3})
-
-
-def test_a_variant_with_another_function_keeps_the_weights():
-    base = {"flow": {"model": MODULE, "weights": "mine.pt"}}
-    assert Settings.parse_changed(base, {"flow": {"model": "my.py:b"}}).flow.weights == "mine.pt"
+    assert parse({"model": model, "weights": weights}).weights_file == file
 
 
 @pytest.mark.parametrize(
     ("flow", "others", "message"),
     [
-        ({"model": "ptlflow:gma"}, {}, "flow.weights: must be set .* the name of a checkpoint"),
-        ({"model": MODULE, "precision": "fast"}, {}, "flow.precision: my.py:build offers only"),
-        ({"model": MODULE, "crop_model": "raft_large"}, {}, "flow.crop_model: must be dis or"),
-        ({"crop_model": FOLDER}, {}, "flow.crop_model: cannot be a folder"),
-        ({"model": FOLDER}, {"mode": "paper", "finetuning": {"epochs": 1}}, "finetuning: no eff"),
-        ({"model": FOLDER, "adaptation": "finetune"}, {}, "flow.adaptation: finetune needs a"),
-        ({"model": FOLDER, "adaptation": "fuse"}, {}, "flow.adaptation: fuse needs a network"),
-        ({"model": FOLDER, "weights": "a.pt"}, {}, "flow.weights: no effect with flow.model: fol"),
+        (
+            {"model": "ptlflow:gma"},
+            {},
+            "flows.own.weights: must be set .* the name of a checkpoint",
+        ),
+        (
+            {"model": MODULE, "precision": "fast"},
+            {},
+            "flows.own.precision: my.py:build offers only",
+        ),
+        ({"model": FOLDER}, {"crop_flow": "own"}, "methods.0.crop_flow: cannot be a folder"),
+        ({"model": FOLDER}, {"algorithm": "paper"}, "methods.0.flow: own is no network"),
+        ({"model": FOLDER, "weights": "a.pt"}, {}, "flows.own.weights: no effect with folder"),
+        ({"files": ["a.yaml"]}, {}, "flows.own.files: no effect with raft_large"),
     ],
 )
 def test_what_a_model_cannot_do_is_refused_by_name(flow, others, message):
@@ -73,10 +66,11 @@ def test_what_a_model_cannot_do_is_refused_by_name(flow, others, message):
 
 
 def test_two_sequences_cannot_have_one_folder_of_flows():
-    config = {"dataset": "a", "sequences": {"a": {"video": "a.mp4"}, "b": {"video": "b.mp4"}}}
-    assert Dataset(config | {"flow": {"model": FOLDER}}).sequence("b").flow_folder == "flows/b"
-    with pytest.raises(InputError, match=r"^flow.model: several sequences .*\{sequence\}"):
-        Dataset(config | {"flow": {"model": "folder:flows"}})
+    two = {"video": None, "sequences": {"a": {"video": "a.mp4"}, "b": {"video": "b.mp4"}}}
+    dataset = read_dataset(configure({"model": FOLDER}) | two)
+    assert make_settings(dataset, "sequences/b/flows/own")["paths"] == {"folder": "flows/b"}
+    with pytest.raises(InputError, match=r"^flows.own.model: several sequences .*\{sequence\}"):
+        read_dataset(configure({"model": "folder:flows"}) | two)
 
 
 def test_missing_and_broken_code_is_found_before_the_first_job(tmp_path, monkeypatch):
@@ -88,10 +82,13 @@ def test_missing_and_broken_code_is_found_before_the_first_job(tmp_path, monkeyp
         ("mine.py:build", "mine.py, line 2: "),
         ("ptlflow:gma", r"needs ptlflow \(run make ptlflow\)"),
     ):
-        flow = parse({"model": model, "weights": "things"}).flow
-        with pytest.raises(InputError, match=f"^flow.model: {model}: {message}"):
-            networks.check_networks([flow], uses_conda=False)
-    networks.check_networks([flow], uses_conda=True)
+        flow = parse({"model": model, "weights": "things"})
+        with pytest.raises(InputError, match=f"^flows.own.model: {model}: {message}"):
+            networks.check_networks({"own": flow}, uses_conda=False)
+    networks.check_networks({"own": flow}, uses_conda=True)
+    flow = parse({"model": MODULE, "files": ["gma.yaml"]})
+    with pytest.raises(InputError, match=r"^flows.own.files: gma.yaml: no such file"):
+        networks.check_networks({"own": flow}, uses_conda=True)
 
 
 # Ways in which repo/my.py can run repo/core/layers.py. The plan sees these before any job.
@@ -101,17 +98,15 @@ IMPORTS = [
     "import sys\nsys.path.insert(0, str(Path(__file__).parent / 'core'))\nimport layers",
     "import add_paths\nimport layers",
 ]
-# Only the running network shows these.
-LOADS = [
-    "import sys as system\nsystem.path += ['repo/' + 'core']\nimport layers",
-    "import importlib\nimportlib.import_module('core.' + 'layers')",
-    "import runpy\nrunpy.run_path('repo/core/layers.py')",
-    "exec(open('repo/core/layers.py').read())",
-]
+# It cannot follow this, so the user lists the file or its folder.
+LOAD = "import runpy\nrunpy.run_path('repo/core/layers.py')"
 
 
-@pytest.mark.parametrize("code", IMPORTS + LOADS)
-def test_the_files_of_a_users_network_count_however_they_are_imported(tmp_path, monkeypatch, code):
+@pytest.mark.parametrize(
+    ("code", "listed"),
+    [*((code, []) for code in IMPORTS), (LOAD, ["repo/core"]), (LOAD, ["repo/core/layers.py"])],
+)
+def test_the_imported_and_the_listed_files_of_a_network_count(tmp_path, monkeypatch, code, listed):
     monkeypatch.chdir(tmp_path)
     files = {
         "repo/my.py": f"import json\nfrom pathlib import Path\n{code}",
@@ -124,44 +119,34 @@ def test_the_files_of_a_users_network_count_however_they_are_imported(tmp_path, 
         Path(name).parent.mkdir(parents=True, exist_ok=True)
         Path(name).write_text(text)
 
-    def compute_key():
-        return plan({"video": "a.mp4", "flow": {"model": "repo/my.py:build"}}, [FLOW])[FLOW].key
-
-    before = compute_key()
-    if code in LOADS:
-        start = "start_notes('results/video', 'repo/my.py', [])"
-        job = f"from flowpose.storage.notes import start_notes; {start}; import my"
-        paths = {"PYTHONPATH": f"{SCRIPTS}:repo"}
-        subprocess.run([sys.executable, "-c", job], env=os.environ | paths, check=True)
+    dataset = read_dataset(configure({"model": "repo/my.py:build", "files": listed}))
+    before = make_settings(dataset, "flows/own")
+    touch("repo/core/__pycache__/layers.pyc")
     Path("repo/plot.py").write_text("WIDTH = 3")
     Path("repo/core/layers.py").write_text("WIDTH = 2  # A remark.")
-    assert compute_key() == before
+    assert make_settings(dataset, "flows/own") == before
     Path("repo/core/layers.py").write_text("WIDTH = 3")
-    assert compute_key() != before
+    assert make_settings(dataset, "flows/own") != before
 
 
 @pytest.fixture
 def ptlflow(tmp_path, monkeypatch):
-    """An empty folder, and a Python that seems to have ptlflow."""
+    """A config with a model of ptlflow, which need not be installed."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(networks, "check_networks", lambda *_: None)
-    yield
-    networks.digest_flow_code.cache_clear()
+    touch("a.mp4")
+    return configure({"model": "ptlflow:gma", "weights": "things"})
 
 
 def test_a_named_checkpoint_of_ptlflow_is_fetched_like_other_weights(ptlflow):
-    config = {"video": "a.mp4", "flow": {"model": "ptlflow:gma", "weights": "things"}}
-    jobs, file = plan(config, [FLOW]), "resources/downloads/ptlflow.checkpoints/gma/things.ckpt"
-    assert file in Dataset(config).downloads()
-    assert jobs[FLOW].inputs["weights"] == file and jobs[file].rule == "fetch_checkpoint"
+    jobs, file = plan(ptlflow, [FLOW]), "resources/downloads/ptlflow.checkpoints/gma/things.ckpt"
+    assert file in read_dataset(ptlflow).list_downloads()
+    assert file in jobs[FLOW].inputs and jobs[file].rule == "fetch_checkpoint"
 
 
-def test_another_version_of_ptlflow_outdates_its_jobs(ptlflow, monkeypatch):
-    flow = {"model": "ptlflow:gma", "weights": "a.pt"}
-    config, target = {"video": "a.mp4", "mode": "paper", "flow": flow}, "cache/weights_1.pt"
-    plans = []
-    for version in ("0.4.2", "0.4.3"):
-        monkeypatch.setattr(networks, "_find_version", lambda *_, found=version: found)
-        networks.digest_flow_code.cache_clear()
-        plans.append(plan(config, [f"results/video/a/{target}"]))
-    assert count_new(*plans) == {"estimate_flow": 1, "finetune": 1}
+def test_another_version_of_ptlflow_changes_only_the_settings_of_its_flows(ptlflow, monkeypatch):
+    dataset = read_dataset(ptlflow)
+    own, raft = make_settings(dataset, "flows/own"), make_settings(dataset, "flows/raft")
+    monkeypatch.setattr(networks, "_find_version", lambda *_: "99.0")
+    assert make_settings(dataset, "flows/own") != own
+    assert make_settings(dataset, "flows/raft") == raft

@@ -1,10 +1,9 @@
 """Configs that name a video, a folder of videos or a table; what is wrong with them is said."""
 
 import pytest
+from plans import read_dataset
 
 from flowpose.errors import InputError
-from planning.configuration import Config
-from planning.dataset import Dataset
 from planning.named_videos import sequence_name
 
 REST = {"dataset": "mine"}
@@ -30,7 +29,7 @@ def table(tmp_path, monkeypatch):
 
 def problems(config):
     with pytest.raises(InputError) as error:
-        Dataset(config)
+        read_dataset(config)
     return str(error.value).splitlines()
 
 
@@ -53,20 +52,18 @@ NAMES = {
 def test_a_video_gives_its_sequence_a_name_that_a_folder_can_have():
     assert {video: sequence_name(video) for video in NAMES} == NAMES
     sequences = {name: {"video": video} for video, name in NAMES.items()}
-    assert len(Dataset(REST | {"sequences": sequences}).sequences) == len(NAMES)
+    assert len(read_dataset(REST | {"sequences": sequences}).sequences) == len(NAMES)
 
 
 def test_a_video_is_a_sequence_whose_estimates_are_made():
-    dataset = Dataset(REST | {"video": "clips/-take 1.mp4"})
-    assert dataset.sequences == {"take 1": {"video": "clips/-take 1.mp4"}}
-    sources = [dataset.source("take 1", kind) for kind in ("pose", "keypoints")]
-    assert sources == [made("take 1/cache")] * 2
+    dataset = read_dataset(REST | {"video": "clips/-take 1.mp4"})
+    assert list(dataset.sequences) == ["take 1"] and dataset["take 1"].video == "clips/-take 1.mp4"
+    assert list(dataset["take 1"].locate_estimates("mediapipe").values()) == [made("take 1")] * 2
 
 
 def test_the_home_folder_may_be_written_in_short(monkeypatch):
     monkeypatch.setenv("HOME", "/home/ada")
-    config = Config.spell_out({"video": "~/my.mp4"})
-    assert config["sequences"] == {"my": {"video": "/home/ada/my.mp4"}}
+    assert read_dataset({"video": "~/my.mp4"})["my"].video == "/home/ada/my.mp4"
 
 
 @pytest.mark.parametrize(
@@ -88,7 +85,7 @@ def test_errors_name_the_key_that_was_typed(tmp_path, monkeypatch):
         ({"video": "my.mp4"}, "video"),
         ({"sequences": {"walk": {"video": "my.mp4"}}}, "sequences.walk.video"),
     ):
-        message = Dataset(REST | config).describe_missing("my.mp4")
+        message = read_dataset(REST | config).describe_missing("my.mp4")
         assert message.startswith(f"{key}: my.mp4: no such file")
 
 
@@ -96,8 +93,8 @@ def test_every_video_in_a_folder_is_a_sequence(tmp_path):
     for name in ("b.MP4", "a 1.mov", ".c.mp4", "notes.txt", "e.mkv.part"):
         (tmp_path / name).touch()
     (tmp_path / "pictures").mkdir()
-    full = Dataset(REST | {"videos": str(tmp_path), "crop": "person"})
-    videos = {name: item["video"] for name, item in full.sequences.items()}
+    full = read_dataset(REST | {"videos": str(tmp_path), "crop": "person"})
+    videos = {name: item.video for name, item in full.sequences.items()}
     assert videos == {"a 1": f"{tmp_path}/a 1.mov", "b": f"{tmp_path}/b.MP4"}
 
 
@@ -120,7 +117,14 @@ def test_a_folder_without_videos_is_refused(tmp_path):
     assert line.endswith(f": a file, not a folder (for one video: video={tmp_path}/nine.mp4)")
 
 
-COLUMNS = ["sequence", "video", "crop", "frames.start", "estimates.file", "estimates.camera"]
+COLUMNS = [
+    "sequence",
+    "video",
+    "crop",
+    "frames.start",
+    "estimators.mediapipe.file",
+    "estimators.mediapipe.camera",
+]
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
@@ -134,14 +138,15 @@ def test_a_row_of_a_table_is_a_sequence_and_an_empty_cell_no_key(table, encoding
         ["corner", "c.mp4", ""],
         encoding=encoding,
     )
-    dataset = Dataset(config | {"frames": {"rate": 10}, "crop": [0, 0, 20, 20]})
-    videos = {name: entry["video"] for name, entry in dataset.sequences.items()}
+    dataset = read_dataset(config | {"frames": {"rate": 10}, "crop": [0, 0, 20, 20]})
+    videos = {name: entry.video for name, entry in dataset.sequences.items()}
     assert videos == {"jump": "a.mp4", "é": "clips/é.mov", "whole": "b.mp4", "corner": "c.mp4"}
-    jump, second, whole, corner = map(dataset.settings, videos)
+    jump, second, whole, corner = (dataset[name].settings for name in videos)
     assert (jump.crop, jump.frames.start, jump.frames.rate) == ((20, 290, 1040, 1040), 2.5, 10)
     mediapipe = {"format": "mediapipe", "file": "m.npz", "camera": "01"}
-    assert jump.estimates.pose == jump.estimates.keypoints == mediapipe
-    assert (second.crop, dataset.source("é", "pose")) == ("person", made("é"))
+    assert list(dataset["jump"].locate_estimates("mediapipe").values()) == [mediapipe] * 2
+    assert second.crop == "person"
+    assert dataset["é"].locate_estimates("mediapipe")["pose"] == made("é")
     assert (whole.crop, whole.frames.start, corner.crop) == (None, None, (0, 0, 20, 20))
 
 
@@ -178,4 +183,4 @@ def test_a_missing_video_is_left_out_also_if_the_videos_are_beside_the_results(t
     (tmp_path / "walks/a.mp4").touch()
     sequences = {name: {"video": f"{tmp_path}/walks/{name}.mp4"} for name in "ab"}
     config = {"results": str(tmp_path), "dataset": "walks", "allow_missing": True}
-    assert list(Dataset(config | {"sequences": sequences}).sequences) == ["a"]
+    assert list(read_dataset(config | {"sequences": sequences}).sequences) == ["a"]

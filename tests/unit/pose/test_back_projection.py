@@ -77,7 +77,7 @@ def assemble(tmp_path):
         header = FramesHeader(index, index / 12, VideoInfo(SIZE, 12, N_FRAMES), view)
         settings = VideoSettings(focal_length=f"{FOCAL} px")
         sources = read_sources(pose, keypoints)
-        return assemble_estimates(sources, settings, header=header, as_paper=True).pose
+        return assemble_estimates(sources, settings, header=header).pose
 
     return assemble
 

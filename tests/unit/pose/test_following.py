@@ -111,6 +111,6 @@ def test_the_crop_and_the_pose_are_of_the_same_person(place, body, caplog, has_p
     joints = Joints("a.trc", np.arange(90), METRO_14, np.tile(body, (90, 1, 1)))
     sources = Sources(joints if has_pose else None, detections)
     settings = VideoSettings(person=person)
-    estimate = assemble_estimates(sources, settings, header=HEADER, as_paper=True)
+    estimate = assemble_estimates(sources, settings, header=HEADER)
     np.testing.assert_allclose(estimate.keypoints.joints_2d[:80], figures[index][1])
     assert f"a.json: 2 people, and person={person} is used" in caplog.text

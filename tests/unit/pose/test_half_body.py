@@ -12,7 +12,7 @@ from flowpose.geometry.skeletons import HIPS, MEDIAPIPE_33, NECK
 from flowpose.geometry.vectors import norm
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.estimation.tracker import Tracker
-from flowpose.settings import DETECTOR, Settings
+from flowpose.settings import DETECTOR, LANDMARKS
 
 DEMO = "resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam0{}.mp4"
 LEGS = MEDIAPIPE_33.sides("knee") + MEDIAPIPE_33.sides("ankle")
@@ -34,7 +34,7 @@ def measure_trunk(person):
 def test_legs_below_the_picture_are_not_seen_and_the_trunk_keeps_its_size(
     downloads, camera, has_bar
 ):
-    networks = MediaPipe(*(downloads(path) for path in (DETECTOR, Settings().mediapipe_model)))
+    networks = MediaPipe(*(downloads(path) for path in (DETECTOR, LANDMARKS)))
     frame = cv2.VideoCapture(downloads(DEMO.format(camera))).read()[1]
     image = cv2.resize(frame, (360, 640), interpolation=cv2.INTER_AREA)[..., ::-1].copy()
     whole = track(networks, image)[-1]

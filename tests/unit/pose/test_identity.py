@@ -11,7 +11,8 @@ from flowpose.geometry.skeletons import HIPS, METRO_14, convert_joints
 from flowpose.pose.estimation.identity import Tracklet, identify_people, measure_slip
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.sources import Sources
-from flowpose.settings import DETECTOR, Settings
+from flowpose.settings import DETECTOR, LANDMARKS, VideoSettings
+from flowpose.settings.parts import OWN_VIDEO
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.find_people import find_people
 from flowpose.storage.people_file import read_people, write_people
@@ -178,8 +179,8 @@ def test_a_sprint_past_a_bystander_is_kept():
 
 def test_mediapipe_slides_to_the_next_person_but_the_pose_ends(downloads, tmp_path, provenance):
     """The demo's man fades away, while a copy in other colours appears just beside him."""
-    networks = MediaPipe(*(downloads(path) for path in (DETECTOR, Settings().mediapipe_model)))
-    settings = Settings.parse({"preset": "video"})
+    networks = MediaPipe(*(downloads(path) for path in (DETECTOR, LANDMARKS)))
+    settings = VideoSettings.parse(OWN_VIDEO)
     image = cv2.resize(cv2.VideoCapture(downloads(DEMO)).read()[1], (360, 640))[:420, 60:240, ::-1]
     first, second = (
         cv2.copyMakeBorder(image, 0, 0, left, 120 - left, cv2.BORDER_REPLICATE) for left in (35, 85)

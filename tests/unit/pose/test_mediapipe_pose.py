@@ -18,7 +18,7 @@ from flowpose.pose.estimation.mediapipe_pose import (
     MediaPipe,
     _prune_model,
 )
-from flowpose.settings import DETECTOR, Settings
+from flowpose.settings import DETECTOR, LANDMARKS
 
 PORTRAIT = Path(matplotlib.get_data_path()) / "sample_data" / "grace_hopper.jpg"
 # What the package mediapipe 0.10.21 itself finds: px, m, visibility. Her hips are not in the image.
@@ -32,7 +32,7 @@ ROI = [[126.151, 151.451], [126.112, 28.016]]
 @pytest.fixture(scope="module")
 def files(downloads):
     """The networks of the default config: the detector and the landmark network."""
-    return [downloads(path) for path in (DETECTOR, Settings().mediapipe_model)]
+    return [downloads(path) for path in (DETECTOR, LANDMARKS)]
 
 
 @pytest.fixture(scope="module")
@@ -123,7 +123,7 @@ def test_a_second_run_is_made_only_if_the_first_is_not_as_expected(results, flip
 def test_other_files_are_refused(files, tmp_path):
     detector, _ = files
     with pytest.raises(
-        InputError, match=r"pose_detection.tflite: .* outputs, not .*mediapipe_model"
+        InputError, match=r"pose_detection.tflite: .* outputs, not .*pose_landmark_lite"
     ):
         MediaPipe(detector, detector)
     (tmp_path / "text.tflite").write_text("text")

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
+from plans import read_dataset
 from video_files import all_frames
 
 from flowpose.errors import InputError
@@ -18,7 +19,6 @@ from flowpose.types.estimates import Detections, joints_from_detections
 from flowpose.types.flow import BackgroundFlow
 from flowpose.types.people import People
 from flowpose.video.frame_selection import select_indices
-from planning.dataset import Dataset
 
 F, SIZE = 6, (640, 480)
 
@@ -152,12 +152,11 @@ def test_a_person_in_the_source_comes_before_that_of_the_sequence(file):
 def test_the_table_has_a_sequence_for_each_person(people, file, tmp_path):
     table, tracks = tmp_path / "my" / "people.tsv", "results/video/my/people.h5"
     write_people_table(table, people, tracks, "my.mp4", VideoSettings(crop=(1, 2, 30, 40)))
-    dataset = Dataset({"sequences": str(table)})
+    dataset = read_dataset({"sequences": str(table)})
     assert list(dataset.sequences) == ["my 1", "my 2"]
-    second = dataset.settings("my 2")
-    assert (
-        second.estimates.pose == second.estimates.keypoints == {"format": "people", "file": tracks}
-    )
+    second = dataset["my 2"].settings
+    estimator = second.estimators["mediapipe"]
+    assert estimator.pose == estimator.keypoints == {"format": "people", "file": tracks}
     assert (second.person, second.crop, second.fps) == (2, (1, 2, 30, 40), None)
     assert select_indices(second.frames, people.header.time) == range(2, 4)
 

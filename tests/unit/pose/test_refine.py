@@ -5,7 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 from estimate_noise import MEDIAPIPE_LIKE, METRO_LIKE, Rates, noisy_sequence
-from refining import refine_pose
+from refining import refine_pose, smooth
 from scipy.spatial.transform import Rotation
 from walker import SIZE, AffineFlow, JointFlow, Scene, captured, film_joints, walker
 
@@ -16,13 +16,18 @@ from flowpose.geometry.skeletons import HIPS, METRO_14, swap_permutations
 from flowpose.pose.joint_regressor import regress_joint_centres
 from flowpose.pose.refinement import solver
 from flowpose.pose.refinement.initialisation import compute_height_scale, equalise_bone_lengths
-from flowpose.pose.refinement.smoothing import FILTERS
 from flowpose.settings import EnergySettings
 from flowpose.types.pose import Keypoints
 
 T = 20
 WRIST, HEAD = METRO_14.index["r_wrist"], METRO_14.index["head"]
 FEET, KNEES = ([METRO_14.index[f"{side}_{joint}"] for side in "rl"] for joint in ("ankle", "knee"))
+
+
+@pytest.fixture
+def unrounded(monkeypatch):
+    """The stage rounds its inputs. That moves the result by 0.3 mm, and hides smaller errors."""
+    monkeypatch.setattr("flowpose.stages.refine_pose._round", lambda first: first)
 
 
 @pytest.fixture(scope="module")
@@ -47,6 +52,7 @@ def distance(one, other):
     return np.linalg.norm(one.joints_camera - other.joints_camera, axis=-1).mean()
 
 
+@pytest.mark.usefixtures("unrounded")
 def test_a_pose_that_fits_everything_stays(body):
     """A statue that is carried past at a constant speed."""
     time = np.arange(8) / 10
@@ -72,6 +78,7 @@ def test_a_long_absence_does_not_change_the_size_of_a_person(body):
     np.testing.assert_allclose(shoulder_width, 0.36, atol=0.04)
 
 
+@pytest.mark.usefixtures("unrounded")
 def test_the_root_and_the_translation_of_the_estimate_do_not_matter(walk, noise, rng):
     estimate = walk.estimate(lambda joints: joints + noise)
     offsets = rng.normal(0, 0.2, (T, 3))
@@ -143,6 +150,7 @@ def scaled(walk, factor, shift, size):
     [(2, 0.5, (320, 240)), (1, [-30, -20], (100, 90))],
     ids=["larger", "cropped"],
 )
+@pytest.mark.usefixtures("unrounded")
 def test_other_frames_give_the_same_pose(walk, noise, factor, shift, size):
     one, other = (
         scene.refined(
@@ -155,14 +163,15 @@ def test_other_frames_give_the_same_pose(walk, noise, factor, shift, size):
 
 
 @pytest.mark.parametrize("grows", [False, True])
+@pytest.mark.usefixtures("unrounded")
 def test_frames_that_follow_the_person_give_the_same_pose(walk, noise, rng, grows):
     """It differs only because the flow's error grows with the motion in the frames."""
-    energy = EnergySettings() if grows else EnergySettings(sigma_flow_per_speed=1e-12)
+    energy = {} if grows else {"sigma_flow_per_speed": 1e-12}
     one, other = (
         scene.refined(
             scene.estimate(lambda joints: joints + noise),
             flow=AffineFlow(scene.pixels, scene.size),
-            energy=energy,
+            **energy,
         ).pose
         for scene in (walk, scaled(walk, 1, rng.uniform(-15, 15, (T, 2)), (200, 160)))
     )
@@ -278,12 +287,13 @@ def test_a_fast_limb_keeps_its_range_of_motion(body):
     scene = film_joints(joints + [0, 0, 4], np.arange(9) / 10)
     stroke = joints[4, WRIST] - joints[0, WRIST]
 
-    def kept(**options):
-        refined = scene.refined(scene.estimate(), **options).pose.joints_3d[:, WRIST]
+    def kept(result):
+        refined = result.pose.joints_3d[:, WRIST]
         return (refined[4] - refined[0]) @ stroke / (stroke @ stroke)
 
-    assert kept() > 0.9
-    assert kept(smooth="gaussian") == pytest.approx(0.61, abs=0.02)
+    assert kept(scene.refined(scene.estimate())) > 0.9
+    smoothed = smooth(scene.estimate(), scene.keypoints, scene.camera, scene.time)
+    assert kept(smoothed) == pytest.approx(0.61, abs=0.02)
 
 
 def test_windows_of_a_long_sequence_fit_together(monkeypatch, rng):
@@ -468,11 +478,11 @@ def test_few_frames_are_enough(noise, n):
     assert (np.diff(refined.loss) < 0).all()
 
 
-@pytest.mark.parametrize("smooth", [None, "gaussian"])
-def test_frames_whose_rate_is_not_known_are_refused(walk, smooth):
-    unknown = replace(walk, time=np.zeros(T))
+def test_frames_whose_rate_is_not_known_are_refused(walk):
     with pytest.raises(InputError, match="timestamps are missing"):
-        unknown.refined(walk.estimate(), smooth=smooth)
+        replace(walk, time=np.zeros(T)).refined(walk.estimate())
+    with pytest.raises(InputError, match="timestamps are missing"):
+        smooth(walk.estimate(), walk.keypoints, walk.camera, np.zeros(T))
 
 
 @pytest.mark.parametrize("name", ["flow", "fb_errors"])
@@ -485,26 +495,6 @@ def test_flows_of_too_few_frames_are_refused(walk, name):
         walk.refined(walk.estimate(), **{name: too_short[name]})
 
 
-@pytest.mark.parametrize("smooth", FILTERS)
-def test_a_smoothed_pose_is_scaled_to_the_height(walk, smooth):
-    """Its distance grows with it, so its projection stays."""
-    estimate = walk.estimate(feet=np.full((T, 4, 3), 0.1))
-    height = 1.2 / compute_height_scale(walk.joints, 1.0)
-    unscaled = walk.refined(estimate, smooth=smooth).pose
-    larger = walk.refined(estimate, smooth=smooth, height=height).pose
-    # A refined pose is rounded to 0.015 mm and 1/128 px.
-    np.testing.assert_allclose(larger.joints_camera, 1.2 * unscaled.joints_camera, atol=4e-5)
-    np.testing.assert_allclose(larger.feet, 1.2 * unscaled.feet, atol=2e-5)
-    np.testing.assert_allclose(larger.joints_2d, unscaled.joints_2d, atol=1 / 128)
-
-
-def test_a_smoothed_pose_without_legs_cannot_be_scaled(walk):
-    estimate = walk.estimate()
-    estimate.joints_3d[:, FEET] = np.nan
-    with pytest.raises(InputError, match="height: the pose cannot be scaled"):
-        walk.refined(estimate, smooth="gaussian", height=1.7)
-
-
 @pytest.mark.parametrize("name", EnergySettings.model_fields)
 def test_every_sigma_of_the_energy_changes_the_pose(walk, noise, name):
     """One foot stands all the time, the other half of it, so that both contact sigmas count."""
@@ -513,9 +503,9 @@ def test_every_sigma_of_the_energy_changes_the_pose(walk, noise, name):
     joints[T // 2 :, 0] = walk.joints[T // 2 :, 0]
     scene = replace(walk, joints=joints)
     estimate = scene.estimate(lambda joints: joints + noise)
-    changed = EnergySettings(**{name: 2 * getattr(EnergySettings(), name)})
+    changed = {name: 2 * getattr(EnergySettings(), name)}
     default = scene.refined(estimate, repair=False).pose
-    assert distance(scene.refined(estimate, repair=False, energy=changed).pose, default) > 1e-7
+    assert distance(scene.refined(estimate, repair=False, **changed).pose, default) > 1e-7
 
 
 @pytest.mark.parametrize(("clip", "lost"), [("07_01", 1.5), ("09_01", 7)], ids=["walk", "run"])

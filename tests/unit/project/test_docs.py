@@ -1,12 +1,19 @@
 """The documents are up to date, and what they refer to exists."""
 
 import re
+import shlex
 from pathlib import Path
 
 import generate
+import mini_3dpw
 import pytest
+import yaml
+from plans import read_dataset, touch
+from snakemake.cli import parse_config
+from snakemake.utils import update_config
 
 from flowpose.settings import EnergySettings
+from planning.configuration import Config
 
 ROOT = Path(__file__).parents[3]
 PATTERNS = "*.md", "config/*.md", "docs/*.md", "resources/*/README.md", "tests/*/README.md"
@@ -29,8 +36,7 @@ def test_relative_links_lead_somewhere(name):
         assert not anchor or anchor in anchors(target)
 
 
-# The changelog also names what was removed.
-@pytest.mark.parametrize("name", [name for name in PAGES if name != "CHANGELOG.md"])
+@pytest.mark.parametrize("name", PAGES)
 def test_named_paths_exist(name):
     for path in re.findall(rf"(?<![\w/.-])(?:{FOLDERS})/[\w/.-]*\w", (ROOT / name).read_text()):
         assert (ROOT / path).exists() or (ROOT / "workflow" / "scripts" / path).exists(), path
@@ -52,9 +58,11 @@ def test_the_schema_and_the_tables_of_keys_formats_and_metrics_are_those_of_the_
         assert path.read_text() == text, f"{path.name} is out of date: type make docs"
 
 
-@pytest.mark.parametrize("mode", generate.PICTURES)
-def test_the_picture_shows_the_real_rules(mode):
-    assert generate.PICTURES[mode].read_text() == generate.draw_jobs(mode), "type make docs"
+@pytest.mark.parametrize("algorithm", generate.PICTURES)
+def test_the_picture_shows_the_real_rules(algorithm):
+    assert generate.PICTURES[algorithm].read_text() == generate.draw_jobs(algorithm), (
+        "type make docs"
+    )
 
 
 @pytest.mark.parametrize("name", PAGES)
@@ -66,3 +74,28 @@ def test_a_table_of_numbers_is_written_by_a_command_that_stands_beside_it(name):
         assert f"\n{command.removeprefix('make ')}:" in (ROOT / "maintainers.mk").read_text()
     by_hand = re.sub(r"<!-- make .*?<!-- end -->", "", page, flags=re.DOTALL)
     assert not re.findall(r"^\|.*\| \**\d+\.\d+\** \|.*", by_hand, re.MULTILINE)
+
+
+def list_configs(page):
+    """Yield the keys of each example of YAML and of each --config, with their config files."""
+    blocks = re.findall(r"```yaml\n(.*?)```", page, re.DOTALL)
+    blocks += re.findall(r"\n\n(    \w+:.*\n(?:    .*\n)*)", page)
+    for block in blocks:
+        yield ["config/h36m.yaml"] * ("{subject}" in block), yaml.safe_load(block)
+    page = page.replace("\\\n", "").replace("$H", "config/h36m.yaml")
+    for before, keys in re.findall(r"([^`\n]*)--config ([^`#\n]+)", page):
+        yield re.findall(r"config/\w+\.yaml", before), parse_config(shlex.split(keys))
+
+
+@pytest.mark.parametrize("name", PAGES)
+def test_the_examples_of_configs_are_valid(name, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    touch("results/video/my/people.tsv", "data/h36m/S9/Videos/Walking 1.60457274.mp4")
+    Path("results/video/my/people.tsv").write_text("video\nmy.mp4")
+    mini_3dpw.write_pickle(Path("data/3dpw/sequenceFiles/test/flat_guitar_01.pkl"), {})
+    for files, keys in list_configs((ROOT / name).read_text()):
+        values = {}
+        for file in files or ([] if Config.names_videos(keys) else ["config/config.yaml"]):
+            update_config(values, yaml.safe_load((ROOT / file).read_text()))
+        update_config(values, keys)
+        assert read_dataset({"dataset": "mine"} | values).study.methods

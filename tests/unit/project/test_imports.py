@@ -36,7 +36,7 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         # Nor does RAFT in int8 wait for PyTorch.
         "flowpose.flow.raft.openvino_estimator",
         *("flowpose.metrics.pose", "flowpose.metrics.flow"),
-        *("flowpose.metrics.sequence_table", "flowpose.metrics.summary_tables"),
+        *("flowpose.metrics.csv_tables", "flowpose.metrics.text_tables"),
         *("flowpose.viz.previews", "flowpose.viz.evaluation"),
     ]
     slow = {"torch", "openvino", "scipy.signal", "scipy.stats"}

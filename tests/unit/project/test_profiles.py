@@ -15,6 +15,9 @@ RULES = {
     for path in (ROOT / "workflow" / "rules").glob("*.smk")
     for rule, text in re.findall(r"^rule (\w+):\n((?: .*\n|\n)*)", path.read_text(), re.MULTILINE)
 }
+for path in (ROOT / "workflow" / "rules").glob("*.smk"):
+    for rule, name in re.findall(r"^use rule (\w+) as (\w+)", path.read_text(), re.MULTILINE):
+        RULES[name] = RULES[rule]
 
 
 def test_gpus_for_the_rules_that_can_use_one():
@@ -24,5 +27,5 @@ def test_gpus_for_the_rules_that_can_use_one():
 
 
 def test_the_same_runs_again_as_on_one_machine():
-    for key in ("rerun-triggers", "rerun-incomplete", "keep-going"):
+    for key in ("rerun-triggers", "max-checksum-file-size", "rerun-incomplete", "keep-going"):
         assert SLURM[key] == DEFAULT[key]

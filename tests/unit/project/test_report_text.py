@@ -9,18 +9,9 @@ from jinja2 import Template
 TEXT = Path(__file__).parents[3] / "workflow" / "report" / "workflow.rst"
 CONFIG = {
     "dataset": "mine",
-    "mode": "ours",
-    "cycles": 2,
     "human36m": None,
-    "ablation": None,
     "sequences": {"walk": {}, "run": {}},
-    "flow": {
-        "adaptation": "finetune",
-        "model": "raft_large",
-        "weights": "raft.pth",
-        "iterations": 8,
-    },
-    "finetuning": {"mode": "fast", "epochs": 3},
+    "rows": {"first estimate": {"estimator": "my_"}, "ours": {"crop_flow": "dis", "cycles": 2}},
 }
 
 
@@ -39,5 +30,5 @@ def test_names_that_end_in_an_underscore_are_not_links():
     assert "flowpose on my_" in text and "2 sequences: clip _1_, läufer_." in text
 
 
-def test_the_data_and_the_settings_are_items_of_a_list():
-    assert introduction().count("<list_item>") == 5
+def test_the_data_and_the_methods_are_items_of_a_list():
+    assert introduction().count("<list_item>") == 6

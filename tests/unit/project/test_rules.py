@@ -19,7 +19,7 @@ def test_each_script_has_a_rule_and_each_stage_a_script():
     scripts = {path.stem for path in WORKFLOW.glob("scripts/*.py")} - {"jobs"}
     assert scripts == RULES.keys()
     stages = WORKFLOW.glob("scripts/flowpose/stages/[!_]*.py")
-    assert {path.stem.removeprefix("paper_") for path in stages} < scripts
+    assert {path.stem for path in stages} < scripts
 
 
 @pytest.mark.parametrize("rule", sorted(RULES))
@@ -28,11 +28,32 @@ def test_a_rule_names_its_own_script(rule):
 
 
 @pytest.mark.parametrize("rule", sorted(RULES))
-def test_every_rule_that_computes_a_file_has_a_settings_file(rule):
-    is_download = rule.startswith(("fetch_", "unpack_"))
-    assert ("settings=settings_file(" in RULES[rule]) == (
-        "output:" in RULES[rule] and not is_download
-    )
+def test_every_rule_that_computes_a_result_depends_on_its_code(rule):
+    # These only download or copy files, or they run whenever they are asked for.
+    is_exempt = rule.startswith(("fetch_", "unpack_", "copy_", "check", "all_runs"))
+    assert (f'code=code("{rule}")' in RULES[rule]) != is_exempt
+
+
+def test_a_rule_that_is_used_again_with_other_inputs_keeps_its_settings():
+    text = "".join(path.read_text() for path in WORKFLOW.glob("rules/*.smk"))
+    settings = re.compile(r"\w+=(?:code|settings)\(.*")
+    copies = re.findall(r"use rule (\w+) as \w+ with:\n    input:\n((?: .*\n)*)", text)
+    assert copies
+    for rule, inputs in copies:
+        assert settings.findall(inputs) == settings.findall(RULES[rule]), rule
+
+
+def test_the_workflow_neither_reads_nor_patches_the_internals_of_snakemake():
+    forbidden = [
+        r"\bworkflow\.(?:dag|rules|get_rule|persistence|scheduler|globals|_)",
+        # A class or a module can only be patched if it is imported.
+        r"\bimport snakemake|\bfrom snakemake(?!\.utils )|['\"]snakemake[.'\"]",
+        r"\b(?:workflow|snakemake|logger)\.[\w.]+ = ",
+        r"\b(?:setattr|type)\((?:workflow|snakemake)",
+    ]
+    files = [*WORKFLOW.rglob("*.smk"), *WORKFLOW.rglob("*.py")]
+    for path in [*files, WORKFLOW / "Snakefile", WORKFLOW.parent / "Snakefile"]:
+        assert not re.findall("|".join(forbidden), path.read_text()), path
 
 
 def test_a_script_defines_no_functions():

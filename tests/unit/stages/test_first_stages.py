@@ -90,13 +90,11 @@ def test_tracks_of_other_frames_get_their_flow_from_the_video(video, tracks):
     assert len(first.background.centre) == 15
 
 
-def test_the_papers_method_gets_neither_a_sparse_flow_nor_rounded_joints(tracks):
-    ours, paper = (
-        assemble_estimates(Sources(tracks, tracks), settings(), as_paper=flag)
-        for flag in (False, True)
-    )
-    assert paper.joint_flow is None and ours.joint_flow is not None
-    assert 0 < np.abs(ours.pose.joints_2d - paper.pose.joints_2d).max() <= 2**-8
+def test_the_first_estimate_has_a_sparse_flow_and_is_not_rounded(tracks):
+    """Our method needs that flow, and the paper's needs every digit."""
+    first = assemble_estimates(Sources(tracks, tracks), settings())
+    assert first.joint_flow is not None
+    assert 0 < np.abs(first.pose.round().joints_2d - first.pose.joints_2d).max() <= 2**-8
 
 
 def test_intrinsics_are_used_only_for_a_video_of_their_size(tracks, caplog):

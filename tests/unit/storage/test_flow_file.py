@@ -67,12 +67,12 @@ def test_hdf5_itself_unpacks_the_fields(tmp_path, provenance, flows, lossless):
     assert np.abs(loaded - flows).max() <= (0 if lossless else 1 / 256)
 
 
-def test_the_file_has_its_precision_device_and_pairs(tmp_path, provenance, flows):
-    metadata = {"precision": "fast", "device": "NVIDIA H200", "pairs": range(1, 10, 4)}
+def test_the_file_has_its_precision_and_device(tmp_path, provenance, flows):
+    metadata = {"precision": "fast", "device": "NVIDIA H200"}
     loaded, _ = round_trip(tmp_path / "flow.h5", provenance, flows, **metadata)
     with open_flows(tmp_path / "flow.h5") as reader:
-        assert (reader.precision, reader.device, reader.pairs) == ("fast", "NVIDIA H200", [1, 5, 9])
-    np.testing.assert_array_equal(read_pairs(tmp_path / "flow.h5", [5])[5], loaded[1])
+        assert (reader.precision, reader.device) == ("fast", "NVIDIA H200")
+    np.testing.assert_array_equal(read_pairs(tmp_path / "flow.h5", [1])[1], loaded[1])
 
 
 @pytest.mark.parametrize("scale", [1, 30])

@@ -7,6 +7,7 @@ import sys
 from dataclasses import replace
 from pathlib import Path
 
+import h5py
 import numpy as np
 import pytest
 from page_content import (
@@ -156,6 +157,15 @@ def test_without_cycles_and_truth_nothing_is_made_up(results, walk, tmp_path):
     image = decode(tmp_path / "overlay.mp4", range(1))[1][0]
     # There is no legend, and no second flow.
     np.testing.assert_allclose(image[[10, HEIGHT + 100], [10, 460]], [[GREY] * 3, WHITE], atol=6)
+
+
+def test_a_method_without_flow_shows_none(results, walk, tmp_path):
+    files = results(walk) | {"flows": []}
+    with h5py.File(files["scores"][1], "r+") as h5:
+        del h5["epe_px"], h5["pose_flow_px"]
+    charts = read_data(draw_results(tmp_path, files))["evaluation"]["charts"]
+    assert [list(chart["curves"]) for chart in charts] == [["before", "after"]] * 6
+    assert decode(tmp_path / "overlay.mp4", range(1))[1].shape == (1, HEIGHT, WIDTH, 3)
 
 
 def test_the_overlay_has_the_poses_and_the_flows_of_a_crop_that_moves(results, walk, tmp_path):

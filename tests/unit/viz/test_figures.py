@@ -5,61 +5,54 @@ import pytest
 from matplotlib.colors import to_hex
 from matplotlib.figure import Figure
 from page_content import centered_pose, write_results
+from studies import make_scores
 
 from flowpose.geometry.frames import TrackingCrop
-from flowpose.metrics.flow import FLOW_METRICS
-from flowpose.metrics.metric import MetricValues, add_metric
-from flowpose.metrics.sequence import PANEL_METRICS, read_sequence_metrics
-from flowpose.storage import hdf5
-from flowpose.viz.figures import _bin_means, _draw_angle, _draw_change, _draw_metric
+from flowpose.viz.figures import _bin_means, _draw_angle, _draw_change, _draw_metric, draw_figure
 from flowpose.viz.palette import COLOURS
-from flowpose.viz.panels import _save_figure
+from flowpose.viz.panels import PANEL_METRICS, _save_figure
 from flowpose.viz.previews import PreviewPair, choose_preview_pair
 from flowpose.viz.scene import read_scene
 
+BEFORE = {"epe_px": 4, "mpjpe_mm": 40, "accel_mm": 40}
 
-@pytest.fixture
-def drawn(metric_files):
-    """Draws the curves of poses and flows of these means; the panels."""
 
-    def run(poses, flows):
-        axes = Figure().subplots(1, len(PANEL_METRICS))
-        results = read_sequence_metrics(metric_files("walk", poses=poses, flows=flows, n_frames=12))
-        for panel, metrics in zip(axes, PANEL_METRICS, strict=True):
-            _draw_metric(panel, metrics, results, np.arange(14) / 10, cursor_frame=3)
-        return {metrics[0].name: panel for metrics, panel in zip(PANEL_METRICS, axes, strict=True)}
-
-    return run
+def drawn(*means):
+    """Draw the curves of scores with these means. Return the panels."""
+    axes, scores = Figure().subplots(1, len(PANEL_METRICS)), list(map(make_scores, means))
+    for panel, names in zip(axes, PANEL_METRICS, strict=True):
+        _draw_metric(panel, names, scores, np.arange(14) / 10, cursor_frame=3)
+    return {names[0]: panel for names, panel in zip(PANEL_METRICS, axes, strict=True)}
 
 
 def legend(panel):
     return [text.get_text() for text in panel.get_legend().get_texts()]
 
 
-def test_a_panel_has_a_curve_for_each_pose_or_flow(drawn):
-    panels = drawn([40, 30], [4, 3, 2])
+def test_a_panel_has_a_curve_before_and_after():
+    panels = drawn(BEFORE, {"epe_px": 2, "mpjpe_mm": 30, "accel_mm": 30})
     assert list(panels) == ["epe_px", "mpjpe_mm", "accel_mm"]
-    assert legend(panels["epe_px"]) == ["before: mean 4.000", "in between", "after: mean 2.000"]
+    assert legend(panels["epe_px"]) == ["before: mean 4.000", "after: mean 2.000"]
     assert legend(panels["mpjpe_mm"]) == ["before: mean 40.0", "after: mean 30.0"]
     assert panels["accel_mm"].get_title(loc="center") == "Accel. error"
     assert panels["accel_mm"].get_ylabel() == "mean over joints (mm/frame²)"
 
 
-def test_a_pose_that_was_not_refined_is_the_one_before(drawn):
-    assert legend(drawn([40], [4, 3])["mpjpe_mm"]) == ["before: mean 40.0"]
+def test_a_pose_that_was_not_refined_is_the_one_before():
+    assert legend(drawn(BEFORE)["mpjpe_mm"]) == ["before: mean 40.0"]
 
 
-def test_a_value_of_three_frames_is_that_of_the_middle_one(drawn):
-    first = {name: panel.lines[0].get_xdata()[0] for name, panel in drawn([40], [4]).items()}
+def test_a_value_of_three_frames_is_that_of_the_middle_one():
+    first = {name: panel.lines[0].get_xdata()[0] for name, panel in drawn(BEFORE).items()}
     assert first == {"epe_px": 0, "mpjpe_mm": 0, "accel_mm": 0.1}
 
 
-def test_a_panel_without_values_says_so(drawn):
-    panels = drawn([np.nan, np.nan], [4, 3, 2])
+def test_a_panel_without_values_says_so():
+    panels = drawn(*[{"epe_px": 4, "mpjpe_mm": np.nan}] * 2)
     for name in ("mpjpe_mm", "accel_mm"):
         assert [text.get_text() for text in panels[name].texts] == ["not known"]
         assert panels[name].get_legend() is None and not panels[name].lines
-    assert not panels["epe_px"].texts and len(legend(panels["epe_px"])) == 3
+    assert not panels["epe_px"].texts and len(legend(panels["epe_px"])) == 2
 
 
 @pytest.mark.parametrize(
@@ -69,32 +62,23 @@ def test_a_panel_without_values_says_so(drawn):
         ({"error_2d_px": 5, "epe_px": 4}, ["EPE at the joints", "2D error", "Acceleration"]),
     ],
 )
-def test_a_panel_falls_back_to_a_metric_that_has_values(drawn, with_2d_truth, expected):
+def test_a_panel_falls_back_to_a_metric_that_has_values(with_2d_truth, expected):
     available = {"pose_detections_px": 9, "pose_accel_m_s2": 2, "bone_sd_mm": 1, **with_2d_truth}
-    panels = drawn([available, available], [{"pose_flow_px": 4, **with_2d_truth}] * 2)
+    panels = drawn(*[available | {"pose_flow_px": 4}] * 2)
     assert [panel.get_title(loc="center") for panel in panels.values()] == expected
     assert legend(panels["epe_px"]) == ["before: mean 4.000", "after: mean 4.000"]
     assert panels["accel_mm"].get_ylabel() == "mean over joints (m/s²)"
 
 
-def test_the_pair_that_changed_most_is_found(tmp_path, provenance):
-    def write_errors(*values, names=("epe_px", "pose_flow_px")):
-        path = tmp_path / f"{values}.h5"
-        values = np.array(values, float)[:, None]
-        available = MetricValues(values)
-        unknown = MetricValues(np.full_like(values, np.nan))
-        with hdf5.create(path, provenance) as h5:
-            for metric in FLOW_METRICS:
-                results = available if metric.name in names else unknown
-                add_metric(h5, metric, results, ["Head"], axes=("pair", "joint"))
-        return path
+def test_the_pair_that_changed_most_is_found():
+    def score(*values, names=("epe_px", "pose_flow_px")):
+        metrics = {"epe_px": np.nan} | dict.fromkeys(names, values)
+        return make_scores(metrics, len(values), flags={"scored": np.ones(len(values) + 1, bool)})
 
-    assert choose_preview_pair(write_errors(1, 5, np.nan, 3), write_errors(2, 1, np.nan, 2)) == 1
-    assert choose_preview_pair(write_errors(np.nan, np.nan), write_errors(np.nan, np.nan)) == 0
+    assert choose_preview_pair(score(1, 5, np.nan, 3), score(2, 1, np.nan, 2)) == 1
+    assert choose_preview_pair(score(np.nan, np.nan), score(np.nan, np.nan)) == 0
     # Without a truth, the one in which pose and flow came nearer to each other, or went apart.
-    agreement = [
-        write_errors(*errors, names=("pose_flow_px",)) for errors in ((1, 2, 5), (1, 3, 3))
-    ]
+    agreement = [score(*errors, names=("pose_flow_px",)) for errors in ((1, 2, 5), (1, 3, 3))]
     assert choose_preview_pair(*agreement) == 2
 
 
@@ -132,7 +116,9 @@ def test_error_maps_are_of_the_true_flow_or_else_of_the_change():
     for flow, expected in ((true, [np.nan] + [1] * 19), (None, [5] * 20)):
         axes = Figure().subplots()
         _draw_change(
-            axes, PreviewPair(0, np.zeros((4, 5, 3), np.uint8), before, after, flow), np.s_[:, :]
+            axes,
+            PreviewPair(0, np.zeros((4, 5, 3), np.uint8), {"before": before, "after": after}, flow),
+            np.s_[:, :],
         )
         np.testing.assert_array_equal(axes.images[0].get_array().filled(np.nan).ravel(), expected)
 
@@ -155,3 +141,13 @@ def test_the_scene_has_the_poses_that_exist_and_their_motion(tmp_path, walk, pro
     joints = centered_pose(walk).joints_2d
     expected = joints[3] - joints[2] + [3, 0]
     np.testing.assert_allclose(scene.compute_displacements("after", 2), expected, atol=1e-3)
+
+
+def test_a_method_without_flow_has_the_panels_of_its_pose(tmp_path, walk, provenance, monkeypatch):
+    files, figures = write_results(tmp_path, walk, walk, provenance), []
+    scores = [make_scores(means, 5) for means in (BEFORE, {"mpjpe_mm": 30, "accel_mm": 20})]
+    preview = PreviewPair(choose_preview_pair(*scores), np.zeros((240, 320, 3), np.uint8), {})
+    monkeypatch.setattr("flowpose.viz.panels._save_figure", figures.append)
+    draw_figure(preview, read_scene(files["poses"], files["truth"]), scores, title="")
+    _, *panels = figures[0].axes
+    assert [legend(panel)[1] for panel in panels] == ["after: mean 30.0", "after: mean 20.0"]

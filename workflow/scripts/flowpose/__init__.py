@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from flowpose.api import (
         Clip,
         Result,
+        Settings,
         VideoResult,
         adapt_flow,
         estimate_flow,
@@ -23,7 +24,6 @@ if TYPE_CHECKING:
     from flowpose.errors import InputError
     from flowpose.flow.raft.weights import load_raft
     from flowpose.metrics.pose import mpjpe, pa_mpjpe
-    from flowpose.settings import Settings
     from flowpose.types.flow import FlowResult
     from flowpose.types.pose import Pose
 
@@ -51,7 +51,6 @@ _MODULES = {
     "FlowResult": "types.flow",
     "InputError": "errors",
     "Pose": "types.pose",
-    "Settings": "settings",
     "load_raft": "flow.raft.weights",
     "mpjpe": "metrics.pose",
     "pa_mpjpe": "metrics.pose",

@@ -1,1 +1,1 @@
-"""Code that Snakemake needs to plan a run. Scripts do not import it, so edits re-run nothing."""
+"""Code that Snakemake needs to plan a run. An edit here repeats no job by itself."""

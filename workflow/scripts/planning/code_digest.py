@@ -10,8 +10,8 @@ from functools import cache
 from pathlib import Path
 
 SCRIPTS = Path(__file__).resolve().parents[1]
-# These files change no result. They only log, check and define types, or their values are among a
-# job's parameters. They are ignored, and so is what only they import.
+# These files change no result. They only log, check and define types, or their values are in the
+# settings files. They are ignored, and so is what only they import.
 _IGNORED_FILES = (
     "jobs.py",
     "flowpose/errors.py",
@@ -22,19 +22,25 @@ _IGNORED_FILES = (
     "flowpose/storage/provenance.py",
     "flowpose/storage/atomic.py",
     "flowpose/storage/locks.py",
-    "flowpose/flow/disk_cache.py",
-    # Only a training runs these; see `planning.networks.digest_training_code`.
-    "flowpose/flow/forward_pass.py",
-    "flowpose/flow/raft/training.py",
+    "planning/*.py",
+    # A new look of people.png is not worth repeating all that follows.
+    "flowpose/pose/estimation/overview.py",
 )
 # A module's data files, such as a network's weights, have its name, and are in the same folder.
 _DATA_SUFFIXES = (".html", ".js", ".npz")
 
 
 @cache
-def digest_code(script: str, *modules: str, without: tuple[str, ...] = ()) -> dict[str, str]:
-    """Hash each file that `list_code` finds. Comments, docstrings and formatting do not count."""
-    return digest_files(list_code(script, *modules, without=without))
+def digest_code(script: str) -> dict[str, str]:
+    """Hash a script and all that it imports. Comments, docstrings and formatting do not count."""
+    return digest_files(list_code(SCRIPTS / script))
+
+
+@cache
+def digest_modules(*modules: str) -> dict[str, str]:
+    """Do the same for modules that a job chooses while it runs: its readers, or its network."""
+    files = (file for module in modules for file in find_module(module, SCRIPTS))
+    return digest_files(list_code(*files))
 
 
 def digest_files(files: Iterable[Path]) -> dict[str, str]:
@@ -59,25 +65,13 @@ def list_edited(digests: Mapping[str, str]) -> list[str]:
     ]
 
 
-def list_code(script: str, *modules: str, without: tuple[str, ...] = ()) -> list[Path]:
-    """List a script and all modules that it imports from workflow/scripts, directly or not.
-
-    Args:
-        script: Its path, which may be relative to workflow/scripts.
-        *modules: Those that the job chooses while it runs: its readers, or its network.
-        without: Modules that cannot change this job's result, such as those of another estimator.
-            They are left out, and so is what only they import.
-
-    Returns:
-        The sorted files.
-    """
-    files = [file for module in modules for file in find_module(module, SCRIPTS)]
+def list_code(*files: Path) -> list[Path]:
+    """List some files and all modules that they import from workflow/scripts, directly or not."""
     ignored = {file for pattern in _IGNORED_FILES for file in SCRIPTS.glob(pattern)}
-    ignored |= {SCRIPTS.joinpath(*module.split(".")).with_suffix(".py") for module in without}
-    visited, frontier = set[Path](), {SCRIPTS / script, *files} - ignored
+    visited, frontier = set[Path](), set(files) - ignored
     while frontier:
         visited |= frontier
-        frontier = {file for path in frontier for file in _parse(path)[1]} - visited - ignored
+        frontier = {file for path in frontier for file in _find_imports(path)} - visited - ignored
     return sorted(visited)
 
 
@@ -90,26 +84,33 @@ def _digest_module(path: Path) -> str:
 
 
 @cache
-def _parse(path: Path) -> tuple[str, set[Path]]:
-    """The digest of a file's code, and the files that it imports."""
+def _parse(path: Path) -> tuple[str, list[str]]:
+    """The digest of a file's code, and the names that it imports."""
     source = path.read_bytes()
     if path.suffix != ".py":
-        return hashlib.sha256(source).hexdigest(), set()
+        return hashlib.sha256(source).hexdigest(), []
     # Parsing all files would delay every run by half a second.
     key = hashlib.sha256(source + Path(__file__).read_bytes()).hexdigest()
     cached = SCRIPTS / "__pycache__" / f"{key}.json"
     try:
         digest, imports = json.loads(cached.read_text())
     except (OSError, ValueError):
-        digest, imports = digest_tree(ast.parse(source))
+        digest, imports = digest_tree(ast.parse(source, path))
         with suppress(OSError):
             cached.parent.mkdir(exist_ok=True)
             cached.write_text(json.dumps([digest, imports]))
+    return digest, imports
+
+
+@cache
+def _find_imports(path: Path) -> set[Path]:
+    """Find the files in workflow/scripts that a file imports."""
+    imports = _parse(path)[1]
     # `from flowpose import mpjpe` imports the whole API, but only when it runs.
     public = (name for name in imports if re.fullmatch(r"flowpose(\.[^_.]\w*)?", name))
     if any(len(find_module(name, SCRIPTS)) == 1 for name in public):
         imports = [*imports, "flowpose.api"]
-    return digest, {file for name in imports for file in find_module(name, SCRIPTS)}
+    return {file for name in imports for file in find_module(name, SCRIPTS)}
 
 
 def digest_tree(tree: ast.AST) -> tuple[str, list[str]]:
@@ -125,6 +126,9 @@ def digest_tree(tree: ast.AST) -> tuple[str, list[str]]:
         elif isinstance(node, ast.ImportFrom):
             package = "." * node.level + (f"{node.module}." if node.module else "")
             imports += [package + alias.name for alias in node.names]
+        elif isinstance(node, ast.Constant) and isinstance(node.value, str):
+            # A name for `pkgutil.resolve_name`, such as that of an export's writer.
+            imports += re.findall(r"^(flowpose\.[\w.]+):\w+$", node.value)
     return hashlib.sha256(_serialize(tree).encode()).hexdigest(), imports
 
 

@@ -1,11 +1,11 @@
-"""The config of the workflow: the method's settings, and the keys that only the workflow has."""
+"""The config of the workflow: its videos, the parts of methods, and the methods."""
 
 import os
 import re
 from collections.abc import Mapping
 from functools import cached_property
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Literal, Self
+from typing import Annotated, Any, Literal, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
@@ -16,11 +16,12 @@ from flowpose.exports.writers import POSE_WRITERS
 from flowpose.settings import (
     ALTERNATIVES,
     DEFAULT_DOWNLOADS,
+    Count,
     EstimateSettings,
     File,
+    FinetuningSettings,
+    FlowSettings,
     Folder,
-    Positive,
-    Settings,
     SourceOf,
     Text,
     VideoSettings,
@@ -28,9 +29,17 @@ from flowpose.settings import (
     key,
     merge,
 )
-from flowpose.settings.presets import Preset
+from flowpose.settings.merging import get_value
+from flowpose.settings.parts import (
+    ESTIMATORS,
+    FINETUNINGS,
+    FLOWS,
+    NONE,
+    OWN_VIDEO,
+    OWN_VIDEO_METHOD,
+)
 from planning.code_digest import SCRIPTS
-from planning.human36m import PAPER_ESTIMATES
+from planning.human36m import locate_paper_estimates, locate_raw_positions
 from planning.named_videos import (
     sequence_from_video,
     sequences_from_folder,
@@ -40,14 +49,13 @@ from planning.named_videos import (
 # The keys that name videos. A config has one of them.
 SOURCES = ("video", "videos", "sequences", "human36m", "threedpw")
 _DEMO_FILES = "resources/demo"
-_VIDEO_PRESET = Preset(
-    {"preset": "video"},
-    {
-        "dataset": "video",
-        "cache_folder": "cache",
-        "exports": ["pose.npz", "pose.csv", "page.html", "overlay.mp4"],
-    },
-)
+# The defaults of a config with `video` or `videos`, or without `dataset`.
+OWN_VIDEO_CONFIG = OWN_VIDEO | {
+    "dataset": "video",
+    "follow": "mediapipe",
+    "methods": [OWN_VIDEO_METHOD],
+    "exports": ["pose.npz", "pose.csv", "page.html", "overlay.mp4"],
+}
 
 
 def _matching(pattern: str, allowed: str, reserved: str | None = None) -> Any:
@@ -72,6 +80,15 @@ SequenceName = _matching(r"^\w[\w. +-]*$", "a name of letters, digits, dots, das
 DownloadName = _matching(
     r"^[A-Za-z0-9_][A-Za-z0-9_-]*$", 'a name of letters, digits and dashes, but not "logs"', "logs"
 )
+# The names of parts are joined with dots in paths.
+PartName = _matching(r"^[\w-]+$", 'a name of letters, digits and dashes, but not "none"', NONE)
+Names = Annotated[
+    Text | Annotated[list[Text], Field(min_length=1)], expects("a name, or a list of names")
+]
+Counts = Annotated[
+    Count | Annotated[list[Count], Field(min_length=1)],
+    expects("an integer of at least 1, or a list of them"),
+]
 Subject = Literal["S1", "S5", "S6", "S7", "S8", "S9", "S11"]
 Action = _matching(
     rf"^({'|'.join(ACTIVITIES)})( \d)?$",
@@ -116,26 +133,6 @@ class Download(Model):
         return self
 
 
-class Keep(Model):
-    """Which large files stay after a run."""
-
-    frames: bool = key(True, "`false` deletes `frames.h5` and `crops.h5` after their last use")
-    flows: bool = key(
-        True,
-        "the same for flows. Finetuned weights are always kept, and so are frames with "
-        "`frames.jpeg`, which are small",
-    )
-
-
-class Published(Model):
-    """The paper's results, which the table of `mode: paper` shows beside yours."""
-
-    mpjpe_mm: Annotated[list[Positive], Field(min_length=2, max_length=2)] | None = key(
-        None, "the paper's MPJPE before and after, for the table of `mode: paper`"
-    )
-    epe_px: list[Positive] | None = key(None, "the paper's EPE in each cycle, starting at cycle 0")
-
-
 class Human36m(Model):
     """Where the files of Human3.6M are, and which part is used."""
 
@@ -157,6 +154,10 @@ class Human36m(Model):
         False, "`true` leaves out three recordings of S9 whose labels are shifted"
     )
 
+    def locate_raw(self) -> dict[str, str]:
+        """Locate the 3D positions of each subject in `raw`."""
+        return {subject: locate_raw_positions(path) for subject, path in self.raw.items()}
+
 
 class ThreeDpw(Model):
     """Where the files of 3DPW are, and which part is used."""
@@ -171,7 +172,21 @@ class ThreeDpw(Model):
     )
 
 
-class SequenceEntry(VideoSettings):
+class SequenceSettings(VideoSettings):
+    """The keys that both the config and each of its sequences may have."""
+
+    estimators: dict[PartName, EstimateSettings] = key(
+        {}, "[pose estimators](#estimators) by their names"
+    )
+    follow: PartName | None = key(
+        None,
+        "the estimator whose person the frames follow, in all methods. `crop: person` is around "
+        "its keypoints, and takes `mediapipe` if this is not set. If the estimator is flowpose's "
+        "own tracker, the frames also begin and end with its person",
+    )
+
+
+class SequenceEntry(SequenceSettings):
     """A video with its ground truth. The settings that it has replace those of the config."""
 
     video: File = key(..., "a video, or a folder of numbered images")
@@ -195,44 +210,67 @@ class SequenceEntry(VideoSettings):
         return (self.model_fields_set & shared) | {f"frames.{name}" for name in frames}
 
 
-class Variant(Model):
-    """The keys that a row of an ablation changes. They are validated with the whole config."""
+class MethodEntry(Model):
+    """An algorithm, and the parts that it picks. Lists give a method for each combination."""
 
-    compared_with: Text | None = None
-    mode: Any = None
-    cycles: Any = None
-    estimates: EstimateSettings = Field(default_factory=EstimateSettings)
-    flow: Any = None
-    finetuning: Any = None
-    pose: Any = None
-    paper: Any = None
+    algorithm: Names = key(
+        ..., "`ours`, `paper`, `filter`, or `first` for the first estimate alone"
+    )
+    estimator: Names | None = key(None, "the first estimate of the pose, and the keypoints")
+    flow: Names | None = key(None, "the estimator of the first flow, which `paper` finetunes")
+    crop_flow: Names | None = key(
+        None,
+        "the flow that `ours` runs on zoomed crops of the person, if it is not `flow`. `none` "
+        "keeps the first flow, which is the default for a folder of flows",
+    )
+    finetuning: Names | None = key(None, "how `paper` trains; `none` keeps the first flow")
+    refinement: Names | None = key(None, "how the pose is refined")
+    cycles: Counts | None = key(
+        None,
+        "the number of cycles. The paper's last of several cycles keeps the pose. A method that "
+        "keeps the first flow always has one cycle",
+    )
+    name: Text | None = key(
+        None,
+        "the name of its row, in place of the algorithm. If several rows have the same name, the "
+        "parts that differ are added",
+    )
+    compared_with: Text | None = key(
+        None,
+        "the name of the row from which its differences are taken, in place of its first estimate. "
+        "Of a grid, that is the row with the most parts in common",
+    )
 
-    @model_validator(mode="after")
-    def _check_not_empty(self) -> Self:
-        if not self.model_fields_set:
-            raise make_error([((), "expected the keys that this variant changes")])
-        if "estimates" in self.model_fields_set and not self.estimates.model_fields_set:
-            problem = "expected pose, keypoints or both; null means MediaPipe"
-            raise make_error([(("estimates",), problem)])
-        return self
 
-
-class Config(Settings):
+class Config(SequenceSettings):
     """A config of flowpose. config/README.md explains its keys."""
 
-    PRESETS: ClassVar[tuple[Preset, ...]] = (*Settings.PRESETS, _VIDEO_PRESET)
-
-    mode: Literal["ours", "paper", "both"] = key(
-        "ours",
-        "`ours` is our method, and `paper` that of [the authors' code](../docs/paper.md). "
-        "[`both`](#both-methods) starts them from the same frames and flow, for one table",
-    )
     dataset: DatasetName = key(..., "name of the data set; results are in `results/<dataset>/`")
     video: File | None = key(None, "one video, or a folder of images")
     videos: File | None = key(None, "a folder of videos")
     # By now, a table has been replaced by its sequences.
     sequences: dict[SequenceName, SequenceEntry] = key(
         {}, "the name and [keys](#keys-of-a-sequence) of each sequence, or the path of a table"
+    )
+    exclude: list[Text] = key([], "sequences to leave out. The tables name them")
+    flows: dict[PartName, FlowSettings] = key({}, "[flow estimators](#flows) by their names")
+    finetunings: dict[PartName, FinetuningSettings] = key(
+        {}, "[ways to train a network](#finetunings) by their names"
+    )
+    # Their keys depend on the algorithm, so `Study` validates them.
+    refinements: dict[PartName, dict[str, Any]] = key(
+        {}, "[ways to refine a pose](#refinements) by their names"
+    )
+    methods: Annotated[list[MethodEntry], Field(min_length=1, validate_default=True)] = key(
+        [{"algorithm": "ours"}], "[the rows of the table](#methods)"
+    )
+    show: Text | None = key(
+        None,
+        "the row whose page, figures and exports are directly in the folder of a sequence. By "
+        "default, it is the last one without `compared_with`",
+    )
+    device: Literal["auto", "cpu", "cuda"] = key(
+        "auto", "`cpu`, `cuda`, or `auto` for a GPU if there is one"
     )
     # Snakemake also removes the ./ of targets such as ./results/table.csv.
     results: Annotated[Folder, AfterValidator(os.path.normpath)] = key(
@@ -242,36 +280,16 @@ class Config(Settings):
         ["table.csv", "figure.png"],
         "the [files](../docs/exports.md) that a run without a target makes",
     )
-    cache_folder: _matching(r"^[\w-]+$", "the name of a folder") | None = key(
-        None, "a subfolder of each sequence for its HDF5 files and logs"
-    )
     allow_missing: bool = key(False, "`true` skips sequences whose files are missing")
-    skip_failed: bool = key(
-        False, "`true` skips sequences that have failed. A run without it retries them"
-    )
-    allow_long_run: bool = key(
-        False,
-        "`true` starts a run that [may take days without a GPU]"
-        "(../docs/cluster.md#the-cost-of-a-run)",
-    )
-    allow_full_disk: bool = key(False, "`true` starts a run that would not fit on the disk")
-    ablation: dict[str, Variant] = key({}, "[variants to compare](#ablation)")
-    control: bool = key(
-        False,
-        '`true` adds [a row "without flow"](../docs/results.md#tables) to the tables. It shows '
-        "how much the flow contributes to the pose",
-    )
     metrics: Annotated[list[MetricName], Field(min_length=1)] | None = key(
         None,
-        "the [metrics](../docs/results.md#metrics) of `table.md` and of the [tables for papers]"
-        "(../docs/results.md#tables-for-a-paper), such as `[mpjpe_mm, epe_px]`",
+        "the [metrics](../docs/results.md#metrics) of `table.md`, `table.tex` and "
+        "`comparison.pdf`, such as `[mpjpe_mm, epe_px]`",
     )
     downloads: dict[DownloadName, Download] = key({}, "[files to download](#downloads)")
     custom: dict[str, Any] = key(
         {}, "any keys for [rules that you add](../workflow/rules/README.md#a-rule-of-your-own)"
     )
-    keep: Keep = Field(default_factory=Keep)
-    published: Published = Field(default_factory=Published)
     human36m: Human36m | None = None
     threedpw: ThreeDpw | None = None
 
@@ -294,62 +312,22 @@ class Config(Settings):
             InputError: Keys are unknown, missing or have no effect, or values are not allowed. Each
                 has one line.
         """
-        config = cls.parse(cls.spell_out(values))
+        config = cls.parse(_spell_out(values))
         problem = f"one of {', '.join(SOURCES)} must be set"
         has_videos = config.sequences or config.human36m or config.threedpw
         check(has_videos, "config", problem, "such as --config video=my.mp4")
-        problems = []
-        for name, entry in config.sequences.items():
-            own = entry.model_dump(exclude_unset=True)
-            unused = config.settings_for(own).find_unused_keys()
-            problems += [
-                f"sequences.{name}.{field}: {unused[field]}"
-                for field, value in own.items()
-                if field in unused and value is not None
-            ]
-        if problems:
-            raise InputError("\n".join(problems))
+        for name, flow in config.flows.items():
+            flow.check_keys(f"flows.{name}")
+        unused = config._find_unused_in_benchmark() | config._find_replaced_by_sequences()
+        given = sorted(name for name in unused if get_value(values, name) is not None)
+        if given:
+            raise InputError("\n".join(f"{name}: {unused[name]}" for name in given))
         return config
 
-    @classmethod
-    def spell_out(cls, values: Mapping[str, Any]) -> dict[str, Any]:
-        """Choose the preset for a user's keys, and list the videos that they name in `sequences`.
-
-        Raises:
-            InputError: Several of SOURCES are set, or the videos cannot be listed.
-        """
-        # `human36m: {}` is valid: all its keys have defaults.
-        sections = [name for name in ("human36m", "threedpw") if values.get(name) is not None]
-        sources = [name for name in SOURCES if values.get(name) or name in sections]
-        problem = f"only one of {', '.join(SOURCES)} may be set"
-        check(len(sources) < 2, " and ".join(sources), problem)
-        is_own = set(sources) - {"sequences", *sections} or "dataset" not in values
-        spelled_out = {"preset": "video" if is_own else "none", **values}
-
-        readers = {
-            "video": sequence_from_video,
-            "videos": sequences_from_folder,
-            "sequences": sequences_from_table,
-        }
-        for name in sources:
-            # The model checks values that are not text.
-            if name in readers and isinstance(values[name], str):
-                spelled_out["sequences"] = readers[name](str(Path(values[name]).expanduser()))
-
-        estimates = values.get("estimates", {})
-        # The short form, with `file`, sets both parts.
-        has_parts = isinstance(estimates, Mapping) and "file" not in estimates
-        if "human36m" in sources and has_parts:
-            spelled_out["estimates"] = PAPER_ESTIMATES | estimates
-        return spelled_out
-
-    def find_unused_keys(self) -> dict[str, str]:
-        """Add the keys that have no effect in the chosen method, or with this data set."""
-        unused = super().find_unused_keys()
-        if self.mode == "ours":
-            names = [f"published.{name}" for name in Published.model_fields]
-            unused |= dict.fromkeys(names, "no effect without mode: paper")
-        return self._find_unused_in_benchmark() | self._find_replaced_by_sequences() | unused
+    @property
+    def folder(self) -> str:
+        """The folder of the data set's results."""
+        return os.path.normpath(f"{self.results}/{self.dataset}")
 
     def _find_unused_in_benchmark(self) -> dict[str, str]:
         """List the keys that Human3.6M or 3DPW does not use, with the reasons."""
@@ -373,33 +351,62 @@ class Config(Settings):
         names = set.intersection(*own) if own else ()
         return dict.fromkeys(names, "no effect, as every sequence sets its own")
 
-    def list_estimates(self) -> list[EstimateSettings]:
-        """List the estimates of all videos."""
-        return list(map(self.get_estimates, self.sequences.values())) or [self.estimates]
+    def list_estimators(self) -> list[str]:
+        """List the names of the estimators, also of those that only sequences define."""
+        owners = (self, *self.sequences.values())
+        return list(dict.fromkeys(name for owner in owners for name in owner.estimators))
 
-    def get_estimates(self, entry: SequenceEntry) -> EstimateSettings:
-        """Get a sequence's own estimates, or else those of the config."""
-        return entry.estimates if "estimates" in entry.model_fields_set else self.estimates
-
-    def settings_for(self, entry: Mapping[str, Any]) -> Settings:
+    def settings_for(self, entry: Mapping[str, Any]) -> SequenceSettings:
         """Combine the config with the keys that a sequence sets."""
-        own = {name: value for name, value in entry.items() if name in VideoSettings.model_fields}
+        own = {name: entry[name] for name in SequenceSettings.model_fields if name in entry}
         return self._combine(own) if own else self._shared_settings
 
     @cached_property
-    def _shared_settings(self) -> Settings:
+    def _shared_settings(self) -> SequenceSettings:
         """The settings of all sequences that have none of their own. There may be thousands."""
         return self._combine({})
 
-    def _combine(self, own: Mapping[str, Any]) -> Settings:
-        """Validate the settings of the config with these changes."""
-        shared = self.model_dump(include=set(Settings.model_fields))
-        return Settings.model_validate(fill_in_step(merge(shared, own)))
+    def _combine(self, own: Mapping[str, Any]) -> SequenceSettings:
+        """Validate the settings with these changes. An estimator is replaced as a whole."""
+        shared = self.model_dump(include=set(SequenceSettings.model_fields))
+        estimators = {"estimators": shared["estimators"] | own.get("estimators", {})}
+        return SequenceSettings.model_validate(fill_in_step(merge(shared, own)) | estimators)
 
     def list_downloads(self) -> dict[str, dict[str, str]]:
         """The keys of each download, also of those that every config has."""
         own = {name: item.model_dump(exclude_none=True) for name, item in self.downloads.items()}
         return DEFAULT_DOWNLOADS | own
+
+
+def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
+    """Add the built-in parts to a user's keys, and list the videos that they name in `sequences`.
+
+    Raises:
+        InputError: Several of SOURCES are set, or the videos cannot be listed.
+    """
+    # `human36m: {}` is valid: all its keys have defaults.
+    sections = [name for name in ("human36m", "threedpw") if values.get(name) is not None]
+    sources = [name for name in SOURCES if values.get(name) or name in sections]
+    problem = f"only one of {', '.join(SOURCES)} may be set"
+    check(len(sources) < 2, " and ".join(sources), problem)
+    defaults = {"estimators": ESTIMATORS, "flows": FLOWS, "finetunings": FINETUNINGS}
+    if {"video", "videos"} & set(sources) or "dataset" not in values:
+        defaults |= OWN_VIDEO_CONFIG
+    if "human36m" in sources and get_value(values, "estimators.metro") is None:
+        metro = locate_paper_estimates(values.get("downloads") or ())
+        defaults["estimators"] = ESTIMATORS | {"metro": metro}
+    spelled_out = fill_in_step(merge(defaults, values))
+
+    readers = {
+        "video": sequence_from_video,
+        "videos": sequences_from_folder,
+        "sequences": sequences_from_table,
+    }
+    for name in sources:
+        # The model checks values that are not text.
+        if name in readers and isinstance(values[name], str):
+            spelled_out["sequences"] = readers[name](str(Path(values[name]).expanduser()))
+    return spelled_out
 
 
 def locate_demo_files(values: Any, home: Path) -> Any:

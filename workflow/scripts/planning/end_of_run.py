@@ -1,29 +1,31 @@
 """The last lines of a run: where the results are, or why jobs failed."""
 
+import re
 import shlex
-from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
-from flowpose.errors import FlowposeError
 from flowpose.settings import DOWNLOADS
 from planning.dataset import Dataset
-from planning.failures import read_errors, recall_failures, record_failures
 
-_SILENT = "did not finish and logged no error"
+# The last lines of the log of a job that was not killed; see `jobs.job`.
+_LOG_END = re.compile(r"^\S+ \S+ (failed: (.*)|interrupted|finished)\s*\Z", re.M | re.S)
+_KILLED = "killed, probably because the machine ran out of memory (try a smaller frames.max_side)"
 
 
 def describe_results(dataset: Dataset, since: float) -> str:
-    """Say where the results of the run that began at this time are, and how to get more."""
+    """Show the table of the run that began at this time, and say where its other results are."""
 
     def is_new(path: Path) -> bool:
         return path.exists() and path.stat().st_mtime >= since
 
     config, folder = dataset.config, Path(dataset.folder, next(iter(dataset.sequences), ""))
     lines = [f"Results: {dataset.folder} (see docs/results.md)"]
-    if "table.csv" not in config["exports"] and not is_new(Path(dataset.folder, "table.csv")):
+    table = Path(dataset.folder, "table.md")
+    if is_new(table):
+        lines.insert(0, table.read_text("utf-8"))
+    elif "table.csv" not in config.exports:
         targets = {
-            shlex.quote(f"{config['results']}/table.csv"): "scores of the pose and the flow",
+            shlex.quote(f"{config.results}/table.csv"): "scores of the pose and the flow",
             shlex.quote(f"{folder}/figure.png"): "figures of both",
             shlex.quote(f"{folder}/flow/flo"): "the dense flow, adapted to the pose",
         }
@@ -40,53 +42,34 @@ def tidy_openpose_folders(dataset: Dataset) -> None:
 
     Readers such as pose-format take every file in the folder for a frame.
     """
-    for stamp in Path(dataset.folder).glob("*/openpose/.snakemake_timestamp"):
+    for stamp in Path(dataset.folder).glob("**/openpose/.snakemake_timestamp"):
         stamp.unlink(missing_ok=True)
 
 
-def report_failures(dataset: Dataset, dag: Any, since: float) -> str:
-    """Say why the jobs of a run have failed.
-
-    Their sequences are noted for `skip_failed`.
+def report_failures(dataset: Dataset, since: float) -> str:
+    """Say why jobs have failed, in a line for each. Snakemake does not know, but their logs do.
 
     Args:
-        dataset: The data set of the run.
-        dag: Snakemake's jobs.
-        since: The start of the run, as `time.time()`.
-
-    Returns:
-        The message, with a line for each failed job.
+        since: The start of the run, as `time.time()`. Older logs are ignored.
     """
-    config = dataset.config
     logs = [
-        *Path(dataset.folder).glob("**/logs/**/*.log"),
-        Path(config["results"], "logs", "all_runs.log"),
-        *Path(config["results"], "logs", config["dataset"]).rglob("*.log"),
+        *Path(dataset.folder).glob("*/logs/**/*.log"),
+        *Path(dataset.config.results, "logs", dataset.config.dataset).rglob("*.log"),
         *Path(DOWNLOADS, "logs").rglob("*.log"),
     ]
-    errors = read_errors(logs, since)
-    lines = sorted(f"{log}: {error}" for log, error in errors.items())
-    reasons = {}
-    for log, error in errors.items():
-        name = Path(log.as_posix().rpartition(f"{dataset.cache}/logs/")[0]).name
-        if log.is_relative_to(dataset.folder) and dataset.entry(name):
-            reasons[name] = error
-    unfinished, silent = set(dag.needrun_jobs()), {}
-    for job in sorted(unfinished, key=lambda job: list(job.output)):
-        name = Path(job.wildcards.get("sequence", "")).name
-        if name and name not in reasons and unfinished.isdisjoint(dag.dependencies[job]):
-            silent.setdefault(name, job)
-    if silent:
-        first, *others = silent.values()
-        example = f"{first.output[0]}: {first.rule} {_SILENT}"
-        lines.append(example + (f"; the same for {len(others)} more" if others else ""))
-    # They may only have been interrupted. So they are skipped only if the user asks for that anew.
-    if not config["skip_failed"]:
-        reasons |= {name: f"{job.rule} {_SILENT}" for name, job in silent.items()}
-    if reasons and dataset.sequences.keys() - reasons.keys():
-        # A full disk must not hide the errors of the jobs.
-        with suppress(FlowposeError):
-            skipped = recall_failures(dataset.folder) if config["skip_failed"] else {}
-            record_failures(dataset.folder, skipped | reasons)
-            lines.append("For tables without these sequences, add skip_failed=true to --config.")
-    return "\n".join(lines)
+    errors = {log: error for log in sorted(logs) if (error := _read_error(log, since))}
+    lines = [f"{log}: {error}" for log, error in errors.items()]
+    folders = {folder for log in errors for folder in log.parents}
+    failed = [name for name, item in dataset.sequences.items() if Path(item.folder) in folders]
+    if 0 < len(failed) < len(dataset.sequences):
+        option = shlex.quote(f"exclude=[{', '.join([*dataset.config.exclude, *failed])}]")
+        lines.append(f"For tables without these sequences, add {option} to --config.")
+    return "\n".join(lines) or "No job has logged an error. Snakemake's messages above say more."
+
+
+def _read_error(log: Path, since: float) -> str:
+    """Read the error of a job, if it has one. A log without an end is that of a killed job."""
+    if log.stat().st_mtime < since or not (text := log.read_text(errors="replace")):
+        return ""
+    end = _LOG_END.search(text)
+    return (end[2] or "").strip() if end else _KILLED

@@ -8,13 +8,10 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from difflib import get_close_matches
-from functools import cache
-from operator import attrgetter
 from pathlib import Path
 
 from flowpose.errors import InputError
 from flowpose.storage.atomic import sha256
-from flowpose.storage.provenance import read_records
 
 # The digests of earlier runs. They can be deleted at any time.
 _DIGESTS = ".snakemake/flowpose/sha256"
@@ -24,24 +21,14 @@ _SETTLED_NS = 10**8
 
 @contextmanager
 def exit_on_input_error() -> Iterator[None]:
-    """End the run with the message of an InputError, without a traceback."""
+    """End the run with the message of an InputError or an unreadable file, without a traceback."""
     try:
         yield
     except InputError as error:
         # In an input function, Snakemake would ignore an exception if there are results already.
         sys.exit(str(error))
-
-
-@cache
-def recall_files(results: str) -> dict[str, str]:
-    """List the SHA-256 of the files that the results in a folder were last made from."""
-    records = sorted((record for _, record in read_records(results)), key=attrgetter("finished"))
-    return {path: digest for record in records for path, digest in record.inputs.items()}
-
-
-def was_read(path: str, results: str) -> bool:
-    """Tell whether a result in a folder was made from a path, which may have been deleted since."""
-    return any(Path(file).is_relative_to(path) for file in recall_files(results))
+    except (SyntaxError, OSError) as error:
+        sys.exit(f"{type(error).__name__}: {error}")
 
 
 def suggest_path(path: str) -> str:

@@ -4,6 +4,7 @@ import importlib.util
 import shutil
 import subprocess
 import sys
+from functools import cache
 from pathlib import Path
 
 # What the PyTorch of envs/torch.yaml needs. It is built for CUDA 13.
@@ -11,6 +12,7 @@ _MIN_DRIVER = 580
 _MIN_CAPABILITY = 7.5
 
 
+@cache
 def has_gpu(device: str, *, uses_conda: bool) -> bool:
     """Decide whether the networks run on a GPU. If `auto` finds one that does not work, say why.
 

@@ -14,12 +14,11 @@ from flowpose.datasets.h36m_names import (
     split_video_name,
 )
 from flowpose.settings import DOWNLOADS, FrameSettings
-from planning.given_files import was_read
 
 # METRO and the paper evaluate these sequences and frames.
 _TEST_SUBJECTS, _TEST_CAMERA, _N_TEST_SEQUENCES = {"S9", "S11"}, "60457274", 59
 _TEST_FRAMES = {"first": 1, "step": 5}
-# The default of `estimates`: the files of the paper's authors. A format's name is also that of its
+# The estimator `metro`: the files of the paper's authors. A format's name is also that of its
 # download.
 PAPER_ESTIMATES = {
     "pose": {
@@ -107,38 +106,15 @@ def compare_with_test_set(
     return ""
 
 
-def recall_warnings(check: str) -> list[str]:
-    """Read the warnings of an earlier check.md, which are its bold lines.
-
-    Each is preceded by the path. There are none if the file is not on this disk.
-    """
-    lines = Path(check).read_text(encoding="utf-8").splitlines() if Path(check).exists() else []
-    return [f"{check}: {line.strip('*')}" for line in lines if line.startswith("**")]
-
-
-def choose_downloads(
-    downloads: dict[str, Any], paths: Collection[str], results: str
-) -> dict[str, str]:
-    """Choose between the user's folders of METRO and DCPose, and the downloads of these names.
-
-    Args:
-        downloads: This section of the config. It loses those of the two that are not needed.
-        paths: The files of the estimates, with their placeholders.
-        results: The folder of the data set's results. Estimates may be deleted after their use.
-
-    Returns:
-        The path in the download, for each path that it replaces.
-    """
-    replaced = {}
-    for source in PAPER_ESTIMATES.values():
+def locate_paper_estimates(downloads: Collection[str]) -> dict[str, dict[str, str]]:
+    """Make the estimator `metro`. Without the user's folders, it takes the config's downloads."""
+    estimator = {}
+    for kind, source in PAPER_ESTIMATES.items():
         name, (folder, _, file) = source["format"], source["file"].partition("/")
-        # Any other path that does not exist is probably a typing error.
-        is_wanted = name in downloads and source["file"] in paths
-        if is_wanted and not Path(folder).exists() and not was_read(folder, results):
-            replaced[source["file"]] = f"{DOWNLOADS}/{name}/{file}"
-        elif not any(Path(path).is_relative_to(f"{DOWNLOADS}/{name}") for path in paths):
-            downloads.pop(name, None)
-    return replaced
+        is_downloaded = name in downloads and not Path(folder).exists()
+        path = f"{DOWNLOADS}/{name}/{file}" if is_downloaded else source["file"]
+        estimator[kind] = source | {"file": path}
+    return estimator
 
 
 def find_missing_videos(human36m: Mapping[str, Any]) -> list[str]:

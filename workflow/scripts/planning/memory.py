@@ -4,47 +4,54 @@ import math
 from pathlib import Path
 
 from flowpose._utils.memory import PROCESS_MB, estimate_inference_mb, estimate_training_mb
-from flowpose.settings import Settings
+from flowpose.settings import FinetuningSettings, FlowSettings
 
 # Another network is assumed to cost as much as RAFT with this many iterations.
 _TYPICAL_ITERATIONS = 12
 # If a training step needs more than this to store all activations, the job reserves only what it
 # needs to recompute them. That takes 1.3 to 1.4 times as long.
 _MAX_STORED_MB = 4000
+_WITHOUT_NETWORK_MB = 1000
 # A guess for jobs whose tensors are on a GPU.
 _GPU_JOB_MB = 8000
 # Height and width of frames whose logs were deleted, px: those of Human3.6M.
 _ASSUMED_SHAPE_PX = (1002, 1000)
 
 
-def flow_job_mb(frames: str, finetuning: Settings | None = None, *, gpu: bool) -> int:
-    """Estimate the memory in MB that a job with a flow network needs at most.
+def flow_job_mb(
+    frames: str, flow: FlowSettings, finetuning: FinetuningSettings | None = None, *, gpu: bool
+) -> int:
+    """Estimate the memory in MB that a job with a flow estimator needs at most.
 
     Args:
-        frames: Its frames.h5 or crops.h5. Crops have about as many px as frames.
+        frames: The frames.h5 of its sequence. Crops have about as many px as frames.
         finetuning: The settings of the job, if it trains the network.
         gpu: Whether its tensors are on a GPU.
 
     Raises:
         FileNotFoundError: There are no frames yet.
     """
+    if not flow.is_network:
+        return _WITHOUT_NETWORK_MB
     if gpu:
         return _GPU_JOB_MB
     shape = _read_frame_shape(Path(frames))
     tensors_mb = estimate_inference_mb(*shape)
     if finetuning is not None:
-        tensors_mb = max(tensors_mb, _estimate_step_mb(shape, finetuning))
+        tensors_mb = max(tensors_mb, _estimate_step_mb(shape, flow, finetuning))
     return math.ceil(PROCESS_MB + tensors_mb)
 
 
-def _estimate_step_mb(shape: tuple[int, int], settings: Settings) -> float:
+def _estimate_step_mb(
+    shape: tuple[int, int], flow: FlowSettings, finetuning: FinetuningSettings
+) -> float:
     """Estimate the memory of the tensors in a training step, if it exceeds that of an estimate."""
     # A fast step of RAFT needs less than its encoders do for an estimate.
-    if settings.flow.kind.is_optimised and settings.finetuning.mode == "fast":
+    if flow.kind.is_optimised and finetuning.mode == "fast":
         return 0
-    iterations = settings.flow.iterations or _TYPICAL_ITERATIONS
+    iterations = flow.iterations or _TYPICAL_ITERATIONS
     stored_mb = estimate_training_mb(*shape, iterations=iterations, recompute=False)
-    if settings.flow.kind.is_optimised and stored_mb > _MAX_STORED_MB:
+    if flow.kind.is_optimised and stored_mb > _MAX_STORED_MB:
         return estimate_training_mb(*shape, iterations=iterations, recompute=True)
     return stored_mb
 

@@ -3,15 +3,14 @@
 import csv
 import re
 import unicodedata
-from functools import cache
 from pathlib import Path
 from typing import Any
 
 from snakemake.utils import update_config
 
-from flowpose.errors import check
+from flowpose.errors import InputError, check
 from flowpose.video.file_names import VIDEO_SUFFIXES, is_image_file, natural_sort_key
-from planning.given_files import digest_file, recall_files, suggest_path
+from planning.given_files import suggest_path
 
 
 def sequence_name(video: str) -> str:
@@ -22,21 +21,17 @@ def sequence_name(video: str) -> str:
     return name or "video"
 
 
-@cache
-def check_same_video(video: str, results: str) -> None:
-    """Check that a sequence's folder has no results of another video with the same file name.
+def check_same_video(video: str, earlier: str, results: str) -> None:
+    """Check that a new video does not take the sequence of an earlier one only by its file name.
 
     Raises:
-        InputError: The results of another video would be replaced.
+        InputError: The results of the earlier video would be replaced.
     """
-    name, earlier = Path(results).name, recall_files(results)
-    if not earlier or video in earlier or name != sequence_name(video) or not Path(video).exists():
-        return
-    for other in (path for path in earlier if sequence_name(path) == name):
-        problem = f"its results would replace those of {other} in {results}"
+    names = {sequence_name(video), sequence_name(earlier), Path(results).name}
+    if video != earlier and len(names) == 1 and any(Path(results).glob("*.h5")):
+        problem = f"its results would replace those of {earlier} in {results}"
         remedy = "rename the file, add dataset=NAME to --config, or delete the folder"
-        is_same = digest_file(video) in earlier.values()
-        check(is_same, video, f"{problem}: both videos have the same name", remedy)
+        raise InputError(f"{video}: {problem}: both videos have the same name ({remedy})")
 
 
 def sequence_from_video(video: str) -> dict[str, dict[str, Any]]:
@@ -67,7 +62,7 @@ def sequences_from_folder(folder: str) -> dict[str, dict[str, Any]]:
 def sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
     """Read the sequences of a table, whose columns are keys of a sequence, separated by tabs.
 
-    Nested keys have dots: `estimates.file`. Lists are written as in YAML. Empty cells are ignored.
+    Nested keys have dots: `truth.file`. Lists are written as in YAML. Empty cells are ignored.
 
     Raises:
         InputError: The table is not valid.

@@ -1,51 +1,48 @@
 """The Python files of a user's network.
 
 The plan cannot run the network: that would need PyTorch, and take seconds. So it follows the
-`import` statements. A job notes any other file that the network runs; see `flowpose.storage.notes`.
+`import` statements. The user lists any other files in the key `files`.
 """
 
 import ast
 import hashlib
 import os
-from collections.abc import Collection, Mapping
+from collections.abc import Iterable
+from contextlib import suppress
 from functools import cache
+from importlib.util import cache_from_source
 from pathlib import Path
-from typing import Any
 
-from flowpose.settings.flow_kinds import CUSTOM, parse_model
-from flowpose.storage.notes import read_notes
+from flowpose.settings import FlowSettings
 from planning.code_digest import digest_tree, find_module
+from planning.given_files import digest_file
 
 
-def digest_network(
-    params: Mapping[str, Any], results: str, loaded: Collection[Path] = ()
-) -> dict[str, str]:
-    """Hash each Python file of a job's network, by its path. Comments and docstrings do not count.
-
-    Args:
-        params: The parameters of the job. The result is empty unless `flow` names a user's file.
-        results: The folder of the data set, in which jobs note further files. Such a file counts
-            only once it is edited, so that noting it outdates nothing.
-        loaded: Noted files that count in any case.
-    """
-    if not (file := find_network_file(params)):
+def digest_network(flow: FlowSettings) -> dict[str, str]:
+    """Hash each file of a user's network, by its path. Comments and docstrings do not count."""
+    if not flow.file:
         return {}
-    digests = _follow_imports(Path(file).resolve())
-    for path, noted in read_notes(results, file).items():
-        if path not in digests and path.is_file():
-            digest = _parse(path.read_bytes())[0]
-            if path in loaded or digest != _parse(noted)[0]:
-                digests[path] = digest
+    digests = _follow_imports(Path(flow.file).resolve())
+    for listed in flow.files:
+        for path in _list_files(Path(listed).resolve()):
+            is_code = path.suffix == ".py"
+            digests[path] = _parse(path.read_bytes())[0] if is_code else str(digest_file(path))
     return {os.path.relpath(path): digests[path][:12] for path in sorted(digests)}
 
 
-def find_network_file(params: Mapping[str, Any]) -> str:
-    """Find the file of a user's network in a job's parameters. It is empty if there is none."""
-    flow = params.get("flow")
-    if not (isinstance(flow, Mapping) and "model" in flow):
-        return ""
-    kind, name = parse_model(flow["model"])
-    return name if kind is CUSTOM else ""
+def delete_bytecode(paths: Iterable[str]) -> None:
+    """Make Python compile these files anew. It misses an edit that keeps the date and the size."""
+    for path in paths:
+        with suppress(OSError):
+            Path(cache_from_source(path)).unlink()
+
+
+def _list_files(path: Path) -> list[Path]:
+    """List a file, or those below a folder. Hidden files and Python's bytecode are left out."""
+    if not path.is_dir():
+        return [path]
+    entries = (entry for entry in path.glob("[!.]*") if entry.name != "__pycache__")
+    return [file for entry in entries for file in _list_files(entry)]
 
 
 def _follow_imports(file: Path) -> dict[Path, str]:

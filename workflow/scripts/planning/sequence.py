@@ -1,149 +1,131 @@
-"""The settings of one sequence, and where its files are."""
+"""The settings of one sequence, and the files that the config names for it."""
 
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 from typing import Any
 
+from flowpose.errors import check
 from flowpose.formats import Format, Source, find_formats
-from flowpose.pipeline import Plan, make_plan
-from flowpose.settings import DOWNLOADS, Settings
+from flowpose.settings import DOWNLOADS, EstimateSettings, FlowSettings
 from flowpose.storage.manifest import FOLDER_MANIFEST
+from planning.configuration import SequenceSettings
+from planning.placeholders import fill_placeholders
 
-# The settings on which the frames depend, and those of the first estimate.
-FRAME_KEYS = ("fps", "frames", "crop", "person")
-ASSEMBLY_KEYS = (*FRAME_KEYS, "focal_length", "intrinsics")
+
+class Sources(dict[str, Source]):
+    """The format and the files of some of "pose", "keypoints", "truth" and "true_flow"."""
+
+    @cached_property
+    def files(self) -> dict[str, str]:
+        """The paths, with the names that `jobs.get_source` expects, such as `pose_file`."""
+        paths = {}
+        for (kind, source), reader in zip(self.items(), self.readers, strict=True):
+            for key, path in source.items():
+                # Snakemake downloads files, not folders: the manifest represents the folder.
+                if reader.keys.get(key) == "Folder" and Path(path).is_relative_to(DOWNLOADS):
+                    paths[f"{kind}_{key}"] = f"{path}/{FOLDER_MANIFEST}"
+                elif reader.keys.get(key) in ("File", "Folder"):
+                    paths[f"{kind}_{key}"] = path
+        return paths
+
+    @property
+    def formats(self) -> dict[str, dict[str, Any]]:
+        """The keys that are not files."""
+        return {
+            kind: {key: source[key] for key in source if f"{kind}_{key}" not in self.files}
+            for kind, source in self.items()
+        }
+
+    @property
+    def readers(self) -> list[Format]:
+        """The reader of each source."""
+        return [find_formats()[kind][source["format"]] for kind, source in self.items()]
 
 
 @dataclass(eq=False)
 class Sequence:
-    """The sequence that a value of the wildcard `{sequence}` stands for.
+    """One person in one video.
 
     Attributes:
-        name: The name of the sequence, such as `cam01`.
-        variant: The folder of its variant, such as `ablation/no-repair`. It may be empty.
         folder: The folder of its results.
-        cache: That of its HDF5 files, which may be the same one.
-        entry: The keys that it sets in the config's `sequences`.
-        settings: The settings of the method, with the changes of its variant.
-        all_sources: The format and the files of each kind of input; see `Dataset.source`.
-        flow_folder: The folder of its flows, if `flow.model` names one.
-        config: The config of its data set; see `Dataset.config`.
+        entry: The keys that it sets in the config's `sequences`. A benchmark adds some facts.
+        settings: The config's settings, with the changes of this sequence.
     """
 
     name: str
-    variant: str
     folder: str
-    cache: str
     entry: dict[str, Any]
-    settings: Settings
-    all_sources: dict[str, Source | None]
-    flow_folder: str
-    config: dict[str, Any]
-
-    @cached_property
-    def plan(self) -> Plan:
-        """The steps of its method."""
-        return make_plan(self.settings, shares_first_flow=self.config["with_paper"])
+    settings: SequenceSettings
 
     @property
-    def is_paper(self) -> bool:
-        """Whether it takes the paper's method, and not ours."""
-        return self.settings.mode == "paper"
+    def video(self) -> str:
+        """The path of its video, or of its folder of images."""
+        return self.entry["video"]
 
     @property
-    def allows_int8(self) -> bool:
-        """Whether RAFT may run in int8. With `mode: both`, our first flow is that of the paper."""
-        return not (self.is_paper or self.config["with_paper"])
-
-    def source_files(self, *kinds: str) -> dict[str, str]:
-        """List the files of some kinds of input, with the names that `jobs.get_source` expects."""
-        paths = {}
-        for kind in kinds:
-            source = self.all_sources[kind] or {}
-            key_types = find_formats()[kind][source["format"]].keys if source else {}
-            for key, path in source.items():
-                # Snakemake downloads files, not folders: the manifest represents the folder.
-                if key_types.get(key) == "Folder" and Path(path).is_relative_to(DOWNLOADS):
-                    paths[f"{kind}_{key}"] = f"{path}/{FOLDER_MANIFEST}"
-                elif key_types.get(key) in ("File", "Folder"):
-                    paths[f"{kind}_{key}"] = path
-        return paths
-
-    def sources(self, *kinds: str) -> dict[str, dict[str, Any]]:
-        """List the formats of some kinds of input, with those of their keys that are not files."""
-        files = self.source_files(*kinds)
-        return {
-            kind: {key: source[key] for key in source if f"{kind}_{key}" not in files}
-            for kind in kinds
-            if (source := self.all_sources[kind])
-        }
-
-    def formats(self, *kinds: str) -> list[Format]:
-        """List the formats of the inputs "pose", "keypoints", "truth" or "true_flow"."""
-        sources = self.sources(*kinds).items()
-        return [find_formats()[kind][source["format"]] for kind, source in sources]
+    def truth(self) -> Sources:
+        """The ground truth of its joints. Without one, the format is `none`."""
+        return Sources(truth=self.entry.get("truth") or {"format": "none"})
 
     @property
-    def has_true_flow(self) -> bool:
-        """Whether the data set has its dense ground truth."""
-        return bool(self.entry.get("true_flow"))
-
-    @property
-    def is_tracked(self) -> bool:
-        """Whether all its estimates come from flowpose's own tracker."""
-        return self.settings.estimates.are_tracked
-
-    @property
-    def calibrated_size(self) -> Any:
-        """The size of the video that Human3.6M's intrinsics are for, px. Users may scale it."""
-        return self.entry.get("calibrated_size")
-
-    @property
-    def crops_to_person(self) -> bool:
-        """Whether its crop is found from its estimates."""
-        return self.settings.crop == "person"
-
-    @property
-    def has_fixed_crop(self) -> bool:
-        """Whether that crop must rest, as a true flow does not contain the motion of a crop."""
-        return self.crops_to_person and self.has_true_flow
-
-    @property
-    def allows_nobody(self) -> bool:
-        """Whether it can be evaluated even if MediaPipe finds nobody: that needs a true flow."""
-        needs_person = self.is_paper or self.crops_to_person
-        return self.has_true_flow and self.is_tracked and not needs_person
-
-    @property
-    def sources_of_frames(self) -> list[str]:
-        """The kinds of estimates that decide which frames are used, and where the person is."""
-        if self.is_tracked:
-            return ["keypoints"]
-        if not self.crops_to_person:
-            return []
-        # Another tool's keypoints may show several people. Then MediaPipe's pose selects one.
-        is_tracked = self.sources("pose")["pose"]["format"] in ("people", "people_3dpw")
-        return ["keypoints", "pose"] if is_tracked else ["keypoints"]
+    def true_flow(self) -> Sources:
+        """The ground truth of its flow. It is empty without one."""
+        source = self.entry.get("true_flow")
+        return Sources({"true_flow": source} if source else {})
 
     def select(self, *keys: str) -> dict[str, Any]:
-        """Get the values of some top-level settings."""
-        return {key: self.values[key] for key in keys}
+        """Get some of its settings, as a config has them."""
+        return self.settings.model_dump(mode="json", include=set(keys))
 
-    @cached_property
-    def values(self) -> dict[str, Any]:
-        """Its settings as a config has them."""
-        return self.settings.model_dump(mode="json")
+    def get_estimator(self, name: str) -> EstimateSettings:
+        """Get an estimator with its placeholders, or raise an InputError if there is none."""
+        remedy = "define it in this sequence, or in estimators for all sequences"
+        where, estimators = f"sequences.{self.name}.estimators", self.settings.estimators
+        check(name in estimators, where, f"there is no {name}", remedy)
+        return estimators[name]
 
-    @cached_property
-    def unused_modules(self) -> tuple[str, ...]:
-        """The modules that the first stages import on demand, and that it does not need."""
-        # The paper's method only shows a lifted pose and feet. That is not worth a finetuning.
-        is_lifted = self.sources("pose")["pose"]["format"] == "none"
-        is_used = {
-            "flowpose.pose.person_crop": self.crops_to_person,
-            "flowpose.pose.lifting": is_lifted and not self.is_paper,
-            "flowpose.pose.feet": not self.is_paper,
-            "flowpose.pose.sparse_flow": not self.is_paper,
-        }
-        return tuple(module for module, used in is_used.items() if not used)
+    def locate_estimates(self, estimator: str) -> Sources:
+        """Locate an estimator's pose and keypoints. What it leaves out comes from `find_people`.
+
+        Raises:
+            InputError: There is no such estimator, or no value for one of its placeholders.
+        """
+        own_tracks = {"format": "people", "file": f"{self.folder}/people.h5"}
+        sources = Sources()
+        for kind, source in self.get_estimator(estimator):
+            filled = {
+                key: self._fill(value, f"estimators.{estimator}.{kind}.{key}")
+                for key, value in (source or {}).items()
+            }
+            sources[kind] = filled or self.entry.get("tracks", own_tracks)
+        return sources
+
+    def locate_flows(self, name: str, flow: FlowSettings) -> str:
+        """Locate its files in a flow whose `model` is a folder."""
+        return self._fill(flow.folder, f"flows.{name}.model")
+
+    @property
+    def followed(self) -> str | None:
+        """The estimator that the frames follow, if any."""
+        return self.settings.follow or ("mediapipe" if self.settings.crop == "person" else None)
+
+    @property
+    def follows_tracker(self) -> bool:
+        """Whether that is flowpose's own tracker. The frames then begin and end with its person."""
+        return bool(self.followed) and self.get_estimator(self.followed).are_tracked
+
+    @property
+    def followed_sources(self) -> Sources:
+        """The estimates that decide which frames are used, and where the person is."""
+        if not (self.follows_tracker or self.settings.crop == "person"):
+            return Sources()
+        sources = self.locate_estimates(self.followed)
+        # Another tool's keypoints may show several people. Then MediaPipe's pose selects one.
+        if not self.follows_tracker and sources["pose"]["format"] in ("people", "people_3dpw"):
+            return sources
+        return Sources(keypoints=sources["keypoints"])
+
+    def _fill(self, value: Any, where: str) -> Any:
+        is_text = isinstance(value, str)
+        return fill_placeholders(value, self.name, self.entry, where) if is_text else value

@@ -13,14 +13,11 @@ ABOUT_JOINTS = (
 )
 
 
-def threedpw_sequences(
-    threedpw: Mapping[str, Any], *, results: str, cache: str
-) -> dict[str, dict[str, Any]]:
+def threedpw_sequences(threedpw: Mapping[str, Any], *, results: str) -> dict[str, dict[str, Any]]:
     """Make a sequence for each person of 3DPW, named `<video>_<person>` as in VIBE.
 
     Args:
         results: The folder of the data set's results.
-        cache: What is appended to the folder of a sequence for its HDF5 files.
 
     Returns:
         The entry of each sequence, by its name. Its `tracks` give the estimates that are left out.
@@ -43,7 +40,7 @@ def threedpw_sequences(
         for person_id in range(n_people):
             name, labels = f"{video}_{person_id}", str(files[video])
             # The people of a video are searched once, in its first sequence.
-            tracks = {"format": "people_3dpw", "file": f"{results}/{video}_0{cache}/people.h5"}
+            tracks = {"format": "people_3dpw", "file": f"{results}/{video}_0/people.h5"}
             sequences[name] = {
                 "video": str(Path(threedpw["folder"], "imageFiles", video)),
                 "intrinsics": intrinsics,

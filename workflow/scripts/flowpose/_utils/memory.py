@@ -5,7 +5,7 @@ Snakemake calls these while it plans, so this module has no third-party imports.
 
 # Python, PyTorch, weights and buffers, measured on a CPU and rounded up.
 PROCESS_MB = 1200
-# The most disk space that the encoded frames of a sequence take. Further ones are encoded again.
+# The most disk space that the encoded frames of all sequences take together.
 MAX_CACHE_BYTES = 4e9
 
 # RAFT has one feature vector for each cell of this side.

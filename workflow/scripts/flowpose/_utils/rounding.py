@@ -1,7 +1,7 @@
 """Rounding results far below their errors, so that their files take less disk.
 
 The stages round, and not the writers of files. So the Python API and the workflow compute with the
-same numbers. `mode: paper` rounds nothing.
+same numbers. The paper's method rounds no pose.
 """
 
 import numpy as np

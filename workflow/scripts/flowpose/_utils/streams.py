@@ -47,11 +47,6 @@ class LazyStream(Generic[Item]):
         return self.load(self.indices[t])
 
 
-def slice_stream(stream: Stream[Item], indices: range) -> Stream[Item]:
-    """Select items of a stream without loading them. The result is indexed from 0."""
-    return LazyStream(stream.__getitem__, indices)
-
-
 def prefetch_map(
     function: Callable[[Item], Result], items: Iterable[Item], threads: int, ahead: int = 1
 ) -> Iterator[Result]:

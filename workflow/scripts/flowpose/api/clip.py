@@ -1,27 +1,20 @@
 """The first step: finding the person in a video, and the first estimate of their pose."""
 
-import shutil
-import tempfile
-import weakref
 from collections import deque
-from dataclasses import dataclass, replace
-from functools import cache, cached_property, partial
+from dataclasses import dataclass, field, replace
+from functools import cache, partial
 from typing import Any
 
 from tqdm import tqdm
 
 from flowpose._utils.streams import LazyStream
 from flowpose.api.networks import count_threads, locate_file
+from flowpose.api.settings import PARTS, Settings
 from flowpose.arrays import File, Frames, Progress
 from flowpose.errors import check
-from flowpose.pipeline import make_plan
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.sources import Sources, read_sources
-from flowpose.settings import (
-    DETECTOR,
-    Settings,
-    VideoSettings,
-)
+from flowpose.settings import DETECTOR, LANDMARKS, VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.extract_frames import extract_frames
 from flowpose.stages.find_people import find_people
@@ -30,7 +23,7 @@ from flowpose.types.people import Tracks
 from flowpose.video.frame_extraction import FrameExtraction
 
 # The keys that a clip cannot change, because they have decided its first estimate.
-FIXED_KEYS = {*VideoSettings.model_fields, "preset", "mode", "mediapipe_model"} - {"height"}
+FIXED_KEYS = {*VideoSettings.model_fields, "estimator"} - {"height"}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -44,26 +37,22 @@ class Clip(FirstEstimate):
         video: The video file, or the folder of images.
         settings: The settings of all steps.
         frames: T images (H, W, 3) in RGB. They are decoded when they are first needed.
-        tracks: Everybody whom MediaPipe has found. None if `estimates` has another source.
+        tracks: Everybody whom MediaPipe has found. None if `estimator` has another source.
     """
 
     video: File
     settings: Settings
     frames: Frames
     tracks: Tracks | None = None
-
-    @cached_property
-    def temporary_folder(self) -> str:
-        """A folder for RAFT's encoded frames. It is deleted together with this object."""
-        folder = tempfile.mkdtemp(prefix="flowpose-")
-        weakref.finalize(self, shutil.rmtree, folder, ignore_errors=True)
-        return folder
+    # The settings as they were given, without their defaults.
+    _keys: dict[str, Any] = field(default_factory=dict, repr=False)
 
     def with_settings(self, **changes: Any) -> "Clip":
         """Change the settings of the steps that follow.
 
         Args:
-            **changes: Keys of a config, such as `height`, `flow` or `pose`.
+            **changes: `height`, `device`, or keys of the method. Each part is replaced as a whole.
+                Another `algorithm` starts from its own default parts.
 
         Returns:
             A copy with these settings.
@@ -72,23 +61,24 @@ class Clip(FirstEstimate):
             InputError: A key is not valid, or would change the first estimate.
 
         Examples:
-            >>> clip.with_settings(pose={"repair": False}).settings.pose.repair
+            >>> clip.with_settings(refinement={"repair": False}).settings.refinement.repair
             False
         """
         for name in sorted(FIXED_KEYS & changes.keys()):
             check(False, name, "it affects the first estimate", "pass it to estimate_pose")
-        values = self.settings.model_dump(exclude_unset=True)
-        return replace(self, settings=Settings.parse_changed(values, changes))
+        is_same = changes.get("algorithm", self.settings.algorithm) == self.settings.algorithm
+        kept = {name: value for name, value in self._keys.items() if is_same or name not in PARTS}
+        return replace(self, settings=Settings.parse(kept | changes), _keys=kept | changes)
 
 
 def estimate_pose(video: File, **settings: Any) -> Clip:
-    """Make the first estimate: with MediaPipe, or from the files that `estimates` names.
+    """Make the first estimate: with MediaPipe, or from the files that `estimator` names.
 
     The first call with MediaPipe downloads its networks.
 
     Args:
         video: A video file, or a folder of images.
-        **settings: Keys of a config (config/README.md). The clip keeps them for later steps.
+        **settings: The keys of `Settings`. The clip keeps them for later steps.
 
     Returns:
         The frames around the person, with the 3D pose, the 2D keypoints and the flow at these.
@@ -103,15 +93,13 @@ def estimate_pose(video: File, **settings: Any) -> Clip:
         (3, 14, 2)
     """
     # Before the search for people, which takes long.
-    config = Settings.parse({"preset": "video"} | settings)
-    estimates, as_paper = config.estimates, make_plan(config).as_paper
+    config = Settings.parse(settings)
+    estimates = config.estimator
 
     sources = read_sources(estimates.pose, estimates.keypoints)
     tracks = None
     if estimates.run_tracker:
-        networks = MediaPipe(
-            locate_file(DETECTOR), locate_file(config.mediapipe_model), count_threads()
-        )
+        networks = MediaPipe(locate_file(DETECTOR), locate_file(LANDMARKS), count_threads())
         people = find_people(video, networks, config, progress=make_progress_bar("find_people"))
         tracks = Tracks(people, str(video))
         sources = Sources(sources.pose if estimates.pose else tracks, sources.keypoints or tracks)
@@ -126,14 +114,19 @@ def estimate_pose(video: File, **settings: Any) -> Clip:
         deque(choose_frames(), maxlen=0)
         header = choose_frames().header
     is_searched = estimates.are_tracked and not estimates.keypoints
-    first = assemble_estimates(
-        sources, config, video=None if is_searched else video, header=header, as_paper=as_paper
-    )
+    first = assemble_estimates(sources, config, video=None if is_searched else video, header=header)
     # A copy, because a crop may be a view of the whole image.
     decode = cache(lambda: [frame.copy() for frame in choose_frames()])
     frames = LazyStream(lambda t: decode()[t], range(len(first.header.index)))
     own_tracks = None if estimates.pose or estimates.keypoints else tracks
-    return Clip(**vars(first), video=video, settings=config, frames=frames, tracks=own_tracks)
+    return Clip(
+        **vars(first),
+        video=video,
+        settings=config,
+        frames=frames,
+        tracks=own_tracks,
+        _keys=settings,
+    )
 
 
 def make_progress_bar(stage: str) -> Progress:

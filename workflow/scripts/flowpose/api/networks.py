@@ -1,58 +1,48 @@
 """Finding and loading the networks of the settings, as the rules of the workflow do for a job."""
 
-import hashlib
+import atexit
 import os
+import shutil
+import tempfile
 from contextlib import AbstractContextManager
+from functools import cache
 from pathlib import Path
 from typing import Any
 
 import pooch
 
-from flowpose.arrays import File
-from flowpose.errors import check
+from flowpose.arrays import File, Frames
+from flowpose.flow.disk_cache import Cache
 from flowpose.flow.estimator import Estimator
-from flowpose.flow.opening import Module, open_estimator, open_network, uses_gpu
-from flowpose.pipeline import make_plan
-from flowpose.settings import (
-    DEFAULT_DOWNLOADS,
-    DOWNLOADS,
-    FlowSettings,
-    Settings,
-)
+from flowpose.flow.opening import Device, Module, open_estimator
+from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS, FlowSettings
 from flowpose.storage.download import fetch
 from flowpose.storage.manifest import extract_member, write_manifest
-from flowpose.types.int8_raft import Int8Raft
 
 # The rules use at most this many threads, too.
 _MAX_THREADS = 4
-# RAFT in int8, by the digest of its weights. Compiling takes some seconds.
-_last_compiled: dict[bytes, Int8Raft] = {}
 
 
 def load_network(
-    settings: Settings, result: str, network: Module | None, encodings: File | None = None
+    flow: FlowSettings, network: Module | None, device: Device, frames: Frames
 ) -> AbstractContextManager[Any]:
-    """Load the network in PyTorch, or a copy of this one, for the step that makes a result."""
-    flow = FlowSettings(**make_plan(settings).steps[result].settings["flow"])
+    """Load a `Network` in PyTorch for these frames, or a copy of the given one."""
+    from flowpose.flow.network import open_network
+
     weights = _choose_weights(flow, network)
-    return open_network(flow, weights, settings.device, count_threads(), encodings)
+    return open_network(flow, weights, device, count_threads(), _get_cache(frames))
 
 
 def load_estimator(
-    settings: Settings, flow: FlowSettings, network: Module | None, encodings: File | None = None
+    flow: FlowSettings, network: Module | None, device: Device, frames: Frames | None = None
 ) -> AbstractContextManager[Estimator]:
-    """Load the estimator `flow.model`, with the weights of the settings or of this network."""
-    device, weights, int8 = settings.device, _choose_weights(flow, network), None
-    if not flow.is_network:
-        name = "model" if flow.model == settings.flow.model else "crop_model"
-        remedy = f'first call clip.with_settings(flow={{"{name}": "raft_large"}})'
-        check(
-            network is None, f"flow.{name}", f"it is {flow.model}, but a network was given", remedy
-        )
-        check(not flow.folder, "flow.crop_model", "must be set, as flow.model is a folder")
-    elif flow.allows_int8 and not (make_plan(settings).as_paper or uses_gpu(device)):
-        int8 = _compile_raft(weights, flow.model)
-    return open_estimator(flow, weights, int8, device, count_threads(), encodings)
+    """Load an estimator, with the weights of the settings or of this network.
+
+    Args:
+        frames: Those whose encodings RAFT should keep for a finetuning.
+    """
+    weights = _choose_weights(flow, network)
+    return open_estimator(flow, weights, device, count_threads(), _get_cache(frames))
 
 
 def locate_file(path: str) -> File:
@@ -84,15 +74,14 @@ def _choose_weights(flow: FlowSettings, network: Module | None) -> File | Module
     return locate_file(str(flow.weights)) if network is None and has_file else network
 
 
-def _compile_raft(weights: File | Module, model: str) -> Int8Raft:
-    """Compile RAFT to int8, unless these weights were the last to be compiled."""
-    from flowpose.flow.raft.compilation import compile_raft
-    from flowpose.flow.raft.weights import load_raft
+def _get_cache(frames: Frames | None) -> Cache:
+    """The cache of this process. It needs no digest, as no other code will see it."""
+    return Cache(_make_temporary_folder(), code="", frames=frames)
 
-    network = load_raft(weights, model) if isinstance(weights, str | Path) else weights
-    values = (tensor.cpu().numpy().tobytes() for tensor in network.state_dict().values())
-    digest = hashlib.sha256(b"".join(values)).digest()
-    if (int8 := _last_compiled.get(digest)) is None:
-        _last_compiled.clear()
-        int8 = _last_compiled[digest] = compile_raft(network, model)
-    return int8
+
+@cache
+def _make_temporary_folder() -> Path:
+    """Make a folder that is deleted when Python exits."""
+    folder = tempfile.mkdtemp(prefix="flowpose-")
+    atexit.register(shutil.rmtree, folder, ignore_errors=True)
+    return Path(folder)

@@ -1,17 +1,18 @@
-"""The steps that improve the flow and the pose of a clip, and their order in the plan."""
+"""The steps that improve the flow and the pose of a clip."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from flowpose.api.clip import Clip, make_progress_bar
-from flowpose.api.networks import load_estimator, load_network
+from flowpose.api.networks import count_threads, load_estimator, load_network
 from flowpose.arrays import Flow
 from flowpose.errors import check
 from flowpose.flow.opening import Module
-from flowpose.pipeline import make_plan
+from flowpose.settings import FilterSettings, FlowSettings, PaperSettings
 from flowpose.stages.adapt_flow import adapt_flow as adapt_flow_stage
 from flowpose.stages.estimate_flow import estimate_flow as estimate_flow_stage
 from flowpose.stages.extract_crops import extract_crops
+from flowpose.stages.filter_pose import filter_pose
 from flowpose.stages.import_flow import import_flow
 from flowpose.stages.refine_pose import refine_pose as refine_pose_stage
 from flowpose.types.flow import FlowResult
@@ -21,17 +22,18 @@ from flowpose.types.pose import Pose
 def estimate_flow(
     clip: Clip, network: Module | None = None, earlier_flows: Sequence[FlowResult] | None = None
 ) -> list[FlowResult]:
-    """Estimate the optical flow from each frame of a clip to the next, with its `flow.model`.
+    """Estimate the optical flow from each frame of a clip to the next, with its part `flow`.
 
     Args:
         clip: The result of `estimate_pose`.
-        network: The result of `load_raft` or `finetune`, in place of `flow.weights`.
-        earlier_flows: After the paper's fast finetuning of RAFT, the flows from before it. The
-            network continues them, which is faster and more accurate than a start from zero.
+        network: The result of `load_raft` or `finetune`, in place of `flow.weights`. It never runs
+            in int8.
+        earlier_flows: For the result of `finetune`, the flows from before it. After a fast
+            finetuning, RAFT continues them. That is faster and more accurate than a new start.
 
     Returns:
-        For each of the T-1 pairs, the flow (H, W, 2) and its forward-backward error, in px. With
-        `mode: paper`, that error is None.
+        For each of the T-1 pairs, the flow (H, W, 2) and its forward-backward error, in px. That
+        error is None with earlier flows, an exact inference, or flows from a folder.
 
     Raises:
         InputError: The weights cannot be loaded, or the earlier flows do not fit the clip.
@@ -41,33 +43,23 @@ def estimate_flow(
         >>> len(flows) == len(clip.frames) - 1
         True
     """
-    settings, earlier = clip.settings, None
+    settings, flow = clip.settings, _get_flow(clip, "flow", network)
     if earlier_flows is not None:
-        problem = "only the paper's fast finetuning of RAFT continues a flow"
-        check(settings.has_short_cycles, "earlier_flows", problem)
-        earlier = _list_fields(clip, earlier_flows)
-    if folder := settings.flow.folder:
-        check(network is None, "flow.model", "it is a folder, but a network was given")
-        return [FlowResult(flow) for flow in import_flow(folder, clip.header)]
-    if make_plan(settings).steps["flow_0"].stage == "paper_estimate_flow":
-        from flowpose.stages.paper_estimate_flow import paper_estimate_flow
-
-        with load_network(settings, "flow_0", network) as loaded:
-            return [FlowResult(flow) for flow in paper_estimate_flow(clip.frames, loaded, clip)]
-    encodings = clip.temporary_folder if settings.has_short_cycles else None
-    with load_estimator(settings, settings.flow, network, encodings) as estimator:
-        pairs, backward = range(len(clip.frames) - 1), settings.mode == "ours"
-        return list(
-            estimate_flow_stage(
-                clip.frames, estimator, pairs, backward=backward, earlier_flows=earlier
-            )
-        )
+        return _estimate_finetuned_flow(clip, flow, network, earlier_flows)
+    if flow.folder:
+        return list(map(FlowResult, import_flow(flow.folder, clip.header)))
+    if flow.inference == "exact":
+        with load_network(flow, network, settings.device, clip.frames) as loaded:
+            return list(map(FlowResult, loaded.estimate_exactly(clip.frames)))
+    kept_frames = clip.frames if settings.finetuning else None
+    with load_estimator(flow, network, settings.device, kept_frames) as estimator:
+        return list(estimate_flow_stage(clip.frames, estimator))
 
 
 def refine_pose(clip: Clip, flows: Sequence[FlowResult] | None = None) -> Pose:
-    """Repair the pose of a clip, and refine it against the keypoints and the flow.
+    """Refine the pose of a clip, as its `algorithm` and `refinement` say.
 
-    The clip's settings `height` and `pose` apply, or `paper` in that mode.
+    Ours repairs the pose, scales it to `height`, and fits it to the keypoints and the flow.
 
     Args:
         clip: The result of `estimate_pose`.
@@ -78,25 +70,29 @@ def refine_pose(clip: Clip, flows: Sequence[FlowResult] | None = None) -> Pose:
         The refined pose.
 
     Raises:
-        InputError: The flows are of another clip, or are missing in `mode: paper`.
+        InputError: The flows are of another clip, or are missing for the algorithm `paper`.
 
     Examples:
-        >>> follow_closely = clip.with_settings(height=1.7, pose={"energy": {"sigma_flow_m": 0.01}})
+        >>> follow_closely = clip.with_settings(height=1.7, refinement={"sigma_flow_m": 0.01})
         >>> flowpose.refine_pose(follow_closely, flows).joints_3d.shape
         (5, 14, 3)
     """
-    settings, fields, fb_errors = clip.settings, None, None
+    settings, fields, fb_errors = clip.settings.refinement, None, None
+    if isinstance(settings, FilterSettings):
+        return filter_pose(clip, settings).pose
     if flows is not None:
         fields = _list_fields(clip, flows)
         errors = [result.fb_error for result in flows if result.fb_error is not None]
         fb_errors = errors if len(errors) == len(flows) else None
-    if make_plan(settings).as_paper:
-        from flowpose.stages.paper_refine_pose import paper_refine_pose
+    if isinstance(settings, PaperSettings):
+        from flowpose.stages.optimise_pose import optimise_pose
 
-        check(fields, "flows", "mode: paper needs them", "use the result of estimate_flow")
-        return paper_refine_pose(clip, fields or [], settings.paper).pose
+        check(
+            fields, "flows", "the paper's refinement needs them", "use the result of estimate_flow"
+        )
+        return optimise_pose(clip, fields or [], settings).pose
     return refine_pose_stage(
-        clip, settings.pose, height=settings.height, flows=fields, fb_errors=fb_errors
+        clip, settings, height=clip.settings.height, flows=fields, fb_errors=fb_errors
     ).pose
 
 
@@ -105,7 +101,7 @@ def adapt_flow(
 ) -> list[FlowResult]:
     """Improve the flow on the person, with the pose as a guide (docs/method.md).
 
-    The estimator is the clip's `flow.crop_model`, or else its `flow.model`.
+    The estimator is the clip's part `crop_flow`.
 
     Args:
         clip: The result of `estimate_pose`. Its video is read again, for zoomed crops.
@@ -117,102 +113,91 @@ def adapt_flow(
         The adapted flow of each pair of frames, and its forward-backward error, in px.
 
     Raises:
-        InputError: The flows or the pose are of another clip.
+        InputError: The flows or the pose are of another clip, or its method has no `crop_flow`.
 
     Examples:
         >>> adapted = flowpose.adapt_flow(clip, flows, pose)
         >>> adapted[0].flow.shape == flows[0].flow.shape
         True
     """
+    flow = _get_flow(clip, "crop_flow", network)
     _check_flows(clip, flows)
     _check_pose(clip, pose)
     extraction = extract_crops(clip.video, clip.pose, clip.header, fps=clip.settings.fps)
     crops = [crop.copy() for crop in extraction]
-    with load_estimator(clip.settings, clip.settings.flow.for_crops, network) as estimator:
+    with load_estimator(flow, network, clip.settings.device) as estimator:
         return list(adapt_flow_stage(flows, pose, clip.header, crops, extraction.header, estimator))
 
 
 def finetune(
-    clip: Clip,
-    teacher: Pose | Sequence[FlowResult],
-    network: Module | None = None,
-    flows: Sequence[FlowResult] | None = None,
+    clip: Clip, pose: Pose, network: Module | None = None, flows: Sequence[FlowResult] | None = None
 ) -> Module:
-    """Finetune the network `flow.model` on a clip, as its settings `mode` and `finetuning` say.
+    """Finetune the network of a clip's `flow` toward the motion of a pose (docs/paper.md).
 
     Args:
-        clip: The result of `estimate_pose`, with `mode: paper` or `flow.adaptation: finetune`.
-        teacher: With `mode: paper`, the pose whose motion it learns (docs/paper.md), such as
-            `clip.pose`. Otherwise, the result of `adapt_flow` (docs/method.md).
+        clip: The result of `estimate_pose`, with the algorithm `paper`.
+        pose: `clip.pose`, or the result of `refine_pose`.
         network: The network to start from, in place of `flow.weights`. It is not changed.
-        flows: With `mode: paper`, the result of `estimate_flow` for this network, if you have it.
+        flows: The result of `estimate_flow` for this network, if you have it.
 
     Returns:
         The finetuned network. `torch.save` of its `state_dict()` is a file for `flow.weights`.
 
     Raises:
-        InputError: The settings have no finetuning, or the teacher does not fit the mode or the
-            clip.
+        InputError: The method has no finetuning, or the pose has nobody or is of another clip.
         FlowposeError: The training has diverged.
 
     Examples:
-        >>> flow = {"model": "raft_small", "weights": weights, "adaptation": "finetune"}
-        >>> with_network = clip.with_settings(flow=flow, finetuning={"epochs": 1})
-        >>> network = flowpose.finetune(with_network, flowpose.adapt_flow(clip, flows, pose))
-        >>> type(network).__name__
+        >>> flow = {"model": "raft_small", "weights": weights, "iterations": 4}
+        >>> paper = clip.with_settings(algorithm="paper", flow=flow, finetuning={"epochs": 1})
+        >>> type(flowpose.finetune(paper, clip.pose)).__name__
         'RAFT'
     """
-    settings, step = clip.settings, make_plan(clip.settings).steps.get("weights_1")
-    remedy = "use mode: paper, or flow.model: raft_large with flow.adaptation: finetune"
-    check(step, "clip", "its settings have no finetuning", remedy)
-    assert step is not None
-    expected = "a pose" if "pose" in step.inputs else "the result of adapt_flow"
-    is_expected = isinstance(teacher, Pose) == ("pose" in step.inputs)
-    check(is_expected, "teacher", f"expected {expected} with mode: {settings.mode}")
+    settings = _get_part(clip, "finetuning")
+    _check_pose(clip, pose)
     from flowpose.flow.checkpoints import TrainingOptions
+    from flowpose.stages.finetune import configure_for_training
     from flowpose.stages.finetune import finetune as finetune_stage
-    from flowpose.stages.paper_finetune import paper_finetune
 
-    if flows is None and isinstance(teacher, Pose) and settings.finetuning.batch_norm == "frozen":
+    if flows is None and settings.batch_norm == "frozen":
         flows = estimate_flow(clip, network)
+    fields = None if flows is None else _list_fields(clip, flows)
+    flow = configure_for_training(_get_part(clip, "flow"), settings)
     options = TrainingOptions(progress=make_progress_bar("finetune"))
-    with load_network(settings, "weights_1", network, clip.temporary_folder) as loaded:
-        if isinstance(teacher, Pose):
-            _check_pose(clip, teacher)
-            own = None if flows is None else _list_fields(clip, flows)
-            paper_finetune(clip.frames, teacher, loaded, settings.finetuning, options, own)
-        else:
-            targets = _list_fields(clip, teacher)
-            finetune_stage(clip.frames, targets, loaded, settings.finetuning, options)
+    with load_network(flow, network, clip.settings.device, clip.frames) as loaded:
+        finetune_stage(clip.frames, pose, loaded, settings, options, fields)
         return loaded.model
 
 
-def chain_stages(clip: Clip) -> Callable[[str], Any]:
-    """Make a function that computes a result of the plan by its name, and each only once."""
-    plan = make_plan(clip.settings)
-    steps: dict[str, Callable[..., Any]] = {
-        "estimate_flow": lambda weights=None, flow=None: estimate_flow(clip, weights, flow),
-        "import_flow": lambda: estimate_flow(clip),
-        "refine_pose": lambda flow=None: refine_pose(clip, flow),
-        "adapt_flow": lambda flow, pose, weights=None: adapt_flow(clip, flow, pose, weights),
-        "finetune": lambda weights, flow: finetune(clip, flow, weights),
-        "paper_estimate_flow": lambda weights: estimate_flow(clip, weights),
-        "paper_refine_pose": lambda flow: refine_pose(clip, flow),
-        "paper_finetune": lambda weights, pose, flow=None: finetune(clip, pose, weights, flow),
-    }
-    # None stands for the weights of the settings.
-    results: dict[str, Any] = {"pose_0": clip.pose, "weights_0": None}
+def _estimate_finetuned_flow(
+    clip: Clip, flow: FlowSettings, network: Module | None, earlier_flows: Sequence[FlowResult]
+) -> list[FlowResult]:
+    """Estimate the flow after a finetuning."""
+    finetuning, earlier = _get_part(clip, "finetuning"), _list_fields(clip, earlier_flows)
+    from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 
-    def compute(name: str) -> Any:
-        if name not in results:
-            step = plan.steps[name]
-            # The clip has the other inputs.
-            roles = [role for role in step.inputs if role in ("weights", "pose", "flow")]
-            inputs = {role: compute(step.inputs[role]) for role in roles}
-            results[name] = steps[step.stage](**inputs)
-        return results[name]
+    with load_network(flow, network, clip.settings.device, clip.frames) as loaded:
+        flows = estimate_finetuned_flow(
+            clip.frames, earlier, loaded, flow, finetuning, person=clip, threads=count_threads()
+        )
+        return list(flows)
 
-    return compute
+
+def _get_part(clip: Clip, name: str) -> Any:
+    """Get a part of a clip's method, or raise an InputError if it has none."""
+    part = getattr(clip.settings, name)
+    remedy = f"choose another algorithm or {name} with clip.with_settings"
+    check(part, "clip", f"its settings have no {name}", remedy)
+    return part
+
+
+def _get_flow(clip: Clip, name: str, network: Module | None) -> FlowSettings:
+    """Get the part `flow` or `crop_flow`, and check that it can run a network that was given."""
+    flow = _get_part(clip, name)
+    problem = f"it is {flow.model}, but a network was given"
+    remedy = f'first call clip.with_settings({name}="raft")'
+    check(network is None or flow.is_network, name, problem, remedy)
+    return flow
 
 
 def _list_fields(clip: Clip, flows: Sequence[FlowResult]) -> list[Flow]:

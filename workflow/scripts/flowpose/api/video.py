@@ -1,23 +1,25 @@
-"""The whole method in one call, and its result."""
+"""A whole method in one call: the loop of each algorithm, and its result."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cache, cached_property, partial
 from pathlib import Path
 from typing import Any
 
 import pandas as pd
 
 from flowpose.api.clip import Clip, estimate_pose
-from flowpose.api.steps import chain_stages
+from flowpose.api.steps import adapt_flow, estimate_flow, finetune, refine_pose
 from flowpose.arrays import File, Times
 from flowpose.exports.writers import export_pose
 from flowpose.flow.opening import Module
 from flowpose.geometry.joint_angles import name_angles
-from flowpose.pipeline import make_plan
 from flowpose.pose.comparison import PoseComparison, compare_poses, to_single_precision
+from flowpose.settings import PoseSettings
 from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose
+
+LazyFlows = Callable[[], list[FlowResult]]
 
 
 @dataclass(frozen=True)
@@ -74,20 +76,22 @@ class Result:
 
 @dataclass(frozen=True)
 class VideoResult(Result):
-    """The `Result` of all cycles. What the pose did not need is computed when it is first read."""
+    """The `Result` of all cycles.
 
-    _compute: Callable[[str], Any] = field(repr=False)
+    Attributes:
+        network: The network after the last finetuning. None if the method has no finetuning.
+    """
+
+    _get_flows: LazyFlows = field(repr=False)
+    network: Module | None = field(default=None, repr=False)
 
     @property
     def flows(self) -> list[FlowResult]:
-        """The T-1 flows of the last cycle, in px of the frames."""
-        return list(self._compute(make_plan(self.clip.settings).flows[-1]))
+        """The T-1 flows of the last cycle, in px of the frames. `filter` has none.
 
-    @property
-    def network(self) -> Module | None:
-        """The network after the last finetuning. None if the settings have no finetuning."""
-        name = f"weights_{self.clip.settings.cycles}"
-        return self._compute(name) if name in make_plan(self.clip.settings).steps else None
+        Our algorithm computes them only when they are first read.
+        """
+        return list(self._get_flows())
 
 
 def process_video(video: File, **settings: Any) -> VideoResult:
@@ -95,8 +99,8 @@ def process_video(video: File, **settings: Any) -> VideoResult:
 
     Args:
         video: A video file, or a folder of images.
-        **settings: Keys of a config, such as `height`, `crop`, `frames`, `estimates`, `flow`,
-            `pose` and `mode`. A section is a dictionary. config/README.md lists them.
+        **settings: The keys of `Settings`, such as `height`, `crop`, `frames`, `algorithm`,
+            `estimator`, `flow` and `refinement`.
 
     Returns:
         The refined pose with its angles, and the flow.
@@ -113,6 +117,44 @@ def process_video(video: File, **settings: Any) -> VideoResult:
         5
     """
     clip = estimate_pose(video, **settings)
-    compute = chain_stages(clip)
-    pose = compute(make_plan(clip.settings).poses[-1])
-    return VideoResult(clip, pose, compute)
+    run = {"ours": _run_ours, "paper": _run_paper, "filter": _run_filter}[clip.settings.algorithm]
+    return run(clip)
+
+
+def _run_ours(clip: Clip) -> VideoResult:
+    """Refine the pose, and adapt the flow to it. A flow is computed only when it is needed."""
+    settings = clip.settings
+    assert isinstance(settings.refinement, PoseSettings)
+    get_flows: LazyFlows = cache(partial(estimate_flow, clip))
+    for cycle in range(1, settings.cycles + 1):
+        is_sparse = cycle == 1 and settings.refinement.flow == "sparse"
+        pose = refine_pose(clip, None if is_sparse else get_flows())
+        if not settings.crop_flow:
+            break
+        get_flows = _adapt_later(clip, get_flows, pose)
+    return VideoResult(clip, pose, get_flows)
+
+
+def _adapt_later(clip: Clip, get_flows: LazyFlows, pose: Pose) -> LazyFlows:
+    """Put off `adapt_flow` until its result is asked for."""
+    return cache(lambda: adapt_flow(clip, get_flows(), pose))
+
+
+def _run_paper(clip: Clip) -> VideoResult:
+    """Finetune the network toward the pose, estimate the flow, and optimise the pose."""
+    settings = clip.settings
+    pose, flows, network = clip.pose, estimate_flow(clip), None
+    if not settings.finetuning:
+        return VideoResult(clip, refine_pose(clip, flows), lambda: flows)
+    for cycle in range(1, settings.cycles + 1):
+        network = finetune(clip, pose, network, flows)
+        flows = estimate_flow(clip, network, flows)
+        # The paper ends with a finetuning, but a single cycle should improve the pose, too.
+        if cycle < settings.cycles or cycle == 1:
+            pose = refine_pose(clip, flows)
+    return VideoResult(clip, pose, lambda: flows, network)
+
+
+def _run_filter(clip: Clip) -> VideoResult:
+    """Smooth the pose."""
+    return VideoResult(clip, refine_pose(clip), list)

@@ -145,12 +145,6 @@ def read_npz_labels(file: File) -> Labels:
     return Labels(f"{file}: {first}", joints_3d, skeleton, joints_2d, skeleton, remarks=remarks)
 
 
-@reader("truth", "annotated")
-def read_annotated(file: File) -> Labels:
-    """Read the same as `npz`."""
-    return read_npz_labels(file)
-
-
 @reader("truth", "none")
 def read_no_labels() -> Labels:
     """Read no labels, so that no errors are computed."""

@@ -2,7 +2,6 @@
 
 import logging
 import os
-import zipfile
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -13,7 +12,7 @@ import torch
 from torch import Tensor, nn
 
 from flowpose.arrays import File, Progress
-from flowpose.errors import FlowposeError, check
+from flowpose.errors import FlowposeError, InputError, wrap_parse_errors
 from flowpose.flow.weight_files import load_tensors
 from flowpose.storage.atomic import atomic_write
 from flowpose.storage.locks import exclusive
@@ -46,7 +45,7 @@ class Checkpoint:
 
 
 class CheckpointFile:
-    """The latest checkpoint of a finetuning. That of the last epoch stays.
+    """The latest checkpoint of a finetuning. That of the last epoch is never changed or deleted.
 
     Args:
         path: It is named by the fingerprint of the finetuning. It is not an output of a rule, which
@@ -62,29 +61,50 @@ class CheckpointFile:
         self.hardware = self._own_hardware = dict(hardware)
 
     def read(self) -> Checkpoint | None:
-        """Return the checkpoint, if there is one. A damaged file is ignored with a warning."""
+        """Return the checkpoint, if there is one. A damaged file is ignored with a warning.
+
+        Raises:
+            FlowposeError: The file cannot be read. It may be intact, so nothing is trained.
+        """
         if not self.path.is_file():
             return None
         try:
-            check(zipfile.is_zipfile(self.path), self.path, "not a zip archive")
-            content = load_tensors(self.path)
-            hardware = content.pop("hardware")
-            checkpoint, self.hardware = Checkpoint(**content), hardware
-        except Exception as error:  # torch raises many types for damaged files
-            logging.warning("ignoring damaged checkpoint %s: %s", self.path, error)
+            checkpoint, self.hardware = self._load()
+        except InputError as error:
+            logging.warning("ignoring damaged checkpoint %s", error)
             return None
         return checkpoint
 
     def write(self, checkpoint: Checkpoint) -> None:
-        """Replace the checkpoint. A failure is logged, and does not stop the finetuning."""
+        """Replace an unfinished checkpoint. A failure is logged, and the finetuning goes on."""
         self.hardware = self._own_hardware
         try:
-            with atomic_write(self.path) as temporary:
-                torch.save(vars(checkpoint) | {"hardware": self.hardware}, temporary)
+            if not self._is_finished():
+                with atomic_write(self.path) as temporary:
+                    torch.save(vars(checkpoint) | {"hardware": self.hardware}, temporary)
         except (FlowposeError, OSError, RuntimeError) as error:
             logging.warning(
                 "cannot save the checkpoint, so an interruption would lose all progress: %s", error
             )
+
+    def discard(self) -> None:
+        """Delete the checkpoint, unless it is finished."""
+        if not self._is_finished():
+            self.path.unlink(missing_ok=True)
+
+    def _is_finished(self) -> bool:
+        """Look at the file again: on a disk without locks, another job may have finished it."""
+        try:
+            return not self._load()[0].optimizer
+        except InputError:
+            return False
+
+    def _load(self) -> tuple[Checkpoint, dict[str, str]]:
+        """Load the checkpoint and its hardware. A missing or damaged file is an InputError."""
+        with wrap_parse_errors(self.path, "a checkpoint"):
+            content = load_tensors(self.path)
+            hardware = content.pop("hardware")
+            return Checkpoint(**content), hardware
 
 
 @dataclass(frozen=True)
@@ -121,7 +141,7 @@ def resumable_training(
     """Yield options that make a finetuning save checkpoints, and continue from an earlier run.
 
     If that run has finished, no step is left to take. If another job runs the same finetuning right
-    now, this one waits for it. If the training diverges, its checkpoint is deleted.
+    now, this one waits for it. If the training diverges, its unfinished checkpoint is deleted.
 
     Args:
         output: The file that the finetuning will write.
@@ -140,5 +160,5 @@ def resumable_training(
         try:
             yield TrainingOptions(checkpoint, file.write, output=beside, **options)
         except DivergenceError:
-            file.path.unlink(missing_ok=True)
+            file.discard()
             raise

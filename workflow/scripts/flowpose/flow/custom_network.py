@@ -1,7 +1,4 @@
-"""Any module that maps two images to a flow (docs/own-network.md).
-
-An edit here repeats the finetunings of such networks. So their messages are in `user_module`.
-"""
+"""Any module that maps two images to a flow (docs/own-network.md)."""
 
 import inspect
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,19 +1,43 @@
-"""Temporary files for the arrays of a finetuning, which may take gigabytes."""
+"""Files that only save time or memory. Their arrays may take gigabytes."""
 
+import io
+import os
 import shutil
 import tempfile
 import threading
+import time
 import zipfile
+import zlib
 from collections.abc import Callable, Hashable
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import Self
+from typing import NamedTuple, Self
 
 import numpy as np
+from filelock import FileLock
 
 from flowpose._utils.memory import MAX_CACHE_BYTES
-from flowpose.arrays import File
+from flowpose.arrays import File, Frames
 from flowpose.storage.atomic import wrap_disk_full
+
+# A full folder is emptied to this fraction of its limit, so that it is rarely listed.
+_FRACTION_AFTER_EVICTION = 0.9
+# What reading a missing or damaged archive raises.
+_UNUSABLE = OSError, EOFError, KeyError, ValueError, RuntimeError, zipfile.BadZipFile, zlib.error
+
+
+class Cache(NamedTuple):
+    """Where RAFT keeps its compiled networks and its encoded frames for later processes.
+
+    Attributes:
+        folder: Anybody may delete it at any time.
+        code: A digest of the network's code. What other code has computed is never used.
+        frames: The sequence whose encoded frames are kept. None keeps none.
+    """
+
+    folder: Path
+    code: str
+    frames: Frames | None = None
 
 
 class DiskCache:
@@ -52,30 +76,72 @@ class DiskCache:
 
 
 class FolderCache:
-    """Keeps arrays in a folder, for this process and for later ones.
+    """Keeps arrays in a folder that all processes share. Anybody may delete it at any time.
 
-    Anybody may delete the folder at any time. It takes at most `MAX_CACHE_BYTES`, and at most half
-    of the free disk.
+    The folder takes at most `MAX_CACHE_BYTES`, and at most half of the free disk. If it is full,
+    the least recently used arrays are deleted. Those of the own group stay: otherwise a long
+    sequence would delete each frame before it is needed again. For the same reason, an array stays
+    if another process has used it since this object was made.
+
+    Args:
+        group: A name for arrays that are used together, such as those of a sequence.
     """
 
-    def __init__(self, folder: Path) -> None:
-        self._folder, self._free_bytes = folder, 0.0
-        with suppress(OSError):
-            folder.mkdir(parents=True, exist_ok=True)
-            used_bytes = sum(path.stat().st_size for path in folder.iterdir())
-            available_bytes = used_bytes + shutil.disk_usage(folder).free
-            self._free_bytes = min(MAX_CACHE_BYTES, available_bytes / 2) - used_bytes
+    def __init__(self, folder: Path, group: str) -> None:
+        self._folder, self._prefix = folder, f"{group}-"
+        self._opened, self._is_full = time.time(), False
 
     def get(self, key: str, compute: Callable[[], np.ndarray]) -> np.ndarray:
         """Read the array of a key. If it is not there, compute it, and keep it if there is room."""
         # This format has a checksum, so a file that a killed job has left incomplete is not used.
-        path = self._folder / f"{key}.npz"
-        unusable = OSError, EOFError, KeyError, ValueError, zipfile.BadZipFile
-        with suppress(*unusable), path.open("rb") as stream:
-            return np.load(stream)["array"]
+        path = self._folder / f"{self._prefix}{key}.npz"
+        with suppress(*_UNUSABLE), path.open("rb") as stream:
+            array = np.load(stream)["array"]
+            os.utime(path)
+            return array
         array = compute()
-        if array.nbytes <= self._free_bytes:
-            self._free_bytes -= array.nbytes
+        if not (self._is_full and self._folder.exists()):
             with suppress(OSError):
-                np.savez(path, array=array)
+                self._write(path, array)
         return array
+
+    def _write(self, path: Path, array: np.ndarray) -> None:
+        """Write an array if there is room. One process writes at a time."""
+        content = io.BytesIO()
+        np.savez(content, array=array)
+        self._folder.mkdir(parents=True, exist_ok=True)
+        lock = FileLock(self._folder / ".lock", fallback_to_soft=False)
+        with ExitStack() as stack:
+            # Some file systems have no locks.
+            with suppress(OSError):
+                stack.enter_context(lock.acquire(poll_interval=0.005))
+            self._is_full = not self._reserve(content.getbuffer().nbytes)
+            if not self._is_full:
+                path.write_bytes(content.getbuffer())
+
+    def _reserve(self, n_bytes: int) -> bool:
+        """Make room for a file, and count it. Say whether it fits."""
+        # Listing the folder for each file would be slow. This count may be too high, but not low.
+        counter = self._folder / ".bytes"
+        try:
+            used = int(counter.read_text())
+        except (OSError, ValueError):
+            used = self._shrink(MAX_CACHE_BYTES)
+        limit = min(MAX_CACHE_BYTES, (used + shutil.disk_usage(self._folder).free) / 2)
+        if used + n_bytes > limit:
+            used = self._shrink(_FRACTION_AFTER_EVICTION * limit - n_bytes)
+        fits = used + n_bytes <= limit
+        counter.write_text(str(used + n_bytes if fits else used))
+        return fits
+
+    def _shrink(self, target_bytes: float) -> int:
+        """Delete old files until the folder has this size, if possible. Return its size, bytes."""
+        files = {path: path.stat() for path in self._folder.glob("*.npz")}
+        used = sum(status.st_size for status in files.values())
+        for path, status in sorted(files.items(), key=lambda item: item[1].st_mtime):
+            if used <= target_bytes or status.st_mtime >= self._opened:
+                break
+            if not path.name.startswith(self._prefix):
+                path.unlink(missing_ok=True)
+                used -= status.st_size
+        return used

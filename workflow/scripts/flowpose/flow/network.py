@@ -8,7 +8,8 @@ from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass
-from typing import Any, Self
+from pkgutil import resolve_name
+from typing import Any, ClassVar, Literal, Self
 
 import torch
 from torch import nn
@@ -20,7 +21,8 @@ from flowpose._utils.devices import (
     configure_torch,
     resolve_precision,
 )
-from flowpose.arrays import File, Flows, Frames
+from flowpose.arrays import File, Flow, Flows, Frames
+from flowpose.flow.disk_cache import Cache
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.forward_pass import ForwardPass
 from flowpose.flow.weight_files import copy_module
@@ -38,15 +40,18 @@ class Network(ABC):
         precision: "exact" is float32, "tf32" multiplies in TF32, and "fast" is bfloat16.
         device: The name of the GPU, or "cpu".
         name: The key `flow.model`, for messages.
-        encodings: A folder in which RAFT may keep its encoded frames; see `Encoders`.
+        cache: Where RAFT may keep its encoded frames; see `Encoders`.
+        fast_learning_rate: The default for Adam's highest rate in a fast finetuning.
     """
+
+    fast_learning_rate: ClassVar[float] = 6e-5
 
     model: nn.Module
     iterations: int | None = None
     precision: Precision = "exact"
     device: str = "cpu"
     name: str = "the network"
-    encodings: File | None = None
+    cache: Cache | None = None
 
     @classmethod
     @abstractmethod
@@ -74,7 +79,7 @@ class Network(ABC):
             memory_mb: The memory that the process may use on a CPU. None is no limit.
         """
 
-    def make_fast_pass(self, frames: Frames, flows: Flows | None = None) -> ForwardPass:
+    def make_fast_pass(self, frames: Frames, flows: Flows) -> ForwardPass:
         """Prepare the network for a fast finetuning. By default, all of it runs in each step.
 
         Args:
@@ -82,6 +87,10 @@ class Network(ABC):
             flows: The network's own T-1 flows, px. A recurrent network may start from them.
         """
         return self.make_exact_pass(frames)
+
+    def estimate_exactly(self, frames: Frames) -> Iterator[Flow]:
+        """Yield the flow from each RGB frame to the next in px, as the authors' code does."""
+        return self.make_exact_pass(frames).estimate(range(len(frames) - 1))
 
     @classmethod
     @contextmanager
@@ -91,7 +100,7 @@ class Network(ABC):
         weights: File | nn.Module | None,
         device: Device,
         threads: int,
-        encodings: File | None = None,
+        cache: Cache | None = None,
     ) -> Iterator[Self]:
         """Load the network onto a device, which is reserved within a `with`.
 
@@ -105,7 +114,7 @@ class Network(ABC):
             FlowposeError: The network cannot be loaded, or the device cannot be used.
         """
         with compute_device(device) as torch_device:
-            precision = resolve_precision(torch_device, settings.precision)
+            precision = resolve_precision(torch_device, request_precision(settings))
             is_gpu = torch_device.type == "cuda"
             device_name = torch.cuda.get_device_name(torch_device) if is_gpu else torch_device.type
             with configure_torch(threads, tf32=precision != "exact"):
@@ -117,14 +126,17 @@ class Network(ABC):
                         torch.default_generator.manual_seed(0)
                         model = cls.load(settings.model, weights or settings.weights)
                 model = move_model(model, torch_device, precision=precision).eval()
-                yield cls(
-                    model, settings.iterations, precision, device_name, settings.model, encodings
-                )
+                yield cls(model, settings.iterations, precision, device_name, settings.model, cache)
 
     @property
     def hardware(self) -> dict[str, str]:
         """The device and the precision that were chosen, for the attributes of a result."""
         return {"device": self.device, "precision": self.precision}
+
+    @property
+    def hyperparameters(self) -> dict[str, Any]:
+        """The values that a checkpoint sets in the module, beside its tensors."""
+        return {}
 
     def autocast(self) -> AbstractContextManager[Any]:
         """Let layers run in bfloat16 within a `with`, if the precision is "fast"."""
@@ -150,6 +162,25 @@ class Network(ABC):
         """The content of that file."""
         state = self.model.state_dict()
         return {name: value.detach().cpu().contiguous() for name, value in state.items()}
+
+
+def open_network(
+    settings: FlowSettings,
+    weights: File | nn.Module | None,
+    device: Device,
+    threads: int,
+    cache: Cache | None = None,
+) -> AbstractContextManager[Network]:
+    """Call `Network.open` of the class that runs `settings.model`. No other class is imported."""
+    network_class = resolve_name(f"flowpose.flow.{settings.kind.network_class}")
+    return network_class.open(settings, weights, device, threads, cache)
+
+
+def request_precision(settings: FlowSettings) -> Precision | Literal["auto"]:
+    """Say which precision PyTorch is asked for, on any hardware. It does not run int8."""
+    if settings.precision == "auto" or settings.precision == "int8":
+        return "exact" if settings.inference == "exact" else "auto"
+    return settings.precision
 
 
 def move_model(model: nn.Module, device: torch.device, *, precision: Precision) -> nn.Module:

@@ -1,7 +1,9 @@
 """Reading the weights of a network without running code from their file, and copying them."""
 
+import io
 import zipfile
 from copy import deepcopy
+from pathlib import Path
 from typing import Any
 
 import torch
@@ -9,8 +11,7 @@ from torch import Tensor, nn
 from torch.overrides import TorchFunctionMode
 
 from flowpose.arrays import File
-from flowpose.errors import check, wrap_parse_errors
-from flowpose.storage.atomic import wrap_read_errors
+from flowpose.errors import FlowposeError, check, wrap_parse_errors
 
 # Training scripts often save the weights under one of these keys, beside the optimizer's state.
 _STATE_KEYS = ("state_dict", "model", "model_state_dict")
@@ -22,19 +23,38 @@ def load_tensors(path: File) -> Any:
     """Load a file of PyTorch onto the CPU without running its code, and verify its checksums.
 
     Raises:
-        InputError: A checksum is wrong.
+        InputError: The file is damaged, or needs code to be loaded.
+        FlowposeError: The file cannot be read. Its content may be intact.
     """
-    if zipfile.is_zipfile(path):
-        with wrap_read_errors(path), zipfile.ZipFile(path) as archive:
+    # It is read only once, so that an error of the disk is never taken for damage.
+    try:
+        content = Path(path).read_bytes()
+    except OSError as error:
+        remedy = "check the disk and the permissions, and run it again"
+        raise FlowposeError(f"{path}: cannot be read: {error.strerror} ({remedy})") from error
+    remedy = "delete it, and make or download it again"
+    damage = _find_damage(content)
+    check(not damage, path, f"damaged: {damage}", remedy)
+    remedy = f"set flow.weights to a file with a state_dict; if it is damaged, {remedy}"
+    with wrap_parse_errors(path, "a checkpoint that loads without running code", remedy):
+        return torch.load(io.BytesIO(content), map_location="cpu", weights_only=True)
+
+
+def _find_damage(content: bytes) -> str | None:
+    """Say what is wrong with a zip archive. PyTorch's older format has no checksums."""
+    if not content.startswith(b"PK"):
+        return None if content else "it is empty"
+    try:
+        with zipfile.ZipFile(io.BytesIO(content)) as archive:
             # No checksum covers this flag. With it, PyTorch would not read the tensor's values.
             folders = (
                 item.filename
                 for item in archive.infolist()
                 if item.external_attr & _IS_FOLDER and item.file_size
             )
-            damaged = archive.testzip() or next(folders, None)
-        check(not damaged, path, f"damaged: {damaged}", "delete it, and make or download it again")
-    return torch.load(path, map_location="cpu", weights_only=True)
+            return archive.testzip() or next(folders, None)
+    except Exception as error:  # zipfile raises many types for damaged files
+        return repr(error)
 
 
 def read_checkpoint(path: File, name: str) -> tuple[dict[str, Tensor], dict[str, Any]]:
@@ -51,8 +71,8 @@ def read_checkpoint(path: File, name: str) -> tuple[dict[str, Tensor], dict[str,
         InputError: The file is missing or damaged, has no weights, or needs code to be loaded.
     """
     remedy = f"set flow.weights to a file with the state_dict of {name}"
-    with wrap_parse_errors(path, "a checkpoint that loads without running code", remedy):
-        content = load_tensors(path)
+    check(Path(path).is_file(), path, "no such file", remedy)
+    content = load_tensors(path)
     candidates = [content, *map(content.get, _STATE_KEYS)] if isinstance(content, dict) else []
     states = [
         item

@@ -1,4 +1,4 @@
-"""check.md and check.csv: the errors of the first estimates on Human3.6M."""
+"""The tables of the check: the errors of the first estimates on Human3.6M."""
 
 import logging
 from collections.abc import Mapping, Sequence
@@ -9,11 +9,10 @@ import pandas as pd
 
 from flowpose.arrays import File
 from flowpose.errors import check
-from flowpose.metrics.metric import pooled_mean
-from flowpose.metrics.pose import PoseScores
+from flowpose.metrics.metric import Scores, pooled_mean
 from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.storage.atomic import write_text
-from flowpose.storage.tables import format_markdown_table, mark_incomplete, read_missing, write_csv
+from flowpose.storage.tables import format_markdown_table, name_missing, read_csv, write_csv
 
 # From the log that METRO's authors have published (EXP.md in microsoft/MeshTransformer).
 METRO_PUBLISHED = {"mpjpe_mm": 54.04, "pa_mpjpe_mm": 36.75}
@@ -30,7 +29,7 @@ _log = logging.getLogger(__name__)
 
 def write_check(
     paths: Sequence[File],
-    scores: Mapping[str, PoseScores],
+    scores: Mapping[str, Scores],
     missing: Mapping[str, str],
     difference: str | None,
 ) -> None:
@@ -65,10 +64,10 @@ def write_check(
     write_csv(table, csv)
     titles = {POOLED: "your files", PUBLISHED: "METRO's published result"}
     means = table[: len(lead)].replace({"sequence": titles}).rename(columns={"sequence": ""})
-    blocks = ["# The first estimates", _format(means), *verdict]
+    blocks = [f"**{name_missing(missing)}**"] if missing else []
+    blocks += ["# The first estimates", _format(means), *verdict]
     blocks += [_SEQUENCES_HEADING, _format(table[len(lead) :])]
     write_text(markdown, "\n\n".join(blocks) + "\n")
-    mark_incomplete(paths, missing)
 
 
 def show_check(csv: File, markdown: File) -> None:
@@ -81,14 +80,15 @@ def show_check(csv: File, markdown: File) -> None:
         "\n" + Path(markdown).read_text(encoding="utf-8").partition(_SEQUENCES_HEADING)[0], end=""
     )
     print(f"Each sequence: {markdown}\n", flush=True)
-    missing = read_missing(csv)
+    table = read_csv(csv, ["sequence", "missing"])
+    missing = list(table["sequence"][table["missing"] != ""]) if "missing" in table else []
     check(not missing, ", ".join(missing), "bad or missing files", f"{markdown} has the reasons")
 
 
-def _pool(scores: Sequence[PoseScores]) -> dict[str, float]:
+def _pool(scores: Sequence[Scores]) -> dict[str, float]:
     """Count the scored frames of sequences, and average each metric over all of these frames."""
-    means = {name: pooled_mean(item.metrics[0][name] for item in scores) for name in _METRICS}
-    return {"n_scored": float(sum(item.scored.sum() for item in scores)), **means}
+    means = {name: pooled_mean(item.metrics[name] for item in scores) for name in _METRICS}
+    return {"n_scored": float(sum(item.flags["scored"].sum() for item in scores)), **means}
 
 
 def _judge(pooled: Mapping[str, float], difference: str) -> str:
@@ -105,7 +105,7 @@ def _judge(pooled: Mapping[str, float], difference: str) -> str:
     verdict = (
         f"MPJPE / PA-MPJPE of the first estimates are {found} mm, but METRO's published result is "
         f"{published} mm. Check the labels and the estimates before the long finetuning: "
-        "check.md shows which sequences have large errors."
+        "the check's table shows which sequences have large errors."
     )
     _log.warning("%s", verdict)
     return f"**{verdict}**"

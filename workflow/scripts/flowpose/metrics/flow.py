@@ -1,7 +1,7 @@
 """Metrics of optical flow. Each is a function of a `FlowCase`."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cached_property
 
@@ -9,16 +9,14 @@ import cv2
 import numpy as np
 
 from flowpose._utils.streams import LazyStream, Stream
-from flowpose.arrays import File, Flow, Flows, Frames, Joints2D, Mask, Points2D
+from flowpose.arrays import Flow, Flows, Frames, Joints2D, Mask, Points2D
 from flowpose.errors import check
 from flowpose.flow.limbs import draw_person_masks
 from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
 from flowpose.geometry.warping import photometric_error
-from flowpose.metrics.metric import MetricList, MetricValues, add_metric
-from flowpose.storage import hdf5
-from flowpose.storage.provenance import Provenance
+from flowpose.metrics.metric import MetricList, MetricValues
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.pose import Pose
@@ -34,23 +32,19 @@ _OUTLIER_FRACTION = 0.05
 _ACCURACY_THRESHOLDS_PX = (1, 3, 5)
 
 FLOW_METRICS = MetricList()
-# The group of flow_scores_0.h5 for the scores of the true flow itself.
-OF_TRUE_FLOW = "true_flow"
 
 
 @dataclass(frozen=True)
 class FlowCase:
-    """The flow of a cycle, and all that it can be compared with.
+    """A flow, and all that it can be compared with.
 
     Attributes:
         flows: The T-1 flows, px.
         true_joints: The ground truth of the joints in px, shape (T, J, 2); NaN where it is missing.
-        pose_joints: The projected pose of the same cycle, shape (T, 14, 2), in the same form.
+        pose_joints: The projected pose of the same method, shape (T, 14, 2), in the same form.
         frames: The T frames.
-        persons: The pixels for the photometric error in each pair. All cycles have the same.
+        persons: The pixels for the photometric error in each pair. No method changes them.
         true_flows: The dense ground truth of each pair, with its masks; or None.
-        network_flows: The network's own flow of the held-out pairs, by their numbers.
-        as_paper: See `paper_end_point_errors`.
     """
 
     flows: Flows
@@ -59,8 +53,6 @@ class FlowCase:
     frames: Frames
     persons: Stream[Mask]
     true_flows: Stream[GroundTruthFlow] | None = None
-    network_flows: Mapping[int, Flow] | None = None
-    as_paper: bool = False
 
     @cached_property
     def joint_errors(self) -> list[np.ndarray]:
@@ -75,8 +67,9 @@ class FlowCase:
         pairs = enumerate(iter(self.true_flows or ()))
         return summarise_pixel_errors((self.flows[t], true) for t, true in pairs)
 
-    def compute_photometric_error(self, t: int, flow: Flow) -> float:
+    def compute_photometric_error(self, t: int) -> float:
         """Compute the mean error on the person in pair t, in grey levels; NaN without a person."""
+        flow = self.flows[t]
         # A true flow may have holes.
         person = self.persons[t] & is_finite(flow)
         if not person.any():
@@ -180,49 +173,10 @@ def _photometric_error(case: FlowCase) -> np.ndarray:
     """Mean difference on the person between a frame and the next one, warped back by the flow.
     It needs no ground truth. The adaptation itself looks at this error, so a lower one is no proof.
 
-    The person is a narrow body at the detected joints, which is the same in all cycles.
+    The person is a narrow body at the detected joints, which no method changes.
     """
     pairs = range(len(case.flows))
-    return np.array([case.compute_photometric_error(t, case.flows[t]) for t in pairs])
-
-
-@FLOW_METRICS.define("network_epe_px", "Held-out EPE", "px", digits=3, span=2, at_true_joints=True)
-def _network_epe(case: FlowCase) -> np.ndarray:
-    """EPE at the joints of the network's own flow, on the pairs that it is not finetuned on.
-
-    It gets neither the pose nor the zoom. Cycle 0 is the network before the finetuning.
-    """
-    errors = np.full(case.true_joints[1:].shape[:2], np.nan)
-    for t, flow in (case.network_flows or {}).items():
-        errors[t] = end_point_errors([flow], case.true_joints[t : t + 2]).values[0]
-    return errors
-
-
-@FLOW_METRICS.define(
-    "network_epe_person_px", "Held-out EPE on the person", "px", digits=3, span=None
-)
-def _network_epe_on_person(case: FlowCase) -> np.ndarray:
-    """The same on the person, where the true flow is known."""
-    return _summarise_network_errors(case)["person"]
-
-
-@FLOW_METRICS.define(
-    "network_epe_background_px", "Held-out EPE on the background", "px", digits=3, span=None
-)
-def _network_epe_in_background(case: FlowCase) -> np.ndarray:
-    """The same outside the person."""
-    return _summarise_network_errors(case)["background"]
-
-
-@FLOW_METRICS.define(
-    "network_photometric_error", "Held-out photometric error", "grey levels", digits=2, span=2
-)
-def _network_photometric_error(case: FlowCase) -> np.ndarray:
-    """The photometric error of that flow."""
-    errors = np.full(len(case.flows), np.nan)
-    for t, flow in (case.network_flows or {}).items():
-        errors[t] = case.compute_photometric_error(t, flow)
-    return errors
+    return np.array([case.compute_photometric_error(t) for t in pairs])
 
 
 @FLOW_METRICS.define("epe_reference", "EPE, authors' protocol", "px", digits=3, span=2)
@@ -230,7 +184,7 @@ def _paper_epe(case: FlowCase) -> np.ndarray:
     """The end-point error as in the authors' code: the flow is read at the nearest pixel, joints on
     the same pixel count once, and the sum is divided by 32 joints.
     """
-    return paper_end_point_errors(case.flows, case.true_joints, case.as_paper).values
+    return paper_end_point_errors(case.flows, case.true_joints).values
 
 
 @FLOW_METRICS.define("pose_flow_px", "Flow–pose consistency", "px", digits=3, span=2)
@@ -255,12 +209,10 @@ def score_flow(
     first: FirstEstimate,
     *,
     true_flows: Stream[GroundTruthFlow] | None = None,
-    network_flows: Mapping[int, Flow] | None = None,
-    as_paper: bool = False,
 ) -> dict[str, MetricValues]:
-    """Compute all FLOW_METRICS of a cycle, by name. `FlowCase` describes the arguments.
+    """Compute all FLOW_METRICS, by name. `FlowCase` describes the arguments.
 
-    `pose` is that of the same cycle. `first` says where the person is, for the photometric error.
+    `pose` is that of the same method. `first` locates the person, for the photometric error.
 
     Raises:
         InputError: The numbers of frames differ.
@@ -273,40 +225,13 @@ def score_flow(
             check(len(stream) == n_frames - 1, name, f"{len(stream)} flow fields, {expected}")
     check(len(pose_joints) == n_frames, "pose", f"{len(pose_joints)} frames, {expected}")
     persons = draw_person_masks(first.pose, first.keypoints, frames[0].shape[:2])
-    case = FlowCase(
-        flows, truth.joints_2d, pose_joints, frames, persons, true_flows, network_flows, as_paper
-    )
+    case = FlowCase(flows, truth.joints_2d, pose_joints, frames, persons, true_flows)
     return {metric.name: MetricValues(metric.compute(case)) for metric in FLOW_METRICS}
 
 
 def without_masks(true_flows: Stream[GroundTruthFlow]) -> Flows:
     """Select the flows of a ground truth, to score them like estimated ones."""
     return LazyStream(lambda t: true_flows[t].flow, range(len(true_flows)))
-
-
-def write_flow_scores(
-    path: File,
-    scores: Mapping[str, MetricValues],
-    truth: GroundTruth,
-    provenance: Provenance,
-    width_px: float = np.nan,
-    of_true_flow: Mapping[str, MetricValues] | None = None,
-) -> None:
-    """Write the result of `score_flow` as flow_scores_k.h5.
-
-    `truth` names the true joints. Captions give the width of the frames, `width_px`.
-    `of_true_flow` is the result of `score_flow` for the true flow, if there is one.
-    """
-    with hdf5.create(path, provenance) as h5:
-        h5.attrs["width_px"] = width_px
-        groups = [(h5, scores)]
-        if of_true_flow:
-            groups.append((h5.create_group(OF_TRUE_FLOW), of_true_flow))
-        for metric in FLOW_METRICS:
-            joint_names = truth.names_2d if metric.at_true_joints else METRO_14.joints
-            row_axis = "pair" if metric.span else "sequence"
-            for group, values in groups:
-                add_metric(group, metric, values[metric.name], joint_names, (row_axis, "joint"))
 
 
 def end_point_errors(flows: Flows, joints: Points2D) -> MetricValues:
@@ -322,29 +247,28 @@ def end_point_errors(flows: Flows, joints: Points2D) -> MetricValues:
     return MetricValues(norm(sample_flow_at_joints(joints, flows) - np.diff(joints, axis=0)))
 
 
-def paper_end_point_errors(flows: Flows, joints: Points2D, as_paper: bool = False) -> MetricValues:
+def paper_end_point_errors(flows: Flows, joints: Points2D) -> MetricValues:
     """Compute the end-point error as the authors' code does (docs/paper.md, 9).
 
     The flow is read at the nearest pixel. Of several joints at one pixel, only the last counts.
     The sum over the joints is divided by `PAPER_N_JOINTS`, however many of them count.
+    Negative coordinates wrap around to the opposite border. Other joints outside the image are
+    ignored; the authors' code would fail.
 
     Args:
         flows: T-1 flows, px.
         joints: Positions in px, shape (T, J, 2); NaN where they are missing.
-        as_paper: If true, negative coordinates wrap around to the opposite border, as in the
-            authors' code. Other joints outside the image are ignored; their code would fail.
 
     Returns:
         The errors in px, shape (T-1,); NaN for pairs without joints.
     """
     height, width = flows[0].shape[:2]
-    min_x, min_y = (-width, -height) if as_paper else (0, 0)
     error_sums = np.full(len(flows), np.nan)
     for t, displacements in enumerate(np.diff(joints, axis=0)):
         true_flow = {}  # by (row, column)
         for joint in np.flatnonzero(is_finite(displacements)):
             x, y = map(round, joints[t, joint].tolist())
-            if min_x <= x < width and min_y <= y < height:
+            if -width <= x < width and -height <= y < height:
                 true_flow[y % height, x % width] = displacements[joint]
         if true_flow:
             flow = flows[t]
@@ -378,12 +302,6 @@ def summarise_pixel_errors(pairs: Iterable[tuple[Flow, GroundTruthFlow]]) -> dic
             totals[name] += pixels.sum(dtype=float), pixels.size
     means = {name: np.array([total / count]) for name, (total, count) in totals.items() if count}
     return defaultdict(lambda: np.full(1, np.nan), means)
-
-
-def _summarise_network_errors(case: FlowCase) -> dict[str, np.ndarray]:
-    """Compare the network's own flow of the held-out pairs with the dense ground truth."""
-    flows, true_flows = case.network_flows or {}, case.true_flows
-    return summarise_pixel_errors((flow, true_flows[t]) for t, flow in flows.items() if true_flows)
 
 
 def _region_masks(true: GroundTruthFlow) -> dict[str, Mask]:

@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Iterator, Sequence
-from itertools import groupby
 from string import ascii_uppercase
 
 import pandas as pd
@@ -17,17 +16,14 @@ _MAX_TEXT_PT = 100
 _SYMBOLS = {"±": r"$\pm$", "²": "$^2$", "³": "$^3$", "–": "--", "−": "$-$"}
 _ESCAPES = str.maketrans(LATEX_ESCAPE_RULES | _SYMBOLS)
 
-# The lines of a column's heading, such as ("MPJPE", "(mm)", "before").
-Heading = tuple[str, ...]
-
 
 def format_latex_table(texts: pd.DataFrame, numbers: pd.DataFrame, caption: str, label: str) -> str:
     """Format a `table*` in 8 pt. Columns that do not fit the page continue in a block below.
 
     Args:
         texts: The columns that name each row. Every block repeats them.
-        numbers: The other columns, with `**` around what is bold. Each has a `Heading`. Neighbours
-            whose headings differ only in the last line share the other lines.
+        numbers: The other columns, with `**` around what is bold. A heading may have several
+            lines, such as a title and a unit. They are the levels of a MultiIndex.
         caption: Plain text.
         label: The name for `\\ref`.
     """
@@ -47,49 +43,30 @@ def format_latex_table(texts: pd.DataFrame, numbers: pd.DataFrame, caption: str,
     return "\n".join(lines) + "\n"
 
 
-def _group(headings: Sequence[Heading]) -> list[list[Heading]]:
-    """Group the columns that share the upper lines of their headings."""
-    return [list(group) for _, group in groupby(headings, lambda lines: lines[:-1] or lines)]
-
-
-def _divide(numbers: pd.DataFrame, free_pt: float) -> Iterator[list[Heading]]:
-    """Yield the columns of each block."""
-    block: list[Heading] = []
+def _divide(numbers: pd.DataFrame, free_pt: float) -> Iterator[list[tuple[str, ...]]]:
+    """Yield the headings of each block."""
+    block: list[tuple[str, ...]] = []
     used_pt = 0.0
-    for group in _group(list(numbers.columns)):
-        columns_pt = sum(_measure([lines[-1], *numbers[lines]]) + _GAP_PT for lines in group)
-        group_pt = max(columns_pt, _measure(group[0]) + _GAP_PT)
-        if block and used_pt + group_pt > free_pt:
+    for heading in numbers.columns:
+        column_pt = _measure([*heading, *numbers[heading]]) + _GAP_PT
+        if block and used_pt + column_pt > free_pt:
             yield block
             block, used_pt = [], 0
-        block, used_pt = block + group, used_pt + group_pt
+        block, used_pt = [*block, heading], used_pt + column_pt
     yield block
 
 
 def _format_block(texts: pd.DataFrame, numbers: pd.DataFrame, alignment: str) -> str:
     """Format one `tabular`."""
-    groups, n_texts = _group(list(numbers.columns)), texts.shape[1]
+    *upper, last = zip(*numbers.columns, strict=True)
     lines = [rf"\begin{{tabular}}{{{alignment}{'r' * numbers.shape[1]}}}", r"\toprule"]
-    for n in range(numbers.columns.nlevels - 1):
-        cells = (_span(group[0][n], len(group)) for group in groups)
-        lines.append(" & ".join([*[""] * n_texts, *cells]) + r" \\")
-    first = n_texts + 1
-    for group in groups:
-        if len(group) > 1:
-            lines.append(rf"\cmidrule(lr){{{first}-{first + len(group) - 1}}}")
-        first += len(group)
-    lines += [_format_row([*texts.columns, *numbers.columns.get_level_values(-1)]), r"\midrule"]
+    lines += [_format_row([""] * texts.shape[1], headings) for headings in upper]
+    lines += [_format_row(list(texts.columns), last), r"\midrule"]
     lines += map(_format_row, texts.to_numpy().tolist(), numbers.to_numpy().tolist())
     return "\n".join([*lines, r"\bottomrule", r"\end{tabular}"])
 
 
-def _span(text: str, n_columns: int) -> str:
-    """Format a heading above some columns."""
-    text = _escape(text)
-    return rf"\multicolumn{{{n_columns}}}{{c}}{{{text}}}" if n_columns > 1 else text
-
-
-def _format_row(texts: Sequence[str], numbers: Sequence[str] = ()) -> str:
+def _format_row(texts: Sequence[str], numbers: Sequence[str]) -> str:
     cells = [re.sub(r"\*\*(.+)\*\*", r"\\textbf{\1}", _escape(cell)) for cell in numbers]
     return " & ".join([*map(_escape, texts), *cells]) + r" \\"
 

@@ -1,15 +1,13 @@
-"""The description of a metric, its values, and their storage in HDF5."""
+"""The description of a metric, its values, and the scores of a sequence."""
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Literal
 
-import h5py
 import numpy as np
 from jaxtyping import Bool, Float
 
-from flowpose.arrays import Values
-from flowpose.storage import hdf5
+from flowpose.arrays import FrameMask, Values
 
 
 @dataclass(frozen=True)
@@ -94,32 +92,26 @@ def pooled_mean(sequences: Iterable[MetricValues]) -> float:
     return MetricValues(np.concatenate([item.values for item in sequences], axis=None)).mean()
 
 
-def add_metric(
-    group: h5py.Group,
-    metric: Metric,
-    values: MetricValues,
-    joints: Sequence[str],
-    axes: tuple[str, str],
-) -> None:
-    """Store the values of a metric as the dataset `<name>`, and their mask as `valid_<name>`.
+@dataclass(frozen=True)
+class Scores:
+    """The metrics of one pose, and of its flow if it has one.
 
-    `joints` names the columns, if there are any. `axes` names the axes of rows and columns, such as
-    ("frame", "joint").
+    Attributes:
+        metrics: The values of the metrics that were computed, by name.
+        flags: The frames that have each of `flowpose.metrics.pose.FRAME_FLAGS`.
+        rate_hz: The rate of the frames that are used.
+        width_px: The width of the flow, or NaN without one.
+        method: The id of the method. With `sequence`, it says where a file belongs in the table.
     """
-    ndim = values.values.ndim
-    axis_names = " ".join(axes[:ndim])
-    columns = joints if ndim > 1 else ()
-    problem = f"{metric.name} must have a column for each {axes[1]}"
-    assert ndim == 1 or values.values.shape[1] == len(columns), problem
-    hdf5.add(group, metric.name, values.values, axes=axis_names, unit=metric.unit, joints=columns)
-    hdf5.add(group, f"valid_{metric.name}", values.valid, axes=axis_names, joints=columns)
 
+    metrics: dict[str, MetricValues]
+    flags: Mapping[str, FrameMask]
+    rate_hz: float
+    has_person: bool = True
+    width_px: float = np.nan
+    method: str = ""
+    sequence: str = ""
 
-def read_metrics(group: h5py.Group, metrics: Iterable[Metric]) -> dict[str, MetricValues]:
-    """Read what `add_metric` has stored, by the names of the metrics."""
-    results = {}
-    for metric in metrics:
-        # Files of earlier versions have numbers instead of NaN where a value is not valid.
-        valid = hdf5.read(group, f"valid_{metric.name}")
-        results[metric.name] = MetricValues(np.where(valid, hdf5.read(group, metric.name), np.nan))
-    return results
+    def has_values(self, name: str) -> bool:
+        """Test whether a metric was computed, and has any valid value."""
+        return name in self.metrics and bool(self.metrics[name].valid.any())

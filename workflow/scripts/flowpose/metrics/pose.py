@@ -1,18 +1,16 @@
 """Metrics of a pose, with and without ground truth. Each is a function of a `PoseCase`."""
 
-from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-import h5py
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File, FrameMask, Points2D, Points3D, Times
+from flowpose.arrays import FrameMask, Points2D, Points3D, Times
 from flowpose.errors import check
 from flowpose.geometry import vectors
 from flowpose.geometry.frames import frame_rate
 from flowpose.geometry.joint_angles import angle_differences, joint_angles
-from flowpose.geometry.skeletons import HIPS, LENGTH_BONES, METRO_14
+from flowpose.geometry.skeletons import HIPS
 from flowpose.geometry.vectors import (
     is_finite,
     mask_points,
@@ -21,22 +19,18 @@ from flowpose.geometry.vectors import (
     root_relative,
     subtract_mean,
 )
-from flowpose.metrics.metric import MetricList, MetricValues, add_metric
-from flowpose.storage import hdf5
-from flowpose.storage.provenance import Provenance
+from flowpose.metrics.metric import MetricList, MetricValues, Scores
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
 POSE_METRICS = MetricList()
-# The repairs that the refinement makes to its input: their datasets in pose_scores.h5, and what
-# each of them flags.
-REPAIR_FLAGS = {
+# The kinds of frames that the scores flag, and that the table counts.
+FRAME_FLAGS = {
+    "scored": "Frames with a score for the 3D pose; the others lack ground truth.",
     "interpolated": "Frames whose estimate was missing or impossible, and was interpolated.",
     "repaired": "Frames in which left and right were corrected.",
     "masked": "Frames in which a 2D keypoint was ignored.",
 }
-# The group of pose_scores.h5 for the first estimate after a Gaussian filter.
-SMOOTHED = "smoothed"
 
 _MM_PER_M = 1000.0
 # With fewer points, the best rotation is not unique.
@@ -50,7 +44,6 @@ _PCK_2D_FRACTION = 0.1
 # If the true and the detected person differ in size by more than this factor, the ground truth is
 # for images of another resolution.
 _MAX_SIZE_RATIO = 1.33
-_BONE_NAMES = tuple(f"{METRO_14.joints[a]}-{METRO_14.joints[b]}" for a, b in LENGTH_BONES)
 
 Errors = Float[np.ndarray, "T J"]
 
@@ -286,7 +279,10 @@ def _pck_2d(case: PoseCase) -> np.ndarray:
 
 @POSE_METRICS.define("pose_detections_px", "Reprojection error", "px", digits=2)
 def _distance_from_keypoints(case: PoseCase) -> np.ndarray:
-    """Mean distance of the joints from the repaired 2D keypoints. It needs no ground truth."""
+    """Mean distance of the joints from the 2D keypoints. It needs no ground truth.
+
+    If the method has repaired the keypoints, it is compared with the repaired ones.
+    """
     return norm(case.joints_2d.astype(float) - case.keypoints)
 
 
@@ -312,110 +308,58 @@ def _jerk(case: PoseCase) -> np.ndarray:
     return derivative_magnitude(case.joints_3d, case.time, 3)
 
 
-@dataclass(frozen=True)
-class PoseScores:
-    """The metrics of the poses of all cycles.
-
-    Attributes:
-        scored: The frames that have both a 3D pose and a 3D ground truth.
-        rate_hz: The frame rate.
-        metrics: For each pose, POSE_METRICS by name.
-        repair_flags: For each pose, the frames that have each of REPAIR_FLAGS.
-        smoothed: POSE_METRICS of the first estimate after a Gaussian filter, if it was scored.
-    """
-
-    has_person: bool
-    scored: FrameMask
-    rate_hz: float
-    metrics: Sequence[Mapping[str, MetricValues]]
-    repair_flags: Sequence[Mapping[str, FrameMask]]
-    smoothed: Mapping[str, MetricValues] | None = None
-
-
-def score_poses(
-    poses: Sequence[RefinedPose],
-    truth: GroundTruth,
-    keypoints: Keypoints,
-    smoothed: Pose | None = None,
-) -> PoseScores:
-    """Compute all POSE_METRICS for the first estimate and for each refined pose after it.
+def score_pose(
+    refined: RefinedPose, first: Pose, truth: GroundTruth, keypoints: Keypoints
+) -> Scores:
+    """Compute all POSE_METRICS of a pose.
 
     Every frame with a ground truth is scored, also if its estimate was interpolated.
-    Only the joints that the first estimate has are evaluated, so that the cycles are comparable.
-    All poses are compared with the keypoints as they are after the last repair.
-    `smoothed` is the first estimate after a Gaussian filter, as a baseline.
+    Only the joints of the `first` estimate are evaluated, so that methods are comparable.
 
     Raises:
-        InputError: A later pose lacks joints of the first estimate. Or the ground truth has another
+        InputError: The pose lacks joints of the first estimate. Or the ground truth has another
             number of frames, or is for images of another size.
     """
-    first = poses[0].pose
-    for k, refined in enumerate(poses):
-        pose, where = refined.pose, f"the pose of cycle {k}"
-        shape, true_shape = pose.joints_3d.shape, truth.joints_3d.shape
-        check(
-            shape == true_shape,
-            where,
-            f"its shape is {shape}, but the ground truth's is {true_shape}",
-        )
-        is_complete = is_finite(pose.joints_2d[is_finite(first.joints_2d)]).all()
-        is_complete &= is_finite(pose.joints_camera[is_finite(first.joints_3d)]).all()
-        check(is_complete, where, "it lacks joints that the first estimate has")
+    pose = refined.pose
+    _check_joints(pose, first, truth)
     true_2d = truth.metro_joints_2d()
     has_truth = is_finite(truth.joints_3d).any(1) | is_finite(true_2d).any(1)
     counts = (first.estimated | has_truth)[:, None]
     estimated_3d = is_finite(first.joints_3d) & counts
     estimated_2d = is_finite(first.joints_2d) & counts
-    detected = keypoints.apply_repairs(poses[-1].repairs).detected_joints()
+    detected = keypoints.apply_repairs(refined.repairs).detected_joints()
     _check_person_size(true_2d, detected)
 
-    def score(pose: Pose) -> dict[str, MetricValues]:
-        joints_3d = mask_points(truth.align_axes(pose).joints_camera, estimated_3d)
-        joints_2d = mask_points(pose.joints_2d, estimated_2d)
-        case = PoseCase(joints_3d, truth.joints_3d, joints_2d, true_2d, detected, truth.time)
-        return {metric.name: MetricValues(metric.compute(case)) for metric in POSE_METRICS}
-
-    return PoseScores(
-        has_person=bool(first.estimated.any()),
-        scored=np.all((is_finite(truth.joints_3d) & estimated_3d)[:, HIPS], axis=1),
+    joints_3d = mask_points(truth.align_axes(pose).joints_camera, estimated_3d)
+    joints_2d = mask_points(pose.joints_2d, estimated_2d)
+    case = PoseCase(joints_3d, truth.joints_3d, joints_2d, true_2d, detected, truth.time)
+    scored = np.all((is_finite(truth.joints_3d) & estimated_3d)[:, HIPS], axis=1)
+    return Scores(
+        metrics={metric.name: MetricValues(metric.compute(case)) for metric in POSE_METRICS},
+        flags={"scored": scored, **_flag_repairs(refined)},
         rate_hz=frame_rate(truth.time),
-        metrics=[score(refined.pose) for refined in poses],
-        repair_flags=[_flag_repairs(refined) for refined in poses],
-        smoothed=score(smoothed) if smoothed else None,
+        has_person=bool(first.estimated.any()),
     )
 
 
-def write_pose_scores(path: File, scores: PoseScores, provenance: Provenance) -> None:
-    """Write the result of `score_poses` as pose_scores.h5."""
-    with hdf5.create(path, provenance) as h5:
-        h5.attrs.update(has_person=scores.has_person, rate_hz=scores.rate_hz)
-        hdf5.add(h5, "scored", scores.scored, axes="frame")
-        for k, results in enumerate(scores.metrics):
-            _add_scores(h5.create_group(f"pose_{k}"), results, scores.repair_flags[k])
-        if scores.smoothed:
-            _add_scores(h5.create_group(SMOOTHED), scores.smoothed, scores.repair_flags[0])
-
-
-def _add_scores(
-    group: h5py.Group, results: Mapping[str, MetricValues], flags: Mapping[str, FrameMask]
-) -> None:
-    """Store the metrics and the REPAIR_FLAGS of one pose."""
-    for flag, frames in flags.items():
-        hdf5.add(group, flag, frames, axes="frame")
-    for metric in POSE_METRICS:
-        columns = METRO_14.joints if metric.span else _BONE_NAMES
-        axes = ("frame", "joint") if metric.span else ("sequence", "bone")
-        add_metric(group, metric, results[metric.name], columns, axes)
+def _check_joints(pose: Pose, first: Pose, truth: GroundTruth) -> None:
+    """Raise an InputError unless a pose has the truth's frames and the first estimate's joints."""
+    shape, true_shape = pose.joints_3d.shape, truth.joints_3d.shape
+    problem = f"its shape is {shape}, but the ground truth's is {true_shape}"
+    check(shape == true_shape, "the pose", problem)
+    is_complete = is_finite(pose.joints_2d[is_finite(first.joints_2d)]).all()
+    is_complete &= is_finite(pose.joints_camera[is_finite(first.joints_3d)]).all()
+    check(is_complete, "the pose", "it lacks joints that the first estimate has")
 
 
 def _flag_repairs(refined: RefinedPose) -> dict[str, FrameMask]:
-    """Find the frames that have each of REPAIR_FLAGS."""
+    """Find the frames that were interpolated, repaired or masked."""
     estimated, repairs = refined.pose.estimated, refined.repairs
-    flags = dict.fromkeys(REPAIR_FLAGS, np.zeros_like(estimated))
-    flags["interpolated"] = ~estimated & estimated.any()
-    if repairs is not None:
-        flags |= {"repaired": repairs.repaired, "masked": np.any(repairs.outliers, axis=1)}
-    return flags
+    return {
+        "interpolated": ~estimated & estimated.any(),
+        "repaired": repairs.repaired if repairs else np.zeros_like(estimated),
+        "masked": np.any(repairs.outliers, axis=1) if repairs else np.zeros_like(estimated),
+    }
 
 
 def _percent_correct(errors: Errors, *thresholds: float) -> Errors:

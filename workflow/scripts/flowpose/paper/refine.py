@@ -127,7 +127,7 @@ def _minimize(
     """Minimise `energy(*variables)`. Return the final variables, and the loss before each step."""
     variables = [torch.tensor(values, requires_grad=True) for values in initial]
     optimizer = torch.optim.Adam(variables, lr=settings.learning_rate)
-    remedy = "lower paper.learning_rate or paper.weights"
+    remedy = "lower refinement.learning_rate or refinement.weights"
     losses: list[float] = []
     for step in progress(range(1, settings.steps + 1)):
         optimizer.zero_grad()

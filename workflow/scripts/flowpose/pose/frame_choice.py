@@ -47,7 +47,7 @@ def choose_frames(
 
 def _follow_person(sources: Sources, settings: VideoSettings, fixed_crop: bool) -> CropFinder:
     """Make the function that finds the crop around the person."""
-    # Only here, so that frames with a given crop do not depend on this code.
+    # Only here, so that frames with a given crop do not wait for this import.
     from flowpose.pose.person_crop import choose_person_crop
 
     assert sources.keypoints is not None

@@ -4,11 +4,12 @@ Each key is defined once, in the module of its subject, with its type, its defau
 `make docs` generates the JSON schema and config/README.md from them. planning/configuration.py adds
 the keys that only the workflow has.
 
-A rule has the values of its section as parameters, so it runs again if one of them changes. An edit
-of this package itself repeats nothing. So keep all computations out of it.
+A job runs again if the value of one of its keys changes. An edit of this package itself repeats
+nothing. So keep all computations out of it.
 """
 
-from flowpose.settings.downloads import DEFAULT_DOWNLOADS, DETECTOR, DOWNLOADS
+from flowpose._utils.validation import Model
+from flowpose.settings.downloads import DEFAULT_DOWNLOADS, DETECTOR, DOWNLOADS, LANDMARKS
 from flowpose.settings.estimates import EstimateSettings, SourceOf
 from flowpose.settings.fields import Count, File, Folder, Positive, Text, key
 from flowpose.settings.flow import (
@@ -17,9 +18,14 @@ from flowpose.settings.flow import (
     FlowSettings,
     is_checkpoint_name,
 )
-from flowpose.settings.merging import fill_in_step, merge, without
-from flowpose.settings.method import Settings
-from flowpose.settings.pose import EnergySettings, PaperSettings, PaperWeights, PoseSettings
+from flowpose.settings.merging import fill_in_step, merge
+from flowpose.settings.pose import (
+    EnergySettings,
+    FilterSettings,
+    PaperSettings,
+    PaperWeights,
+    PoseSettings,
+)
 from flowpose.settings.video import ALTERNATIVES, FrameSettings, VideoSettings
 
 __all__ = [
@@ -27,20 +33,22 @@ __all__ = [
     "DEFAULT_DOWNLOADS",
     "DETECTOR",
     "DOWNLOADS",
+    "LANDMARKS",
     "Count",
     "EnergySettings",
     "EstimateSettings",
     "File",
+    "FilterSettings",
     "FinetuningMode",
     "FinetuningSettings",
     "FlowSettings",
     "Folder",
     "FrameSettings",
+    "Model",
     "PaperSettings",
     "PaperWeights",
     "PoseSettings",
     "Positive",
-    "Settings",
     "SourceOf",
     "Text",
     "VideoSettings",
@@ -48,5 +56,4 @@ __all__ = [
     "is_checkpoint_name",
     "key",
     "merge",
-    "without",
 ]

@@ -18,3 +18,4 @@ DEFAULT_DOWNLOADS = {
 }
 MEDIAPIPE = f"{DOWNLOADS}/mediapipe/mediapipe/modules"
 DETECTOR = f"{MEDIAPIPE}/pose_detection/pose_detection.tflite"
+LANDMARKS = f"{MEDIAPIPE}/pose_landmark/pose_landmark_full.tflite"

@@ -1,4 +1,4 @@
-"""The section `estimates`: the files of other tools. Their keys come from their readers."""
+"""The parts in `estimators`: the files of other tools. Their keys come from their readers."""
 
 from dataclasses import dataclass
 from functools import cache
@@ -77,8 +77,7 @@ class EstimateSettings(Model):
     )
     keypoints: Annotated[dict[str, Any], SourceOf("keypoints")] | None = key(
         None,
-        "the 2D keypoints. MediaPipe provides whichever of the two is `null`. With `human36m`, "
-        "the defaults are METRO and DCPose",
+        "the 2D keypoints. MediaPipe provides whichever of the two is `null`",
     )
 
     @model_validator(mode="before")

@@ -1,10 +1,11 @@
-"""The sections `flow` and `finetuning`."""
+"""The keys of the parts in `flows` and `finetunings`."""
 
-from typing import Annotated, Literal, Self
+from typing import Annotated, Any, Literal
 
 from pydantic import Field, model_validator
 
 from flowpose._utils.validation import Model, expects
+from flowpose.errors import check
 from flowpose.settings.downloads import DOWNLOADS
 from flowpose.settings.fields import Count, File, Index, Positive, Width, key
 from flowpose.settings.flow_kinds import (
@@ -27,50 +28,72 @@ FinetuningMode = Literal["fast", "exact"]
 
 
 class FlowSettings(Model):
-    """The estimators of the dense optical flow."""
+    """An estimator of the dense optical flow."""
 
     model: FlowModel = key(
         "raft_large",
-        "the flow estimator for full frames: `raft_large`, `raft_small`, or `dis` (dense inverse "
-        "search), which is much faster and nearly as good for the pose. Or [any "
-        "other](../docs/own-network.md): `ptlflow:MODEL`, `FILE.py:FUNCTION`, or `folder:PATH`",
-    )
-    crop_model: FlowModel | None = key(
-        None,
-        "the estimator for the zoomed crops of the person, if it is not `model`. After `dis`, "
-        "`raft_large` gives RAFT's flow on the person in half the time",
+        "`raft_large`, `raft_small`, or `dis` (dense inverse search), which is much faster and "
+        "nearly as good for the pose. Or [any other](../docs/own-network.md): `ptlflow:MODEL`, "
+        "`FILE.py:FUNCTION`, or `folder:PATH`",
     )
     weights: File | None = key(
         f"{DOWNLOADS}/raft-sintel/raft-sintel.pth",
         "a checkpoint of the network, such as a finetuned one. Only `raft_large` has a default. "
         "A ptlflow model also accepts a checkpoint name, such as `things`",
     )
-    iterations: Count | None = key(
-        6,
-        "RAFT's iterations for each pair of frames; 20 with `mode: paper` or `both`. Except in "
-        "the paper's exact mode, it [stops earlier](../docs/paper.md#the-fast-finetuning) once "
-        "the flow has settled. Other networks use their own default unless this is set",
+    files: list[File] = key(
+        [],
+        "further files or folders that your own network reads, such as its config. Its flows and "
+        "finetunings are repeated if one of them changes",
     )
-    precision: Literal["auto", "exact", "tf32", "fast"] = key(
+    iterations: Count | None = key(
+        20,
+        "RAFT's iterations for each pair of frames. Other networks use their own default unless "
+        "this is set",
+    )
+    inference: Literal["fast", "exact"] = key(
+        "fast",
+        "with `fast`, RAFT [stops early](../docs/paper.md#the-fast-finetuning) once the flow has "
+        "settled. `exact` runs the network as the paper's authors do, and stores every digit",
+    )
+    precision: Literal["auto", "exact", "tf32", "fast", "int8"] = key(
         "auto",
         "`exact` is float32. `tf32` is the same on a CPU, and [faster on a GPU]"
-        "(../docs/cluster.md#gpus). `fast` is mixed precision with bfloat16, which only RAFT "
-        "offers; on a CPU, our method estimates its flows in [int8](../docs/method.md#raft-in-int8)"
-        " instead, if that is faster and accurate. `auto` is `fast` where the hardware supports "
-        "it, except in the exact finetuning",
-    )
-    adaptation: Literal["fuse", "finetune", "none"] = key(
-        "fuse",
-        "`fuse` estimates the flow again, [guided by the pose](../docs/method.md#adapting-the-flow)"
-        ". `finetune` then also trains the network toward the result. `none` keeps the first flow. "
-        "`mode: paper` has `finetune`, or [`none`](../docs/paper.md#without-the-finetuning) if "
-        "you say so or if `model` is no network",
+        "(../docs/cluster.md#gpus). Only RAFT offers the others. `fast` is mixed precision with "
+        "bfloat16. `auto` is `fast` where the hardware supports it, except in an exact inference "
+        "or finetuning. `int8` runs the pretrained network in [int8]"
+        "(../docs/method.md#raft-in-int8) on a CPU, and is `auto` otherwise",
     )
 
-    @property
-    def for_crops(self) -> Self:
-        """The settings whose `model` is the estimator for the crops."""
-        return self.model_copy(update={"model": self.crop_model or self.model})
+    @model_validator(mode="before")
+    @classmethod
+    def _add_defaults_of_model(cls, values: Any) -> Any:
+        if not isinstance(values, dict) or "model" not in values:
+            return values
+        return {**parse_model(str(values["model"]))[0].defaults, **values}
+
+    def check_keys(self, where: str = "flow") -> None:
+        """Check that the keys fit the model. `where` names this part in the message.
+
+        Raises:
+            InputError: The model needs a key that is not set, or does not offer a value.
+        """
+        kind, model = self.kind, self.model
+        check(self.file or not self.files, f"{where}.files", f"no effect with {model}")
+        if not self.is_network:
+            for name, default in kind.defaults.items():
+                check(getattr(self, name) == default, f"{where}.{name}", f"no effect with {model}")
+            return
+        names = ", or the name of a checkpoint" if kind.has_named_checkpoints else ""
+        problem = f"must be set for {model}: a file{names}"
+        check(self.file or self.weights, f"{where}.weights", problem)
+        if kind.is_optimised:
+            check(self.iterations, f"{where}.iterations", f"must be set for {model}")
+            is_offered = self.precision != "int8" or self.inference == "fast"
+            check(is_offered, f"{where}.precision", "int8 needs inference: fast")
+        else:
+            problem = f"{model} offers only exact and tf32"
+            check(self.precision in ("exact", "tf32"), f"{where}.precision", problem)
 
     @property
     def kind(self) -> FlowKind:
@@ -98,22 +121,11 @@ class FlowSettings(Model):
         return self.kind.network_class is not None
 
     @property
-    def allows_int8(self) -> bool:
-        """Whether `model` and `precision` allow int8 on a CPU."""
-        return self.kind.is_optimised and self.precision in ("auto", "fast")
-
-    @property
-    def network(self) -> Self | None:
-        """The settings whose `model` is the network of `weights`. None if no network runs."""
-        used = [self] if self.adaptation == "none" else [self, self.for_crops]
-        return next((flow for flow in used if flow.is_network), None)
-
-    @property
     def weights_file(self) -> str | None:
         """The file of the network's weights, unless it finds them by itself."""
-        if not (self.network and self.weights):
+        if not (self.is_network and self.weights):
             return None
-        is_name = self.network.kind.has_named_checkpoints and is_checkpoint_name(self.weights)
+        is_name = self.kind.has_named_checkpoints and is_checkpoint_name(self.weights)
         return None if is_name else self.weights
 
 
@@ -136,34 +148,27 @@ class FinetuningSettings(Model):
         "the training stops after this many steps, however long the video is. `null` is no limit, "
         "which is the default in exact mode. 0 gives a control without training",
     )
-    learning_rate: Positive = key(
-        6e-5,
-        "Adam's highest learning rate. For RAFT, it is `1.2e-4`, or `2.5e-4` with `mode: paper`. "
-        "In exact mode, it is constant: `1e-5`, or `2.5e-5` in our method",
+    learning_rate: Positive | None = key(
+        None,
+        "Adam's highest learning rate. `null` takes the network's own: `2.5e-4` for RAFT, of which "
+        "only a part is trained, and `6e-5` for others. In exact mode, it is constant, and `1e-5`",
     )
     batch_norm: Literal["frozen", "train"] = key(
         "frozen",
         "with `train`, BatchNorm uses the statistics of each single image, which [can raise the "
-        "error](../docs/paper.md#the-fast-finetuning). That is the default in exact mode. Only "
-        "for `mode: paper`",
+        "error](../docs/paper.md#the-fast-finetuning). That is the default in exact mode.",
     )
     loss: Literal["smooth_l1", "l1", "l2"] = key(
-        "smooth_l1", "`smooth_l1`, `l1`, or `l2` for the squared distance; `l1` in our method"
+        "smooth_l1", "`smooth_l1`, `l1`, or `l2` for the squared distance"
     )
     limb_width: Width = key(
         "3 %",
-        "width of the limbs that `mode: paper` draws into the target flow, in % of the frame's "
+        "width of the limbs that are drawn into the target flow, in % of the frame's "
         "longer side or in px. The authors use `30 px` in frames of 1000 px",
     )
 
-    def count_steps(self, n_pairs: int) -> int:
-        """Count the steps of a finetuning on this many pairs of frames."""
-        n_steps = self.epochs * n_pairs
-        return n_steps if self.max_steps is None else min(n_steps, self.max_steps)
-
-    @model_validator(mode="after")
-    def _fill_in_exact_mode(self) -> Self:
-        """Give the exact mode the authors' values. They still count as not set."""
-        if self.mode == "exact":
-            vars(self).update({k: v for k, v in _AUTHORS.items() if k not in self.model_fields_set})
-        return self
+    @model_validator(mode="before")
+    @classmethod
+    def _add_defaults_of_exact_mode(cls, values: Any) -> Any:
+        is_exact = isinstance(values, dict) and values.get("mode") == "exact"
+        return _AUTHORS | values if is_exact else values

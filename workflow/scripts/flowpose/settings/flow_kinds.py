@@ -12,12 +12,9 @@ class FlowKind:
 
     Attributes:
         pattern: A regular expression for the value. Its group is the name or the path in it.
-        title: Its name in tables. If it is empty, they take the name or the path.
         network_class: Its subclass of `Network`, as `module:class`. None if it has no network.
         environment: The conda environment of its jobs.
         package: The package that it needs beside PyTorch. Another version reruns its jobs.
-        imported_modules: The modules that are imported only if this kind runs.
-        tracked_modules: The modules whose edits repeat its finetunings. They have no messages.
         defaults: The keys of `flow` whose defaults differ from those of `raft_large`.
         is_optimised: Whether it has our own implementation of RAFT: bfloat16, int8, a fast training
             step, and recomputed activations.
@@ -25,43 +22,26 @@ class FlowKind:
     """
 
     pattern: str
-    title: str = ""
     network_class: str | None = None
     environment: str = "base"
     package: str | None = None
-    imported_modules: tuple[str, ...] = ()
-    tracked_modules: tuple[str, ...] = ()
     defaults: Mapping[str, Any] = field(default_factory=dict)
     is_optimised: bool = False
     has_named_checkpoints: bool = False
 
 
-_OF_ALL_NETWORKS = ("network", "forward_pass", "padding", "tensors")
+_NO_NETWORK = {"weights": None, "iterations": None, "inference": "fast", "precision": "exact"}
 
-DIS = FlowKind("(dis)", title="DIS", imported_modules=("dis",))
-FOLDER = FlowKind(r"folder:((?:[^{}]|\{\w+\})+)")
+DIS = FlowKind("(dis)", defaults=_NO_NETWORK)
+FOLDER = FlowKind(r"folder:((?:[^{}]|\{\w+\})+)", defaults=_NO_NETWORK)
 RAFT = FlowKind(
-    "(raft_large)",
-    title="RAFT",
-    network_class="raft.network:RaftNetwork",
-    environment="torch",
-    imported_modules=("raft.network", "raft.openvino_estimator"),
-    tracked_modules=(
-        *_OF_ALL_NETWORKS,
-        "raft.network",
-        "raft.training",
-        "raft.correlation",
-        "raft.encoders",
-    ),
-    is_optimised=True,
+    "(raft_large)", network_class="raft.network:RaftNetwork", environment="torch", is_optimised=True
 )
-RAFT_SMALL = replace(RAFT, pattern="(raft_small)", title="RAFT-small", defaults={"weights": None})
+RAFT_SMALL = replace(RAFT, pattern="(raft_small)", defaults={"weights": None})
 CUSTOM = FlowKind(
     r"([^{}]+\.py):\w+",
     network_class="custom_network:CustomNetwork",
     environment="torch",
-    imported_modules=("dis", "custom_network"),
-    tracked_modules=(*_OF_ALL_NETWORKS, "custom_network"),
     defaults={"weights": None, "iterations": None, "precision": "exact"},
 )
 PTLFLOW = replace(
@@ -70,8 +50,6 @@ PTLFLOW = replace(
     network_class="ptlflow_network:PtlflowNetwork",
     environment="ptlflow",
     package="ptlflow",
-    imported_modules=(*CUSTOM.imported_modules, "ptlflow_network"),
-    tracked_modules=(*CUSTOM.tracked_modules, "ptlflow_network"),
     has_named_checkpoints=True,
 )
 # It takes as many iterations as our RAFT, and an initial flow.

@@ -1,8 +1,6 @@
-"""Reading, merging and removing keys as a user writes them, before they are validated."""
+"""Reading and merging keys as a user writes them, before they are validated."""
 
-import copy
-from collections.abc import Iterable, Iterator, Mapping
-from functools import reduce
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from flowpose.settings.video import ALTERNATIVES
@@ -12,7 +10,6 @@ def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]
     """Copy settings with some keys changed, also within their sections.
 
     Setting `frames.rate` also removes `frames.step`, and likewise for the other alternatives.
-    `estimates` is replaced as a whole.
     """
     merged = dict(base)
     for pair in ALTERNATIVES:
@@ -20,7 +17,7 @@ def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]
             merged = {name: value for name, value in merged.items() if name not in pair}
     for name, value in changes.items():
         are_sections = isinstance(value, Mapping) and isinstance(merged.get(name), Mapping)
-        merged[name] = merge(merged[name], value) if are_sections and name != "estimates" else value
+        merged[name] = merge(merged[name], value) if are_sections else value
     return merged
 
 
@@ -30,17 +27,6 @@ def fill_in_step(values: Mapping[str, Any]) -> dict[str, Any]:
     # A `frames` that is no section stays, to be refused.
     is_section = isinstance(values.get("frames", {}), Mapping)
     return merge(values, {"frames": {"step": 5}} if is_section and not is_chosen else {})
-
-
-def without(values: Mapping[str, Any], names: Iterable[str]) -> dict[str, Any]:
-    """Copy settings without some keys, such as `flow.iterations`. Missing keys are ignored."""
-    others = copy.deepcopy(dict(values))
-    for name in names:
-        *sections, last = name.split(".")
-        section = reduce(lambda parent, key: parent.get(key, {}), sections, others)
-        if isinstance(section, dict):
-            section.pop(last, None)
-    return others
 
 
 def get_value(values: Any, name: str) -> Any:

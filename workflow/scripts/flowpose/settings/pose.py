@@ -1,4 +1,4 @@
-"""How the pose is refined: the section `pose` for our method, and `paper` for the paper's."""
+"""The keys of the parts in `refinements`. Each algorithm has its own."""
 
 from typing import Annotated, Literal
 
@@ -54,7 +54,7 @@ class EnergySettings(Model):
     )
 
 
-class PoseSettings(Model):
+class PoseSettings(EnergySettings):
     """How our method refines the pose."""
 
     flow: Literal["dense", "sparse"] = key(
@@ -69,12 +69,14 @@ class PoseSettings(Model):
     )
     repair: bool = key(True, "whether left/right swaps and outliers are repaired")
     follow_flow: bool = key(True, "`false` uses the flow only for the repair and for foot contacts")
-    smooth: Literal["gaussian", "savitzky_golay"] | None = key(
-        None,
-        "`gaussian` or `savitzky_golay` only smooths the estimate, for comparison. It ignores a "
-        "camera's motion",
+
+
+class FilterSettings(Model):
+    """How the algorithm `filter` smooths the pose."""
+
+    filter: Literal["gaussian", "savitzky_golay"] = key(
+        "gaussian", "`gaussian` or `savitzky_golay`. Both ignore a camera's motion"
     )
-    energy: EnergySettings = Field(default_factory=EnergySettings)
 
 
 class PaperWeights(Model):
@@ -91,8 +93,8 @@ class PaperWeights(Model):
 
 
 class PaperSettings(Model):
-    """How `mode: paper` refines the pose. The defaults are the authors'."""
+    """How the paper's method refines the pose. The defaults are the authors'."""
 
-    steps: Count = key(1500, "maximum number of Adam steps for the pose of `mode: paper`")
+    steps: Count = key(1500, "maximum number of Adam steps for the pose")
     learning_rate: Positive = key(1e-3, "learning rate of those steps")
     weights: PaperWeights = Field(default_factory=PaperWeights)

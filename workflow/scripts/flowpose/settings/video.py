@@ -8,7 +8,6 @@ from pydantic import (
 )
 
 from flowpose._utils.validation import Model, expects, make_error
-from flowpose.settings.estimates import EstimateSettings
 from flowpose.settings.fields import (
     Count,
     Crop,
@@ -46,8 +45,7 @@ class FrameSettings(Model):
     )
     jpeg: bool = key(
         False,
-        "`true` compresses the frames of a video file after scaling, as the paper's authors do. "
-        "That is the default with `mode: paper` and `finetuning.mode: exact`",
+        "`true` compresses the frames of a video file after scaling, as the paper's authors do",
     )
 
     @model_validator(mode="after")
@@ -79,7 +77,7 @@ class VideoSettings(Model):
         "`focal_length` is not used. Human3.6M and 3DPW have their own",
     )
     height: Height | None = key(
-        None, "the person's height in m, which scales the joints and the trajectory"
+        None, "the person's height in m, to which our method scales the joints and the trajectory"
     )
     crop: Crop | None = key(
         None,
@@ -92,4 +90,3 @@ class VideoSettings(Model):
         "tools' people are numbered in the same order",
     )
     frames: FrameSettings = Field(default_factory=FrameSettings)
-    estimates: EstimateSettings = Field(default_factory=EstimateSettings)

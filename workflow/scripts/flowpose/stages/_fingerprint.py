@@ -1,45 +1,65 @@
-"""The fingerprint of a finetuning: a hash of all that is trained, but not of the hardware."""
+"""The fingerprint of a finetuning: a hash of all that decides its weights, except the hardware."""
 
 import hashlib
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from itertools import chain
-from typing import Any
+from pathlib import Path
 
-from torch import nn
+import numpy as np
 
 from flowpose.arrays import Flow, Flows, Frames
+from flowpose.flow.finetuning import plan_steps
+from flowpose.flow.network import Network, request_precision
 from flowpose.paper.targets import draw_target
+from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.types.pose import Pose
+
+# These keys count only by their effects, which are the planned steps and the targets.
+_INDIRECT_KEYS = {"epochs", "max_steps", "learning_rate", "limb_width"}
 
 
 def compute_fingerprint(
-    description: Mapping[str, Any],
-    model: nn.Module,
     frames: Frames,
+    pose: Pose,
+    network: Network,
+    settings: FinetuningSettings,
     flows: Flows,
-    pose: Pose | None = None,
+    *,
+    flow: FlowSettings,
+    code: object,
 ) -> str:
-    """Hash a finetuning, as 32 hexadecimal digits.
+    """Hash a call of `finetune` before it runs, as 32 hexadecimal digits.
 
     Args:
-        description: Its settings and the digests of its code. `finetuning` has that section.
-        model: The network before the finetuning.
-        frames: The T frames of the sequence, RGB.
-        flows: The T-1 targets of our method, or the network's own flows in the paper's, px.
-        pose: In the paper's method, the pose that is drawn over these flows.
+        flow: The settings with which the network was opened.
+        code: The digests of the stage and the network, with all that they import, as JSON values.
     """
-    weights = (value.cpu().numpy() for value in model.state_dict().values())
+    model = network.model
+    description = {
+        "code": code,
+        "model": Path(flow.model).name,
+        "hyperparameters": network.hyperparameters,
+        "iterations": flow.iterations,
+        "precision": request_precision(flow),
+        "trained": [name for name, value in model.named_parameters() if value.requires_grad],
+        "finetuning": settings.model_dump(exclude=_INDIRECT_KEYS),
+        "steps": plan_steps(len(flows), settings, network.fast_learning_rate),
+    }
+    # A buffer need not be in the `state_dict`.
+    tensors = model.state_dict() | dict(model.named_buffers())
+    weights = (value.numpy(force=True) for value in tensors.values())
     images = (frames[t] for t in range(len(frames)))
-    digest = hashlib.sha256(json.dumps(description, sort_keys=True).encode())
-    for array in chain(weights, images, _iter_targets(flows, pose, description["finetuning"])):
+    digest = hashlib.sha256(json.dumps(description, sort_keys=True, default=str).encode())
+    for array in chain(weights, images, _iter_targets(flows, pose, settings)):
         digest.update(f"{array.dtype}{array.shape}".encode() + array.tobytes())
     return digest.hexdigest()[:32]
 
 
-def _iter_targets(flows: Flows, pose: Pose | None, settings: Mapping[str, Any]) -> Iterator[Flow]:
-    """Yield each flow, and then the target that the paper's method draws from it."""
+def _iter_targets(flows: Flows, pose: Pose, settings: FinetuningSettings) -> Iterator[Flow]:
+    """Yield each flow, and then the target that is drawn from it."""
     for t in range(len(flows)):
-        yield (flow := flows[t])
-        if pose is not None:
-            yield draw_target(flow, pose, t, settings["limb_width"])
+        # A training of BatchNorm estimates its own flows, so only the drawn limbs count.
+        flow = np.full_like(flows[t], np.nan) if settings.batch_norm == "train" else flows[t]
+        yield flow
+        yield draw_target(flow, pose, t, settings.limb_width)

@@ -21,7 +21,7 @@ def adapt_flow(
 ) -> Iterator[FlowResult]:
     """Estimate the flow again on zoomed crops, starting from the motion of the refined pose.
 
-    Nothing is trained. The result is the method's flow, and the teacher of the finetuning.
+    Nothing is trained.
 
     Args:
         flows: The T-1 flows to improve, in px of the frames.

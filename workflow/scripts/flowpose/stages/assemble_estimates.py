@@ -3,7 +3,6 @@
 import logging
 from dataclasses import replace
 
-from flowpose._utils.rounding import round_joints
 from flowpose.arrays import File, Joints2D, Person, Progress, Size
 from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader
@@ -36,7 +35,6 @@ def assemble_estimates(
     video: File | None = None,
     header: FramesHeader | None = None,
     fixed_crop: bool = False,
-    as_paper: bool = False,
     calibrated_size: Size | None = None,
     progress: Progress = iter,
 ) -> FirstEstimate:
@@ -44,13 +42,11 @@ def assemble_estimates(
 
     Args:
         sources: The pose and the keypoints. Without a pose, it is lifted from the keypoints.
-        settings: All its keys are used, except for `height` and `estimates`.
-        video: The video. None if the sources are the tracks that were just found in it, which have
-            all that is needed.
+        settings: All its keys are used, except for `height`.
+        video: The video. Without it, there is a sparse flow only if the sources are tracks.
         header: The frames that were extracted. None if all sources are tracks: then the frames are
             chosen here, and none is decoded.
         fixed_crop: Whether a crop around the person must not move.
-        as_paper: Whether the result is for the paper's method, which needs no sparse flow.
         calibrated_size: The size of the video to which `intrinsics` belong, px, if that is known.
 
     Returns:
@@ -63,7 +59,7 @@ def assemble_estimates(
     assert sources.keypoints is not None
     header = header or _choose_tracked_frames(video, sources, settings, fixed_crop)
     header = _add_intrinsics(header, settings, calibrated_size)
-    if sources.has_nobody and not as_paper:
+    if sources.has_nobody and not isinstance(sources.pose, Joints):
         _log.warning("nobody was found, so this sequence keeps its first flow")
         return FirstEstimate(header, *make_empty_estimates(len(header.index)))
 
@@ -72,15 +68,13 @@ def assemble_estimates(
         detections = _follow_person(detections, header, settings.person)
     joints = _select_joints(sources, detections, header, settings)
     camera = PinholeCamera.from_header(header)
-    pose, keypoints = assemble_pose(joints, detections, header, camera, as_paper=as_paper)
+    pose, keypoints = assemble_pose(joints, detections, header, camera)
     if isinstance(sources.keypoints, Tracks):
         pose = _describe_track(pose, sources.keypoints, header, settings)
-    if as_paper:
-        return FirstEstimate(header, pose, keypoints)
     flow = _find_sparse_flow(
         video, sources, keypoints.detected_joints(), header, settings, progress
     )
-    return _round(FirstEstimate(header, pose, keypoints, *flow))
+    return FirstEstimate(header, pose, keypoints, *flow or (None, None))
 
 
 def _choose_tracked_frames(
@@ -176,26 +170,15 @@ def _find_sparse_flow(
     header: FramesHeader,
     settings: VideoSettings,
     progress: Progress,
-) -> SparseFlow:
+) -> SparseFlow | None:
     """Take the flow at the keypoints from their track, or else measure it in the video."""
     if isinstance(sources.keypoints, Tracks) and not isinstance(sources.pose, Joints):
         track = select_track(sources.keypoints, settings.person)
         if flow := track.select_flow(keypoints, header):
             return flow
+    if video is None:
+        return None
     # This import takes longer than all the rest for our own tracks.
     from flowpose.pose.sparse_flow import track_sparse_flow
 
-    assert video is not None
     return track_sparse_flow(video, keypoints, header, fps=settings.fps, progress=progress)
-
-
-def _round(estimate: FirstEstimate) -> FirstEstimate:
-    """Round all positions far below their errors, to save disk and memory."""
-    keypoints, flow = estimate.keypoints, estimate.joint_flow
-    assert flow is not None
-    return replace(
-        estimate,
-        pose=estimate.pose.round(),
-        keypoints=replace(keypoints, joints_2d=round_joints(keypoints.joints_2d, "px")),
-        joint_flow=replace(flow, tracks=round_joints(flow.tracks, "px")),
-    )

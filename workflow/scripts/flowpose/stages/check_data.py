@@ -6,7 +6,8 @@ from dataclasses import dataclass
 from flowpose.arrays import File, Progress, Size
 from flowpose.errors import FlowposeError
 from flowpose.formats import Source, read_source
-from flowpose.metrics.pose import PoseScores, score_poses
+from flowpose.metrics.metric import Scores
+from flowpose.metrics.pose import score_pose
 from flowpose.pose.ground_truth import assemble_truth
 from flowpose.pose.sources import read_sources
 from flowpose.settings import VideoSettings
@@ -35,7 +36,7 @@ class SequenceFiles:
 
 def check_data(
     sequences: Mapping[str, SequenceFiles], threads: int = 1, progress: Progress = iter
-) -> tuple[dict[str, PoseScores], dict[str, str]]:
+) -> tuple[dict[str, Scores], dict[str, str]]:
     """Score the first estimate of each sequence, by its name. No frames are stored.
 
     Args:
@@ -53,7 +54,7 @@ def check_data(
     return scores, errors
 
 
-def _score_first_estimate(files: SequenceFiles, threads: int) -> PoseScores:
+def _score_first_estimate(files: SequenceFiles, threads: int) -> Scores:
     """Run the first stages on a sequence, and compare their pose with the ground truth."""
     sources, settings = read_sources(files.pose, files.keypoints), files.settings
     are_tracked = isinstance(sources.keypoints, Tracks) and not isinstance(sources.pose, Joints)
@@ -61,7 +62,7 @@ def _score_first_estimate(files: SequenceFiles, threads: int) -> PoseScores:
         files.video, sources, settings, only_with_person=are_tracked, threads=threads
     ).header
     first = assemble_estimates(
-        sources, settings, header=header, as_paper=True, calibrated_size=files.calibrated_size
+        sources, settings, header=header, calibrated_size=files.calibrated_size
     )
     truth = assemble_truth(read_source("truth", files.truth), header)
-    return score_poses([RefinedPose(first.pose)], truth, first.keypoints)
+    return score_pose(RefinedPose(first.pose), first.pose, truth, first.keypoints)

@@ -26,5 +26,5 @@ def extract_crops(
     Returns:
         The T crops, which are decoded while they are read. Their header says where they are.
     """
-    crop_header = replace(header, crop=follow_person(pose, header))
+    crop_header = replace(header, crop=follow_person(pose.round(), header))
     return FrameExtraction(video, crop_header, fps, progress=progress)

@@ -1,41 +1,71 @@
-"""The stage that teaches a network the adapted flow (docs/method.md, "Finetuning")."""
+"""The stage that finetunes a network toward a pose's motion (docs/paper.md, 7 and 8).
 
-from flowpose.arrays import Flows, Frames, Losses
+An edit of this module, or of one that it imports, repeats all finetunings.
+"""
+
+import numpy as np
+
+from flowpose.arrays import Flow, Flows, Frames, Losses
+from flowpose.errors import check
 from flowpose.flow.checkpoints import TrainingOptions
-from flowpose.flow.finetuning import train
+from flowpose.flow.disk_cache import DiskCache
+from flowpose.flow.finetuning import plan_steps, train
 from flowpose.flow.network import Network
-from flowpose.flow.pairs import select_held_out
-from flowpose.settings import FinetuningSettings
+from flowpose.paper.targets import draw_target
+from flowpose.settings import FinetuningSettings, FlowSettings
+from flowpose.types.pose import Pose
+
+
+def configure_for_training(flow: FlowSettings, settings: FinetuningSettings) -> FlowSettings:
+    """Give the settings with which a finetuning opens its network.
+
+    The mode of the finetuning decides what `precision: auto` means, whatever the inference is.
+    """
+    return flow.model_copy(update={"inference": settings.mode})
 
 
 def finetune(
     frames: Frames,
-    teacher: Flows,
+    pose: Pose,
     network: Network,
     settings: FinetuningSettings,
     options: TrainingOptions,
+    flows: Flows | None = None,
 ) -> Losses:
-    """Finetune a network toward the adapted flow, on all pairs but those of `select_held_out`.
-
-    The statistics of BatchNorm stay as they are. The network gets neither the pose nor the zoom, so
-    its new weights are an ordinary checkpoint.
+    """Finetune a network toward its own flow with a skeleton's motion drawn over it.
 
     Args:
         frames: The T frames of the sequence, RGB.
-        teacher: The T-1 adapted flows, px.
-        network: It is changed.
+        network: It has the weights from before the first step, even in a resumed run. It is
+            changed.
+        flows: Its T-1 flows, px, if they exist already. They are not used if BatchNorm is trained,
+            because the network then gives other flows (docs/paper.md, B9).
 
     Returns:
         The loss before each step, by epoch and pair; see `train`.
 
     Raises:
-        FlowposeError: The network cannot be trained or has diverged, or the disk is full.
+        FlowposeError: The pose has nobody, the network cannot be trained or has diverged, or the
+            disk is full.
     """
-    held_out = select_held_out(len(teacher))
-    pairs = [t for t in range(len(teacher)) if t not in held_out]
+    has_person = np.isfinite(pose.joints_2d[pose.estimated]).any()
+    problem = "the pose has nobody, so there is no motion to learn"
+    check(has_person, "finetuning", problem, "exclude this sequence, or use another estimator")
     network.model.eval()
-    if settings.mode == "fast":
-        forward = network.make_fast_pass(frames)
-    else:
-        forward = network.make_exact_pass(frames, options.memory_mb)
-    return train(forward, pairs, lambda t: teacher[t], settings, options)
+    if settings.batch_norm == "train":
+        network.train_batch_norm()
+        flows = None
+    forward, pairs = network.make_exact_pass(frames, options.memory_mb), range(len(frames) - 1)
+    with DiskCache(options.output) as cache:
+        if flows is None and not options.is_finished:
+            for t, flow in zip(options.progress(pairs), forward.estimate(pairs), strict=True):
+                cache[t] = flow
+        own_flows = cache if flows is None else flows
+        if settings.mode == "fast":
+            forward = network.make_fast_pass(frames, own_flows)
+
+        def make_target(t: int) -> Flow:
+            return draw_target(own_flows[t], pose, t, settings.limb_width)
+
+        plan = plan_steps(len(pairs), settings, network.fast_learning_rate)
+        return train(forward, plan, make_target, settings.loss, options)

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import numpy as np
 
+from flowpose._utils.rounding import round_joints
 from flowpose._utils.streams import Stream
 from flowpose.arrays import FbErrorMap, Flows, Joints3D, Progress, Vectors
 from flowpose.errors import check
@@ -14,7 +15,7 @@ from flowpose.pose.feet import add_feet
 from flowpose.pose.foreshortening import straighten_limbs
 from flowpose.pose.ground import add_world_frame
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
-from flowpose.pose.refinement.initialisation import initialise_pose, scale_pose
+from flowpose.pose.refinement.initialisation import initialise_pose
 from flowpose.pose.refinement.offsets import remove_keypoint_offsets
 from flowpose.pose.refinement.preparation import (
     add_foot_contact,
@@ -22,7 +23,6 @@ from flowpose.pose.refinement.preparation import (
     compute_prior_weights,
     repair_estimate,
 )
-from flowpose.pose.refinement.smoothing import smooth_pose
 from flowpose.pose.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.settings import PoseSettings
 from flowpose.types.first_estimate import FirstEstimate
@@ -55,15 +55,13 @@ def refine_pose(
 
     Raises:
         InputError: The times do not increase, the numbers of frames do not match, or the file
-            `pose.network` does not have the network's weights.
+            `network` does not have the network's weights.
     """
+    first = _round(first)
     estimate, time = first.pose, first.header.time
     check((np.diff(time) > 0).all(), "frames", "their timestamps are missing or do not increase")
     if not estimate.estimated.any():
         return RefinedPose(estimate)
-    if settings.smooth is not None:
-        scaled = estimate if height is None else scale_pose(estimate, height)
-        return RefinedPose(smooth_pose(scaled, time, first.camera, settings.smooth).round())
 
     # 1. The background shows how the camera turns. Until step 4, the pose is in its moving axes.
     motion = estimate_camera(first.background, first.header)
@@ -84,7 +82,7 @@ def refine_pose(
     )
     # A pose that is lifted from the keypoints has their definition of the joints already.
     if not estimate.needs_lifting:
-        observations = remove_keypoint_offsets(observations, joints, root, camera, settings.energy)
+        observations = remove_keypoint_offsets(observations, joints, root, camera, settings)
     observations = add_foot_contact(observations, joints, root, camera, motion.rotation)
     if not settings.follow_flow:
         observations = replace(observations, flow_weights=np.zeros_like(observations.flow_weights))
@@ -95,7 +93,7 @@ def refine_pose(
         camera,
         motion.rotation,
         prior_weights=compute_prior_weights(estimate, repairs),
-        config=settings.energy,
+        config=settings,
         progress=progress,
     )
     if estimate.needs_lifting:
@@ -113,12 +111,23 @@ def refine_pose(
     return RefinedPose(pose.round(), repairs, energy_history)
 
 
+def _round(first: FirstEstimate) -> FirstEstimate:
+    """Round all positions far below their errors. Their single precision halves the memory."""
+    keypoints, flow = first.keypoints, first.joint_flow
+    return replace(
+        first,
+        pose=first.pose.round(),
+        keypoints=replace(keypoints, joints_2d=round_joints(keypoints.joints_2d, "px")),
+        joint_flow=flow and replace(flow, tracks=round_joints(flow.tracks, "px")),
+    )
+
+
 def _get_joint_flow(
     first: FirstEstimate, flows: Flows | None, fb_errors: Stream[FbErrorMap] | None
 ) -> JointFlow:
     """Sample the dense flow at the keypoints, or else take the sparse flow."""
     if flows is None:
-        assert first.joint_flow is not None, "the estimates are those of mode: paper"
+        assert first.joint_flow is not None, "the estimate was made without its video"
         return first.joint_flow
     n_pairs = len(first.header.time) - 1
     for name, stream in (("flows", flows), ("fb_errors", fb_errors)):

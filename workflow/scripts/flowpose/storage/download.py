@@ -1,5 +1,6 @@
 """Downloading a file, a Python package or a folder of Google Drive."""
 
+import json
 import logging
 import shutil
 import subprocess
@@ -15,8 +16,7 @@ import pooch
 
 from flowpose.errors import FlowposeError
 from flowpose.storage import atomic
-from flowpose.storage.manifest import unzip, write_manifest
-from flowpose.storage.provenance import Record
+from flowpose.storage.manifest import has_other_source, locate_source, unzip, write_manifest
 
 # A server that is silent for this long has failed.
 _TIMEOUT_S = 60
@@ -28,22 +28,23 @@ _REMEDY = (
 _WHEEL_OPTIONS = ("--python-version=3.12", "--platform=manylinux_2_28_x86_64")
 
 
-def fetch_download(manifest: Path, download: Mapping[str, str], earlier: Record | None) -> None:
+def fetch_download(manifest: Path, download: Mapping[str, str]) -> None:
     """Download the files of a package, and list them in a manifest.
 
     Args:
         manifest: The file to write. The downloaded files are beside it.
         download: The arguments of `fetch`.
-        earlier: The record of the job that has downloaded the package before, if there is one.
 
     Raises:
         FlowposeError: The download failed, or has another SHA-256.
     """
-    if earlier and earlier.parameters["source"] != download:
+    source = locate_source(manifest)
+    earlier = json.loads(source.read_bytes()) if source.exists() else None
+    if has_other_source(manifest, download):
         # Delete the files of the old address. Newer files stay: the user may have put them here,
         # because the new address cannot be reached.
         for file in manifest.parent.iterdir():
-            if file.stat().st_ctime >= earlier.finished:
+            if file.stat().st_ctime > source.stat().st_ctime:
                 continue
             if file.is_dir():
                 shutil.rmtree(file)
@@ -51,8 +52,10 @@ def fetch_download(manifest: Path, download: Mapping[str, str], earlier: Record 
                 file.unlink()
         earlier = None
     write_manifest(manifest, fetch(manifest.parent, **download))
-    if earlier and atomic.sha256(manifest) != earlier.sha256:
+    digest = atomic.sha256(manifest)
+    if earlier and digest != earlier["manifest"]:
         logging.warning("its files have changed since the first download")
+    atomic.write_text(source, json.dumps({"download": download, "manifest": digest}))
 
 
 def fetch(

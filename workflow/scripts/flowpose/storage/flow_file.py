@@ -1,6 +1,6 @@
 """Reading and writing flow_k.h5 pair by pair."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 
 import h5py
@@ -16,18 +16,15 @@ from flowpose.types.flow import FlowResult
 
 
 class FlowReader:
-    """An open flow_k.h5. `reader[n]` loads the flow of its n-th pair, shape (H, W, 2), px.
+    """An open flow_k.h5. `reader[n]` loads the flow from frame n to n+1, shape (H, W, 2), px.
 
     Attributes:
-        pairs: The number t of each pair, whose flow leads from frame t to t+1. Only a finetuned
-            network's own flow lacks some pairs.
         precision: The precision in which the flow was computed.
         device: The name of the device that computed it.
         fb_errors: The maps of the forward-backward error, px; None if not stored.
     """
 
     def __init__(self, h5: h5py.File) -> None:
-        self.pairs: list[int] = hdf5.read(h5, "pair").tolist()
         self.precision = hdf5.read_text_attribute(h5, "precision")
         self.device = hdf5.read_text_attribute(h5, "device")
         self._flows = hdf5.read_stream(h5, "flow")
@@ -64,13 +61,13 @@ def open_flows(path: File) -> Iterator[FlowReader]:
 
 
 def read_pairs(path: File, pairs: Iterable[int]) -> dict[int, Flow]:
-    """Read the flows of a few pairs of frames in px, by their numbers. The file must have them.
+    """Read the flows of a few pairs of frames in px, by their numbers.
 
     Raises:
         InputError: The file is missing or damaged.
     """
     with open_flows(path) as flows:
-        return {t: flows[flows.pairs.index(t)] for t in pairs}
+        return {t: flows[t] for t in pairs}
 
 
 def write_flows(
@@ -78,7 +75,6 @@ def write_flows(
     flows: Iterable[Flow | FlowResult],
     provenance: Provenance,
     *,
-    pairs: Sequence[int] | None = None,
     lossless: bool = False,
     precision: str = "exact",
     device: str = "cpu",
@@ -87,7 +83,6 @@ def write_flows(
 
     Args:
         flows: The flows, shape (H, W, 2), px; alone or with their forward-backward errors.
-        pairs: The number of each pair. None is all T-1.
         lossless: Store float32 instead of multiples of 1/128 px (coarser above 255 px).
 
     Raises:
@@ -109,8 +104,6 @@ def write_flows(
 
         # Another thread writes, so that a GPU can compute the next flow in the meantime.
         units = list(prefetch_map(append, flows, threads=1))
-        numbers = range(len(units)) if pairs is None else pairs
-        hdf5.add(h5, "pair", np.array(numbers, np.int64), axes="pair")
         hdf5.add(h5, "flow_unit", units, axes="pair", unit="px")
         hdf5.write_text_attribute(h5, "precision", precision)
         hdf5.write_text_attribute(h5, "device", device)

@@ -29,7 +29,7 @@ from flowpose.storage.hdf5 import (
 def add_header(h5: h5py.File, header: FramesHeader) -> None:
     """Store a header for `read_header`.
 
-    Other files than frames.h5 also get one, because frames.h5 is large and may be deleted.
+    Other files than frames.h5 also get one, because the pose of an own video needs no frames.
     """
     add(h5, "index", header.index, axes="frame")
     add(h5, "time", header.time, axes="frame", unit="s")

@@ -1,20 +1,26 @@
-"""Reading and writing the files in results/.int8. Each has a checkpoint of RAFT in int8."""
+"""The files in results/.cache/int8. Each is a zip archive with a checkpoint of RAFT in int8."""
 
-import numpy as np
+import json
+from zipfile import ZipFile
 
 from flowpose.arrays import File
-from flowpose.storage import hdf5
-from flowpose.storage.provenance import Provenance
+from flowpose.errors import wrap_parse_errors
+from flowpose.storage.atomic import atomic_write
 from flowpose.types.int8_raft import Int8Raft, OpenVinoModel
 
 
-def write_int8_raft(path: File, raft: Int8Raft, provenance: Provenance) -> None:
-    """Write the result of `compile_raft`."""
-    with hdf5.create(path, provenance) as h5:
-        hdf5.write_text_attribute(h5, "problem", raft.problem)
+def write_int8_raft(path: File, raft: Int8Raft) -> None:
+    """Write the result of `compile_raft`.
+
+    Raises:
+        FlowposeError: The disk is full.
+    """
+    with atomic_write(path) as temporary, ZipFile(temporary, "w") as archive:
+        index = {"parts": list(raft.parts), "problem": raft.problem}
+        archive.writestr("index.json", json.dumps(index))
         for part, model in raft.parts.items():
-            for name, content in model._asdict().items():
-                hdf5.add(h5, f"{part}/{name}", np.frombuffer(content, np.uint8), axes="byte")
+            archive.writestr(f"{part}.xml", model.graph)
+            archive.writestr(f"{part}.bin", model.weights)
 
 
 def read_int8_raft(path: File) -> Int8Raft:
@@ -23,9 +29,10 @@ def read_int8_raft(path: File) -> Int8Raft:
     Raises:
         InputError: The file is missing or damaged.
     """
-    with hdf5.open_file(path) as h5:
+    with wrap_parse_errors(path, "a compiled RAFT"), ZipFile(path) as archive:
+        index = json.loads(archive.read("index.json"))
         parts = {
-            part: OpenVinoModel(*(hdf5.read(group, n).tobytes() for n in OpenVinoModel._fields))
-            for part, group in h5.items()
+            part: OpenVinoModel(archive.read(f"{part}.xml"), archive.read(f"{part}.bin"))
+            for part in index["parts"]
         }
-        return Int8Raft(parts, hdf5.read_text_attribute(h5, "problem"))
+        return Int8Raft(parts, index["problem"])

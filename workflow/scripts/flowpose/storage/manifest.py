@@ -4,10 +4,11 @@
 spaces, and those of Human3.6M have some.
 """
 
+import json
 import shutil
 import zipfile
 import zlib
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -23,6 +24,18 @@ def write_manifest(manifest: Path, files: Iterable[Path]) -> None:
     names = sorted(file.relative_to(manifest.parent).as_posix() for file in files)
     lines = [f"{sha256(manifest.parent / name)}  {name}\n" for name in names]
     write_text(manifest, "".join(lines))
+
+
+def locate_source(manifest: Path) -> Path:
+    """Locate the file that says from where the files of a manifest were downloaded."""
+    # It is beside their folder, so that it stays if a user deletes that to download them again.
+    return manifest.parent.with_name(f".{manifest.parent.name}.source.json")
+
+
+def has_other_source(manifest: Path, download: Mapping[str, str]) -> bool:
+    """Tell whether the files came from another address. Those put there by hand have none."""
+    source = locate_source(manifest)
+    return source.exists() and json.loads(source.read_bytes())["download"] != download
 
 
 def _read_manifest(manifest: Path) -> dict[Path, str]:

@@ -30,7 +30,7 @@ def write_pose(
     provenance: Provenance,
     header: FramesHeader | None = None,
 ) -> None:
-    """Write pose_k.h5. It may keep a copy of the header, because frames.h5 may be deleted."""
+    """Write pose_k.h5. A first estimate also has the header of the frames."""
     with create(path, provenance) as h5:
         _add_pose(h5, refined)
         if header is not None:
@@ -122,6 +122,8 @@ def write_keypoints(
     with create(path, provenance) as h5:
         add_joints(h5, "joints_2d", keypoints.joints_2d, METRO_14.joints)
         add_joints(h5, "confidence", keypoints.confidence, METRO_14.joints)
+        if keypoints.raw_confidence is not None:
+            add_joints(h5, "raw_confidence", keypoints.raw_confidence, METRO_14.joints)
         if keypoints.feet is not None:
             axes = "frame joint x_y_confidence"
             add(h5, "feet", keypoints.feet, axes=axes, unit="px, px, 1", joints=FEET)

@@ -14,7 +14,7 @@ class FirstEstimate:
 
     Attributes:
         keypoints: The detected 2D joints, in px of the frames.
-        joint_flow: The optical flow at the keypoints. `mode: paper` has none.
+        joint_flow: The optical flow at the keypoints.
         background: The flow of the background. If None, the camera is taken to be at rest.
     """
 

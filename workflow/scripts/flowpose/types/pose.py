@@ -34,8 +34,8 @@ class Pose:
             person, because the estimator saw only a crop. See `rotate_from_crop_camera`.
         needs_lifting: Whether the lifting network must supply the depth. This is so for
             MediaPipe's joints, and for joints that were detected only in 2D.
-        weak_camera: METRO's weak-perspective camera, which `mode: paper` refines.
-        keypoints_with_confidence: What `mode: paper` refines if there is no 3D pose: x, y and
+        weak_camera: METRO's weak-perspective camera, which the paper refines.
+        keypoints_with_confidence: What the paper refines if there is no 3D pose: x, y and
             confidence of METRO_AND_NOSE, shape (T, 15, 3). Undetected keypoints are 0.
         feet: The FEET, each relative to its ankle in m, shape (T, 4, 3).
         confidence: The detector's confidence in the joints and feet, from 0 to 1, shape (T, J).
@@ -233,11 +233,13 @@ class Keypoints:
             not have are NaN.
         confidence: From 0 to 1, shape (T, 14). It is 0 where nothing was detected.
         feet: x, y and confidence of the FEET, shape (T, 4, 3). None if none were detected.
+        raw_confidence: The confidence before bad frames were removed. None if there are none.
     """
 
     joints_2d: Joints2D
     confidence: Weights
     feet: Float[np.ndarray, "T 4 3"] | None = None
+    raw_confidence: Weights | None = None
 
     def detected_joints(self) -> Joints2D:
         """Return `joints_2d`, with NaN where the confidence is 0."""
@@ -263,7 +265,8 @@ class Keypoints:
         if feet is not None:
             feet = feet.copy()
             feet[frames, :, 2] = 0
-        return Keypoints(self.joints_2d, np.where(frames[:, None], 0, self.confidence), feet)
+        confidence = np.where(frames[:, None], 0, self.confidence)
+        return Keypoints(self.joints_2d, confidence, feet, raw_confidence=self.confidence)
 
     def apply_repairs(self, repairs: Repairs | None) -> "Keypoints":
         """Undo left/right swaps, and give outliers the confidence 0. None changes nothing."""

@@ -13,13 +13,8 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.joint_angles import joint_angles, name_angles, unwrap_degrees
 from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.geometry.skeletons import LIMB_GROUPS, METRO_14, Skeleton, convert_joints
-from flowpose.metrics.metric import Metric, MetricValues
-from flowpose.metrics.sequence import (
-    METRICS_BY_NAME,
-    MetricFiles,
-    SequenceMetrics,
-    read_sequence_metrics,
-)
+from flowpose.metrics.metric import Metric, MetricValues, Scores
+from flowpose.metrics.sequence import METRICS_BY_NAME, read_scores, select_series
 from flowpose.pose.comparison import PoseComparison
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_repairs
@@ -52,13 +47,13 @@ class Evaluation:
 
     Attributes:
         truth: The true joints; NaN where they are not known.
-        metrics: The scores before and after the method.
-        flows: The first flow_k.h5, and the last if it is another one.
+        scores: Those of the first estimate, and those of the method if it is another one.
+        flows: The first flow_k.h5, and the last if it is another one. Empty without a flow.
         repairs: What the last refinement has repaired or ignored.
     """
 
     truth: GroundTruth
-    metrics: SequenceMetrics
+    scores: Sequence[Scores]
     flows: Sequence[File]
     repairs: Repairs | None
 
@@ -73,13 +68,9 @@ class Evaluation:
 
     def compute_errors(self) -> Iterator[tuple[Metric, dict[str, JointCurves]]]:
         """Yield each metric that has values, with its curves "before" and, if any, "after"."""
-        candidates = (METRICS_BY_NAME[name] for name in _CHART_METRICS)
-        for metric in filter(self.metrics.has_values, candidates):
-            history = self.metrics.history(metric)
-            curves = {"before": self._to_curves(metric, history[0])}
-            if len(history) > 1:
-                curves["after"] = self._to_curves(metric, history[-1])
-            yield metric, curves
+        for metric in (METRICS_BY_NAME[name] for name in _CHART_METRICS):
+            if series := select_series(self.scores, metric.name):
+                yield metric, {name: self._to_curves(metric, series[name]) for name in series}
 
     def _to_curves(self, metric: Metric, values: MetricValues) -> JointCurves:
         """Convert values to METRO_14's joints, append their mean, and pad them to all frames."""
@@ -129,18 +120,15 @@ class Evaluation:
 
 
 def read_evaluation(
-    pose: File,
-    truth: File,
-    pose_scores: File,
-    flow_scores: Sequence[File],
-    flows: Sequence[File],
+    pose: File, truth: File, scores: Sequence[File], flows: Sequence[File]
 ) -> Evaluation:
-    """Read the evaluation of the last pose_k.h5.
+    """Read the evaluation of a method's pose.
 
-    Each list has the first and the last file, or one if they are the same.
+    Each list has the file of the first estimate and that of the method, which may be the same.
+    `flows` is empty if the method has no flow.
 
     Raises:
         InputError: A file is missing or damaged.
     """
-    metrics = read_sequence_metrics(MetricFiles(pose_scores, [*dict.fromkeys(flow_scores)]))
-    return Evaluation(read_truth(truth), metrics, [*dict.fromkeys(flows)], read_repairs(pose))
+    results = [read_scores(path) for path in dict.fromkeys(scores)]
+    return Evaluation(read_truth(truth), results, [*dict.fromkeys(flows)], read_repairs(pose))

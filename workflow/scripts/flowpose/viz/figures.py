@@ -16,12 +16,13 @@ from flowpose.geometry.joint_angles import angle_differences, joint_angles, unwr
 from flowpose.geometry.sampling import sample_flow
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import is_finite, norm
-from flowpose.metrics.metric import Metric
-from flowpose.metrics.sequence import PANEL_METRICS, SequenceMetrics
+from flowpose.metrics.metric import Scores
+from flowpose.metrics.sequence import METRICS_BY_NAME, select_series
 from flowpose.pose.comparison import PoseComparison
 from flowpose.viz import palette
-from flowpose.viz.palette import COLOURS, LINE_WIDTHS, SKY_BLUE, format_series
+from flowpose.viz.palette import COLOURS, LINE_WIDTHS
 from flowpose.viz.panels import (
+    PANEL_METRICS,
     create_figure,
     draw_curve,
     draw_flows,
@@ -58,7 +59,7 @@ _LIMB_ANGLES = (
 def draw_figure(
     preview: PreviewPair,
     scene: Scene,
-    metrics: SequenceMetrics,
+    scores: Sequence[Scores],
     *paths: File,
     title: str,
     losses: Sequence[Losses] = (),
@@ -66,21 +67,26 @@ def draw_figure(
     """Draw the poses and flows of one pair of frames, and below them the metrics over time.
 
     The suffixes of `paths` select the formats. `losses` has an item for each finetuning.
+    `scores` are those of the first estimate, and those of the method if it is another one.
     """
     image, t, index = preview.image, preview.pair, scene.header.index
     title += f": {scene.header.time[t]:.2f} s, frames {index[t]} to {index[t + 1]}"
     poses = {series: joints[preview.pair] for series, joints in scene.joints_2d.items()}
+    if not preview.flows:
+        with create_figure(paths, title, (16, 6)) as figure:
+            _draw_without_flow(figure, preview, poses, scores, scene.header.time)
+        return
     # The flows are compared with the motion of the true joints, or else with that of the last pose.
     has_truth = "truth" in poses and is_finite(poses["truth"]).any()
     baseline = "truth" if has_truth else list(poses)[-1]
     displacements = {
         "truth" if has_truth else "pose": scene.compute_displacements(baseline, preview.pair),
-        "before": sample_flow(preview.flow_before, poses[baseline]),
-        "after": sample_flow(preview.flow_after, poses[baseline]),
+        "before": sample_flow(preview.flows["before"], poses[baseline]),
+        "after": sample_flow(preview.flows["after"], poses[baseline]),
     }
     if not has_truth:
         title += ", where the distance between pose and flow changed most"
-    elif not np.array_equal(preview.flow_before, preview.flow_after):
+    elif not np.array_equal(preview.flows["before"], preview.flows["after"]):
         title += ", where the flow's error changed most"
 
     with create_figure(paths, title, (16, 10)) as figure:
@@ -94,17 +100,15 @@ def draw_figure(
         _draw_arrows(arrow_panel, image, poses[baseline], displacements, max(image[crop].shape))
         for panel in (pose_panel, arrow_panel):
             zoom_to(panel, crop)
-        flows = {"Flow before": preview.flow_before[crop], "Flow after": preview.flow_after[crop]}
+        flows = {f"Flow {series}": flow[crop] for series, flow in preview.flows.items()}
         draw_flows(flow_panels, flows)
         _draw_change(change_panel, preview, crop)
         for panel, candidates in zip(metric_panels, PANEL_METRICS, strict=True):
-            _draw_metric(panel, candidates, metrics, scene.header.time, preview.pair)
-        _add_legend(figure, displacements, len(metrics.flows) - 1)
+            _draw_metric(panel, candidates, scores, scene.header.time, preview.pair)
+        _add_legend(figure, displacements)
 
 
-def draw_angle_curves(
-    pose: PoseComparison, truth: Joints3D, *paths: File, title: str, cycles: int
-) -> None:
+def draw_angle_curves(pose: PoseComparison, truth: Joints3D, *paths: File, title: str) -> None:
     """Draw the joint angles over time, with a panel for each angle.
 
     Args:
@@ -136,14 +140,30 @@ def draw_angle_curves(
             panel.set_ylim(low - margin, high + margin)
         for panel in panels[-1]:
             panel.set(xlabel="time (s)", xlim=pose.header.time[[0, -1]])
-        _add_legend(figure, angles, cycles)
+        _add_legend(figure, angles)
 
 
-def _add_legend(figure: Figure, shown: Collection[str], cycles: int) -> None:
+def _draw_without_flow(
+    figure: Figure,
+    preview: PreviewPair,
+    poses: Mapping[str, Pixels],
+    scores: Sequence[Scores],
+    time: np.ndarray,
+) -> None:
+    """Draw the poses in one frame, and beside them the metrics of the pose over time."""
+    pose_panel, *metric_panels = figure.subplots(1, len(PANEL_METRICS))
+    _draw_poses(pose_panel, preview.image, poses)
+    zoom_to(pose_panel, find_person_crop(preview.image, list(poses.values())))
+    for panel, candidates in zip(metric_panels, PANEL_METRICS[1:], strict=True):
+        _draw_metric(panel, candidates, scores, time, preview.pair)
+    _add_legend(figure, poses)
+
+
+def _add_legend(figure: Figure, shown: Collection[str]) -> None:
     """Add a legend of the series that are shown below the figure."""
     ordered = [series for series in COLOURS if series in shown]
     lines = [Line2D([], [], color=COLOURS[series], linewidth=4) for series in ordered]
-    labels = [format_series(series, cycles) for series in ordered]
+    labels = ["pose's motion" if series == "pose" else series for series in ordered]
     figure.legend(lines, labels, loc="outside lower center", ncols=3)
 
 
@@ -176,7 +196,7 @@ def _draw_arrows(
 
 def _draw_change(axes: Axes, preview: PreviewPair, crop: tuple[slice, slice]) -> None:
     """Draw how the error of each pixel has changed; without a true flow, how much its flow has."""
-    before, after, true = preview.flow_before, preview.flow_after, preview.true_flow
+    before, after, true = preview.flows["before"], preview.flows["after"], preview.true_flow
     if true is None:
         change = norm(after - before)[crop]
         draw_image(axes, "Change of the flow", change)
@@ -199,30 +219,23 @@ def _draw_change(axes: Axes, preview: PreviewPair, crop: tuple[slice, slice]) ->
 
 def _draw_metric(
     axes: Axes,
-    candidates: Sequence[Metric],
-    metrics: SequenceMetrics,
+    candidates: Sequence[str],
+    scores: Sequence[Scores],
     time: np.ndarray,
     cursor_frame: int,
 ) -> None:
-    """Draw the first candidate that has values, with a curve for each cycle."""
-    metric = next(filter(metrics.has_values, candidates), candidates[0])
+    """Draw the first candidate that has values, before and after the method."""
+    metric = METRICS_BY_NAME[next(filter(scores[-1].has_values, candidates), candidates[0])]
     axes.set_title(metric.title)
-    if not metrics.has_values(metric):
+    if not (curves := select_series(scores, metric.name)):
         axes.text(0.5, 0.5, "not known", ha="center", transform=axes.transAxes)
         axes.set(xticks=[], yticks=[])
         return
-    history = metrics.history(metric)
     bin_size = math.ceil(len(time) / _MAX_CURVE_POINTS)
     # A value of two frames is drawn at the first one, and a value of three at the middle one.
     first_frame = ((metric.span or 1) - 1) // 2
-    for k, values in enumerate(history):
-        if 0 < k < len(history) - 1:
-            colour = SKY_BLUE
-            label = "in between" if k == 1 else ""
-        else:
-            series = "before" if k == 0 else "after"
-            colour = COLOURS[series]
-            label = f"{series}: mean {values.mean():.{metric.digits}f}"
+    for series, values in curves.items():
+        colour, label = COLOURS[series], f"{series}: mean {metric.format(values.mean())}"
         means = values.frame_means()
         times = time[first_frame : first_frame + len(means)]
         draw_curve(axes, _bin_means(times, bin_size), _bin_means(means, bin_size), colour, label)

@@ -71,7 +71,7 @@ def write_overlay(
     visible = resample_linear(pose.visible.astype(float), header.time, time) >= 0.5
     images = _draw_frames(video, info, frames, joints, visible & is_in_image(joints, info.size))
     images = _add_compared_poses(images, pose, evaluation, frames)
-    if evaluation:
+    if evaluation and evaluation.flows:
         images = _add_flows(images, evaluation, header, frames, _MAX_SIDE_PX // 2)
 
     first = next(images)

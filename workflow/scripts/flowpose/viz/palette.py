@@ -61,12 +61,6 @@ def draw_lines(image: RgbImage, lines: Pixels, colour: str, width: float) -> Non
         cv2.line(image, ends[0], ends[-1], to_rgb(colour), thickness, cv2.LINE_AA, _SUBPIXEL_BITS)
 
 
-def format_series(series: str, cycles: int) -> str:
-    """Name a key of COLOURS for a legend, such as "after 2 cycles"."""
-    after = f"after {cycles} cycle" + ("s" if cycles > 1 else "")
-    return {"after": after, "pose": "pose's motion"}.get(series, series)
-
-
 def format_joint(joint: str) -> str:
     """Name a joint for readers, such as "left knee" for "l_knee"."""
     return joint.replace("l_", "left ").replace("r_", "right ")

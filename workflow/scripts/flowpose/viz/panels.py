@@ -18,6 +18,13 @@ from flowpose.storage.atomic import atomic_write
 from flowpose.viz import palette
 from flowpose.viz.palette import COLOURS, SKY_BLUE
 
+# The candidates for the panels of the flow, the pose and its motion. Each panel shows the first
+# metric that has values.
+PANEL_METRICS = (
+    ("epe_px", "pose_flow_px"),
+    ("mpjpe_mm", "error_2d_px", "pose_detections_px"),
+    ("accel_mm", "pose_accel_m_s2"),
+)
 # The side of the square that is shown of a frame, relative to the extent of the person.
 _CROP_MARGIN = 1.35
 _STYLE: dict[Any, Any] = {

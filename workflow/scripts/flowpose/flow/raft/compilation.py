@@ -51,7 +51,7 @@ def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
             flow, seconds = _time_flow(estimator, pair)
         except Exception as error:  # RAFT can run without OpenVINO, whatever is wrong with that
             logging.info("the conversion has failed", exc_info=True)
-            remedy = "install the package openvino, and delete results/.int8"
+            remedy = "install the package openvino, and delete results/.cache/int8"
             return _refuse(f"OpenVINO does not work: {error!r:.200} ({remedy})")
 
     deviation_px = np.median(np.linalg.norm(flow - exact_flow, axis=-1))

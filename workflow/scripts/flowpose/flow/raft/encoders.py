@@ -2,13 +2,13 @@
 
 import hashlib
 from collections.abc import Iterable
-from pathlib import Path
 
+import numpy as np
 import torch
 from jaxtyping import Float, UInt8
 from torch import Tensor, nn
 
-from flowpose.flow.disk_cache import FolderCache
+from flowpose.flow.disk_cache import Cache, FolderCache
 from flowpose.flow.network import Network
 from flowpose.flow.tensors import as_images
 
@@ -20,22 +20,16 @@ Features = Float[Tensor, "1 _ rows columns"]
 class Encoders:
     """Encodes each frame once for all flows and finetunings of a sequence.
 
-    The results are kept in the folder `raft.encodings`, under a hash of the encoder and the frame.
-    They are the same if that folder is missing. A GPU encodes faster than a disk is read, so it
-    keeps nothing.
+    The results are kept in `raft.cache`, and are the same without it. A GPU encodes faster than a
+    disk is read, so it keeps nothing.
     """
 
     def __init__(self, raft: Network) -> None:
         self._raft, model = raft, raft.model
         self._feature_encoder = model.get_submodule("feature_encoder")
         self._context_encoder = model.get_submodule("context_encoder")
-        self._digests: dict[nn.Module, str] = {}
-        if raft.encodings and next(model.parameters()).is_cpu:
-            self._cache = FolderCache(Path(raft.encodings))
-            for encoder in (self._feature_encoder, self._context_encoder):
-                # While BatchNorm is trained, each call also changes the encoder.
-                if not any(layer.training for layer in encoder.modules()):
-                    self._digests[encoder] = _hash(raft.precision, encoder.state_dict().values())
+        is_on_cpu = next(model.parameters()).is_cpu
+        self._folder = self._open_folder(raft.cache) if raft.cache and is_on_cpu else None
 
     def encode_features(self, frame: PaddedFrame) -> Features:
         """Compute what is correlated with another frame."""
@@ -45,12 +39,24 @@ class Encoders:
         """Compute the first hidden state and the context, before their activation functions."""
         return self._encode(self._context_encoder, frame)
 
+    def _open_folder(self, cache: Cache) -> FolderCache | None:
+        """Open the group of results that these encoders have made for this sequence."""
+        if cache.frames is None:
+            return None
+        encoders = self._feature_encoder, self._context_encoder
+        weights = [value.numpy() for item in encoders for value in item.state_dict().values()]
+        # Two frames tell sequences apart well enough, as each key has the hash of its own frame.
+        samples = [cache.frames[t] for t in (0, len(cache.frames) // 2)]
+        group = _hash(f"{cache.code} {torch.__version__} {self._raft.precision}", weights + samples)
+        return FolderCache(cache.folder / "encodings", group)
+
     def _encode(self, encoder: nn.Module, frame: PaddedFrame) -> Features:
         """Read the result of an encoder from the folder, or compute it."""
-        if encoder not in self._digests:
+        # While BatchNorm is trained, each call also changes the encoder.
+        if self._folder is None or any(layer.training for layer in encoder.modules()):
             return self._run(encoder, frame).permute(0, 3, 1, 2)
-        key = _hash(self._digests[encoder], [frame])
-        array = self._cache.get(key, lambda: self._run(encoder, frame).float().numpy())
+        key = _hash("features" if encoder is self._feature_encoder else "context", [frame.numpy()])
+        array = self._folder.get(key, lambda: self._run(encoder, frame).float().numpy())
         dtype = torch.bfloat16 if self._raft.precision == "fast" else torch.float32
         return torch.from_numpy(array).to(dtype).permute(0, 3, 1, 2)
 
@@ -61,9 +67,9 @@ class Encoders:
             return encoder(as_images(frame.permute(0, 3, 1, 2))).permute(0, 2, 3, 1).contiguous()
 
 
-def _hash(text: str, tensors: Iterable[Tensor]) -> str:
-    """Hash a text and some tensors on the CPU, with their shapes."""
+def _hash(text: str, arrays: Iterable[np.ndarray]) -> str:
+    """Hash a text and some arrays with their shapes, as 32 hexadecimal digits."""
     digest = hashlib.sha256(text.encode())
-    for tensor in tensors:
-        digest.update(str(tensor.shape).encode() + tensor.numpy().tobytes())
-    return digest.hexdigest()
+    for array in arrays:
+        digest.update(str(array.shape).encode() + array.tobytes())
+    return digest.hexdigest()[:32]

@@ -16,6 +16,9 @@ from flowpose.flow.raft.weights import check_is_raft, load_raft
 class RaftNetwork(Network):
     """RAFT, which offers bfloat16, an initial flow and a fast training step."""
 
+    # Only a part of it is trained, for few iterations. That takes a higher rate.
+    fast_learning_rate = 2.5e-4
+
     @classmethod
     def load(cls, name: str, weights: File | None) -> RAFT:
         """Load `raft_large` or `raft_small` from a checkpoint."""
@@ -33,6 +36,6 @@ class RaftNetwork(Network):
         """Prepare all of RAFT for a finetuning on these frames."""
         return ExactPass(self, frames, memory_mb)
 
-    def make_fast_pass(self, frames: Frames, flows: Flows | None = None) -> ForwardPass:
+    def make_fast_pass(self, frames: Frames, flows: Flows) -> ForwardPass:
         """Prepare RAFT for a finetuning with frozen encoders."""
         return FastPass(self, frames, flows)

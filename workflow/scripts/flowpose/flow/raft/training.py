@@ -23,8 +23,6 @@ from flowpose.flow.raft.estimator import CONTINUED_ITERATIONS, count_parallel_pa
 from flowpose.flow.raft.recomputation import call, should_recompute
 from flowpose.flow.tensors import as_images, pad_image, unpad, upload
 
-# In a fast step that starts from zero, this many of the last iterations have a gradient.
-_TRAINED_FROM_ZERO = 4
 # The window of a fast step reaches this far beyond the skeleton.
 _MARGIN_CELLS = 2
 # In every fourth step, the window is at a random place. That keeps the background's flow.
@@ -93,34 +91,29 @@ class FastPass(ForwardPass):
         raft: RAFT. With the precision "fast", its layers run in bfloat16.
         frames: The T frames of the sequence, RGB.
         flows: Its own T-1 flows before the training, px. A step continues its flow, in a window
-            around the pixels whose target is another. Without them, a step starts from zero, and
-            takes all iterations on the whole frame.
+            around the pixels whose target is another.
     """
 
     dtype = np.float32
 
-    def __init__(self, raft: Network, frames: Frames, flows: Flows | None = None) -> None:
+    def __init__(self, raft: Network, frames: Frames, flows: Flows) -> None:
         assert raft.iterations is not None
         self.model: RAFT = raft.model
         self._raft, self._encoders, self._frames, self._flows = raft, Encoders(raft), frames, flows
-        self._iterations = (
-            raft.iterations if flows is None else min(raft.iterations, CONTINUED_ITERATIONS)
-        )
-        # When a flow is continued, the iterations before the last one fill the hidden state.
-        self._trained_iterations = _TRAINED_FROM_ZERO if flows is None else 1
+        self._iterations = min(raft.iterations, CONTINUED_ITERATIONS)
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
 
     def load(self, t: int) -> FastInputs:
         """Load the two frames of pair t, and the flow to start from."""
-        return self._load(t, self._read_flow(t))
+        return self._load(t, self._flows[t])
 
     def load_step(
         self, t: int, target: Flow, step: int
     ) -> tuple[FastInputs, Float[np.ndarray, "_ _ 2"]]:
         """Load pair t, and choose the window of this step."""
-        flow = self._read_flow(t)
+        flow = self._flows[t]
         is_drawn = np.any(pad(target != flow), axis=-1)
-        if self._flows is None or not is_drawn.any():
+        if not is_drawn.any():
             return self._load(t, flow), target
         window = _choose_window(is_drawn, step)
         rows, columns = (slice(CELL_PX * part.start, CELL_PX * part.stop) for part in window)
@@ -145,7 +138,8 @@ class FastPass(ForwardPass):
                 with torch.no_grad():
                     correlation = look_up(pyramid, grid + flow, model.corr_block.radius)
                     motion = block.motion_encoder(flow, correlation)
-                with torch.no_grad() if remaining > self._trained_iterations else nullcontext():
+                # The iterations before the last one only fill the hidden state.
+                with torch.no_grad() if remaining > 1 else nullcontext():
                     gru_input = torch.cat([context, motion], 1)
                     hidden_state = block.recurrent_block(hidden_state, gru_input)
                     flow = flow + block.flow_head(hidden_state)
@@ -167,10 +161,6 @@ class FastPass(ForwardPass):
             )
         finally:
             torch.set_num_threads(threads)
-
-    def _read_flow(self, t: int) -> Flow:
-        """Read the flow from which a step on pair t starts, px."""
-        return np.zeros((*self._shape, 2), np.float32) if self._flows is None else self._flows[t]
 
     def _load(self, t: int, flow: Flow, window: Window | None = None) -> FastInputs:
         """Pad the frames of pair t and a flow, and copy them to the device."""

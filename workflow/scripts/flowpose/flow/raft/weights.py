@@ -54,7 +54,7 @@ def load_raft(path: File, model: str = "raft_large") -> RAFT:
         (other,) = _BUILDERS.keys() - {model}
         is_wrong = state.keys() != raft.state_dict().keys()
         if is_wrong and state.keys() == _BUILDERS[other]().state_dict().keys():
-            remedy = f"set flow.model or flow.crop_model to {other}, or change flow.weights"
+            remedy = f"set flow.model to {other}, or change flow.weights"
             problem = f"expected weights of {model}, found those of {other}"
             raise InputError(f"{path}: {problem} ({remedy})")
     set_weights(raft, state, path, model)

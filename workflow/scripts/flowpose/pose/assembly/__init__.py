@@ -28,6 +28,8 @@ from flowpose.pose.assembly.placement import (
     rotate_to_camera_axes,
 )
 from flowpose.pose.assembly.selection import resample_joints, select_keypoints, select_person
+from flowpose.pose.feet import add_feet
+from flowpose.pose.lifting import lift_pose
 from flowpose.pose.plausibility import check_shape, check_size, find_bad_frames
 from flowpose.types.estimates import (
     Detections,
@@ -46,8 +48,6 @@ def assemble_pose(
     detections: Detections,
     header: FramesHeader,
     camera: PinholeCamera,
-    *,
-    as_paper: bool = False,
 ) -> tuple[Pose, Keypoints]:
     """Make the first estimate of the pose, and the keypoints, for the frames that are used.
 
@@ -55,7 +55,6 @@ def assemble_pose(
         joints: The 3D joints from a reader. If None, they are lifted from the detections.
         detections: The 2D keypoints from a reader. Of several people, the one nearest to `joints`
             is used. If these have no position in the image, there must be only one person.
-        as_paper: Whether the keypoints of bad frames are kept, as in the authors' code.
 
     Returns:
         The pose, with its gaps interpolated, and the keypoints in px of the frames.
@@ -76,13 +75,10 @@ def assemble_pose(
     else:
         pose, keypoints = _assemble_from_3d(joints, detections, header, camera)
     is_bad = find_bad_frames(keypoints.detected_joints(), header, detections)
-    if is_bad.any() and not as_paper:
+    if is_bad.any():
         keypoints = keypoints.without_frames(is_bad)
     if keypoints.feet is None:
         return replace(pose, confidence=keypoints.pose_confidence()), keypoints
-    # Only here, so that the paper's method does not depend on our model of the feet.
-    from flowpose.pose.feet import add_feet
-
     return add_feet(pose, keypoints, camera, header.time), keypoints
 
 
@@ -174,9 +170,6 @@ def _assemble_from_2d(
     detections: Detections, header: FramesHeader, camera: PinholeCamera
 ) -> tuple[Pose, Keypoints]:
     """Lift keypoints to a pose. Gaps are interpolated; joints that are never detected are NaN."""
-    # Only here, so that the estimates of other tools do not depend on our network.
-    from flowpose.pose.lifting import lift_pose
-
     # PoseTrack's neck, head and hips are not quite METRO's, but there is nothing better here.
     names = tuple(name.removesuffix("_posetrack") for name in detections.skeleton.joints)
     detections = replace(detections, skeleton=replace(detections.skeleton, joints=names))

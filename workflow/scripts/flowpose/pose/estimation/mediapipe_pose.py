@@ -191,7 +191,7 @@ class _Network:
             file,
             f"not the expected MediaPipe Pose model: it has {tuple(index_by_size)} outputs, not "
             f"{output_sizes}",
-            "mediapipe_model can be pose_landmark_lite.tflite, or the full or heavy one",
+            "the model can be pose_landmark_lite.tflite, or the full or heavy one",
         )
         self._outputs = [index_by_size[size] for size in output_sizes]
         model = Path(file).read_bytes()

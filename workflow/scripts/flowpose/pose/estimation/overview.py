@@ -31,7 +31,8 @@ def write_people_table(
         settings: The settings that `find_people` was given.
     """
     crop, fps = None if settings.crop == "person" else settings.crop, settings.fps
-    columns = ["sequence", "video", "estimates.format", "estimates.file", "person"]
+    estimator = "estimators.mediapipe"
+    columns = ["sequence", "video", f"{estimator}.format", f"{estimator}.file", "person"]
     columns += ["frames.first", "frames.step", "frames.start", "frames.end", "crop", "fps"]
     step = people.searched.step
     with (

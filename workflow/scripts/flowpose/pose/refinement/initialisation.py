@@ -1,7 +1,5 @@
 """The pose at which the solver starts: lifted, rotated into the camera's axes, and scaled."""
 
-from dataclasses import replace
-
 import numpy as np
 
 from flowpose.arrays import (
@@ -10,7 +8,6 @@ from flowpose.arrays import (
     Joints3D,
     Vectors,
 )
-from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera, solve_translation
 from flowpose.geometry.skeletons import LIMBS, SHOULDERS
 from flowpose.geometry.vectors import norm, root_relative
@@ -76,27 +73,6 @@ def initialise_pose(
     if height is not None:
         joints = joints * compute_height_scale(joints[estimate.estimated], height)
     return joints, fit_root(joints, fallback=root)
-
-
-def scale_pose(pose: Pose, height: float) -> Pose:
-    """Scale a pose to a body height in m. Its distance is scaled too, so its projection stays.
-
-    Raises:
-        InputError: A joint of the legs or of the trunk was never detected.
-    """
-    scale = compute_height_scale(pose.joints_3d[pose.estimated], height)
-    check(
-        np.isfinite(scale),
-        "height",
-        "the pose cannot be scaled, because a joint of the legs or the trunk was never detected",
-        "omit either height or smooth",
-    )
-    return replace(
-        pose,
-        joints_3d=scale * pose.joints_3d,
-        root_translation=scale * pose.root_translation,
-        feet=None if pose.feet is None else scale * pose.feet,
-    )
 
 
 def compute_height_scale(joints: Joints3D, height: float) -> float:

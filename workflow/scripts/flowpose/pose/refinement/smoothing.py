@@ -42,7 +42,7 @@ def filter_savitzky_golay(values: Series, fps: float) -> Series:
     return savgol_filter(values, window, min(_SAVGOL_ORDER, window - 1), axis=0)
 
 
-# The keys are the values of `pose.smooth` in the config.
+# The keys are the values of `filter` in the config.
 FILTERS = {"gaussian": filter_gaussian, "savitzky_golay": filter_savitzky_golay}
 
 

@@ -1,0 +1,121 @@
+"""Makes the runs of a history cheap: the library is imported once, and slow numerics are replaced.
+
+The stand-ins are both refinements of the pose, our flow on the crops, and the plot beside the
+table. The first three add a hash of their arguments to their result, so that any stale input shows.
+Nothing is flushed to the disk, and equal files of poses or code are parsed only once.
+
+The rules, the planning, jobs.py, the scripts, the files, the finetuning with its fingerprint and
+checkpoints, the scores and the tables are real.
+"""
+
+import hashlib
+import os
+import sys
+from copy import deepcopy
+from dataclasses import replace
+from functools import cache
+from importlib import import_module
+from pathlib import Path
+
+import numpy as np
+from faulty_runs import forget_code
+
+
+def prepare(scripts: Path) -> None:
+    """Import the library from this copy of workflow/scripts, and put in the stand-ins."""
+    assert "flowpose" not in sys.modules
+    sys.path.insert(0, str(scripts))
+    sys.dont_write_bytecode = False
+    _cache_by_content("planning.code_digest", "_digest_module")
+    _cache_by_content("flowpose.storage.pose_file", "read_first_estimate")
+    _cache_by_content("flowpose.storage.pose_file", "read_pose")
+    _prepare_planning(scripts)
+    import_module("flowpose.stages.refine_pose").refine_pose = _refine_pose
+    import_module("flowpose.stages.optimise_pose").optimise_pose = _optimise_pose
+    import_module("flowpose.stages.adapt_flow").adapt_flow = _adapt_flow
+    import_module("flowpose.viz.differences").draw_differences = _draw_differences
+    provenance = import_module("flowpose.storage.provenance")
+    provenance.get_software_versions = cache(provenance.get_software_versions)
+    os.fsync = lambda _: None
+    _note_trainings()
+
+
+def _cache_by_content(module: str, name: str) -> None:
+    """Make a function of files reuse its result if these have the same bytes as before."""
+    function, results = getattr(import_module(module), name), {}
+
+    def cached(*paths):
+        key = tuple(hash(Path(path).read_bytes()) for path in paths)
+        if key not in results:
+            results[key] = function(*paths)
+        return deepcopy(results[key])
+
+    cached.cache_clear = getattr(function, "cache_clear", None)
+    setattr(import_module(module), name, cached)
+
+
+def _prepare_planning(scripts: Path) -> None:
+    """Do once what would take half of each start of Snakemake."""
+    for name in ("nbformat", "yte", "planning.stage_settings"):
+        import_module(name)
+    import_module("snakemake.cli").get_argument_parser()
+    import_module("planning.configuration").Config.model_rebuild()
+    # Its own version looks for subcommands, once for each option.
+    import_module("configargparse").already_on_command_line = _has_option
+    # Its timers only serve a limit of 100 jobs per second, and pile up on a busy machine.
+    scheduler = import_module("snakemake.scheduling.job_scheduler").JobScheduler
+    scheduler._schedule_reevalutation = lambda *_: None
+    for script in scripts.glob("*.py"):
+        import_module("planning.code_digest").digest_code(script.name)
+    forget_code()
+
+
+def _has_option(arguments, names, *_, **__) -> bool:
+    return any(argument.partition("=")[0] in names for argument in arguments)
+
+
+def _hash(*values) -> int:
+    parts = (x.tobytes() if isinstance(x, np.ndarray) else repr(x).encode() for x in values)
+    return int.from_bytes(hashlib.sha256(b"".join(parts)).digest()[:8])
+
+
+def _add_noise(array: np.ndarray, sigma: float, seed: int) -> np.ndarray:
+    return array + np.random.default_rng(seed).normal(0, sigma, array.shape).astype(array.dtype)
+
+
+def _refine_pose(first, settings, *, height=None, flows=None, **_):
+    from flowpose.types.pose import RefinedPose
+
+    pose, seed = first.pose, _hash(first.keypoints.joints_2d, settings, height, *(flows or ()))
+    in_3d, in_2d = _add_noise(pose.joints_3d, 0.05, seed), _add_noise(pose.joints_2d, 1, seed)
+    return RefinedPose(replace(pose, joints_3d=in_3d, joints_2d=in_2d))
+
+
+def _optimise_pose(first, flows, settings, _):
+    return _refine_pose(first, settings, flows=flows)
+
+
+def _adapt_flow(flows, pose, header, crops, crop_header, estimator):
+    probe = estimator.estimate_forward(*(crops[t][::4, ::4].copy() for t in (0, 1)))
+    seed = _hash(pose.joints_3d, header.time, probe, *crops)
+    return [result._replace(flow=_add_noise(result.flow, 1, seed)) for result in flows]
+
+
+def _draw_differences(study, means, path) -> None:
+    Path(path).touch()
+
+
+def _note_trainings() -> None:
+    """Each training that takes its last step adds a hash of its result to `trainings.txt`."""
+    from flowpose.flow.checkpoints import CheckpointFile
+
+    write = CheckpointFile.write
+
+    def write_and_note(file, checkpoint) -> None:
+        write(file, checkpoint)
+        if not checkpoint.optimizer:
+            weights = (value.numpy() for value in checkpoint.weights.values())
+            with Path("trainings.txt").open("a") as notes:
+                print(_hash(checkpoint.losses, *weights), file=notes)
+
+    CheckpointFile.write = write_and_note

@@ -1,0 +1,60 @@
+"""Studies whose scores are made up, for the tests of tables and figures."""
+
+from itertools import product
+
+import numpy as np
+
+from flowpose.metrics.metric import MetricValues, Scores
+from flowpose.metrics.pose import FRAME_FLAGS
+from flowpose.metrics.sequence import METRICS_BY_NAME
+from flowpose.metrics.study import Row
+
+FIRST = "first estimate"
+SIGMAS = {"usual": 0.03, "close": 0.01, "loose": 0.1}
+
+
+def make_scores(values, n_frames=10, **fields):
+    """`values` has a number for each metric, or an array with one for each frame."""
+    metrics = {}
+    for name, value in values.items():
+        by_joint = np.full((n_frames, 14), np.reshape(value, (-1, 1)), float)
+        metrics[name] = MetricValues(by_joint if METRICS_BY_NAME[name].span else by_joint[0, :1])
+    flags = {flag: np.full(n_frames, flag == "scored") for flag in FRAME_FLAGS}
+    return Scores(metrics, flags | fields.pop("flags", {}), 10.0, **fields)
+
+
+def make_row(name, compared_with=FIRST, settings=None, **parts):
+    """The name begins with the label, which is also the algorithm."""
+    label = name.partition(",")[0]
+    algorithm = {FIRST: "first", "true flow": "truth"}.get(label, label)
+    baseline = compared_with if algorithm == label else None
+    return Row(f"id of {name}", name, label, algorithm, parts, baseline, settings or {})
+
+
+def make_two_factors():
+    """Two estimators with three refinements, and a filter. Returns pairs of a row and its errors.
+
+    In the three sequences, a refinement gains 100, 200 and 300 mm for each metre of its sigma.
+    With the lifter, it gains twice as much.
+    """
+    first = {"mine": np.array([60, 70, 110]), "lifter": np.array([90, 100, 140])}
+    results = [
+        (make_row(f"{FIRST}, {name}", estimator=name, flow="dis"), {"mpjpe_mm": errors})
+        for name, errors in first.items()
+    ]
+    for (n, name), (refinement, sigma) in product(enumerate(first, 1), SIGMAS.items()):
+        settings = {"refinement.sigma_flow_m": sigma, "refinement.repair": True}
+        parts = {"estimator": name, "flow": "dis", "crop_flow": "dis", "refinement": refinement}
+        row = make_row(f"ours, {name}, {refinement}", f"{FIRST}, {name}", settings, **parts)
+        results.append((row, {"mpjpe_mm": first[name] - n * sigma * np.array([100, 200, 300])}))
+    row = make_row("filter", f"{FIRST}, mine", estimator="mine", refinement="gaussian")
+    return [*results, (row, {"mpjpe_mm": first["mine"] - [0, 1, 2]})]
+
+
+def parse_tables(markdown):
+    """List each table as its rows of cells, without the row of the units."""
+    blocks = (block.splitlines() for block in markdown.split("\n\n") if block.startswith("|"))
+    return [
+        [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines if line[2] not in " -"]
+        for lines in blocks
+    ]

@@ -1,0 +1,214 @@
+"""The rows that the entries of `methods` become, and the results that they share."""
+
+from collections import Counter
+from dataclasses import replace
+
+import pytest
+import yaml
+from generate import load_algorithms
+from plans import make_settings, plan, read_dataset, touch
+
+from flowpose.errors import InputError
+from planning import networks
+from planning.configuration import Config
+from planning.methods import Study
+from planning.start_of_run import list_warnings
+
+EXAMPLE = yaml.safe_load("""
+dataset: d
+sequences: {a: {video: a.mp4}}
+estimators: {mine: {pose: {format: npz, file: "poses/{sequence}.npz"}}}
+flows: {gma: {model: "ptlflow:gma", weights: things}}
+finetunings: {short: {epochs: 1}}
+refinements: {close: {sigma_flow_m: 0.01}}
+methods:
+  - {algorithm: filter, estimator: mine}
+  - {algorithm: paper, estimator: mine, flow: gma, finetuning: short, cycles: 2}
+  - {algorithm: ours, estimator: [mine, mediapipe], flow: dis, refinement: [ours, close]}
+""")
+OURS, PAPER, FILTER = ({"algorithm": name} for name in ("ours", "paper", "filter"))
+
+
+@pytest.fixture(autouse=True)
+def files(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    touch("a.mp4", "poses/a.npz")
+    # ptlflow need not be installed.
+    monkeypatch.setattr(networks, "check_networks", lambda *_: None)
+
+
+def read(*methods, **keys):
+    return read_dataset(EXAMPLE | {"methods": list(methods)} | keys)
+
+
+def list_baselines(*methods):
+    study = read(*methods).study
+    return {row.name: study.describe(row)["compared_with"] for row in study.methods}
+
+
+def test_each_row_is_compared_with_its_first_estimate():
+    assert list(list_baselines(*EXAMPLE["methods"]).items()) == [
+        ("first estimate, mine, gma", None),
+        ("first estimate, mine, dis", None),
+        ("first estimate, mediapipe, dis", None),
+        ("filter", "first estimate, mine, gma"),
+        ("paper", "first estimate, mine, gma"),
+        ("ours, mine, ours", "first estimate, mine, dis"),
+        ("ours, mine, close", "first estimate, mine, dis"),
+        ("ours, mediapipe, ours", "first estimate, mediapipe, dis"),
+        ("ours, mediapipe, close", "first estimate, mediapipe, dis"),
+    ]
+
+
+def test_methods_share_their_common_results():
+    methods = [*EXAMPLE["methods"], EXAMPLE["methods"][1] | {"refinement": "paper-without-flow"}]
+    jobs = plan(EXAMPLE | {"methods": methods}, ["results/table.csv"])
+    counts = Counter(job.rule for path, job in jobs.items() if path.startswith("results/d/a/"))
+    assert counts == {
+        "find_people": 1,
+        "extract_frames": 1,
+        "assemble_truth": 1,
+        "assemble_estimates": 2,
+        "estimate_flow": 2,
+        "filter_pose": 1,
+        "finetune": 1,
+        "estimate_finetuned_flow": 1,
+        "optimise_pose": 2,
+        "finetune_again": 2,
+        "estimate_finetuned_flow_again": 2,
+        "extract_crops": 2,
+        "refine_pose": 4,
+        "adapt_flow": 4,
+        "score": 10,
+    }
+
+
+@pytest.mark.parametrize(
+    ("methods", "first"),
+    [
+        ([FILTER], ["none"]),
+        ([FILTER, PAPER | {"cycles": [1, 2]}, OURS | {"flow": "raft"}], ["raft"]),
+        ([PAPER, OURS], ["raft", "raft-int8"]),
+        ([{"algorithm": "first", "flow": "raft", "name": "RAFT"}, PAPER], ["raft"]),
+    ],
+)
+def test_each_first_estimate_has_one_row(methods, first):
+    rows = read(*methods).study.methods
+    assert [row.parts["flow"] for row in rows if row.algorithm == "first"] == first
+
+
+@pytest.mark.parametrize(
+    ("entry", "names"),
+    [
+        (PAPER | {"cycles": [1, 2]}, ["paper, 1 cycle", "paper, 2 cycles"]),
+        (PAPER | {"cycles": [1, 2], "finetuning": "none"}, ["paper"]),
+        (OURS | {"flow": ["raft", "dis"], "name": "new"}, ["new, raft", "new, dis"]),
+        (
+            OURS | {"crop_flow": ["raft-int8", "dis", "none"]},
+            ["ours", "ours, dis on crops", "ours, no crop flow"],
+        ),
+        ({"algorithm": ["paper", "ours"]}, ["paper", "ours"]),
+    ],
+)
+def test_a_name_has_only_the_parts_that_differ(entry, names):
+    assert [row.name for row in read(entry).study.methods if row.algorithm != "first"] == names
+
+
+@pytest.mark.parametrize(
+    ("entry", "pose", "flow"),
+    [
+        (PAPER | {"cycles": 1}, "fast/paper/pose_1.h5", "mediapipe.raft.fast/flow_1.h5"),
+        (PAPER, "fast/paper/pose_1.h5", "fast/paper/flow_2.h5"),
+        (PAPER | {"cycles": 3}, "fast/paper/pose_2.h5", "fast/paper/flow_3.h5"),
+        (PAPER | {"finetuning": "none"}, "none/paper/pose_1.h5", "flows/raft/flow_0.h5"),
+        (OURS, "mediapipe.raft-int8.ours/pose_1.h5", ".ours/raft-int8/flow_1.h5"),
+        (OURS | {"cycles": 2, "crop_flow": "dis"}, ".ours/dis/pose_2.h5", ".ours/dis/flow_2.h5"),
+        (OURS | {"crop_flow": "none"}, ".ours/pose_1.h5", "flows/raft-int8/flow_0.h5"),
+    ],
+)
+def test_the_final_results_of_a_method(entry, pose, flow):
+    study = read(entry).study
+    assert study.locate(study.shown, "pose", "a").endswith(pose)
+    assert study.locate(study.shown, "flow", "a").endswith(flow)
+
+
+def test_a_new_name_or_order_changes_no_path():
+    renamed = [entry | {"name": f"row {n}"} for n, entry in enumerate(EXAMPLE["methods"])]
+    one, other = read(*EXAMPLE["methods"]).study, read(*renamed[::-1]).study
+    assert {row.id for row in one.methods} == {row.id for row in other.methods}
+
+
+def test_a_control_is_compared_with_the_nearest_row_of_a_grid():
+    grid = OURS | {"estimator": ["mine", "mediapipe"]}
+    control = grid | {"name": "control", "refinement": "close", "compared_with": "ours"}
+    baselines = list_baselines(grid, control, FILTER | {"compared_with": "ours, mine"})
+    assert baselines["control, mine"] == baselines["filter"] == "ours, mine"
+    assert baselines["control, mediapipe"] == "ours, mediapipe"
+
+
+def test_the_last_method_that_is_no_control_is_shown():
+    methods = PAPER | {"cycles": [1, 2]}, OURS, FILTER | {"compared_with": "ours"}
+    assert read(*methods).study.shown.name == "ours"
+    study = read(*methods, show="paper, 1 cycle").study
+    assert study.shown is study.by_folder[""] is study.by_folder["methods/paper-1-cycle/"]
+
+
+def test_the_settings_of_a_part_never_depend_on_the_method():
+    keys = ["flows/raft", "flows/raft-int8", "finetunings/fast", "refinements/close"]
+    keys += ["sequences/a/frames", "sequences/a/people", "sequences/a/estimators/mine"]
+    others = [FILTER, OURS | {"flow": "raft"}, PAPER | {"flow": "raft-int8"}]
+    others += [PAPER | {"estimator": "mine", "finetuning": "exact"}]
+    datasets = [read(other, OURS | {"refinement": "close"}) for other in others]
+    first, *rest = ([make_settings(dataset, key) for key in keys] for dataset in datasets)
+    assert all(settings == first for settings in rest)
+    assert [flow["values"]["iterations"] for flow in first[:2]] == [20, 6]
+
+
+def test_keys_change_a_built_in_part_but_no_other_one():
+    parts = {"ours-sparse": {"repair": False}, "ours": {"network": False}, "new": {}}
+    study = read(OURS | {"refinement": list(parts)}, refinements=parts).study
+    found = [(item.flow, item.repair, item.network) for item in study.refinements.values()]
+    assert found == [("sparse", False, True), ("dense", True, False), ("dense", True, True)]
+
+
+def test_a_new_algorithm_needs_no_built_in_refinement():
+    parts = {"estimator": "mediapipe", "refinement": "narrow"}
+    algorithms = load_algorithms() | {"median": replace(load_algorithms()["filter"], parts=parts)}
+    study = Study(Config.read(EXAMPLE | {"methods": [{"algorithm": "median"}]}), algorithms)
+    assert [row.id for row in study.methods] == ["first.mediapipe.none", "median.mediapipe.narrow"]
+
+
+@pytest.mark.parametrize(
+    ("methods", "keys", "message"),
+    [
+        ([], {}, "methods: "),
+        ([{"algorithm": "both"}], {}, "methods.0.algorithm: expected one of first, filter, "),
+        ([PAPER, OURS | {"finetuning": "fast"}], {}, "methods.1.finetuning: ours has no such part"),
+        ([OURS | {"estimator": "metro"}], {}, "methods.0.estimator: .* mediapipe, mine, found"),
+        ([OURS | {"flow": ["dis", "none"]}], {}, "methods.0.flow: .* gma, found 'none'"),
+        ([OURS | {"flow": {"model": "dis"}}], {}, "methods.0.flow: expected a name"),
+        ([OURS | {"cycles": 0}], {}, "methods.0.cycles: expected an integer of at least 1"),
+        ([PAPER | {"flow": "dis"}], {}, "methods.0.flow: dis is no network.*finetuning: none"),
+        ([PAPER | {"refinement": "ours"}], {}, "methods.0.refinement: expected one of paper, "),
+        ([PAPER | {"refinement": "close"}], {}, "refinements.close.sigma_flow_m: unknown key"),
+        (
+            [{"algorithm": ["ours", "paper"], "refinement": "a"}],
+            {"refinements": {"a": {}}},
+            "methods.0.refinement: another algorithm uses a",
+        ),
+        ([OURS | {"compared_with": "ours"}], {}, "ours: compared_with: no other row has the name"),
+        ([PAPER | {"cycles": [1, 2]}], {"show": "paper"}, "show: 'paper' stands for several rows"),
+        ([OURS | {"name": "a b"}, PAPER | {"name": "a, b"}], {}, "methods: .* too similar"),
+        ([OURS], {"flows": {"a.b": {}}}, "flows.a.b: expected a name"),
+        ([OURS], {"finetunings": {"none": {}}}, "finetunings.none: expected a name"),
+    ],
+)
+def test_an_error_names_its_key(methods, keys, message):
+    with pytest.raises(InputError, match=f"^{message}"):
+        read(*methods, **keys)
+
+
+def test_a_part_that_no_method_picks_is_named():
+    assert list_warnings(read_dataset(EXAMPLE), EXAMPLE) == []
+    (warning,) = list_warnings(read(EXAMPLE["methods"][2]), EXAMPLE)
+    assert warning.startswith("finetunings.short, flows.gma: no effect")

@@ -1,0 +1,63 @@
+"""Both methods start from the same files, but only the paper's uses the keypoints of bad frames."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from walker import FOCAL_PX, SIZE, JointFlow, walker
+
+from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.pose.sources import Sources
+from flowpose.settings import PaperSettings, PoseSettings, VideoSettings
+from flowpose.stages.assemble_estimates import assemble_estimates
+from flowpose.stages.optimise_pose import optimise_pose
+from flowpose.stages.refine_pose import refine_pose
+from flowpose.storage.pose_file import read_first_estimate, write_first_estimate
+from flowpose.types.estimates import Detections, Joints
+
+SCENE, T, BAD = walker(), 20, 1
+FLOWS = JointFlow(SCENE.pixels)
+
+
+@pytest.fixture
+def first(tmp_path, provenance):
+    """The first estimate, as read from its files. In one frame, the keypoints jump away."""
+    points, frames = SCENE.pixels.copy(), np.arange(T)
+    points[BAD, :, 0] += SIZE[0] - 2 - points[BAD, :, 0].max()
+    sources = Sources(
+        Joints("pose.npz", frames, METRO_14, SCENE.estimate().joints_3d, joints_2d=SCENE.pixels),
+        Detections("keypoints.npz", frames, METRO_14, points, np.full((T, 14), 0.75)),
+    )
+    header = FramesHeader.for_all_frames(VideoInfo(SIZE, 30.0, T), frames / 30)
+    settings = VideoSettings(focal_length=f"{FOCAL_PX} px")
+    paths = tmp_path / "pose_0.h5", tmp_path / "keypoints.h5"
+    write_first_estimate(*paths, assemble_estimates(sources, settings, header=header), provenance)
+    return read_first_estimate(*paths)
+
+
+def with_confidence(first, confidence):
+    """The same estimate, with one confidence for both methods."""
+    keypoints = replace(first.keypoints, confidence=confidence, raw_confidence=None)
+    return replace(first, keypoints=keypoints)
+
+
+def test_the_file_has_both_confidences(first):
+    assert (first.keypoints.raw_confidence == 0.75).all()
+    assert first.keypoints.confidence.max(1).tolist() == [0.75 * (t != BAD) for t in range(T)]
+
+
+@pytest.mark.parametrize(
+    ("refine", "uses_them"),
+    [
+        (lambda first: optimise_pose(first, FLOWS, PaperSettings(steps=20)), True),
+        (lambda first: refine_pose(first, PoseSettings(repair=False), flows=FLOWS), False),
+    ],
+    ids=["paper", "ours"],
+)
+def test_only_the_paper_uses_the_keypoints_of_bad_frames(first, refine, uses_them):
+    joints = refine(first).pose.joints_camera
+    used = refine(with_confidence(first, first.keypoints.raw_confidence)).pose.joints_camera
+    ignored = refine(with_confidence(first, first.keypoints.confidence)).pose.joints_camera
+    assert np.abs(used - ignored).max() > 1e-3
+    np.testing.assert_array_equal(joints, used if uses_them else ignored)

@@ -1,0 +1,68 @@
+# The first estimates of the pose and the flow. All other algorithms start from these.
+ALGORITHMS[FIRST] = Algorithm(
+    parts={"estimator": "mediapipe", "flow": NONE}, pose=FIRST_POSE, flow=FIRST_FLOW
+)
+
+
+rule assemble_estimates:
+    """An estimator's pose and keypoints in the frames that are used, and the flow at the keypoints."""
+    input:
+        unpack(lambda w: all_given(estimates(w).files)),
+        unpack(images_for_estimates),
+        code=code("assemble_estimates"),
+        estimator=settings("sequences/{sequence}/estimators/{estimator}"),
+    output:
+        pose=FIRST_POSE,
+        keypoints=KEYPOINTS,
+    log:
+        f"{LOGS}/assemble_estimates.{{estimator}}.log",
+    priority: INPUT_PRIORITY
+    conda:
+        lambda w: environment_of_readers(estimates(w))
+    script:
+        "../scripts/assemble_estimates.py"
+
+
+rule estimate_flow:
+    """The dense flow of a pretrained network, or of dense inverse search."""
+    input:
+        unpack(lambda w: pretrained(w.flow)),
+        code=code("estimate_flow"),
+        network=settings("flows/{flow}"),
+        frames=FRAMES,
+    output:
+        FIRST_FLOW,
+    log:
+        f"{LOGS}/estimate_flow.{{flow}}.log",
+    benchmark:
+        f"{LOGS}/estimate_flow.{{flow}}.tsv"
+    wildcard_constraints:
+        flow=any_of(name for name, flow in CONFIG.flows.items() if not flow.folder),
+    conda:
+        lambda w: environment_of_flow(w.flow)
+    threads: 4
+    resources:
+        gpu=lambda w: gpus_of_flow(w.flow),
+        mem_mb=lambda w, input, attempt: attempt * memory_of_flow(input.frames, w.flow),
+    script:
+        "../scripts/estimate_flow.py"
+
+
+rule import_flow:
+    """The dense flow from a folder of files."""
+    input:
+        code=code("import_flow"),
+        network=settings("flows/{flow}"),
+        settings=settings("sequences/{sequence}/flows/{flow}"),
+        folder=lambda w: given(dataset[w.sequence].locate_flows(w.flow, CONFIG.flows[w.flow])),
+        frames=FRAMES,
+    output:
+        FIRST_FLOW,
+    log:
+        f"{LOGS}/import_flow.{{flow}}.log",
+    wildcard_constraints:
+        flow=any_of(name for name, flow in CONFIG.flows.items() if flow.folder),
+    conda:
+        ENVIRONMENT
+    script:
+        "../scripts/import_flow.py"

@@ -1,0 +1,112 @@
+# Our method. Each cycle refines the pose against the flow, and then estimates the flow again on
+# zoomed crops, with the pose as a guide. Nothing is trained.
+#
+#     pose_0, flow_0 -> pose_1 -> flow_1
+from flowpose.settings import PoseSettings
+
+CROPS = f"{SEQUENCE}/estimators/{{estimator}}/crops.h5"
+# The first refinement comes before any flow on the crops, so all of these share it.
+OURS_1 = f"{SEQUENCE}/ours/{{estimator}}.{{flow}}.{{refinement}}"
+OURS = f"{OURS_1}/{{crop_flow}}"
+OUR_POSE = Cycles(FIRST_POSE, f"{OURS_1}/pose_1.h5", f"{OURS}/pose_{{cycle}}.h5")
+OUR_FLOW = Cycles(FIRST_FLOW, f"{OURS}/flow_{{cycle}}.h5")
+
+ALGORITHMS["ours"] = Algorithm(
+    parts={
+        "estimator": "mediapipe",
+        "flow": "raft-int8",
+        "refinement": "ours",
+        # The same as `flow`.
+        "crop_flow": None,
+        "cycles": 1,
+    },
+    refinement=PoseSettings,
+    pose=lambda parts: OUR_POSE.after(parts["cycles"]),
+    flow=lambda parts: OUR_FLOW.after(0 if parts["crop_flow"] == NONE else parts["cycles"]),
+)
+
+
+rule refine_pose:
+    """Repair the first estimate, and refine it against the keypoints and the flow."""
+    input:
+        code=code("refine_pose"),
+        refinement=settings("refinements/{refinement}"),
+        height=settings("sequences/{sequence}/height"),
+        lifter=lifter,
+        estimate=FIRST_POSE,
+        keypoints=KEYPOINTS,
+        # The sparse flow is in keypoints.h5.
+        flow=branch(lambda w: study.refinements[w.refinement].flow == "dense", then=FIRST_FLOW),
+    output:
+        f"{OURS_1}/pose_1.h5",
+    log:
+        f"{LOGS}/refine_pose.{{estimator}}.{{flow}}.{{refinement}}.log",
+    priority: INPUT_PRIORITY
+    conda:
+        ENVIRONMENT
+    resources:
+        mem_mb=memory_of_refinement,
+    script:
+        "../scripts/refine_pose.py"
+
+
+rule extract_crops:
+    """Zoomed crops of the person, from the video's own pixels. All cycles have the same ones."""
+    input:
+        code=code("extract_crops"),
+        estimator=settings("sequences/{sequence}/estimators/{estimator}"),
+        video=video,
+        estimate=FIRST_POSE,
+    output:
+        CROPS,
+    log:
+        f"{LOGS}/extract_crops.{{estimator}}.log",
+    conda:
+        ENVIRONMENT
+    script:
+        "../scripts/extract_crops.py"
+
+
+rule adapt_flow:
+    """Estimate the flow again on the crops, with the pose as a guide."""
+    input:
+        unpack(lambda w: pretrained(w.crop_flow)),
+        code=code("adapt_flow"),
+        network=settings("flows/{crop_flow}"),
+        frames=FRAMES,
+        crops=CROPS,
+        estimate=FIRST_POSE,
+        pose=OUR_POSE.current,
+        flow=OUR_FLOW.previous,
+    output:
+        f"{OURS}/flow_{{cycle}}.h5",
+    log:
+        f"{LOGS}/adapt_flow.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.{{cycle}}.log",
+    benchmark:
+        f"{LOGS}/adapt_flow.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.{{cycle}}.tsv"
+    conda:
+        lambda w: environment_of_flow(w.crop_flow)
+    threads: 4
+    resources:
+        gpu=lambda w: gpus_of_flow(w.crop_flow),
+        mem_mb=lambda w, input, attempt: attempt * memory_of_flow(input.frames, w.crop_flow),
+    script:
+        "../scripts/adapt_flow.py"
+
+
+# The later cycles follow the flow of the cycle before.
+use rule refine_pose as refine_pose_again with:
+    input:
+        code=code("refine_pose"),
+        refinement=settings("refinements/{refinement}"),
+        height=settings("sequences/{sequence}/height"),
+        lifter=lifter,
+        estimate=FIRST_POSE,
+        keypoints=KEYPOINTS,
+        flow=OUR_FLOW.previous,
+    output:
+        f"{OURS}/pose_{{cycle}}.h5",
+    log:
+        f"{LOGS}/refine_pose.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.{{cycle}}.log",
+    wildcard_constraints:
+        cycle=LATER_CYCLES,

@@ -1,0 +1,10 @@
+"""Copy the table of this config to the top of the results, so that no reader sees half of it."""
+
+from pathlib import Path
+
+from jobs import job
+from flowpose.storage.atomic import write_text
+
+with job(snakemake):
+    for source, copy in zip(snakemake.input.tables, snakemake.output, strict=True):
+        write_text(copy, Path(source).read_text(encoding="utf-8"))

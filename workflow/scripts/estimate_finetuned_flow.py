@@ -1,0 +1,35 @@
+"""Estimate the dense flow again, with a finetuned network."""
+
+from jobs import digest_network_code, get_cache, get_device, job, progress, read_settings
+from flowpose.flow.disk_cache import Cache
+from flowpose.flow.network import open_network
+from flowpose.settings import FinetuningSettings, FlowSettings
+from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
+from flowpose.storage.flow_file import open_flows, write_flows
+from flowpose.storage.frames_file import open_frames
+from flowpose.storage.pose_file import read_first_estimate
+
+inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
+
+with (
+    job(snakemake) as provenance,
+    open_frames(inputs.frames) as frames,
+    open_flows(inputs.flow) as earlier_flows,
+):
+    flow = FlowSettings(**read_settings(inputs.network))
+    finetuning = FinetuningSettings(**read_settings(inputs.finetuning))
+    has_true_flow = inputs.true_flow and read_settings(inputs.true_flow)["has_true_flow"]
+    person = None if has_true_flow else read_first_estimate(inputs.estimate, inputs.keypoints)
+    cache = Cache(get_cache(snakemake), digest_network_code(snakemake), frames)
+    with open_network(flow, inputs.weights, device, threads, cache) as network:
+        flows = estimate_finetuned_flow(
+            frames, earlier_flows, network, flow, finetuning, person=person, threads=threads
+        )
+        write_flows(
+            snakemake.output[0],
+            progress(snakemake, "pair", len(frames) - 1)(flows),
+            provenance,
+            lossless=flow.inference == "exact",
+            precision=network.precision,
+            device=network.device,
+        )

@@ -1,0 +1,30 @@
+"""The built-in parts of methods, by their names. Each lists how it differs from the defaults."""
+
+from typing import Any
+
+# A method leaves out a step if it picks this name for the step's part.
+NONE = "none"
+
+ESTIMATORS: dict[str, dict[str, Any]] = {"mediapipe": {}}
+FLOWS: dict[str, dict[str, Any]] = {
+    "raft": {},
+    "raft-int8": {"iterations": 6, "precision": "int8"},
+    "raft-exact": {"inference": "exact", "precision": "exact"},
+    "dis": {"model": "dis"},
+}
+FINETUNINGS: dict[str, dict[str, Any]] = {"fast": {}, "exact": {"mode": "exact"}}
+# A refinement belongs to one algorithm, because each algorithm has other keys.
+REFINEMENTS: dict[str, dict[str, dict[str, Any]]] = {
+    "filter": {"gaussian": {}, "savitzky-golay": {"filter": "savitzky_golay"}},
+    "paper": {"paper": {}, "paper-without-flow": {"weights": {"flow": 0}}},
+    "ours": {
+        "ours": {},
+        "ours-sparse": {"flow": "sparse"},
+        "ours-without-flow": {"repair": False, "follow_flow": False},
+    },
+}
+
+# The defaults for a user's own video. Fast motion needs a high rate.
+OWN_VIDEO = {"crop": "person", "frames": {"first": 0, "rate": 30, "max_side": 320}}
+# This method is fast, and needs no PyTorch.
+OWN_VIDEO_METHOD = {"algorithm": "ours", "flow": "dis", "refinement": "ours-sparse"}

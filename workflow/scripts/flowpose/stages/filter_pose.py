@@ -1,0 +1,20 @@
+"""The stage that only smooths the pose. It is the baseline for the refinements."""
+
+import numpy as np
+
+from flowpose.errors import check
+from flowpose.pose.refinement.smoothing import smooth_pose
+from flowpose.settings import FilterSettings
+from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.pose import RefinedPose
+
+
+def filter_pose(first: FirstEstimate, settings: FilterSettings) -> RefinedPose:
+    """Smooth the joints and the root trajectory of the first estimate over time.
+
+    Raises:
+        InputError: The times do not increase.
+    """
+    pose, time = first.pose.round(), first.header.time
+    check((np.diff(time) > 0).all(), "frames", "their timestamps are missing or do not increase")
+    return RefinedPose(smooth_pose(pose, time, first.camera, settings.filter))

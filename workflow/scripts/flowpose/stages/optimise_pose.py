@@ -1,0 +1,37 @@
+"""The paper's stage that refines the pose against the flow (docs/paper.md, 5 and 12)."""
+
+from dataclasses import replace
+
+from flowpose.arrays import Flows, Progress
+from flowpose.paper.refine import refine_joints_2d, refine_joints_3d
+from flowpose.settings import PaperSettings
+from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.pose import RefinedPose
+
+
+def optimise_pose(
+    first: FirstEstimate, flows: Flows, settings: PaperSettings, progress: Progress = iter
+) -> RefinedPose:
+    """Minimise the paper's energy with Adam, as the authors' code does.
+
+    If the estimate comes from 2D keypoints alone, these are refined instead of a 3D pose.
+
+    Args:
+        flows: The T-1 flows, px.
+
+    Returns:
+        The refined pose, and the loss before each step.
+
+    Raises:
+        InputError: The loss is not finite, or a joint is where the authors' code cannot read the
+            flow.
+    """
+    if not first.pose.estimated.any():
+        return RefinedPose(first.pose)
+    if first.pose.keypoints_with_confidence is not None:
+        return refine_joints_2d(first.pose, flows, settings, progress)
+    keypoints = first.keypoints
+    # The authors' code also uses the keypoints of bad frames.
+    if keypoints.raw_confidence is not None:
+        keypoints = replace(keypoints, confidence=keypoints.raw_confidence)
+    return refine_joints_3d(first.pose, keypoints, flows, first.camera, settings, progress)

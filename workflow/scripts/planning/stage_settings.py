@@ -1,0 +1,176 @@
+"""What the rule `write_settings` writes for each part and stage; see rules/settings.smk."""
+
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Any
+
+from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
+from planning.code_digest import digest_code, digest_modules, digest_value
+from planning.dataset import Dataset
+from planning.given_files import digest_file
+from planning.named_videos import check_same_video
+from planning.network_code import digest_network
+from planning.networks import digest_library_code, locate_weights
+from planning.sequence import Sequence, Sources
+
+# The settings on which the frames depend, and those of the first estimate.
+FRAME_KEYS = ("fps", "frames", "crop", "person")
+ESTIMATE_KEYS = (*FRAME_KEYS, "focal_length", "intrinsics")
+
+
+@dataclass(frozen=True)
+class Content:
+    """The content of a settings file.
+
+    Attributes:
+        values: What the scripts read.
+        paths: The files that the config names, by the names of their inputs. Only their content
+            counts, so they can be moved.
+        code: The digests of flowpose's modules, by their paths.
+        network: The digests of the files of a user's network.
+    """
+
+    values: Mapping[str, Any] = field(default_factory=dict)
+    paths: Mapping[str, str] = field(default_factory=dict)
+    code: Mapping[str, str] = field(default_factory=dict)
+    network: Mapping[str, str] = field(default_factory=dict)
+
+
+def locate_settings(folder: str, key: str) -> str:
+    """Locate a settings file in the folder of a data set."""
+    return f"{folder}/.settings/{key}.json"
+
+
+def format_settings(dataset: Dataset, key: str, uses_conda: bool) -> str:
+    """Write the JSON of the settings file `key`, such as "flows/raft" or "code/finetune"."""
+    content = _describe(dataset, key, uses_conda)
+    files = {name: _identify(dataset, path) for name, path in content.paths.items()}
+    return json.dumps(vars(content) | {"files": files}, indent=1)
+
+
+def is_current(dataset: Dataset, key: str, text: str) -> bool:
+    """Tell whether an existing settings file gives the same results as this JSON.
+
+    Raises:
+        InputError: The file is of another video with the same name.
+    """
+    try:
+        old, new = (
+            json.loads(Path(locate_settings(dataset.folder, key)).read_bytes()),
+            json.loads(text),
+        )
+    except ValueError:
+        return False
+    old_paths, paths = old.pop("paths"), new.pop("paths")
+    if "video" in old_paths and old["files"]["video"] != new["files"]["video"]:
+        check_same_video(paths["video"], old_paths["video"], dataset[key.split("/")[1]].folder)
+    return old == new
+
+
+def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
+    config, study = dataset.config, dataset.study
+    match key.split("/"):
+        case ["code", script]:
+            return Content(code=digest_code(f"{script}.py"))
+        case ["flows", name]:
+            flow = config.flows[name]
+            weights = locate_weights(flow)
+            return Content(
+                flow.model_dump(mode="json") | {"weights": None},
+                paths={"weights": weights} if weights else {},
+                code=digest_library_code(flow, uses_conda),
+                network=digest_network(flow),
+            )
+        case ["finetunings", name]:
+            return Content(config.finetunings[name].model_dump(mode="json"))
+        case ["refinements", name]:
+            values = study.refinements[name].model_dump(mode="json")
+            weights = values.get("network")
+            return Content(values, {"lifter": weights} if isinstance(weights, str) else {})
+        case ["sequences", name, *rest]:
+            return _describe_sequence(dataset, dataset[name], rest)
+        case ["labels"]:
+            return Content({"joints_2d": config.human36m.joints_2d}, config.human36m.locate_raw())
+        case ["tables"]:
+            # The names of a thousand sequences would not fit into a command.
+            return Content({"digest": digest_value(dataset.describe_tables())})
+        case [*_, "method"]:
+            method = study.by_folder[key.removesuffix("method")]
+            return Content({"method": method.id, "name": method.name})
+        case ["pages"]:
+            return Content({"are_evaluated": dataset.evaluates_pages})
+        case ["custom"]:
+            return Content(config.custom)
+    raise LookupError(f"There are no settings {key!r}.")
+
+
+def _describe_sequence(dataset: Dataset, sequence: Sequence, key: list[str]) -> Content:
+    # A true flow does not contain the motion of a crop.
+    fixed_crop = sequence.settings.crop == "person" and bool(sequence.true_flow)
+    match key:
+        case ["people"]:
+            return _with_video(sequence, _describe_search(dataset, sequence))
+        case ["frames"]:
+            content = _describe_sources(
+                sequence.followed_sources,
+                **sequence.select(*FRAME_KEYS),
+                fixed_crop=fixed_crop,
+                only_with_person=sequence.follows_tracker,
+            )
+            return _with_video(sequence, content)
+        case ["estimators", name]:
+            content = _describe_sources(
+                sequence.locate_estimates(name),
+                **sequence.select(*ESTIMATE_KEYS),
+                fixed_crop=fixed_crop,
+                chooses_frames=sequence.follows_tracker and sequence.followed == name,
+                calibrated_size=sequence.entry.get("calibrated_size"),
+            )
+            return _with_video(sequence, content)
+        case ["flows", name]:
+            folder = sequence.locate_flows(name, dataset.config.flows[name])
+            return Content(paths={"folder": folder})
+        case ["truth"]:
+            return _describe_sources(sequence.truth)
+        case ["true_flow"]:
+            return _describe_sources(sequence.true_flow)
+        case ["has_true_flow"]:
+            return Content({"has_true_flow": bool(sequence.true_flow)})
+        case ["height"]:
+            return Content(sequence.select("height"))
+    raise LookupError(f"A sequence has no settings {'/'.join(key)!r}.")
+
+
+def _describe_search(dataset: Dataset, sequence: Sequence) -> Content:
+    """The people are found before the frames are cut and scaled."""
+    values, crops_to_person = sequence.select(*FRAME_KEYS), sequence.settings.crop == "person"
+    values["frames"] |= {"width": None, "max_side": None, "jpeg": False}
+    # A person who is chosen by a number or by labels may enter at any time.
+    if values.pop("person") != "largest" or dataset.config.threedpw:
+        values["frames"]["count"] = None
+    if crops_to_person:
+        values["crop"] = None
+    # With a true flow, a sequence can be scored even if nobody is found.
+    values["allow_nobody"] = bool(sequence.true_flow) and not crops_to_person
+    return Content(values, {"detector": DETECTOR, "landmarks": LANDMARKS})
+
+
+def _describe_sources(sources: Sources, **values: Any) -> Content:
+    """Only the readers of these formats count."""
+    code = digest_modules(*(reader.module for reader in sources.readers))
+    return Content(values | {"formats": sources.formats}, sources.files, code)
+
+
+def _with_video(sequence: Sequence, content: Content) -> Content:
+    return replace(content, paths={**content.paths, "video": sequence.video})
+
+
+def _identify(dataset: Dataset, path: str) -> dict[str, Any]:
+    """A user's file counts by its content. One that a rule may make counts by its path and date."""
+    if not (dataset.is_made(path) or dataset.is_module):
+        return {"sha256": digest_file(path)}
+    package = path.removeprefix(f"{DOWNLOADS}/").partition("/")[0]
+    source = dataset.config.list_downloads().get(package)
+    return {"path": path.removeprefix(f"{dataset.folder}/"), "download": source}

@@ -1,0 +1,53 @@
+"""What a run checks before its first job: a missing GPU, and settings that may be mistakes."""
+
+from collections.abc import Collection, Mapping
+from pathlib import Path
+from typing import Any
+
+from planning.cost import check_time_without_gpu, measure_frames, time_finetuning
+from planning.dataset import Dataset
+
+
+def check_exact_finetunings(dataset: Dataset, finetunings: Collection[str]) -> None:
+    """Raise an InputError if the exact ones of these finetunings would take hours on a CPU."""
+    config, study, seconds = dataset.config, dataset.study, {}
+    for method in study.methods:
+        name = method.parts.get("finetuning")
+        if name not in finetunings or config.finetunings[name].mode != "exact":
+            continue
+        flow, finetuning = config.flows[method.parts["flow"]], config.finetunings[name]
+        for sequence in dataset.sequences.values():
+            extent = measure_frames(sequence.video, sequence.settings)
+            for result in study.locate(method, "losses", sequence.name):
+                if extent and not Path(result).exists():
+                    seconds[result] = time_finetuning(flow, finetuning, extent)
+    check_time_without_gpu(sum(seconds.values()))
+
+
+def list_warnings(dataset: Dataset, values: Mapping[str, Any]) -> list[str]:
+    """Name the parts that no method picks, although the user's keys define them or follow them."""
+    study, sequences = dataset.study, dataset.sequences.values()
+    estimators = study.list_names("estimator")
+    followed = {item.followed for item in sequences if item.followed_sources}
+    warnings = [
+        f"follow: the frames follow the person of {name}, which no method uses "
+        f"(to use your own estimates for that, set follow: {estimators[0]})"
+        for name in sorted(followed - set(estimators))
+    ]
+    used = {
+        "estimators": [*estimators, *followed],
+        "flows": study.list_names("flow", "crop_flow"),
+        "finetunings": study.list_names("finetuning"),
+        "refinements": study.list_names("refinement"),
+    }
+    owners = [values, *(item.entry for item in sequences)]
+    unused = {
+        f"{section}.{name}"
+        for section, names in used.items()
+        for owner in owners
+        for name in owner.get(section, ())
+        if name not in names
+    }
+    if unused:
+        warnings.append(f"{', '.join(sorted(unused))}: no effect, as no entry of methods picks it")
+    return warnings
