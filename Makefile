@@ -16,6 +16,7 @@ table: THREADS = $(shell echo $$((($(CORES) + 1) / 2)))
 table: .venv/workflow ## Install flowpose and compute the demo's table (default).
 	$(SNAKEMAKE) results/table.csv results/demo/figure.png $(CONFIG) \
 	  --set-threads $(addsuffix =$(THREADS),$(NETWORK_RULES))
+	@echo "The table is results/table.md, and its figure is results/demo/figure.png."
 
 paper: .venv/workflow ## Compare the paper's exact finetuning with the fast one.
 	$(SNAKEMAKE) results/table.csv --configfile config/demo_paper.yaml $(CONFIG)

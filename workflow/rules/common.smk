@@ -107,8 +107,8 @@ def settings_text(key):
 
 def new_settings(w):
     # A dry run of many new videos need not hash them.
-    is_only_planned = workflow.dryrun and not Path(settings(w.key)).exists()
-    return "" if is_only_planned else settings_text(w.key)
+    is_new_video = w.key.startswith("sequences/") and not Path(settings(w.key)).exists()
+    return "" if is_new_video and workflow.dryrun else settings_text(w.key)
 
 
 def run_if_settings_differ(w):
@@ -140,6 +140,11 @@ def given(path):
 def missing_files(w):
     """If no rule can make one, Snakemake silently keeps old results, unless the target needs it."""
     return dataset.list_missing() if IS_MODULE else []
+
+
+def sequences_but(names):
+    """A constraint for all other sequences. A list of a thousand names would slow down planning."""
+    return f"(?!(?:{any_of(names)})/)[^/.][^/]*"
 
 
 def all_given(paths):

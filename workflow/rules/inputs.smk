@@ -18,7 +18,7 @@ rule find_people:
         f"{LOGS}/find_people.log",
     wildcard_constraints:
         # The sequences in people.tsv read the people.h5 of one that is no longer in the config.
-        sequence=any_of([*dataset.sequences, *dataset.missing]),
+        sequence=sequences_but(dataset.list_former()),
     priority: INPUT_PRIORITY
     conda:
         ENVIRONMENT

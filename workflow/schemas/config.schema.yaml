@@ -844,8 +844,8 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: the number of cycles. The paper's last of several cycles keeps the pose. A method
-          that keeps the first flow always has one cycle
+        description: the number of cycles. Of several cycles of `paper`, the last changes only the flow.
+          A method that keeps the first flow always has one cycle
         title: Cycles
       name:
         anyOf:
@@ -863,7 +863,7 @@ $defs:
         - type: 'null'
         default: null
         description: the name of the row from which its differences are taken, in place of its first estimate.
-          Of a grid, that is the row with the most parts in common
+          If it names a grid, the most similar row is taken
         title: Compared With
     required:
     - algorithm

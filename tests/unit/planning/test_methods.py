@@ -146,6 +146,17 @@ def test_a_control_is_compared_with_the_nearest_row_of_a_grid():
     assert baselines["control, mediapipe"] == "ours, mediapipe"
 
 
+def test_the_rows_of_a_grid_are_not_compared_with_each_other():
+    grid = OURS | {"flow": "dis", "refinement": ["ours", "close"], "compared_with": "ours"}
+    baselines = list_baselines(OURS, grid)
+    assert baselines["ours, dis, ours"] == baselines["ours, dis, close"] == "ours, raft-int8, ours"
+
+
+def test_a_grid_can_be_compared_with_one_of_its_rows():
+    baselines = list_baselines(OURS | {"cycles": [1, 2], "compared_with": "ours, 1 cycle"})
+    assert list(baselines.values()) == [None, "first estimate", "ours, 1 cycle"]
+
+
 def test_the_last_method_that_is_no_control_is_shown():
     methods = PAPER | {"cycles": [1, 2]}, OURS, FILTER | {"compared_with": "ours"}
     assert read(*methods).study.shown.name == "ours"
@@ -199,6 +210,7 @@ def test_a_new_algorithm_needs_no_built_in_refinement():
         ([OURS | {"compared_with": "ours"}], {}, "ours: compared_with: no other row has the name"),
         ([PAPER | {"cycles": [1, 2]}], {"show": "paper"}, "show: 'paper' stands for several rows"),
         ([OURS | {"name": "a b"}, PAPER | {"name": "a, b"}], {}, "methods: .* too similar"),
+        ([PAPER | {"finetuning": None}], {}, "methods.0.finetuning: .*write none"),
         ([OURS], {"flows": {"a.b": {}}}, "flows.a.b: expected a name"),
         ([OURS], {"finetunings": {"none": {}}}, "finetunings.none: expected a name"),
     ],

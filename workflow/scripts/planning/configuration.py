@@ -227,7 +227,8 @@ class MethodEntry(Model):
     refinement: Names | None = key(None, "how the pose is refined")
     cycles: Counts | None = key(
         None,
-        "the number of cycles. The paper's last of several cycles keeps the pose. A method that "
+        "the number of cycles. Of several cycles of `paper`, the last changes only the flow. "
+        "A method that "
         "keeps the first flow always has one cycle",
     )
     name: Text | None = key(
@@ -238,7 +239,7 @@ class MethodEntry(Model):
     compared_with: Text | None = key(
         None,
         "the name of the row from which its differences are taken, in place of its first estimate. "
-        "Of a grid, that is the row with the most parts in common",
+        "If it names a grid, the most similar row is taken",
     )
 
 

@@ -20,6 +20,8 @@ def describe_results(dataset: Dataset, since: float) -> str:
 
     config, folder = dataset.config, Path(dataset.folder, next(iter(dataset.sequences), ""))
     lines = [f"Results: {dataset.folder} (see docs/results.md)"]
+    if any(is_new(folder / name) for name in config.exports):
+        lines.append(f"The figures and exports are of {dataset.study.shown.name!r} (the key show).")
     table = Path(dataset.folder, "table.md")
     if is_new(table):
         lines.insert(0, table.read_text("utf-8"))

@@ -37,6 +37,11 @@ class Algorithm:
     refinement: type[Model] | None = None
     losses: Callable[[Mapping[str, Any]], list[str]] = lambda _: []
 
+    def __post_init__(self) -> None:
+        for part in ("flow", "refinement"):
+            is_given = part not in self.parts or getattr(self, part)
+            check(is_given, "Algorithm", f"the part {part} needs the argument {part}, too")
+
 
 @dataclass(frozen=True)
 class Method:
@@ -102,7 +107,8 @@ class Study:
 
     def list_main(self) -> list[Method]:
         """List the methods without `compared_with`. The others are controls or ablations."""
-        return [method for method in self.methods if not method.compared_with] or self.methods
+        main = [method for method in self.methods if not method.compared_with]
+        return main if any(method.algorithm != FIRST for method in main) else self.methods
 
     def list_names(self, *parts: str) -> list[str]:
         """List the names that any method picks for some parts."""
@@ -152,6 +158,9 @@ class Study:
 
     def _expand(self, entry: MethodEntry, where: str) -> Iterator[Method]:
         """Yield a method for each combination of the lists in an entry of the config."""
+        for part in entry.model_fields_set & {"finetuning", "crop_flow"}:
+            remedy = "write none to leave out this step"
+            check(getattr(entry, part), f"{where}.{part}", "expected a name, found null", remedy)
         given = entry.model_dump(exclude_none=True, exclude={"name", "compared_with"})
         choices = [value if isinstance(value, list) else [value] for value in given.values()]
         for combination in product(*choices):
@@ -215,14 +224,18 @@ class Study:
 
     def _find_baseline(self, method: Method) -> Method | None:
         """Find the row with which a method is compared. A first estimate has none."""
-        if method.compared_with:
+        # A grid may be compared with one of its own rows.
+        is_own_baseline = method.compared_with == method.name and method.name != method.label
+        if method.compared_with and not is_own_baseline:
             return self._find_row(method.compared_with, f"{method.name}: compared_with", method)
         return None if method.algorithm == FIRST else self.get_first_estimate(method)
 
     def _find_row(self, name: str, where: str, near: Method | None = None) -> Method:
         """Find a row by its name. Of a grid, take the row that shares most parts with `near`."""
         others = [method for method in self.methods if method is not near]
-        rows = [method for method in others if name in (method.name, method.label)]
+        # Rows that are all compared with this label must not be compared with each other.
+        grid = [row for row in others if row.label == name and row.compared_with != name]
+        rows = [row for row in others if row.name == name and row not in grid] + grid
         names = "; ".join(method.name for method in rows or others)
         check(rows, where, f"no other row has the name {name!r}", f"the rows are: {names}")
         n_shared = [len(row.parts.items() & near.parts.items()) if near else 0 for row in rows]

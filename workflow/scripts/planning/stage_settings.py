@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from flowpose.errors import InputError
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 from planning.code_digest import digest_code, digest_modules, digest_value
 from planning.dataset import Dataset
@@ -85,7 +86,7 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
             )
         case ["finetunings", name]:
             return Content(config.finetunings[name].model_dump(mode="json"))
-        case ["refinements", name]:
+        case ["refinements", name] if name in study.refinements:
             values = study.refinements[name].model_dump(mode="json")
             weights = values.get("network")
             return Content(values, {"lifter": weights} if isinstance(weights, str) else {})
@@ -103,7 +104,7 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
             return Content({"are_evaluated": dataset.evaluates_pages})
         case ["custom"]:
             return Content(config.custom)
-    raise LookupError(f"There are no settings {key!r}.")
+    raise InputError(f"{key}: no such settings (does an entry of methods pick this part?)")
 
 
 def _describe_sequence(dataset: Dataset, sequence: Sequence, key: list[str]) -> Content:
