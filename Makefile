@@ -10,21 +10,16 @@ CONFIG = $(if $(DEVICE),--config device=$(DEVICE))
 .PHONY: table paper h36m pose ptlflow gpu-check help
 .DELETE_ON_ERROR:
 
-# Each of the two views gets half of the cores. That is faster than one view after the other.
-NETWORK_RULES := estimate_flow finetune finetune_again estimate_finetuned_flow estimate_finetuned_flow_again
-table: THREADS = $(shell echo $$((($(CORES) + 1) / 2)))
 table: .venv/workflow ## Install flowpose and compute the demo's table (default).
-	$(SNAKEMAKE) results/table.csv results/demo/figure.png $(CONFIG) \
-	  --set-threads $(addsuffix =$(THREADS),$(NETWORK_RULES))
+	$(SNAKEMAKE) results/table.csv results/demo/figure.png $(CONFIG)
 	@echo "The table is results/table.md, and its figure is results/demo/figure.png."
 
 paper: .venv/workflow ## Compare the paper's exact finetuning with the fast one.
 	$(SNAKEMAKE) results/table.csv --configfile config/demo_paper.yaml $(CONFIG)
 
-h36m: .venv/workflow ## Run both methods on Human3.6M. It needs licensed files.
-	$(SNAKEMAKE) check --configfile config/h36m.yaml
-	$(SNAKEMAKE) results/table.csv --configfile config/h36m.yaml $(CONFIG)
-	$(SNAKEMAKE) all_runs --configfile config/h36m.yaml config/h36m_ours.yaml $(CONFIG)
+h36m: .venv/workflow ## Run Human3.6M without a GPU. It needs licensed files.
+	$(SNAKEMAKE) check --configfile config/h36m_fast.yaml $(CONFIG)
+	$(SNAKEMAKE) results/table.csv --configfile config/h36m_fast.yaml $(CONFIG)
 
 pose: .venv/pose ## Install only what your own videos need, without PyTorch.
 

@@ -9,7 +9,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow bench scenes docs api-docs lock
-.PHONY: results-demo results-paper results-clips results-h36m results-scenes results-long-scenes results-limbs
+.PHONY: results-demo results-paper results-clips results-h36m results-scenes results-large-scenes results-long-scenes results-limbs
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
@@ -81,7 +81,7 @@ PRECISION ?= auto
 bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(findstring scenes,$(STUDY)),$(RENDERED))
 ifdef BASELINE
 	$(BIN)/python benchmarks/bench_baseline.py "$(BASELINE)" --video "$(VIDEO)" --study "$(STUDY)" \
-	  --precision $(PRECISION)
+	  --baseline-study "$(BASELINE_STUDY)" --precision $(PRECISION)
 else
 	$(BIN)/python benchmarks/bench.py --device $(or $(DEVICE),cpu)
 endif
@@ -112,12 +112,16 @@ results-h36m: .venv/workflow
 	$(if $(C2F),,$(error name the checkout: make $@ C2F=<folder>; see docs/benchmarks.md))
 	PYTHONPATH=workflow/scripts $(BIN)/python benchmarks/h36m_sample.py "$(C2F)" data/h36m-sample
 	$(SNAKEMAKE) results/table.csv --configfile config/h36m_sample.yaml
-	$(SNAKEMAKE) results/table.csv --configfile config/h36m_sample_flow.yaml
+	$(SNAKEMAKE) results/table.csv --configfile config/h36m_fast.yaml config/h36m_sample_fast.yaml
 	$(WRITE_TABLES) h36m
 
 results-scenes: $(RENDERED)
 	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml
 	$(WRITE_TABLES) scenes
+
+results-large-scenes: $(RENDERED)
+	$(SNAKEMAKE) results/table.csv --configfile config/large_scenes.yaml
+	$(WRITE_TABLES) large-scenes
 
 results-long-scenes: $(RENDERED)
 	$(SNAKEMAKE) results/table.csv --configfile config/long_scenes.yaml

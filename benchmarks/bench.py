@@ -29,7 +29,7 @@ from bench_networks import network_rows  # noqa: E402
 from measure import make_row, time_alternately, write_rows  # noqa: E402
 from reference_pose import refine_frame_by_frame  # noqa: E402
 
-from flowpose.geometry.camera import PinholeCamera  # noqa: E402
+from flowpose.geometry.frames import FramesHeader, VideoInfo  # noqa: E402
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera  # noqa: E402
 from flowpose.paper.refine import refine_joints_3d  # noqa: E402
 from flowpose.settings import PaperSettings  # noqa: E402
@@ -78,15 +78,13 @@ def make_flow(points: np.ndarray, next_points: np.ndarray, rng: np.random.Genera
 def time_pose_step(n_frames: int) -> dict[str, object]:
     """Time of a step of Adam for the paper's pose, compared with the authors' code, on one core."""
     inputs = make_moving_person(n_frames)
-    image_size = np.full((n_frames, 2), SIDE_PX)
-    camera, settings = (
-        PinholeCamera(image_size, image_size / 2),
-        PaperSettings(steps=FLOWPOSE_STEPS),
-    )
+    video = VideoInfo((SIDE_PX, SIDE_PX), 10.0, n_frames)
+    header = FramesHeader.for_all_frames(video, np.arange(n_frames) / 10)
+    settings = PaperSettings(steps=FLOWPOSE_STEPS)
     # The loss must still fall, or the minimisation would stop early.
-    assert len(refine_joints_3d(*inputs, camera, settings).loss) == FLOWPOSE_STEPS
+    assert len(refine_joints_3d(*inputs, header, settings).loss) == FLOWPOSE_STEPS
     flowpose_s, authors_s = time_alternately(
-        lambda: refine_joints_3d(*inputs, camera, settings),
+        lambda: refine_joints_3d(*inputs, header, settings),
         lambda: refine_frame_by_frame(*inputs, AUTHORS_STEPS),
     )
     value, baseline = 1000 * flowpose_s / FLOWPOSE_STEPS, 1000 * authors_s / AUTHORS_STEPS

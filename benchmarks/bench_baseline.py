@@ -7,6 +7,7 @@ working tree includes uncommitted changes, but not untracked files. They compute
 * With VIDEO=my.mp4, your video with the default settings. VIDEO may also be a folder of videos.
   Two more rows are for planning a run on 1,000 links to the video, or to the folder's largest file.
 * With STUDY=config/long_scenes.yaml, the table of this config. Each version reads its own copy.
+  STUDY may have several files. BASELINE_STUDY gives the baseline other ones.
 
 PRECISION=exact keeps the flow `raft` in float32 in both, as on a laptop without bfloat16.
 """
@@ -37,6 +38,7 @@ UNITS = {
     "whole run": "s",
     "each further minute until pose.csv": "s",
     "CPU time of all processes": "s",
+    "time of the jobs that estimate flows": "s",
     "disk": "MB",
     "peak memory of a process": "MB",
     "terminal": "lines",
@@ -89,21 +91,26 @@ def compare_dry_runs(folders: list[Path], video: Path) -> Iterator[Row]:
     yield from compare_in_turns(folders, measure)
 
 
-def compare_on_study(folders: list[Path], precision: str, config_file: str) -> Iterator[Row]:
-    """Yield the rows for the table of a config, or of the demo. Print the errors of both."""
-    config = ["--configfile", config_file] if config_file else []
-    targets = ["results/table.csv", *([] if config_file else ["results/demo/figure.png"])]
+def compare_on_study(folders: list[Path], precision: str, studies: list[str]) -> Iterator[Row]:
+    """Yield the rows for the table of each version's study, or of the demo. Print their errors."""
+    configs = {
+        folder: ["--configfile", *study.split()] if study else []
+        for folder, study in zip(folders, studies, strict=True)
+    }
+    targets = ["results/table.csv", *([] if any(studies) else ["results/demo/figure.png"])]
 
     def measure(folder: Path) -> Measurement:
         # Earlier commits have a single flow.
         has_parts = (folder / "workflow/rules/methods.smk").exists()
         flow = {"precision": precision}
         keys = f"flows={{raft: {flow}}}" if has_parts else f"flow={flow}"
-        return measure_run(folder, [*targets, "--max-threads", "1", *config, "--config", keys])
+        return measure_run(
+            folder, [*targets, "--max-threads", "1", *configs[folder], "--config", keys]
+        )
 
     for folder in folders:
         (folder / "data").symlink_to(ROOT / "data")
-        measure_run(folder, ["fetch", *config])
+        measure_run(folder, ["fetch", *configs[folder]])
     yield from compare_in_turns(folders, measure)
     for folder in folders:
         print(f"\n{folder.name}:\n{(folder / 'results/table.md').read_text()}")
@@ -138,7 +145,13 @@ def measure_run(folder: Path, arguments: list[str]) -> Measurement:
     until_pose = {"until pose.csv": max(pose_times) - start} if pose_times else {}
     # The last line of Snakemake's table of jobs.
     total = re.search(rb"^total +(\d+)", terminal, re.MULTILINE)
+    # Snakemake's benchmark files begin with the seconds that a job has taken.
+    flow_jobs = [path.read_text() for path in results.glob("*/*/logs/*flow[._]*tsv")]
     return until_pose | {
+        "time of the jobs that estimate flows": sum(
+            float(text.splitlines()[1].split()[0]) for text in flow_jobs
+        )
+        or float("nan"),
         "jobs": int(total[1]) if total else float("nan"),
         "whole run": seconds,
         "CPU time of all processes": usage.ru_utime + usage.ru_stime,
@@ -191,6 +204,7 @@ def main() -> None:
     parser.add_argument("baseline", help="the commit to compare with")
     parser.add_argument("--video", default="", help="an own video, or a folder of videos")
     parser.add_argument("--study", default="", help="a config, instead of the demo")
+    parser.add_argument("--baseline-study", default="", help="another config for the baseline")
     parser.add_argument("--precision", default="auto", help="the flow.precision of both")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as name:
@@ -203,7 +217,8 @@ def main() -> None:
             video = max(path.iterdir(), key=os.path.getsize) if path.is_dir() else path
             write_rows([*compare(folders, path), *compare_dry_runs(folders, video)])
         else:
-            write_rows(compare_on_study(folders, arguments.precision, arguments.study))
+            studies = [arguments.baseline_study or arguments.study, arguments.study]
+            write_rows(compare_on_study(folders, arguments.precision, studies))
 
 
 if __name__ == "__main__":

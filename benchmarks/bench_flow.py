@@ -35,8 +35,8 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
         yield make_row(
             f"flow of a pair, {side}x{side}, {precision}", flow_s / N_PAIRS, "s", authors_flow_s
         )
-    if device.type == "cpu" and (parts := compile_raft(authors_model, "raft_large").parts):
-        int8 = OpenVinoEstimator(parts, ITERATIONS, torch.get_num_threads())
+    if device.type == "cpu" and (raft := compile_raft(authors_model, "raft_large")).parts:
+        int8 = OpenVinoEstimator(raft, ITERATIONS, torch.get_num_threads())
         flow_s, authors_flow_s = time_alternately(
             lambda: list(estimate_flow(frames, int8)),
             partial(estimate_pair_by_pair, authors_model, frames[:2]),

@@ -2,7 +2,7 @@
 #     snakemake --cores 2 results/table.csv --configfile config/h36m.yaml
 # With the target `check`, it only scores the first estimates and states the cost.
 # config/README.md explains all keys.
-# For flowpose's own method, see h36m_ours.yaml.
+# It needs a GPU. h36m_fast.yaml runs both methods without one.
 dataset: h36m
 
 methods:

@@ -9,6 +9,10 @@ methods:
   - {algorithm: paper}
   - {algorithm: ours, flow: [raft, raft-int8]}
   - {name: ours after DIS, algorithm: ours, flow: dis, crop_flow: raft-int8}
+  # This control runs RAFT on the same zoomed crops, without the pose's motion.
+  - {name: zoom alone, algorithm: ours, flow: raft, crop_flow: zoom-alone, compared_with: ours}
+flows:
+  zoom-alone: {use_pose_motion: false}
 
 # The pose comes from MediaPipe.
 follow: mediapipe

@@ -39,7 +39,13 @@ from planning.methods import Algorithm
 # The picture of each algorithm.
 PICTURES = {"ours": ROOT / "docs/rules.dot", "paper": ROOT / "docs/rules_paper.dot"}
 # These rules compute nothing.
-_HIDDEN_RULES = ("fetch_download", "unpack_download", "write_settings", "copy_table")
+_HIDDEN_RULES = (
+    "fetch_download",
+    "unpack_download",
+    "write_settings",
+    "gather_scores",
+    "copy_table",
+)
 _KEY_HEADING = ["key", "default", "meaning"]
 
 

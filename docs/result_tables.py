@@ -1,6 +1,6 @@
 """Write the results of an experiment into the documents: `make results-demo`, and so on.
 
-python docs/result_tables.py demo|paper|clips|h36m|scenes|long-scenes
+python docs/result_tables.py demo|paper|clips|h36m|scenes|large-scenes|long-scenes
 """
 
 import sys
@@ -77,6 +77,7 @@ def describe_scenes() -> Iterator[Part]:
     titles = {
         "first estimate, raft": "RAFT",
         "paper": "the paper's method (fast)",
+        "zoom alone": "zoomed crop, without the pose's motion",
         "ours, raft": "our method",
         "true flow": "the true flow",
     }
@@ -103,6 +104,19 @@ def describe_scenes() -> Iterator[Part]:
     heading = ["scene", *(f"{first}, {region}" for first in before_and_after for region in regions)]
     changes = ([scene, *list_changes(scene)] for scene in table.index.unique("sequence"))
     yield "docs/method.md", "flow", make_table(heading, changes)
+
+
+def describe_large_scenes() -> Iterator[Part]:
+    """Our flow with two sizes of the crops, in the scenes with large people."""
+    titles = {
+        "first estimate": "RAFT in int8",
+        "zoom alone": "crops of 200,000 px, without the pose's motion",
+        "ours": "crops of 200,000 px",
+        "large zoom alone": "crops of 500,000 px, without the pose's motion",
+        "large crops": "crops of 500,000 px",
+    }
+    names = "epe_person_px", "epe_background_px", "epe_px"
+    yield "docs/method.md", "errors", tabulate_metrics(read_means("large-scenes", titles), names)
 
 
 def tabulate_cycles(dataset: str, names: Sequence[str]) -> str:
@@ -133,7 +147,7 @@ def describe_long_scenes() -> Iterator[Part]:
 
 
 def describe_h36m() -> Iterator[Part]:
-    """The pose in the real recording of Human3.6M."""
+    """The pose and the flow in the real recording of Human3.6M."""
     means = read_means("h36m-sample")
     columns = {"c2f": "C2F", "c2f-alone": "C2F with its own keypoints", "mediapipe": "MediaPipe"}
 
@@ -153,9 +167,20 @@ def describe_h36m() -> Iterator[Part]:
         "ours without flow": "our method without flow",
     }
     yield "docs/benchmarks.md", "errors", tabulate(titles, list(columns))
-    with_flow = {label: title for label, title in titles.items() if "without" not in title}
-    yield "README.md", "errors", tabulate(with_flow, ["c2f", "mediapipe"])
-    yield "docs/paper.md", "flow", tabulate_cycles("h36m-sample-flow", ["epe_px"])
+
+    titles = {
+        "first estimate": "first estimate",
+        "Gaussian filter": "Gaussian filter",
+        "paper, 1 cycle": "the paper's method (fast), 1 cycle",
+        "paper, 2 cycles": "the paper's method (fast), 2 cycles",
+        "ours": "our method",
+        "paper without flow": "control: the paper's method without flow",
+        "paper without training": "control: its 2 cycles without training",
+        "ours without flow": "control: our method without flow",
+        "zoom alone": "control: zoomed crop, without the pose's motion",
+    }
+    rows = read_means("h36m-sample-fast", titles)
+    yield "README.md", "errors", tabulate_metrics(rows, [*_POSE_METRICS, "epe_px"])
 
 
 def describe_clips() -> Iterator[Part]:
@@ -207,6 +232,7 @@ EXPERIMENTS = {
     "clips": describe_clips,
     "h36m": describe_h36m,
     "scenes": describe_scenes,
+    "large-scenes": describe_large_scenes,
     "long-scenes": describe_long_scenes,
 }
 

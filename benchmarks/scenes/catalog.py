@@ -15,7 +15,7 @@ HEAVY_WOMAN = {"gender": 1.0, "age": 0.8, "height": 0.38, "weight": 1.0, "muscle
 
 @dataclass(frozen=True)
 class Scene:
-    """One video. Its name is also that of its motion in resources/mocap/scenes.npz."""
+    """One video."""
 
     name: str
     phenotype: dict[str, float]
@@ -28,6 +28,11 @@ class Scene:
     fps: int = 30
     n_frames: int = 12
     width_px: int = 512
+
+    @property
+    def motion(self) -> str:
+        """The name of its motion in resources/mocap/scenes.npz."""
+        return self.name.removesuffix("-large")
 
 
 SCENES = (
@@ -51,3 +56,13 @@ LONG_SCENES = (
     _long("lunges", HEAVY_MAN, Outfit("plain", "plain"), 15, 3.9, 1.1, 0.0, 1, fps=10),
     _long("whirl", WOMAN, Outfit("checks", "print", long_sleeves=True), 0, 4.4, 1.2, -0.2, 3),
 )
+
+# The people are about as large as those of Human3.6M: 400 to 500 px.
+_large = partial(Scene, n_frames=9, width_px=1024)
+LARGE_SCENES = (
+    _large("walk-large", HEAVY_WOMAN, Outfit("plain", "checks"), -60, 4.2, 1.5),
+    _large("jump-large", MAN, Outfit("stripes", "plain", shorts=True), 30, 4.6, 1.5),
+    _large("kick-large", WOMAN, Outfit("print", "plain"), -45, 4.2, 1.5),
+    _large("boxing-large", HEAVY_MAN, Outfit("plain", "plain", shorts=True), 50, 4.2, 1.5),
+)
+ALL_SCENES = SCENES + LARGE_SCENES + LONG_SCENES

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from catalog import LONG_SCENES, SCENES, Scene
+from catalog import ALL_SCENES, Scene
 from clothing import Appearance
 from ground_truth import compute_ground_truth
 from jaxtyping import Float, Int, UInt8
@@ -36,7 +36,7 @@ class Person:
     def __init__(self, scene: Scene, rng: np.random.Generator) -> None:
         self.appearance = Appearance(load_body(scene.phenotype), scene.outfit, rng)
         self.body = self.appearance.dress()
-        mocap = np.load(MOCAP_FILE)[scene.name] / 1000
+        mocap = np.load(MOCAP_FILE)[scene.motion] / 1000
         self.mocap = mocap * measure_leg_ratio(self.body, mocap[0])
 
     def draw(
@@ -167,12 +167,12 @@ def write_scene(scene: Scene, folder: Path) -> None:
 
 def main() -> None:
     """Render the scenes that the command line names, one per core."""
-    names = [scene.name for scene in SCENES + LONG_SCENES]
+    names = [scene.name for scene in ALL_SCENES]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("output", nargs="?", type=Path, default=Path("data/scenes"))
     parser.add_argument("--only", nargs="+", choices=names, default=names, help="render only these")
     arguments = parser.parse_args()
-    scenes = [scene for scene in SCENES + LONG_SCENES if scene.name in arguments.only]
+    scenes = [scene for scene in ALL_SCENES if scene.name in arguments.only]
     folders = [arguments.output / scene.name for scene in scenes]
     with ProcessPoolExecutor() as pool:
         # anny writes its cache on first use. Only one process should do that.

@@ -2,8 +2,12 @@
 
 import numpy as np
 
+from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop
 from flowpose.types.pose import Pose
+
+# Frames that have the pixels of their video.
+UNSCALED = CropTransform((0, 0, 1000, 1000))
 
 
 def whole_image(n_frames, width, height):

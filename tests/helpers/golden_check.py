@@ -43,6 +43,7 @@ from golden_compare import (
 )
 from golden_e2e import check_e2e
 from golden_labels import check_labels
+from refining import unscaled_pixels
 
 from flowpose._utils.devices import configure_torch
 from flowpose.errors import FlowposeError
@@ -122,7 +123,10 @@ def check_pose(case: Case) -> Iterator[Row]:
     """Compare the steps of the pose refinement."""
     pose, keypoints, flow = case.pose, case.keypoints, case["flow"]
     yield absolute("joints_orig", pose.joints_2d, case["joints_orig"][:, 0], PROJECTION_PX)
-    energy = PaperEnergy(pose.joints_3d, pose.weak_camera.crop, keypoints, flow, PaperWeights())
+    pixels = unscaled_pixels(len(pose.joints_3d))
+    energy = PaperEnergy(
+        pose.joints_3d, pose.weak_camera.crop, keypoints, flow, pixels, PaperWeights()
+    )
     trace = dict(
         zip(case["trace_steps"], zip(case["trace_X"], case["trace_cam"], strict=True), strict=True)
     )

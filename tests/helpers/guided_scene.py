@@ -10,8 +10,9 @@ from flowpose.flow.crops import follow_person
 from flowpose.flow.guidance import PoseGuide
 from flowpose.flow.limbs import Body
 from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import FlowResult
-from flowpose.types.pose import Pose
+from flowpose.types.pose import Keypoints, Pose
 
 # METRO_14 joints of a person who stands with the arms away from the body: x and y, m.
 _JOINTS_M = [
@@ -35,6 +36,11 @@ class GuidedScene:
         n_frames, height, width, _ = self.frames.shape
         video = VideoInfo((width, height), 30.0, n_frames)
         return FramesHeader.for_all_frames(video, np.arange(n_frames) / 30)
+
+    @property
+    def first(self) -> FirstEstimate:
+        joints = self.pose.joints_2d
+        return FirstEstimate(self.header, self.pose, Keypoints(joints, np.ones(joints.shape[:2])))
 
     @property
     def true_flows(self) -> np.ndarray:

@@ -70,7 +70,7 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
         flows[..., 0] = np.reshape([-5, 0, -5, -5, -5], (-1, 1, 1)) if k else 5
         write_flows(files["flows"][k], flows, provenance)
         errors = {"epe_px": np.where(has_truth, EPE, np.nan), "pose_flow_px": EPE}
-        scores = score_pose(pose, poses[0].pose, truth, keypoints)
+        scores = score_pose(pose, poses[0].pose, truth, keypoints, crop)
         of_flow = {name: MetricValues(values / (1 + k)) for name, values in errors.items()}
         scores = replace(scores, metrics=scores.metrics | of_flow)
         write_scores(files["scores"][k], scores, truth.names_2d, provenance)

@@ -6,6 +6,7 @@ import numpy as np
 
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.paper.sampling import VideoPixels
 from flowpose.settings import FilterSettings, PaperSettings, PoseSettings
 from flowpose.stages import refine_pose as stage
 from flowpose.stages.filter_pose import filter_pose
@@ -43,10 +44,19 @@ def refine_as_authors(pose, keypoints, flow, camera, time, **settings):
     """The paper's refinement."""
     from flowpose.stages.optimise_pose import optimise_pose
 
-    first = _make_estimate(pose, keypoints, camera, time)
+    intrinsics = tuple(np.concatenate([values[0] for values in vars(camera).values()]).tolist())
+    video = VideoInfo((1000, 1000), 10.0, len(time), intrinsics=intrinsics)
+    first = FirstEstimate(
+        FramesHeader.for_all_frames(video, np.asarray(time, float)), pose, keypoints
+    )
     return optimise_pose(first, flow, PaperSettings.parse(settings))
 
 
 def smooth(pose, keypoints, camera, time):
     """The Gaussian filter."""
     return filter_pose(_make_estimate(pose, keypoints, camera, time), FilterSettings())
+
+
+def unscaled_pixels(n_frames):
+    """Frames that have the pixels of their video, for the paper's energy."""
+    return VideoPixels(np.ones((n_frames, 1, 2)), np.zeros((n_frames, 1, 2)))

@@ -1,6 +1,7 @@
 """Computes the metrics from a part of what they can use. The rest is unknown."""
 
 import numpy as np
+from far_poses import UNSCALED
 
 from flowpose.metrics.flow import FLOW_METRICS, FlowCase
 from flowpose.metrics.metric import MetricValues
@@ -24,5 +25,7 @@ def flow_metrics(flows, **known) -> dict[str, MetricValues]:
     n, shape = len(flows), flows[0].shape[:2]
     unknown = dict.fromkeys(["true_joints", "pose_joints"], np.full((n + 1, 14, 2), np.nan))
     unknown["frames"] = np.zeros((n + 1, *shape, 3), np.uint8)
-    case = FlowCase(flows, **unknown | {"persons": np.zeros((n, *shape), bool)} | known)
+    case = FlowCase(
+        flows, **unknown | {"persons": np.zeros((n, *shape), bool), "crop": UNSCALED} | known
+    )
     return {metric.name: MetricValues(metric.compute(case)) for metric in FLOW_METRICS}

@@ -84,7 +84,9 @@ class Run:
 
     def jobs(self) -> dict[str, int]:
         """Number of jobs of each rule that a run has started, or that a dry run has listed."""
-        return dict(Counter(re.findall(r"^ *(?:local)?rule (\w+):$", self.text, re.MULTILINE)))
+        rules = re.findall(r"^ *(?:local)?rule (\w+):$", self.text, re.MULTILINE)
+        # It computes nothing, and follows every new score.
+        return dict(Counter(rule for rule in rules if rule != "gather_scores"))
 
 
 @dataclass

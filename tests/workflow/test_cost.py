@@ -1,5 +1,6 @@
 """`check` says what a run costs. An exact finetuning of hours does not start by accident."""
 
+import json
 import os
 import re
 from pathlib import Path
@@ -8,12 +9,10 @@ import av
 import numpy as np
 import pytest
 import yaml
-from toy import PAPER, ROOT, Project, copy_sources, new_project
+from toy import PAPER, ROOT, TABLE, Project, copy_sources, new_project
 
 from flowpose.datasets.h36m_names import ACTIVITIES
-from flowpose.paper.compact_flow import round_far_from_person
-from flowpose.storage.flow_file import open_flows, write_flows
-from flowpose.storage.pose_file import read_first_estimate
+from planning.cost import describe_cost
 
 # Human3.6M's test set has 59 sequences with 27,100 pairs. The longest has about 1,200.
 N_PAIRS, LONGEST_PAIRS = 27_100, 1_174
@@ -58,31 +57,66 @@ def without_gpu(monkeypatch):
 
 def read_cost(text: str, row: str = "all together") -> tuple[float, float]:
     """The core hours and the bytes that `check` has stated for a row."""
-    found = re.search(rf"^    {row} +(\S+) core (\w+) +(\S+) ([MG]B)$", text, re.M)
+    found = re.search(rf"^    {row} +(\S+) (\w+) +(\S+) ([MG]B)$", text, re.M)
     assert found, text
     units = {"minutes": 1 / 60, "hours": 1, "MB": 1e6, "GB": 1e9}
     hours, n_bytes = (float(found[n].replace(",", "")) * units[found[n + 1]] for n in (1, 3))
     return hours, n_bytes
 
 
-def test_check_states_the_time_and_the_disk_of_the_papers_experiment(h36m):
-    # As plain sequences, the videos need no labels and no estimates.
-    config = yaml.safe_load((ROOT / H36M).read_text()) | {"estimators": {"metro": {}}}
-    del config["human36m"]
-    videos = ["long.mp4", *["short.mp4"] * 58]
-    project = Project(h36m.folder)
-    project.write_config(config | {"sequences": {f"s{n}": {"video": videos[n]} for n in range(59)}})
+def test_the_timings_of_one_sequence_are_scaled_to_all(h36m, tmp_path):
+    """The second sequence is as long as the first, but its frames have a quarter of the area."""
+    timings = {
+        "flow": {"device": "cpu", "pair_s": 40, "pair_bytes": 6.3e6},
+        "finetuning": {"pair_s": 80, "step_s": 120, "weights_bytes": 0},
+    }
+    for part, timing in timings.items():
+        (tmp_path / part).write_text(json.dumps(timing))
+    settings = {"flow": {"inference": "exact"}, "finetuning": {"mode": "exact"}}
+    methods = {
+        f"{n} cycles": {
+            "parts": {"flow": "raft-exact", "refinement": "paper", "cycles": n},
+            "settings": settings,
+            "timings": {part: tmp_path / part for part in timings},
+        }
+        for n in (1, 2)
+    }
+    video = {"video": str(h36m.folder / "long.mp4"), "has_true_flow": False}
+    frames = {"step": 5, "jpeg": True}
+    sequences = {n: video | {"settings": {"frames": frames | {"width": n}}} for n in (1000, 500)}
+    text, n_pairs = describe_cost(methods, sequences, str(tmp_path)), 1.25 * LONGEST_PAIRS
+    assert "2,348 pairs of frames" in text
+    # Each cycle has 8 epochs. Its flow is rounded far from the person.
+    for row, seconds, megabytes in (("1 cycles", 1080, 7.38), ("all together", 2120, 8.38)):
+        expected = n_pairs * seconds / 3600, n_pairs * megabytes * 1e6
+        assert read_cost(text, row) == pytest.approx(expected, rel=0.01)
+
+
+@pytest.mark.slow
+def test_check_times_each_network_in_the_first_sequence_and_outdates_nothing(project):
     run = project.snakemake(target="check")
-    assert run.ok and run.jobs() == {"check": 1}, run.text
-    assert "27,100 pairs of frames" in run.text
-    # A pair takes 40 s for each flow, and 120 s in each of 8 epochs.
-    for row, seconds in (("first estimate", 40), ("paper, 1 cycle", 1040), ("all together", 2040)):
-        assert read_cost(run.text, row)[0] == pytest.approx(N_PAIRS * seconds / 3600, rel=0.01)
-    # The other rows have no large files of their own.
-    n_bytes = read_cost(run.text)[1]
-    assert n_bytes == read_cost(run.text, "paper, 2 cycles")[1]
-    stated = re.findall(r"(\d+)\sGB", (ROOT / "docs/benchmarks.md").read_text())
-    assert pytest.approx(n_bytes / 1e9, rel=0.03) in map(int, stated)
+    timed = {"time_flow": 1, "time_finetuning": 1, "time_adaptation": 1}
+    assert run.ok and run.jobs() == timed | {"check": 1}, run.text
+    assert len(list(project.folder.glob("results/toy/Walking 1/timings/*.json"))) == 3
+    assert read_cost(run.text)[0] > read_cost(run.text, "ours")[0] > 0
+    assert project.planned() == {} and project.planned(target="check") == run.jobs()
+
+
+@pytest.mark.slow
+def test_check_names_each_download_that_fails_and_where_to_put_it(project):
+    downloads = {name: {"url": f"http://127.0.0.1:1/{name}.pth"} for name in ("one", "two")}
+    small = project.config["flows"]["small"]
+    flows = {
+        name: small | {"weights": f"resources/downloads/{name}/{name}.pth"} for name in downloads
+    }
+    methods = [PAPER | {"flow": list(flows)}]
+    project.write_config(
+        project.config | {"downloads": downloads, "flows": flows, "methods": methods}
+    )
+    run = project.snakemake(target="check")
+    assert not run.ok
+    for name in downloads:
+        assert f"save it as resources/downloads/{name}/fetched/{name}.pth" in run.text, run.text
 
 
 @pytest.mark.slow
@@ -120,7 +154,7 @@ def test_an_exact_finetuning_of_hours_stops_at_once_unless_the_cpu_is_asked_for(
 
 @pytest.mark.slow
 def test_its_job_stops_too_but_other_targets_run(long_training):
-    """On a cluster and in a module, nothing is checked at the start."""
+    """In a module, nothing is checked at the start."""
     run = long_training.snakemake("--no-hooks")
     assert run.jobs()["finetune"] == 1 and re.search(NO_GPU, run.text)[1] == "11", run.text
     run = long_training.snakemake("--force", target="results/toy/right/truth.h5")
@@ -139,34 +173,15 @@ def test_the_ablation_of_the_papers_terms_shares_the_first_finetuning(h36m):
 
 
 @pytest.mark.slow
-def test_real_files_are_as_large_as_stated(tmp_path, downloads, provenance):
-    """A real video, with a megapixel and a person of 460 px, as in Human3.6M."""
+def test_a_real_run_takes_the_disk_that_check_has_stated(tmp_path, downloads):
     demo = yaml.safe_load((ROOT / "config" / "config.yaml").read_text())["sequences"]["cam01"]
-    weights = downloads("resources/downloads/raft-sintel/raft-sintel.pth")
     config = {
         "dataset": "real",
-        "frames": {"first": 0, "step": 6, "count": 3, "width": 750},
-        "sequences": {"a": demo | {"video": str(downloads(demo["video"])), "crop": None}},
-        "flows": {"raft-exact": {"weights": str(weights), "iterations": 8}},
-        "methods": [
-            {"algorithm": "first", "flow": "dis"},
-            {"algorithm": "paper", "flow": "raft-exact", "finetuning": "exact", "cycles": 1},
-        ],
+        "frames": {"first": 0, "step": 3, "count": 30, "width": 600},
+        "sequences": {"a": demo | {"video": str(downloads(demo["video"]))}},
+        "methods": [{"algorithm": "ours", "flow": "dis"}],
     }
-    project, folder = new_project(tmp_path, config), tmp_path / "results/real/a"
-    flows = {name: folder / f"flows/{name}/flow_0.h5" for name in ("dis", "raft-exact")}
-    estimates = [folder / f"estimators/mediapipe/{name}.h5" for name in ("pose_0", "keypoints")]
-    targets = [str(path.relative_to(tmp_path)) for path in (*flows.values(), *estimates)]
-    run = project.snakemake(target=["check", *targets])
+    run = new_project(tmp_path, config).snakemake(target=["check", TABLE])
     assert run.ok, run.text
-    stated = {name: read_cost(run.text, f"first estimate, {name}")[1] for name in flows}
-    for name, path in flows.items():
-        n_bytes = (folder / "frames.h5").stat().st_size + path.stat().st_size
-        assert stated[name] == pytest.approx(n_bytes, rel=0.15), name
-    # A cycle adds the weights, their checkpoint, and a flow that is rounded far from the person.
-    with open_flows(flows["raft-exact"]) as first:
-        rounded = round_far_from_person(iter(first), read_first_estimate(*estimates))
-        write_flows(tmp_path / "rounded.h5", rounded, provenance, lossless=True)
-    n_bytes = 2 * weights.stat().st_size + (tmp_path / "rounded.h5").stat().st_size
-    added = read_cost(run.text, "paper")[1] - stated["raft-exact"]
-    assert added == pytest.approx(n_bytes, abs=1e6)
+    n_bytes = sum(path.stat().st_size for path in tmp_path.glob("results/real/**/*.h5"))
+    assert 1 / 1.3 < read_cost(run.text)[1] / n_bytes < 1.3

@@ -7,7 +7,6 @@ checksum, the size of the frames and the length of the training.
 
 import hashlib
 import io
-import json
 import os
 import re
 import shlex
@@ -34,7 +33,7 @@ TRIAL = (
     f'{PAPER} --config dataset=trial "human36m={{subjects: [S9], actions: [Walking 1]}}" '
     '"frames={count: 5, width: 200}"'
 )
-OURS = "all_runs --configfile config/h36m.yaml config/h36m_ours.yaml"
+FAST = "--configfile config/h36m_fast.yaml"
 DOWNLOADS = yaml.safe_load((ROOT / "config" / "h36m.yaml").read_text())["downloads"]
 SUBJECTS = ("S9", "S11")
 RECORDINGS = [r for r in mini.RECORDINGS if r.action == "Walking 1"]
@@ -111,8 +110,8 @@ def test_these_are_the_documented_commands():
     page = " ".join((ROOT / "docs/benchmarks.md").read_text().replace("\\\n", "").split())
     assert all(f"snakemake --cores 2 {command} " in page for command in (CHECK, TRIAL, PAPER))
     recipe = (ROOT / "Makefile").read_text().partition("\nh36m:")[2].partition("\n\n")[0]
-    commands = [f"\t$(SNAKEMAKE) {command} $(CONFIG)" for command in (PAPER, OURS)]
-    assert recipe.splitlines()[1:] == [f"\t$(SNAKEMAKE) {CHECK}", *commands]
+    commands = [f"\t$(SNAKEMAKE) {target} {FAST} $(CONFIG)" for target in ("check", TABLE)]
+    assert recipe.splitlines()[1:] == commands and f"{TABLE} {FAST} " in page
 
 
 def test_all_missing_licensed_files_are_named_by_the_planning(folder):
@@ -132,26 +131,24 @@ def test_all_missing_licensed_files_are_named_by_the_planning(folder):
 
 
 @pytest.mark.slow
-def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
+def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, downloads):
     # Nothing is downloaded while the licensed files are missing.
     assert not run(folder, PAPER).ok and not server.requests
     errors = write_licensed_files(folder)
     for name in ("metro", "dcpose"):
         move_to_drive(server, folder / f"{name}_estimates_h36m", DOWNLOADS[name]["gdrive"])
     sha256 = serve_random_weights(server)
-    checked = run(folder, CHECK)
-    assert checked.ok and f"{sum(errors) / 2:.2f}" in checked.text, checked.text
-    assert not (folder / "resources/downloads/raft-things").exists()
     trial = run(folder, TRIAL, "-n").jobs()
     assert trial["finetune"] == trial["finetune_again"] == 1
-    refused = run(folder, FETCH)
+    refused = run(folder, CHECK, "--config", "frames={width: 128}")
     assert not refused.ok, refused.text
     assert "no raft-things.pth with the SHA-256 fcfa4125d6418f4de95d84" in refused.text
     assert not (folder / "resources/downloads/raft-things/raft-things.pth").exists()
 
     small = [*ONE_THREAD, "--config", "frames={width: 128}", "device=cpu"]
     small += [f"downloads={{raft-things: {{sha256: '{sha256}'}}}}"]
-    assert run(folder, FETCH, *small).ok
+    checked = run(folder, CHECK, *small)
+    assert checked.ok and f"{sum(errors) / 2:.2f}" in checked.text, checked.text
     paper = run(folder, PAPER, *small, "finetunings={exact: {epochs: 1}}", fork_jobs=True)
     assert paper.ok and paper.jobs()["finetune_again"] == 2, paper.text
     results = folder / "results/h36m/S9 Walking 1/paper/metro.raft-exact.exact"
@@ -160,8 +157,13 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
     first_layer = "feature_encoder.convnormrelu.0.weight"
     assert not torch.equal(trained[first_layer], initial[first_layer])
 
-    ours = run(folder, OURS, *small, fork_jobs=True)
-    assert ours.ok and "fetch_download" not in ours.jobs(), ours.text
+    assert "protocol. It has scaled frames." in " ".join(paper.text.split())
+
+    weights = downloads("resources/downloads/raft-sintel/raft-sintel.pth")
+    keys = ["frames={max_side: 160}", f"flows={{raft-int8: {{weights: '{weights}'}}}}"]
+    fast = run(folder, f"all_runs {FAST}", "--config", *keys, fork_jobs=True)
+    assert fast.ok and "fetch_download" not in fast.jobs(), fast.text
+    assert "not the authors' protocol. It has cropped frames" in " ".join(fast.text.split())
     # The target `all_runs` keeps the paper's table.
     assert set(pd.read_csv(folder / TABLE)["dataset"]) == {"h36m"}
     table = pd.read_csv(folder / "results" / "all_runs.csv")
@@ -169,17 +171,22 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
     means, jitter = rows["mpjpe_mm"].mean(), rows["accel_mm"].mean()
     first, once, twice = "first estimate", "paper, 1 cycle", "paper, 2 cycles"
     assert list(means["h36m"].index) == [first, once, twice]
-    assert list(means["h36m-ours"].index) == [first, "ours"]
+    controls = {"ours without flow", "paper without flow"}
+    assert set(means["h36m-fast"].index) == {first, once, twice, "ours", *controls}
     # Both start from METRO's estimates.
     assert means[:, first].tolist() == pytest.approx([sum(errors) / 2] * 2, abs=0.01)
     # METRO's errors are independent in each frame, so both methods must reduce the jitter.
     assert jitter["h36m", once] < 0.8 * jitter["h36m", first]
-    assert jitter["h36m-ours", "ours"] < 0.8 * jitter["h36m-ours", first]
+    assert jitter["h36m-fast", "ours"] < 0.8 * jitter["h36m-fast", first]
+    # The paper's energy is in px of the video, so a crop hardly changes its result.
+    assert means["h36m-fast", once] == pytest.approx(means["h36m", once], abs=0.3)
     # The paper's last cycle only finetunes RAFT.
     assert means["h36m", twice] == means["h36m", once]
-    # Our method does not inherit the paper's precision. Only a test on this CPU may refuse int8.
-    (flow,) = folder.glob("results/h36m-ours/.settings/flows/*.json")
-    assert json.loads(flow.read_text())["values"]["precision"] == "int8"
-    logs = list(folder.glob("results/h36m-ours/*/logs/*_flow.*.log"))
+    # Only a test on this CPU may refuse int8.
+    logs = [
+        log
+        for rule in ("estimate_flow", "adapt_flow")
+        for log in folder.glob(f"results/h36m-fast/*/logs/{rule}.*.log")
+    ]
     assert len(logs) == 4
     assert all(re.search("runs in int8|not used: int8 ", log.read_text()) for log in logs)

@@ -6,17 +6,16 @@ import pytest
 from toy import NETWORK_RULES, VIDEOS
 
 from flowpose.settings import FinetuningSettings, FlowSettings
-from planning.memory import flow_job_mb
+from planning.memory import finetuning_job_mb, flow_job_mb, read_shape
 
 ADAPTED = [f"results/toy/{sequence}/ours/toy.small.ours/small/flow_1.h5" for sequence in VIDEOS]
 
 
 def asked(project, finetuning=None):
     """The memory that a flow job of the toy project requests, MB."""
-    frames = str(project.folder / "results" / "toy" / "right" / "frames.h5")
-    return flow_job_mb(
-        frames, FlowSettings(**project.config["flows"]["small"]), finetuning, gpu=False
-    )
+    shape = read_shape(str(project.folder / "results" / "toy" / "right" / "frames.h5"))
+    flow = FlowSettings(**project.config["flows"]["small"])
+    return finetuning_job_mb(shape, flow, finetuning) if finetuning else flow_job_mb(shape, flow)
 
 
 def asked_by_rule(text):
@@ -39,7 +38,7 @@ def machine(project):
 
 
 def test_the_memory_follows_from_the_size_that_the_frames_job_has_noted(project):
-    size = project.folder / "results" / "toy" / "right" / "logs" / "extract_frames.size"
+    size = project.folder / "results" / "toy" / "right" / ".frames.size"
     assert size.read_text() == "128 128\n"
     small = asked(project)
     size.unlink()
@@ -53,10 +52,14 @@ def test_jobs_ask_for_what_they_may_hold(project):
     assert training > asked(project)
     run = project.snakemake("--dry-run")
     assert run.ok, run.text
-    assert asked_by_rule(run.text) == {
-        **dict.fromkeys(NETWORK_RULES, asked(project)),
+    found = asked_by_rule(run.text)
+    # The crops have another size than the frames.
+    assert found.pop("adapt_flow") == pytest.approx(asked(project), abs=10)
+    assert found == {
+        **dict.fromkeys(set(NETWORK_RULES) - {"adapt_flow"}, asked(project)),
         **dict.fromkeys(["finetune", "finetune_again"], training),
-        **dict.fromkeys(["refine_pose", "optimise_pose"], 1000),
+        "refine_pose": 600,
+        "optimise_pose": 1100,
     }
 
 
@@ -64,7 +67,7 @@ def test_jobs_ask_for_what_they_may_hold(project):
 @pytest.mark.slow
 def test_as_many_jobs_run_as_the_machine_holds(project, machine, jobs_that_fit, side_by_side):
     """This needs no options."""
-    machine(int(jobs_that_fit * asked(project)) + 1)
+    machine(int(jobs_that_fit * (asked(project) + 10)))
     for target in ADAPTED:
         (project.folder / target).unlink()
     run = project.snakemake(target=ADAPTED)
@@ -79,4 +82,4 @@ def test_what_the_user_says_counts_for_more(project, machine):
     (project.folder / ADAPTED[1]).unlink()
     run = project.snakemake("--dry-run", "--resources", "mem_mb=50000", target=ADAPTED[1])
     assert run.ok, run.text
-    assert asked_by_rule(run.text) == {"adapt_flow": asked(project)}
+    assert asked_by_rule(run.text) == {"adapt_flow": pytest.approx(asked(project), abs=10)}

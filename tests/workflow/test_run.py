@@ -20,12 +20,12 @@ from flowpose.flow.network import open_network
 from flowpose.metrics.flow import end_point_errors
 from flowpose.metrics.pose import mpjpe
 from flowpose.metrics.sequence import METRICS
-from flowpose.settings import FlowSettings
-from flowpose.stages.estimate_flow import estimate_flow
+from flowpose.settings import FinetuningSettings, FlowSettings
+from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import open_frames
 from flowpose.storage.hdf5 import read_text_attribute
-from flowpose.storage.pose_file import read_pose
+from flowpose.storage.pose_file import read_first_estimate, read_pose
 from flowpose.storage.truth_file import read_truth
 
 PAPER = "paper/toy.small.fast"
@@ -175,8 +175,9 @@ def test_finetuned_weights_can_be_used_again(finished):
         open_flows(folder / "flows/small/flow_0.h5") as first,
         open_flows(folder / PAPER / "flow_1.h5") as finetuned,
     ):
-        estimator = network.make_estimator(1)
-        again, *_ = estimate_flow(frames, estimator, backward=False, earlier_flows=first)
+        files = (folder / f"estimators/toy/{name}.h5" for name in ("pose_0", "keypoints"))
+        inputs = frames, first, read_first_estimate(*files)
+        again, *_ = estimate_finetuned_flow(*inputs, network, flow, FinetuningSettings())
         np.testing.assert_allclose(again.flow, finetuned[0], atol=1 / 64)
         assert np.abs(again.flow - first[0]).max() > 4 / 64
 

@@ -1,4 +1,4 @@
-"""The workflow runs on SLURM, with one node and the unchanged profile for clusters."""
+"""The workflow runs on SLURM, with one node and the unchanged profiles for clusters."""
 
 import os
 import re
@@ -116,6 +116,7 @@ def hungry(slurm, tmp_path_factory) -> Iterator[Submitted]:
     folder = tmp_path_factory.mktemp("hungry") / "project"
     folder.mkdir()
     shutil.copy(SLURM / "Snakefile", folder)
+    shutil.copytree(PROFILE, folder / "profiles/slurm")
     with Submitted(folder) as run:
         yield run
 
@@ -166,17 +167,16 @@ def test_cancelled_run_resumes_to_the_table_of_a_local_one(pipeline, local):
 def test_stages_around_the_flows_share_a_job(pipeline):
     text = "".join(run.text for run in pipeline[1:])
     assert len(re.findall(r"submitted.*/group_prepare_", text)) == 1
-    assert re.search(r"submitted.*/group_measure_draw_figures_score", text)
+    # The figure and all scores of the sequence.
+    assert len(re.findall(r"submitted.*/group_measure_", text)) == 1
     # The settings and the tables are written on the login node.
     alone = set(re.findall(r"submitted.*/slurm_logs/rule_(\w+)/", text))
     assert alone == {*NETWORK_RULES, "refine_pose", "optimise_pose", "export_pose"}
 
 
-@pytest.mark.parametrize("rule", NETWORK_RULES)
-def test_each_job_with_a_network_asks_for_a_gpu_and_its_memory(pipeline, rule):
+def test_without_a_gpu_all_jobs_go_to_the_other_partition(pipeline):
     text = "".join(run.text for run in pipeline[1:])
-    resources = re.search(rf"rule {rule}:\n(?:.+\n)*? +resources: (.*)", text)[1].split(", ")
-    assert {"gpu=1", "mem_mb=8000", "slurm_partition=gpu"} <= set(resources)
+    assert set(re.findall(r"Auto-selected partition '(\w+)'", text)) == {"cpu"}
 
 
 def test_gpu_jobs_of_one_time_hold_different_gpus(hungry, pipeline):
@@ -184,26 +184,34 @@ def test_gpu_jobs_of_one_time_hold_different_gpus(hungry, pipeline):
     assert set(held) < GPUS and held[0] != held[1]
 
 
-def test_log_names_the_gpu(pipeline):
-    project, _, _ = pipeline
-    folder = project.folder / RESULTS / "logs"
-    logs = [path.read_text() for rule in NETWORK_RULES for path in folder.glob(f"{rule}.*.log")]
-    assert len(logs) == len(NETWORK_RULES)
-    assert all(re.search(r"has reserved GPU [0-3]$", log, re.MULTILINE) for log in logs)
-
-
-def test_a_gpu_job_gets_the_memory_for_a_gpu_although_this_machine_has_none(pipeline):
+@pytest.mark.parametrize("profile", ["slurm", "generic"])
+def test_device_cuda_asks_for_a_gpu_although_this_machine_has_none(local, tmp_path, profile):
     """The nodes have none either, so the job fails after SLURM has started it."""
-    project = pipeline[0].copy(pipeline[0].folder.parent / "gpu")
-    project.write_config(project.config | {"device": "auto"})
+    project = local.copy(tmp_path / "project")
+    project.write_config(project.config | {"device": "cuda"})
     (project.folder / (flow := f"{RESULTS}/flows/small/flow_0.h5")).unlink()
-    with Submitted(project.folder, "--retries", "0", *TOY, flow) as run:
-        text = run.end().text
-    job = re.search(r"with SLURM jobid (\d+)", text)[1]
+    with Submitted(
+        project.folder, "--retries", "0", *TOY, flow, profile=PROFILE.with_name(profile)
+    ) as run:
+        failed = run.end()
+    job = re.search(r"(?:SLURM|external) jobid '?(\d+)", failed.text)[1]
     description = subprocess.check_output(["scontrol", "show", "job", job], text=True)
-    assert "MinMemoryNode=8000M" in description and "Partition=gpu" in description
-    log = project.folder / RESULTS / "logs/estimate_flow.small.log"
-    assert "this job needs a GPU" in log.read_text()
+    assert "MinMemoryNode=4000M" in description and "Partition=gpu" in description
+    log = (project.folder / RESULTS / "logs/estimate_flow.small.log").read_text()
+    assert re.search(r"has reserved GPU [0-3]$", log, re.MULTILINE)
+    assert not failed.ok and "this job needs a GPU" in failed.text
+
+
+def test_the_generic_profile_makes_the_same_table_and_scores_in_one_job(local, tmp_path):
+    project = local.copy(tmp_path / "project")
+    project.write_config(project.config | {"device": "auto"})
+    options = "--forcerun", "score", "adapt_flow", *TOY, TABLE
+    with Submitted(project.folder, *options, profile=PROFILE.with_name("generic")) as run:
+        done = run.end()
+    assert done.ok and done.jobs()["score"] == 3, done.text
+    assert (project.folder / TABLE).read_bytes() == (local.folder / TABLE).read_bytes()
+    assert sorted(re.findall(r"Submitted (job|group job) ", done.text)) == ["group job", "job"]
+    assert "no job asks the cluster for one" in done.text
 
 
 def test_second_attempt_has_more_memory_and_time(hungry, pipeline):

@@ -8,7 +8,7 @@ from flowpose.settings.parts import NONE
 from planning.dataset import any_of
 from planning.gpus import has_gpu
 from planning.human36m import compare_with_test_set
-from planning.memory import flow_job_mb
+from planning.memory import SMALL_JOB_MB, finetuning_job_mb, flow_job_mb, locate_size, read_shape
 from planning.networks import locate_weights
 from planning.stage_settings import ESTIMATE_KEYS, format_settings, is_current, locate_settings
 
@@ -199,25 +199,55 @@ def environment_of_readers(sources):
 
 
 def gpus_of_flow(flow):
-    """On a cluster, the profile sets this resource."""
+    """With `device: auto`, the machine that plans the run decides."""
     return int(CONFIG.flows[flow].is_network and has_gpu(CONFIG.device, uses_conda=USES_CONDA))
 
 
-def memory_of_flow(frames, flow, finetuning=None):
-    """It follows from the size of the frames, MB."""
-    network, training = CONFIG.flows[flow], CONFIG.finetunings.get(finetuning)
-    return flow_job_mb(frames, network, training, gpu=bool(gpus_of_flow(flow)))
+def memory_of_flow(w, input, threads, attempt):
+    """It follows from the size of the frames or of the crops, MB."""
+    flow = w.get("crop_flow") or w.flow
+    return attempt * flow_job_mb(
+        read_shape(input.get("crops") or input.frames),
+        CONFIG.flows[flow],
+        CONFIG.finetunings.get(w.get("finetuning")),
+        threads=threads,
+        gpu=bool(gpus_of_flow(flow)),
+        is_compiled=any(Path(CONFIG.results).glob(".cache/int8/*.zip")),
+    )
 
 
-def memory_of_refinement(w, input, attempt):
+def memory_of_finetuning(w, input, attempt):
+    parts = CONFIG.flows[w.flow], CONFIG.finetunings[w.finetuning]
+    return attempt * finetuning_job_mb(
+        read_shape(input.frames), *parts, gpu=bool(gpus_of_flow(w.flow))
+    )
+
+
+def memory_of_refinement(process_mb):
     """It grows with the flow, MB."""
-    flow_mb = Path(input.flow).stat().st_size // 2**20 if input.flow else 0
-    return attempt * (1000 + flow_mb // 2)
+
+    def memory(w, input, attempt):
+        flow_mb = Path(input.flow).stat().st_size // 2**20 if input.flow else 0
+        return attempt * (process_mb + flow_mb // 2)
+
+    return memory
 
 
-def threads_of_video(w):
+def memory_of_readers(sources):
+    """Some need PyTorch, and read the labels of all sequences, MB."""
+    return 1500 if environment_of_readers(sources) == TORCH_ENVIRONMENT else SMALL_JOB_MB
+
+
+def threads_of_video(w=None):
     """Up to 4 threads. Several videos at a time make better use of the cores."""
     return min(4, max(1, workflow.cores // max(1, len(dataset.sequences))))
+
+
+def threads_of_flow(flow):
+    """A GPU needs threads that load its frames. An exact job has too much memory to run beside others."""
+    return (
+        4 if gpus_of_flow(flow) or CONFIG.flows[flow].inference == "exact" else threads_of_video()
+    )
 
 
 # --- The results of methods ---
@@ -250,16 +280,17 @@ def true_flow_for(method, sequence):
     return {"true_flow": TRUE_FLOW.format(sequence=sequence, **method.parts)}
 
 
+def scores_of(sequence):
+    methods = list(dict.fromkeys(method.id for method in study.methods))
+    methods += [dataset.true_flow_id] if dataset[sequence].true_flow else []
+    return [SCORES.format(sequence=sequence, method=method) for method in methods]
+
+
 def all_scores(w):
     with exit_on_input_error():
         dataset.check_human36m()
         check(dataset.sequences, CONFIG.dataset, "no sequences", "are all excluded or missing?")
-    methods = list(dict.fromkeys(method.id for method in study.methods))
-    with_true_flow = [name for name, item in dataset.sequences.items() if item.true_flow]
-    return [
-        *expand(SCORES, sequence=list(dataset.sequences), method=methods),
-        *expand(SCORES, sequence=with_true_flow, method=dataset.true_flow_id),
-    ]
+    return [path for sequence in dataset.sequences for path in scores_of(sequence)]
 
 
 def has_other_content(path, original):
@@ -325,6 +356,17 @@ def example_results(w):
 
 
 # --- The check ---
+
+
+def timings(method):
+    """The timing of each part of a method that computes flows."""
+    sequence = next(iter(dataset.sequences), None)
+    return {
+        part: path.format(sequence=sequence, **method.parts)
+        for part, path in TIMING_OF.items()
+        if sequence and method.has(part)
+        if not (part == "flow" and CONFIG.flows[method.parts[part]].folder)
+    }
 
 
 def checked_tables(w):

@@ -48,6 +48,6 @@ rule export_flow:
     conda:
         ENVIRONMENT
     resources:
-        mem_mb=lambda w, attempt: attempt * 2000,
+        mem_mb=lambda w, attempt: attempt * 1000,
     script:
         "../scripts/export_flow.py"

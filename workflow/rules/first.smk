@@ -19,6 +19,8 @@ rule assemble_estimates:
     priority: INPUT_PRIORITY
     conda:
         lambda w: environment_of_readers(estimates(w))
+    resources:
+        mem_mb=lambda w, attempt: attempt * memory_of_readers(estimates(w)),
     script:
         "../scripts/assemble_estimates.py"
 
@@ -40,10 +42,10 @@ rule estimate_flow:
         flow=any_of(name for name, flow in CONFIG.flows.items() if not flow.folder),
     conda:
         lambda w: environment_of_flow(w.flow)
-    threads: 4
+    threads: lambda w: threads_of_flow(w.flow)
     resources:
         gpu=lambda w: gpus_of_flow(w.flow),
-        mem_mb=lambda w, input, attempt: attempt * memory_of_flow(input.frames, w.flow),
+        mem_mb=memory_of_flow,
     script:
         "../scripts/estimate_flow.py"
 

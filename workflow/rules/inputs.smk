@@ -39,10 +39,12 @@ rule extract_frames:
     log:
         f"{LOGS}/extract_frames.log",
         # The memory that flow jobs reserve depends on it.
-        size_px=f"{LOGS}/extract_frames.size",
+        size_px=locate_size(FRAMES),
     priority: INPUT_PRIORITY
     conda:
         lambda w: environment_of_readers(dataset[w.sequence].followed_sources)
+    resources:
+        mem_mb=lambda w, attempt: attempt * memory_of_readers(dataset[w.sequence].followed_sources),
     script:
         "../scripts/extract_frames.py"
 
@@ -61,6 +63,8 @@ rule assemble_truth:
     priority: INPUT_PRIORITY
     conda:
         lambda w: environment_of_readers(dataset[w.sequence].truth)
+    resources:
+        mem_mb=lambda w, attempt: attempt * memory_of_readers(dataset[w.sequence].truth),
     script:
         "../scripts/assemble_truth.py"
 
@@ -100,5 +104,7 @@ if CONFIG.human36m and CONFIG.human36m.raw:
         priority: INPUT_PRIORITY
         conda:
             TORCH_ENVIRONMENT
+        resources:
+            mem_mb=lambda w, attempt: attempt * 2000,
         script:
             "../scripts/make_labels.py"

@@ -2,7 +2,7 @@
 import atexit
 
 from planning.end_of_run import describe_results, report_failures, tidy_openpose_folders
-from planning.start_of_run import check_exact_finetunings, list_warnings
+from planning.start_of_run import NO_GPU_ON_CLUSTER, check_exact_finetunings, list_warnings
 
 STARTED = time.time()
 
@@ -14,10 +14,18 @@ if not IS_MODULE:
 onstart:
     for warning in list_warnings(dataset, USER_KEYS):
         print(warning, file=sys.stderr)
-    # The jobs check this, too, but only after the first flows, which also take hours.
-    needed = [name for name in CONFIG.finetunings if f"finetunings/{name}" in needed_settings]
-    if needed and CONFIG.device == "auto" and workflow.local_exec:
-        if not has_gpu("auto", uses_conda=USES_CONDA):
+    has_network = any(
+        flow.is_network and f"flows/{name}" in needed_settings
+        for name, flow in CONFIG.flows.items()
+    )
+    if has_network and CONFIG.device == "auto" and not has_gpu("auto", uses_conda=USES_CONDA):
+        if not workflow.local_exec:
+            print(NO_GPU_ON_CLUSTER, file=sys.stderr)
+        # The jobs check this, too, but only after the first flows, which also take hours.
+        if "code/finetune" in needed_settings:
+            needed = [
+                name for name in CONFIG.finetunings if f"finetunings/{name}" in needed_settings
+            ]
             with exit_on_input_error():
                 check_exact_finetunings(dataset, needed)
 

@@ -4,7 +4,7 @@
 #     pose_0, flow_0 -> pose_1 -> flow_1
 from flowpose.settings import PoseSettings
 
-CROPS = f"{SEQUENCE}/estimators/{{estimator}}/crops.h5"
+CROPS = f"{SEQUENCE}/estimators/{{estimator}}/crops.{{area}}.h5"
 # The first refinement comes before any flow on the crops, so all of these share it.
 OURS_1 = f"{SEQUENCE}/ours/{{estimator}}.{{flow}}.{{refinement}}"
 OURS = f"{OURS_1}/{{crop_flow}}"
@@ -26,6 +26,11 @@ ALGORITHMS["ours"] = Algorithm(
 )
 
 
+def crops(w):
+    area = CONFIG.flows[w.crop_flow].crop_area_px or "default"
+    return CROPS.format(**w, area=area)
+
+
 rule refine_pose:
     """Repair the first estimate, and refine it against the keypoints and the flow."""
     input:
@@ -45,7 +50,7 @@ rule refine_pose:
     conda:
         ENVIRONMENT
     resources:
-        mem_mb=memory_of_refinement,
+        mem_mb=memory_of_refinement(SMALL_JOB_MB),
     script:
         "../scripts/refine_pose.py"
 
@@ -60,7 +65,10 @@ rule extract_crops:
     output:
         CROPS,
     log:
-        f"{LOGS}/extract_crops.{{estimator}}.log",
+        f"{LOGS}/extract_crops.{{estimator}}.{{area}}.log",
+        size_px=locate_size(CROPS),
+    wildcard_constraints:
+        area=r"default|\d+",
     conda:
         ENVIRONMENT
     script:
@@ -74,7 +82,7 @@ rule adapt_flow:
         code=code("adapt_flow"),
         network=settings("flows/{crop_flow}"),
         frames=FRAMES,
-        crops=CROPS,
+        crops=crops,
         estimate=FIRST_POSE,
         pose=OUR_POSE.current,
         flow=OUR_FLOW.previous,
@@ -86,10 +94,10 @@ rule adapt_flow:
         f"{LOGS}/adapt_flow.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.{{cycle}}.tsv"
     conda:
         lambda w: environment_of_flow(w.crop_flow)
-    threads: 4
+    threads: lambda w: threads_of_flow(w.crop_flow)
     resources:
         gpu=lambda w: gpus_of_flow(w.crop_flow),
-        mem_mb=lambda w, input, attempt: attempt * memory_of_flow(input.frames, w.crop_flow),
+        mem_mb=memory_of_flow,
     script:
         "../scripts/adapt_flow.py"
 

@@ -55,11 +55,10 @@ rule finetune:
     priority: CYCLE_PRIORITY
     conda:
         lambda w: environment_of_flow(w.flow)
-    threads: 4
+    threads: lambda w: threads_of_flow(w.flow)
     resources:
         gpu=lambda w: gpus_of_flow(w.flow),
-        mem_mb=lambda w, input, attempt: attempt
-        * memory_of_flow(input.frames, w.flow, w.finetuning),
+        mem_mb=memory_of_finetuning,
     script:
         "../scripts/finetune.py"
 
@@ -86,10 +85,10 @@ rule estimate_finetuned_flow:
     priority: CYCLE_PRIORITY
     conda:
         lambda w: environment_of_flow(w.flow)
-    threads: 4
+    threads: lambda w: threads_of_flow(w.flow)
     resources:
         gpu=lambda w: gpus_of_flow(w.flow),
-        mem_mb=lambda w, input, attempt: attempt * memory_of_flow(input.frames, w.flow),
+        mem_mb=memory_of_flow,
     script:
         "../scripts/estimate_finetuned_flow.py"
 
@@ -110,7 +109,7 @@ rule optimise_pose:
     conda:
         TORCH_ENVIRONMENT
     resources:
-        mem_mb=memory_of_refinement,
+        mem_mb=memory_of_refinement(1100),
     script:
         "../scripts/optimise_pose.py"
 

@@ -1,4 +1,5 @@
 # The errors of each frame and joint, and their means in tables.
+GATHERED = f"{SEQUENCE}/scores/.gathered"
 
 
 rule score:
@@ -41,12 +42,27 @@ rule score_true_flow:
         "../scripts/score_true_flow.py"
 
 
+rule gather_scores:
+    """This job connects the scores of a sequence, so that a cluster computes them in one group job."""
+    input:
+        lambda w: scores_of(w.sequence),
+    output:
+        touch(GATHERED),
+    log:
+        f"{LOGS}/gather_scores.log",
+    conda:
+        ENVIRONMENT
+    shell:
+        "true"
+
+
 rule make_tables:
     """The means of each method, and their paired differences. Human3.6M also has those of each action."""
     input:
         code=code("make_tables"),
         settings=settings("tables"),
         scores=all_scores,
+        gathered=lambda w: expand(GATHERED, sequence=list(dataset.sequences)),
         missing=missing_files,
     output:
         csv=report(

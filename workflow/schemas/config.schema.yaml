@@ -517,7 +517,7 @@ $defs:
       limb_width:
         default: 3 %
         description: width of the limbs that are drawn into the target flow, in % of the frame's longer
-          side or in px. The authors use `30 px` in frames of 1000 px
+          side, or in px of the video. The authors use `30 px` in videos of 1000 px
         pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|%)$
         title: Limb Width
         type: string
@@ -576,7 +576,8 @@ $defs:
         description: '`exact` is float32. `tf32` is the same on a CPU, and [faster on a GPU](../docs/cluster.md#gpus).
           Only RAFT offers the others. `fast` is mixed precision with bfloat16. `auto` is `fast` where
           the hardware supports it, except in an exact inference or finetuning. `int8` runs the pretrained
-          network in [int8](../docs/method.md#raft-in-int8) on a CPU, and is `auto` otherwise'
+          network in [int8](../docs/method.md#raft-in-int8) on a CPU, and so the frozen encoders of a
+          fast finetuning. It is `auto` otherwise'
         enum:
         - auto
         - exact
@@ -585,6 +586,20 @@ $defs:
         - int8
         title: Precision
         type: string
+      crop_area_px:
+        anyOf:
+        - minimum: 1
+          type: integer
+        - type: 'null'
+        default: null
+        description: 'if this is the `crop_flow` of our method: the area to which [the crop of the person](../docs/method.md#adapting-the-flow)
+          is zoomed. The time grows with it. `null` is the area of a frame, but at most 200,000'
+        title: Crop Area Px
+      use_pose_motion:
+        default: true
+        description: 'if this is the `crop_flow`: `false` gives a control that only zooms in on the person'
+        title: Use Pose Motion
+        type: boolean
     title: FlowSettings
     type: object
   FrameSettings:

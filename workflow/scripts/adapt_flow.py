@@ -21,7 +21,9 @@ with (
     header, crop_header = read_header(inputs.estimate), read_header(inputs.crops)
     cache = Cache(get_cache(snakemake), digest_network_code(snakemake))
     with open_estimator(flow, weights, device, threads, cache) as estimator:
-        adapted = adapt_flow(flows.results, pose, header, crops, crop_header, estimator)
+        adapted = adapt_flow(
+            flows.results, pose, header, crops, crop_header, estimator, flow.use_pose_motion
+        )
         write_flows(
             snakemake.output[0],
             progress(snakemake, "pair", len(flows))(adapted),

@@ -18,12 +18,19 @@ with (
 ):
     flow = FlowSettings(**read_settings(inputs.network))
     finetuning = FinetuningSettings(**read_settings(inputs.finetuning))
-    has_true_flow = inputs.true_flow and read_settings(inputs.true_flow)["has_true_flow"]
-    person = None if has_true_flow else read_first_estimate(inputs.estimate, inputs.keypoints)
+    has_true_flow = bool(inputs.true_flow and read_settings(inputs.true_flow)["has_true_flow"])
+    first = read_first_estimate(inputs.estimate, inputs.keypoints)
     cache = Cache(get_cache(snakemake), digest_network_code(snakemake), frames)
     with open_network(flow, inputs.weights, device, threads, cache) as network:
         flows = estimate_finetuned_flow(
-            frames, earlier_flows, network, flow, finetuning, person=person, threads=threads
+            frames,
+            earlier_flows,
+            first,
+            network,
+            flow,
+            finetuning,
+            keep_digits=has_true_flow,
+            threads=threads,
         )
         write_flows(
             snakemake.output[0],

@@ -21,10 +21,10 @@ from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages._fingerprint import compute_fingerprint
 from flowpose.stages.finetune import configure_for_training, finetune
 from flowpose.storage.flow_file import open_flows
-from flowpose.storage.frames_file import open_frames
+from flowpose.storage.frames_file import open_frames, read_header
 from flowpose.storage.loss_file import write_loss
 from flowpose.storage.pose_file import read_pose
-from planning.cost import Extent, check_time_without_gpu, time_finetuning
+from planning.cost import Extent, check_time_without_gpu, guess_exact_finetuning
 
 inputs, output = snakemake.input, snakemake.output
 device, threads = get_device(snakemake), snakemake.threads
@@ -37,25 +37,25 @@ with (
 ):
     settings = FinetuningSettings(**read_settings(inputs.finetuning))
     flow = configure_for_training(FlowSettings(**read_settings(inputs.network)), settings)
-    pose = read_pose(inputs.pose)
+    pose, header = read_pose(inputs.pose), read_header(inputs.frames)
     cache = Cache(get_cache(snakemake), digest_network_code(snakemake), frames)
     with open_network(flow, inputs.get("weights") or None, device, threads, cache) as network:
         code = digest_training_code(snakemake)
         fingerprint = compute_fingerprint(
-            frames, pose, network, settings, flows, flow=flow, code=code
+            frames, pose, network, settings, flows, header, flow=flow, code=code
         )
         file = CheckpointFile(checkpoints / f"{fingerprint}.checkpoint", network.hardware)
         with resumable_training(
             file,
-            output.weights,
             progress=progress(snakemake, "step"),
             loss_csv=snakemake.log.loss,
+            scratch=snakemake.resources.tmpdir,
             memory_mb=snakemake.resources.mem_mb,
         ) as options:
             lacks_gpu = device == "auto" and network.device == "cpu"
             if settings.mode == "exact" and lacks_gpu and not options.is_finished:
                 extent = Extent(len(flows), frames[0][..., 0].size)
-                check_time_without_gpu(time_finetuning(flow, settings, extent))
-            loss = finetune(frames, pose, network, settings, options, flows)
+                check_time_without_gpu(guess_exact_finetuning(settings, extent))
+            loss = finetune(frames, pose, network, settings, options, flows, header)
         network.save(output.weights)
     write_loss(output.loss, loss, provenance, file.hardware)

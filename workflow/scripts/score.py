@@ -18,7 +18,7 @@ with job(snakemake) as provenance:
     inputs, wildcards = snakemake.input, snakemake.wildcards
     first, truth = read_first_estimate(inputs.estimate, inputs.keypoints), read_truth(inputs.truth)
     refined = RefinedPose(read_pose(inputs.pose), read_repairs(inputs.pose))
-    scores = score_pose(refined, first.pose, truth, first.keypoints)
+    scores = score_pose(refined, first.pose, truth, first.keypoints, first.header.crop)
     if inputs.get("flow"):
         with (
             open_flows(inputs.flow) as flows,

@@ -22,7 +22,7 @@ with (
     first, truth = read_first_estimate(inputs.estimate, inputs.keypoints), read_truth(inputs.truth)
     # The first estimate only supplies the flags of the frames. Its metrics are replaced.
     scores = replace(
-        score_pose(RefinedPose(first.pose), first.pose, truth, first.keypoints),
+        score_pose(RefinedPose(first.pose), first.pose, truth, first.keypoints, first.header.crop),
         metrics=score_flow(without_masks(true), first.pose, truth, frames, first, true_flows=true),
         width_px=frames[0].shape[1],
         method=snakemake.params.method,

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import mini_3dpw as mini
 import numpy as np
 import pytest
+from far_poses import UNSCALED
 from scipy.spatial.transform import Rotation
 
 from flowpose.datasets.threedpw import read_labels, read_recording, select_labelled_rows
@@ -138,7 +139,7 @@ def test_a_refined_pose_is_scored_in_the_camera_of_each_frame(moving_camera, pro
         Keypoints(pixels, np.ones((40, 14))),
     )
     scores = score_pose(
-        poses[1], poses[0].pose, read_truth(tmp_path / "truth.h5"), keypoints
+        poses[1], poses[0].pose, read_truth(tmp_path / "truth.h5"), keypoints, UNSCALED
     ).metrics
     for name in ("mpjpe_mm", "path_mm"):
         assert scores[name].mean() < 1e-6 if moving_camera else scores[name].mean() > 50

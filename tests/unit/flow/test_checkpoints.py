@@ -104,7 +104,7 @@ def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build
 
 def test_a_checkpoint_resumes_with_other_threads(tmp_path, two_threads, caplog):
     def run(steps):
-        with resumable_training(open_file(tmp_path), tmp_path / "a.pt", progress=steps) as options:
+        with resumable_training(open_file(tmp_path), progress=steps) as options:
             return run_finetuning("fast", make_network(), options)
 
     with pytest.raises(InterruptionError):
@@ -124,7 +124,7 @@ def test_a_finished_checkpoint_is_not_replaced_or_deleted_by_another_job(finishe
     content = finished_path.read_bytes()
     with (
         pytest.raises(DivergenceError),
-        resumable_training(open_file(tmp_path), tmp_path / "a.pt") as options,
+        resumable_training(open_file(tmp_path)) as options,
     ):
         options.save(Checkpoint({}, [0.7], {"state": {}}))
         options.save(Checkpoint({}, [0.7]))
@@ -142,7 +142,7 @@ def test_a_read_error_is_not_taken_for_damage(finished_path, tmp_path):
 
 def test_a_damaged_checkpoint_is_trained_again_and_replaced(finished_path, tmp_path):
     finished_path.write_bytes(finished_path.read_bytes()[:-50])
-    with resumable_training(open_file(tmp_path), tmp_path / "a.pt") as options:
+    with resumable_training(open_file(tmp_path)) as options:
         run_finetuning("fast", make_network(), options)
     assert len(open_file(tmp_path).read().losses) == 6
 
@@ -155,11 +155,11 @@ def test_a_finished_checkpoint_keeps_its_hardware(tmp_path):
 
 def test_a_job_waits_for_another_that_does_the_same_training(tmp_path):
     def find_losses():
-        with resumable_training(open_file(tmp_path), tmp_path / "b.pt") as options:
+        with resumable_training(open_file(tmp_path)) as options:
             return options.resume_from and options.resume_from.losses
 
     with ThreadPoolExecutor() as pool:
-        with resumable_training(open_file(tmp_path), tmp_path / "a.pt") as options:
+        with resumable_training(open_file(tmp_path)) as options:
             second = pool.submit(find_losses)
             time.sleep(0.2)
             options.save(Checkpoint({}, [0.5]))
@@ -185,9 +185,7 @@ def test_a_training_that_diverges_stops_and_leaves_no_checkpoint(tmp_path, broke
     settings = FinetuningSettings(epochs=12)
     with (
         pytest.raises(DivergenceError, match=rf"{message} \(lower finetuning.learning_rate"),
-        resumable_training(
-            open_file(tmp_path), tmp_path / "a.pt", progress=break_second_step
-        ) as options,
+        resumable_training(open_file(tmp_path), progress=break_second_step) as options,
     ):
         finetune(SCENE.frames[:2], SCENE.pose, network, settings, options, SCENE.true_flows[:1])
     assert not list(tmp_path.glob("[!.]*"))

@@ -75,3 +75,11 @@ def test_the_backward_flow_is_read_where_the_forward_flow_ends():
     error = forward_backward_error(forward, backward)
     np.testing.assert_allclose(error[:, :5], 5)
     np.testing.assert_array_equal(error[:, 5:10], 0)
+
+
+@pytest.mark.parametrize(("area_px", "expected"), [(None, 200_000), (500_000, 500_000)])
+def test_the_crop_has_the_area_that_is_asked_for(area_px, expected):
+    """Without any zoom, it has 144,000 px."""
+    header = make_header(CropTransform((0, 0, 1000, 640)), (1000, 640))
+    view = follow_person(make_pose(T, (640, 1000), (0, 0)), header, area_px)
+    assert np.prod(view.size) == pytest.approx(expected, rel=0.04)

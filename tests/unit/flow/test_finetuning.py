@@ -224,7 +224,7 @@ def test_in_bfloat16_the_correlation_and_the_positions_stay_in_float32(model):
 
     estimator = TorchEstimator(raft)
     image = estimator.encode(SCENE.frames[0])
-    assert image.hidden_state.dtype == torch.bfloat16
+    assert image.context.dtype == torch.bfloat16
     pyramid = estimator.parts.correlate(image.features, image.features)
     assert {level.dtype for level in pyramid} == {torch.float32}
 

@@ -105,4 +105,4 @@ def test_the_stage_and_the_network_import_all_code_that_a_training_runs(tmp_path
     ran = {name.removeprefix(f"{SCRIPTS}/") for name in called if name.startswith(str(SCRIPTS))}
     hashed = digest_modules("flowpose.stages.finetune", "flowpose.flow.raft.network").keys()
     assert ran - hashed == {"flowpose/errors.py"}
-    assert {"flowpose/flow/schedule.py", "flowpose/flow/raft/estimator.py"} < ran
+    assert {"flowpose/flow/schedule.py", "flowpose/flow/raft/correlation.py"} < ran

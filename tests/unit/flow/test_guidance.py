@@ -41,6 +41,16 @@ def test_the_pose_finds_limbs_that_the_estimator_has_lost(scene):
     assert after[0] < 0.3 * before[0]
 
 
+def test_the_control_does_not_use_the_motion_of_the_pose(scene):
+    """The pose of its first frame says where the person is, and the later ones change nothing."""
+    first = np.stack([search_flow(*pair) for pair in pairwise(scene.frames)])
+    guides = [scene.make_guide(first, pose) for pose in (None, make_pose(3, SHAPE, (-9, 4)))]
+    right, wrong = (next(guide.adapt(DenseInverseSearch(), False)).flow for guide in guides)
+    np.testing.assert_allclose(right, wrong, atol=1e-4)
+    assert (right != first[0]).any()
+    assert np.abs(adapted(guides[0])[0] - right).max() > 10
+
+
 def test_a_wrong_pose_is_overruled_by_the_images():
     """Drawing this pose's motion would put the flow on the limbs 4 px off."""
     scene = make_scene(3, SHAPE, (3, -2))

@@ -2,8 +2,10 @@
 
 import logging
 import os
+import shutil
 import subprocess
 import sys
+from collections import Counter
 from pathlib import Path
 from unittest.mock import Mock, patch
 
@@ -14,13 +16,19 @@ from guided_scene import make_scene
 from torchvision.models.optical_flow import raft_small
 
 from flowpose.flow import opening
+from flowpose.flow.checkpoints import TrainingOptions
 from flowpose.flow.disk_cache import Cache
+from flowpose.flow.network import open_network
 from flowpose.flow.opening import open_estimator
 from flowpose.flow.raft import compilation, int8_cache
+from flowpose.flow.raft.encoders import Encoders
 from flowpose.flow.raft.estimator import RaftEstimator
 from flowpose.flow.raft.openvino_estimator import OpenVinoEstimator
-from flowpose.settings import FlowSettings
+from flowpose.flow.raft.weights import load_raft
+from flowpose.settings import FinetuningSettings, FlowSettings
+from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 from flowpose.stages.estimate_flow import estimate_flow
+from flowpose.stages.finetune import finetune
 from flowpose.storage.int8_file import read_int8_raft, write_int8_raft
 
 SCRIPTS = Path(__file__).parents[3] / "workflow" / "scripts"
@@ -80,7 +88,8 @@ def test_it_is_compiled_again_only_after_damage_or_for_other_code_or_weights(int
 
     weights.write_text("first")
     assert compiles() and not compiles()
-    (file,) = folder.glob("int8/*.zip")
+    # The other file is for the finetuned networks.
+    file = next(folder.glob("int8/*.lock")).with_suffix(".zip")
     content = bytearray(file.read_bytes())
     content[len(content) // 2] ^= 1
     for damaged in (content, content[:1000]):
@@ -89,6 +98,54 @@ def test_it_is_compiled_again_only_after_damage_or_for_other_code_or_weights(int
     assert compiles("edited") and not compiles()
     weights.write_text("second")
     assert compiles()
+
+
+def run_cycle(weights, cache, scene):
+    """Estimate, finetune and continue the flow, each with a network of its own, as jobs do."""
+    first, settings = scene.first, FinetuningSettings(epochs=1)
+    with open_estimator(SMALL, weights, "cpu", 1, cache) as estimator:
+        flows = [result.flow for result in estimate_flow(scene.frames, estimator)]
+    yield flows
+    with open_network(SMALL, weights, "cpu", 1, cache) as network:
+        finetune(scene.frames, scene.pose, network, settings, TrainingOptions(), flows)
+    yield network.model.state_dict()
+    with open_network(SMALL, network.model, "cpu", 1, cache) as network:
+        results = estimate_finetuned_flow(scene.frames, flows, first, network, SMALL, settings)
+        yield [result.flow for result in results]
+
+
+def test_a_cycle_encodes_each_frame_once_in_int8_and_the_cache_changes_nothing(
+    weights, int8, tmp_path, monkeypatch
+):
+    scene, calls, call = make_scene(3), Counter(), OpenVinoEstimator._call
+    cache = Cache(tmp_path, "c0de", scene.frames)
+
+    def count(estimator, name, *inputs):
+        calls[name] += 1
+        return call(estimator, name, *inputs)
+
+    monkeypatch.setattr(OpenVinoEstimator, "_call", count)
+    monkeypatch.setattr(Encoders, "_run", Mock(side_effect=AssertionError("encoded in PyTorch")))
+    with patch.object(compilation, "compile_raft", return_value=int8) as compile_raft:
+        expected = list(run_cycle(weights, cache, scene))
+    assert compile_raft.call_count == 1
+    assert calls["encode_features"] == calls["encode_context"] == 3
+    assert np.abs(np.subtract(expected[2], expected[0])).max() > 0.1
+
+    for stage, result in enumerate(run_cycle(weights, cache, scene)):
+        torch.testing.assert_close(result, expected[stage], rtol=0, atol=0)
+        shutil.rmtree(tmp_path / "encodings")
+
+
+@pytest.mark.slow
+def test_a_finetuned_network_compiles_to_the_same_encoders(weights, int8):
+    """That happens if the cache is deleted between two jobs."""
+    model, frame = load_raft(weights, "raft_small"), make_scene(2).frames[0]
+    model.update_block.flow_head.conv2.bias.data += 0.01
+    again = compilation.compile_raft(model, "raft_small")
+    assert again.encoders == int8.encoders
+    one, other = (OpenVinoEstimator(raft, 1).encode(frame) for raft in (int8, again))
+    np.testing.assert_equal(one, other)
 
 
 @pytest.mark.parametrize(
@@ -107,12 +164,12 @@ def test_int8_runs_only_where_it_is_asked_for_on_a_cpu(
 
 def test_a_thread_is_alone_in_its_first_call_of_each_network(int8):
     """A stand-in for OpenVINO notes whether the lock is held."""
-    estimator, is_locked = OpenVinoEstimator(int8.parts, 1), []
+    estimator, is_locked = OpenVinoEstimator(int8, 1), []
     compiled = Mock()
     results = compiled.create_infer_request.return_value.infer.return_value
     results.to_tuple.side_effect = lambda: is_locked.append(estimator._lock.locked()) or ()
     estimator._specialise = lambda *_: compiled
-    for part in (estimator.parts.encode, estimator.parts.update) * 2:
+    for part in (estimator.parts.prepare, estimator.parts.update) * 2:
         part(np.zeros(1))
     assert is_locked == [True, True, False, False]
 

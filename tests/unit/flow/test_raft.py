@@ -277,7 +277,8 @@ def test_flow_is_computed_on_the_device_of_the_model(monkeypatch, precision):
             flow = torch.zeros(1, 2, 16, 17)
         parts = split_raft(model)
         with torch.autocast("cuda", torch.bfloat16, enabled=precision == "fast"):
-            features, hidden_state, *terms = parts.encode(frame)
+            features = parts.encode_features(frame)[0].float()
+            hidden_state, *terms = parts.prepare(*parts.encode_context(frame))
             pyramid = [level.float() for level in parts.correlate(features, features)]
             (flow,) = parts.upsample(*parts.update(hidden_state, flow, flow, *pyramid, *terms))
     assert (flow.device.type, flow.dtype, flow.shape) == ("cuda", torch.float32, (1, 128, 136, 2))

@@ -39,8 +39,9 @@ def make_estimator(changes_px, iterations=20):
     def update(hidden_state, flow, _):
         return hidden_state, flow + np.float32(next(changes)) / 8
 
-    parts = RaftParts(print, lambda *_: [], update, upsample)
-    return RaftEstimator(parts, iterations), RaftEncoding(SHAPE, np.zeros((1, 1, 20, 20)), 0, [])
+    parts = RaftParts(print, print, lambda _: [0], lambda *_: [], update, upsample)
+    cells = np.zeros((1, 1, 20, 20))
+    return RaftEstimator(parts, iterations), RaftEncoding(SHAPE, cells, cells)
 
 
 def move_cells(n_cells, distance_px):
@@ -68,9 +69,20 @@ def test_the_iterations_stop_when_the_flow_has_settled(changes_px, limit, expect
 def test_a_continued_flow_takes_three_iterations_and_keeps_what_they_hardly_change():
     estimator, image = make_estimator([move_cells(400, 0.03) + move_cells(20, 0.02)] * 20)
     earlier = np.full((*SHAPE, 2), 5, np.float32)
-    flow = estimator.continue_flow(image, image, earlier)
+    flow = estimator.continue_flow(image, image, earlier, np.ones(SHAPE, bool))
     np.testing.assert_allclose(flow[:8, :, 0], 5 + 2 / 3 * 0.15, rtol=1e-5)
     np.testing.assert_array_equal(flow[8:], earlier[8:])
+
+
+def test_a_flow_is_continued_only_near_the_person():
+    """The stand-in would fail if it got more than the window of 3 x 2 cells."""
+    estimator, image = make_estimator([np.ones((1, 2, 3, 2))] * 3)
+    earlier, near = np.full((*SHAPE, 2), 5, np.float32), np.zeros(SHAPE, bool)
+    assert estimator.continue_flow(image, image, earlier, near) is earlier
+    near[20:33, 70:75] = True
+    flow = estimator.continue_flow(image, image, earlier, near)
+    np.testing.assert_allclose(flow[near], 7)
+    np.testing.assert_array_equal(flow[~near], 5)
 
 
 @pytest.mark.parametrize(
@@ -83,26 +95,27 @@ def test_each_pair_continues_its_own_flow_if_all_is_fast(model, inference, mode,
         weights.data.zero_()
     earlier = [np.full_like(SCENE.true_flows[0], value) for value in (1, -2, 5)]
     settings = FlowSettings(inference=inference), FinetuningSettings(mode=mode)
-    found = list(estimate_finetuned_flow(SCENE.frames, earlier, RaftNetwork(model, 4), *settings))
+    found = list(
+        estimate_finetuned_flow(
+            SCENE.frames, earlier, SCENE.first, RaftNetwork(model, 4), *settings
+        )
+    )
     assert [np.unique(result.flow).item() for result in found] == expected_px
     assert all(result.fb_error is None for result in found)
 
 
-def test_a_step_trains_on_a_window_around_the_skeleton_and_every_fourth_elsewhere(model):
+def test_a_step_trains_on_a_window_around_the_skeleton(model):
     """The frames are padded by 2 px at the top, and 3 px on the left."""
     scene = make_scene(2, (252, 250))
     flow = np.indices((252, 250), np.float32).transpose(1, 2, 0) / 100
     target = flow.copy()
     target[102:126, 61:77] = 9
     forward = FastPass(RaftNetwork(model, 20), scene.frames, [flow])
-    steps = [forward.load_step(0, target, step) for step in range(40)]
-    windows = [inputs.window for inputs, _ in steps]
-    is_around = [window == (slice(11, 18), slice(6, 12)) for window in windows]
-    assert is_around == [True, True, True, False] * 10 and len(set(map(str, windows))) > 8
-    assert {part.shape for _, part in steps} == {(56, 48, 2)}
-    np.testing.assert_array_equal(steps[0][1], target[86:142, 45:93])
+    inputs, part = forward.load_step(0, target)
+    assert inputs.window == (slice(11, 18), slice(6, 12))
+    np.testing.assert_array_equal(part, target[86:142, 45:93])
     # Without a skeleton, it has the whole frame.
-    inputs, whole = forward.load_step(0, flow, 0)
+    inputs, whole = forward.load_step(0, flow)
     assert forward.predict(inputs).shape[2:] == whole.shape[:2] == (252, 250)
 
 
@@ -115,10 +128,20 @@ def test_a_step_computes_the_flow_that_the_estimator_continues():
     expected = estimator.run(*map(estimator.encode, scene.frames), 3, flows[0])
     forward, target = FastPass(raft, scene.frames, flows), flows[0].copy()
     target[56:, 80:] = 0
-    inputs, _ = forward.load_step(0, target, 0)
+    inputs, _ = forward.load_step(0, target)
     assert inputs.window == (slice(5, 40), slice(8, 40))
     found = forward.predict(inputs)[0].permute(1, 2, 0).detach()
     np.testing.assert_allclose(found[-80:, -80:], expected[-80:, -80:], atol=1e-3)
+    # The same window gives the same flow everywhere.
+    near = np.zeros((320, 320), bool)
+    near[40:, 64:] = True
+    continued = estimator.continue_flow(*map(estimator.encode, scene.frames), flows[0], near)
+    change = (continued - flows[0])[40:, 64:]
+    is_taken = change.any(-1)
+    assert is_taken.mean() > 0.5
+    np.testing.assert_allclose(
+        1.5 * change[is_taken], (found.numpy() - [3, -2])[is_taken], atol=1e-3
+    )
 
 
 def run_cycle(model, folder, threads=1, **keys):
@@ -126,14 +149,12 @@ def run_cycle(model, folder, threads=1, **keys):
     model, settings = copy.deepcopy(model), FinetuningSettings(epochs=2, **keys)
     raft = RaftNetwork(model, 4, cache=folder and Cache(folder, "c0de", SCENE.frames))
 
-    def estimate(earlier=None):
-        estimator = raft.make_estimator(threads)
-        results = estimate_flow(SCENE.frames, estimator, earlier_flows=earlier)
-        return [result.flow for result in results]
-
-    first = estimate()
+    first = [result.flow for result in estimate_flow(SCENE.frames, raft.make_estimator(threads))]
     finetune(SCENE.frames, SCENE.pose, raft, settings, TrainingOptions(), first)
-    return [first, estimate(first), model.state_dict()]
+    continued = estimate_finetuned_flow(
+        SCENE.frames, first, SCENE.first, raft, FlowSettings(), settings, threads=threads
+    )
+    return [first, [result.flow for result in continued], model.state_dict()]
 
 
 def test_each_frame_is_encoded_once_and_the_results_are_those_without_a_folder(model, tmp_path):

@@ -2,6 +2,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
+from far_poses import UNSCALED
 from scoring import flow_metrics
 from studies import make_scores
 from video_files import all_frames
@@ -265,6 +266,6 @@ def test_a_true_flow_of_another_length_is_refused(truth, evaluate, true_flow):
 def test_the_photometric_error_of_a_pair_compares_its_own_frames():
     frames = np.uint8(np.array([10, 12, 17])[:, None, None, None] * np.ones((16, 16, 3)))
     flows, joints = np.zeros((2, 16, 16, 2), np.float32), np.zeros((3, 14, 2))
-    case = FlowCase(flows, joints, joints, frames, np.ones((2, 16, 16), bool))
+    case = FlowCase(flows, joints, joints, frames, np.ones((2, 16, 16), bool), UNSCALED)
     errors = [case.compute_photometric_error(t) for t in range(2)]
     assert errors == pytest.approx([2, 5], abs=1e-3)

@@ -1,6 +1,6 @@
 import numpy as np
 import pytest
-from far_poses import far_pose
+from far_poses import UNSCALED, far_pose
 
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
@@ -29,7 +29,7 @@ def evaluate(tmp_path, truth, provenance):
         detected = Keypoints(keypoints, np.isfinite(keypoints).all(-1).astype(float))
         refined = [RefinedPose(poses[0]), *(RefinedPose(pose, repairs) for pose in poses[1:])]
         stored = []
-        for scores in [score_pose(pose, poses[0], truth, detected) for pose in refined]:
+        for scores in [score_pose(pose, poses[0], truth, detected, UNSCALED) for pose in refined]:
             write_scores(path, scores, truth.names_2d, provenance)
             stored.append(read_scores(path))
         return stored[-1].flags["scored"], [scores.metrics for scores in stored]
@@ -176,7 +176,7 @@ def test_repairs_are_flagged_per_frame(truth):
     keypoints = Keypoints(pose.joints_2d, np.zeros((T, 14)))
     flagged = [
         {name: np.flatnonzero(flags[name]).tolist() for name in flags if name != "scored"}
-        for flags in (score_pose(item, pose, truth, keypoints).flags for item in poses)
+        for flags in (score_pose(item, pose, truth, keypoints, UNSCALED).flags for item in poses)
     ]
     assert flagged == [
         {"interpolated": [5], "repaired": [], "masked": []},

@@ -5,7 +5,7 @@ import json
 import numpy as np
 import pytest
 import torch
-from refining import refine_as_authors, refine_pose
+from refining import refine_as_authors, refine_pose, unscaled_pixels
 from scipy.optimize import approx_fprime
 from video_files import all_frames
 
@@ -38,7 +38,9 @@ def moving():
 def compute_energy(joints, keypoints, flow, *, has_person=True):
     """Compute the energy of 2D joints, and its gradient."""
     variables = torch.tensor(joints, requires_grad=True)
-    loss = PaperEnergy2D(keypoints, np.array([True, has_person]), flow, PAPER)(variables)
+    loss = PaperEnergy2D(keypoints, np.array([True, has_person]), flow, unscaled_pixels(2), PAPER)(
+        variables
+    )
     loss.backward()
     return loss.item(), variables.grad.numpy()
 

@@ -7,7 +7,7 @@ import pytest
 import torch
 from far_poses import whole_image
 from golden_check import as_variables, energy_terms
-from refining import refine_as_authors
+from refining import refine_as_authors, unscaled_pixels
 from torch.nn.functional import smooth_l1_loss
 
 from flowpose.errors import InputError
@@ -105,7 +105,9 @@ def problem(walk, rng):
 
 
 def make_energy(joints, camera, points, detected, flow, weights):
-    return PaperEnergy(joints, camera.crop, Keypoints(points, detected), flow, weights)
+    return PaperEnergy(
+        joints, camera.crop, Keypoints(points, detected), flow, unscaled_pixels(T), weights
+    )
 
 
 @pytest.fixture

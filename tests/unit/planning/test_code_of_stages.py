@@ -17,15 +17,14 @@ NETWORK = """_utils.devices _utils.memory _utils.streams flow.disk_cache flow.es
     flow.forward_pass flow.network flow.padding flow.tensors flow.weight_files"""
 RAFT = f"""{NETWORK} flow.raft.correlation flow.raft.encoders flow.raft.estimator flow.raft.network
     flow.raft.parts flow.raft.recomputation flow.raft.torch_estimator flow.raft.training
-    flow.raft.weights"""
-INT8 = """flow.dead_leaves flow.raft.compilation flow.raft.openvino_estimator flow.raft.quantization
-    storage.int8_file types.int8_raft"""
+    flow.raft.weights flow.dead_leaves flow.raft.compilation flow.raft.int8_cache
+    flow.raft.openvino_estimator flow.raft.quantization storage.int8_file types.int8_raft"""
 POSE = """_utils.batches _utils.rounding geometry.camera geometry.frames geometry.skeletons
     geometry.vectors geometry.weak_perspective types.camera types.pose"""
 POSE_FILE = f"{POSE} storage.background_flow storage.pose_file types.first_estimate"
 FLOW_FILE = """_utils.rounding geometry.frames storage.flow_file storage.frames_file storage.hdf5
     types.flow"""
-FLOW = f"{FLOW_FILE} {RAFT} {INT8} flow.dis flow.opening flow.raft.int8_cache geometry.warping"
+FLOW = f"{FLOW_FILE} {RAFT} flow.dis flow.opening geometry.warping"
 TRAINING = f"""{NETWORK} {POSE} flow.checkpoints flow.finetuning flow.loss_log flow.schedule
     paper.targets stages.finetune"""
 MODULES = {
@@ -33,7 +32,7 @@ MODULES = {
     "adapt_flow": f"{FLOW} {POSE_FILE} flow.crops flow.guidance flow.limbs geometry.interpolation",
     "finetune": f"{TRAINING} {FLOW_FILE} {POSE_FILE} stages._fingerprint storage.loss_file",
     "estimate_finetuned_flow": f"""{NETWORK} {FLOW_FILE} {POSE_FILE} flow.consistency
-        geometry.warping paper.compact_flow stages.estimate_flow""",
+        geometry.warping paper.near_person stages.estimate_flow""",
 }
 
 
@@ -58,7 +57,6 @@ def test_the_modules_of_a_stage_with_a_network(script):
 def test_the_modules_that_repeat_a_training():
     assert name_modules(digest_modules("flowpose.stages.finetune")) == set(TRAINING.split())
     assert list_modules_of_flow() == set(RAFT.split())
-    assert list_modules_of_flow(precision="int8") == set(f"{RAFT} {INT8}".split())
 
 
 @pytest.mark.parametrize(

@@ -22,7 +22,7 @@ ADDED_TO = {
     "ablation_paper.yaml": "h36m.yaml",
     "demo_paper.yaml": "config.yaml",
     "h36m_lifter.yaml": "h36m.yaml",
-    "h36m_ours.yaml": "h36m.yaml",
+    "h36m_sample_fast.yaml": "h36m_fast.yaml",
     "sintel_paper.yaml": "sintel.yaml",
 }
 RECORDING = {"file": "recording.npz", "camera": "cam01"}

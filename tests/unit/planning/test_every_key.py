@@ -50,6 +50,7 @@ STUDY = {
 VALUES = {
     "action": "Walking",
     "crop": [0, 0, 64, 64],
+    "crop_area_px": 500_000,
     "custom": {"threshold": 1},
     "dataset": "other",
     "downloads": {"other": {"url": "https://example.org/other.zip"}},

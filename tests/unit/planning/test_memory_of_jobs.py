@@ -7,43 +7,44 @@ from meta_device import audit_finetuning
 from flowpose._utils.memory import PROCESS_MB
 from flowpose.flow.raft.recomputation import should_recompute
 from flowpose.settings import FinetuningSettings, FlowSettings
-from planning.memory import flow_job_mb
-
-
-@pytest.fixture
-def frames(tmp_path):
-    """Makes a file of frames of a size, with nothing in them."""
-
-    def make(height, width):
-        (tmp_path / "frames.h5").touch()
-        (tmp_path / "logs").mkdir(exist_ok=True)
-        (tmp_path / "logs" / "extract_frames.size").write_text(f"{width} {height}\n")
-        return str(tmp_path / "frames.h5")
-
-    return make
+from planning.memory import finetuning_job_mb, flow_job_mb, read_shape
 
 
 @pytest.mark.parametrize(("shape", "recompute"), [((432, 432), False), ((1002, 1000), True)])
-def test_a_job_recomputes_only_if_its_frames_are_large(frames, shape, recompute):
+def test_a_job_recomputes_only_if_its_frames_are_large(shape, recompute):
     """It decides by the memory that it has asked for."""
-    asked = flow_job_mb(frames(*shape), FlowSettings(), FinetuningSettings(mode="exact"), gpu=False)
+    asked = finetuning_job_mb(shape, FlowSettings(), FinetuningSettings(mode="exact"))
     assert asked < 8000
     assert should_recompute(torch.device("cpu"), shape, iterations=20, memory_mb=asked) == recompute
 
 
-def test_a_fast_finetuning_fits_into_the_memory_that_it_asks_for(frames):
-    """These are the largest frames for which it stores all activations."""
+def test_a_fast_finetuning_fits_into_the_memory_that_it_asks_for():
     shape = 775, 772
-    asked = flow_job_mb(frames(*shape), FlowSettings(), FinetuningSettings(), gpu=False)
+    asked = finetuning_job_mb(shape, FlowSettings(), FinetuningSettings())
     assert audit_finetuning("fast", shape, iterations=4)[0].peak_mb < asked - PROCESS_MB < 5000
 
 
-def test_a_job_on_a_gpu_asks_for_the_same_whatever_its_frames(frames):
-    assert flow_job_mb(frames(1002, 1000), FlowSettings(), gpu=True) == 8000
+@pytest.mark.parametrize(
+    ("shape", "keys", "finetuning", "used_mb"),
+    [
+        ((352, 352), {"precision": "int8"}, None, 440),
+        ((768, 1024), {"precision": "int8"}, None, 1860),
+        ((352, 352), {"precision": "int8"}, FinetuningSettings(), 1000),
+        ((1002, 1000), {}, None, 2700),
+    ],
+)
+def test_a_job_reserves_at_most_twice_what_was_measured(shape, keys, finetuning, used_mb):
+    """On a cluster, Snakemake itself takes 120 MB more."""
+    asked = flow_job_mb(shape, FlowSettings(**keys), finetuning, is_compiled=True)
+    assert used_mb + 120 < asked < 2 * used_mb
+
+
+def test_a_job_on_a_gpu_asks_for_the_same_whatever_its_frames():
+    assert flow_job_mb((1002, 1000), FlowSettings(), gpu=True) == 4000
 
 
 def test_frames_that_are_not_there_yet_are_named(tmp_path):
     """By this Snakemake knows that it has to ask again later."""
     with pytest.raises(FileNotFoundError) as error:
-        flow_job_mb(str(tmp_path / "missing.h5"), FlowSettings(), gpu=False)
+        read_shape(str(tmp_path / "missing.h5"))
     assert error.value.filename == str(tmp_path / "missing.h5")

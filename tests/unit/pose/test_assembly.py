@@ -106,7 +106,8 @@ def test_both_are_in_the_frames_and_px_that_are_used(metro_joints, detections):
     np.testing.assert_allclose(keypoints.joints_2d, in_frames(detections.points))
     expected = in_frames(project_weak(metro_joints.points))
     np.testing.assert_allclose(pose.joints_2d, expected, atol=1e-3)
-    np.testing.assert_allclose(pose.weak_camera.project(pose.joints_3d), expected, atol=1e-3)
+    in_video = project_weak(metro_joints.points)[USED]
+    np.testing.assert_allclose(pose.weak_camera.project(pose.joints_3d), in_video, atol=1e-3)
     assert pose.missing == () and (keypoints.confidence == 1).all()
 
 

@@ -10,7 +10,8 @@ from packaging.requirements import Requirement
 ENVS = Path(__file__).parents[3] / "envs"
 CONTAINER = (ENVS / "Containerfile").read_text()
 # Snakemake makes the environment for the scripts of rules: itself it runs outside of it.
-SNAKEMAKE = {"snakemake", "snakemake-executor-plugin-slurm", "pygments"}
+EXECUTORS = {f"snakemake-executor-plugin-{name}" for name in ("slurm", "cluster-generic")}
+SNAKEMAKE = {"snakemake", "pygments", *EXECUTORS}
 
 
 def requirements(path: Path) -> dict[str, Requirement]:

@@ -1,4 +1,4 @@
-"""What the profile for SLURM says of rules and re-runs."""
+"""What the profiles for clusters say of rules and re-runs."""
 
 import re
 from pathlib import Path
@@ -6,9 +6,9 @@ from pathlib import Path
 import yaml
 
 ROOT = Path(__file__).parents[3]
-SLURM, DEFAULT = (
+SLURM, GENERIC, DEFAULT = (
     yaml.safe_load((ROOT / "profiles" / name / "config.yaml").read_text())
-    for name in ("slurm", "default")
+    for name in ("slurm", "generic", "default")
 )
 RULES = {
     rule: text
@@ -20,10 +20,23 @@ for path in (ROOT / "workflow" / "rules").glob("*.smk"):
         RULES[name] = RULES[rule]
 
 
-def test_gpus_for_the_rules_that_can_use_one():
+def test_the_profiles_name_only_rules_that_exist_and_leave_gpus_and_memory_to_these():
     assert SLURM["set-resources"].keys() | SLURM["groups"].keys() <= RULES.keys()
-    asked = {rule for rule, resources in SLURM["set-resources"].items() if "gpu" in resources}
-    assert asked == {rule for rule, text in RULES.items() if "gpu=" in text}
+    assert {key for resources in SLURM["set-resources"].values() for key in resources} == {
+        "runtime"
+    }
+
+
+def test_the_profiles_differ_only_in_how_they_submit():
+    def select(profile):
+        shared = {key: value for key, value in profile.items() if "slurm" not in key}
+        shared = {key: value for key, value in shared.items() if "generic" not in key}
+        return shared | {
+            "executor": "",
+            "default-resources": {"gpu": 0} | profile["default-resources"],
+        }
+
+    assert select(SLURM) == select(GENERIC)
 
 
 def test_the_same_runs_again_as_on_one_machine():

@@ -11,7 +11,7 @@ ROOT = Path(__file__).parents[3]
 sys.path.insert(0, str(ROOT / "benchmarks" / "scenes"))
 
 import render  # noqa: E402
-from catalog import LONG_SCENES, SCENES  # noqa: E402
+from catalog import LARGE_SCENES, LONG_SCENES, SCENES  # noqa: E402
 from ground_truth import compute_ground_truth  # noqa: E402
 from rasterizer import Camera, rasterize  # noqa: E402
 from room import WALL_DISTANCE_M  # noqa: E402
@@ -107,7 +107,10 @@ def test_the_workflow_reads_the_joints_of_a_moving_camera(tmp_path):
     np.testing.assert_allclose(labels.joints_2d[1], cameras[1].project(joints[1]))
 
 
-@pytest.mark.parametrize(("file", "scenes"), [("scenes", SCENES), ("long_scenes", LONG_SCENES)])
+@pytest.mark.parametrize(
+    ("file", "scenes"),
+    [("scenes", SCENES), ("large_scenes", LARGE_SCENES), ("long_scenes", LONG_SCENES)],
+)
 def test_the_config_and_the_motion_capture_fit_the_scenes(file, scenes):
     config = yaml.safe_load((ROOT / "config" / f"{file}.yaml").read_text())
     assert list(config["sequences"]) == [scene.name for scene in scenes]
@@ -117,4 +120,4 @@ def test_the_config_and_the_motion_capture_fit_the_scenes(file, scenes):
             focal_px = render.FOCAL_LENGTH_PER_WIDTH * scene.width_px
             assert (keys["fps"], keys["focal_length"]) == (scene.fps, f"{focal_px:g} px")
             span = (scene.n_frames - 1) * render.MOCAP_HZ / scene.fps + 1
-            assert len(mocap[scene.name]) == span + 2 * render.MOCAP_MARGIN_FRAMES
+            assert len(mocap[scene.motion]) >= span + 2 * render.MOCAP_MARGIN_FRAMES

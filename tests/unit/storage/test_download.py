@@ -63,7 +63,9 @@ def test_without_a_network_only_local_files_are_used(no_network, tmp_path):
     for name, source in sources.items():
         (tmp_path / name).write_bytes(CONTENT)
         assert fetch(tmp_path, **source) == [tmp_path / name]
-    with pytest.raises(FlowposeError, match=rf"folders/{ROOT}: .*unreachable"):
+    with pytest.raises(
+        FlowposeError, match=rf"folders/{ROOT}: .*unreachable.*save it as metro_estimates_h36m"
+    ):
         fetch(tmp_path, gdrive=ROOT)
 
 

@@ -1,9 +1,10 @@
-"""What the methods of a config cost in processor time and disk space.
+"""What the methods of a config cost in time and disk space.
 
-The times are rough: they were measured on one core of a Xeon at 2 GHz. The sizes were measured on a
-real video with frames of 1000 x 1000 px.
+The rules in check.smk time the flows and the finetunings in the first sequence. Their results are
+scaled to the others by the number and the area of the frames.
 """
 
+import json
 import math
 import shutil
 from collections.abc import Iterator, Mapping
@@ -16,23 +17,18 @@ from typing import Any, NamedTuple
 from flowpose._utils.memory import MAX_CACHE_BYTES
 from flowpose.errors import FlowposeError, InputError, check
 from flowpose.flow.schedule import count_steps
-from flowpose.settings import FinetuningSettings, FlowSettings, VideoSettings
+from flowpose.settings import FinetuningSettings, VideoSettings
 from flowpose.video.file_names import is_image_file
 
-# Bytes for each pixel of a frame, or of a pair of frames.
-_FRAME_BYTES, _JPEG_BYTES = 1.3, 0.08
-_FLOW_BYTES = {"network": 1.0, "other": 1.6, "float32": 6.3}
-# The finetuned weights, and their checkpoint.
-_WEIGHTS_BYTES = 2 * 21e6
-# Seconds for each million pixels of a pair of frames.
-_FLOW_S = {"other": 0.5, "int8": 12, "fast": 24, "exact": 40, "continued": 9}
+# Bytes for each pixel, if no timing says more: of a frame or a crop, and of a flow from a folder.
+_FRAME_BYTES, _JPEG_BYTES, _FLOW_BYTES = 1.3, 0.08, 1.0
+# An exact flow shrinks to this fraction if it is rounded far from the person.
+_ROUNDED_FRACTION = 1 / 6.3
+# The small steps are not timed: the start of a job; decoding and the first estimate for each pair;
+# and the refinement and the scores for each pair.
+_JOB_S, _DECODING_S, _PAIR_S = 4, 0.05, 0.05
+# A step that trains a whole network on a CPU, for each million pixels.
 _WHOLE_STEP_S = 120
-# RAFT's fast training step sees only a window of the frames.
-_FAST_STEP_S = 1
-# The start of a job, and the work on the pose and the scores for each pair.
-_JOB_S, _PAIR_S = 5, 0.1
-# The crop around a person has about this part of the video's pixels, but no more than a frame.
-_CROP_FRACTION = 1 / 3
 # With `device: auto`, exact finetunings may take this long without a GPU.
 _MAX_EXACT_HOURS = 2
 
@@ -44,13 +40,11 @@ class Extent:
     Attributes:
         n_pairs: Its pairs of frames.
         frame_px: The pixels of a frame.
-        crop_px: Those of a zoomed crop of the person.
         is_jpeg: Whether the frames are stored as JPEG.
     """
 
     n_pairs: int
     frame_px: int
-    crop_px: float = 0
     is_jpeg: bool = False
 
 
@@ -70,75 +64,93 @@ def describe_cost(
     """Say how much time and disk each method takes by itself, and all of them together.
 
     Args:
-        methods: The `parts` of each method, and the `settings` of these, by the method's name.
+        methods: The `parts` of each method, their `settings` and the files of their `timings`, by
+            the method's name.
         sequences: The `video`, the `settings` and `has_true_flow` of each sequence, by its name.
         folder: Where the results will be.
     """
     by_method: dict[str, set[tuple[str, Work]]] = {name: set() for name in methods}
-    n_pairs, unknown = 0, []
-    for name, sequence in sequences.items():
-        if not (extent := measure_frames(sequence["video"], VideoSettings(**sequence["settings"]))):
-            unknown.append(name)
-            continue
-        n_pairs += extent.n_pairs
-        for row, method in methods.items():
-            work = list_work(method["parts"], method["settings"], extent, sequence["has_true_flow"])
+    extents = {
+        name: measure_frames(sequence["video"], VideoSettings(**sequence["settings"]))
+        for name, sequence in sequences.items()
+    }
+    known = {name: extent for name, extent in extents.items() if extent}
+    timed, devices = next(iter(extents.values()), None), set()
+    for row, method in methods.items():
+        paths = method["timings"].items()
+        timings = {part: json.loads(Path(path).read_bytes()) for part, path in paths}
+        devices |= {timing.get("device", "cpu") for timing in timings.values()}
+        for name, extent in known.items():
+            factor = extent.frame_px / (timed or extent).frame_px
+            work = list_work(method, timings, extent, factor, sequences[name]["has_true_flow"])
             by_method[row] |= {(name, item) for item in work}
+    n_pairs, gpus = sum(extent.n_pairs for extent in known.values()), devices - {"cpu"}
     rows = [*by_method.items(), ("all together", set().union(*by_method.values()))]
     width = max(len(name) for name, _ in rows)
-    lines = [f"The cost of {n_pairs:,} pairs of frames, from the start and without a GPU:", ""]
+    hardware = f"one {gpus.pop()}" if gpus else "one core"
+    lines = [f"The cost of {n_pairs:,} pairs of frames, from the start, on {hardware}:", ""]
     for name, work in rows:
         time = _format_time(sum(item.seconds for _, item in work))
         disk = _format_size(sum(item.disk_bytes for _, item in work))
-        lines.append(f"    {name:{width}}  {time:>20}  {disk:>10}")
+        lines.append(f"    {name:{width}}  {time:>14}  {disk:>10}")
     path = Path(folder).resolve()
     free = shutil.disk_usage(next(filter(Path.exists, [path, *path.parents]))).free
     lines += [
         "",
-        "The times are rough estimates for a core at 2 GHz. Methods share their common results.",
+        "The networks were timed on a few frames. Methods share their common results.",
         f"RAFT's cache takes up to {_format_size(MAX_CACHE_BYTES)} more. "
         f"The disk has {_format_size(free)} free.",
     ]
-    if unknown:
+    if unknown := [name for name in extents if name not in known]:
         lines.append(f"Left out, as their videos cannot be measured: {', '.join(unknown)}.")
     return "\n".join(lines)
 
 
 def list_work(
-    parts: dict[str, Any], settings: Mapping[str, Any], extent: Extent, has_true_flow: bool
+    method: Mapping[str, Any],
+    timings: Mapping[str, Mapping[str, Any]],
+    extent: Extent,
+    factor: float,
+    has_true_flow: bool,
 ) -> Iterator[Work]:
-    """Yield the cost of each large result that a method with these parts needs for a sequence."""
-    px, crop_px = extent.n_pairs * extent.frame_px, extent.n_pairs * extent.crop_px
-    frame_bytes = (px + extent.frame_px) * (_JPEG_BYTES if extent.is_jpeg else _FRAME_BYTES)
-    yield Work(("frames",), _JOB_S, frame_bytes)
-    yield Work(("pose", *parts.items()), _JOB_S + extent.n_pairs * _PAIR_S, 0)
+    """Yield the cost of each large result that a method needs for a sequence.
+
+    Args:
+        timings: What the rules in check.smk have measured for each part.
+        factor: The area of its frames, divided by that of the frames that were timed.
+    """
+    parts, settings, n_pairs = method["parts"], method["settings"], extent.n_pairs
+    frame_bytes = extent.frame_px * (_JPEG_BYTES if extent.is_jpeg else _FRAME_BYTES)
+    yield Work(("frames",), _JOB_S + n_pairs * _DECODING_S, (n_pairs + 1) * frame_bytes)
+    yield Work(("pose", *parts.items()), _JOB_S + n_pairs * _PAIR_S, 0)
     if "flow" not in settings:
         return
-    flow = FlowSettings(**settings["flow"])
-    flow_bytes = px * _FLOW_BYTES["network" if flow.is_network else "other"]
-    first_bytes = px * _FLOW_BYTES["float32"] if flow.inference == "exact" else flow_bytes
-    yield Work(("flow", parts["flow"]), _time_flow(flow, px), first_bytes)
+    imported = {"pair_s": 0, "pair_bytes": extent.frame_px * _FLOW_BYTES / factor}
+    first, scaled_pairs = timings.get("flow", imported), n_pairs * factor
+    flow_bytes = scaled_pairs * first["pair_bytes"]
+    yield Work(("flow", parts["flow"]), _JOB_S + scaled_pairs * first["pair_s"], flow_bytes)
+    is_exact = settings["flow"]["inference"] == "exact"
+    rounded_bytes = flow_bytes * (_ROUNDED_FRACTION if is_exact else 1)
     for cycle in range(1, parts.get("cycles", 0) + 1):
         name = parts | {"cycles": cycle}
-        if "finetuning" in settings:
-            finetuning = FinetuningSettings(**settings["finetuning"])
+        if timing := timings.get("finetuning"):
             # The first finetuning comes before the refinement.
             name = name | {"refinement": None} if cycle == 1 else name
-            seconds = time_finetuning(flow, finetuning, extent)
-            seconds += _time_flow(flow, px, is_continued=finetuning.mode == "fast")
-            disk_bytes = _WEIGHTS_BYTES + (first_bytes if has_true_flow else flow_bytes)
-            yield Work(("finetuned", *name.items()), seconds, disk_bytes)
-        if "crop_flow" in settings:
-            crop_flow = FlowSettings(**settings["crop_flow"])
-            yield Work(("crops", parts["estimator"]), _JOB_S, crop_px * _FRAME_BYTES)
-            yield Work(("adapted", *name.items()), _time_flow(crop_flow, crop_px), flow_bytes)
+            n_steps = count_steps(FinetuningSettings(**settings["finetuning"]), n_pairs)
+            seconds = scaled_pairs * timing["pair_s"] + n_steps * factor * timing["step_s"]
+            disk_bytes = timing["weights_bytes"] + (flow_bytes if has_true_flow else rounded_bytes)
+            yield Work(("finetuned", *name.items()), 2 * _JOB_S + seconds, disk_bytes)
+        if timing := timings.get("crop_flow"):
+            crops = "crops", parts["estimator"], timing["crop_px"]
+            crop_bytes = scaled_pairs * timing["crop_px"] * _FRAME_BYTES
+            yield Work(crops, _JOB_S + n_pairs * _DECODING_S, crop_bytes)
+            seconds = _JOB_S + scaled_pairs * timing["pair_s"]
+            yield Work(("adapted", *name.items()), seconds, rounded_bytes)
 
 
-def time_finetuning(flow: FlowSettings, finetuning: FinetuningSettings, extent: Extent) -> float:
-    """Estimate the processor time of one finetuning, s."""
-    is_fast = finetuning.mode == "fast" and flow.kind.is_optimised
-    step_s = _FAST_STEP_S if is_fast else _WHOLE_STEP_S * extent.frame_px / 1e6
-    return _JOB_S + count_steps(finetuning, extent.n_pairs) * step_s
+def guess_exact_finetuning(finetuning: FinetuningSettings, extent: Extent) -> float:
+    """Guess the processor time of an exact finetuning without a timing, s."""
+    return count_steps(finetuning, extent.n_pairs) * _WHOLE_STEP_S * extent.frame_px / 1e6
 
 
 def check_time_without_gpu(seconds: float) -> None:
@@ -150,17 +162,6 @@ def check_time_without_gpu(seconds: float) -> None:
         f"no GPU was found, and the exact finetuning would take about {hours:,.0f} core hours",
         "use a GPU, or finetuning: fast; to start it anyway, add device=cpu to --config",
     )
-
-
-def _time_flow(flow: FlowSettings, px: float, is_continued: bool = False) -> float:
-    """Estimate the processor time of the flows for this many pixels, s."""
-    if not flow.is_network:
-        kind = "other"
-    elif is_continued and flow.kind.is_optimised and flow.inference == "fast":
-        kind = "continued"
-    else:
-        kind = "int8" if flow.precision == "int8" else flow.inference
-    return _JOB_S + _FLOW_S[kind] * px / 1e6
 
 
 def measure_frames(video: str, settings: VideoSettings) -> Extent | None:
@@ -185,10 +186,8 @@ def measure_frames(video: str, settings: VideoSettings) -> Extent | None:
         used = select_indices(frames, np.arange(n_frames) / (settings.fps or fps))
         view = CropTransform.from_video_size(size, crop, frames.width, frames.max_side)
         if len(used) > 2:
-            frame_px = math.prod(view.size)
-            crop_px = min(frame_px, _CROP_FRACTION * math.prod(size))
             is_jpeg = frames.jpeg and not Path(video).is_dir()
-            return Extent(len(used) - 1, frame_px, crop_px, is_jpeg)
+            return Extent(len(used) - 1, math.prod(view.size), is_jpeg)
     return None
 
 
@@ -219,8 +218,8 @@ def _read_header(video: str) -> tuple[int, float, tuple[int, int]]:
 
 def _format_time(seconds: float) -> str:
     if seconds < 2 * 3600:
-        return f"{seconds / 60:.1f} core minutes"
-    return f"{seconds / 3600:,.0f} core hours"
+        return f"{seconds / 60:.1f} minutes"
+    return f"{seconds / 3600:,.1f} hours"
 
 
 def _format_size(n_bytes: float) -> str:

@@ -124,7 +124,7 @@ class Dataset:
             "missing": self.missing,
             "left_out": self.left_out,
             "recordings": {name: pair for name, pair in labels.items() if any(pair)},
-            "note": ABOUT_JOINTS if self.config.threedpw else "",
+            "note": ABOUT_JOINTS if self.config.threedpw else self._describe_protocol(),
             "metrics": self.config.metrics,
         }
 
@@ -164,6 +164,24 @@ class Dataset:
         unknown = ", ".join(find_unknown_actions(human36m, found))
         problem = f"no video of {' or '.join(human36m['subjects'])} with labels shows {unknown}"
         check(not unknown, "human36m.actions", problem, "remove it, or omit its number")
+
+    def _describe_protocol(self) -> str:
+        """With Human3.6M, say how the experiment differs from that of the paper's authors."""
+        config, frames = self.config, self.config.frames
+        modes = [flow.inference for flow in self.flows.values()]
+        modes += [config.finetunings[name].mode for name in self.study.list_names("finetuning")]
+        differences = {
+            "cropped frames": config.crop,
+            "scaled frames": frames.width or frames.max_side,
+            "frames without JPEG": not frames.jpeg,
+            "the fast mode": "fast" in modes,
+        }
+        found = ", ".join(text for text, applies in differences.items() if applies)
+        return (
+            f"This is not the authors' protocol. It has {found}."
+            if config.human36m and found
+            else ""
+        )
 
     def _list_entries(self) -> dict[str, dict[str, Any]]:
         """List the keys of each sequence: those of the config, or those of a benchmark."""

@@ -1,69 +1,96 @@
-"""The memory that flow jobs need, so that Snakemake runs only as many as fit into the machine."""
+"""The memory that flow jobs reserve, on one machine and on a cluster."""
 
 import math
 from pathlib import Path
 
-from flowpose._utils.memory import PROCESS_MB, estimate_inference_mb, estimate_training_mb
+from flowpose._utils.memory import (
+    PROCESS_MB,
+    count_parallel_pairs,
+    estimate_inference_mb,
+    estimate_training_mb,
+)
 from flowpose.settings import FinetuningSettings, FlowSettings
 
+# A job without PyTorch, with the Snakemake that starts it on a cluster.
+SMALL_JOB_MB = 600
 # Another network is assumed to cost as much as RAFT with this many iterations.
 _TYPICAL_ITERATIONS = 12
 # If a training step needs more than this to store all activations, the job reserves only what it
 # needs to recompute them. That takes 1.3 to 1.4 times as long.
 _MAX_STORED_MB = 4000
-_WITHOUT_NETWORK_MB = 1000
+# In frames that are so large that it matters, the person's window has about this part of them.
+_WINDOW_FRACTION = 1 / 4
 # A guess for jobs whose tensors are on a GPU.
-_GPU_JOB_MB = 8000
-# Height and width of frames whose logs were deleted, px: those of Human3.6M.
+_GPU_JOB_MB = 4000
+# Height and width of images whose size is not noted, px: those of Human3.6M.
 _ASSUMED_SHAPE_PX = (1002, 1000)
 
 
 def flow_job_mb(
-    frames: str, flow: FlowSettings, finetuning: FinetuningSettings | None = None, *, gpu: bool
+    shape: tuple[int, int],
+    flow: FlowSettings,
+    finetuning: FinetuningSettings | None = None,
+    *,
+    threads: int = 1,
+    gpu: bool = False,
+    is_compiled: bool = False,
 ) -> int:
-    """Estimate the memory in MB that a job with a flow estimator needs at most.
+    """Estimate the memory in MB that a job needs to estimate flows.
 
     Args:
-        frames: The frames.h5 of its sequence. Crops have about as many px as frames.
-        finetuning: The settings of the job, if it trains the network.
+        shape: Height and width of its images, px.
+        finetuning: That of its weights, if they are not the pretrained ones.
         gpu: Whether its tensors are on a GPU.
-
-    Raises:
-        FileNotFoundError: There are no frames yet.
+        is_compiled: Whether RAFT has been compiled to int8. Only the compilation needs PyTorch.
     """
     if not flow.is_network:
-        return _WITHOUT_NETWORK_MB
+        return SMALL_JOB_MB
     if gpu:
         return _GPU_JOB_MB
-    shape = _read_frame_shape(Path(frames))
-    tensors_mb = estimate_inference_mb(*shape)
-    if finetuning is not None:
-        tensors_mb = max(tensors_mb, _estimate_step_mb(shape, flow, finetuning))
+    is_exact = flow.inference == "exact"
+    n_pairs = 1 if is_exact else count_parallel_pairs(threads, math.prod(shape))
+    is_continued = _is_fast(flow, finetuning) and not is_exact
+    tensors_mb = n_pairs * estimate_inference_mb(*shape, _WINDOW_FRACTION if is_continued else 1)
+    is_small = flow.precision == "int8" and is_compiled and not finetuning
+    return math.ceil((SMALL_JOB_MB if is_small else PROCESS_MB) + tensors_mb)
+
+
+def finetuning_job_mb(
+    shape: tuple[int, int], flow: FlowSettings, finetuning: FinetuningSettings, *, gpu: bool = False
+) -> int:
+    """Do the same for a job that trains the network."""
+    if gpu:
+        return _GPU_JOB_MB
+    if _is_fast(flow, finetuning):
+        # A training of BatchNorm first estimates whole flows.
+        fraction = _WINDOW_FRACTION if finetuning.batch_norm == "frozen" else 1
+        return math.ceil(PROCESS_MB + estimate_inference_mb(*shape, fraction))
+    iterations = flow.iterations or _TYPICAL_ITERATIONS
+    tensors_mb = estimate_training_mb(*shape, iterations=iterations, recompute=False)
+    if flow.kind.is_optimised and tensors_mb > _MAX_STORED_MB:
+        tensors_mb = estimate_training_mb(*shape, iterations=iterations, recompute=True)
     return math.ceil(PROCESS_MB + tensors_mb)
 
 
-def _estimate_step_mb(
-    shape: tuple[int, int], flow: FlowSettings, finetuning: FinetuningSettings
-) -> float:
-    """Estimate the memory of the tensors in a training step, if it exceeds that of an estimate."""
-    # A fast step of RAFT needs less than its encoders do for an estimate.
-    if flow.kind.is_optimised and finetuning.mode == "fast":
-        return 0
-    iterations = flow.iterations or _TYPICAL_ITERATIONS
-    stored_mb = estimate_training_mb(*shape, iterations=iterations, recompute=False)
-    if flow.kind.is_optimised and stored_mb > _MAX_STORED_MB:
-        return estimate_training_mb(*shape, iterations=iterations, recompute=True)
-    return stored_mb
+def read_shape(images: str) -> tuple[int, int]:
+    """Read the height and width in px of frames.h5 or of crops. Snakemake may lack h5py.
 
-
-def _read_frame_shape(frames: Path) -> tuple[int, int]:
-    """Read the height and width that `extract_frames` has noted: Snakemake may lack h5py."""
-    # After a FileNotFoundError for an input, Snakemake asks again when the input exists.
-    frames.stat()
+    Raises:
+        FileNotFoundError: The images are not there yet. Snakemake then asks again later.
+    """
+    Path(images).stat()
     try:
-        width, height = map(
-            int, (frames.parent / "logs" / "extract_frames.size").read_text().split()
-        )
+        width, height = map(int, Path(locate_size(images)).read_text().split())
     except (OSError, ValueError):
         return _ASSUMED_SHAPE_PX
     return height, width
+
+
+def locate_size(images: str) -> str:
+    """Locate the file in which the job that has made some images notes their width and height."""
+    return str(Path(images).with_name(f".{Path(images).stem}.size"))
+
+
+def _is_fast(flow: FlowSettings, finetuning: FinetuningSettings | None) -> bool:
+    """Whether RAFT is trained and continued in windows around the person."""
+    return flow.kind.is_optimised and finetuning is not None and finetuning.mode == "fast"

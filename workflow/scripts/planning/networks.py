@@ -64,12 +64,10 @@ def digest_library_code(flow: FlowSettings, uses_conda: bool) -> dict[str, str]:
     """
     if not flow.is_network:
         return {}
-    modules = [f"flowpose.flow.{flow.kind.network_class.partition(':')[0]}"]
-    if flow.precision == "int8":
-        modules += ["flowpose.flow.raft.compilation", "flowpose.storage.int8_file"]
+    module = f"flowpose.flow.{flow.kind.network_class.partition(':')[0]}"
     package = flow.kind.package
     versions = {f"the version of {package}": _find_version(package, uses_conda)} if package else {}
-    return digest_modules(*modules) | versions
+    return digest_modules(module) | versions
 
 
 @cache

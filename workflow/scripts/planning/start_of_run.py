@@ -4,8 +4,13 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any
 
-from planning.cost import check_time_without_gpu, measure_frames, time_finetuning
+from planning.cost import check_time_without_gpu, guess_exact_finetuning, measure_frames
 from planning.dataset import Dataset
+
+NO_GPU_ON_CLUSTER = (
+    "device: auto: this machine has no GPU, so no job asks the cluster for one "
+    "(add device=cuda to --config for GPUs, or device=cpu to confirm this)"
+)
 
 
 def check_exact_finetunings(dataset: Dataset, finetunings: Collection[str]) -> None:
@@ -15,12 +20,11 @@ def check_exact_finetunings(dataset: Dataset, finetunings: Collection[str]) -> N
         name = method.parts.get("finetuning")
         if name not in finetunings or config.finetunings[name].mode != "exact":
             continue
-        flow, finetuning = config.flows[method.parts["flow"]], config.finetunings[name]
         for sequence in dataset.sequences.values():
             extent = measure_frames(sequence.video, sequence.settings)
             for result in study.locate(method, "losses", sequence.name):
                 if extent and not Path(result).exists():
-                    seconds[result] = time_finetuning(flow, finetuning, extent)
+                    seconds[result] = guess_exact_finetuning(config.finetunings[name], extent)
     check_time_without_gpu(sum(seconds.values()))
 
 

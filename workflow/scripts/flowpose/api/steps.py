@@ -29,7 +29,8 @@ def estimate_flow(
         network: The result of `load_raft` or `finetune`, in place of `flow.weights`. It never runs
             in int8.
         earlier_flows: For the result of `finetune`, the flows from before it. After a fast
-            finetuning, RAFT continues them. That is faster and more accurate than a new start.
+            finetuning, RAFT continues them near the person. That is faster and more accurate than
+            a new start.
 
     Returns:
         For each of the T-1 pairs, the flow (H, W, 2) and its forward-backward error, in px. That
@@ -123,10 +124,15 @@ def adapt_flow(
     flow = _get_flow(clip, "crop_flow", network)
     _check_flows(clip, flows)
     _check_pose(clip, pose)
-    extraction = extract_crops(clip.video, clip.pose, clip.header, fps=clip.settings.fps)
+    extraction = extract_crops(
+        clip.video, clip.pose, clip.header, area_px=flow.crop_area_px, fps=clip.settings.fps
+    )
     crops = [crop.copy() for crop in extraction]
     with load_estimator(flow, network, clip.settings.device) as estimator:
-        return list(adapt_flow_stage(flows, pose, clip.header, crops, extraction.header, estimator))
+        adapted = adapt_flow_stage(
+            flows, pose, clip.header, crops, extraction.header, estimator, flow.use_pose_motion
+        )
+        return list(adapted)
 
 
 def finetune(
@@ -165,7 +171,7 @@ def finetune(
     flow = configure_for_training(_get_part(clip, "flow"), settings)
     options = TrainingOptions(progress=make_progress_bar("finetune"))
     with load_network(flow, network, clip.settings.device, clip.frames) as loaded:
-        finetune_stage(clip.frames, pose, loaded, settings, options, fields)
+        finetune_stage(clip.frames, pose, loaded, settings, options, fields, clip.header)
         return loaded.model
 
 
@@ -178,7 +184,7 @@ def _estimate_finetuned_flow(
 
     with load_network(flow, network, clip.settings.device, clip.frames) as loaded:
         flows = estimate_finetuned_flow(
-            clip.frames, earlier, loaded, flow, finetuning, person=clip, threads=count_threads()
+            clip.frames, earlier, clip, loaded, flow, finetuning, threads=count_threads()
         )
         return list(flows)
 

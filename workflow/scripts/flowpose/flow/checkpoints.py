@@ -1,7 +1,6 @@
 """The checkpoints of a finetuning, with which it is resumed, and is never computed twice."""
 
 import logging
-import os
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -117,7 +116,7 @@ class TrainingOptions:
         save: Called with each checkpoint. It must not keep the checkpoint's tensors.
         progress: Shows the progress of the steps. A bar of tqdm also shows the loss.
         loss_csv: A file that gets a line for each step.
-        output: Temporary files are written beside this file. None is the system's folder.
+        scratch: The folder for temporary files. None is the system's.
         memory_mb: The memory that the process may use on a CPU. None is no limit.
     """
 
@@ -125,7 +124,7 @@ class TrainingOptions:
     save: Callable[[Checkpoint], None] = lambda _: None
     progress: Progress = iter
     loss_csv: File | None = None
-    output: File | None = None
+    scratch: File | None = None
     memory_mb: float | None = None
 
     @property
@@ -135,17 +134,14 @@ class TrainingOptions:
 
 
 @contextmanager
-def resumable_training(
-    file: CheckpointFile, output: File, **options: Any
-) -> Iterator[TrainingOptions]:
+def resumable_training(file: CheckpointFile, **options: Any) -> Iterator[TrainingOptions]:
     """Yield options that make a finetuning save checkpoints, and continue from an earlier run.
 
     If that run has finished, no step is left to take. If another job runs the same finetuning right
     now, this one waits for it. If the training diverges, its unfinished checkpoint is deleted.
 
     Args:
-        output: The file that the finetuning will write.
-        **options: `progress`, `loss_csv` and `memory_mb` of `TrainingOptions`.
+        **options: `progress`, `loss_csv`, `scratch` and `memory_mb` of `TrainingOptions`.
     """
     with exclusive(file.path.with_name(f".{file.path.stem}.lock")):
         checkpoint = file.read()
@@ -155,10 +151,8 @@ def resumable_training(
             logging.warning("trained before; reusing checkpoint %s", file.path)
         else:
             logging.info("training; the checkpoint will be %s", file.path)
-        # On a cluster, many jobs run at once, and each node has a disk of its own for such files.
-        beside = None if "SLURM_JOB_ID" in os.environ else output
         try:
-            yield TrainingOptions(checkpoint, file.write, output=beside, **options)
+            yield TrainingOptions(checkpoint, file.write, **options)
         except DivergenceError:
             file.discard()
             raise

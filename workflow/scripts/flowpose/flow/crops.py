@@ -23,9 +23,9 @@ _MARGIN_M = 0.3
 _COVERED_FRACTION = 0.95
 # The person's scale is the median over this time, so that the zoom does not flicker.
 _SCALE_WINDOW_S = 1.0
-# A crop has about as many px as a frame, so that its flow takes about as long. But the zoom stops
-# at this area, and at this factor.
-_MAX_AREA_PX = 200_000
+# By default, a crop has as many px as a frame, so that its flow takes as long. But at most this.
+_MAX_DEFAULT_AREA_PX = 200_000
+# A larger zoom would show nothing new.
 _MAX_ZOOM = 3.0
 # The sides of a crop are multiples of this, so that RAFT needs no padding.
 _SIDE_STEP_PX = 8
@@ -35,11 +35,12 @@ _MIN_SIDE_PX = 16
 TransformPair = tuple[CropTransform, CropTransform]
 
 
-def follow_person(pose: Pose, header: FramesHeader) -> TrackingCrop:
+def follow_person(pose: Pose, header: FramesHeader, area_px: int | None = None) -> TrackingCrop:
     """Place a crop around the person in each frame, and choose the size to which it is scaled.
 
     Args:
         pose: The pose in px of the frames.
+        area_px: The area to which the crops are zoomed. None is the default of `crop_area_px`.
 
     Returns:
         The crops in px of the video. They show the person at least as large as the frames do.
@@ -51,7 +52,7 @@ def follow_person(pose: Pose, header: FramesHeader) -> TrackingCrop:
     video_size = np.array(header.video.size)
     joints = np.clip(header.crop.to_video(pose.joints_2d), 0, video_size)
     low, high = np.nanmin(joints, axis=1), np.nanmax(joints, axis=1)
-    frame_scale = np.broadcast_to(header.crop.scale, low.shape)  # frame px per video px
+    frame_scale = header.scales
     px_per_m = fill_gaps((pose.px_per_m[:, None] / frame_scale)[:, None], header.time)[:, 0]
     window = round(_SCALE_WINDOW_S * header.fps) | 1
     px_per_m = median_filter(px_per_m, (window, 1), mode="mirror")
@@ -61,7 +62,7 @@ def follow_person(pose: Pose, header: FramesHeader) -> TrackingCrop:
     corners = np.clip(np.rint((low + high - sides) / 2), 0, video_size - sides)
 
     size = np.median(sides * frame_scale, axis=0)
-    area = min(np.prod(header.crop.size), _MAX_AREA_PX)
+    area = area_px or min(np.prod(header.crop.size), _MAX_DEFAULT_AREA_PX)
     # Even where the person is nearest, the crop must have the resolution of the frame.
     min_zoom = np.max(sides * frame_scale / size)
     zoom = max(min(np.sqrt(area / size.prod()), _MAX_ZOOM), min_zoom)

@@ -1,5 +1,6 @@
 """Files that only save time or memory. Their arrays may take gigabytes."""
 
+import hashlib
 import io
 import os
 import shutil
@@ -8,7 +9,7 @@ import threading
 import time
 import zipfile
 import zlib
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Iterable
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import NamedTuple, Self
@@ -39,16 +40,33 @@ class Cache(NamedTuple):
     code: str
     frames: Frames | None = None
 
+    def open_encodings(self, encoders: str) -> "FolderCache | None":
+        """Open the encoded frames of the sequence. `encoders` identifies what has encoded them."""
+        if self.frames is None:
+            return None
+        # Two frames tell sequences apart well enough, as each key has the hash of its own frame.
+        samples = [self.frames[t] for t in (0, len(self.frames) // 2)]
+        group = hash_arrays(f"{self.code} {encoders}", samples)
+        return FolderCache(self.folder / "encodings", group)
+
+
+def hash_arrays(text: str, arrays: Iterable[np.ndarray]) -> str:
+    """Hash a text and some arrays with their shapes, as 32 hexadecimal digits."""
+    digest = hashlib.sha256(text.encode())
+    for array in arrays:
+        digest.update(str(array.shape).encode() + array.tobytes())
+    return digest.hexdigest()[:32]
+
 
 class DiskCache:
     """Keeps arrays on disk like a dictionary, within a `with`. Even a killed job leaves no file.
 
     Args:
-        beside: The temporary file is in the folder of this file. None is the system's folder.
+        folder: Where the temporary file is. None is the system's folder.
     """
 
-    def __init__(self, beside: File | None = None) -> None:
-        self._path = Path(beside or Path(tempfile.gettempdir(), "arrays"))
+    def __init__(self, folder: File | None = None) -> None:
+        self._path = Path(folder or tempfile.gettempdir(), "temporary flows")
         self._offsets: dict[Hashable, int] = {}
         # Several threads may read, and the file has only one position.
         self._lock = threading.Lock()

@@ -9,7 +9,7 @@ from itertools import pairwise
 from typing import Any, Literal
 
 from flowpose._utils.streams import Result, prefetch_map
-from flowpose.arrays import Flow, Frame, Frames
+from flowpose.arrays import Flow, Frame, Frames, Mask
 
 # An image in the form that an estimator needs. Each image is encoded once, for both of its pairs.
 Encoded = Any
@@ -49,11 +49,14 @@ class Estimator(ABC):
             initial_flow: A flow near the result, px. An estimator may start from it.
         """
 
-    def continue_flow(self, image: Encoded, next_image: Encoded, earlier_flow: Flow) -> Flow:
+    def continue_flow(
+        self, image: Encoded, next_image: Encoded, earlier_flow: Flow, near_person: Mask
+    ) -> Flow:
         """Estimate the flow after a fast finetuning, in the way in which that ran the network, px.
 
         Args:
             earlier_flow: The flow before the finetuning, px. Only RAFT starts from it.
+            near_person: The only pixels that RAFT changes.
         """
         return self.estimate_forward(image, next_image)
 

@@ -74,7 +74,7 @@ def train(
     def load_example(step: int) -> tuple[Any, Tensor]:
         t = order[step]
         target = make_target(t).astype(forward.dtype, copy=False)
-        inputs, part = forward.load_step(t, target, step)
+        inputs, part = forward.load_step(t, target)
         return inputs, upload(part, device).permute(2, 0, 1)[None]
 
     if checkpoint:

@@ -31,7 +31,7 @@ class ForwardPass(ABC):
                 flow = self.predict(self.load(t))
             yield as_array(flow)
 
-    def load_step(self, t: int, target: Flow, step: int) -> tuple[Any, Float[np.ndarray, "_ _ 2"]]:
+    def load_step(self, t: int, target: Flow) -> tuple[Any, Float[np.ndarray, "_ _ 2"]]:
         """Load the inputs of a training step on pair t, and select the part of the target to learn.
 
         By default, that is all of it, px.

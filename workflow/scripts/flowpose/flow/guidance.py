@@ -88,8 +88,11 @@ class PoseGuide:
             crop_transforms=(self._crop_transform.at(t), self._crop_transform.at(t + 1)),
         )
 
-    def adapt(self, estimator: Estimator) -> Iterator[FlowResult]:
+    def adapt(self, estimator: Estimator, use_pose_motion: bool = True) -> Iterator[FlowResult]:
         """Estimate the flow on the crops from the motion of the pose, and fuse it with that motion.
+
+        Args:
+            use_pose_motion: Without it, the pose only says where the person is. That is a control.
 
         Returns:
             The adapted flow of each pair, in px of the frames. They are computed while read.
@@ -97,13 +100,14 @@ class PoseGuide:
 
         def estimate(t: int, crop: Encoded, next_crop: Encoded) -> tuple[GuidedPair, Flow]:
             pair = self[t]
-            return pair, estimator.estimate_forward(crop, next_crop, pair.propose())
+            start = pair.propose() if use_pose_motion else pair.convert_old_flow()
+            return pair, estimator.estimate_forward(crop, next_crop, start)
 
         def fuse_and_paste(estimated: tuple[GuidedPair, Flow]) -> FlowResult:
             pair, forward = estimated
             # It only checks the forward flow. RAFT would take longer, and the result is no better.
             backward = search_flow(*pair.images[::-1], pair.invert(forward))
-            return pair.paste_result(pair.fuse(forward, backward))
+            return pair.paste_result(pair.fuse(forward, backward, use_pose_motion))
 
         estimates = estimator.map_pairs(estimate, self._crops)
         return prefetch_map(fuse_and_paste, estimates, estimator.threads)
@@ -136,13 +140,17 @@ class GuidedPair:
         distance, self._nearest_limb = _find_nearest(limbs.mask)
         self._distance_m = distance / self._px_per_m
 
+    def convert_old_flow(self) -> Flow:
+        """Convert the flow that is to be improved to px of the crops."""
+        return convert_flow(self._old_flow, self._transforms, self._crop_transforms)
+
     def propose(self) -> Flow:
         """Draw the motion of the pose over the old flow, as the start for an estimator, px.
 
         Limbs are drawn narrower than real ones. A pixel beside them also gets their motion if its
         old flow is more like that of the nearest limb than like that of the nearest background.
         """
-        flow = convert_flow(self._old_flow, self._transforms, self._crop_transforms)
+        flow = self.convert_old_flow()
         is_body, is_background = self._limbs.mask.copy(), self._distance_m > _BODY_REACH_M
         if is_body.any() and is_background.any():
             beside = ~is_body & ~is_background
@@ -169,7 +177,7 @@ class GuidedPair:
         # The median closes the gaps between the moved pixels.
         return cv2.merge([cv2.medianBlur(channel, 5) for channel in cv2.split(backward)])
 
-    def fuse(self, forward: Flow, backward: Flow) -> FusedFlow:
+    def fuse(self, forward: Flow, backward: Flow, use_pose_motion: bool = True) -> FusedFlow:
         """Refine an estimator's flow, and replace it by the pose's motion where it has failed.
 
         A pixel of a limb gets the pose's motion only if three things hold. The estimator's flow
@@ -179,6 +187,7 @@ class GuidedPair:
         Args:
             forward: The estimator's flow, px.
             backward: A flow from the second crop to the first, px.
+            use_pose_motion: Without it, the flow is only refined.
         """
         limbs = self._limbs
         fb_error = forward_backward_error(forward, backward)
@@ -186,6 +195,8 @@ class GuidedPair:
         # Background that becomes occluded has no match, and would be pulled to a wrong one.
         has_match = consistent | limbs.mask
         flow = np.where(has_match[..., None], _refine_variationally(self.images, forward), forward)
+        if not use_pose_motion:
+            return FusedFlow(flow, fb_error)
 
         pose_flow = np.where(limbs.mask[..., None], limbs.flow, flow)
         error, pose_error = self._local_error(flow), self._local_error(pose_flow)

@@ -41,6 +41,7 @@ class Network(ABC):
         device: The name of the GPU, or "cpu".
         name: The key `flow.model`, for messages.
         cache: Where RAFT may keep its encoded frames; see `Encoders`.
+        prefers_int8: Whether RAFT's frozen encoders run in int8 on a CPU.
         fast_learning_rate: The default for Adam's highest rate in a fast finetuning.
     """
 
@@ -52,6 +53,7 @@ class Network(ABC):
     device: str = "cpu"
     name: str = "the network"
     cache: Cache | None = None
+    prefers_int8: bool = False
 
     @classmethod
     @abstractmethod
@@ -126,7 +128,15 @@ class Network(ABC):
                         torch.default_generator.manual_seed(0)
                         model = cls.load(settings.model, weights or settings.weights)
                 model = move_model(model, torch_device, precision=precision).eval()
-                yield cls(model, settings.iterations, precision, device_name, settings.model, cache)
+                yield cls(
+                    model,
+                    settings.iterations,
+                    precision,
+                    device_name,
+                    settings.model,
+                    cache,
+                    prefers_int8=settings.precision == "int8",
+                )
 
     @property
     def hardware(self) -> dict[str, str]:

@@ -54,10 +54,12 @@ def open_estimator(
 
             assert settings.iterations is not None
             logging.info("%s runs in int8", settings.model)
-            yield OpenVinoEstimator(int8.parts, settings.iterations, threads)
+            yield OpenVinoEstimator(int8, settings.iterations, threads, cache)
             return
         logging.info("int8 is not used: %s", int8.problem)
         settings = settings.model_copy(update={"precision": "exact"})
+    elif settings.precision == "int8":
+        settings = settings.model_copy(update={"precision": "auto"})
     from flowpose.flow.network import open_network
 
     with open_network(settings, weights, device, threads, cache) as network:

@@ -168,6 +168,11 @@ class FramesHeader:
         return frame_rate(self.time)
 
     @property
+    def scales(self) -> Float[np.ndarray, "T 2"]:
+        """Frame px per video px in each frame, in x and y."""
+        return np.broadcast_to(self.crop.scale, (len(self.index), 2))
+
+    @property
     def frame_range(self) -> range:
         """`index` as a range. The frames that are used are evenly spaced."""
         first, second, last = self.index[[0, 1, -1]].tolist()

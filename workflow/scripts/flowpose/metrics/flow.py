@@ -1,4 +1,4 @@
-"""Metrics of optical flow. Each is a function of a `FlowCase`."""
+"""Metrics of optical flow. Each is a function of a `FlowCase`. Errors are in px of the video."""
 
 from collections import defaultdict
 from collections.abc import Iterable
@@ -7,11 +7,13 @@ from functools import cached_property
 
 import cv2
 import numpy as np
+from jaxtyping import Float
 
 from flowpose._utils.streams import LazyStream, Stream
 from flowpose.arrays import Flow, Flows, Frames, Joints2D, Mask, Points2D
 from flowpose.errors import check
 from flowpose.flow.limbs import draw_person_masks
+from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
@@ -33,10 +35,13 @@ _ACCURACY_THRESHOLDS_PX = (1, 3, 5)
 
 FLOW_METRICS = MetricList()
 
+# Frame px per video px in x and y: one pair for all frames, or one for each.
+Scale = Float[np.ndarray, "*T 2"] | tuple[float, float]
+
 
 @dataclass(frozen=True)
 class FlowCase:
-    """A flow, and all that it can be compared with.
+    """A flow, and all that it can be compared with. All are in px of the frames.
 
     Attributes:
         flows: The T-1 flows, px.
@@ -44,6 +49,7 @@ class FlowCase:
         pose_joints: The projected pose of the same method, shape (T, 14, 2), in the same form.
         frames: The T frames.
         persons: The pixels for the photometric error in each pair. No method changes them.
+        crop: Where the frames are in the video. With a true flow, it is fixed.
         true_flows: The dense ground truth of each pair, with its masks; or None.
     """
 
@@ -52,20 +58,22 @@ class FlowCase:
     pose_joints: Joints2D
     frames: Frames
     persons: Stream[Mask]
+    crop: CropTransform | TrackingCrop
     true_flows: Stream[GroundTruthFlow] | None = None
 
     @cached_property
     def joint_errors(self) -> list[np.ndarray]:
         """The end-point errors at the pose's joints and at the true ones, px."""
         # One call for both sets of joints, so that each flow is read only once.
-        errors = end_point_errors(self.flows, np.hstack([self.pose_joints, self.true_joints]))
+        joints = np.hstack([self.pose_joints, self.true_joints])
+        errors = end_point_errors(self.flows, joints, self.crop.scale)
         return np.hsplit(errors.values, [len(METRO_14.joints)])
 
     @cached_property
     def pixel_errors(self) -> dict[str, np.ndarray]:
         """The result of `summarise_pixel_errors` for all pairs."""
-        pairs = enumerate(iter(self.true_flows or ()))
-        return summarise_pixel_errors((self.flows[t], true) for t, true in pairs)
+        pairs = ((self.flows[t], true) for t, true in enumerate(iter(self.true_flows or ())))
+        return summarise_pixel_errors(pairs, self.crop.at(0).scale)
 
     def compute_photometric_error(self, t: int) -> float:
         """Compute the mean error on the person in pair t, in grey levels; NaN without a person."""
@@ -165,7 +173,7 @@ def _epe(case: FlowCase) -> np.ndarray:
 )
 def _relative_epe(case: FlowCase) -> np.ndarray:
     """The same in percent of the person's size."""
-    return np.asarray(100 * _epe(case) / person_height(case.true_joints))
+    return np.asarray(100 * _epe(case) / person_height(case.crop.to_video(case.true_joints)))
 
 
 @FLOW_METRICS.define("photometric_error", "Photometric error", "grey levels", digits=2, span=2)
@@ -184,7 +192,7 @@ def _paper_epe(case: FlowCase) -> np.ndarray:
     """The end-point error as in the authors' code: the flow is read at the nearest pixel, joints on
     the same pixel count once, and the sum is divided by 32 joints.
     """
-    return paper_end_point_errors(case.flows, case.true_joints).values
+    return paper_end_point_errors(case.flows, case.true_joints, case.crop.scale).values
 
 
 @FLOW_METRICS.define("pose_flow_px", "Flow–pose consistency", "px", digits=3, span=2)
@@ -198,7 +206,8 @@ def _distance_from_pose(case: FlowCase) -> np.ndarray:
 )
 def _relative_distance_from_pose(case: FlowCase) -> np.ndarray:
     """The same in percent of the person's size."""
-    return np.asarray(100 * _distance_from_pose(case) / person_height(case.pose_joints))
+    height_px = person_height(case.crop.to_video(case.pose_joints))
+    return np.asarray(100 * _distance_from_pose(case) / height_px)
 
 
 def score_flow(
@@ -212,7 +221,7 @@ def score_flow(
 ) -> dict[str, MetricValues]:
     """Compute all FLOW_METRICS, by name. `FlowCase` describes the arguments.
 
-    `pose` is that of the same method. `first` locates the person, for the photometric error.
+    `pose` is that of the same method. `first` has the crop, and locates the person.
 
     Raises:
         InputError: The numbers of frames differ.
@@ -225,7 +234,9 @@ def score_flow(
             check(len(stream) == n_frames - 1, name, f"{len(stream)} flow fields, {expected}")
     check(len(pose_joints) == n_frames, "pose", f"{len(pose_joints)} frames, {expected}")
     persons = draw_person_masks(first.pose, first.keypoints, frames[0].shape[:2])
-    case = FlowCase(flows, truth.joints_2d, pose_joints, frames, persons, true_flows)
+    case = FlowCase(
+        flows, truth.joints_2d, pose_joints, frames, persons, first.header.crop, true_flows
+    )
     return {metric.name: MetricValues(metric.compute(case)) for metric in FLOW_METRICS}
 
 
@@ -234,20 +245,24 @@ def without_masks(true_flows: Stream[GroundTruthFlow]) -> Flows:
     return LazyStream(lambda t: true_flows[t].flow, range(len(true_flows)))
 
 
-def end_point_errors(flows: Flows, joints: Points2D) -> MetricValues:
+def end_point_errors(flows: Flows, joints: Points2D, scale: Scale = (1, 1)) -> MetricValues:
     """Compute the end-point error (EPE): the distance between the flow and a joint's motion.
 
     Args:
         flows: T-1 flows, px. They are sampled bilinearly.
         joints: Positions in px, shape (T, J, 2); NaN where they are missing.
+        scale: Their px per px of the video.
 
     Returns:
-        The errors in px, shape (T-1, J); NaN for joints that are missing or outside the image.
+        The errors in px of the video, shape (T-1, J); NaN for joints that are missing or outside
+        the image.
     """
-    return MetricValues(norm(sample_flow_at_joints(joints, flows) - np.diff(joints, axis=0)))
+    residuals = sample_flow_at_joints(joints, flows) - np.diff(joints, axis=0)
+    # A residual is the distance between two points of the next frame.
+    return MetricValues(norm(residuals / np.broadcast_to(scale, (len(joints), 2))[1:, None]))
 
 
-def paper_end_point_errors(flows: Flows, joints: Points2D) -> MetricValues:
+def paper_end_point_errors(flows: Flows, joints: Points2D, scale: Scale = (1, 1)) -> MetricValues:
     """Compute the end-point error as the authors' code does (docs/paper.md, 9).
 
     The flow is read at the nearest pixel. Of several joints at one pixel, only the last counts.
@@ -258,12 +273,13 @@ def paper_end_point_errors(flows: Flows, joints: Points2D) -> MetricValues:
     Args:
         flows: T-1 flows, px.
         joints: Positions in px, shape (T, J, 2); NaN where they are missing.
+        scale: Their px per px of the video.
 
     Returns:
-        The errors in px, shape (T-1,); NaN for pairs without joints.
+        The errors in px of the video, shape (T-1,); NaN for pairs without joints.
     """
     height, width = flows[0].shape[:2]
-    error_sums = np.full(len(flows), np.nan)
+    error_sums, scales = np.full(len(flows), np.nan), np.broadcast_to(scale, (len(joints), 2))
     for t, displacements in enumerate(np.diff(joints, axis=0)):
         true_flow = {}  # by (row, column)
         for joint in np.flatnonzero(is_finite(displacements)):
@@ -272,17 +288,19 @@ def paper_end_point_errors(flows: Flows, joints: Points2D) -> MetricValues:
                 true_flow[y % height, x % width] = displacements[joint]
         if true_flow:
             flow = flows[t]
-            error_sums[t] = sum(
-                np.hypot(*(displacement - flow[pixel])) for pixel, displacement in true_flow.items()
-            )
+            residuals = (displacement - flow[pixel] for pixel, displacement in true_flow.items())
+            error_sums[t] = sum(np.hypot(*residual / scales[t + 1]) for residual in residuals)
     return MetricValues(error_sums / PAPER_N_JOINTS)
 
 
-def summarise_pixel_errors(pairs: Iterable[tuple[Flow, GroundTruthFlow]]) -> dict[str, np.ndarray]:
+def summarise_pixel_errors(
+    pairs: Iterable[tuple[Flow, GroundTruthFlow]], scale: tuple[float, float] = (1, 1)
+) -> dict[str, np.ndarray]:
     """Compare flows with a dense ground truth, as the benchmarks MPI-Sintel and KITTI do.
 
     Args:
         pairs: For each pair of frames, the flow in px, and the true flow with its masks.
+        scale: Their px per px of the video, in which the errors and their thresholds are.
 
     Returns:
         Means over the pixels of all pairs, each of shape (1,): the end-point error by region, and
@@ -291,12 +309,12 @@ def summarise_pixel_errors(pairs: Iterable[tuple[Flow, GroundTruthFlow]]) -> dic
     """
     totals: dict[str, np.ndarray] = defaultdict(lambda: np.zeros(2))  # sum and count
     for flow, true in pairs:
-        errors = norm(flow - true.flow)
+        errors, motion = norm((flow - true.flow) / scale), norm(true.flow / scale)
         valid = is_finite(true.flow)
         values = {region: errors[mask & valid] for region, mask in _region_masks(true).items()}
         for threshold in _ACCURACY_THRESHOLDS_PX:
             values[f"below_{threshold}"] = np.where(errors[valid] < threshold, 100, 0)
-        is_outlier = (errors > _OUTLIER_PX) & (errors > _OUTLIER_FRACTION * norm(true.flow))
+        is_outlier = (errors > _OUTLIER_PX) & (errors > _OUTLIER_FRACTION * motion)
         values["outliers"] = np.where(is_outlier[valid], 100, 0)
         for name, pixels in values.items():
             totals[name] += pixels.sum(dtype=float), pixels.size

@@ -8,7 +8,7 @@ from jaxtyping import Float
 from flowpose.arrays import FrameMask, Points2D, Points3D, Times
 from flowpose.errors import check
 from flowpose.geometry import vectors
-from flowpose.geometry.frames import frame_rate
+from flowpose.geometry.frames import CropTransform, TrackingCrop, frame_rate
 from flowpose.geometry.joint_angles import angle_differences, joint_angles
 from flowpose.geometry.skeletons import HIPS
 from flowpose.geometry.vectors import (
@@ -158,7 +158,7 @@ class PoseCase:
     Attributes:
         joints_3d: The pose in camera coordinates, m, shape (T, 14, 3).
         true_3d: Its ground truth.
-        joints_2d: The projected pose in px of the frames, shape (T, 14, 2).
+        joints_2d: The projected pose in px of the video, shape (T, 14, 2).
         true_2d: Its ground truth.
         keypoints: The detected keypoints.
         time: The time of each frame, s.
@@ -309,12 +309,17 @@ def _jerk(case: PoseCase) -> np.ndarray:
 
 
 def score_pose(
-    refined: RefinedPose, first: Pose, truth: GroundTruth, keypoints: Keypoints
+    refined: RefinedPose,
+    first: Pose,
+    truth: GroundTruth,
+    keypoints: Keypoints,
+    crop: CropTransform | TrackingCrop,
 ) -> Scores:
     """Compute all POSE_METRICS of a pose.
 
     Every frame with a ground truth is scored, also if its estimate was interpolated.
     Only the joints of the `first` estimate are evaluated, so that methods are comparable.
+    The 2D joints are converted by the `crop` of the frames, so all errors are in px of the video.
 
     Raises:
         InputError: The pose lacks joints of the first estimate. Or the ground truth has another
@@ -332,6 +337,7 @@ def score_pose(
 
     joints_3d = mask_points(truth.align_axes(pose).joints_camera, estimated_3d)
     joints_2d = mask_points(pose.joints_2d, estimated_2d)
+    joints_2d, true_2d, detected = map(crop.to_video, (joints_2d, true_2d, detected))
     case = PoseCase(joints_3d, truth.joints_3d, joints_2d, true_2d, detected, truth.time)
     scored = np.all((is_finite(truth.joints_3d) & estimated_3d)[:, HIPS], axis=1)
     return Scores(

@@ -201,7 +201,7 @@ def _describe_errors(study: Study, means: pd.DataFrame, metrics: Sequence[Metric
     for column, sentence in {
         "n_joints": "3D errors are over {} joints.",
         "rate_hz": "The frame rate is {} Hz.",
-        "width_px": "The frames are {} px wide.",
+        "width_px": "The frames are {} px wide, but errors are in px of the video.",
     }.items():
         if means[column].count():
             yield sentence.format(_format_range(means[column]))

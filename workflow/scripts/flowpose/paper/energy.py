@@ -1,4 +1,7 @@
-"""The paper's energy of a pose, as a loss for PyTorch (docs/paper.md, 4, 5 and 12)."""
+"""The paper's energy of a pose, as a loss for PyTorch (docs/paper.md, 4, 5 and 12).
+
+Positions are in px of the video, so its weights mean the same for any crop and size of the frames.
+"""
 
 import numpy as np
 import torch
@@ -9,7 +12,7 @@ from torch.nn.functional import pairwise_distance, smooth_l1_loss
 from flowpose.arrays import Flows, Joints3D, Points2D
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop
-from flowpose.paper.sampling import FlowSampler
+from flowpose.paper.sampling import FlowSampler, VideoPixels
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints
 
@@ -29,8 +32,8 @@ class PaperEnergy:
     Args:
         initial_joints: The first estimate of the joints, which is the prior, m.
         crop: The crops of the person that the cameras refer to.
-        keypoints: The detections, px.
-        flows: The T-1 flows, px.
+        keypoints: The detections, px of the frames.
+        flows: The T-1 flows, px of the frames.
     """
 
     def __init__(
@@ -39,16 +42,18 @@ class PaperEnergy:
         crop: Crop,
         keypoints: Keypoints,
         flows: Flows,
+        pixels: VideoPixels,
         weights: PaperWeights,
     ) -> None:
         self._initial_joints = torch.tensor(initial_joints, dtype=torch.float32)
-        self._keypoints = torch.tensor(np.nan_to_num(keypoints.joints_2d), dtype=torch.float64)
+        detections = np.nan_to_num(pixels.to_video(keypoints.joints_2d))
+        self._keypoints = torch.tensor(detections, dtype=torch.float64)
         self._is_detected = torch.tensor(keypoints.weights(), dtype=torch.float64)[..., None]
         self._crop_center = torch.tensor(crop.start, dtype=torch.float32)[:, None]
         self._crop_half_size = crop.size // 2
         self._crop_inverse_scale = torch.tensor(crop.inverse_scale)
         self._flow_sampler = FlowSampler(flows, len(METRO_14))
-        self._weights = weights
+        self._pixels, self._weights = pixels, weights
 
     def __call__(self, joints: JointsTensor, camera: CameraTensor) -> Scalar:
         """Compute the energy per frame, in float64, of joints (m) and cameras (s, tx, ty)."""
@@ -66,7 +71,7 @@ class PaperEnergy:
             each pair of frames if they are differences over time.
         """
         joints_2d = self._project(joints, camera)
-        joint_flow = _sample_flow(self._flow_sampler, joints_2d[:-1])
+        joint_flow = _sample_flow(self._flow_sampler, self._pixels, joints_2d[:-1])
         return {
             "keypoints": self._is_detected * (joints_2d - self._keypoints),
             "prior": joints - self._initial_joints,
@@ -77,7 +82,7 @@ class PaperEnergy:
         }
 
     def _project(self, joints: JointsTensor, camera: CameraTensor) -> Float[Tensor, "T 14 2"]:
-        """Project joints to px of the frames, like `Crop.project`, but with gradients."""
+        """Project joints to px of the video, like `Crop.project`, but with gradients."""
         scale, shift = camera[:, None, :1], camera[:, None, 1:]
         normalized = scale * (joints[..., :2] + shift)
         in_crop = (normalized + 1) * 0.5 * CROP_SIZE
@@ -91,9 +96,9 @@ class PaperEnergy2D:
     which were not detected, and joints beyond the right or lower border.
 
     Args:
-        keypoints: The detections, which are the prior, px.
+        keypoints: The detections, which are the prior, px of the video.
         has_person: The frames with any detection. The flow term needs both frames of a pair.
-        flows: The T-1 flows, px.
+        flows: The T-1 flows, px of the frames.
         weights: The weights `prior` and `flow`.
     """
 
@@ -102,19 +107,22 @@ class PaperEnergy2D:
         keypoints: Points2D,
         has_person: Bool[np.ndarray, "T"],
         flows: Flows,
+        pixels: VideoPixels,
         weights: PaperWeights,
     ) -> None:
         self._keypoints = torch.tensor(keypoints, dtype=torch.float64)
         self._pair_has_person = torch.tensor(has_person[:-1] & has_person[1:])[:, None]
         self._flow_sampler = FlowSampler(flows, keypoints.shape[1])
         self._image_size = torch.tensor(self._flow_sampler.size)
-        self._weights = weights
+        self._pixels, self._weights = pixels, weights
 
     def __call__(self, joints_2d: Float[Tensor, "T J 2"]) -> Scalar:
         """Compute the energy per frame of joints in px."""
         starts = joints_2d[:-1]
-        has_flow = (starts < self._image_size).all(-1) & starts.any(-1) & self._pair_has_person
-        flow_residual = joints_2d.diff(dim=0) - _sample_flow(self._flow_sampler, starts)
+        in_frames = torch.from_numpy(self._pixels.to_frame(starts.detach().numpy()))
+        has_flow = (in_frames < self._image_size).all(-1) & starts.any(-1) & self._pair_has_person
+        flow = _sample_flow(self._flow_sampler, self._pixels, starts)
+        flow_residual = joints_2d.diff(dim=0) - flow
         prior_term = self._weights.prior * _smooth_l1(joints_2d - self._keypoints)
         flow_term = self._weights.flow * _smooth_l1(flow_residual[has_flow])
         return (prior_term + flow_term) / len(joints_2d)
@@ -127,9 +135,11 @@ def _compute_bone_lengths(joints: JointsTensor) -> Float[Tensor, "T 15"]:
     )
 
 
-def _sample_flow(sampler: FlowSampler, points: Float[Tensor, "n J 2"]) -> Float[Tensor, "n J 2"]:
+def _sample_flow(
+    sampler: FlowSampler, pixels: VideoPixels, points: Float[Tensor, "n J 2"]
+) -> Float[Tensor, "n J 2"]:
     """Read the flow at points, px. As in the authors' code, it is a constant without gradient."""
-    return torch.from_numpy(sampler(points.detach().numpy()))
+    return torch.from_numpy(pixels.sample_motion(sampler, points.detach().numpy()))
 
 
 def _smooth_l1(residual: Tensor) -> Scalar:

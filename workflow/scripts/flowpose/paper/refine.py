@@ -12,9 +12,11 @@ from torch import Tensor
 from flowpose.arrays import Flows, Points2D, Points3D, Progress
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera, solve_translation
+from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
 from flowpose.paper.energy import PaperEnergy, PaperEnergy2D
+from flowpose.paper.sampling import VideoPixels
 from flowpose.settings import PaperSettings
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
@@ -27,7 +29,7 @@ def refine_joints_3d(
     estimate: Pose,
     keypoints: Keypoints,
     flows: Flows,
-    camera: PinholeCamera,
+    header: FramesHeader,
     settings: PaperSettings,
     progress: Progress = iter,
 ) -> RefinedPose:
@@ -37,7 +39,7 @@ def refine_joints_3d(
         estimate: The first estimate of the pose in T frames.
         keypoints: The detections in these frames, px.
         flows: The T-1 flows, px.
-        camera: Used only afterwards, to find the root translation of the refined pose.
+        header: Where the frames are in the video, and their camera.
 
     Returns:
         The refined pose, and the loss before each step.
@@ -46,17 +48,19 @@ def refine_joints_3d(
         InputError: The loss is not finite, or a joint is where the authors' code cannot read the
             flow.
     """
-    weak_camera = estimate.weak_camera
+    weak_camera, pixels = estimate.weak_camera, VideoPixels.from_header(header)
     if weak_camera is None:
-        weak_camera = fit_weak_perspective(estimate.joints_3d, estimate.joints_2d)
+        weak_camera = fit_weak_perspective(estimate.joints_3d, pixels.to_video(estimate.joints_2d))
     initial_joints = estimate.joints_3d.astype(np.float32)
-    energy = PaperEnergy(initial_joints, weak_camera.crop, keypoints, flows, settings.weights)
+    energy = PaperEnergy(
+        initial_joints, weak_camera.crop, keypoints, flows, pixels, settings.weights
+    )
     initial = [initial_joints, weak_camera.parameters.astype(np.float32)]
     (joints_3d, parameters), losses = _minimize(energy, initial, settings, progress)
 
     weak_camera = replace(weak_camera, parameters=parameters)
-    joints_2d = weak_camera.project(joints_3d)
-    equal_weights = np.ones(joints_3d.shape[:2])
+    joints_2d = pixels.to_frame(weak_camera.project(joints_3d))
+    equal_weights, camera = np.ones(joints_3d.shape[:2]), PinholeCamera.from_header(header)
     pose = replace(
         estimate,
         joints_3d=joints_3d,
@@ -72,7 +76,7 @@ def fit_weak_perspective(joints_3d: Points3D, joints_2d: Points2D) -> WeakCamera
 
     Args:
         joints_3d: The joints relative to the root, m.
-        joints_2d: Their positions in the frames, px.
+        joints_2d: Their positions in the video, px.
 
     Returns:
         The cameras. Their crops have the scale 1, and are centred at the pixel (0, 0).
@@ -88,13 +92,18 @@ def fit_weak_perspective(joints_3d: Points3D, joints_2d: Points2D) -> WeakCamera
 
 
 def refine_joints_2d(
-    estimate: Pose, flows: Flows, settings: PaperSettings, progress: Progress = iter
+    estimate: Pose,
+    flows: Flows,
+    header: FramesHeader,
+    settings: PaperSettings,
+    progress: Progress = iter,
 ) -> RefinedPose:
     """Refine 2D joints, so that they move with the flow and stay near their detections.
 
     Args:
         estimate: A pose that comes from 2D keypoints alone.
         flows: The T-1 flows, px.
+        header: Where the frames are in the video.
 
     Returns:
         The pose with the refined 2D joints, and the loss before each step.
@@ -105,10 +114,13 @@ def refine_joints_2d(
     assert estimate.keypoints_with_confidence is not None
     detections = estimate.keypoints_with_confidence.astype(np.float64)
     keypoints, confidence = detections[..., :2], detections[..., 2:]
-    is_detected = confidence > 0
-    energy = PaperEnergy2D(keypoints, np.any(is_detected, axis=(1, 2)), flows, settings.weights)
-    (refined,), losses = _minimize(energy, [keypoints], settings, progress)
+    is_detected, pixels = confidence > 0, VideoPixels.from_header(header)
+    initial = np.where(is_detected, pixels.to_video(keypoints), keypoints)
+    has_person = np.any(is_detected, axis=(1, 2))
+    energy = PaperEnergy2D(initial, has_person, flows, pixels, settings.weights)
+    (in_video,), losses = _minimize(energy, [initial], settings, progress)
 
+    refined = np.where(is_detected, pixels.to_frame(in_video), in_video)
     correction = np.where(is_detected, refined - keypoints, 0)
     pose = replace(
         estimate,

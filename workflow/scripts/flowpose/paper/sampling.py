@@ -1,13 +1,53 @@
 """Reading the flow at points as the authors' code does (docs/paper.md, B6 and B7)."""
 
+from typing import NamedTuple, Self
+
 import numpy as np
-from jaxtyping import Int
+from jaxtyping import Float, Int
 
 from flowpose.arrays import Flows, Points2D
 from flowpose.errors import check
+from flowpose.geometry.frames import FramesHeader
 
 # The default margin is the longer side of the frames divided by this. Most joints move less.
 _MARGINS_PER_SIDE = 40
+
+
+class VideoPixels(NamedTuple):
+    """Converts between px of the frames and px of the video, in which the paper's energy is.
+
+    If the video's pixels are not square, they are stretched as for display. For whole and unscaled
+    frames, no conversion changes a bit.
+
+    Attributes:
+        scale: Frame px per video px in each frame.
+        origin: Where the video's pixel (0, 0) is in each frame.
+    """
+
+    scale: Float[np.ndarray, "T 1 2"]
+    origin: Float[np.ndarray, "T 1 2"]
+
+    @classmethod
+    def from_header(cls, header: FramesHeader) -> Self:
+        """Describe the crop of each frame."""
+        stretch = np.maximum(1, [header.video.aspect, 1 / header.video.aspect])
+        scale = header.scales[:, None] / stretch
+        return cls(scale, header.crop.to_frame(np.zeros_like(scale)))
+
+    def to_video(self, points: Points2D) -> Points2D:
+        """Convert the points of all T frames, in their precision."""
+        return ((points - self.origin) / self.scale).astype(points.dtype)
+
+    def to_frame(self, points: Points2D) -> Points2D:
+        """Convert the points of the first frames back, in their precision."""
+        n = len(points)
+        return (points * self.scale[:n] + self.origin[:n]).astype(points.dtype)
+
+    def sample_motion(self, sampler: "FlowSampler", points: Points2D) -> Points2D:
+        """Read how the flow moves points (T-1, J, 2) in the video. Both are in its px."""
+        starts, scale, origin = self.to_frame(points), self.scale, self.origin
+        of_crop = (starts - origin[1:]) / scale[1:] - (starts - origin[:-1]) / scale[:-1]
+        return (sampler(starts) / scale[1:] + of_crop).astype(points.dtype)
 
 
 class FlowSampler:

@@ -21,17 +21,18 @@ _BONES_2D = METRO_AND_NOSE.bones(
 _MIN_CONFIDENCE = 0.6
 
 
-def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str) -> Flow:
+def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str, scale: float = 1) -> Flow:
     """Draw the target of the finetuning (px): the motion of a pose over the flow of a pair.
 
     Args:
         flow: The estimated flow of the pair, px. It is not changed.
         pose: The pose in all frames. If it comes from 2D keypoints alone, these are drawn.
         t: The number of the pair.
-        limb_width: Such as "30 px", or "3 %" of the flow's longer side. It is rounded to an even
-            number of px.
+        limb_width: Such as "30 px" of the video, or "3 %" of the flow's longer side. It is rounded
+            to an even number of the flow's px.
+        scale: The flow's px per px of the video.
     """
-    unit_px = max(flow.shape[:2]) / 100 if limb_width.endswith("%") else 1
+    unit_px = max(flow.shape[:2]) / 100 if limb_width.endswith("%") else scale
     radius = max(1, round(float(limb_width.rstrip("px% ")) * unit_px / 2))
     if (keypoints := pose.keypoints_with_confidence) is not None:
         return _draw_keypoint_target(flow, keypoints[t], keypoints[t + 1], radius)

@@ -62,7 +62,17 @@ class FlowSettings(Model):
         "(../docs/cluster.md#gpus). Only RAFT offers the others. `fast` is mixed precision with "
         "bfloat16. `auto` is `fast` where the hardware supports it, except in an exact inference "
         "or finetuning. `int8` runs the pretrained network in [int8]"
-        "(../docs/method.md#raft-in-int8) on a CPU, and is `auto` otherwise",
+        "(../docs/method.md#raft-in-int8) on a CPU, and so the frozen encoders of a fast "
+        "finetuning. It is `auto` otherwise",
+    )
+    crop_area_px: Count | None = key(
+        None,
+        "if this is the `crop_flow` of our method: the area to which [the crop of the person]"
+        "(../docs/method.md#adapting-the-flow) is zoomed. The time grows with it. `null` is the "
+        "area of a frame, but at most 200,000",
+    )
+    use_pose_motion: bool = key(
+        True, "if this is the `crop_flow`: `false` gives a control that only zooms in on the person"
     )
 
     @model_validator(mode="before")
@@ -164,7 +174,7 @@ class FinetuningSettings(Model):
     limb_width: Width = key(
         "3 %",
         "width of the limbs that are drawn into the target flow, in % of the frame's "
-        "longer side or in px. The authors use `30 px` in frames of 1000 px",
+        "longer side, or in px of the video. The authors use `30 px` in videos of 1000 px",
     )
 
     @model_validator(mode="before")

@@ -11,6 +11,7 @@ import numpy as np
 from flowpose.arrays import Flow, Flows, Frames
 from flowpose.flow.finetuning import plan_steps
 from flowpose.flow.network import Network, request_precision
+from flowpose.geometry.frames import FramesHeader
 from flowpose.paper.targets import draw_target
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.types.pose import Pose
@@ -25,6 +26,7 @@ def compute_fingerprint(
     network: Network,
     settings: FinetuningSettings,
     flows: Flows,
+    header: FramesHeader | None = None,
     *,
     flow: FlowSettings,
     code: object,
@@ -42,6 +44,7 @@ def compute_fingerprint(
         "hyperparameters": network.hyperparameters,
         "iterations": flow.iterations,
         "precision": request_precision(flow),
+        "int8 encoders": network.prefers_int8,
         "trained": [name for name, value in model.named_parameters() if value.requires_grad],
         "finetuning": settings.model_dump(exclude=_INDIRECT_KEYS),
         "steps": plan_steps(len(flows), settings, network.fast_learning_rate),
@@ -51,15 +54,18 @@ def compute_fingerprint(
     weights = (value.numpy(force=True) for value in tensors.values())
     images = (frames[t] for t in range(len(frames)))
     digest = hashlib.sha256(json.dumps(description, sort_keys=True, default=str).encode())
-    for array in chain(weights, images, _iter_targets(flows, pose, settings)):
+    for array in chain(weights, images, _iter_targets(flows, pose, settings, header)):
         digest.update(f"{array.dtype}{array.shape}".encode() + array.tobytes())
     return digest.hexdigest()[:32]
 
 
-def _iter_targets(flows: Flows, pose: Pose, settings: FinetuningSettings) -> Iterator[Flow]:
+def _iter_targets(
+    flows: Flows, pose: Pose, settings: FinetuningSettings, header: FramesHeader | None
+) -> Iterator[Flow]:
     """Yield each flow, and then the target that is drawn from it."""
     for t in range(len(flows)):
         # A training of BatchNorm estimates its own flows, so only the drawn limbs count.
         flow = np.full_like(flows[t], np.nan) if settings.batch_norm == "train" else flows[t]
         yield flow
-        yield draw_target(flow, pose, t, settings.limb_width)
+        scale = float(header.scales[t].mean()) if header else 1
+        yield draw_target(flow, pose, t, settings.limb_width, scale)

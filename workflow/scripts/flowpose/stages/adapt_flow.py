@@ -18,6 +18,7 @@ def adapt_flow(
     crops: Frames,
     crop_header: FramesHeader,
     estimator: Estimator,
+    use_pose_motion: bool = True,
 ) -> Iterator[FlowResult]:
     """Estimate the flow again on zoomed crops, starting from the motion of the refined pose.
 
@@ -28,10 +29,11 @@ def adapt_flow(
         header: Where the T frames are in the video.
         crop_header: Where the T crops of the person are in the video.
         estimator: The estimator for the crops. It need not be that of `flows`.
+        use_pose_motion: Without it, the pose only says where the person is. That is a control.
 
     Yields:
         For each pair, the flow (H, W, 2) and its forward-backward error, in px of the frames.
     """
     assert isinstance(crop_header.crop, TrackingCrop)
     guide = PoseGuide(flows, pose, header.crop, crops, crop_header.crop)
-    yield from (result.round() for result in guide.adapt(estimator))
+    yield from (result.round() for result in guide.adapt(estimator, use_pose_motion))

@@ -65,4 +65,4 @@ def _score_first_estimate(files: SequenceFiles, threads: int) -> Scores:
         sources, settings, header=header, calibrated_size=files.calibrated_size
     )
     truth = assemble_truth(read_source("truth", files.truth), header)
-    return score_pose(RefinedPose(first.pose), first.pose, truth, first.keypoints)
+    return score_pose(RefinedPose(first.pose), first.pose, truth, first.keypoints, header.crop)

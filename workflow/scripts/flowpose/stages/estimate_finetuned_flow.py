@@ -3,8 +3,9 @@
 from collections.abc import Iterator
 
 from flowpose.arrays import Flows, Frames
+from flowpose.flow.estimator import Encoded
 from flowpose.flow.network import Network
-from flowpose.paper.compact_flow import round_far_from_person
+from flowpose.paper.near_person import mask_near_person, round_far_from_person
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.types.first_estimate import FirstEstimate
@@ -14,28 +15,37 @@ from flowpose.types.flow import FlowResult
 def estimate_finetuned_flow(
     frames: Frames,
     earlier_flows: Flows,
+    first: FirstEstimate,
     network: Network,
     flow: FlowSettings,
     finetuning: FinetuningSettings,
     *,
-    person: FirstEstimate | None = None,
+    keep_digits: bool = False,
     threads: int = 1,
 ) -> Iterator[FlowResult]:
     """Estimate the flow from each frame to the next with a finetuned network.
 
     Args:
         frames: The T frames of the sequence, RGB.
-        earlier_flows: The T-1 flows from before the finetuning, px. RAFT continues them if both the
-            finetuning and the inference are fast.
-        person: Far from this person, an exact inference is rounded to 1/32 px. None keeps all
-            digits, for a sequence in which every pixel is scored.
+        earlier_flows: The T-1 flows from before the finetuning, px. RAFT continues them near the
+            person if both the finetuning and the inference are fast.
+        first: It says where the person is.
+        keep_digits: Set this if every pixel is scored. Otherwise, an exact inference is rounded to
+            1/32 px far from the person.
 
     Returns:
         The flows, px, without forward-backward errors. They are computed while they are read.
     """
     if flow.inference == "exact":
         flows = network.estimate_exactly(frames)
-        return map(FlowResult, flows if person is None else round_far_from_person(flows, person))
-    continued = earlier_flows if finetuning.mode == "fast" else None
+        return map(FlowResult, flows if keep_digits else round_far_from_person(flows, first))
     estimator = network.make_estimator(threads)
-    return estimate_flow(frames, estimator, backward=False, earlier_flows=continued)
+    if finetuning.mode == "exact":
+        return estimate_flow(frames, estimator, backward=False)
+    masks = mask_near_person(first)
+
+    def continue_pair(t: int, frame: Encoded, next_frame: Encoded) -> FlowResult:
+        flow = estimator.continue_flow(frame, next_frame, earlier_flows[t], masks[t])
+        return FlowResult(flow).round()
+
+    return estimator.map_pairs(continue_pair, frames)

@@ -3,34 +3,26 @@
 from collections.abc import Iterator
 
 from flowpose._utils.streams import prefetch_map
-from flowpose.arrays import Flow, Flows, Frames
+from flowpose.arrays import Flow, Frames
 from flowpose.flow.consistency import add_fb_error
 from flowpose.flow.estimator import Encoded, Estimator
 from flowpose.types.flow import FlowResult
 
 
 def estimate_flow(
-    frames: Frames,
-    estimator: Estimator,
-    *,
-    backward: bool = True,
-    earlier_flows: Flows | None = None,
+    frames: Frames, estimator: Estimator, *, backward: bool = True
 ) -> Iterator[FlowResult]:
     """Estimate the flow from each frame to the next.
 
     Args:
         frames: The T frames of the sequence, RGB.
         backward: Whether to estimate the backward flow, too, for the forward-backward error.
-        earlier_flows: The T-1 flows from which a fast finetuning has started, px. They
-            are continued. There is no backward flow in this case.
 
     Yields:
         For each pair, the flow (H, W, 2) and its forward-backward error, in px.
     """
 
-    def estimate_pair(t: int, frame: Encoded, next_frame: Encoded) -> tuple[Flow, ...]:
-        if earlier_flows is not None:
-            return (estimator.continue_flow(frame, next_frame, earlier_flows[t]),)
+    def estimate_pair(_: int, frame: Encoded, next_frame: Encoded) -> tuple[Flow, ...]:
         if backward:
             return estimator.estimate(frame, next_frame)
         return (estimator.estimate_forward(frame, next_frame),)

@@ -14,6 +14,7 @@ def extract_crops(
     pose: Pose,
     header: FramesHeader,
     *,
+    area_px: int | None = None,
     fps: float | None = None,
     progress: Progress = iter,
 ) -> FrameExtraction:
@@ -21,10 +22,11 @@ def extract_crops(
 
     Args:
         video: A video file, or a folder of images.
+        area_px: The key `crop_area_px`.
         fps: A frame rate, Hz, that replaces that of the video.
 
     Returns:
         The T crops, which are decoded while they are read. Their header says where they are.
     """
-    crop_header = replace(header, crop=follow_person(pose.round(), header))
+    crop_header = replace(header, crop=follow_person(pose.round(), header, area_px))
     return FrameExtraction(video, crop_header, fps, progress=progress)

@@ -11,6 +11,7 @@ from flowpose.flow.checkpoints import TrainingOptions
 from flowpose.flow.disk_cache import DiskCache
 from flowpose.flow.finetuning import plan_steps, train
 from flowpose.flow.network import Network
+from flowpose.geometry.frames import FramesHeader
 from flowpose.paper.targets import draw_target
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.types.pose import Pose
@@ -31,6 +32,7 @@ def finetune(
     settings: FinetuningSettings,
     options: TrainingOptions,
     flows: Flows | None = None,
+    header: FramesHeader | None = None,
 ) -> Losses:
     """Finetune a network toward its own flow with a skeleton's motion drawn over it.
 
@@ -40,6 +42,7 @@ def finetune(
             changed.
         flows: Its T-1 flows, px, if they exist already. They are not used if BatchNorm is trained,
             because the network then gives other flows (docs/paper.md, B9).
+        header: How the frames were scaled. None means that they have the px of the video.
 
     Returns:
         The loss before each step, by epoch and pair; see `train`.
@@ -56,7 +59,7 @@ def finetune(
         network.train_batch_norm()
         flows = None
     forward, pairs = network.make_exact_pass(frames, options.memory_mb), range(len(frames) - 1)
-    with DiskCache(options.output) as cache:
+    with DiskCache(options.scratch) as cache:
         if flows is None and not options.is_finished:
             for t, flow in zip(options.progress(pairs), forward.estimate(pairs), strict=True):
                 cache[t] = flow
@@ -65,7 +68,8 @@ def finetune(
             forward = network.make_fast_pass(frames, own_flows)
 
         def make_target(t: int) -> Flow:
-            return draw_target(own_flows[t], pose, t, settings.limb_width)
+            scale = float(header.scales[t].mean()) if header else 1
+            return draw_target(own_flows[t], pose, t, settings.limb_width, scale)
 
         plan = plan_steps(len(pairs), settings, network.fast_learning_rate)
         return train(forward, plan, make_target, settings.loss, options)

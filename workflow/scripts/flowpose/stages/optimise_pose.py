@@ -29,9 +29,9 @@ def optimise_pose(
     if not first.pose.estimated.any():
         return RefinedPose(first.pose)
     if first.pose.keypoints_with_confidence is not None:
-        return refine_joints_2d(first.pose, flows, settings, progress)
+        return refine_joints_2d(first.pose, flows, first.header, settings, progress)
     keypoints = first.keypoints
     # The authors' code also uses the keypoints of bad frames.
     if keypoints.raw_confidence is not None:
         keypoints = replace(keypoints, confidence=keypoints.raw_confidence)
-    return refine_joints_3d(first.pose, keypoints, flows, first.camera, settings, progress)
+    return refine_joints_3d(first.pose, keypoints, flows, first.header, settings, progress)

@@ -157,7 +157,9 @@ def _fetch_drive_folder(folder: Path, folder_id: str) -> list[Path]:
     except (gdown.exceptions.DownloadError, OSError) as error:
         url = f"https://drive.google.com/drive/folders/{folder_id}"
         raise FlowposeError(
-            f"{url}: {error} (check the network, and whether a browser shows the folder)"
+            f"{url}: {error} (check the network; or download the folder in a browser, and name "
+            "your copy in the config. For Human3.6M, just save it as metro_estimates_h36m or "
+            "dcpose_estimates_h36m, with S9 and S11 in it)"
         ) from error
     address = "https://drive.google.com/uc?id="
     return [

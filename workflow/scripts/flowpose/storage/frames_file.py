@@ -69,7 +69,7 @@ def read_header(path: File) -> FramesHeader:
 
 @contextmanager
 def open_frames(path: File) -> Iterator[Frames]:
-    """Open frames.h5 or crops.h5, to load its T RGB frames one at a time, shape (H, W, 3).
+    """Open frames.h5 or a file of crops, to load its T RGB frames one at a time, shape (H, W, 3).
 
     Raises:
         InputError: The file is missing or damaged.

@@ -16,7 +16,7 @@ def write_int8_raft(path: File, raft: Int8Raft) -> None:
         FlowposeError: The disk is full.
     """
     with atomic_write(path) as temporary, ZipFile(temporary, "w") as archive:
-        index = {"parts": list(raft.parts), "problem": raft.problem}
+        index = {"parts": list(raft.parts), "problem": raft.problem, "encoders": raft.encoders}
         archive.writestr("index.json", json.dumps(index))
         for part, model in raft.parts.items():
             archive.writestr(f"{part}.xml", model.graph)
@@ -35,4 +35,4 @@ def read_int8_raft(path: File) -> Int8Raft:
             part: OpenVinoModel(archive.read(f"{part}.xml"), archive.read(f"{part}.bin"))
             for part in index["parts"]
         }
-        return Int8Raft(parts, index["problem"])
+        return Int8Raft(parts, index["problem"], index["encoders"])

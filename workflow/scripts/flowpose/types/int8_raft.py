@@ -18,7 +18,9 @@ class Int8Raft:
     Attributes:
         parts: The networks of `RaftParts`, by name. It is empty if int8 should not be used.
         problem: Why int8 should not be used, in that case.
+        encoders: A digest of the weights of its encoders.
     """
 
     parts: dict[str, OpenVinoModel] = field(default_factory=dict)
     problem: str = ""
+    encoders: str = ""

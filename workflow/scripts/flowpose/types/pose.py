@@ -34,7 +34,8 @@ class Pose:
             person, because the estimator saw only a crop. See `rotate_from_crop_camera`.
         needs_lifting: Whether the lifting network must supply the depth. This is so for
             MediaPipe's joints, and for joints that were detected only in 2D.
-        weak_camera: METRO's weak-perspective camera, which the paper refines.
+        weak_camera: METRO's weak-perspective camera, which the paper refines. It projects to px
+            of the video.
         keypoints_with_confidence: What the paper refines if there is no 3D pose: x, y and
             confidence of METRO_AND_NOSE, shape (T, 15, 3). Undetected keypoints are 0.
         feet: The FEET, each relative to its ankle in m, shape (T, 4, 3).

@@ -67,7 +67,7 @@ class FrameExtraction:
 
 
 def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) -> None:
-    """Decode the frames, and write them to frames.h5 or crops.h5.
+    """Decode the frames, and write them to frames.h5 or a file of crops.
 
     Raises:
         InputError: The video is damaged or too short.

@@ -102,7 +102,7 @@ class Evaluation:
 
         Yields:
             For each pair, an image of each of `flows`, and the magnitude that has the full
-            saturation in all images, in px of the frames. An image's longer side has `side` px.
+            saturation in all images, in px of the video. An image's longer side has `side` px.
         """
         size = [max(1, length * side // max(header.crop.size)) for length in header.crop.size]
         with ExitStack() as files:
@@ -111,7 +111,7 @@ class Evaluation:
             def read(t: int) -> list[np.ndarray]:
                 flows = (compensate_crop_motion(stream[t], header.crop, t) for stream in streams)
                 # Colouring is slow, so the flow is scaled first.
-                return [cv2.resize(flow, size) for flow in flows]
+                return [cv2.resize(flow, size) / header.scales[t + 1] for flow in flows]
 
             samples = pairs[:: 1 + len(pairs) // _N_SAMPLE_PAIRS]
             magnitude = estimate_max_magnitude(flow for t in samples for flow in read(t))

@@ -100,7 +100,9 @@ def draw_figure(
         _draw_arrows(arrow_panel, image, poses[baseline], displacements, max(image[crop].shape))
         for panel in (pose_panel, arrow_panel):
             zoom_to(panel, crop)
-        flows = {f"Flow {series}": flow[crop] for series, flow in preview.flows.items()}
+        flows = {
+            f"Flow {series}": flow[crop] / preview.scale for series, flow in preview.flows.items()
+        }
         draw_flows(flow_panels, flows)
         _draw_change(change_panel, preview, crop)
         for panel, candidates in zip(metric_panels, PANEL_METRICS, strict=True):
@@ -198,10 +200,11 @@ def _draw_change(axes: Axes, preview: PreviewPair, crop: tuple[slice, slice]) ->
     """Draw how the error of each pixel has changed; without a true flow, how much its flow has."""
     before, after, true = preview.flows["before"], preview.flows["after"], preview.true_flow
     if true is None:
-        change = norm(after - before)[crop]
+        change = norm((after - before) / preview.scale)[crop]
         draw_image(axes, "Change of the flow", change)
     else:
-        change = (norm(after - true) - norm(before - true))[crop]
+        old_error, error = (norm((flow - true) / preview.scale) for flow in (before, after))
+        change = (error - old_error)[crop]
         draw_image(axes, "Error change (blue: better)", change)
     axes.set_facecolor("0.85")
     # The 0 keeps the array from being empty.

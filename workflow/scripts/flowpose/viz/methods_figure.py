@@ -43,7 +43,7 @@ class Example:
         image: That frame.
         truth: Its true joints, px; NaN if they are not known.
         poses: The joints of up to four methods in px, by their names.
-        flows: The flows of those that have one, in px, without the motion of the crop.
+        flows: The flows of those that have one, in px of the video, without the crop's motion.
     """
 
     time: float
@@ -70,6 +70,7 @@ def read_example(
             {name: read_pose(path).joints_2d[t] for name, path in poses.items()},
             {
                 name: compensate_crop_motion(read_pairs(path, [t])[t], header.crop, t)
+                / header.scales[t + 1]
                 for name, path in flows.items()
             },
         )

@@ -23,12 +23,14 @@ class PreviewPair:
         flows: The flows "before" and "after" in px, without the motion of the crop. It is empty
             if the method has no flow.
         true_flow: The ground truth in px, if there is one.
+        scale: The px of these per px of the video, in which the figure states lengths.
     """
 
     pair: int
     image: Frame
     flows: Mapping[str, Flow]
     true_flow: Flow | None = None
+    scale: tuple[float, float] = (1, 1)
 
 
 def choose_preview_pair(before: Scores, after: Scores, true_flow: File | None = None) -> int:
@@ -62,7 +64,8 @@ def extract_preview(
     }
     with open_frames(frames) as images:
         image = images[pair]
+    scale = crop.at(pair + 1).scale
     if true_flow is None:
-        return PreviewPair(pair, image, fields)
+        return PreviewPair(pair, image, fields, scale=scale)
     with open_true_flow(true_flow) as true_flows:
-        return PreviewPair(pair, image, fields, true_flows[pair].flow)
+        return PreviewPair(pair, image, fields, true_flows[pair].flow, scale)

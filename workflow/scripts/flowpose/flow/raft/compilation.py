@@ -2,12 +2,14 @@
 
 import logging
 import time
+from dataclasses import replace
 
 import numpy as np
 from torchvision.models.optical_flow import RAFT
 
 from flowpose.arrays import File, Flow, Frame
 from flowpose.flow.dead_leaves import draw_pair
+from flowpose.flow.raft.encoders import hash_encoders
 from flowpose.flow.raft.estimator import RaftEstimator
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.flow.raft.openvino_estimator import OpenVinoEstimator
@@ -39,20 +41,24 @@ def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
         InputError: The checkpoint cannot be loaded.
     """
     settings = FlowSettings(model=model, iterations=_ITERATIONS, precision="exact")
-    pair = draw_pair(_TEST_SEED)
     # With one thread, the result is the same for any number of cores.
     with RaftNetwork.open(settings, weights, "cpu", threads=1) as raft:
-        try:
-            exact_flow, exact_s = _time_flow(TorchEstimator(raft), pair)
-            parts = quantize_raft(raft, map(draw_pair, _CALIBRATION_SEEDS))
-            estimator = OpenVinoEstimator(parts, _ITERATIONS)
-            # The first call also generates machine code.
-            _time_flow(estimator, pair)
-            flow, seconds = _time_flow(estimator, pair)
-        except Exception as error:  # RAFT can run without OpenVINO, whatever is wrong with that
-            logging.info("the conversion has failed", exc_info=True)
-            remedy = "install the package openvino, and delete results/.cache/int8"
-            return _refuse(f"OpenVINO does not work: {error!r:.200} ({remedy})")
+        return replace(_compile_and_test(raft), encoders=hash_encoders(raft.model))
+
+
+def _compile_and_test(raft: RaftNetwork) -> Int8Raft:
+    pair = draw_pair(_TEST_SEED)
+    try:
+        exact_flow, exact_s = _time_flow(TorchEstimator(raft), pair)
+        int8 = Int8Raft(quantize_raft(raft, map(draw_pair, _CALIBRATION_SEEDS)))
+        estimator = OpenVinoEstimator(int8, _ITERATIONS)
+        # The first call also generates machine code.
+        _time_flow(estimator, pair)
+        flow, seconds = _time_flow(estimator, pair)
+    except Exception as error:  # RAFT can run without OpenVINO, whatever is wrong with that
+        logging.info("the conversion has failed", exc_info=True)
+        remedy = "install the package openvino, and delete results/.cache/int8"
+        return _refuse(f"OpenVINO does not work: {error!r:.200} ({remedy})")
 
     deviation_px = np.median(np.linalg.norm(flow - exact_flow, axis=-1))
     logging.info(
@@ -62,7 +68,7 @@ def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
         return _refuse(f"int8 deviates by {deviation_px:.2f} px with these weights on this CPU")
     if seconds > exact_s:
         return _refuse("int8 is slower on this CPU")
-    return Int8Raft(parts)
+    return int8
 
 
 def _time_flow(estimator: RaftEstimator, pair: tuple[Frame, Frame]) -> tuple[Flow, float]:

@@ -1,15 +1,14 @@
 """RAFT's frozen encoders, whose results are kept on disk. An edit here repeats all finetunings."""
 
-import hashlib
-from collections.abc import Iterable
-
-import numpy as np
 import torch
 from jaxtyping import Float, UInt8
 from torch import Tensor, nn
 
-from flowpose.flow.disk_cache import Cache, FolderCache
+from flowpose._utils.memory import count_parallel_pairs
+from flowpose.flow.disk_cache import hash_arrays
 from flowpose.flow.network import Network
+from flowpose.flow.raft.int8_cache import get_int8_encoders
+from flowpose.flow.raft.openvino_estimator import OpenVinoEstimator
 from flowpose.flow.tensors import as_images
 
 PaddedFrame = UInt8[Tensor, "1 h w 3"]
@@ -21,44 +20,49 @@ class Encoders:
     """Encodes each frame once for all flows and finetunings of a sequence.
 
     The results are kept in `raft.cache`, and are the same without it. A GPU encodes faster than a
-    disk is read, so it keeps nothing.
+    disk is read, so it keeps nothing. If the first flow runs in int8, these encoders do, too.
     """
 
     def __init__(self, raft: Network) -> None:
         self._raft, model = raft, raft.model
-        self._feature_encoder = model.get_submodule("feature_encoder")
-        self._context_encoder = model.get_submodule("context_encoder")
-        is_on_cpu = next(model.parameters()).is_cpu
-        self._folder = self._open_folder(raft.cache) if raft.cache and is_on_cpu else None
+        self._encoders = {
+            "features": model.get_submodule("feature_encoder"),
+            "context": model.get_submodule("context_encoder"),
+        }
+        self._folder, self._int8 = None, None
+        # While BatchNorm is trained, each call also changes the encoders.
+        is_frozen = not any(layer.training for layer in model.modules())
+        if not (raft.cache and is_frozen and next(model.parameters()).is_cpu):
+            return
+        digest = hash_encoders(model)
+        self._folder = raft.cache.open_encodings(f"{digest} {torch.__version__} {raft.precision}")
+        if raft.prefers_int8 and raft.cache.frames is not None:
+            int8 = get_int8_encoders(model, digest, raft.name, raft.cache)
+            threads, area_px = torch.get_num_threads(), raft.cache.frames[0][..., 0].size
+            threads = 1 if count_parallel_pairs(threads, area_px) > 1 else threads
+            self._int8 = OpenVinoEstimator(int8, 1, threads, raft.cache) if int8.parts else None
 
     def encode_features(self, frame: PaddedFrame) -> Features:
         """Compute what is correlated with another frame."""
-        return self._encode(self._feature_encoder, frame)
+        return self._encode("features", frame)
 
     def encode_context(self, frame: PaddedFrame) -> Features:
         """Compute the first hidden state and the context, before their activation functions."""
-        return self._encode(self._context_encoder, frame)
+        return self._encode("context", frame)
 
-    def _open_folder(self, cache: Cache) -> FolderCache | None:
-        """Open the group of results that these encoders have made for this sequence."""
-        if cache.frames is None:
-            return None
-        encoders = self._feature_encoder, self._context_encoder
-        weights = [value.numpy() for item in encoders for value in item.state_dict().values()]
-        # Two frames tell sequences apart well enough, as each key has the hash of its own frame.
-        samples = [cache.frames[t] for t in (0, len(cache.frames) // 2)]
-        group = _hash(f"{cache.code} {torch.__version__} {self._raft.precision}", weights + samples)
-        return FolderCache(cache.folder / "encodings", group)
-
-    def _encode(self, encoder: nn.Module, frame: PaddedFrame) -> Features:
+    def _encode(self, kind: str, frame: PaddedFrame) -> Features:
         """Read the result of an encoder from the folder, or compute it."""
-        # While BatchNorm is trained, each call also changes the encoder.
-        if self._folder is None or any(layer.training for layer in encoder.modules()):
+        encoder = self._encoders[kind]
+        if self._int8:
+            encoded = torch.from_numpy(self._int8.encode_once(kind, frame.numpy())[0])
+        elif self._folder:
+            key = hash_arrays(kind, [frame.numpy()])
+            array = self._folder.get(key, lambda: self._run(encoder, frame).float().numpy())
+            encoded = torch.from_numpy(array).permute(0, 3, 1, 2)
+        else:
             return self._run(encoder, frame).permute(0, 3, 1, 2)
-        key = _hash("features" if encoder is self._feature_encoder else "context", [frame.numpy()])
-        array = self._folder.get(key, lambda: self._run(encoder, frame).float().numpy())
         dtype = torch.bfloat16 if self._raft.precision == "fast" else torch.float32
-        return torch.from_numpy(array).to(dtype).permute(0, 3, 1, 2)
+        return encoded.to(dtype, memory_format=torch.channels_last)
 
     @torch.no_grad()
     def _run(self, encoder: nn.Module, frame: PaddedFrame) -> Float[Tensor, "1 rows columns _"]:
@@ -67,9 +71,8 @@ class Encoders:
             return encoder(as_images(frame.permute(0, 3, 1, 2))).permute(0, 2, 3, 1).contiguous()
 
 
-def _hash(text: str, arrays: Iterable[np.ndarray]) -> str:
-    """Hash a text and some arrays with their shapes, as 32 hexadecimal digits."""
-    digest = hashlib.sha256(text.encode())
-    for array in arrays:
-        digest.update(str(array.shape).encode() + array.tobytes())
-    return digest.hexdigest()[:32]
+def hash_encoders(model: nn.Module) -> str:
+    """Hash the weights of RAFT's encoders on a CPU. A fast finetuning does not change them."""
+    tensors = model.state_dict().items()
+    names = "feature_encoder.", "context_encoder."
+    return hash_arrays("", (value.numpy() for name, value in tensors if name.startswith(names)))

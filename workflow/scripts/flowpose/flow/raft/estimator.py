@@ -8,12 +8,11 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Flow, Frame
+from flowpose._utils.memory import count_parallel_pairs
+from flowpose.arrays import Flow, Frame, Mask
 from flowpose.flow.estimator import BACKWARD_ITERATIONS, Estimator, count_iterations_from_start
-from flowpose.flow.padding import CELL_PX, locate_image, pad
+from flowpose.flow.padding import CELL_PX, Window, find_window, in_px, locate_image, pad
 
-# Each pair needs memory. Pairs run in parallel only if their images have at most this area in all.
-_MAX_PARALLEL_AREA_PX = 768_000
 # A flow has settled if an iteration moves this fraction of the cells by less than this distance.
 _SETTLED_FRACTION, _SETTLED_PX = 0.995, 1.0
 # A slow motion meets that condition at once, long before its flow is accurate.
@@ -29,9 +28,11 @@ Part = Callable[..., Sequence[Any]]
 
 
 class RaftParts(NamedTuple):
-    """RAFT as four networks. parts.py defines them, and says what they take and return."""
+    """RAFT as six networks. parts.py defines them, and says what they take and return."""
 
-    encode: Part
+    encode_features: Part
+    encode_context: Part
+    prepare: Part
     correlate: Part
     update: Part
     upsample: Part
@@ -43,14 +44,12 @@ class RaftEncoding(NamedTuple):
     Attributes:
         shape: Height and width of the image before its padding, px.
         features: What is correlated with the features of the other image.
-        hidden_state: The state before the first iteration.
-        context_terms: What the context adds to the gates in each iteration.
+        context: What the first hidden state and the inputs of the gates are made from.
     """
 
     shape: tuple[int, int]
     features: Any
-    hidden_state: Any
-    context_terms: Sequence[Any]
+    context: Any
 
 
 class RaftEstimator(Estimator):
@@ -65,8 +64,10 @@ class RaftEstimator(Estimator):
 
     def encode(self, image: Frame) -> RaftEncoding:
         """Pad an RGB image, and run the encoders."""
-        features, hidden_state, *context_terms = self.parts.encode(pad(image)[None])
-        return RaftEncoding((image.shape[0], image.shape[1]), features, hidden_state, context_terms)
+        padded = pad(image)[None]
+        (features,) = self.parts.encode_features(padded)
+        (context,) = self.parts.encode_context(padded)
+        return RaftEncoding((image.shape[0], image.shape[1]), features, context)
 
     def estimate(self, image: RaftEncoding, next_image: RaftEncoding) -> tuple[Flow, Flow]:
         """Estimate the forward flow, and in a few iterations the backward flow, px."""
@@ -85,13 +86,20 @@ class RaftEstimator(Estimator):
         return self.run(image, next_image, iterations, initial_flow)
 
     def continue_flow(
-        self, image: RaftEncoding, next_image: RaftEncoding, earlier_flow: Flow
+        self, image: RaftEncoding, next_image: RaftEncoding, earlier_flow: Flow, near_person: Mask
     ) -> Flow:
-        """Run a few iterations from the earlier flow, and move that toward the result, px."""
-        flow = self.run(image, next_image, min(self.iterations, CONTINUED_ITERATIONS), earlier_flow)
-        change = flow - earlier_flow
-        is_large = np.linalg.norm(change, axis=-1, keepdims=True) >= _MIN_CHANGE_PX
-        return earlier_flow + _CONTINUED_WEIGHT * change * is_large
+        """Run a few iterations from the earlier flow, and move that toward the result, px.
+
+        The network sees only a window around the mask, and no other pixel changes.
+        """
+        if not near_person.any():
+            return earlier_flow
+        window, flow = find_window(pad(near_person[..., None])[..., 0]), pad(earlier_flow)
+        iterations = min(self.iterations, CONTINUED_ITERATIONS)
+        flow[in_px(window)] = self._iterate(image, next_image, iterations, earlier_flow, window)
+        change = flow[locate_image(image.shape)] - earlier_flow
+        is_taken = near_person & (np.linalg.norm(change, axis=-1) >= _MIN_CHANGE_PX)
+        return earlier_flow + _CONTINUED_WEIGHT * change * is_taken[..., None]
 
     def run(
         self,
@@ -101,29 +109,36 @@ class RaftEstimator(Estimator):
         initial_flow: Flow | None = None,
     ) -> Flow:
         """Iterate from the initial flow (None is zero) until it has settled, and upsample, px."""
-        rows, columns = image.features.shape[2:]
-        grid = np.indices((rows, columns), np.float32)[None, ::-1].copy()
-        flow = np.zeros_like(grid) if initial_flow is None else _to_cells(initial_flow)
-        pyramid = self.parts.correlate(image.features, next_image.features)
-        hidden_state = image.hidden_state
+        flow = self._iterate(image, next_image, iterations, initial_flow, np.s_[:, :])
+        return np.array(flow[locate_image(image.shape)])
+
+    def _iterate(
+        self,
+        image: RaftEncoding,
+        next_image: RaftEncoding,
+        iterations: int,
+        initial_flow: Flow | None,
+        window: Window,
+    ) -> Float[np.ndarray, "_ _ 2"]:
+        """Do the same in a window of the padded image. Its cells may move to any other place."""
+        cells = (..., *window)
+        grid = np.indices(image.features.shape[2:], np.float32)[None, ::-1][cells].copy()
+        flow = np.zeros_like(grid) if initial_flow is None else _to_cells(initial_flow)[cells]
+        pyramid = self.parts.correlate(image.features[cells], next_image.features)
+        hidden_state, *context_terms = self.parts.prepare(image.context[cells])
         for iteration in range(1, iterations + 1):
             previous_flow = flow
             hidden_state, flow = self.parts.update(
-                hidden_state, flow, grid, *pyramid, *image.context_terms
+                hidden_state, flow, grid, *pyramid, *context_terms
             )
             if _MIN_ITERATIONS <= iteration < iterations and _has_settled(flow - previous_flow):
                 break
         (upsampled,) = self.parts.upsample(hidden_state, flow)
-        return np.array(upsampled[0, *locate_image(image.shape)])
+        return upsampled[0]
 
     def _count_parallel_pairs(self, area_px: int) -> int:
         """Give each thread its own pair, unless the images are too large for that."""
         return count_parallel_pairs(self.threads, area_px)
-
-
-def count_parallel_pairs(threads: int, area_px: int) -> int:
-    """Say how many pairs of images with this area RAFT computes at the same time on a CPU."""
-    return threads if threads * area_px <= _MAX_PARALLEL_AREA_PX else 1
 
 
 def _has_settled(change: Any) -> bool:

@@ -5,6 +5,8 @@ No rule does that. It would also run for jobs on a GPU, or else another device w
 
 import hashlib
 from contextlib import suppress
+from pathlib import Path
+from typing import Any
 
 from flowpose.arrays import File
 from flowpose.errors import InputError, wrap_parse_errors
@@ -22,16 +24,35 @@ def get_int8_raft(weights: File, model: str, cache: Cache) -> Int8Raft:
         FlowposeError: The weights cannot be loaded, or the disk is full.
     """
     with wrap_parse_errors(weights, "a readable checkpoint"):
-        key = hashlib.sha256(f"{sha256(weights)} {model} {cache.code}".encode()).hexdigest()[:32]
-    path = cache.folder / "int8" / f"{key}.zip"
-    with exclusive(path.with_suffix(".lock")):
+        digest = sha256(weights)
+    return _read_or_compile(weights, digest, model, cache)
+
+
+def get_int8_encoders(module: Any, digest: str, model: str, cache: Cache) -> Int8Raft:
+    """Get any compiled RAFT that has the encoders of a module. Its other networks may differ.
+
+    Args:
+        digest: The result of `hash_encoders` for the module.
+    """
+    return _read_or_compile(module, digest, model, cache)
+
+
+def _read_or_compile(weights: Any, digest: str, model: str, cache: Cache) -> Int8Raft:
+    """A new result is also stored under the digest of its encoders, for the finetuned networks."""
+
+    def locate(digest: str) -> Path:
+        key = hashlib.sha256(f"{digest} {model} {cache.code}".encode()).hexdigest()[:32]
+        return cache.folder / "int8" / f"{key}.zip"
+
+    with exclusive(locate(digest).with_suffix(".lock")):
         with suppress(InputError):
-            return read_int8_raft(path)
+            return read_int8_raft(locate(digest))
         # Only the compilation needs PyTorch.
         from flowpose.flow.raft.compilation import compile_raft
 
         raft = compile_raft(weights, model)
         # Somebody may delete the cache at this moment.
         with suppress(FileNotFoundError):
-            write_int8_raft(path, raft)
+            for path in {locate(digest), locate(raft.encoders)}:
+                write_int8_raft(path, raft)
         return raft

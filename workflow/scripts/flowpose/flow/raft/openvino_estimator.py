@@ -3,15 +3,16 @@
 import importlib
 import sys
 import threading
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from functools import partial
+from functools import cached_property, partial
 from typing import Any
 
 import numpy as np
 
+from flowpose.flow.disk_cache import Cache, hash_arrays
 from flowpose.flow.raft.estimator import RaftEstimator, RaftParts
-from flowpose.types.int8_raft import OpenVinoModel
+from flowpose.types.int8_raft import Int8Raft, OpenVinoModel
 
 _TELEMETRY = "openvino_telemetry"
 # OpenVINO allocates two more buffers for an input of a fixed shape. That is too much for the
@@ -42,21 +43,42 @@ class OpenVinoEstimator(RaftEstimator):
     """RAFT in OpenVINO.
 
     Args:
-        models: The networks of `RaftParts`, by name.
+        raft: The result of `compile_raft`, which has its networks.
         iterations: The most recurrent iterations for a flow that starts from zero.
+        cache: Where the encoded frames are kept for the finetunings.
     """
 
     precision = "fast"
 
     def __init__(
-        self, models: Mapping[str, OpenVinoModel], iterations: int, threads: int = 1
+        self, raft: Int8Raft, iterations: int, threads: int = 1, cache: Cache | None = None
     ) -> None:
-        parts = RaftParts(*(partial(self._call, name) for name in RaftParts._fields))
+        parts = RaftParts(
+            partial(self.encode_once, "features"),
+            partial(self.encode_once, "context"),
+            *(partial(self._call, name) for name in RaftParts._fields[2:]),
+        )
         super().__init__(parts, iterations, threads)
-        self._core, self._models = import_openvino().Core(), models
+        self._models = raft.parts
+        self._folder = cache.open_encodings(f"{raft.encoders} int8") if cache else None
         self._compiled: dict[object, Any] = {}
         self._lock, self._thread = threading.Lock(), threading.local()
         self._n_pairs = 1
+
+    def encode_once(self, kind: str, frame: np.ndarray) -> Sequence[np.ndarray]:
+        """Get the "features" or the "context" of a padded frame: from the cache, if possible."""
+
+        def encode() -> np.ndarray:
+            # That halves the cache, and is much finer than int8.
+            return self._call(f"encode_{kind}", frame)[0].astype(np.float16)
+
+        encoded = self._folder.get(hash_arrays(kind, [frame]), encode) if self._folder else encode()
+        return [encoded.astype(np.float32)]
+
+    @cached_property
+    def _core(self) -> Any:
+        """A job that finds all its frames in the cache does not import OpenVINO."""
+        return import_openvino().Core()
 
     def _call(self, name: str, *inputs: np.ndarray) -> Sequence[np.ndarray]:
         """Run a network, with a request that this thread keeps for it."""

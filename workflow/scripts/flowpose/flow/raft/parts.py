@@ -1,4 +1,4 @@
-"""RAFT as four networks for inference: faster than torchvision's, and equal up to rounding.
+"""RAFT as six networks for inference: faster than torchvision's, and equal up to rounding.
 
 PyTorch runs them as they are, and OpenVINO in int8. estimator.py has the loop that calls them.
 """
@@ -20,10 +20,10 @@ CellFlow = Float[Tensor, "1 2 rows columns"]  # in units of cells
 
 
 def split_raft(model: RAFT) -> RaftParts:
-    """Divide RAFT in evaluation mode into four modules, which share most of its layers.
+    """Divide RAFT in evaluation mode into six modules, which share most of its layers.
 
     The convolutions of a GRU read the hidden state, the context and the motion. They are linear,
-    and the context is the same in every iteration. So its terms move into the encoder.
+    and the context is the same in every iteration. So its terms are computed only once.
     """
     grus = [gru for gru in model.update_block.modules() if isinstance(gru, ConvGRU)]
     context_size = model.context_encoder.conv.out_channels - model.update_block.hidden_state_size
@@ -36,7 +36,9 @@ def split_raft(model: RAFT) -> RaftParts:
         strict=True,
     )
     return RaftParts(
-        _Encode(model, nn.ModuleList(context_convs)),
+        _Encode(model.feature_encoder),
+        _Encode(model.context_encoder),
+        _Prepare(model, nn.ModuleList(context_convs)),
         _Correlate(),
         _Update(model, nn.ModuleList(recurrent_convs)),
         _Upsample(model),
@@ -44,24 +46,28 @@ def split_raft(model: RAFT) -> RaftParts:
 
 
 class _Encode(nn.Module):
-    """From a padded RGB image to its features, the first hidden state, and the context's terms."""
+    """From a padded RGB image to its features, or to its context."""
+
+    def __init__(self, encoder: nn.Module) -> None:
+        super().__init__()
+        self.encoder = encoder
+
+    def forward(self, frame: UInt8[Tensor, "1 h w 3"]) -> tuple[Tensor]:
+        return (self.encoder(as_images(frame.permute(0, 3, 1, 2))),)
+
+
+class _Prepare(nn.Module):
+    """From the context to the first hidden state, and to what it adds to each gate."""
 
     def __init__(self, model: RAFT, context_convs: nn.ModuleList) -> None:
         super().__init__()
-        self.feature_encoder, self.context_encoder = model.feature_encoder, model.context_encoder
         self.context_convs = context_convs
         self.hidden_size = model.update_block.hidden_state_size
 
-    def forward(self, frame: UInt8[Tensor, "1 h w 3"]) -> tuple[Tensor, ...]:
-        image = as_images(frame.permute(0, 3, 1, 2))
-        return self.finish(self.feature_encoder(image), self.context_encoder(image))
-
-    def finish(self, features: Tensor, encoded: Tensor) -> tuple[Tensor, ...]:
-        """Do the rest, given the results of the feature encoder and of the context encoder."""
+    def forward(self, encoded: Float[Tensor, "1 c rows columns"]) -> tuple[Tensor, ...]:
         hidden_state = encoded[:, : self.hidden_size].tanh()
         context = encoded[:, self.hidden_size :].relu()
-        context_terms = [conv(context) for conv in self.context_convs]
-        return features.float(), hidden_state, *context_terms
+        return hidden_state, *[conv(context) for conv in self.context_convs]
 
 
 class _Correlate(nn.Module):

@@ -60,8 +60,9 @@ def quantize_raft(raft: Network, pairs: Iterable[tuple[Frame, Frame]]) -> dict[s
                 hooks.enter_context(conv.register_forward_pre_hook(record_range))
         for image, next_image in pairs:
             estimator.estimate_forward(estimator.encode(image), estimator.encode(next_image))
-    # The estimator calls the layers of this module, but not the module itself.
-    examples[modules["encode"]] = (torch.from_numpy(pad(image)[None]),)
+    # The estimator calls the layers of these modules, but not the modules themselves.
+    for name in ("encode_features", "encode_context"):
+        examples[modules[name]] = (torch.from_numpy(pad(image)[None]),)
 
     for module in modules.values():
         for name, conv in _find_convolutions(module).items():

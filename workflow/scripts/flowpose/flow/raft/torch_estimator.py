@@ -28,15 +28,12 @@ class TorchEstimator(RaftEstimator):
         self.modules = modules = split_raft(raft.model)
         self._device = next(raft.model.parameters()).device
         encoders = Encoders(raft)
-
-        def encode(frame: Tensor) -> Any:
-            encoded = encoders.encode_features(frame), encoders.encode_context(frame)
-            return modules.encode.finish(*encoded)  # type: ignore[attr-defined]
-
         upsample = self._wrap(modules.upsample, raft.autocast)
         parts = RaftParts(
-            self._wrap(encode, raft.autocast),
             # bfloat16 is too coarse for the correlation.
+            self._wrap(lambda frame: [encoders.encode_features(frame).float()], nullcontext),
+            self._wrap(lambda frame: [encoders.encode_context(frame)], nullcontext),
+            self._wrap(modules.prepare, raft.autocast),
             self._wrap(modules.correlate, nullcontext),
             self._wrap(modules.update, raft.autocast),
             lambda *inputs: [flow.cpu().numpy() for flow in upsample(*inputs)],

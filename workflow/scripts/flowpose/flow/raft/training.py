@@ -7,28 +7,26 @@ from typing import NamedTuple
 
 import numpy as np
 import torch
-from jaxtyping import Bool, Float
+from jaxtyping import Float
 from torch import Tensor
 from torch.nn.functional import avg_pool2d
 from torchvision.models.optical_flow import RAFT
 from torchvision.models.optical_flow._utils import grid_sample, make_coords_grid, upsample_flow
 
+from flowpose._utils.memory import count_parallel_pairs
 from flowpose.arrays import Flow, Flows, Frames
 from flowpose.flow.forward_pass import ForwardPass
 from flowpose.flow.network import Network
-from flowpose.flow.padding import CELL_PX, pad
+from flowpose.flow.padding import CELL_PX, Window, find_window, in_px, pad
 from flowpose.flow.raft.correlation import build_pyramid, look_up
 from flowpose.flow.raft.encoders import Encoders, Features, PaddedFrame
-from flowpose.flow.raft.estimator import CONTINUED_ITERATIONS, count_parallel_pairs
+from flowpose.flow.raft.estimator import CONTINUED_ITERATIONS
 from flowpose.flow.raft.recomputation import call, should_recompute
 from flowpose.flow.tensors import as_images, pad_image, unpad, upload
 
 # The window of a fast step reaches this far beyond the skeleton.
 _MARGIN_CELLS = 2
-# In every fourth step, the window is at a random place. That keeps the background's flow.
-_RANDOM_WINDOW_INTERVAL = 4
 
-Window = tuple[slice, slice]  # rows and columns, in cells
 Positions = Float[Tensor, "1 2 rows columns"]  # x and y of each cell in the next frame, in cells
 
 
@@ -107,17 +105,14 @@ class FastPass(ForwardPass):
         """Load the two frames of pair t, and the flow to start from."""
         return self._load(t, self._flows[t])
 
-    def load_step(
-        self, t: int, target: Flow, step: int
-    ) -> tuple[FastInputs, Float[np.ndarray, "_ _ 2"]]:
-        """Load pair t, and choose the window of this step."""
+    def load_step(self, t: int, target: Flow) -> tuple[FastInputs, Float[np.ndarray, "_ _ 2"]]:
+        """Load pair t, with a window around the pixels whose target differs from their flow."""
         flow = self._flows[t]
         is_drawn = np.any(pad(target != flow), axis=-1)
         if not is_drawn.any():
             return self._load(t, flow), target
-        window = _choose_window(is_drawn, step)
-        rows, columns = (slice(CELL_PX * part.start, CELL_PX * part.stop) for part in window)
-        return self._load(t, flow, window), pad(target)[rows, columns]
+        window = find_window(is_drawn, _MARGIN_CELLS)
+        return self._load(t, flow, window), pad(target)[in_px(window)]
 
     def predict(self, inputs: FastInputs) -> Float[Tensor, "1 2 H W"]:
         """Run the iterations. The correlation and the flow stay in float32."""
@@ -166,20 +161,6 @@ class FastPass(ForwardPass):
         """Pad the frames of pair t and a flow, and copy them to the device."""
         frame, next_frame = (upload(pad(self._frames[n])[None], self._device) for n in (t, t + 1))
         return FastInputs(frame, next_frame, pad_image(flow, self._device).float(), window)
-
-
-def _choose_window(is_drawn: Bool[np.ndarray, "h w"], step: int) -> Window:
-    """Choose the window around the drawn pixels, or in some steps one of its size anywhere."""
-    generator, window = np.random.default_rng(step), []
-    for pixels, side_px in zip(np.nonzero(is_drawn), is_drawn.shape, strict=True):
-        side = side_px // CELL_PX
-        start = max(0, pixels.min() // CELL_PX - _MARGIN_CELLS)
-        length = min(side, pixels.max() // CELL_PX + 1 + _MARGIN_CELLS) - start
-        if (step + 1) % _RANDOM_WINDOW_INTERVAL == 0:
-            # Its centre is drawn, so that the borders of the frame are seen often enough.
-            start = np.clip(generator.integers(side) - length // 2, 0, side - length)
-        window.append(slice(int(start), int(start + length)))
-    return window[0], window[1]
 
 
 def predict_flow(

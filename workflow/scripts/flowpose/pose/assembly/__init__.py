@@ -22,11 +22,7 @@ from flowpose.geometry.skeletons import (
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.pose.assembly.checks import check_in_frames, check_same_person
 from flowpose.pose.assembly.numbering import check_length, warn_of_unclear_numbering
-from flowpose.pose.assembly.placement import (
-    convert_weak_camera,
-    fit_root_translation,
-    rotate_to_camera_axes,
-)
+from flowpose.pose.assembly.placement import fit_root_translation, rotate_to_camera_axes
 from flowpose.pose.assembly.selection import resample_joints, select_keypoints, select_person
 from flowpose.pose.feet import add_feet
 from flowpose.pose.lifting import lift_pose
@@ -100,11 +96,8 @@ def _assemble_from_3d(
 
     # Some estimators tell where their joints are in the video: directly, or through a camera.
     joints_in_video = resampled.joints_2d
-    weak_camera = None
     if resampled.camera is not None:
         joints_in_video = resampled.camera.project(joints_3d)
-        if header.video.aspect == 1:
-            weak_camera = convert_weak_camera(resampled.camera, header.crop)
     keypoints = select_keypoints(detections, header, joints_in_video)
 
     # The pose is fitted to these 2D joints of its own if it has any, or else to the keypoints.
@@ -112,10 +105,9 @@ def _assemble_from_3d(
         targets = keypoints.detected_joints()
         weights = keypoints.confidence
     else:
-        if weak_camera is None:
-            targets = header.crop.to_frame(joints_in_video)
-        else:
-            targets = weak_camera.project(joints_3d)
+        targets = header.crop.to_frame(joints_in_video)
+        # The authors' code draws METRO's projection in float32.
+        targets = targets if joints.camera is None else targets.astype(np.float32)
         weights = is_finite(targets).astype(np.float32)
     # Estimators that see only a crop always have the camera's axes.
     if joints.camera is None and not joints.in_crop_camera:
@@ -139,12 +131,11 @@ def _assemble_from_3d(
         missing=tuple(np.flatnonzero(missing).tolist()),
         in_crop_camera=joints.in_crop_camera,
         needs_lifting=joints.needs_lifting,
-        weak_camera=weak_camera,
+        weak_camera=resampled.camera if header.video.aspect == 1 else None,
     )
     if joints.is_external:
         check_in_frames(pose, header, joints.source)
     # The projection is a weaker test, because some translation fits the keypoints of any person.
-    del targets
     px_per_m = np.where(failed, np.nan, pose.px_per_m)
     own_2d = joints_2d if joints_in_video is None else header.crop.to_frame(joints_in_video)
     is_bad = find_bad_frames(mask_points(own_2d, ~missing[:, None]), header, joints, px_per_m)

@@ -15,10 +15,9 @@ from flowpose.arrays import (
 )
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera, solve_translation
-from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
+from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.vectors import is_finite
-from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.pose.plausibility import format_frames
 
 # With at least this many keypoints, a frame is bad if no root translation fits them.
@@ -109,18 +108,3 @@ def fit_root_translation(
         message = "%s: the position is interpolated, as none fits the keypoints, in frames: %s"
         _log.warning(message, where, format_frames(header.index, ~solved))
     return resample_linear(translation[solved], header.time[solved], header.time), failed
-
-
-def convert_weak_camera(camera: WeakCamera, transform: CropTransform | TrackingCrop) -> WeakCamera:
-    """Convert a weak-perspective camera from px of the video to px of the frames."""
-    crop = camera.crop
-    transforms = [transform.at(t) for t in range(len(crop.scale))]
-    # The scale in x is used for y, too. The error is below half a pixel.
-    scale = np.array([transform.scale[0] for transform in transforms])
-    # Where the video's pixel (0, 0) is in each frame.
-    offset = (0.5 - np.array([transform.box[:2] for transform in transforms])) * scale[
-        :, None
-    ] - 0.5
-    crop_scale = crop.scale / scale
-    crop = Crop(crop_scale, crop.start + offset * crop_scale[:, None], crop.size)
-    return WeakCamera(camera.parameters, crop)

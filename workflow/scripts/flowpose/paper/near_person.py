@@ -1,7 +1,4 @@
-"""Rounding the flow far from the person, so that its file takes a seventh of the disk.
-
-The pose and the scores read the flow only at joints and limbs. There, it keeps every bit.
-"""
+"""Where the person is: only there, a flow is continued, or keeps all its digits."""
 
 from collections.abc import Iterable, Iterator
 
@@ -9,29 +6,39 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
+from flowpose._utils.streams import LazyStream, Stream
 from flowpose.arrays import Flow, Mask
 from flowpose.geometry.vectors import is_finite, person_height
 from flowpose.types.first_estimate import FirstEstimate
 
 # A power of two, so the last bits of each number become zeros, which HDF5's filters remove.
 _STEP_PX = 1 / 32
-# The flow is exact this far around the estimated joints: 17 cm, for the errors of the estimate.
+# 17 cm around the estimated joints, for hands, feet and the errors of the estimate.
 _MARGIN_HEIGHTS = 0.1
 # In small frames, the refinement moves joints farther than that.
 _MIN_MARGIN_PX = 24
 
 
+def mask_near_person(first: FirstEstimate) -> Stream[Mask]:
+    """Mark the convex hull of the pose and the keypoints in each frame, with a margin, (H, W)."""
+    joints = np.hstack([first.pose.joints_2d, first.keypoints.detected_joints()])
+    margin_px = np.fmax(_MARGIN_HEIGHTS * person_height(first.pose.joints_2d), _MIN_MARGIN_PX)
+    width, height = first.header.crop.size
+
+    def draw(t: int) -> Mask:
+        return _draw_hull(joints[t][is_finite(joints[t])], round(margin_px), (height, width))
+
+    return LazyStream(draw, range(len(joints)))
+
+
 def round_far_from_person(flows: Iterable[Flow], first: FirstEstimate) -> Iterator[Flow]:
     """Round the T-1 flows (px) to multiples of 1/32 px, except on the person and near them.
 
-    Args:
-        first: The estimated pose and the keypoints in the T frames. Their convex hull, with a
-            margin, is where the person is.
+    Their file then takes a seventh of the disk. The pose and the scores read only joints and limbs.
     """
-    joints = np.hstack([first.pose.joints_2d, first.keypoints.detected_joints()])
-    margin_px = np.fmax(_MARGIN_HEIGHTS * person_height(first.pose.joints_2d), _MIN_MARGIN_PX)
-    for flow, points in zip(flows, joints, strict=False):
-        is_near = _draw_hull(points[is_finite(points)], round(margin_px), flow.shape[:2])
+    masks = mask_near_person(first)
+    for t, flow in enumerate(flows):
+        is_near = masks[t]
         # Adding 0 turns -0 into 0, which compresses better.
         yield np.where(is_near[..., None], flow, np.rint(flow / _STEP_PX) * _STEP_PX + 0)
 

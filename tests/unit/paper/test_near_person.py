@@ -6,7 +6,7 @@ from video_files import all_frames
 
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.metrics.flow import score_flow
-from flowpose.paper.compact_flow import round_far_from_person
+from flowpose.paper.near_person import round_far_from_person
 from flowpose.paper.refine import refine_joints_3d
 from flowpose.settings import PaperSettings
 from flowpose.types.first_estimate import FirstEstimate
@@ -46,7 +46,7 @@ def test_the_pose_and_all_scores_keep_every_bit(first, flows, rng):
     results = []
     for fields in (flows, list(round_far_from_person(flows, first))):
         settings = PaperSettings(steps=200)
-        pose = refine_joints_3d(first.pose, first.keypoints, fields, first.camera, settings).pose
+        pose = refine_joints_3d(first.pose, first.keypoints, fields, first.header, settings).pose
         scores = score_flow(fields, pose, truth, frames, first)
         results.append([pose.joints_3d, *(item.values for item in scores.values())])
     for exact, rounded in zip(*results, strict=True):

@@ -1,0 +1,31 @@
+# Human3.6M without a GPU: the paper's fast mode, our method, and their controls. docs/benchmarks.md lists the licensed files.
+#     snakemake --cores 4 results/table.csv --configfile config/h36m_fast.yaml
+# With the target `check`, it only scores the first estimates and states the hours and the disk.
+# This is not the authors' protocol; h36m.yaml is.
+dataset: h36m-fast
+
+methods:
+  - {name: Gaussian filter, algorithm: filter, estimator: metro}
+  - {algorithm: paper, estimator: metro, flow: raft-int8, finetuning: long, cycles: [1, 2]}
+  - {algorithm: ours, estimator: metro}
+  # These controls show what the flow contributes to the pose.
+  - {name: paper without flow, algorithm: paper, estimator: metro, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: paper}
+  - {name: ours without flow, algorithm: ours, estimator: metro, crop_flow: none, refinement: ours-without-flow, compared_with: ours}
+
+# The person covers only an eighth of the video, so RAFT sees a crop that follows them.
+crop: person
+follow: metro
+frames: {max_side: 352}
+
+finetunings:
+  long: {max_steps: 640, limb_width: 30 px}
+
+# The files are the same as in h36m.yaml.
+human36m:
+  folder: data/h36m
+
+metrics: [mpjpe_mm, pa_mpjpe_mm, epe_px]
+
+downloads:
+  metro: {gdrive: 1w4lOmWpRwNDm88B__YB3_w2pcatcFwu0}
+  dcpose: {gdrive: 13Js77b5LjDC1YzEJh268jfZjGWeZkpM3}

@@ -1,0 +1,32 @@
+# Add this file to h36m_fast.yaml, to run that on the one real recording of h36m_sample.yaml:
+#     make results-h36m C2F=<folder>
+dataset: h36m-sample-fast
+
+human36m: null
+sequences:
+  S9 Posing 1:
+    video: data/h36m-sample/images
+    truth: {format: npz, file: data/h36m-sample/labels.npz}
+fps: 10
+intrinsics: [1149.68, 1147.59, 508.85, 508.06]
+frames: {first: 0, step: 1}
+
+# C2F's pose and keypoints take the place of METRO's and DCPose's.
+estimators:
+  c2f: {pose: &c2f {format: npz, file: data/h36m-sample/c2f.npz}, keypoints: *c2f}
+follow: c2f
+
+methods:
+  - {name: Gaussian filter, algorithm: filter, estimator: c2f}
+  - {algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: long, cycles: [1, 2]}
+  - {algorithm: ours, estimator: c2f}
+  - {name: paper without flow, algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: paper}
+  - {name: ours without flow, algorithm: ours, estimator: c2f, crop_flow: none, refinement: ours-without-flow, compared_with: ours}
+  # Two more controls show what the pose contributes to the flow.
+  - {name: paper without training, algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: no-steps, compared_with: "paper, 2 cycles"}
+  - {name: zoom alone, algorithm: ours, estimator: c2f, crop_flow: zoom-alone, compared_with: ours}
+
+finetunings:
+  no-steps: {max_steps: 0}
+flows:
+  zoom-alone: {iterations: 6, precision: int8, use_pose_motion: false}

@@ -1,0 +1,53 @@
+# Settings for any cluster, see docs/cluster.md. Adapt the two scripts and the command that cancels.
+executor: cluster-generic
+cluster-generic-submit-cmd: profiles/generic/submit.sh {threads} {resources.mem_mb} {resources.runtime} {resources.gpu}
+cluster-generic-status-cmd: profiles/generic/status.sh
+cluster-generic-cancel-cmd: scancel
+# Maximum number of jobs that are queued or running, and of cores per job.
+jobs: 100
+cores: 4
+
+# Memory (MB) and time (minutes) grow with every attempt. The rules that need more memory say so
+# themselves, and `device: cuda` makes those with a network ask for a GPU.
+retries: 2
+default-resources:
+  mem_mb: 600 * attempt
+  runtime: 30 * attempt
+  gpu: 0
+set-resources:
+  estimate_flow: &flow
+    runtime: 120 * attempt
+  estimate_finetuned_flow: *flow
+  estimate_finetuned_flow_again: *flow
+  adapt_flow: *flow
+  finetune: &finetune
+    runtime: 480 * attempt
+  finetune_again: *finetune
+# On one machine, these share its cores among the videos.
+set-threads:
+  find_people: 4
+  draw_page: 4
+
+# All steps before the flows of a sequence are one cluster job. So are all its scores and figures.
+groups:
+  find_people: prepare
+  extract_frames: prepare
+  assemble_estimates: prepare
+  extract_crops: prepare
+  assemble_truth: prepare
+  assemble_true_flow: prepare
+  filter_pose: prepare
+  score: measure
+  score_true_flow: measure
+  gather_scores: measure
+  draw_figures: measure
+
+# Maximum time until other nodes see a new file, s.
+latency-wait: 60
+
+# The same as in profiles/default.
+rerun-triggers: [mtime]
+max-checksum-file-size: 0
+rerun-incomplete: true
+keep-going: true
+show-failed-logs: false

@@ -1,0 +1,92 @@
+"""Errors and lengths in px mean the same for any crop and any size of the frames."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from guided_scene import make_pose
+
+from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, VideoInfo
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.geometry.warping import pixel_grid
+from flowpose.metrics.flow import score_flow
+from flowpose.metrics.pose import score_pose
+from flowpose.paper.targets import draw_target
+from flowpose.settings import PaperSettings
+from flowpose.stages.optimise_pose import optimise_pose
+from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
+from flowpose.types.pose import Keypoints, RefinedPose
+
+T, SIDE = 4, 320
+POSE = make_pose(T, (SIDE, SIDE), (4, 0))
+WHOLE = CropTransform((0, 0, SIDE, SIDE))
+FIXED = CropTransform((40, 20, 240, 280), (0.5, 0.25))
+# It pans and zooms.
+BOXES = [[50, 50, 200, 220], [40, 44, 240, 240], [70, 30, 220, 250], [60, 60, 210, 210]]
+TRACKING = TrackingCrop(np.array(BOXES), (100, 110))
+
+
+def make_first(crop) -> FirstEstimate:
+    """The person moves by 4 px of the video. The keypoints are 3 px below the joints."""
+    header = FramesHeader(np.arange(T), np.arange(T) / 10, VideoInfo((SIDE, SIDE), 10.0, T), crop)
+    keypoints = Keypoints(crop.to_frame(POSE.joints_2d + [0, 3]), np.ones((T, 14)))
+    return FirstEstimate(header, replace(POSE, joints_2d=crop.to_frame(POSE.joints_2d)), keypoints)
+
+
+def make_flows(crop, motion_px):
+    """The flows between the frames, if everything in the video moves by this."""
+    grid = pixel_grid(crop.size[::-1])
+    ends = (crop.at(t + 1).to_frame(crop.at(t).to_video(grid) + motion_px) for t in range(T - 1))
+    return [np.float32(end - grid) for end in ends]
+
+
+def score(crop, true_flows=None):
+    first, flows = make_first(crop), make_flows(crop, [7, 4])
+    true_2d = crop.to_frame(POSE.joints_2d + [6, 8])
+    truth = GroundTruth(POSE.joints_camera, true_2d, METRO_14.joints, first.header.time)
+    metrics = score_pose(RefinedPose(first.pose), first.pose, truth, first.keypoints, crop).metrics
+    frames = np.zeros((T, *crop.size[::-1], 3), np.uint8)
+    metrics |= score_flow(flows, first.pose, truth, frames, first, true_flows=true_flows)
+    return {name: values.mean() for name, values in metrics.items()}
+
+
+@pytest.mark.parametrize("crop", [FIXED, TRACKING])
+def test_the_errors_at_the_joints(crop):
+    found, expected = score(crop), {"error_2d_px": 10, "pose_detections_px": 3, "motion_px": 0}
+    expected |= {"epe_px": 5, "pose_flow_px": 5, "epe_reference": 5 * 14 / 32}
+    expected |= {name: value for name, value in score(WHOLE).items() if "height" in name}
+    assert {name: found[name] for name in expected} == pytest.approx(expected, abs=0.1)
+
+
+def test_the_dense_errors_and_their_thresholds():
+    """In px of the frames, the error would be 1.2."""
+    true = [GroundTruthFlow(flow, None, None) for flow in make_flows(FIXED, [5.4, 0.4])]
+    found = score(FIXED, true)
+    assert found["epe_everywhere_px"] == pytest.approx(np.hypot(1.6, 3.6))
+    assert (found["epe_below_3_percent"], found["fl_percent"]) == (0, 100)
+
+
+@pytest.mark.parametrize("crop", [FIXED, TRACKING])
+@pytest.mark.parametrize("has_3d_pose", [True, False])
+def test_the_papers_refinement(crop, has_3d_pose):
+    def refine(crop):
+        first = make_first(crop)
+        if not has_3d_pose:
+            joints = first.pose.joints_2d[:, [*range(14), 13]]
+            detections = np.dstack([joints, np.ones((T, 15))])
+            first = replace(first, pose=replace(first.pose, keypoints_with_confidence=detections))
+        settings = PaperSettings(steps=40, weights={"flow": 1})
+        refined = optimise_pose(first, make_flows(crop, [7, 4]), settings)
+        return refined.loss, crop.to_video(refined.pose.joints_2d)
+
+    (loss, joints), (expected_loss, expected) = refine(crop), refine(WHOLE)
+    np.testing.assert_allclose(loss, expected_loss, rtol=1e-3)
+    np.testing.assert_allclose(joints, expected, atol=0.01)
+
+
+@pytest.mark.parametrize("scale", [1, 0.4])
+def test_the_width_of_the_limbs(scale):
+    pose = replace(POSE, joints_2d=np.full((T, 14, 2), 50.0) + np.arange(T)[:, None, None])
+    target = draw_target(np.zeros((100, 100, 2), np.float32), pose, 0, "30 px", scale)
+    assert target.any(-1).sum() == (30 * scale) ** 2
