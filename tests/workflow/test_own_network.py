@@ -79,12 +79,12 @@ def test_a_file_that_only_the_running_network_can_find_counts_if_it_is_listed(de
     assert without_settings(demo.planned(*arguments, target=FLOW)) == {"estimate_flow": 1}
 
 
-@pytest.mark.parametrize(("model", "partition"), [("my_network.py:build", "gpu"), ("dis", "cpu")])
-def test_on_a_cluster_a_network_gets_a_gpu_also_without_a_file_of_weights(demo, model, partition):
-    arguments = ["--profile", "profiles/slurm", *pick_flow(f"model: '{model}'")]
+@pytest.mark.parametrize(("model", "gpus"), [("my_network.py:build", 1), ("dis", 0)])
+def test_on_a_cluster_a_network_gets_a_gpu_also_without_a_file_of_weights(demo, model, gpus):
+    arguments = ["--profile", "profiles/generic", *pick_flow(f"model: '{model}'"), "device=cuda"]
     run = demo.snakemake("--dry-run", *arguments, target=FLOW)
     resources = re.search(r"rule estimate_flow:\n(?:    .*\n)*?    resources: (.*)", run.text)
-    assert f"slurm_partition={partition}" in resources[1]
+    assert f"gpu={gpus}" in resources[1].split(", ")
 
 
 @pytest.mark.slow

@@ -34,7 +34,7 @@ STAGES = [
     "truth",
     "estimators/toy/keypoints",
     "estimators/toy/pose_0",
-    "estimators/toy/crops",
+    "estimators/toy/crops.default",
     "flows/small/flow_0",
     "filter/toy.gaussian/pose",
     f"{PAPER}/weights_1",
@@ -207,5 +207,5 @@ def test_the_documents_name_what_the_files_hold(finished):
         for name in named - metrics:
             # The table gives a dataset in a group with the name of the group.
             assert re.search(f"[`/]{name}[`/]", table), f"{path.name}: {name}"
-        stage = re.sub(r"\d+", "k", path.stem) + path.suffix
+        stage = re.sub(r"\d+", "k", path.stem).replace("default", "<area>") + path.suffix
         assert ("scores/<method>.h5" if path.parent.name == "scores" else stage) in table
