@@ -11,6 +11,9 @@ methods:
   # These controls show what the flow contributes to the pose.
   - {name: paper without flow, algorithm: paper, estimator: metro, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: paper}
   - {name: ours without flow, algorithm: ours, estimator: metro, crop_flow: none, refinement: ours-without-flow, compared_with: ours}
+  # These show what the pose contributes to the flow.
+  - {name: paper without training, algorithm: paper, estimator: metro, flow: raft-int8, finetuning: no-steps, compared_with: "paper, 2 cycles"}
+  - {name: zoom alone, algorithm: ours, estimator: metro, crop_flow: zoom-alone, compared_with: ours}
 
 # The person covers only an eighth of the video, so RAFT sees a crop that follows them.
 crop: person
@@ -19,6 +22,9 @@ frames: {max_side: 352}
 
 finetunings:
   long: {max_steps: 640, limb_width: 30 px}
+  no-steps: {max_steps: 0}
+flows:
+  zoom-alone: {iterations: 6, precision: int8, use_pose_motion: false}
 
 # The files are the same as in h36m.yaml.
 human36m:

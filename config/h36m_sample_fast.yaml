@@ -16,17 +16,12 @@ estimators:
   c2f: {pose: &c2f {format: npz, file: data/h36m-sample/c2f.npz}, keypoints: *c2f}
 follow: c2f
 
+# The same rows as in h36m_fast.yaml.
 methods:
   - {name: Gaussian filter, algorithm: filter, estimator: c2f}
   - {algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: long, cycles: [1, 2]}
   - {algorithm: ours, estimator: c2f}
   - {name: paper without flow, algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: paper}
   - {name: ours without flow, algorithm: ours, estimator: c2f, crop_flow: none, refinement: ours-without-flow, compared_with: ours}
-  # Two more controls show what the pose contributes to the flow.
   - {name: paper without training, algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: no-steps, compared_with: "paper, 2 cycles"}
   - {name: zoom alone, algorithm: ours, estimator: c2f, crop_flow: zoom-alone, compared_with: ours}
-
-finetunings:
-  no-steps: {max_steps: 0}
-flows:
-  zoom-alone: {iterations: 6, precision: int8, use_pose_motion: false}

@@ -1,7 +1,7 @@
 # Settings for any cluster, see docs/cluster.md. Adapt the two scripts and the command that cancels.
 executor: cluster-generic
-cluster-generic-submit-cmd: profiles/generic/submit.sh {threads} {resources.mem_mb} {resources.runtime} {resources.gpu}
-cluster-generic-status-cmd: profiles/generic/status.sh
+cluster-generic-submit-cmd: submit.py
+cluster-generic-status-cmd: status.sh
 cluster-generic-cancel-cmd: scancel
 # Maximum number of jobs that are queued or running, and of cores per job.
 jobs: 100

@@ -2,7 +2,7 @@
 executor: slurm
 # Write your own partitions into this file. If your cluster requires an account, add
 # `slurm_account: NAME` to the default resources.
-slurm-partition-config: profiles/slurm/partitions.yaml
+slurm-partition-config: partitions.yaml
 # Maximum number of jobs that are queued or running, and of cores per job.
 jobs: 100
 cores: 4

@@ -17,6 +17,7 @@ from toy import N_FRAMES, ROOT, Project, copy_sources, new_project, write_inputs
 
 import flowpose
 from flowpose.geometry.joint_angles import ANGLES, name_angles
+from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.geometry.warping import photometric_error
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 from flowpose.storage.flow_file import open_flows
@@ -211,7 +212,9 @@ def test_a_finetuned_raft_is_nearer_to_the_pose_and_the_given_one_stays(demo):
     finetuned = flowpose.finetune(clip, replace(clip.pose, joints_2d=joints), network)
 
     def distance(flows):
-        return np.median([np.abs(result.flow - motion).sum(-1) for result in flows])
+        """Only the flow near the person is continued."""
+        found = sample_flow_at_joints(clip.pose.joints_2d, [result.flow for result in flows])
+        return np.median(np.abs(found - motion).sum(-1))
 
     assert distance(flowpose.estimate_flow(clip, network)) == distance(first)
     assert distance(flowpose.estimate_flow(clip, finetuned, first)) < 0.5 * distance(first)

@@ -67,11 +67,11 @@ def read_cost(text: str, row: str = "all together") -> tuple[float, float]:
 def test_the_timings_of_one_sequence_are_scaled_to_all(h36m, tmp_path):
     """The second sequence is as long as the first, but its frames have a quarter of the area."""
     timings = {
-        "flow": {"device": "cpu", "pair_s": 40, "pair_bytes": 6.3e6},
+        "flow": {"pair_s": 40, "pair_bytes": 6.3e6},
         "finetuning": {"pair_s": 80, "step_s": 120, "weights_bytes": 0},
     }
     for part, timing in timings.items():
-        (tmp_path / part).write_text(json.dumps(timing))
+        (tmp_path / part).write_text(json.dumps(timing | {"device": "cpu", "frame_px": 1_002_000}))
     settings = {"flow": {"inference": "exact"}, "finetuning": {"mode": "exact"}}
     methods = {
         f"{n} cycles": {

@@ -114,6 +114,14 @@ def test_these_are_the_documented_commands():
     assert recipe.splitlines()[1:] == commands and f"{TABLE} {FAST} " in page
 
 
+def test_the_real_recording_runs_the_rows_of_the_whole_data_set():
+    whole, sample = (
+        yaml.safe_load((ROOT / f"config/{name}.yaml").read_text())["methods"]
+        for name in ("h36m_fast", "h36m_sample_fast")
+    )
+    assert sample == [method | {"estimator": "c2f"} for method in whole]
+
+
 def test_all_missing_licensed_files_are_named_by_the_planning(folder):
     failed = run(folder, PAPER, "-n")
     assert not failed.ok
@@ -160,7 +168,8 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     assert "protocol. It has scaled frames." in " ".join(paper.text.split())
 
     weights = downloads("resources/downloads/raft-sintel/raft-sintel.pth")
-    keys = ["frames={max_side: 160}", f"flows={{raft-int8: {{weights: '{weights}'}}}}"]
+    flows = {name: {"weights": str(weights)} for name in ("raft-int8", "zoom-alone")}
+    keys = ["frames={max_side: 160}", f"flows={flows}"]
     fast = run(folder, f"all_runs {FAST}", "--config", *keys, fork_jobs=True)
     assert fast.ok and "fetch_download" not in fast.jobs(), fast.text
     assert "not the authors' protocol. It has cropped frames" in " ".join(fast.text.split())
@@ -171,7 +180,7 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     means, jitter = rows["mpjpe_mm"].mean(), rows["accel_mm"].mean()
     first, once, twice = "first estimate", "paper, 1 cycle", "paper, 2 cycles"
     assert list(means["h36m"].index) == [first, once, twice]
-    controls = {"ours without flow", "paper without flow"}
+    controls = {"ours without flow", "paper without flow", "paper without training", "zoom alone"}
     assert set(means["h36m-fast"].index) == {first, once, twice, "ours", *controls}
     # Both start from METRO's estimates.
     assert means[:, first].tolist() == pytest.approx([sum(errors) / 2] * 2, abs=0.01)
@@ -188,5 +197,5 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
         for rule in ("estimate_flow", "adapt_flow")
         for log in folder.glob(f"results/h36m-fast/*/logs/{rule}.*.log")
     ]
-    assert len(logs) == 4
+    assert len(logs) == 6
     assert all(re.search("runs in int8|not used: int8 ", log.read_text()) for log in logs)

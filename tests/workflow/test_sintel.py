@@ -72,7 +72,9 @@ def test_errors_are_over_all_pixels_of_the_published_files(project):
     files = {"first": "flows/dis/flow_0.h5", "ours": "ours/noisy.dis.ours/dis/flow_1.h5"}
     for algorithm, file in files.items():
         with open_flows(project.folder / RESULTS / file) as flows:
-            errors = np.linalg.norm([flows[t] - truth[t] for t in range(COUNT - 1)], axis=-1)
+            residuals = [flows[t] - truth[t] for t in range(COUNT - 1)]
+        # The errors are in px of the published files.
+        errors = SCALE * np.linalg.norm(residuals, axis=-1)
         expected = {
             "epe_everywhere_px": errors.mean(),
             "epe_matched_px": errors[~occluded].mean(),

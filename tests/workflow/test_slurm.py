@@ -116,7 +116,6 @@ def hungry(slurm, tmp_path_factory) -> Iterator[Submitted]:
     folder = tmp_path_factory.mktemp("hungry") / "project"
     folder.mkdir()
     shutil.copy(SLURM / "Snakefile", folder)
-    shutil.copytree(PROFILE, folder / "profiles/slurm")
     with Submitted(folder) as run:
         yield run
 

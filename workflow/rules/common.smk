@@ -8,7 +8,14 @@ from flowpose.settings.parts import NONE
 from planning.dataset import any_of
 from planning.gpus import has_gpu
 from planning.human36m import compare_with_test_set
-from planning.memory import SMALL_JOB_MB, finetuning_job_mb, flow_job_mb, locate_size, read_shape
+from planning.memory import (
+    SMALL_JOB_MB,
+    finetuning_job_mb,
+    flow_job_mb,
+    has_compiled_raft,
+    locate_size,
+    read_shape,
+)
 from planning.networks import locate_weights
 from planning.stage_settings import ESTIMATE_KEYS, format_settings, is_current, locate_settings
 
@@ -212,7 +219,7 @@ def memory_of_flow(w, input, threads, attempt):
         CONFIG.finetunings.get(w.get("finetuning")),
         threads=threads,
         gpu=bool(gpus_of_flow(flow)),
-        is_compiled=any(Path(CONFIG.results).glob(".cache/int8/*.zip")),
+        is_compiled=has_compiled_raft(CONFIG.results),
     )
 
 

@@ -17,7 +17,8 @@ inputs, device = snakemake.input, get_device(snakemake)
 with job(snakemake), open_frames(inputs.frames) as frames:
     settings = FinetuningSettings(**read_settings(inputs.finetuning))
     flow, weights = FlowSettings(**read_settings(inputs.network)), inputs.get("weights") or None
-    sample, first = Sample.choose(frames), read_first_estimate(inputs.estimate, inputs.keypoints)
+    sample = Sample.choose(frames, "exact" in (flow.inference, settings.mode))
+    first = read_first_estimate(inputs.estimate, inputs.keypoints)
     cache = Cache(get_cache(snakemake), digest_network_code(snakemake), sample.frames)
     with open_network(configure_for_training(flow, settings), weights, device, 1, cache) as network:
         timing = time_finetuning(sample, first, network, flow, settings, snakemake.resources.mem_mb)

@@ -23,5 +23,5 @@ with job(snakemake) as provenance, open_frames(inputs.frames) as frames, ExitSta
     else:
         cache = Cache(get_cache(snakemake), digest_network_code(snakemake))
         estimator = stack.enter_context(open_estimator(flow, weights, device, 1, cache))
-    timing = time_flow(Sample.choose(frames), estimator, provenance)
+    timing = time_flow(Sample.choose(frames, flow.inference == "exact"), estimator, provenance)
     write_text(snakemake.output[0], json.dumps(timing))

@@ -137,6 +137,15 @@ def test_a_cycle_encodes_each_frame_once_in_int8_and_the_cache_changes_nothing(
         shutil.rmtree(tmp_path / "encodings")
 
 
+@pytest.mark.parametrize("keys", [{"mode": "exact"}, {"batch_norm": "train"}])
+def test_encoders_that_were_trained_are_not_compiled(weights, tmp_path, keys):
+    scene, settings = make_scene(2), FinetuningSettings(**keys)
+    with open_network(SMALL, weights, "cpu", 1, Cache(tmp_path, "", scene.frames)) as network:
+        inputs = scene.frames, scene.true_flows, scene.first
+        assert list(estimate_finetuned_flow(*inputs, network, SMALL, settings))
+    assert not (tmp_path / "int8").exists()
+
+
 @pytest.mark.slow
 def test_a_finetuned_network_compiles_to_the_same_encoders(weights, int8):
     """That happens if the cache is deleted between two jobs."""

@@ -90,3 +90,13 @@ def test_the_width_of_the_limbs(scale):
     pose = replace(POSE, joints_2d=np.full((T, 14, 2), 50.0) + np.arange(T)[:, None, None])
     target = draw_target(np.zeros((100, 100, 2), np.float32), pose, 0, "30 px", scale)
     assert target.any(-1).sum() == (30 * scale) ** 2
+
+
+def test_an_undetected_keypoint_may_be_far_outside_the_crop():
+    """It is at (0, 0) of the video."""
+    crop = CropTransform((200, 200, 100, 100))
+    first, detections = make_first(crop), np.full((T, 15, 3), 50.0)
+    detections[:, 0] = 0
+    first = replace(first, pose=replace(first.pose, keypoints_with_confidence=detections))
+    refined = optimise_pose(first, make_flows(crop, [0, 0]), PaperSettings(steps=3)).pose
+    np.testing.assert_array_equal(refined.keypoints_with_confidence, detections)

@@ -25,8 +25,8 @@ _FRAME_BYTES, _JPEG_BYTES, _FLOW_BYTES = 1.3, 0.08, 1.0
 # An exact flow shrinks to this fraction if it is rounded far from the person.
 _ROUNDED_FRACTION = 1 / 6.3
 # The small steps are not timed: the start of a job; decoding and the first estimate for each pair;
-# and the refinement and the scores for each pair.
-_JOB_S, _DECODING_S, _PAIR_S = 4, 0.05, 0.05
+# and for each pair of a flow, the refinement against it and its scores.
+_JOB_S, _DECODING_S, _PAIR_S = 3, 0.04, 0.06
 # A step that trains a whole network on a CPU, for each million pixels.
 _WHOLE_STEP_S = 120
 # With `device: auto`, exact finetunings may take this long without a GPU.
@@ -75,16 +75,18 @@ def describe_cost(
         for name, sequence in sequences.items()
     }
     known = {name: extent for name, extent in extents.items() if extent}
-    timed, devices = next(iter(extents.values()), None), set()
-    for row, method in methods.items():
-        paths = method["timings"].items()
-        timings = {part: json.loads(Path(path).read_bytes()) for part, path in paths}
-        devices |= {timing.get("device", "cpu") for timing in timings.values()}
-        for name, extent in known.items():
-            factor = extent.frame_px / (timed or extent).frame_px
-            work = list_work(method, timings, extent, factor, sequences[name]["has_true_flow"])
+    timings = {row: _read_timings(method["timings"]) for row, method in methods.items()}
+    measured = [timing for of_row in timings.values() for timing in of_row.values()]
+    for name, extent in known.items():
+        timed = next(iter(extents.values())) or extent
+        # Only a timing knows how large a crop around the person is.
+        timed_px = measured[0]["frame_px"] if measured else timed.frame_px
+        size = timed_px, extent.frame_px / timed.frame_px
+        for row, method in methods.items():
+            work = list_work(method, timings[row], extent, *size, sequences[name]["has_true_flow"])
             by_method[row] |= {(name, item) for item in work}
-    n_pairs, gpus = sum(extent.n_pairs for extent in known.values()), devices - {"cpu"}
+    n_pairs = sum(extent.n_pairs for extent in known.values())
+    gpus = {timing["device"] for timing in measured} - {"cpu"}
     rows = [*by_method.items(), ("all together", set().union(*by_method.values()))]
     width = max(len(name) for name, _ in rows)
     hardware = f"one {gpus.pop()}" if gpus else "one core"
@@ -106,10 +108,15 @@ def describe_cost(
     return "\n".join(lines)
 
 
+def _read_timings(paths: Mapping[str, str]) -> dict[str, dict[str, Any]]:
+    return {part: json.loads(Path(path).read_bytes()) for part, path in paths.items()}
+
+
 def list_work(
     method: Mapping[str, Any],
     timings: Mapping[str, Mapping[str, Any]],
     extent: Extent,
+    timed_px: int,
     factor: float,
     has_true_flow: bool,
 ) -> Iterator[Work]:
@@ -117,15 +124,17 @@ def list_work(
 
     Args:
         timings: What the rules in check.smk have measured for each part.
-        factor: The area of its frames, divided by that of the frames that were timed.
+        timed_px: The area of the frames that were timed.
+        factor: The area of its own frames, divided by that.
     """
     parts, settings, n_pairs = method["parts"], method["settings"], extent.n_pairs
-    frame_bytes = extent.frame_px * (_JPEG_BYTES if extent.is_jpeg else _FRAME_BYTES)
+    frame_bytes = factor * timed_px * (_JPEG_BYTES if extent.is_jpeg else _FRAME_BYTES)
     yield Work(("frames",), _JOB_S + n_pairs * _DECODING_S, (n_pairs + 1) * frame_bytes)
-    yield Work(("pose", *parts.items()), _JOB_S + n_pairs * _PAIR_S, 0)
-    if "flow" not in settings:
+    has_flow = "flow" in settings
+    yield Work(("pose", *parts.items()), _JOB_S + has_flow * n_pairs * _PAIR_S, 0)
+    if not has_flow:
         return
-    imported = {"pair_s": 0, "pair_bytes": extent.frame_px * _FLOW_BYTES / factor}
+    imported = {"pair_s": 0, "pair_bytes": timed_px * _FLOW_BYTES}
     first, scaled_pairs = timings.get("flow", imported), n_pairs * factor
     flow_bytes = scaled_pairs * first["pair_bytes"]
     yield Work(("flow", parts["flow"]), _JOB_S + scaled_pairs * first["pair_s"], flow_bytes)
@@ -142,9 +151,10 @@ def list_work(
             yield Work(("finetuned", *name.items()), 2 * _JOB_S + seconds, disk_bytes)
         if timing := timings.get("crop_flow"):
             crops = "crops", parts["estimator"], timing["crop_px"]
-            crop_bytes = scaled_pairs * timing["crop_px"] * _FRAME_BYTES
+            # Larger frames mostly do not get larger crops.
+            crop_bytes = n_pairs * timing["crop_px"] * _FRAME_BYTES
             yield Work(crops, _JOB_S + n_pairs * _DECODING_S, crop_bytes)
-            seconds = _JOB_S + scaled_pairs * timing["pair_s"]
+            seconds = _JOB_S + n_pairs * timing["pair_s"]
             yield Work(("adapted", *name.items()), seconds, rounded_bytes)
 
 

@@ -72,6 +72,11 @@ def finetuning_job_mb(
     return math.ceil(PROCESS_MB + tensors_mb)
 
 
+def has_compiled_raft(results: str) -> bool:
+    """Tell whether the cache has a RAFT in int8. A small file only says why int8 is not used."""
+    return any(path.stat().st_size > 100_000 for path in Path(results).glob(".cache/int8/*.zip"))
+
+
 def read_shape(images: str) -> tuple[int, int]:
     """Read the height and width in px of frames.h5 or of crops. Snakemake may lack h5py.
 

@@ -113,6 +113,7 @@ class PaperEnergy2D:
         self._keypoints = torch.tensor(keypoints, dtype=torch.float64)
         self._pair_has_person = torch.tensor(has_person[:-1] & has_person[1:])[:, None]
         self._flow_sampler = FlowSampler(flows, keypoints.shape[1])
+        self._corners = torch.tensor(pixels.to_video(np.zeros_like(keypoints))[:-1])
         self._image_size = torch.tensor(self._flow_sampler.size)
         self._pixels, self._weights = pixels, weights
 
@@ -121,7 +122,9 @@ class PaperEnergy2D:
         starts = joints_2d[:-1]
         in_frames = torch.from_numpy(self._pixels.to_frame(starts.detach().numpy()))
         has_flow = (in_frames < self._image_size).all(-1) & starts.any(-1) & self._pair_has_person
-        flow = _sample_flow(self._flow_sampler, self._pixels, starts)
+        # The video's pixel (0, 0) may be so far outside a crop that the sampler would refuse it.
+        known = starts.where(starts.any(-1, keepdim=True), self._corners)
+        flow = _sample_flow(self._flow_sampler, self._pixels, known)
         flow_residual = joints_2d.diff(dim=0) - flow
         prior_term = self._weights.prior * _smooth_l1(joints_2d - self._keypoints)
         flow_term = self._weights.flow * _smooth_l1(flow_residual[has_flow])

@@ -24,7 +24,7 @@ from flowpose.types.flow import FlowResult
 
 # A sample has two runs of this many frames. Videos often begin and end with little motion.
 _RUN_FRAMES = 4
-# A single pair of larger frames takes long enough, and needs no warm-up.
+# Of larger frames, two pairs take long enough. In the exact mode, one does, without a warm-up.
 _MAX_SMALL_AREA_PX = 400_000
 
 
@@ -40,11 +40,11 @@ class Sample(NamedTuple):
     frames: list[Frame]
 
     @classmethod
-    def choose(cls, frames: Frames) -> "Sample":
-        """Take frames from around the middle of a sequence."""
+    def choose(cls, frames: Frames, is_exact: bool = False) -> "Sample":
+        """Take frames from around the middle of a sequence, for a fast stage or an exact one."""
         n_frames = len(frames)
         if frames[0][..., 0].size > _MAX_SMALL_AREA_PX:
-            indices = n_frames // 2 + np.arange(-1, 1)
+            indices = n_frames // 2 + np.arange(-1, 1 if is_exact else 2)
         else:
             starts = np.array([[n_frames // 3], [2 * n_frames // 3]]) - _RUN_FRAMES // 2
             indices = np.unique((starts + np.arange(_RUN_FRAMES)).clip(0, n_frames - 1))
@@ -63,13 +63,18 @@ class Sample(NamedTuple):
         run()
         return (clock() - start) / (len(self.frames) - 1)
 
+    def describe(self, device: str) -> dict[str, Any]:
+        """List what every timing has: the device, and the area of the frames."""
+        return {"device": device, "frame_px": self.frames[0][..., 0].size}
+
     def select(self, first: FirstEstimate) -> FirstEstimate:
         """Reduce the first estimate of the sequence to these frames."""
         header, crop = first.header, first.header.crop
         if isinstance(crop, TrackingCrop):
             header = replace(header, crop=self._select_rows(crop))
-        missing = np.flatnonzero(~first.pose.estimated[self.indices]).tolist()
-        pose = replace(self._select_rows(first.pose), missing=tuple(missing), weak_camera=None)
+        # An interpolated pose takes as long as an estimated one.
+        missing = () if first.pose.estimated.any() else tuple(range(len(self.frames)))
+        pose = replace(self._select_rows(first.pose), missing=missing, weak_camera=None)
         return FirstEstimate(self._select_rows(header), pose, self._select_rows(first.keypoints))
 
     def estimate_quickly(self) -> list[FlowResult]:
@@ -86,7 +91,7 @@ def time_flow(sample: Sample, estimator: Any, provenance: Provenance) -> dict[st
     """Time the first flow of an `Estimator`, or the exact inference of a `Network`.
 
     Returns:
-        `pair_s` is the time for each pair on the `device`, and `pair_bytes` its size in the file.
+        `pair_s` is the time for each pair, and `pair_bytes` its size in the file.
     """
     frames, is_exact = sample.frames, not isinstance(estimator, Estimator)
     with TemporaryDirectory() as folder:
@@ -100,7 +105,7 @@ def time_flow(sample: Sample, estimator: Any, provenance: Provenance) -> dict[st
 
         pair_s = sample.time_pair(estimate, estimator.device)
         pair_bytes = path.stat().st_size / (len(frames) - 1)
-    return {"device": estimator.device, "pair_s": pair_s, "pair_bytes": pair_bytes}
+    return sample.describe(estimator.device) | {"pair_s": pair_s, "pair_bytes": pair_bytes}
 
 
 def time_finetuning(
@@ -110,7 +115,7 @@ def time_finetuning(
     flow: FlowSettings,
     settings: FinetuningSettings,
     memory_mb: float,
-) -> dict[str, float]:
+) -> dict[str, Any]:
     """Time a cycle of the paper's method. The `Network` is changed.
 
     Args:
@@ -139,7 +144,8 @@ def time_finetuning(
     # A training of BatchNorm begins with a flow of its own.
     n_flows = 2 if settings.batch_norm == "train" else 1
     pair_s = n_flows * sample.time_pair(estimate, network.device)
-    return {"pair_s": pair_s, "step_s": sample.time_pair(train, network.device)}
+    step_s = sample.time_pair(train, network.device)
+    return sample.describe(network.device) | {"pair_s": pair_s, "step_s": step_s}
 
 
 def time_adaptation(
@@ -149,7 +155,7 @@ def time_adaptation(
     fps: float | None,
     estimator: Estimator,
     flow: FlowSettings,
-) -> dict[str, float]:
+) -> dict[str, Any]:
     """Time our method's flow on the crops.
 
     Returns:
@@ -165,4 +171,5 @@ def time_adaptation(
     def adapt() -> Sequence[FlowResult]:
         return list(adapt_flow(flows, first.pose, first.header, crops, crop_header, estimator))
 
-    return {"pair_s": sample.time_pair(adapt, estimator.device), "crop_px": crops[0][..., 0].size}
+    pair_s, crop_px = sample.time_pair(adapt, estimator.device), crops[0][..., 0].size
+    return sample.describe(estimator.device) | {"pair_s": pair_s, "crop_px": crop_px}

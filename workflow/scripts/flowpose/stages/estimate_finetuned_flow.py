@@ -1,6 +1,7 @@
 """The stage that estimates the flow after a finetuning."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from flowpose.arrays import Flows, Frames
 from flowpose.flow.estimator import Encoded
@@ -39,6 +40,9 @@ def estimate_finetuned_flow(
     if flow.inference == "exact":
         flows = network.estimate_exactly(frames)
         return map(FlowResult, flows if keep_digits else round_far_from_person(flows, first))
+    if network.prefers_int8 and (finetuning.mode == "exact" or finetuning.batch_norm == "train"):
+        # The training has changed the encoders.
+        network = replace(network, prefers_int8=False)
     estimator = network.make_estimator(threads)
     if finetuning.mode == "exact":
         return estimate_flow(frames, estimator, backward=False)
