@@ -32,7 +32,7 @@ test-histories: .venv/dev
 test-architectures: .venv/dev .venv/ptlflow
 	FLOWPOSE_ARCHITECTURES=1 $(BIN)/python -m pytest --numprocesses 2 tests/unit/flow/test_ptlflow_architectures.py
 
-# Tests of profiles/slurm. Run them as root on Debian: they install SLURM and start it on this machine.
+# Tests of profiles/slurm and profiles/generic. Run them as root on Debian: they install SLURM and start it on this machine.
 test-slurm: .venv/dev
 	FLOWPOSE_SLURM=1 $(BIN)/python -m pytest tests/workflow/test_slurm.py
 

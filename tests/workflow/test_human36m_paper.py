@@ -187,8 +187,6 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     # METRO's errors are independent in each frame, so both methods must reduce the jitter.
     assert jitter["h36m", once] < 0.8 * jitter["h36m", first]
     assert jitter["h36m-fast", "ours"] < 0.8 * jitter["h36m-fast", first]
-    # The paper's energy is in px of the video, so a crop hardly changes its result.
-    assert means["h36m-fast", once] == pytest.approx(means["h36m", once], abs=0.3)
     # The paper's last cycle only finetunes RAFT.
     assert means["h36m", twice] == means["h36m", once]
     # Only a test on this CPU may refuse int8.

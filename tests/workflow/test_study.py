@@ -190,11 +190,11 @@ def test_the_papers_refinement_follows_any_flow_without_a_finetuning(project, mo
 
 @pytest.mark.slow
 @pytest.mark.parametrize("option", ["--profile", "--workflow-profile"])
-def test_the_profile_for_slurm_keeps_its_memory_and_time_limit(tmp_path, option):
+def test_the_profile_for_slurm_keeps_its_time_limits(tmp_path, option):
     copy_sources(tmp_path)
     demo = Project(tmp_path, configfile=None)
     pose = "results/demo/cam01/paper/mediapipe.raft.fast/paper/pose_1.h5"
     run = demo.snakemake("--dry-run", option, "profiles/slurm", target=pose)
     resources = dict(re.findall(r"rule (\w+):\n(?:    .*\n)*?    resources: (.*)", run.text))
-    assert "mem_mb=600" in resources["extract_frames"], run.text
+    assert "runtime=480" in resources["finetune"], run.text
     assert "runtime=30" in resources["optimise_pose"]
