@@ -187,6 +187,11 @@ def true_flow_if_exact(w):
     return settings(f"sequences/{w.sequence}/has_true_flow") if is_exact else []
 
 
+def crops(w):
+    area = CONFIG.flows[w.crop_flow].crop_area_px or "default"
+    return CROPS.format(**w, area=area)
+
+
 def lifter(w):
     """The weights of our network for the depth, if the refinement names a file."""
     network = study.refinements[w.refinement].network

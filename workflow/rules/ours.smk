@@ -26,11 +26,6 @@ ALGORITHMS["ours"] = Algorithm(
 )
 
 
-def crops(w):
-    area = CONFIG.flows[w.crop_flow].crop_area_px or "default"
-    return CROPS.format(**w, area=area)
-
-
 rule refine_pose:
     """Repair the first estimate, and refine it against the keypoints and the flow."""
     input:
