@@ -95,9 +95,9 @@ def _optimise_pose(first, flows, settings, _):
     return _refine_pose(first, settings, flows=flows)
 
 
-def _adapt_flow(flows, pose, header, crops, crop_header, estimator):
+def _adapt_flow(flows, pose, header, crops, crop_header, estimator, use_pose_motion):
     probe = estimator.estimate_forward(*(crops[t][::4, ::4].copy() for t in (0, 1)))
-    seed = _hash(pose.joints_3d, header.time, probe, *crops)
+    seed = _hash(pose.joints_3d, header.time, use_pose_motion, probe, *crops)
     return [result._replace(flow=_add_noise(result.flow, 1, seed)) for result in flows]
 
 
