@@ -1,4 +1,4 @@
-"""Convert one real recording of Human3.6M for config/h36m_sample.yaml.
+"""Convert one real recording of Human3.6M for config/h36m_sample.yaml and config/good_poses.yaml.
 
     python benchmarks/h36m_sample.py CHECKOUT FOLDER
 
@@ -6,7 +6,12 @@ CHECKOUT is github.com/rep-ai/c2f3d_pose at commit 91b4b3d6. It has the images a
 Posing 1, at 10 Hz, and the output of the coarse-to-fine network ("C2F") of Pavlakos et al. (CVPR
 2017). The licence of Human3.6M applies to these files.
 
-FOLDER gets the images of camera 55011271, and labels.npz and c2f.npz in the format `npz`.
+FOLDER gets the images of camera 55011271, and these files in the format `npz`:
+
+    labels.npz   the truth
+    limbs.npz    the same without neck and head
+    c2f.npz      C2F's poses
+    c2f-50.npz   a simulated estimator that has 50 % of C2F's error in each joint, and so on
 """
 
 import shutil
@@ -20,8 +25,9 @@ from jaxtyping import Float
 from scipy.io import loadmat
 from scipy.optimize import minimize_scalar
 
+from flowpose.arrays import Joints2D, Joints3D
 from flowpose.datasets.h36m_cameras import H36mCamera
-from flowpose.geometry.skeletons import METRO_14
+from flowpose.geometry.skeletons import HEAD, METRO_14, NECK
 
 # Where the joints of METRO_14 are among C2F's 17. Its left leg comes first.
 ORDER = [6, 5, 4, 1, 2, 3, 16, 15, 14, 11, 12, 13, 8, 10]
@@ -31,6 +37,8 @@ N_CELLS = 64
 BOX_PX_PER_SCALE = 200
 # The person is between these distances from the camera.
 DISTANCE_RANGE_MM = (1000, 10000)
+# The simulated estimators have these percentages of C2F's error.
+ERROR_PERCENTAGES = (75, 50, 25)
 
 
 class Decoder:
@@ -75,6 +83,11 @@ def read_mat(path: Path, name: str) -> Any:
     return loadmat(path, simplify_cells=True)[name]
 
 
+def write_joints(path: Path, joints_2d: Joints2D, joints_3d: Joints3D) -> None:
+    """Write joints in px and in m in the format `npz`."""
+    np.savez(path, joints=METRO_14.joints, joints_2d=joints_2d, joints_3d=joints_3d)
+
+
 def main(checkout: Path, folder: Path) -> None:
     """Write the images, the labels and C2F's poses."""
     sample = checkout / "data/h36m-sample"
@@ -91,10 +104,16 @@ def main(checkout: Path, folder: Path) -> None:
         estimates.append(decoder.decode(cells, *box, labels["K"][n]))
 
     joints_2d, joints_3d = (np.array(part)[:, ORDER] for part in zip(*estimates, strict=True))
-    np.savez(folder / "c2f.npz", joints=METRO_14.joints, joints_2d=joints_2d, joints_3d=joints_3d)
     true_3d = labels["S"].mT[:, ORDER] / 1000
     true_2d = H36mCamera("S9", "55011271").project(true_3d)
-    np.savez(folder / "labels.npz", joints=METRO_14.joints, joints_2d=true_2d, joints_3d=true_3d)
+    write_joints(folder / "c2f.npz", joints_2d, joints_3d)
+    write_joints(folder / "labels.npz", true_2d, true_3d)
+    for percent in ERROR_PERCENTAGES:
+        better_2d = true_2d + percent / 100 * (joints_2d - true_2d)
+        better_3d = true_3d + percent / 100 * (joints_3d - true_3d)
+        write_joints(folder / f"c2f-{percent}.npz", better_2d, better_3d)
+    true_2d[:, [NECK, HEAD]] = true_3d[:, [NECK, HEAD]] = np.nan
+    write_joints(folder / "limbs.npz", true_2d, true_3d)
 
 
 if __name__ == "__main__":

@@ -99,6 +99,7 @@ _ELBOWS = METRO_14.sides("elbow")
 _WRISTS = METRO_14.sides("wrist")
 NECK = METRO_14.index["neck"]
 HEAD = METRO_14.index["head"]
+TRUNK = [*HIPS, *SHOULDERS, NECK, HEAD]
 # The ankle of each of the FEET.
 ANKLE_OF = [METRO_14.index[f"{joint[0]}_ankle"] for joint in FEET]
 # Shape (2, 3, 2): legs and arms; their joints from proximal to distal; right and left.

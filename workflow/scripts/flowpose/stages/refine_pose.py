@@ -16,7 +16,7 @@ from flowpose.pose.foreshortening import straighten_limbs
 from flowpose.pose.ground import add_world_frame
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.initialisation import initialise_pose
-from flowpose.pose.refinement.offsets import remove_keypoint_offsets
+from flowpose.pose.refinement.other_tools import remove_keypoint_offsets, weigh_pose_and_keypoints
 from flowpose.pose.refinement.preparation import (
     add_foot_contact,
     bridge_bad_frames,
@@ -80,9 +80,13 @@ def refine_pose(
     joints, root = initialise_pose(
         repaired, observations, camera, height=height, network=settings.network
     )
+    confidence, prior_weights = observations.confidence, compute_prior_weights(estimate, repairs)
     # A pose that is lifted from the keypoints has their definition of the joints already.
     if not estimate.needs_lifting:
         observations = remove_keypoint_offsets(observations, joints, root, camera, settings)
+        observations, prior_weights = weigh_pose_and_keypoints(
+            observations, prior_weights, joints, root, camera
+        )
     observations = add_foot_contact(observations, joints, root, camera, motion.rotation)
     if not settings.follow_flow:
         observations = replace(observations, flow_weights=np.zeros_like(observations.flow_weights))
@@ -92,7 +96,7 @@ def refine_pose(
         observations,
         camera,
         motion.rotation,
-        prior_weights=compute_prior_weights(estimate, repairs),
+        prior_weights=prior_weights,
         config=settings,
         progress=progress,
     )
@@ -104,7 +108,7 @@ def refine_pose(
     # 4. Add the feet, take the camera's rotation out of the pose, and find the ground.
     keypoints = first.keypoints.apply_repairs(repairs)
     pose = add_feet(pose, keypoints, camera, time)
-    pose = pose.with_detections(keypoints.detected_joints(), observations.confidence)
+    pose = pose.with_detections(keypoints.detected_joints(), confidence)
     errors = camera.unproject(observations.keypoints) - camera.unproject(pose.joints_2d)
     pose = replace(pose, residual=norm(errors) * pose.root_translation[:, 2:])
     pose = add_world_frame(pose.in_first_camera(motion))

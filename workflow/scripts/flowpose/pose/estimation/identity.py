@@ -23,11 +23,9 @@ from jaxtyping import Bool, Float
 
 from flowpose.arrays import RgbImage, Values
 from flowpose.geometry.interpolation import find_runs
-from flowpose.geometry.skeletons import HEAD, HIPS, METRO_14, NECK, SHOULDERS
+from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import norm
 
-# The joints whose flow is reliable: they are slow, and their surroundings move with them.
-TRUNK = [*HIPS, *SHOULDERS, NECK, HEAD]
 # The parts of the body whose colours are compared, each as two lines between joints. Left and right
 # are pooled, so that the direction of view matters little.
 BODY_PARTS = np.array(
@@ -161,6 +159,8 @@ def measure_slip(
     trunk: Float[np.ndarray, "n 6 2"], flow: Float[np.ndarray, "n steps 6 2"], steps: np.ndarray
 ) -> Float[np.ndarray, "n 2"]:
     """Measure how far the motion of a trunk differs from the flow of its pixels.
+
+    The flow is reliable there: these joints are slow, and their surroundings move with them.
 
     Args:
         trunk: The `TRUNK` joints in the frames of a track, px.

@@ -10,11 +10,10 @@ from flowpose.arrays import RgbImage, Values
 from flowpose.flow.background import BackgroundTracker
 from flowpose.flow.lucas_kanade import JointTracker
 from flowpose.geometry.frames import CropTransform, FramesHeader
-from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
+from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, TRUNK, convert_joints
 from flowpose.geometry.vectors import norm
 from flowpose.pose.estimation.identity import (
     BODY_PARTS,
-    TRUNK,
     Identity,
     Tracklet,
     identify_people,

@@ -58,7 +58,7 @@ def minimise_energy(
     Args:
         joints: The estimated joints relative to the root, m, shape (T, 14, 3).
         root: The estimated root translation, m, shape (T, 3).
-        prior_weights: The reliability of each estimated joint, 0 to 1, shape (T, 14).
+        prior_weights: The reliability of each estimated joint, shape (T, 14).
 
     Returns:
         The refined joints, the refined root translation, and the energy of the first window at

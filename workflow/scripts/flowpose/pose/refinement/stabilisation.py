@@ -46,7 +46,7 @@ def minimise_stabilised_energy(
         joints: The estimated joints relative to the root, m, shape (T, 14, 3).
         root: The estimated root translation, m, shape (T, 3).
         rotation: From the axes of each frame to fixed ones, shape (T, 3, 3). None if it rests.
-        prior_weights: The reliability of each estimated joint, 0 to 1, shape (T, 14).
+        prior_weights: The reliability of each estimated joint, shape (T, 14).
 
     Returns:
         The refined joints and root translation, which are in the axes of each frame like the

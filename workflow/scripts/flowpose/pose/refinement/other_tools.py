@@ -1,9 +1,12 @@
-"""Keypoints of one tool, and the pose of another: removing what the two define differently.
+"""Refining the pose of another tool than MediaPipe. Its keypoints may be from a third one.
 
 One tool puts the hips or the head several centimetres from where another does. Such keypoints would
 pull a good pose away. Unlike an error, such an offset is constant, turns with the body, and is the
 same on both sides. A constant difference can also be a tilt of the whole estimate, which the
 keypoints should correct. So the offsets are fitted together with one rotation.
+
+The sigmas of the energy suit MediaPipe's pose, which is much less exact than its keypoints. Other
+poses are about as exact as keypoints, so they get more weight.
 """
 
 import logging
@@ -12,15 +15,21 @@ from dataclasses import replace
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Joints3D, Vectors
+from flowpose.arrays import Joints2D, Joints3D, Vectors, Weights
 from flowpose.geometry.camera import MIN_DEPTH_M, PinholeCamera
-from flowpose.geometry.skeletons import HIPS, METRO_14, MIRRORED, SHOULDERS
+from flowpose.geometry.skeletons import HIPS, METRO_14, MIRRORED, SHOULDERS, TRUNK
 from flowpose.geometry.vectors import is_finite, left_to_right, norm, normalize, subtract_mean
 from flowpose.pose.refinement.energy import Observations
 from flowpose.settings import EnergySettings
 
-# The expected size of an offset. It only keeps an offset along the line of sight at 0.
-_SIGMA_OFFSET_M = 0.1
+# The expected size of an offset. Tools differ in the trunk, but agree on the joints of the limbs.
+_TRUNK_OFFSET_M, _LIMB_OFFSET_M = 0.1, 0.015
+# The weight of the keypoints. A part of the trunk's offsets remains, as they change with posture.
+_TRUNK_KEYPOINT_WEIGHT, _LIMB_KEYPOINT_WEIGHT = 0.4, 0.7
+# The weight of the pose, if a joint is usually within this distance of its keypoint.
+_PRIOR_WEIGHT, _USUAL_DISTANCE_M = 1.7, 0.04
+# With a larger distance, the weight falls in proportion, down to this.
+_MIN_PRIOR_WEIGHT = 0.5
 # This many evenly spaced frames are enough for the fit, and limit its memory.
 _MAX_FRAMES = 500
 # The rounds of iteratively reweighted least squares.
@@ -52,8 +61,7 @@ def remove_keypoint_offsets(
         The observations with the moved keypoints, px. The flow stays as it was measured.
     """
     keypoints = observations.keypoints
-    px_per_m = camera.focal[:, None] / np.maximum(root[:, None, 2:], MIN_DEPTH_M)
-    differences = (keypoints - camera.project(joints + root[:, None])) / px_per_m
+    differences = _subtract_pose(keypoints, joints, root, camera)
     weights = np.where(is_finite(differences), observations.confidence, 0)
     axes = np.nan_to_num(_compute_trunk_axes(joints))
     frames = np.flatnonzero(weights.any(1))
@@ -70,7 +78,47 @@ def remove_keypoint_offsets(
         if length > _MIN_LOGGED_M:
             _log.info("keypoints: %s is defined %.0f mm from the pose's", joint, 1000 * length)
     in_image = _remove_root_motion((offsets @ axes)[None, ..., :2], joints, weights)[0]
-    return replace(observations, keypoints=keypoints - px_per_m * in_image)
+    return replace(observations, keypoints=keypoints - _compute_px_per_m(root, camera) * in_image)
+
+
+def weigh_pose_and_keypoints(
+    observations: Observations,
+    prior_weights: Weights,
+    joints: Joints3D,
+    root: Vectors,
+    camera: PinholeCamera,
+) -> tuple[Observations, Weights]:
+    """Trust the pose more than the keypoints, except in joints that are usually far from them.
+
+    Args:
+        observations: The keypoints, without their offsets.
+        prior_weights: The reliability of each estimated joint, shape (T, 14).
+        joints: The estimated joints relative to the root, m, shape (T, 14, 3).
+        root: The root translation that fits the keypoints, m, shape (T, 3).
+
+    Returns:
+        The observations with a lower confidence, and the new weights of the prior.
+    """
+    distances = norm(_subtract_pose(observations.keypoints, joints, root, camera))
+    # An uncertain or missing keypoint says little against the pose.
+    usual_distance = np.median(observations.confidence * np.nan_to_num(distances), axis=0)
+    weight = _PRIOR_WEIGHT / np.maximum(usual_distance / _USUAL_DISTANCE_M, 1)
+    keypoint_weight = np.full(len(METRO_14), _LIMB_KEYPOINT_WEIGHT)
+    keypoint_weight[TRUNK] = _TRUNK_KEYPOINT_WEIGHT
+    weighted = replace(observations, confidence=keypoint_weight * observations.confidence)
+    return weighted, np.maximum(weight, _MIN_PRIOR_WEIGHT) * prior_weights
+
+
+def _compute_px_per_m(root: Vectors, camera: PinholeCamera) -> Float[np.ndarray, "T 1 2"]:
+    """Compute the scale of the image at the person."""
+    return np.asarray(camera.focal[:, None] / np.maximum(root[:, None, 2:], MIN_DEPTH_M))
+
+
+def _subtract_pose(
+    keypoints: Joints2D, joints: Joints3D, root: Vectors, camera: PinholeCamera
+) -> Joints2D:
+    """Subtract the projected joints from the keypoints (px). The result is in m at the person."""
+    return (keypoints - camera.project(joints + root[:, None])) / _compute_px_per_m(root, camera)
 
 
 def _compute_trunk_axes(joints: Joints3D) -> Float[np.ndarray, "T 3 3"]:
@@ -121,7 +169,8 @@ def _fit_offsets(
     basis = _list_symmetric_offsets()
     by_offsets = basis[:, None] @ axes
     by_rotation = np.cross(np.eye(3)[:, None, None], subtract_mean(joints, 1))
-    sigmas = np.repeat([_SIGMA_OFFSET_M, np.radians(config.sigma_rotation_deg)], [len(basis), 3])
+    offset_sigmas = np.where(basis[:, TRUNK].any((1, 2)), _TRUNK_OFFSET_M, _LIMB_OFFSET_M)
+    sigmas = np.append(offset_sigmas, np.full(3, np.radians(config.sigma_rotation_deg)))
     factors = weights[..., None] / config.sigma_keypoint_m
     effects = _remove_root_motion(np.vstack([by_offsets, by_rotation])[..., :2], joints, weights)
     jacobian = (factors * effects).reshape(len(sigmas), -1)

@@ -1,0 +1,26 @@
+# How much does our method improve a pose that is good already?
+#     make results-good-poses C2F=<folder>
+# The recording is that of config/h36m_sample.yaml. The simulated estimators have a part of C2F's error.
+dataset: good-poses
+
+sequences:
+  S9 Posing 1:
+    video: data/h36m-sample/images
+    truth: {format: npz, file: data/h36m-sample/limbs.npz}
+
+# The keypoints are MediaPipe's.
+estimators:
+  c2f: {pose: {format: npz, file: data/h36m-sample/c2f.npz}}
+  c2f-75: {pose: {format: npz, file: data/h36m-sample/c2f-75.npz}}
+  c2f-50: {pose: {format: npz, file: data/h36m-sample/c2f-50.npz}}
+  c2f-25: {pose: {format: npz, file: data/h36m-sample/c2f-25.npz}}
+
+fps: 10
+intrinsics: [1149.68, 1147.59, 508.85, 508.06]
+crop: person
+frames: {first: 0, step: 1, max_side: 320}
+
+methods:
+  - {name: Gaussian filter, algorithm: filter, estimator: &all [c2f, c2f-75, c2f-50, c2f-25]}
+  - &ours {algorithm: ours, estimator: *all, flow: dis, crop_flow: none}
+  - {<<: *ours, name: ours without flow, refinement: ours-without-flow, compared_with: ours}
