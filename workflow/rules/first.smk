@@ -11,6 +11,8 @@ rule assemble_estimates:
         unpack(images_for_estimates),
         code=code("assemble_estimates"),
         estimator=settings("sequences/{sequence}/estimators/{estimator}"),
+        # It only prevents a warning, so a change repeats nothing.
+        height=lambda w: ancient(settings("sequences/{sequence}/height").format(**w)),
     output:
         pose=FIRST_POSE,
         keypoints=KEYPOINTS,

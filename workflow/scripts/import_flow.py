@@ -3,10 +3,9 @@
 from jobs import job, progress
 from flowpose.stages.import_flow import import_flow
 from flowpose.storage.flow_file import write_flows
-from flowpose.storage.frames_file import read_header
+from flowpose.storage.frames_file import open_frames, read_header
 
-with job(snakemake) as provenance:
+with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames:
     header = read_header(snakemake.input.frames)
-    flows = import_flow(snakemake.input.folder, header)
-    bar = progress(snakemake, "pair", len(header.index) - 1)
-    write_flows(snakemake.output[0], bar(flows), provenance)
+    flows = import_flow(snakemake.input.folder, header, frames)
+    write_flows(snakemake.output[0], progress(snakemake, "pair")(flows), provenance)

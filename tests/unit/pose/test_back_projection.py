@@ -212,3 +212,17 @@ def test_the_keypoints_select_among_the_people_of_mmpose(assemble, truth, rng):
 def test_a_wrong_file_of_mmpose_is_refused(assemble, truth, change, message):
     with pytest.raises(InputError, match=f"mmpose.json.*: .*{message}"):
         assemble(as_mmpose(change(lift_boxes(truth))[:, None]), detect(truth))
+
+
+def test_mmpose_stays_with_one_of_two_people_who_look_alike_in_the_image(assemble, truth, rng):
+    """The other one has opposite depths, fits almost as well, and is alone in frame 9."""
+    rows = lift_boxes(truth)
+    own = rows + rng.normal(0, 0.01, rows.shape)
+    other = rows * [1, -1, 1] + rng.normal(0, 0.012, rows.shape)
+    other[9] = lift_boxes(truth)[3]
+    frames = [[own[t], other[t]][:: 1 if t % 3 else -1] for t in range(N_FRAMES)]
+    frames[9] = [other[9]]
+    pose = assemble(as_mmpose(frames), detect(truth))
+    alone = assemble(as_mmpose(own[:, None]), detect(truth))
+    assert pose.missing == (9,)
+    assert norm(pose.joints_3d - alone.joints_3d)[pose.estimated].max() < 1e-6

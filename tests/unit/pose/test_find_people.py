@@ -14,6 +14,9 @@ from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
 from flowpose.pose.assembly import assemble_pose
+from flowpose.pose.estimation import backward, tracker
+from flowpose.pose.estimation.detection import TiledDetector
+from flowpose.pose.estimation.mediapipe_pose import DETECTOR_INPUT_PX
 from flowpose.pose.estimation.objects import is_object
 from flowpose.pose.estimation.people import track_people
 from flowpose.pose.sources import select_detections, select_joints
@@ -95,18 +98,57 @@ def test_a_brief_passer_by_does_not_remove_a_lasting_person_with_unstable_bones(
     assert len(people.select_person(1).frames) == 30
 
 
-def test_a_brief_track_with_unstable_bones_is_nobody_even_in_the_middle(video):
+def test_the_only_track_is_kept_with_a_doubt_even_if_it_is_brief(video):
     shadow = [(160, 120, (255, 200)[n % 2]) if n < 8 else None for n in range(30)]
-    with pytest.raises(InputError, match="finds nobody"):
-        track_people(video(shadow, fps=10), NETWORKS, frames=EVERY_FRAME)
+    people = track_people(video(shadow, fps=10), NETWORKS, frames=EVERY_FRAME)
+    assert people.frames.tolist() == list(range(8)) and "only briefly" in people.doubts
 
 
-@pytest.mark.parametrize(("n_frames", "number"), [(18, 1), (9, 2)])
-def test_a_central_person_who_is_found_late_is_chosen_or_named(video, n_frames, number):
-    runner = [None] * (30 - n_frames) + [(160, 120)] * n_frames
-    people = track_people(video([(30, 120)] * 30, runner, fps=10), NETWORKS, frames=EVERY_FRAME)
-    assert len(people.select_person(number).frames) == n_frames
-    assert ("Person 2 is larger or more central" in people.doubts) == (number == 2)
+class NeedsAFace(FakeMediaPipe):
+    """Its detector finds only the brightest spots. The landmark network sees dimmer ones, too."""
+
+    def detect(self, image):
+        is_detector = len(image) == DETECTOR_INPUT_PX
+        return super().detect(np.where(image > 245, image, 0) if is_detector else image)
+
+
+@pytest.mark.parametrize(("rate", "codec"), [(30, "ffv1"), (10, "ffv1"), (30, "libx264")])
+def test_somebody_who_is_found_late_is_tracked_backward(video, monkeypatch, rate, codec):
+    """They enter in frame 45, and show their face from frame 100 on."""
+    monkeypatch.setattr(tracker, "_CENTRAL_INTERVAL_S", 100)
+    monkeypatch.setattr(backward, "_MAX_PART_S", 0.5)
+    walk = [None] * 45 + [(n, 110, 255 if n >= 100 else 235) for n in range(45, 130)]
+    options = {"options": {"qp": "1", "g": "12"}} if codec == "libx264" else {}
+    path = video(walk, codec=codec, fps=30, **options)
+    people = track_people(path, NeedsAFace(), frames=FrameSettings(first=0, rate=rate))
+    step = 30 // rate
+    assert people.frames.tolist() == list(range(45, 130, step))
+    np.testing.assert_allclose(people.joints_2d[:, 23:25, 0].mean(1), people.frames, atol=1)
+
+
+def test_the_flow_at_the_joints_leads_from_the_earlier_frames_into_the_later_ones(
+    tmp_path, monkeypatch
+):
+    late = Mock(side_effect=[[]] * 12 + [[np.array([[112, 110], [112, 65.0]])]] + [[]] * 99)
+    monkeypatch.setattr(TiledDetector, "detect", late)
+    monkeypatch.setattr(tracker, "_CENTRAL_ROI", (9, 10))
+    path = write_textured(tmp_path / "a.mkv", range(40, 160, 2))
+    people = track_people(path, NETWORKS, frames=EVERY_FRAME)
+    assert len(people.frames) == 60 and late.call_count > 13
+    np.testing.assert_allclose(people.flow[:-3, :, 0, 0], [[2, 4, 6]] * 57, atol=0.2)
+
+
+def test_backward_tracking_ends_at_a_cut(tmp_path, monkeypatch):
+    monkeypatch.setattr(tracker, "_CENTRAL_ROI", (9, 10))
+    images = np.zeros((30, SIZE[1], SIZE[0], 3), np.uint8)
+    images[:15], images[:15, 106:115, 36:45], images[15:, 106:115, 46:55] = 90, 235, 255
+    path = write_video(tmp_path / "a.mkv", images, "ffv1", pixels="yuv444p", fps=10)
+    assert track_people(path, NeedsAFace(), frames=EVERY_FRAME).frames[0] == 15
+
+
+def test_somebody_in_the_middle_is_found_without_a_face(video):
+    people = track_people(video([(150, 130, 235)] * 20, fps=10), NeedsAFace(), frames=EVERY_FRAME)
+    assert people.frames.tolist() == list(range(20))
 
 
 def test_skipped_frames_do_not_make_a_slow_person_a_false_positive(video):
@@ -116,9 +158,15 @@ def test_skipped_frames_do_not_make_a_slow_person_a_false_positive(video):
     assert people.frames.tolist() == list(range(0, 30, 3))
 
 
-@pytest.mark.parametrize(("wobble_px", "numbers"), [(14, {1}), (1, {1, 2})], ids=["lamp", "person"])
+@pytest.mark.parametrize(
+    ("wobble_px", "x", "other", "n_people", "doubt"),
+    [(14, 270, 255, 1, ""), (14, 180, 255, 2, ""), (1, 270, 255, 2, ""), (14, 270, 0, 1, "object")],
+    ids=["lamp", "central lamp", "person", "alone"],
+)
 @pytest.mark.parametrize("pan_px", [0, 2])
-def test_a_skeleton_that_wobbles_on_rigid_pixels_is_nobody(tmp_path, wobble_px, numbers, pan_px):
+def test_a_skeleton_that_wobbles_on_rigid_pixels_gives_way_to_a_person(
+    tmp_path, wobble_px, x, other, n_people, doubt, pan_px
+):
     """The network is unsure of the joints of the dimmer spot, which is fixed to the wall."""
     rng = np.random.default_rng(0)
 
@@ -130,11 +178,13 @@ def test_a_skeleton_that_wobbles_on_rigid_pixels_is_nobody(tmp_path, wobble_px, 
 
     wall = cv2.GaussianBlur(rng.uniform(0, 1, SIZE[::-1]), (0, 0), 2)
     wall = cv2.normalize(wall, None, 0, 90, cv2.NORM_MINMAX).astype(np.uint8)
-    wall[116:125, 76:85], wall[116:125, 206:215] = 255, 200
+    wall[116:125, 76:85], wall[116:125, x - 4 : x + 5] = other, 200
     images = np.array([np.roll(wall, pan_px * n, axis=1) for n in range(15)])[..., None]
     path = write_video(tmp_path / "a.mkv", images.repeat(3, -1), "ffv1", pixels="yuv444p", fps=10)
     people = track_people(path, Unsure(), frames=EVERY_FRAME)
-    assert set(people.numbers) == numbers
+    assert people.numbers.max() == n_people
+    assert (people.select_person(1).joints_2d[..., 0].mean() < 120) == bool(other)
+    assert doubt in people.doubts and bool(doubt) == bool(people.doubts)
 
 
 @pytest.mark.parametrize(
@@ -284,7 +334,7 @@ def test_a_crop_beyond_the_image_is_refused(video):
 
 def test_a_video_without_anybody_is_refused(video):
     message = (
-        r"walk.mkv: MediaPipe finds nobody in 3 frames, .* in water, in the dark, .* another tool"
+        r"walk.mkv: MediaPipe finds nobody in 3 frames .* in water, in the dark, .* another tool"
         r".* smaller than a fifth of the image: then set crop"
     )
     with pytest.raises(InputError, match=message):

@@ -4,10 +4,12 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
+from scipy.ndimage import gaussian_filter1d
 from scipy.spatial.transform import Rotation
 from walker import film_joints
 
-from flowpose.geometry.skeletons import HEAD, HIPS, NECK
+from flowpose.geometry.skeletons import HEAD, HIPS, METRO_14, NECK
+from flowpose.geometry.vectors import norm
 from flowpose.types.pose import Keypoints
 
 T = 60
@@ -60,3 +62,21 @@ def test_bad_frames_are_interpolated_and_marked(scene):
     expected = scene.refined(scene.estimate()).pose
     assert np.abs(refined.joints_camera - expected.joints_camera).max() < 0.02
     assert refined.missing == (20, 21, 22) and not refined.bad_frames
+
+
+def test_an_error_of_both_wrists_is_no_offset(body):
+    """No two tools define a wrist 15 cm apart, so exact keypoints correct it."""
+    scene = film_joints(np.tile(body + [0, 0, 4], (T, 1, 1)), np.arange(T) / 10)
+    estimate, wrists = scene.estimate(), METRO_14.sides("wrist")
+    estimate.joints_3d[:, wrists, 1] -= 0.15
+    errors = norm(scene.refined(estimate).pose.joints_camera - scene.joints)
+    assert errors[:, wrists].mean() < 0.075
+
+
+def test_keypoints_that_are_worse_than_the_pose_hardly_spoil_it(scene, rng):
+    """They err by 25 mm in each direction, and their errors last for a second."""
+    errors = gaussian_filter1d(rng.normal(0, 1, (T, 14, 3)), 5, axis=0)
+    joints = scene.joints + 0.025 * errors / errors.std()
+    keypoints = Keypoints(scene.camera.project(joints), np.ones((T, 14)))
+    error, _ = scene.errors(scene.refined(scene.estimate(), keypoints).pose)
+    assert error < 0.02

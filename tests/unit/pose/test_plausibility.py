@@ -12,7 +12,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, MIRRORED
 from flowpose.pose.assembly import assemble_pose
-from flowpose.pose.plausibility import check_shape, check_size, find_bad_frames
+from flowpose.pose.plausibility import check_shape, check_size, find_bad_frames, warn_of_small_body
 from flowpose.readers.poses import read_mediapipe_detections, read_mediapipe_joints
 from flowpose.settings import FrameSettings
 from flowpose.types.estimates import Joints
@@ -73,15 +73,14 @@ def test_joints_in_other_units_are_refused(moving, factor, length, question):
         check_size(moving * factor, "p.npz: joints_3d")
 
 
-def test_joints_that_are_fractions_of_the_persons_height_give_a_warning(moving, caplog):
-    """As a whole, or frame by frame."""
-    heights = np.ptp(moving[..., 1], axis=1)
-    for height in (heights.max(), heights[:, None, None]):
-        caplog.clear()
-        check_size(1.07 * moving / height, "p.npz")
-        assert not caplog.text
-        check_size(moving / height, "p.npz")
-        assert re.search("WARNING .* p.npz: .* normalised by height", caplog.text)
+@pytest.mark.parametrize(
+    ("unit_m", "is_small"), [(1, False), (1.3, False), (1.7, True), (2.2, True)]
+)
+def test_joints_in_heights_or_in_the_unit_of_hybrik_give_a_warning(
+    moving, caplog, unit_m, is_small
+):
+    warn_of_small_body(moving / unit_m, "p.npz")
+    assert bool(re.search("WARNING .* p.npz: the body has .* set height", caplog.text)) == is_small
 
 
 def test_limbs_that_are_not_known_do_not_count(moving):

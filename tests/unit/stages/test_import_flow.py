@@ -15,6 +15,7 @@ HEADER = replace(
     FramesHeader.for_all_frames(VideoInfo((40, 30), 10.0, 3), np.arange(3) / 10),
     crop=TrackingCrop(np.array([[2 * t, 5, 16, 16] for t in range(3)]), (32, 32)),
 )
+FRAMES = np.zeros((3, 32, 32, 3), np.uint8)
 
 
 def write_flows(folder, shape=(30, 40), n_files=2, suffix=".flo", valid=1):
@@ -31,13 +32,13 @@ def write_flows(folder, shape=(30, 40), n_files=2, suffix=".flo", valid=1):
 
 @pytest.mark.parametrize("suffix", [".flo", ".png"])
 def test_flows_of_the_video_lose_the_motion_of_the_crop_and_are_scaled(tmp_path, suffix):
-    flows = list(import_flow(write_flows(tmp_path, suffix=suffix), HEADER))
+    flows = list(import_flow(write_flows(tmp_path, suffix=suffix), HEADER, FRAMES))
     expected = np.broadcast_to(np.array([[2, -2], [4, -2]])[:, None, None], (2, 32, 32, 2))
     np.testing.assert_allclose(flows, expected, atol=1e-4)
 
 
 def test_flows_of_the_frames_stay_as_they_are(tmp_path):
-    first, second = import_flow(write_flows(tmp_path, (32, 32)), HEADER)
+    first, second = import_flow(write_flows(tmp_path, (32, 32)), HEADER, FRAMES)
     assert (first == [3, -1]).all() and (second == [4, -1]).all()
 
 
@@ -52,4 +53,4 @@ def test_flows_of_the_frames_stay_as_they_are(tmp_path):
 )
 def test_files_that_do_not_fit_are_explained(tmp_path, files, problem):
     with pytest.raises(InputError, match=problem):
-        list(import_flow(write_flows(tmp_path, **files), HEADER))
+        list(import_flow(write_flows(tmp_path, **files), HEADER, FRAMES))

@@ -48,7 +48,7 @@ def estimate_flow(
     if earlier_flows is not None:
         return _estimate_finetuned_flow(clip, flow, network, earlier_flows)
     if flow.folder:
-        return list(map(FlowResult, import_flow(flow.folder, clip.header)))
+        return list(map(FlowResult, import_flow(flow.folder, clip.header, clip.frames)))
     if flow.inference == "exact":
         with load_network(flow, network, settings.device, clip.frames) as loaded:
             return list(map(FlowResult, loaded.estimate_exactly(clip.frames)))

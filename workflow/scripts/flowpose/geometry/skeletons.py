@@ -82,6 +82,11 @@ COCO_17 = Skeleton.from_names(
     "l_hip r_hip l_knee r_knee l_ankle r_ankle",
     **_MIDPOINTS,
 )
+# VideoPose3D, MotionBERT and MMPose have these joints of Human3.6M.
+HUMAN36M_17 = Skeleton.from_names(
+    "pelvis r_hip r_knee r_ankle l_hip l_knee l_ankle spine neck nose head "
+    "l_shoulder l_elbow l_wrist r_shoulder r_elbow r_wrist"
+)
 MEDIAPIPE_33 = Skeleton.from_names(
     "nose l_eye_inner l_eye l_eye_outer r_eye_inner r_eye r_eye_outer l_ear r_ear mouth_l mouth_r "
     "l_shoulder r_shoulder l_elbow r_elbow l_wrist r_wrist l_pinky r_pinky l_index r_index "

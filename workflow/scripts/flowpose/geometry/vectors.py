@@ -112,3 +112,8 @@ def subtract_mean(values: Float[np.ndarray, "*n"], axis: int) -> Float[np.ndarra
     """Centre values on their mean along an axis, ignoring NaN."""
     n_valid = np.isfinite(values).sum(axis, keepdims=True)
     return values - np.nansum(values, axis, keepdims=True) / np.maximum(n_valid, 1)
+
+
+def measure_person_size(points: Float[np.ndarray, "*n J 2"]) -> Float[np.ndarray, "*n"]:
+    """Measure the diagonal of the bounding box of the finite joints, px."""
+    return norm(np.nanmax(points, axis=-2) - np.nanmin(points, axis=-2))

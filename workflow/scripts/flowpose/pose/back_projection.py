@@ -6,6 +6,7 @@ the frames, the scale and the origin. No file tells the person's size, so an adu
 """
 
 from dataclasses import replace
+from itertools import pairwise
 
 import numpy as np
 
@@ -14,8 +15,14 @@ from flowpose.errors import check
 from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.frames import VideoInfo
 from flowpose.geometry.skeletons import LIMBS, METRO_14, convert_joints
-from flowpose.geometry.vectors import is_finite, mask_points, norm, normalize, root_relative
-from flowpose.pose.assembly.checks import measure_person_size
+from flowpose.geometry.vectors import (
+    is_finite,
+    mask_points,
+    measure_person_size,
+    norm,
+    normalize,
+    root_relative,
+)
 from flowpose.pose.plausibility import ADULT_LIMB_M
 from flowpose.types.estimates import Detections, Joints, align_to_video
 
@@ -28,6 +35,10 @@ _MIN_KEYPOINTS_TO_MATCH = 4
 # A pose is of somebody else if the median distance from the keypoints is larger than this fraction
 # of the person's size.
 _MAX_MISFIT = 0.1
+# In a crowd, it is also of somebody else if that distance is this many times the usual one.
+_MAX_MISFIT_RATIO = 3
+# The usual distance counts as at least this, because even exact keypoints are rounded.
+_MIN_USUAL_MISFIT = 0.005
 
 
 def back_project(joints: Joints, detections: Detections, video: VideoInfo) -> Joints:
@@ -66,7 +77,7 @@ def back_project(joints: Joints, detections: Detections, video: VideoInfo) -> Jo
 
 
 def back_project_boxes(joints: Joints, detections: Detections, video: VideoInfo) -> Joints:
-    """Select the pose that fits a person's keypoints best in each frame, and convert it to m.
+    """Select the poses of the person whose keypoints are given, and convert them to m.
 
     Args:
         joints: Poses that are `in_boxes`, relative to the hips.
@@ -102,12 +113,44 @@ def back_project_boxes(joints: Joints, detections: Detections, video: VideoInfo)
         "the pose does not fit the keypoints",
         "are they of the same video and person?",
     )
-    rows = rows[np.argsort(misfits[rows], kind="stable")]
-    frames, best = np.unique(frames[rows], return_index=True)
-    rows = rows[best]
+    if len(np.unique(frames)) < len(frames):
+        shapes = points[rows] / sizes[rows, None, None]
+        rows = rows[_follow_pose(frames[rows], shapes, misfits[rows])]
     # The network saw the person near the centre of its image, so its z points at the person.
     points = _place_on_rays(pixels[rows], points[rows], origins[rows], video)
-    return _scale_to_adult(joints, frames, points, pixels[rows])
+    return _scale_to_adult(joints, frames[rows], points, pixels[rows])
+
+
+def _follow_pose(frames: Indices, shapes: Joints3D, misfits: Values) -> Indices:
+    """Choose one of several poses in each frame, by the Viterbi algorithm.
+
+    People who do the same look alike in the image, but differ in depth. So the chosen poses should
+    fit the keypoints, and change little in 3D.
+
+    Args:
+        frames: The frame number of each of n rows.
+        shapes: Their joints relative to the hips, in sizes of the person, shape (n, 14, 3).
+        misfits: Their distance from the keypoints, in the same unit.
+
+    Returns:
+        The chosen rows, in the order of their frames. A frame is left out if even its best pose
+        fits much worse than usual: the person is then missing in it.
+    """
+    order = np.argsort(frames, kind="stable")
+    by_frame = np.split(order, np.flatnonzero(np.diff(frames[order])) + 1)
+    usual_misfit = np.median([misfits[rows].min() for rows in by_frame])
+    fits = misfits < _MAX_MISFIT_RATIO * max(usual_misfit, _MIN_USUAL_MISFIT)
+    by_frame = [rows[fits[rows]] for rows in by_frame if fits[rows].any()]
+
+    costs, best_before = misfits[by_frame[0]], []
+    for before, rows in pairwise(by_frame):
+        paths = costs + norm(shapes[rows, None] - shapes[before]).mean(-1)
+        best_before.append(paths.argmin(1))
+        costs = paths.min(1) + misfits[rows]
+    choices = [costs.argmin()]
+    for best in reversed(best_before):
+        choices.append(best[choices[-1]])
+    return np.array([rows[n] for rows, n in zip(by_frame, choices[::-1], strict=True)])
 
 
 def _scale_to_adult(joints: Joints, frames: Indices, points: Joints3D, pixels: Joints2D) -> Joints:

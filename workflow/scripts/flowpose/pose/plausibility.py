@@ -25,7 +25,7 @@ from flowpose.geometry.vectors import (
     root_relative,
     subtract_mean,
 )
-from flowpose.types.estimates import Estimates
+from flowpose.types.estimates import FLAT_POSE_REMEDY, Estimates
 
 # Size is measured as the mean length of forearms, upper arms, shanks and thighs. Unlike the height,
 # it does not depend on posture. It is 0.08 m in a newborn, and 0.5 m in the tallest people.
@@ -37,8 +37,10 @@ _MIN_ADULT_LIMB_M = 0.3
 _MAX_ADULT_LIMB_M = 0.45
 # Common mistakes of units, by the factor that they cause.
 _UNIT_MISTAKES = {1000: "mm instead of m", 100: "cm instead of m", 0.001: "m instead of mm"}
-# Joints in units of the person's height have a height of 1, within this tolerance.
-_UNIT_HEIGHT_TOLERANCE = 0.03
+# A child of about six years. A body that is scaled to the height 1 is smaller than this.
+_MIN_USUAL_LIMB_M = 0.24
+# A thinner pose was estimated only in 2D.
+_MIN_THICKNESS_M = 0.001
 
 # Knees flex forward: on average, 0.6 to 1 of their offset from the line between hip and ankle
 # points forward. If more than this fraction points backward, the pose is mirrored.
@@ -80,7 +82,7 @@ _log = logging.getLogger(__name__)
 
 
 def check_size(joints: Joints3D, where: str) -> None:
-    """Check that a pose has the size of a person in m. A mere guess of another unit is a warning.
+    """Check that a pose has the size of a person in m.
 
     Args:
         joints: Shape (T, 14, 3). They pass if all limbs are NaN.
@@ -89,7 +91,7 @@ def check_size(joints: Joints3D, where: str) -> None:
     Raises:
         InputError: The joints have another unit, such as mm.
     """
-    limb_m = _measure_limb_length(joints)
+    limb_m = measure_limb_length(joints)
     if np.isnan(limb_m):
         return
     ratio = limb_m / ADULT_LIMB_M
@@ -100,14 +102,23 @@ def check_size(joints: Joints3D, where: str) -> None:
         f"the limb bones are {limb_m:.3g} m long, but an adult's are {ADULT_LIMB_M} m",
         f"are the joints in {mistakes[0]}?" if mistakes else "are the joints in m?",
     )
-    height = person_height(joints[..., :2])
-    # An adult who crouches may be 1 m high, too, but has longer limbs.
-    has_unit_height = abs(height - 1) < _UNIT_HEIGHT_TOLERANCE and limb_m < _MIN_ADULT_LIMB_M
-    if has_unit_height:
-        _warn_about_unit(
-            where,
-            f"the person's height is {height:.2f}, which suggests coordinates normalised by height",
+
+
+def warn_of_small_body(joints: Joints3D, where: str) -> None:
+    """Warn if joints (m, shape (T, 14, 3)) are of a small child, or else have another unit."""
+    limb_m = measure_limb_length(joints)
+    if limb_m < _MIN_USUAL_LIMB_M:
+        message = (
+            "%s: the body has %.0f %% of an adult's size. Are the joints not in m, but in heights "
+            "of the person, or in HybrIK's unit of 2.2 m? Then scale them. Or else set height"
         )
+        _log.warning(message, where, 100 * limb_m / ADULT_LIMB_M)
+
+
+def warn_of_flat_pose(joints: Joints3D, where: str) -> None:
+    """Warn if all joints (m, shape (T, 14, 3)) have the same x, y or z in every frame."""
+    if (np.ptp(joints, axis=1).max(0) < _MIN_THICKNESS_M).any():
+        _log.warning("%s: all joints have the same depth. %s", where, FLAT_POSE_REMEDY)
 
 
 def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, where: str) -> None:
@@ -209,8 +220,8 @@ def _report_switches(segments: _Segments, header: FramesHeader, estimates: Estim
     _log.warning("%s", message)
 
 
-def _measure_limb_length(joints: Joints3D) -> float:
-    """Average the median lengths of the limbs' bones; NaN if no bone has a length."""
+def measure_limb_length(joints: Joints3D) -> float:
+    """Average the median lengths of the limbs' bones, in the unit of the joints; NaN if unknown."""
     lengths = norm(np.diff(joints[:, LIMBS], axis=2)).reshape(len(joints), -1).T
     medians = [np.median(bone[np.isfinite(bone)]) for bone in lengths if np.isfinite(bone).any()]
     return float(np.mean(medians)) if medians else float("nan")
@@ -245,7 +256,7 @@ def _check_not_normalized(
     valid = sum_of_squares > 0
     px_per_unit = np.nansum(y * y_px, axis=1)[valid] / sum_of_squares[valid]
     # Joints in m may have the image's scale by chance. This is assumed if they fit an adult.
-    is_adult = _MIN_ADULT_LIMB_M <= _measure_limb_length(joints) <= _MAX_ADULT_LIMB_M
+    is_adult = _MIN_ADULT_LIMB_M <= measure_limb_length(joints) <= _MAX_ADULT_LIMB_M
     if is_adult or not len(px_per_unit):
         return
     for side in header.video.size:
@@ -256,17 +267,12 @@ def _check_not_normalized(
                 and np.quantile(np.abs(px_per_unit / scale - 1), 0.8) < _FRAME_SCALE_TOLERANCE
             )
             if has_image_scale:
-                _warn_about_unit(
-                    where, f"the joints seem to be fractions of the image, from {text}"
+                message = (
+                    "%s: the joints seem to be fractions of the image, from %s (they are assumed "
+                    "to be in m; if they are not, scale them)"
                 )
+                _log.warning(message, where, text)
                 return
-
-
-def _warn_about_unit(where: str, suspicion: str) -> None:
-    """Warn about a unit that may be right by chance, as for a child."""
-    _log.warning(
-        "%s: %s (they are assumed to be in m; if they are not, scale them)", where, suspicion
-    )
 
 
 def _split_at_switches(

@@ -1,20 +1,15 @@
-"""Readers of networks that lift 2D keypoints. Their poses need the keypoints to get a scale."""
+"""Readers of networks that lift 2D keypoints. Their poses have no position in the image."""
 
 import numpy as np
+from jaxtyping import Float
 
 from flowpose.arrays import File
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.formats import reader
-from flowpose.geometry.skeletons import Skeleton
+from flowpose.geometry.skeletons import HUMAN36M_17
 from flowpose.readers.keypoints import parse_mmpose
 from flowpose.readers.npz import as_float_array
 from flowpose.types.estimates import Joints
-
-# MotionBERT and MMPose have these joints of Human3.6M.
-_HUMAN36M_17 = Skeleton.from_names(
-    "pelvis r_hip r_knee r_ankle l_hip l_knee l_ankle spine neck nose head "
-    "l_shoulder l_elbow l_wrist r_shoulder r_elbow r_wrist"
-)
 
 
 @reader("pose", "mmpose_3d")
@@ -38,12 +33,12 @@ def read_mmpose_3d(file: File) -> Joints:
     frames, stored, _, n_frames = parse_mmpose(file)
     remedy = "give it as the keypoints, with format: mmpose"
     check(stored.shape[2:] != (2,), file, "these are 2D keypoints, not a pose", remedy)
-    problem = f"expected {len(_HUMAN36M_17)} joints in 3D, found {stored.shape[1:]}"
-    check(stored.shape[1:] == (len(_HUMAN36M_17), 3), file, problem, "use the model human3d")
+    problem = f"expected {len(HUMAN36M_17)} joints in 3D, found {stored.shape[1:]}"
+    check(stored.shape[1:] == (len(HUMAN36M_17), 3), file, problem, "use the model human3d")
     # For its plots, MMPose stores (-x, z, -y), and lifts the lowest joint to the height 0.
     points = stored[..., [0, 2, 1]] * [-1, -1, 1]
-    points -= points[:, [_HUMAN36M_17.index["pelvis"]]]
-    return Joints(str(file), frames, _HUMAN36M_17, points, in_boxes=True, n_frames=n_frames)
+    points -= points[:, [HUMAN36M_17.index["pelvis"]]]
+    return Joints(str(file), frames, HUMAN36M_17, points, in_boxes=True, n_frames=n_frames)
 
 
 @reader("pose", "motionbert")
@@ -62,8 +57,30 @@ def read_motionbert(file: File) -> Joints:
     Raises:
         InputError: The file is malformed, or has another shape or values that are not finite.
     """
+    points = _read_npy(file)
+    check(np.isfinite(points).all(), file, "values that are not finite", "run MotionBERT again")
+    return Joints(str(file), np.arange(len(points)), HUMAN36M_17, points, in_image=True)
+
+
+@reader("pose", "videopose3d")
+def read_videopose3d_joints(file: File) -> Joints:
+    """Read the `.npy` that VideoPose3D's `run.py` writes with `--viz-export`.
+
+    Args:
+        file: The 17 joints of Human3.6M in every frame of the video, in m, shape (F, 17, 3).
+
+    Returns:
+        The joints as they are.
+
+    Raises:
+        InputError: The file is malformed, or has another shape.
+    """
+    points = _read_npy(file)
+    return Joints(str(file), np.arange(len(points)), HUMAN36M_17, points, n_frames=len(points))
+
+
+def _read_npy(file: File) -> Float[np.ndarray, "n 17 3"]:
+    """Read the joints of Human3.6M from a file of NumPy."""
     with wrap_parse_errors(file, "an npy file of plain numbers"):
         content = np.load(file, allow_pickle=False)
-    points = as_float_array(content, str(file), "frames", len(_HUMAN36M_17), 3).astype(float)
-    check(np.isfinite(points).all(), file, "values that are not finite", "run MotionBERT again")
-    return Joints(str(file), np.arange(len(points)), _HUMAN36M_17, points, in_image=True)
+    return as_float_array(content, str(file), "frames", len(HUMAN36M_17), 3).astype(float)

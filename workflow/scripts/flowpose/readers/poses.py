@@ -15,19 +15,21 @@ from flowpose.errors import check, wrap_parse_errors
 from flowpose.formats import reader
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, find_skeleton
 from flowpose.readers.npz import (
+    Arrays,
     get_numbers,
     get_strings,
     make_camera_reader,
     read_joblib,
     read_joints_npz,
-    read_npz,
 )
 from flowpose.types.estimates import (
+    FLAT_POSE_REMEDY,
     Detections,
     Joints,
     clip_confidence,
     is_detected,
     joints_from_detections,
+    mask_placeholders,
 )
 
 _N_PHALP_JOINTS = 45
@@ -59,7 +61,11 @@ def read_npz_detections(file: File) -> Detections:
     Raises:
         InputError: An array is missing, or has a wrong shape or range.
     """
-    arrays = read_joints_npz(file)
+    return _parse_detections(read_joints_npz(file), file)
+
+
+def _parse_detections(arrays: Arrays, file: File) -> Detections:
+    """Check the arrays of the format `npz`, and take the keypoints from them."""
     skeleton = find_skeleton(get_strings(arrays, file, "joints"), f"{file}: joints")
     points = get_numbers(arrays, file, "joints_2d", "frames", len(skeleton), 2).astype(float)
     detected = is_detected(points)
@@ -80,22 +86,33 @@ def read_npz_detections(file: File) -> Detections:
 
 
 @reader("pose", "npz")
-def read_npz_joints(file: File) -> Joints:
+def read_npz_joints(file: File, axes: str = "camera") -> Joints:
     """Read the 3D joints of any tool from an npz file.
 
     Args:
-        file: An npz as for `read_npz_detections` that also has `joints_3d` (F, J, 3), in m with any
-            origin. Missing joints are NaN.
+        file: An npz with the names `joints` (J,) and `joints_3d` (F, J, 3), in m with any origin.
+            Missing joints are NaN. It may also have the arrays of `read_npz_detections`.
+        axes: "crop" if the estimator saw only a crop around the person, so that its z points at
+            them. Otherwise "camera", which also accepts the fixed axes of a room.
 
     Returns:
-        The joints and their 2D keypoints, for the frames that have both.
+        The joints. If there are 2D joints, only for the frames that have both.
 
     Raises:
         InputError: An array is missing, or has a wrong shape or range.
     """
-    detections = read_npz_detections(file)
-    points = get_numbers(read_npz(file), file, "joints_3d", *detections.confidence.shape, 3)
-    return joints_from_detections(detections, points.astype(float), f"{file}: joints_3d")
+    check(axes in ("camera", "crop"), "axes", f"expected camera or crop, found {axes!r}")
+    arrays, source = read_joints_npz(file), f"{file}: joints_3d"
+    if "joints_2d" in arrays:
+        detections = _parse_detections(arrays, file)
+        points = get_numbers(arrays, file, "joints_3d", *detections.confidence.shape, 3)
+        joints = joints_from_detections(detections, points.astype(float), source)
+    else:
+        skeleton = find_skeleton(get_strings(arrays, file, "joints"), f"{file}: joints")
+        points = get_numbers(arrays, file, "joints_3d", "frames", len(skeleton), 3).astype(float)
+        points = mask_placeholders(points, skeleton)
+        joints = Joints(source, np.arange(len(points)), skeleton, points, n_frames=len(points))
+    return replace(joints, in_crop_camera=axes == "crop")
 
 
 @reader("keypoints", "mediapipe")
@@ -214,6 +231,11 @@ def read_trc(file: File) -> Joints:
     # Some tools write missing markers as zeros.
     points[(points == 0).all(-1)] = np.nan
     frames = np.flatnonzero(np.isfinite(points).any((1, 2)))
+    # Sports2D gives each marker a constant z. A real marker's varies by at least its noise.
+    ranges = np.fmax.reduce(points) - np.fmin.reduce(points)
+    is_constant = np.nan_to_num(ranges).max(0) == 0
+    if is_constant.any() and not is_constant.all():
+        _log.warning("%s: the depths of the markers never change. %s", file, FLAT_POSE_REMEDY)
     skeleton = find_skeleton(markers, f"{file}: markers")
     return Joints(str(file), frames, skeleton, points[frames], n_frames=len(points))
 

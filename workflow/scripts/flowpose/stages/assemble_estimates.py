@@ -6,6 +6,7 @@ from dataclasses import replace
 from flowpose.arrays import File, Joints2D, Person, Progress, Size
 from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader
+from flowpose.pose.agreement import check_keypoints
 from flowpose.pose.assembly import assemble_pose, make_empty_estimates
 from flowpose.pose.assembly.numbering import convert_detections_to_video
 from flowpose.pose.back_projection import back_project, back_project_boxes
@@ -42,7 +43,7 @@ def assemble_estimates(
 
     Args:
         sources: The pose and the keypoints. Without a pose, it is lifted from the keypoints.
-        settings: All its keys are used, except for `height`.
+        settings: All its keys are used, but `height` only prevents a warning.
         video: The video. Without it, there is a sparse flow only if the sources are tracks.
         header: The frames that were extracted. None if all sources are tracks: then the frames are
             chosen here, and none is decoded.
@@ -68,12 +69,14 @@ def assemble_estimates(
         detections = _follow_person(detections, header, settings.person)
     joints = _select_joints(sources, detections, header, settings)
     camera = PinholeCamera.from_header(header)
-    pose, keypoints = assemble_pose(joints, detections, header, camera)
+    pose, keypoints = assemble_pose(joints, detections, header, camera, settings.height)
     if isinstance(sources.keypoints, Tracks):
         pose = _describe_track(pose, sources.keypoints, header, settings)
     flow = _find_sparse_flow(
         video, sources, keypoints.detected_joints(), header, settings, progress
     )
+    if flow and detections.is_external:
+        check_keypoints(keypoints, flow.joints, header, detections.source)
     return FirstEstimate(header, pose, keypoints, *flow or (None, None))
 
 

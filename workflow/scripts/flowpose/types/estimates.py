@@ -17,6 +17,10 @@ from flowpose.geometry.weak_perspective import WeakCamera
 
 # Decoders disagree about the number of frames at the end of a video by up to this many.
 FRAME_COUNT_TOLERANCE = 2
+# What to do with a pose that has no real depth.
+FLAT_POSE_REMEDY = (
+    "Is it a 2D estimate, such as Sports2D's? Then give it as keypoints, with pose: {format: none}"
+)
 # A pose is centred on the hips if their middle is this near to the origin. This is half the width
 # of a child's hips.
 _MAX_HIP_OFFSET_M = 0.03
@@ -210,7 +214,7 @@ def joints_from_detections(
     """
     skeleton = detections.skeleton
     detected = detections.detected
-    points = mask_points(points, ~_find_zero_placeholders(points, skeleton))
+    points = mask_placeholders(points, skeleton)
     metro_joints = [joint for sources in find_sources(skeleton, METRO_14) for joint in sources]
     valid = is_finite(points[:, metro_joints]).any(1) & detected[:, metro_joints].any(1)
     rows = slice(None) if valid.all() else valid  # A slice copies nothing.
@@ -262,10 +266,10 @@ def clip_confidence(scores: Float[np.ndarray, "*n"], where: str) -> Float[np.nda
     return scores.clip(0, 1)
 
 
-def _find_zero_placeholders(
+def mask_placeholders(
     points: Float[np.ndarray, "n J 3"], skeleton: Skeleton
-) -> Bool[np.ndarray, "n J"]:
-    """Return the joints that are (0, 0, 0) because they were not estimated.
+) -> Float[np.ndarray, "n J 3"]:
+    """Replace by NaN the joints that are (0, 0, 0) because they were not estimated.
 
     A root joint is (0, 0, 0), too. It is the only joint that is zero in every frame with a person,
     and then the pose is not centred on the hips.
@@ -276,7 +280,7 @@ def _find_zero_placeholders(
     mid_hips = convert_joints(points[has_person], skeleton, METRO_14)[:, HIPS].mean(1)
     if always_zero.sum() == 1 and np.mean(norm(mid_hips) > _MAX_HIP_OFFSET_M) > 0.5:
         is_zero &= ~always_zero
-    return is_zero
+    return mask_points(points, ~is_zero)
 
 
 def _match_files_by_name(files: Sequence[str], images: Sequence[str], source: str) -> Indices:

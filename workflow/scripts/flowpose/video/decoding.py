@@ -26,6 +26,8 @@ from flowpose.video.image_folder import ImageFolder
 
 # Containers may count a frame or two that no decoder returns.
 _MAX_MISSING_FRAMES = 2
+# A frame may depend on others that are shown up to 16 frames before or after it.
+_SEEK_MARGIN_FRAMES = 32
 # Aspect ratios such as 1280:1281 come from scaling to whole px, and count as 1.
 _ASPECT_TOLERANCE = 0.01
 _NO_TIMES_REMEDY = (
@@ -126,6 +128,13 @@ class Video:
         # Some containers store the times of packets, which may have another order.
         self._timestamps.sort()
         self._check_complete()
+
+    def skip_to(self, index: int) -> None:
+        """Spare `read_images` most of the frames before this one, if the file allows it."""
+        if self._packet_timestamps and index > _SEEK_MARGIN_FRAMES:
+            timestamp = self._packet_timestamps[index - _SEEK_MARGIN_FRAMES]
+            self._container.seek(timestamp, stream=self._stream)
+            self._frames = self._decode_frames()
 
     def probe(self) -> FramesHeader:
         """Return the result of `probe_video`. The images can still be read afterwards."""

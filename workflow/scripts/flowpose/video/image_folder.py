@@ -51,6 +51,9 @@ class ImageFolder:
         """Return a header for all frames, without a crop."""
         return FramesHeader.for_all_frames(self.info, self.times)
 
+    def skip_to(self, index: int) -> None:
+        """Do nothing: `read_images` opens only the files that it needs."""
+
     def read_images(
         self, indices: Container[int], size: Size | None = None
     ) -> Iterator[tuple[int, RgbImage]]:

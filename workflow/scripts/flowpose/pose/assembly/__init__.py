@@ -10,9 +10,10 @@ from dataclasses import replace
 import numpy as np
 
 from flowpose.arrays import (
+    FrameMask,
     Joints2D,
 )
-from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import fill_gaps
 from flowpose.geometry.skeletons import (
@@ -20,13 +21,20 @@ from flowpose.geometry.skeletons import (
     METRO_AND_NOSE,
 )
 from flowpose.geometry.vectors import is_finite, mask_points
-from flowpose.pose.assembly.checks import check_in_frames, check_same_person
+from flowpose.pose.agreement import check_pose, check_same_person
+from flowpose.pose.assembly.checks import check_in_frames
 from flowpose.pose.assembly.numbering import check_length, warn_of_unclear_numbering
 from flowpose.pose.assembly.placement import fit_root_translation, rotate_to_camera_axes
 from flowpose.pose.assembly.selection import resample_joints, select_keypoints, select_person
 from flowpose.pose.feet import add_feet
 from flowpose.pose.lifting import lift_pose
-from flowpose.pose.plausibility import check_shape, check_size, find_bad_frames
+from flowpose.pose.plausibility import (
+    check_shape,
+    check_size,
+    find_bad_frames,
+    warn_of_flat_pose,
+    warn_of_small_body,
+)
 from flowpose.types.estimates import (
     Detections,
     Joints,
@@ -44,6 +52,7 @@ def assemble_pose(
     detections: Detections,
     header: FramesHeader,
     camera: PinholeCamera,
+    height: float | None = None,
 ) -> tuple[Pose, Keypoints]:
     """Make the first estimate of the pose, and the keypoints, for the frames that are used.
 
@@ -51,6 +60,7 @@ def assemble_pose(
         joints: The 3D joints from a reader. If None, they are lifted from the detections.
         detections: The 2D keypoints from a reader. Of several people, the one nearest to `joints`
             is used. If these have no position in the image, there must be only one person.
+        height: The person's height, m. Without it, a pose of a child's size gets a warning.
 
     Returns:
         The pose, with its gaps interpolated, and the keypoints in px of the frames.
@@ -70,6 +80,8 @@ def assemble_pose(
         pose, keypoints = _assemble_from_2d(detections, header, camera)
     else:
         pose, keypoints = _assemble_from_3d(joints, detections, header, camera)
+        if joints.is_external and not joints.needs_lifting and height is None:
+            warn_of_small_body(pose.joints_3d, joints.source)
     is_bad = find_bad_frames(keypoints.detected_joints(), header, detections)
     if is_bad.any():
         keypoints = keypoints.without_frames(is_bad)
@@ -90,44 +102,74 @@ def _assemble_from_3d(
 ) -> tuple[Pose, Keypoints]:
     """Position an estimator's 3D joints in front of the camera, and select their keypoints."""
     resampled, missing = resample_joints(joints, header)
-    joints_3d = resampled.points
     if joints.is_external:
-        check_size(joints_3d, joints.source)
+        check_size(resampled.points, joints.source)
+        warn_of_flat_pose(resampled.points, joints.source)
 
     # Some estimators tell where their joints are in the video: directly, or through a camera.
-    joints_in_video = resampled.joints_2d
+    in_video = resampled.joints_2d
     if resampled.camera is not None:
-        joints_in_video = resampled.camera.project(joints_3d)
-    keypoints = select_keypoints(detections, header, joints_in_video)
-
+        in_video = resampled.camera.project(resampled.points)
+    keypoints = select_keypoints(detections, header, in_video)
     # The pose is fitted to these 2D joints of its own if it has any, or else to the keypoints.
-    if joints_in_video is None:
-        targets = keypoints.detected_joints()
-        weights = keypoints.confidence
+    if in_video is None:
+        targets, sources = keypoints, f"{joints.source} and {detections.source}"
     else:
-        targets = header.crop.to_frame(joints_in_video)
+        own = header.crop.to_frame(in_video)
         # The authors' code draws METRO's projection in float32.
-        targets = targets if joints.camera is None else targets.astype(np.float32)
-        weights = is_finite(targets).astype(np.float32)
+        own = own if joints.camera is None else own.astype(np.float32)
+        targets, sources = Keypoints(own, is_finite(own).astype(np.float32)), joints.source
+    pose, failed = _place_pose(joints, resampled, missing, targets, header, camera, sources)
+
+    # The projection is a weaker test, because some translation fits the keypoints of any person.
+    own_2d = pose.joints_2d if in_video is None else header.crop.to_frame(in_video)
+    estimated_2d = mask_points(own_2d, ~missing[:, None])
+    is_bad = find_bad_frames(estimated_2d, header, joints, np.where(failed, np.nan, pose.px_per_m))
+    if joints.is_external or detections.is_external:
+        check_same_person(keypoints, own_2d, detections.source)
+    # Our own tracks have keypoints wherever they have a pose.
+    if joints.needs_lifting and detections.is_external:
+        keypoints = _fill_empty_frames(keypoints, estimated_2d)
+    return replace(pose, bad_frames=tuple(np.flatnonzero(is_bad).tolist())), keypoints
+
+
+def _place_pose(
+    joints: Joints,
+    resampled: Joints,
+    missing: FrameMask,
+    targets: Keypoints,
+    header: FramesHeader,
+    camera: PinholeCamera,
+    sources: str,
+) -> tuple[Pose, FrameMask]:
+    """Turn and move joints so that they project to the targets. Also tell where that has failed."""
+    joints_3d, pixels = resampled.points, targets.detected_joints()
     # Estimators that see only a crop always have the camera's axes.
     if joints.camera is None and not joints.in_crop_camera:
-        joints_3d = rotate_to_camera_axes(joints_3d, targets, camera, joints.source)
-    if joints.camera is None and joints.is_external:
-        check_shape(joints_3d, targets, header, joints.source)
-    sources = f"{joints.source} and {detections.source}"
+        joints_3d = rotate_to_camera_axes(joints_3d, pixels, camera, joints.source)
+    is_checked = joints.camera is None and joints.is_external
+    if is_checked:
+        check_shape(joints_3d, pixels, header, joints.source)
     translation, failed = fit_root_translation(
-        joints_3d, targets, weights, camera, header, where=sources, strict=joints.is_external
+        joints_3d,
+        pixels,
+        targets.confidence,
+        camera,
+        header,
+        where=sources,
+        strict=joints.is_external,
     )
-
-    # The paper refines METRO's own projection, so that one is kept.
-    if joints.camera is None:
-        joints_2d = camera.project(joints_3d + translation[:, None])
-    else:
-        joints_2d = targets
+    # MediaPipe's pose always comes with its own keypoints, and often fits them badly.
+    if is_checked and not joints.needs_lifting:
+        estimated = mask_points(joints_3d, ~missing[:, None])
+        if joints.in_crop_camera:
+            estimated = rotate_from_crop_camera(estimated, translation)
+        check_pose(estimated, targets, camera, sources)
     pose = Pose(
         joints_3d,
         translation,
-        joints_2d,
+        # The paper refines METRO's own projection, so that one is kept.
+        camera.project(joints_3d + translation[:, None]) if joints.camera is None else pixels,
         missing=tuple(np.flatnonzero(missing).tolist()),
         in_crop_camera=joints.in_crop_camera,
         needs_lifting=joints.needs_lifting,
@@ -135,17 +177,7 @@ def _assemble_from_3d(
     )
     if joints.is_external:
         check_in_frames(pose, header, joints.source)
-    # The projection is a weaker test, because some translation fits the keypoints of any person.
-    px_per_m = np.where(failed, np.nan, pose.px_per_m)
-    own_2d = joints_2d if joints_in_video is None else header.crop.to_frame(joints_in_video)
-    is_bad = find_bad_frames(mask_points(own_2d, ~missing[:, None]), header, joints, px_per_m)
-    pose = replace(pose, bad_frames=tuple(np.flatnonzero(is_bad).tolist()))
-    if joints.is_external or detections.is_external:
-        check_same_person(keypoints, own_2d, detections.source)
-    # Our own tracks have keypoints wherever they have a pose.
-    if joints.needs_lifting and detections.is_external:
-        keypoints = _fill_empty_frames(keypoints, mask_points(own_2d, ~missing[:, None]))
-    return pose, keypoints
+    return pose, failed
 
 
 def _fill_empty_frames(keypoints: Keypoints, pose_2d: Joints2D) -> Keypoints:

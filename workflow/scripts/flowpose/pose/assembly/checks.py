@@ -1,26 +1,20 @@
-"""Checking that estimates cover the frames, lie inside them, and are of the same person."""
+"""Checking that estimates cover the frames, and lie inside them."""
 
 import logging
 
 import numpy as np
-from jaxtyping import Float
 
-from flowpose.arrays import (
-    Joints2D,
-)
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.vectors import is_finite, norm
+from flowpose.geometry.vectors import is_finite, measure_person_size
 from flowpose.types.estimates import (
     Detections,
     Estimates,
 )
-from flowpose.types.pose import Keypoints, Pose
+from flowpose.types.pose import Pose
 
 # Estimates that cover a smaller fraction of the frames are probably of another sequence.
 _MIN_COVERED_FRACTION = 0.5
-# So are keypoints that are farther from the pose, as a fraction of the person's size.
-MAX_DISTANCE_FRACTION = 0.2
 # If the person is smaller, the keypoints have another unit, or optical flow is useless.
 _MIN_PERSON_SIZE_PX = 16
 # If a smaller fraction of the joints lies inside the frames, the crop probably misses the person.
@@ -68,24 +62,3 @@ def check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:
         f"{inside:.0%} of the joints lie in the {frames}, less than {_MIN_INSIDE_FRACTION:.0%}",
         "does the sequence's crop miss the person? Set it to null for the whole image",
     )
-
-
-def check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> None:
-    """Raise an InputError if the keypoints are far from the pose in the image."""
-    distances = norm(keypoints.detected_joints() - pose_2d)
-    has_keypoints = np.isfinite(distances).any(1)
-    mean_distances = np.nanmean(distances[has_keypoints], axis=1)
-    # Each frame's own size would not do, because a frame with a single joint has none.
-    person_px = np.median(measure_person_size(pose_2d[has_keypoints]))
-    fraction = float(np.median(mean_distances) / person_px)
-    check(
-        fraction < MAX_DISTANCE_FRACTION,
-        where,
-        f"the distance between detections and pose is {fraction:.1f} times the person's size",
-        "are they from another sequence or person? For MediaPipe, the key person selects one",
-    )
-
-
-def measure_person_size(points: Float[np.ndarray, "*n 14 2"]) -> Float[np.ndarray, "*n"]:
-    """Measure the diagonal of the bounding box of the finite joints, px."""
-    return norm(np.nanmax(points, axis=-2) - np.nanmin(points, axis=-2))

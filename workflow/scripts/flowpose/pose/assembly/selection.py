@@ -24,13 +24,16 @@ from flowpose.geometry.skeletons import (
     convert_confidence,
     convert_joints,
 )
-from flowpose.geometry.vectors import is_finite, mask_points, norm, root_relative
-from flowpose.geometry.weak_perspective import Crop, WeakCamera
-from flowpose.pose.assembly.checks import (
-    MAX_DISTANCE_FRACTION,
-    check_coverage,
+from flowpose.geometry.vectors import (
+    is_finite,
+    mask_points,
     measure_person_size,
+    norm,
+    root_relative,
 )
+from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.pose.agreement import MAX_DISTANCE
+from flowpose.pose.assembly.checks import check_coverage
 from flowpose.pose.assembly.numbering import (
     count_frames_from_zero,
     index_in_used_frames,
@@ -118,7 +121,7 @@ def select_person(
     if pose_2d is not None:
         # Undetected joints count as far away, so that a fragment does not win.
         poses = pose_2d[used_index[rows]]
-        max_distance = MAX_DISTANCE_FRACTION * measure_person_size(poses)[:, None]
+        max_distance = MAX_DISTANCE * measure_person_size(poses)[:, None]
         distances = np.fmin(norm(main_joints[rows] - poses), max_distance)
         rows = rows[np.argsort(distances.mean(1), kind="stable")]
     # The rows are sorted by distance, so the first row of each frame is the nearest person.

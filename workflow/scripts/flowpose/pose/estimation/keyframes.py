@@ -57,12 +57,18 @@ class KeyframeTracker:
         rate: The rate of the frames, Hz.
         transform: The region in which people are searched. The results are in its px.
         used: The numbers of the frames whose joints must be exact. The others only help to track.
+        only: A person in the first frame. If given, nobody else is searched for.
     """
 
     def __init__(
-        self, networks: MediaPipe, rate: float, transform: CropTransform, used: Container[int]
+        self,
+        networks: MediaPipe,
+        rate: float,
+        transform: CropTransform,
+        used: Container[int],
+        only: Observation | None = None,
     ) -> None:
-        self._tracker = Tracker(networks, rate)
+        self._tracker = Tracker(networks, rate, only)
         self._transform = transform
         self._used = used
         self._interval = max(1, round(rate / _KEYFRAME_RATE_HZ))

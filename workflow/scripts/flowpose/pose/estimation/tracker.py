@@ -18,6 +18,7 @@ This module keeps the tracks. detection.py runs the detector, and roi_crop.py th
 4. Run the network on the ROIs of the remaining tracks. Whoever has been found there is masked.
 5. About three times a second, and whenever nobody is observed, run the detector with everybody
    masked. A detection continues a lost track if exactly one is near it, or starts a new track.
+   The detector needs a face. So the middle of the image counts as a detection, too.
 6. Update the state of the tracks, and delete those that have ended.
 
 A track is in one of these states:
@@ -33,6 +34,7 @@ Distances are measured in radii of a person's ROI, so that they do not depend on
 in the image. One radius is about the distance from the hips to the top of the head.
 """
 
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
@@ -53,6 +55,10 @@ from flowpose.pose.estimation.roi_crop import observe_person
 # --- Detections and scene cuts ---
 # The detector's ROI is coarse, so the landmark network first refines it this many times.
 _ROI_REFINEMENT_STEPS = 2
+# The ROI of somebody who fills the image: the heights of its two points, as fractions of the image.
+_CENTRAL_ROI = 0.55, 0.05
+# It is searched at this interval.
+_CENTRAL_INTERVAL_S = 1.0
 # Two frames are of different scenes if their colours (0 to 1) differ by more than this on average.
 _SCENE_CUT_DIFFERENCE = 0.15
 # But only the light or the background has changed if somebody's joints are this near to their
@@ -78,11 +84,13 @@ _IGNORE_S = 3
 
 # --- Association ---
 # Two observations are of the same person if their joints are nearer than this on average.
-_DUPLICATE_DISTANCE_RADII = 0.25
+DUPLICATE_DISTANCE_RADII = 0.25
 # A lost track is kept for this time, so that it survives a short occlusion.
 _MAX_LOST_S = 1
 # A detection can continue a lost track only within this distance of its predicted position,
 _GATE_DISTANCE_RADII = 0.5
+# only if their heads are within this one,
+_GATE_HEAD_DISTANCE_RADII = 1.0
 # and only if their sizes differ by less than this factor.
 _GATE_SIZE_RATIO = 1.4
 
@@ -155,9 +163,10 @@ class Tracker:
 
     Args:
         rate: The frame rate, Hz. Skipped frames count, too.
+        only: A person in the first frame. If given, nobody else is searched for.
     """
 
-    def __init__(self, networks: MediaPipe, rate: float) -> None:
+    def __init__(self, networks: MediaPipe, rate: float, only: Observation | None = None) -> None:
         self._networks = networks
         self._rate = rate
         self._detector = TiledDetector(networks, rate)
@@ -169,8 +178,12 @@ class Tracker:
         self._false_positives: list[_Track] = []
         self._next_track_id = 0
         self._next_detection_frame = 0
+        self._next_central_frame = 0.0
         self._thumbnail: Values | None = None  # of the previous frame
         self._earlier_scene: _Scene | None = None
+        self._detects = only is None
+        if only is not None:
+            self._start_track(0, only, is_occluded=False)
 
     def update(self, image: RgbImage, elapsed_frames: int = 1) -> dict[int, Observation]:
         """Find everybody in the next frame.
@@ -201,18 +214,8 @@ class Tracker:
         for track_id in self._get_unobserved_ids():
             self._observe_occluded(image, track_id, predictions[track_id])
 
-        is_due = self._frame >= self._next_detection_frame
-        if is_due:
-            self._next_detection_frame = self._frame + self._detector.interval_frames
-        if is_due or not self._observations:
-            rois = self._detector.detect(
-                image,
-                self._frame,
-                list(self._observations.values()),
-                search_everywhere=is_due
-                and (not self._observations or bool(self._get_unobserved_ids())),
-            )
-            for roi in rois:
+        if self._detects:
+            for roi in self._detect(image):
                 self._associate_detection(image, roi, predictions)
 
         self._update_tracks()
@@ -244,6 +247,24 @@ class Tracker:
         return observe_person(
             self._networks, image, expected.roi, [], prediction=expected, flip=flip
         )
+
+    def _detect(self, image: RgbImage) -> Iterator[Roi]:
+        """Yield the ROIs in which there may be somebody who has not been observed."""
+        observed = self._observations.values()
+        is_due = self._frame >= self._next_detection_frame
+        if is_due:
+            self._next_detection_frame = self._frame + self._detector.interval_frames
+        if is_due or not observed:
+            everywhere = is_due and (not observed or bool(self._get_unobserved_ids()))
+            yield from self._detector.detect(
+                image, self._frame, list(observed), search_everywhere=everywhere
+            )
+        if self._frame >= self._next_central_frame:
+            self._next_central_frame = self._frame + _CENTRAL_INTERVAL_S * self._rate
+            height, width = image.shape[:2]
+            roi = np.array([[width / 2, height * fraction] for fraction in _CENTRAL_ROI])
+            if all(norm(person.centre - roi[0]) > height / 4 for person in observed):
+                yield roi
 
     def _resume_earlier_scene(self, thumbnail: Values) -> None:
         """Take back a recent cut, if the image looks again as it did before."""
@@ -451,21 +472,21 @@ def _mean_joint_distance(first: Observation, second: Observation) -> float:
 
 def _is_duplicate(first: Observation, second: Observation) -> bool:
     """Tell whether two observations in one frame are of the same person."""
-    max_distance = _DUPLICATE_DISTANCE_RADII * min(first.radius, second.radius)
+    max_distance = DUPLICATE_DISTANCE_RADII * min(first.radius, second.radius)
     return _mean_joint_distance(first, second) < max_distance
 
 
 def _has_same_roi(observation: Observation, roi: Roi) -> bool:
     """Tell whether an ROI is nearly that of an observation."""
-    max_distance = _DUPLICATE_DISTANCE_RADII * observation.radius
+    max_distance = DUPLICATE_DISTANCE_RADII * observation.radius
     return bool(norm(observation.roi - roi).mean() < max_distance)
 
 
 def _is_within_gate(prediction: Observation, observation: Observation) -> bool:
     """Tell whether an observation has about the position and size that a track predicts."""
-    distance = np.linalg.norm(prediction.centre - observation.centre)
+    hips, head = norm(prediction.roi - observation.roi) / prediction.radius
     size_ratio = prediction.radius / observation.radius
-    is_near = bool(distance < _GATE_DISTANCE_RADII * prediction.radius)
+    is_near = bool(hips < _GATE_DISTANCE_RADII and head < _GATE_HEAD_DISTANCE_RADII)
     return is_near and 1 / _GATE_SIZE_RATIO < size_ratio < _GATE_SIZE_RATIO
 
 

@@ -195,8 +195,8 @@ class PoseEnergy:
     Args:
         joints: X0, the estimated joints relative to the root, m, shape (T, 14, 3).
         root: r0, the estimated root translation, m, shape (T, 3).
-        prior_weights: The reliability of each estimated joint, shape (T, 14). It is lower
-            than that joint's usual one where the estimate was interpolated or repaired.
+        prior_weights: The reliability of each estimated joint, shape (T, 14). It is below 1
+            where the estimate was interpolated or repaired, or is far from its keypoint.
 
     Attributes:
         initial_variables: X0 and r0 as variables, shape (T, 45).
@@ -426,8 +426,7 @@ def _compute_expected_acceleration(
     gain = 1 - noise_power / np.maximum(measured_power, noise_power)
 
     window = 2 * round(_ERROR_SPREAD_S / frame_interval) + 1
-    lowest_weights = minimum_filter1d(prior_weights, window, axis=0)[1:-1]  # (T-2, 14)
-    joint_is_reliable = lowest_weights == prior_weights.max(0)
+    joint_is_reliable = minimum_filter1d(prior_weights, window, axis=0)[1:-1] >= 1  # (T-2, 14)
     is_reliable = np.zeros(acceleration.shape, bool)
     is_reliable[:, :-3] = np.repeat(joint_is_reliable, 3, axis=1)
     return np.where(is_reliable, gain[1:-1] * keep_below(acceleration, cutoff_hz), 0)

@@ -25,11 +25,10 @@ from flowpose.settings import EnergySettings
 # The expected size of an offset. Tools differ in the trunk, but agree on the joints of the limbs.
 _TRUNK_OFFSET_M, _LIMB_OFFSET_M = 0.1, 0.015
 # The weight of the keypoints. A part of the trunk's offsets remains, as they change with posture.
-_TRUNK_KEYPOINT_WEIGHT, _LIMB_KEYPOINT_WEIGHT = 0.4, 0.7
-# The weight of the pose, if a joint is usually within this distance of its keypoint.
-_PRIOR_WEIGHT, _USUAL_DISTANCE_M = 1.7, 0.04
-# With a larger distance, the weight falls in proportion, down to this.
-_MIN_PRIOR_WEIGHT = 0.5
+_TRUNK_KEYPOINT_WEIGHT, _LIMB_KEYPOINT_WEIGHT = 0.45, 0.7
+# The weight of a joint of the pose falls as its distance from the keypoint rises. Up to the first
+# distance, the keypoint is as likely to be wrong. A confident keypoint is rarely farther off.
+_DISTANCES_M, _PRIOR_WEIGHTS = (0.05, 0.1), (1.7, 0.5)
 # This many evenly spaced frames are enough for the fit, and limit its memory.
 _MAX_FRAMES = 500
 # The rounds of iteratively reweighted least squares.
@@ -88,7 +87,7 @@ def weigh_pose_and_keypoints(
     root: Vectors,
     camera: PinholeCamera,
 ) -> tuple[Observations, Weights]:
-    """Trust the pose more than the keypoints, except in joints that are usually far from them.
+    """Trust the pose more than the keypoints, except where it is far from them.
 
     Args:
         observations: The keypoints, without their offsets.
@@ -101,12 +100,11 @@ def weigh_pose_and_keypoints(
     """
     distances = norm(_subtract_pose(observations.keypoints, joints, root, camera))
     # An uncertain or missing keypoint says little against the pose.
-    usual_distance = np.median(observations.confidence * np.nan_to_num(distances), axis=0)
-    weight = _PRIOR_WEIGHT / np.maximum(usual_distance / _USUAL_DISTANCE_M, 1)
+    certain_distances = observations.confidence * np.nan_to_num(distances)
     keypoint_weight = np.full(len(METRO_14), _LIMB_KEYPOINT_WEIGHT)
     keypoint_weight[TRUNK] = _TRUNK_KEYPOINT_WEIGHT
     weighted = replace(observations, confidence=keypoint_weight * observations.confidence)
-    return weighted, np.maximum(weight, _MIN_PRIOR_WEIGHT) * prior_weights
+    return weighted, np.interp(certain_distances, _DISTANCES_M, _PRIOR_WEIGHTS) * prior_weights
 
 
 def _compute_px_per_m(root: Vectors, camera: PinholeCamera) -> Float[np.ndarray, "T 1 2"]:

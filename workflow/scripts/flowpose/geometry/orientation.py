@@ -1,0 +1,57 @@
+"""Finding the axes of a 3D pose from its joints in the image."""
+
+import numpy as np
+from jaxtyping import Float
+from scipy.optimize import least_squares
+from scipy.spatial.transform import Rotation
+
+from flowpose.arrays import Joints2D, Joints3D, Values
+from flowpose.geometry.camera import PinholeCamera, solve_translation
+from flowpose.geometry.vectors import is_finite
+
+# This many evenly spaced frames are enough to fit the rotation.
+_ROTATION_FIT_FRAMES = 60
+# The typical error of a keypoint, as a fraction of the standard deviation of all keypoints.
+_KEYPOINT_SIGMA_FRACTION = 0.05
+
+
+def solve_rotation(joints_3d: Joints3D, joints_2d: Joints2D, camera: PinholeCamera) -> Rotation:
+    """Fit one rotation for a whole sequence, with a translation for each frame.
+
+    Args:
+        joints_3d: A pose in m, in any fixed axes, shape (T, 14, 3).
+        joints_2d: Its joints in px of the frames, shape (T, 14, 2); NaN where unknown.
+
+    Returns:
+        The rotation from the axes of the pose to those of the camera.
+    """
+    frames = np.unique(np.linspace(0, len(joints_3d) - 1, _ROTATION_FIT_FRAMES).astype(int))
+    joints = joints_3d[frames]
+    targets = joints_2d[frames]
+    camera = camera.select_frames(frames)
+    valid = is_finite(targets) & is_finite(joints)
+    target_rays = camera.unproject(targets)
+
+    def compute_residuals(rotvec: Float[np.ndarray, "3"], initial: Rotation) -> Values:
+        """Compute the reprojection errors, in normalised image coordinates."""
+        rotated = joints @ (Rotation.from_rotvec(rotvec) * initial).as_matrix().T
+        translation = solve_translation(rotated, targets, valid, camera)
+        # A pose that fits only behind the camera gets no translation, and so large errors.
+        rays = camera.unproject(camera.project(rotated + np.nan_to_num(translation)[:, None]))
+        return np.where(valid[..., None], rays - target_rays, 0).ravel()
+
+    def compute_median_error(rotation: Rotation) -> float:
+        """Sum the errors of each frame that has keypoints, and take the median."""
+        errors = np.abs(compute_residuals(np.zeros(3), rotation)).reshape(len(frames), -1).sum(1)
+        return float(np.median(errors[valid.any(1)])) if valid.any() else 0.0
+
+    # Start from the best of the 24 rotations that permute or invert axes: the octahedral group.
+    initial = min(Rotation.create_group("O"), key=compute_median_error)
+    # The robust loss ignores wrong frames, but not those that fit only behind the camera.
+    translation = solve_translation(joints @ initial.as_matrix().T, targets, valid, camera)
+    valid &= is_finite(translation)[:, None]
+    sigma = _KEYPOINT_SIGMA_FRACTION * np.nanstd(target_rays)
+    fit = least_squares(
+        compute_residuals, np.zeros(3), loss="soft_l1", f_scale=sigma, args=[initial]
+    )
+    return Rotation.from_rotvec(fit.x) * initial
