@@ -9,7 +9,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow bench scenes docs api-docs lock
-.PHONY: results-demo results-paper results-clips results-h36m results-scenes results-large-scenes results-long-scenes results-limbs
+.PHONY: results-demo results-paper results-clips results-h36m results-good-poses results-scenes results-large-scenes results-long-scenes results-limbs
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
@@ -108,9 +108,16 @@ results-clips: .venv/pose
 	$(WRITE_TABLES) clips
 
 # C2F is a checkout of the repository that docs/benchmarks.md names.
+CONVERT_C2F = $(if $(C2F),,$(error name the checkout: make $@ C2F=<folder>; see docs/benchmarks.md)) \
+  PYTHONPATH=workflow/scripts $(BIN)/python benchmarks/h36m_sample.py "$(C2F)" data/h36m-sample
+
+results-good-poses: .venv/pose
+	$(CONVERT_C2F)
+	$(SNAKEMAKE) results/table.csv --configfile config/good_poses.yaml
+	$(WRITE_TABLES) good-poses
+
 results-h36m: .venv/workflow
-	$(if $(C2F),,$(error name the checkout: make $@ C2F=<folder>; see docs/benchmarks.md))
-	PYTHONPATH=workflow/scripts $(BIN)/python benchmarks/h36m_sample.py "$(C2F)" data/h36m-sample
+	$(CONVERT_C2F)
 	$(SNAKEMAKE) results/table.csv --configfile config/h36m_sample.yaml
 	$(SNAKEMAKE) results/table.csv --configfile config/h36m_fast.yaml config/h36m_sample_fast.yaml
 	$(WRITE_TABLES) h36m

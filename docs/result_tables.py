@@ -1,6 +1,6 @@
 """Write the results of an experiment into the documents: `make results-demo`, and so on.
 
-python docs/result_tables.py demo|paper|clips|h36m|scenes|large-scenes|long-scenes
+python docs/result_tables.py demo|paper|clips|h36m|good-poses|scenes|large-scenes|long-scenes
 """
 
 import sys
@@ -183,6 +183,23 @@ def describe_h36m() -> Iterator[Part]:
     yield "README.md", "errors", tabulate_metrics(rows, [*_POSE_METRICS, "epe_px"])
 
 
+def describe_good_poses() -> Iterator[Part]:
+    """The pose of simulated estimators that are better than C2F."""
+    means = read_means("good-poses")
+    estimators = {"c2f": "C2F", "c2f-75": "75 % of its error", "c2f-50": "50 %", "c2f-25": "25 %"}
+    titles = {
+        "first estimate": "first estimate",
+        "Gaussian filter": "Gaussian filter",
+        "ours": "our method",
+        "ours without flow": "our method without flow",
+    }
+    rows = (
+        [title, *(f"{means[f'{label}, {name}'].mpjpe_mm:.1f}" for name in estimators)]
+        for label, title in titles.items()
+    )
+    yield "docs/benchmarks.md", "errors", make_table(["MPJPE (mm)", *estimators.values()], rows)
+
+
 def describe_clips() -> Iterator[Part]:
     """The pose in the real clips, with the settings for own videos."""
     table = read_table("evidence")
@@ -231,6 +248,7 @@ EXPERIMENTS = {
     "paper": describe_paper,
     "clips": describe_clips,
     "h36m": describe_h36m,
+    "good-poses": describe_good_poses,
     "scenes": describe_scenes,
     "large-scenes": describe_large_scenes,
     "long-scenes": describe_long_scenes,

@@ -134,6 +134,13 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
+              axes:
+                anyOf:
+                - minLength: 1
+                  type: string
+                - type: 'null'
+                default: null
+                title: Axes
             required:
             - format
             - file
@@ -217,6 +224,21 @@ $defs:
             - format
             - file
             title: trc
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: videopose3d
+                title: Format
+                type: string
+              file:
+                pattern: ^([^{}]|\{\w+\})+$
+                title: File
+                type: string
+            required:
+            - format
+            - file
+            title: videopose3d
             type: object
           - type: 'null'
           default: null

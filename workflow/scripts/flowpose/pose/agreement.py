@@ -73,9 +73,9 @@ _MIN_CHANGE = 4
 _MIN_AXIS_FRACTION = 0.4
 # Fewer pixels show nothing.
 _MIN_PIXELS = 200
-# Right flows differ from the search by up to a quarter of its length. A usual mistake is certain if
-# mending it halves the difference, from above the first value to below it. Otherwise, a flow is
-# doubtful above the second.
+# Right flows mostly differ from the search by less than the first fraction of its length. Above it,
+# a usual mistake is certain if mending it halves the difference, and leaves less than half of the
+# length. Otherwise, a flow is doubtful above the second fraction.
 _MAX_FLOW_DIFFERENCE, _DOUBTFUL_FLOW_DIFFERENCE = 0.3, 0.7
 # A flow has another unit if it is longer or shorter by this factor.
 _MIN_UNIT_FACTOR = 1.4
@@ -193,7 +193,7 @@ def check_flows(flows: Flows, frames: Frames, where: str, crop_motion: Flows | N
         return
     mended_difference, mistake = min(_try_mistakes(given, searched), default=(np.inf, ""))
     check(
-        mended_difference > min(difference / 2, _MAX_FLOW_DIFFERENCE),
+        mended_difference > min(difference, 1) / 2,
         where,
         f"the flow does not fit the images: {mistake}",
         "give the motion from each frame to the next in px of the flow's own image, with x right "
