@@ -15,7 +15,7 @@ from jaxtyping import Float
 from numpy.lib.stride_tricks import sliding_window_view
 
 from flowpose._utils.streams import Stream
-from flowpose.arrays import Flow, Flows, Frames, Joints2D, Joints3D, Weights
+from flowpose.arrays import Flow, Flows, Frames, Joints2D, Joints3D, Values, Weights
 from flowpose.errors import check
 from flowpose.flow.dis import search_flow
 from flowpose.geometry.camera import PinholeCamera, solve_translation
@@ -57,6 +57,10 @@ _MAX_STEP_RATIO = 3
 _MAX_FB_ERROR = 0.01
 # The pixels under right keypoints follow them by 0.7 to 1 of their way. Below this, they do not.
 _MIN_FOLLOWED_FRACTION = 0.35
+# But the flow may also fail. So in this fraction of the motions, the images must contradict them:
+_MAX_CONTRADICTED_FRACTION = 0.12
+# the pixels move this fraction of the way in the opposite direction, or no more than this at all.
+_OPPOSITE_FRACTION, _STILL_FRACTION = -0.25, 0.03
 # Fewer motions show nothing.
 _MIN_MOTIONS = 60
 
@@ -154,19 +158,22 @@ def check_keypoints(
         flow: The flow at the keypoints.
         where: Their file, for the message.
     """
-    fractions = _measure_following(keypoints, flow, header)
-    fractions = fractions[np.isfinite(fractions)]
-    if len(fractions) < _MIN_MOTIONS:
+    followed, restlessness = _measure_following(keypoints, flow, header)
+    if len(followed) < _MIN_MOTIONS:
         return
+    is_contradicted = (followed < _OPPOSITE_FRACTION) | (restlessness < _STILL_FRACTION)
     # Keypoints of another frame rate are right at first.
-    early, late = map(np.median, np.array_split(fractions, 2))
-    _log.info("%s: the pixels follow the keypoints by %.2f, and later by %.2f", where, early, late)
-    if min(early, late) < _MIN_FOLLOWED_FRACTION:
+    for half in np.array_split(np.arange(len(followed)), 2):
+        usual, contradicted = np.median(followed[half]), is_contradicted[half].mean()
+        _log.info("%s: the pixels follow the keypoints by %.2f of their way", where, usual)
+        if usual > _MIN_FOLLOWED_FRACTION or contradicted < _MAX_CONTRADICTED_FRACTION:
+            continue
         message = (
             "%s: the keypoints move, but the pixels under them do not follow (were they detected "
             "at another frame rate than %.4g Hz, or in a trimmed, mirrored or other video?)"
         )
         _log.warning(message, where, header.video.fps)
+        return
 
 
 def check_flows(flows: Flows, frames: Frames, where: str, crop_motion: Flows | None = None) -> None:
@@ -234,8 +241,13 @@ def _summarise(distances: Weights) -> float:
 
 def _measure_following(
     keypoints: Keypoints, flow: JointFlow, header: FramesHeader
-) -> Float[np.ndarray, "windows 14"]:
-    """Measure which fraction of a keypoint's way its pixels follow; NaN if it hardly moves."""
+) -> tuple[Values, Values]:
+    """Compare each motion of a keypoint with the flow under it, in the order of time.
+
+    Returns:
+        How far the pixels move along with it, and how far in any direction. Both are fractions of
+        the keypoint's way.
+    """
     detected = header.crop.to_video(keypoints.detected_joints())
     size = np.median(measure_person_size(detected[np.isfinite(detected).any((1, 2))]))
     points = mask_points(detected, keypoints.confidence >= _MIN_CONFIDENCE)
@@ -243,6 +255,7 @@ def _measure_following(
     ends = header.crop.to_video(np.roll(flow.tracks[0], 1, axis=0))[1:]
     is_reliable = flow.fb_error < _MAX_FB_ERROR * size * header.scales[:-1, :1]
     steps = np.array([ends - points[:-1], np.diff(points, axis=0)])
+    lengths = norm(steps)
     steps = np.where((is_reliable & is_finite(steps).all(0))[..., None], steps, 0)
 
     n = min(max(1, round(_MOTION_S * header.fps)), len(ends))
@@ -250,8 +263,10 @@ def _measure_following(
     followed, motion = windows.sum(-1)
     # A detector that is unsure jumps from one place to another. Real motion takes several frames.
     is_steady = np.linalg.norm(windows[1], axis=-2).max(-1) < norm(motion) * _MAX_STEP_RATIO / n
-    motion = mask_points(motion, is_steady & (norm(motion) > _MIN_MOTION * size))
-    return np.asarray(np.vecdot(followed, motion) / np.vecdot(motion, motion))
+    moves = is_steady & (norm(motion) > _MIN_MOTION * size)
+    flow_way, keypoint_way = sliding_window_view(lengths, n, axis=1).sum(-1)[:, moves]
+    followed, motion = followed[moves], motion[moves]
+    return np.vecdot(followed, motion) / np.vecdot(motion, motion), flow_way / keypoint_way
 
 
 def _sample_flows(
