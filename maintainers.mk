@@ -30,7 +30,7 @@ test-histories: .venv/dev
 
 # Train each architecture of ptlflow for two steps, with random weights.
 test-architectures: .venv/dev .venv/ptlflow
-	FLOWPOSE_ARCHITECTURES=1 $(BIN)/python -m pytest --numprocesses 2 tests/unit/flow/test_ptlflow_architectures.py
+	FLOWPOSE_ARCHITECTURES=1 $(BIN)/python -m pytest --numprocesses 2 tests/unit/flow/networks/test_ptlflow_architectures.py
 
 # Tests of profiles/slurm and profiles/generic. Run them as root on Debian: they install SLURM and start it on this machine.
 test-slurm: .venv/dev

@@ -13,11 +13,11 @@ from reference_flow import ITERATIONS, estimate_pair_by_pair, finetune_step_by_s
 from torchvision.models.optical_flow import RAFT, raft_large
 
 from flowpose._utils.devices import configure_torch, resolve_precision
-from flowpose.flow.network import move_model
-from flowpose.flow.raft.compilation import compile_raft
-from flowpose.flow.raft.network import RaftNetwork
-from flowpose.flow.raft.openvino_estimator import OpenVinoEstimator
-from flowpose.flow.raft.torch_estimator import TorchEstimator
+from flowpose.flow.networks.network import move_model
+from flowpose.flow.networks.raft.compilation import compile_raft
+from flowpose.flow.networks.raft.network import RaftNetwork
+from flowpose.flow.networks.raft.openvino_estimator import OpenVinoEstimator
+from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.stages.estimate_flow import estimate_flow
 
 N_PAIRS = 4
@@ -75,7 +75,7 @@ def train_step(model: RAFT, frames: np.ndarray, *, recompute: bool) -> float:
     """Take one step of the exact finetuning, toward a flow of zeros. Returns the loss."""
     with (
         configure_torch(torch.get_num_threads()),
-        patch("flowpose.flow.raft.training.should_recompute", return_value=recompute),
+        patch("flowpose.flow.networks.raft.training.should_recompute", return_value=recompute),
     ):
         targets = zero_flows(frames)
         return finetune_toward(model, frames[:2], targets, epochs=1, iterations=ITERATIONS).item()

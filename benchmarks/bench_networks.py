@@ -9,7 +9,7 @@ import torch
 from guided_scene import make_scene
 from measure import make_row, time_alternately
 
-from flowpose.flow.network import open_network
+from flowpose.flow.networks.network import open_network
 from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
 

@@ -24,8 +24,8 @@ from mocap import Recording, read_recordings
 from flowpose.arrays import Points3D
 from flowpose.geometry.skeletons import ANKLE_OF, HEAD, HIPS, LIMBS, MIRRORED, NECK, WITH_FEET
 from flowpose.geometry.vectors import norm, root_relative
-from flowpose.pose.flips import find_flipped_frames, undo_depth_flips
-from flowpose.pose.ground import estimate_camera_to_world
+from flowpose.pose.refinement.flips import find_flipped_frames, undo_depth_flips
+from flowpose.world.ground import estimate_camera_to_world
 
 FPS = 30
 # The drift is white noise that is smoothed by this much.

@@ -28,8 +28,8 @@ from random_raft import write_random_raft  # noqa: E402
 from toy import CONFIG, new_project, write_inputs  # noqa: E402
 
 from flowpose._utils.devices import configure_torch  # noqa: E402
-from flowpose.flow.checkpoints import TrainingOptions  # noqa: E402
-from flowpose.flow.raft.network import RaftNetwork  # noqa: E402
+from flowpose.flow.training.checkpoints import TrainingOptions  # noqa: E402
+from flowpose.flow.networks.raft.network import RaftNetwork  # noqa: E402
 from flowpose.settings import FinetuningSettings  # noqa: E402
 from flowpose.stages.finetune import finetune  # noqa: E402
 
@@ -47,7 +47,7 @@ def at_most(description: str, value: float, limit: float) -> Check:
 
 def tests(device: torch.device) -> Iterator[Check]:
     """The unit tests that can use the device; tests/unit/conftest.py selects them."""
-    files = "tests/unit" if device.type == "cuda" else "tests/unit/flow/test_finetuning.py"
+    files = "tests/unit" if device.type == "cuda" else "tests/unit/flow/training/test_finetuning.py"
     environment = os.environ | {"FLOWPOSE_DEVICE": device.type}
     run = subprocess.run([sys.executable, "-m", "pytest", "-q", files], cwd=ROOT, env=environment)
     yield files, run.returncode == 0

@@ -22,7 +22,7 @@ from snakemake.api import SnakemakeApi
 from snakemake.settings.types import ConfigSettings, OutputSettings, ResourceSettings
 
 from flowpose.formats import find_formats
-from flowpose.metrics.csv_tables import COUNTS
+from flowpose.tables.csv_tables import COUNTS
 from flowpose.metrics.sequence import METRICS
 from flowpose.settings import EstimateSettings, FinetuningSettings, FlowSettings
 from flowpose.settings.merging import flatten

@@ -11,8 +11,8 @@ from golden_compare import CPU, EXACT_RAFT_PX, Row, absolute, as_rounded
 from golden_labels import check_labels
 from torch.nn.functional import smooth_l1_loss
 
-from flowpose.flow.raft import training
-from flowpose.flow.raft.weights import load_raft
+from flowpose.flow.networks.raft import training
+from flowpose.flow.networks.raft.weights import load_raft
 
 GOLDEN = Path(__file__).parent / "golden"
 sys.path.insert(0, str(GOLDEN))

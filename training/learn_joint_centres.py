@@ -5,7 +5,7 @@
 Each FOLDER has the results of a sequence with ground truth, whose first estimate is MediaPipe's.
 Several views of the same person follow one `--person`, so that each person counts once.
 
-This writes workflow/scripts/flowpose/pose/joint_regressor.npz. It also prints the errors of the
+This writes workflow/scripts/flowpose/pose/lifting/joint_regressor.npz. It also prints the errors of the
 refined poses in a leave-one-person-out cross-validation, with and without the lifting network.
 """
 
@@ -25,7 +25,7 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "workflow" / "scripts"))
 
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import HIPS, KNEES, MIRRORED
-from flowpose.pose.joint_regressor import (
+from flowpose.pose.lifting.joint_regressor import (
     N_LIMB_JOINTS,
     REGRESSOR_FILE,
     JointRegressor,

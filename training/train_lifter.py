@@ -1,4 +1,4 @@
-"""Train the network of flowpose.pose.lifting on motion capture: see docs/lifter.md.
+"""Train the network of flowpose.pose.lifting.network on motion capture: see docs/lifter.md.
 
 `python training/train_lifter.py` writes the weights where the workflow reads them.
 
@@ -31,7 +31,7 @@ from flowpose._utils.devices import resolve_precision
 from flowpose.datasets.h36m_labels import H36M_32, read_motions
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, SHOULDERS, convert_joints
-from flowpose.pose.lifting import (
+from flowpose.pose.lifting.network import (
     AVERAGE_SIZE_M,
     MIRROR,
     TIME_OFFSETS_S,

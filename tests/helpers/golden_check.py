@@ -47,7 +47,7 @@ from refining import unscaled_pixels
 
 from flowpose._utils.devices import configure_torch
 from flowpose.errors import FlowposeError
-from flowpose.flow.raft.weights import _convert_key, load_raft
+from flowpose.flow.networks.raft.weights import _convert_key, load_raft
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.paper.energy import PaperEnergy, _compute_bone_lengths

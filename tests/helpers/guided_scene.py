@@ -6,9 +6,9 @@ import cv2
 import numpy as np
 from far_poses import far_pose
 
-from flowpose.flow.crops import follow_person
-from flowpose.flow.guidance import PoseGuide
-from flowpose.flow.limbs import Body
+from flowpose.flow.adaptation.crops import follow_person
+from flowpose.flow.adaptation.guidance import PoseGuide
+from flowpose.flow.adaptation.limbs import Body
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import FlowResult

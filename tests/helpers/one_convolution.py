@@ -3,7 +3,7 @@
 import torch
 from torch import nn
 
-from flowpose.flow.custom_network import CustomNetwork
+from flowpose.flow.networks.custom_network import CustomNetwork
 
 
 class OneConvolution(nn.Conv2d):

@@ -107,7 +107,7 @@ def _draw_differences(study, means, path) -> None:
 
 def _note_trainings() -> None:
     """Each training that takes its last step adds a hash of its result to `trainings.txt`."""
-    from flowpose.flow.checkpoints import CheckpointFile
+    from flowpose.flow.training.checkpoints import CheckpointFile
 
     write = CheckpointFile.write
 

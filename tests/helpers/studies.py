@@ -7,7 +7,7 @@ import numpy as np
 from flowpose.metrics.metric import MetricValues, Scores
 from flowpose.metrics.pose import FRAME_FLAGS
 from flowpose.metrics.sequence import METRICS_BY_NAME
-from flowpose.metrics.study import Row
+from flowpose.tables.study import Row
 
 FIRST = "first estimate"
 SIGMAS = {"usual": 0.03, "close": 0.01, "loose": 0.1}

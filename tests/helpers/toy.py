@@ -165,7 +165,7 @@ def use_spots(project):
         path = project.folder / DOWNLOAD / file
         path.parent.mkdir(parents=True, exist_ok=True)
         path.touch()
-    real = "from flowpose.pose.estimation.mediapipe_pose import MediaPipe"
+    real = "from flowpose.tracking.mediapipe_pose import MediaPipe"
     fake = "from fake_mediapipe import FakeMediaPipe as MediaPipe"
     path = f"import sys; sys.path.append({str(ROOT / 'tests' / 'helpers')!r})"
     project.edit("workflow/scripts/find_people.py", real, f"{path}\n{fake}")

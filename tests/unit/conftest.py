@@ -15,7 +15,7 @@ from web import redirect_https, serving
 from flowpose._utils.devices import configure_torch
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.metrics.sequence import write_scores
-from flowpose.metrics.study import Study
+from flowpose.tables.study import Study
 
 DEVICE = os.environ.get("FLOWPOSE_DEVICE")
 

@@ -16,7 +16,7 @@ from toy import ROOT, Project, copy_sources
 
 from flowpose.datasets.h36m_names import canonical_action
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.pose.lifting import WEIGHTS_FILE
+from flowpose.pose.lifting.network import WEIGHTS_FILE
 from flowpose.readers.npz import read_pickled
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import read_pose

@@ -12,7 +12,7 @@ from toy import ESTIMATES, N_FRAMES, SIDE
 from toy_jobs import without_settings
 from video_files import all_frames
 
-from flowpose.pose.person_crop import find_person_box
+from flowpose.pose.assembly.person_crop import find_person_box
 from flowpose.readers.poses import read_mediapipe_detections
 from flowpose.video.decoding import open_video
 

@@ -16,7 +16,7 @@ from scoring import DENSE_METRICS
 from toy import CONFIG, ROOT
 
 from flowpose import __version__
-from flowpose.flow.network import open_network
+from flowpose.flow.networks.network import open_network
 from flowpose.metrics.flow import end_point_errors
 from flowpose.metrics.pose import mpjpe
 from flowpose.metrics.sequence import METRICS

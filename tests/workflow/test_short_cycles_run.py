@@ -10,7 +10,7 @@ import torch
 from toy import CONFIG, PAPER, new_project, write_inputs
 from toy_jobs import LAST_CYCLE, without_settings
 
-from flowpose.flow.raft.weights import load_raft
+from flowpose.flow.networks.raft.weights import load_raft
 from flowpose.storage.flow_file import read_pairs
 
 pytestmark = pytest.mark.slow
@@ -37,7 +37,7 @@ def finished(tmp_path_factory):
     project = new_project(tmp_path_factory.mktemp("short") / "project", config)
     write_inputs(project.folder / "inputs")
     for file, line, addition in (
-        ("flowpose/flow/raft/encoders.py", "with self._raft.autocast():", COUNT),
+        ("flowpose/flow/networks/raft/encoders.py", "with self._raft.autocast():", COUNT),
         ("finetune.py", "loss = finetune(", PAUSE),
     ):
         project.edit(f"workflow/scripts/{file}", line, addition + line)

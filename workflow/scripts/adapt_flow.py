@@ -1,8 +1,8 @@
 """Estimate the flow again on the crops, with the pose as a guide."""
 
 from jobs import digest_network_code, get_cache, get_device, job, progress, read_settings
-from flowpose.flow.disk_cache import Cache
-from flowpose.flow.opening import open_estimator
+from flowpose.flow.networks.disk_cache import Cache
+from flowpose.flow.networks.opening import open_estimator
 from flowpose.settings import FlowSettings
 from flowpose.stages.adapt_flow import adapt_flow
 from flowpose.storage.flow_file import open_flows, write_flows

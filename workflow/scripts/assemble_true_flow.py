@@ -1,7 +1,7 @@
 """Read the true flow of a data set, for the frames that are used."""
 
 from jobs import get_source, job, read_settings
-from flowpose.flow.ground_truth import assemble_true_flow
+from flowpose.stages.assemble_true_flow import assemble_true_flow
 from flowpose.formats import read_source
 from flowpose.storage.pose_file import read_first_estimate
 from flowpose.storage.true_flow_file import write_true_flow

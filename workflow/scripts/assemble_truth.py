@@ -2,7 +2,7 @@
 
 from jobs import get_source, job, read_settings
 from flowpose.formats import read_source
-from flowpose.pose.ground_truth import assemble_truth
+from flowpose.stages.assemble_truth import assemble_truth
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.truth_file import write_truth
 

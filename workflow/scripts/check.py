@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.metrics.check_table import show_check
+from flowpose.tables.check_table import show_check
 from planning.cost import describe_cost
 
 with job(snakemake):

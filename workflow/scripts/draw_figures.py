@@ -2,7 +2,7 @@
 
 from jobs import job
 from flowpose.metrics.sequence import read_scores
-from flowpose.pose.comparison_files import read_pose_comparison
+from flowpose.pose.kinematics.comparison_files import read_pose_comparison
 from flowpose.storage.loss_file import read_loss
 from flowpose.viz.figures import draw_angle_curves, draw_figure
 from flowpose.viz.previews import extract_preview

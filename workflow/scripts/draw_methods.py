@@ -1,7 +1,7 @@
 """Draw an example of some methods, and the mean errors of all, in one figure."""
 
 from jobs import job
-from flowpose.metrics.study import Study, read_means
+from flowpose.tables.study import Study, read_means
 from flowpose.storage.loss_file import read_loss
 from flowpose.viz.methods_figure import draw_methods, read_example
 

@@ -1,7 +1,7 @@
 """Draw the overlay and the page of a sequence. With scores, they show the flow and the errors."""
 
 from jobs import job, progress, read_settings
-from flowpose.pose.comparison_files import read_pose_comparison
+from flowpose.pose.kinematics.comparison_files import read_pose_comparison
 from flowpose.video.source import VideoSource
 from flowpose.viz.page import draw_page
 

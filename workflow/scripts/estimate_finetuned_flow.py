@@ -1,8 +1,8 @@
 """Estimate the dense flow again, with a finetuned network."""
 
 from jobs import digest_network_code, get_cache, get_device, job, progress, read_settings
-from flowpose.flow.disk_cache import Cache
-from flowpose.flow.network import open_network
+from flowpose.flow.networks.disk_cache import Cache
+from flowpose.flow.networks.network import open_network
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 from flowpose.storage.flow_file import open_flows, write_flows

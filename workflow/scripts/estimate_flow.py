@@ -3,8 +3,8 @@
 from contextlib import ExitStack
 
 from jobs import digest_network_code, get_cache, get_device, job, progress, read_settings
-from flowpose.flow.disk_cache import Cache
-from flowpose.flow.opening import open_estimator
+from flowpose.flow.networks.disk_cache import Cache
+from flowpose.flow.networks.opening import open_estimator
 from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.storage.flow_file import write_flows
@@ -16,7 +16,7 @@ with job(snakemake) as provenance, open_frames(inputs.frames) as frames, ExitSta
     flow, weights = FlowSettings(**read_settings(inputs.network)), inputs.get("weights") or None
     if flow.inference == "exact":
         # This imports PyTorch, which dense inverse search and int8 do not need.
-        from flowpose.flow.network import open_network
+        from flowpose.flow.networks.network import open_network
 
         estimator = stack.enter_context(open_network(flow, weights, device, threads))
         flows = estimator.estimate_exactly(frames)

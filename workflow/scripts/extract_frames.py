@@ -1,7 +1,7 @@
 """Decode, crop and scale the frames that are used."""
 
 from jobs import get_source, get_video_settings, job, progress, read_settings
-from flowpose.pose.sources import read_sources
+from flowpose.pose.assembly.sources import read_sources
 from flowpose.stages.extract_frames import extract_frames
 from flowpose.storage.atomic import write_text
 from flowpose.video.frame_extraction import write_frames

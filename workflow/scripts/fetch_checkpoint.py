@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.flow.ptlflow_models import download_checkpoint
+from flowpose.flow.networks.ptlflow_models import download_checkpoint
 
 with job(snakemake):
     wildcards = snakemake.wildcards

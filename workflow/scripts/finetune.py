@@ -14,9 +14,9 @@ from jobs import (
     progress,
     read_settings,
 )
-from flowpose.flow.checkpoints import CheckpointFile, resumable_training
-from flowpose.flow.disk_cache import Cache
-from flowpose.flow.network import open_network
+from flowpose.flow.training.checkpoints import CheckpointFile, resumable_training
+from flowpose.flow.networks.disk_cache import Cache
+from flowpose.flow.networks.network import open_network
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages._fingerprint import compute_fingerprint
 from flowpose.stages.finetune import configure_for_training, finetune

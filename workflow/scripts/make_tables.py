@@ -1,10 +1,10 @@
 """Write the tables of a data set, and plot the differences between its methods."""
 
 from jobs import job
-from flowpose.metrics.action_table import write_action_table
-from flowpose.metrics.csv_tables import build_summary, build_table
-from flowpose.metrics.study import Study, read_means
-from flowpose.metrics.text_tables import write_text_tables
+from flowpose.tables.action_table import write_action_table
+from flowpose.tables.csv_tables import build_summary, build_table
+from flowpose.tables.study import Study, read_means
+from flowpose.tables.text_tables import write_text_tables
 from flowpose.storage.tables import write_csv
 from flowpose.viz.differences import draw_differences
 

@@ -3,8 +3,8 @@
 import json
 
 from jobs import digest_network_code, get_cache, get_device, job, read_settings
-from flowpose.flow.disk_cache import Cache
-from flowpose.flow.opening import open_estimator
+from flowpose.flow.networks.disk_cache import Cache
+from flowpose.flow.networks.opening import open_estimator
 from flowpose.settings import FlowSettings
 from flowpose.stages._timing import Sample, time_adaptation
 from flowpose.storage.atomic import write_text

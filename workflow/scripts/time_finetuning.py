@@ -3,8 +3,8 @@
 import json
 
 from jobs import digest_network_code, get_cache, get_device, job, read_settings
-from flowpose.flow.disk_cache import Cache
-from flowpose.flow.network import open_network
+from flowpose.flow.networks.disk_cache import Cache
+from flowpose.flow.networks.network import open_network
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages._timing import Sample, time_finetuning
 from flowpose.stages.finetune import configure_for_training

@@ -4,8 +4,8 @@ import json
 from contextlib import ExitStack
 
 from jobs import digest_network_code, get_cache, get_device, job, read_settings
-from flowpose.flow.disk_cache import Cache
-from flowpose.flow.opening import open_estimator
+from flowpose.flow.networks.disk_cache import Cache
+from flowpose.flow.networks.opening import open_estimator
 from flowpose.settings import FlowSettings
 from flowpose.stages._timing import Sample, time_flow
 from flowpose.storage.atomic import write_text
@@ -17,7 +17,7 @@ with job(snakemake) as provenance, open_frames(inputs.frames) as frames, ExitSta
     flow, weights = FlowSettings(**read_settings(inputs.network)), inputs.get("weights") or None
     if flow.inference == "exact":
         # This imports PyTorch, which dense inverse search and int8 do not need.
-        from flowpose.flow.network import open_network
+        from flowpose.flow.networks.network import open_network
 
         estimator = stack.enter_context(open_network(flow, weights, device, 1))
     else:

@@ -15,7 +15,7 @@ from flowpose.datasets.h36m_raw import write_labels
 from flowpose.errors import InputError
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.pose.ground_truth import assemble_truth
+from flowpose.stages.assemble_truth import assemble_truth
 
 F = 9
 SIZE = (1000, 1002)

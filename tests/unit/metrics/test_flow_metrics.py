@@ -18,7 +18,7 @@ from flowpose.metrics.flow import (
     score_flow,
 )
 from flowpose.metrics.sequence import read_scores, write_scores
-from flowpose.pose.assembly import make_empty_estimates
+from flowpose.pose.assembly.first_estimate import make_empty_estimates
 from flowpose.storage import hdf5
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow

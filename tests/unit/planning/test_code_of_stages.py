@@ -13,23 +13,23 @@ from flowpose.settings import FlowSettings
 from planning.code_digest import SCRIPTS, digest_code, digest_modules
 from planning.networks import digest_library_code
 
-NETWORK = """_utils.devices _utils.memory _utils.streams flow.disk_cache flow.estimator
-    flow.forward_pass flow.network flow.padding flow.tensors flow.weight_files"""
-RAFT = f"""{NETWORK} flow.raft.correlation flow.raft.encoders flow.raft.estimator flow.raft.network
-    flow.raft.parts flow.raft.recomputation flow.raft.torch_estimator flow.raft.training
-    flow.raft.weights flow.dead_leaves flow.raft.compilation flow.raft.int8_cache
-    flow.raft.openvino_estimator flow.raft.quantization storage.int8_file types.int8_raft"""
+NETWORK = """_utils.devices _utils.memory _utils.streams flow.networks.disk_cache flow.estimator
+    flow.networks.forward_pass flow.networks.network flow.networks.padding flow.networks.tensors flow.networks.weight_files"""
+RAFT = f"""{NETWORK} flow.networks.raft.correlation flow.networks.raft.encoders flow.networks.raft.estimator flow.networks.raft.network
+    flow.networks.raft.parts flow.networks.raft.recomputation flow.networks.raft.torch_estimator flow.networks.raft.training
+    flow.networks.raft.weights flow.networks.raft.dead_leaves flow.networks.raft.compilation flow.networks.raft.int8_cache
+    flow.networks.raft.openvino_estimator flow.networks.raft.quantization storage.int8_file types.int8_raft"""
 POSE = """_utils.batches _utils.rounding geometry.camera geometry.frames geometry.skeletons
     geometry.vectors geometry.weak_perspective types.camera types.pose"""
 POSE_FILE = f"{POSE} storage.background_flow storage.pose_file types.first_estimate"
 FLOW_FILE = """_utils.rounding geometry.frames storage.flow_file storage.frames_file storage.hdf5
     types.flow"""
-FLOW = f"{FLOW_FILE} {RAFT} flow.dis flow.opening geometry.warping"
-TRAINING = f"""{NETWORK} {POSE} flow.checkpoints flow.finetuning flow.loss_log flow.schedule
+FLOW = f"{FLOW_FILE} {RAFT} flow.dis flow.networks.opening geometry.warping"
+TRAINING = f"""{NETWORK} {POSE} flow.training.checkpoints flow.training.finetuning flow.training.loss_log flow.training.schedule
     paper.targets stages.finetune"""
 MODULES = {
     "estimate_flow": f"{FLOW} flow.consistency",
-    "adapt_flow": f"{FLOW} {POSE_FILE} flow.crops flow.guidance flow.limbs geometry.interpolation",
+    "adapt_flow": f"{FLOW} {POSE_FILE} flow.adaptation.crops flow.adaptation.guidance flow.adaptation.limbs geometry.interpolation",
     "finetune": f"{TRAINING} {FLOW_FILE} {POSE_FILE} stages._fingerprint storage.loss_file",
     "estimate_finetuned_flow": f"""{NETWORK} {FLOW_FILE} {POSE_FILE} flow.consistency
         geometry.warping paper.near_person stages.estimate_flow""",
@@ -71,8 +71,8 @@ def test_another_network_counts_with_its_adapters(model, adapters):
 
 def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_refinement():
     modules = list_modules("extract_frames", "assemble_estimates", "optimise_pose")
-    others = ("metrics.", "flow.guidance", "pose.estimation.", "pose.refinement.")
-    others += ("pose.camera_motion", "pose.joint_regressor")
+    others = ("metrics.", "flow.adaptation.guidance", "pose.estimation.", "pose.refinement.")
+    others += ("world.camera_motion", "pose.lifting.joint_regressor")
     assert "paper.energy" in modules and not [name for name in modules if name.startswith(others)]
 
 
@@ -80,15 +80,15 @@ def test_pictures_and_exports_do_not_reach_a_network_through_the_pose():
     modules = list_modules("extract_frames", "assemble_estimates", "extract_crops")
     modules |= list_modules("refine_pose", "optimise_pose")
     late = ("viz.", "exports.", "video.encoding")
-    assert "pose.lifting" in modules and not [name for name in modules if name.startswith(late)]
+    assert "pose.lifting.network" in modules and not [name for name in modules if name.startswith(late)]
 
 
 def test_code_that_is_imported_on_demand_counts():
-    assert "pose.person_crop" in list_modules("extract_frames")
-    assert "pose.sparse_flow" in list_modules("assemble_estimates")
+    assert "pose.assembly.person_crop" in list_modules("extract_frames")
+    assert "flow.sparse.measurement" in list_modules("assemble_estimates")
 
 
 def test_a_flow_without_a_network_does_not_import_pytorch():
-    modules = "flowpose.flow.opening, flowpose.stages.estimate_flow, flowpose.stages.adapt_flow"
+    modules = "flowpose.flow.networks.opening, flowpose.stages.estimate_flow, flowpose.stages.adapt_flow"
     code = f"import sys, {modules}; assert 'torch' not in sys.modules"
     subprocess.run([sys.executable, "-c", code], cwd=SCRIPTS, check=True)

@@ -5,7 +5,7 @@ import torch
 from meta_device import audit_finetuning
 
 from flowpose._utils.memory import PROCESS_MB
-from flowpose.flow.raft.recomputation import should_recompute
+from flowpose.flow.networks.raft.recomputation import should_recompute
 from flowpose.settings import FinetuningSettings, FlowSettings
 from planning.memory import finetuning_job_mb, flow_job_mb, read_shape
 

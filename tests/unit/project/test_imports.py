@@ -32,11 +32,11 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         # Who needs only poses can do without PyTorch: `make pose`.
         *("flowpose.stages.find_people", "flowpose.stages.assemble_estimates"),
         *("flowpose.stages.estimate_flow", "flowpose.stages.adapt_flow", "flowpose.flow.dis"),
-        *("flowpose.flow.opening", "flowpose.flow.whole_image", "flowpose.viz.overlay"),
+        *("flowpose.flow.networks.opening", "flowpose.flow.adaptation.whole_image", "flowpose.viz.overlay"),
         # Nor does RAFT in int8 wait for PyTorch.
-        "flowpose.flow.raft.openvino_estimator",
+        "flowpose.flow.networks.raft.openvino_estimator",
         *("flowpose.metrics.pose", "flowpose.metrics.flow"),
-        *("flowpose.metrics.csv_tables", "flowpose.metrics.text_tables"),
+        *("flowpose.tables.csv_tables", "flowpose.tables.text_tables"),
         *("flowpose.viz.previews", "flowpose.viz.evaluation"),
     ]
     slow = {"torch", "openvino", "scipy.signal", "scipy.stats"}

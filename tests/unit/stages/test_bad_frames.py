@@ -8,7 +8,7 @@ from walker import FOCAL_PX, SIZE, JointFlow, walker
 
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.pose.sources import Sources
+from flowpose.pose.assembly.sources import Sources
 from flowpose.settings import PaperSettings, PoseSettings, VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.optimise_pose import optimise_pose

@@ -16,7 +16,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, METRO_14
-from flowpose.pose.comparison import compare_poses, to_single_precision
+from flowpose.pose.kinematics.comparison import compare_poses, to_single_precision
 from flowpose.types.pose import Pose
 from flowpose.video.source import VideoSource
 from flowpose.viz import page

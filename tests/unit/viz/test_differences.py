@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from studies import FIRST, make_row, make_two_factors
 
-from flowpose.metrics.study import read_means
+from flowpose.tables.study import read_means
 from flowpose.viz.differences import draw_differences
 
 

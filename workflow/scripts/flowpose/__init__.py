@@ -22,7 +22,7 @@ if TYPE_CHECKING:
         refine_pose,
     )
     from flowpose.errors import InputError
-    from flowpose.flow.raft.weights import load_raft
+    from flowpose.flow.networks.raft.weights import load_raft
     from flowpose.metrics.pose import mpjpe, pa_mpjpe
     from flowpose.types.flow import FlowResult
     from flowpose.types.pose import Pose

@@ -24,7 +24,7 @@ _IGNORED_FILES = (
     "flowpose/storage/locks.py",
     "planning/*.py",
     # A new look of people.png is not worth repeating all that follows.
-    "flowpose/pose/estimation/overview.py",
+    "flowpose/tracking/overview.py",
 )
 # A module's data files, such as a network's weights, have its name, and are in the same folder.
 _DATA_SUFFIXES = (".html", ".js", ".npz")

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 from flowpose._utils.memory import MAX_CACHE_BYTES
 from flowpose.errors import FlowposeError, InputError, check
-from flowpose.flow.schedule import count_steps
+from flowpose.flow.training.schedule import count_steps
 from flowpose.settings import FinetuningSettings, VideoSettings
 from flowpose.video.file_names import is_image_file
 

@@ -107,7 +107,7 @@ class Dataset:
         ]
 
     def describe_tables(self) -> dict[str, Any]:
-        """List what the tables show apart from the scores; see `flowpose.metrics.study`."""
+        """List what the tables show apart from the scores; see `flowpose.tables.study`."""
         rows = list(map(self.study.describe, self.study.methods))
         if any(sequence.true_flow for sequence in self.sequences.values()):
             names = {"id": self.true_flow_id, "name": "true flow", "label": "true flow"}

@@ -12,8 +12,8 @@ from flowpose.api.networks import count_threads, locate_file
 from flowpose.api.settings import PARTS, Settings
 from flowpose.arrays import File, Frames, Progress
 from flowpose.errors import check
-from flowpose.pose.estimation.mediapipe_pose import MediaPipe
-from flowpose.pose.sources import Sources, read_sources
+from flowpose.tracking.mediapipe_pose import MediaPipe
+from flowpose.pose.assembly.sources import Sources, read_sources
 from flowpose.settings import DETECTOR, LANDMARKS, VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.extract_frames import extract_frames

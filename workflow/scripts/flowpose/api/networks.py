@@ -12,9 +12,9 @@ from typing import Any
 import pooch
 
 from flowpose.arrays import File, Frames
-from flowpose.flow.disk_cache import Cache
+from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.estimator import Estimator
-from flowpose.flow.opening import Device, Module, open_estimator
+from flowpose.flow.networks.opening import Device, Module, open_estimator
 from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS, FlowSettings
 from flowpose.storage.download import fetch
 from flowpose.storage.manifest import extract_member, write_manifest
@@ -27,7 +27,7 @@ def load_network(
     flow: FlowSettings, network: Module | None, device: Device, frames: Frames
 ) -> AbstractContextManager[Any]:
     """Load a `Network` in PyTorch for these frames, or a copy of the given one."""
-    from flowpose.flow.network import open_network
+    from flowpose.flow.networks.network import open_network
 
     weights = _choose_weights(flow, network)
     return open_network(flow, weights, device, count_threads(), _get_cache(frames))

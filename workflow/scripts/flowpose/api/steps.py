@@ -7,7 +7,7 @@ from flowpose.api.clip import Clip, make_progress_bar
 from flowpose.api.networks import count_threads, load_estimator, load_network
 from flowpose.arrays import Flow
 from flowpose.errors import check
-from flowpose.flow.opening import Module
+from flowpose.flow.networks.opening import Module
 from flowpose.settings import FilterSettings, FlowSettings, PaperSettings
 from flowpose.stages.adapt_flow import adapt_flow as adapt_flow_stage
 from flowpose.stages.estimate_flow import estimate_flow as estimate_flow_stage
@@ -161,7 +161,7 @@ def finetune(
     """
     settings = _get_part(clip, "finetuning")
     _check_pose(clip, pose)
-    from flowpose.flow.checkpoints import TrainingOptions
+    from flowpose.flow.training.checkpoints import TrainingOptions
     from flowpose.stages.finetune import configure_for_training
     from flowpose.stages.finetune import finetune as finetune_stage
 

@@ -12,9 +12,9 @@ from flowpose.api.clip import Clip, estimate_pose
 from flowpose.api.steps import adapt_flow, estimate_flow, finetune, refine_pose
 from flowpose.arrays import File, Times
 from flowpose.exports.writers import export_pose
-from flowpose.flow.opening import Module
+from flowpose.flow.networks.opening import Module
 from flowpose.geometry.joint_angles import name_angles
-from flowpose.pose.comparison import PoseComparison, compare_poses, to_single_precision
+from flowpose.pose.kinematics.comparison import PoseComparison, compare_poses, to_single_precision
 from flowpose.settings import PoseSettings
 from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose

@@ -12,7 +12,7 @@ from flowpose.arrays import File, Points3D, Vectors
 from flowpose.exports.trajectories import ground_aligned_joints
 from flowpose.geometry.skeletons import HIPS, METRO_14, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import left_to_right, norm, normalize, orthonormal_axes
-from flowpose.pose.comparison import PoseComparison
+from flowpose.pose.kinematics.comparison import PoseComparison
 from flowpose.storage.atomic import write_text
 
 # Intrinsic Euler angles. The gimbal lock of this order is far from common poses.

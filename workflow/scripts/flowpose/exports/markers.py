@@ -10,7 +10,7 @@ from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.exports.trajectories import make_markers, uniform_times
 from flowpose.geometry.vectors import is_finite
-from flowpose.pose.comparison import PoseComparison
+from flowpose.pose.kinematics.comparison import PoseComparison
 from flowpose.storage.atomic import atomic_write, write_text
 
 # C3D has 16 bits for the number of a frame. Readers ignore or misread its extensions for more.

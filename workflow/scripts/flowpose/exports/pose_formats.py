@@ -12,7 +12,7 @@ from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import COCO_17, HIPS, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points
-from flowpose.pose.comparison import PoseComparison
+from flowpose.pose.kinematics.comparison import PoseComparison
 from flowpose.readers.keypoints import BODY_25, COCO_INFO
 from flowpose.storage.atomic import atomic_write, write_text
 

@@ -1,1 +1,1 @@
-"""Estimating optical flow, and adapting it to a pose."""
+"""Optical flow. These modules have what all estimators share, and dense inverse search."""

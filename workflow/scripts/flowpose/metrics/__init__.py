@@ -1,1 +1,1 @@
-"""Errors of poses and flows, and their tables."""
+"""The errors of the pose and the flow in one sequence."""

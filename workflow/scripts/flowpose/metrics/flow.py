@@ -12,7 +12,7 @@ from jaxtyping import Float
 from flowpose._utils.streams import LazyStream, Stream
 from flowpose.arrays import Flow, Flows, Frames, Joints2D, Mask, Points2D
 from flowpose.errors import check
-from flowpose.flow.limbs import draw_person_masks
+from flowpose.flow.adaptation.limbs import draw_person_masks
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.geometry.skeletons import METRO_14

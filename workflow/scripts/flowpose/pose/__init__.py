@@ -1,1 +1,1 @@
-"""Estimating a 3D pose, and refining it against the flow."""
+"""The 3D pose of one person: from the estimates of any tool to the refined pose and its angles."""

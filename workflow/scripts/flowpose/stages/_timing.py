@@ -125,7 +125,7 @@ def time_finetuning(
         `step_s` is the time of a training step, and `pair_s` that of the rest for each pair.
     """
     # These import PyTorch, which the other timings may not need.
-    from flowpose.flow.checkpoints import TrainingOptions
+    from flowpose.flow.training.checkpoints import TrainingOptions
     from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
     from flowpose.stages.finetune import finetune
 

@@ -6,13 +6,13 @@ from dataclasses import replace
 from flowpose.arrays import File, Joints2D, Person, Progress, Size
 from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader
-from flowpose.pose.agreement import check_keypoints
-from flowpose.pose.assembly import assemble_pose, make_empty_estimates
+from flowpose.pose.assembly.agreement import check_keypoints
+from flowpose.pose.assembly.first_estimate import assemble_pose, make_empty_estimates
 from flowpose.pose.assembly.numbering import convert_detections_to_video
-from flowpose.pose.back_projection import back_project, back_project_boxes
-from flowpose.pose.following import follow_person
-from flowpose.pose.frame_choice import choose_frames
-from flowpose.pose.sources import (
+from flowpose.pose.assembly.back_projection import back_project, back_project_boxes
+from flowpose.pose.assembly.following import follow_person
+from flowpose.pose.assembly.frame_choice import choose_frames
+from flowpose.pose.assembly.sources import (
     Sources,
     match_person,
     select_detections,
@@ -182,6 +182,6 @@ def _find_sparse_flow(
     if video is None:
         return None
     # This import takes longer than all the rest for our own tracks.
-    from flowpose.pose.sparse_flow import track_sparse_flow
+    from flowpose.flow.sparse.measurement import track_sparse_flow
 
     return track_sparse_flow(video, keypoints, header, fps=settings.fps, progress=progress)

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from flowpose.arrays import Flows, Frames
 from flowpose.flow.estimator import Encoded
-from flowpose.flow.network import Network
+from flowpose.flow.networks.network import Network
 from flowpose.paper.near_person import mask_near_person, round_far_from_person
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from flowpose.arrays import File, Progress
-from flowpose.flow.crops import follow_person
+from flowpose.flow.adaptation.crops import follow_person
 from flowpose.geometry.frames import FramesHeader
 from flowpose.types.pose import Pose
 from flowpose.video.frame_extraction import FrameExtraction

@@ -1,8 +1,8 @@
 """The stage that decodes the frames that are used."""
 
 from flowpose.arrays import File, Progress
-from flowpose.pose.frame_choice import choose_frames
-from flowpose.pose.sources import Sources
+from flowpose.pose.assembly.frame_choice import choose_frames
+from flowpose.pose.assembly.sources import Sources
 from flowpose.settings import VideoSettings
 from flowpose.video.decoding import probe_video
 from flowpose.video.frame_extraction import FrameExtraction

@@ -5,8 +5,8 @@ from functools import partial
 
 from flowpose._utils.rounding import round_joints
 from flowpose.arrays import File, Progress
-from flowpose.pose.estimation.mediapipe_pose import MediaPipe
-from flowpose.pose.estimation.people import track_people
+from flowpose.tracking.mediapipe_pose import MediaPipe
+from flowpose.tracking.people import track_people
 from flowpose.settings import VideoSettings
 from flowpose.types.people import People
 

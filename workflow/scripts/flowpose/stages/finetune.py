@@ -7,10 +7,10 @@ import numpy as np
 
 from flowpose.arrays import Flow, Flows, Frames, Losses
 from flowpose.errors import check
-from flowpose.flow.checkpoints import TrainingOptions
-from flowpose.flow.disk_cache import DiskCache
-from flowpose.flow.finetuning import plan_steps, train
-from flowpose.flow.network import Network
+from flowpose.flow.training.checkpoints import TrainingOptions
+from flowpose.flow.networks.disk_cache import DiskCache
+from flowpose.flow.training.finetuning import plan_steps, train
+from flowpose.flow.networks.network import Network
 from flowpose.geometry.frames import FramesHeader
 from flowpose.paper.targets import draw_target
 from flowpose.settings import FinetuningSettings, FlowSettings

@@ -6,9 +6,9 @@ from flowpose._utils.streams import LazyStream
 from flowpose.arrays import Flow, Flows, Folder, Frames
 from flowpose.datasets.flow_files import list_flows, read_flow, select_pair_files
 from flowpose.errors import check
-from flowpose.flow.crops import convert_flow
+from flowpose.flow.adaptation.crops import convert_flow
 from flowpose.geometry.frames import CropTransform, FramesHeader
-from flowpose.pose.agreement import check_flows
+from flowpose.pose.assembly.agreement import check_flows
 
 
 def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:

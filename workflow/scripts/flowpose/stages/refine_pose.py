@@ -10,10 +10,10 @@ from flowpose.arrays import FbErrorMap, Flows, Joints3D, Progress, Vectors
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.vectors import norm
-from flowpose.pose.camera_motion import estimate_camera
-from flowpose.pose.feet import add_feet
-from flowpose.pose.foreshortening import straighten_limbs
-from flowpose.pose.ground import add_world_frame
+from flowpose.world.camera_motion import estimate_camera
+from flowpose.pose.lifting.feet import add_feet
+from flowpose.pose.lifting.foreshortening import straighten_limbs
+from flowpose.world.ground import add_world_frame
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.initialisation import initialise_pose
 from flowpose.pose.refinement.other_tools import remove_keypoint_offsets, weigh_pose_and_keypoints

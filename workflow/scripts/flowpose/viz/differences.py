@@ -12,7 +12,7 @@ from matplotlib.transforms import ScaledTranslation
 from flowpose.arrays import File
 from flowpose.metrics.metric import Metric
 from flowpose.metrics.sequence import select_main_metrics
-from flowpose.metrics.study import (
+from flowpose.tables.study import (
     MIN_SEQUENCES,
     Row,
     Study,

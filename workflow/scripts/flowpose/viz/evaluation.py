@@ -15,7 +15,7 @@ from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.geometry.skeletons import LIMB_GROUPS, METRO_14, Skeleton, convert_joints
 from flowpose.metrics.metric import Metric, MetricValues, Scores
 from flowpose.metrics.sequence import METRICS_BY_NAME, read_scores, select_series
-from flowpose.pose.comparison import PoseComparison
+from flowpose.pose.kinematics.comparison import PoseComparison
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_repairs
 from flowpose.storage.truth_file import read_truth

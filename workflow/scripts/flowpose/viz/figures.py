@@ -18,7 +18,7 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.metrics.metric import Scores
 from flowpose.metrics.sequence import METRICS_BY_NAME, select_series
-from flowpose.pose.comparison import PoseComparison
+from flowpose.pose.kinematics.comparison import PoseComparison
 from flowpose.viz import palette
 from flowpose.viz.palette import COLOURS, LINE_WIDTHS
 from flowpose.viz.panels import (

@@ -83,7 +83,7 @@ def draw_methods(
 
     Args:
         example: A pair of frames of the first sequence.
-        means: The result of `flowpose.metrics.study.read_means`.
+        means: The result of `flowpose.tables.study.read_means`.
         losses: The losses of the finetunings in the first sequence, if it has any.
     """
     title += f": {means.index[0][1]} at {example.time:.2f} s, and the means of all sequences"

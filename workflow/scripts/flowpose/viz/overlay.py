@@ -13,7 +13,7 @@ from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, is_
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import FLOW_BONES, HIPS, METRO_14, WITH_FEET
 from flowpose.geometry.vectors import mask_points
-from flowpose.pose.comparison import PoseComparison
+from flowpose.pose.kinematics.comparison import PoseComparison
 from flowpose.video.encoding import compute_slowdown, create_video
 from flowpose.video.source import VideoSource
 from flowpose.viz import palette

@@ -15,7 +15,7 @@ from flowpose import __version__
 from flowpose.arrays import Angle, File, FrameMask
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.pose.comparison import PoseComparison
+from flowpose.pose.kinematics.comparison import PoseComparison
 from flowpose.storage.atomic import write_text
 from flowpose.video.encoding import compute_slowdown
 from flowpose.video.source import VideoSource

@@ -5,7 +5,7 @@ import numpy as np
 from flowpose.arrays import FrameMask, Values
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import LIMBS
-from flowpose.pose.comparison import PoseComparison
+from flowpose.pose.kinematics.comparison import PoseComparison
 
 # A shorter gap is not worth mentioning.
 _MIN_GAP_S = 0.25

@@ -15,7 +15,7 @@ from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera, solve_translation
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_linear
-from flowpose.pose.plausibility import format_frames
+from flowpose.pose.assembly.plausibility import format_frames
 
 # With at least this many keypoints, a frame is bad if no root translation fits them.
 _MIN_KEYPOINTS_FOR_TRANSLATION = 7

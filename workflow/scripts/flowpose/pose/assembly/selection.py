@@ -32,7 +32,7 @@ from flowpose.geometry.vectors import (
     root_relative,
 )
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
-from flowpose.pose.agreement import MAX_DISTANCE
+from flowpose.pose.assembly.agreement import MAX_DISTANCE
 from flowpose.pose.assembly.checks import check_coverage
 from flowpose.pose.assembly.numbering import (
     count_frames_from_zero,

@@ -11,8 +11,8 @@ from flowpose.arrays import (
 from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera, solve_translation
 from flowpose.geometry.skeletons import LIMBS, SHOULDERS
 from flowpose.geometry.vectors import norm, root_relative
-from flowpose.pose.joint_regressor import regress_joint_centres
-from flowpose.pose.lifting import WEIGHTS_FILE, lift_pose
+from flowpose.pose.lifting.joint_regressor import regress_joint_centres
+from flowpose.pose.lifting.network import WEIGHTS_FILE, lift_pose
 from flowpose.pose.refinement.energy import Observations
 from flowpose.types.pose import Pose
 

@@ -15,7 +15,7 @@ from flowpose.arrays import (
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import HIPS, swap_permutations
-from flowpose.pose.flips import undo_depth_flips
+from flowpose.pose.refinement.flips import undo_depth_flips
 from flowpose.pose.refinement.energy import Observations
 from flowpose.pose.refinement.flow_weights import (
     FlowWeights,

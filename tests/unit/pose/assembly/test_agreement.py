@@ -1,0 +1,192 @@
+"""Files of other tools that do not fit the video, or each other. A textured man walks past."""
+
+import json
+
+import cv2
+import numpy as np
+import pytest
+from mini_human36m_files import METRO_14 as IN_HUMAN36M
+from scipy.spatial.transform import Rotation
+from video_files import write_video
+from walker import walking
+
+from flowpose import estimate_pose, refine_pose
+from flowpose.errors import InputError
+from flowpose.geometry.camera import look_at_rotation
+from flowpose.geometry.skeletons import COCO_17, FLOW_BONES, HIPS, HUMAN36M_17, METRO_14
+from flowpose.geometry.vectors import norm, root_relative
+from flowpose.pose.assembly.agreement import check_flows
+
+SIZE, FOCAL_PX, N_FRAMES = (400, 240), 300, 75
+JOINTS = walking(range(0, 2 * N_FRAMES, 2))[:, IN_HUMAN36M] + [-0.4, 0, -2]
+
+
+def project(joints):
+    return FOCAL_PX * joints[..., :2] / joints[..., 2:] + (np.array(SIZE) - 1) / 2
+
+
+def make_texture(seed, shape=SIZE[::-1]):
+    noise = cv2.GaussianBlur(np.random.default_rng(seed).uniform(0, 1, (*shape, 3)), (0, 0), 2)
+    return cv2.normalize(noise, None, 0, 255, cv2.NORM_MINMAX).astype(np.uint8)
+
+
+@pytest.fixture(scope="module")
+def video(tmp_path_factory):
+    """Each joint carries a patch of texture."""
+    images = np.array([make_texture(0)] * N_FRAMES)
+    patches = [make_texture(1 + n, (15, 15)) for n in range(14)]
+    for image, pixels in zip(images, project(JOINTS).round().astype(int), strict=True):
+        cv2.polylines(image, list(pixels[np.array(FLOW_BONES)]), False, (90, 90, 90), 9)
+        for (x, y), patch in zip(pixels, patches, strict=True):
+            image[y - 7 : y + 8, x - 7 : x + 8] = patch
+    path = tmp_path_factory.mktemp("walk") / "walk.mkv"
+    return write_video(path, images, "ffv1", pixels="yuv444p", fps=25)
+
+
+@pytest.fixture
+def estimate(video, tmp_path):
+    """Make the first estimate. A source is a dictionary, or else an array of the format `npz`."""
+
+    def run(joints_3d=JOINTS, joints_2d=None, *, pose=None, keypoints=None, axes="camera", **keys):
+        own_2d = {} if joints_2d is None else {"joints_2d": joints_2d}
+        np.savez(tmp_path / "pose.npz", joints=METRO_14.joints, joints_3d=joints_3d, **own_2d)
+        np.savez(tmp_path / "exact.npz", joints=METRO_14.joints, joints_2d=project(JOINTS))
+        estimator = {
+            "pose": pose or {"format": "npz", "file": str(tmp_path / "pose.npz"), "axes": axes},
+            "keypoints": keypoints or {"format": "npz", "file": str(tmp_path / "exact.npz")},
+        }
+        return estimate_pose(video, estimator=estimator, focal_length=f"{FOCAL_PX} px", **keys)
+
+    return run
+
+
+def measure_error(pose):
+    return norm(root_relative(pose.joints_3d) - root_relative(JOINTS)).mean()
+
+
+def test_a_pose_needs_no_2d_joints_and_right_files_get_no_warning(estimate, caplog):
+    clip = estimate(root_relative(JOINTS))
+    np.testing.assert_allclose(clip.pose.joints_camera, JOINTS, atol=1e-3)
+    assert not caplog.text
+
+
+def test_the_export_of_videopose3d_keeps_its_size(estimate, tmp_path):
+    rows = np.zeros((N_FRAMES, 17, 3), np.float32)
+    rows[:, [HUMAN36M_17.index[name] for name in METRO_14.joints]] = root_relative(JOINTS)
+    np.save(tmp_path / "walk.npy", rows)
+    clip = estimate(pose={"format": "videopose3d", "file": str(tmp_path / "walk.npy")})
+    np.testing.assert_allclose(clip.pose.joints_camera, JOINTS, atol=1e-3)
+
+
+def test_an_estimator_that_saw_a_crop_is_turned_into_the_axes_of_the_camera(estimate):
+    hips = JOINTS[:, HIPS].mean(1, keepdims=True)
+    turned = (JOINTS - hips) @ look_at_rotation(hips[:, 0]).mT
+    weak = project(hips) + FOCAL_PX * turned[..., :2] / hips[..., 2:]
+    assert measure_error(refine_pose(estimate(turned, weak, axes="crop"))) < 0.01
+    assert measure_error(refine_pose(estimate(turned, weak))) > 0.02
+
+
+def test_the_axes_of_a_crop_must_be_those_of_a_camera(estimate):
+    upside_down = Rotation.from_euler("x", np.pi).as_matrix()
+    with pytest.raises(InputError, match=r"pose\.npz"):
+        estimate(root_relative(JOINTS) @ upside_down, project(JOINTS), axes="crop")
+
+
+def test_2d_joints_in_the_order_of_coco_are_refused(estimate):
+    """The names and the 3D joints have the order of Human3.6M."""
+    in_coco = [METRO_14.index.get(name, -1) for name in COCO_17.joints]
+    order = [in_coco[HUMAN36M_17.index[name]] for name in METRO_14.joints]
+    with pytest.raises(InputError, match=r"pose\.npz: joints_3d: "):
+        estimate(JOINTS, project(JOINTS)[:, order])
+
+
+def test_exchanged_legs_are_named(estimate):
+    with pytest.raises(InputError, match=r"pose\.npz.*are the left and right legs exchanged"):
+        estimate(JOINTS, project(JOINTS)[:, [5, 4, 3, 2, 1, 0, *range(6, 14)]])
+
+
+@pytest.mark.parametrize(
+    ("frames", "fits"),
+    [
+        (np.arange(60), True),
+        (np.arange(0, 75, 1.25).astype(int), False),
+        (np.arange(15, 75), False),
+    ],
+    ids=["ends early", "20 Hz", "trimmed"],
+)
+def test_keypoints_of_other_frames_get_a_warning(estimate, tmp_path, caplog, frames, fits):
+    in_coco = [METRO_14.index.get(name, -1) for name in COCO_17.joints]
+    rows = np.insert(project(JOINTS)[frames][:, in_coco], 2, 0.9, axis=-1)
+    entries = [{"image_id": n, "keypoints": row.ravel().tolist()} for n, row in enumerate(rows)]
+    (path := tmp_path / "keypoints.json").write_text(json.dumps(entries))
+    estimate(pose={"format": "none"}, keypoints={"format": "coco", "file": str(path)})
+    assert ("another frame rate than 25 Hz" in caplog.text) != fits
+
+
+def test_half_an_adult_needs_a_height(estimate, caplog):
+    estimate(JOINTS / 2.2, height=1.7)
+    assert not caplog.text
+    estimate(JOINTS / 2.2)
+    assert "pose.npz: joints_3d: the body has 4" in caplog.text
+
+
+def test_a_pose_without_depth_gets_a_warning(estimate, caplog):
+    estimate(np.insert(project(JOINTS) / 100, 2, 0, axis=-1))
+    assert "pose.npz: joints_3d: all joints have the same depth" in caplog.text
+
+
+@pytest.mark.parametrize("is_2d", [False, True])
+def test_markers_whose_depths_never_change_get_a_warning(estimate, tmp_path, caplog, is_2d):
+    """Sports2D gives each marker the z that it has in a usual body."""
+    markers = JOINTS.copy()
+    if is_2d:
+        markers[..., 2] = root_relative(JOINTS)[..., 2].mean(0)
+    names = "".join(f"{name}\t\t\t" for name in METRO_14.joints)
+    rows = ("\t".join(map(str, [n, n / 25, *row.ravel()])) for n, row in enumerate(markers))
+    lines = ["PathFileType", "Units", "m", f"Frame#\tTime\t{names}", "", *rows]
+    (path := tmp_path / "walk.trc").write_text("\n".join(lines))
+    estimate(pose={"format": "trc", "file": str(path)})
+    assert ("walk.trc: the depths of the markers never change" in caplog.text) == is_2d
+
+
+@pytest.fixture
+def moving():
+    """Three frames and their flows. The image moves right, and a small part also moves down."""
+    frames = np.array([np.roll(make_texture(0), 4 * t, axis=1) for t in range(3)])
+    flows = np.full((2, *SIZE[::-1], 2), [4, 0], np.float32)
+    for t, frame in enumerate(frames):
+        frame[60 + 2 * t : 140 + 2 * t, 100 + 4 * t : 180 + 4 * t] = make_texture(1, (80, 80))
+    flows[0, 60:140, 100:180, 1] = flows[1, 62:142, 104:184, 1] = 2
+    return frames, flows
+
+
+@pytest.mark.parametrize(
+    ("change", "mistake"),
+    [
+        (lambda flow: -flow, "it points backward"),
+        (lambda flow: flow[..., ::-1], "its x and y are exchanged"),
+        (lambda flow: flow * [1, -1], "its y points up"),
+        (lambda flow: flow / 2, "it has 0.5 times the right length"),
+        (lambda flow: flow / SIZE, "it has 0.0033 times the right length"),
+    ],
+)
+def test_flows_of_another_convention_are_refused(moving, change, mistake):
+    frames, flows = moving
+    with pytest.raises(InputError, match=f"flows: the flow does not fit the images: {mistake} "):
+        check_flows(change(flows).astype(np.float32), frames, "flows")
+
+
+def test_inexact_flows_pass_and_unrelated_ones_get_a_warning(moving, rng, caplog):
+    frames, flows = moving
+    noise = rng.normal(0, 1, flows.shape).astype(np.float32)
+    check_flows(flows + noise, frames, "flows")
+    assert not caplog.text
+    check_flows(4 * noise, frames, "flows")
+    assert "is it of other frames or another video?" in caplog.text
+
+
+def test_the_motion_of_the_crop_is_not_part_of_the_mistake(moving):
+    frames, flows = moving
+    crop_motion = np.full_like(flows, [7, 0])
+    with pytest.raises(InputError, match="it points backward"):
+        check_flows(crop_motion - (flows - crop_motion), frames, "flows", crop_motion)

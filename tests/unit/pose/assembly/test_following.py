@@ -1,0 +1,116 @@
+"""One person among several in another tool's keypoints."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from flowpose.errors import InputError
+from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.pose.assembly.following import follow_person
+from flowpose.pose.assembly.person_crop import choose_person_crop
+from flowpose.pose.assembly.sources import Sources
+from flowpose.settings import VideoSettings
+from flowpose.stages.assemble_estimates import assemble_estimates
+from flowpose.types.estimates import Detections, Joints
+
+FPS, FRAMES = 30, range(90)
+HEADER = FramesHeader.for_all_frames(VideoInfo((1600, 900), FPS, 90), np.arange(90) / FPS)
+
+
+@pytest.fixture
+def place(body):
+    """Makes the rows of a figure, whose confidence tells it from the others."""
+
+    def place(frames, x, speed=0, px_per_m=200, confidence=0.5):
+        frames = np.array(frames)
+        centres = np.stack([x + speed * frames, np.full(len(frames), 450)], -1)
+        points = px_per_m * body[:, :2] + centres[:, None]
+        return frames, points, np.full((len(frames), 14), confidence)
+
+    return place
+
+
+def detect(*figures):
+    """Shuffle the rows, because the order of people means nothing."""
+    frames, points, confidence = map(np.concatenate, zip(*figures, strict=True))
+    order = np.random.default_rng(0).permutation(len(frames))
+    return Detections("a.json", frames, METRO_14, points, confidence).select_rows(order)
+
+
+def follow(*figures, person="largest", used=FRAMES):
+    """Return the frames of the person, the confidences of their rows, and the number of people."""
+    followed, n_people = follow_person(detect(*figures), person, used, HEADER.video)
+    return sorted(followed.frames.tolist()), set(followed.confidence.max(1).tolist()), n_people
+
+
+def test_a_central_person_who_comes_late_is_preferred_to_one_at_the_edge(place):
+    late = place(range(45, 90), 800, confidence=1)
+    assert follow(place(FRAMES, 100), late) == (list(range(45, 90)), {1}, 2)
+
+
+def test_a_larger_false_detection_in_a_few_frames_is_nobody(place):
+    false = place([10, 11, 12, 60], 1200, px_per_m=300)
+    assert follow(place(FRAMES, 400, confidence=1), false) == (list(FRAMES), {1}, 1)
+
+
+@pytest.mark.parametrize("step", [1, 3])
+def test_people_who_cross_keep_their_numbers(place, step):
+    frames = list(FRAMES[::step])
+    near = place(frames, 400, speed=8, confidence=1)
+    far = place([t for t in frames if abs(t - 50) > 8], 1200, speed=-8, px_per_m=160)
+    assert follow(near, far) == (frames, {1}, 2)
+    assert follow(near, far, person=2) == (far[0].tolist(), {0.5}, 2)
+
+
+@pytest.mark.parametrize(
+    ("frames", "x", "px_per_m"),
+    [(FRAMES, 600, 110), (range(45, 70), 450, 200), (range(35, 55), 450, 100), ([30], 1400, 200)],
+    ids=["always there", "still there at the return", "smaller", "too far"],
+)
+def test_nobody_else_fills_a_gap(place, frames, x, px_per_m):
+    seen = [*range(30), *range(60, 90)]
+    others = place(frames, x, px_per_m=px_per_m), place([0], 1000)
+    assert follow(place(seen, 400, confidence=1), *others)[:2] == (seen, {1})
+
+
+def test_a_file_may_have_only_two_frames_a_second(place):
+    frames = list(FRAMES[::15])
+    assert follow(place(frames, 400, confidence=1), place([15], 1200)) == (frames, {1}, 1)
+
+
+def test_duplicates_and_fragments_do_not_split_a_person(place):
+    fragment = place(range(60, 80), 400, speed=4)
+    fragment[2][:, 6:] = 0
+    duplicate = place(range(20, 50), 406, speed=4, confidence=1)
+    person = place(FRAMES, 400, speed=4, confidence=1)
+    assert follow(person, duplicate, fragment) == (list(FRAMES), {1}, 1)
+
+
+def test_the_largest_is_that_of_the_frames_that_are_used(place):
+    figures = place(FRAMES, 400), place(range(60, 90), 1200, px_per_m=300, confidence=1)
+    assert follow(*figures)[1] == {0.5}
+    assert follow(*figures, used=range(55, 90))[1] == {1}
+
+
+def test_a_missing_person_is_refused(place):
+    with pytest.raises(InputError, match=r"person: 2: a\.json has 1"):
+        follow(place(FRAMES, 400), person=2)
+
+
+@pytest.mark.parametrize(("person", "index"), [("largest", 0), (2, 1)])
+@pytest.mark.parametrize("has_pose", [False, True])
+def test_the_crop_and_the_pose_are_of_the_same_person(place, body, caplog, has_pose, person, index):
+    """The files of the frames end before the video, as if their tool had been stopped."""
+    figures = place(range(80), 400, speed=2), place(range(80), 1200, px_per_m=150)
+    detections = replace(detect(*figures), files=tuple(f"a_{t:012}" for t in range(80)))
+    box = choose_person_crop(detections, FRAMES, HEADER, max_side=None, person=person)
+    assert box == choose_person_crop(detect(figures[index]), FRAMES, HEADER, max_side=None)
+
+    joints = Joints("a.trc", np.arange(90), METRO_14, np.tile(body, (90, 1, 1)))
+    sources = Sources(joints if has_pose else None, detections)
+    settings = VideoSettings(person=person)
+    estimate = assemble_estimates(sources, settings, header=HEADER)
+    np.testing.assert_allclose(estimate.keypoints.joints_2d[:80], figures[index][1])
+    assert f"a.json: 2 people, and person={person} is used" in caplog.text

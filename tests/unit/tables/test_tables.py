@@ -1,0 +1,235 @@
+"""What table.csv, summary.csv, table.md and table.tex say."""
+
+import re
+from dataclasses import replace
+from types import SimpleNamespace
+
+import numpy as np
+import pandas as pd
+import pytest
+from scipy.stats import ttest_1samp, ttest_rel
+from studies import FIRST, SIGMAS, make_row, make_two_factors, parse_tables
+
+from flowpose.errors import InputError
+from flowpose.tables.all_runs import join_runs
+from flowpose.tables.csv_tables import COUNTS, PARTS, build_summary, build_table
+from flowpose.metrics.sequence import METRICS, WITHOUT_TRUTH, read_scores
+from flowpose.tables.study import read_means
+from flowpose.tables.text_tables import write_text_tables
+from flowpose.storage.tables import write_csv
+
+ERRORS = np.array([10, 20, 90])
+
+
+@pytest.fixture
+def tabulate(tmp_path):
+    """Write the tables of a study, and read them."""
+
+    def run(study, files):
+        csv, md, tex = (tmp_path / f"{study.dataset}.{kind}" for kind in ("csv", "md", "tex"))
+        means = read_means(study, files)
+        summary = build_summary(study, means)
+        write_csv(build_table(study, means), csv)
+        write_text_tables(study, means, summary, md, tex)
+        return SimpleNamespace(
+            csv=csv,
+            table=pd.read_csv(csv),
+            summary=summary.set_index("method"),
+            md=md.read_text(),
+            prose=" ".join(md.read_text().split()),
+            tex=tex.read_text(),
+        )
+
+    return run
+
+
+def compare(change, metrics=("mpjpe_mm", "epe_px"), errors=ERRORS):
+    """A first estimate, and a method that adds something to its errors."""
+    return [
+        (make_row(FIRST), dict.fromkeys(metrics, errors)),
+        (make_row("ours", cycles=2), dict.fromkeys(metrics, np.add(errors, change))),
+    ]
+
+
+def test_the_order_of_the_files_does_not_matter(write_study, tabulate, rng):
+    study, files = write_study(make_two_factors())
+    ordered, shuffled = tabulate(study, files), tabulate(study, list(rng.permutation(files)))
+    assert ordered.table["mpjpe_mm"][:9].tolist() == [60, 70, 110, 90, 100, 140, 57, 64, 101]
+    assert ordered.table.equals(shuffled.table) and ordered.summary.equals(shuffled.summary)
+    assert (ordered.md, ordered.tex) == (shuffled.md, shuffled.tex)
+
+
+def test_a_file_is_read_once_even_if_two_rows_share_it(write_study, tabulate, monkeypatch):
+    (study, files), read = write_study(compare(-6)), []
+    twin = replace(study.methods["ours"], name="twin")
+    monkeypatch.setattr(
+        "flowpose.tables.study.read_scores", lambda path: read.append(path) or read_scores(path)
+    )
+    result = tabulate(replace(study, methods=study.methods | {"twin": twin}), files + files[3:])
+    assert read == files and result.summary["mpjpe_mm"].tolist() == [40, 34, 34]
+
+
+def test_a_study_of_two_factors_has_the_right_labels(write_study, tabulate):
+    result = tabulate(*write_study(make_two_factors()))
+    means, differences = parse_tables(result.md)
+    assert means == [
+        ["method", "estimator", "refinement", "sigma_flow_m", "MPJPE"],
+        [FIRST, "mine", "", "", "80.0"],
+        [FIRST, "lifter", "", "", "110.0"],
+        ["ours", "mine", "usual", "0.03", "74.0"],
+        ["ours", "mine", "close", "0.01", "78.0"],
+        ["ours", "mine", "loose", "0.1", "60.0"],
+        ["ours", "lifter", "usual", "0.03", "98.0"],
+        ["ours", "lifter", "close", "0.01", "106.0"],
+        ["ours", "lifter", "loose", "0.1", "70.0"],
+        ["filter", "mine", "gaussian", "", "79.0"],
+    ]
+    assert differences[5] == ["ours, lifter, close", "its first estimate", "−4.0 [−9.0, +1.0]"]
+    assert "flow dis" in result.prose and result.tex.count(f"\n{FIRST} &") == 2
+    assert r"ours & mine & loose & 0.1 & \textbf{60.0} \\" in result.tex
+    labels = ["dataset", "method", "algorithm", *PARTS, "refinement.sigma_flow_m", "sequence"]
+    assert list(result.table) == [*labels, *COUNTS, "mpjpe_mm", "missing"]
+    ours = result.table.query("algorithm == 'ours'")
+    assert ours["refinement"].map(SIGMAS).equals(ours["refinement.sigma_flow_m"])
+
+
+def test_only_the_parts_that_tell_rows_apart_have_columns(write_study, tabulate):
+    rows = [make_row(FIRST), make_row("control", refinement="other")]
+    rows += [make_row(f"ours, {x}", flow=x, crop_flow=x, refinement="ours") for x in ("a", "b")]
+    result = tabulate(*write_study([(row, {"mpjpe_mm": [1]}) for row in rows]))
+    assert parse_tables(result.md)[0][0] == ["method", "flow", "MPJPE"]
+
+
+def test_the_intervals_are_scipys_over_the_sequences_with_values(write_study, tabulate, rng):
+    before, change = rng.normal(100, 30, 7), np.append(np.nan, rng.normal(-3, 1, 6))
+    row = tabulate(*write_study(compare(change, errors=before))).summary.loc["ours"]
+    after = (before + change)[1:]
+    for column, mean, test in (
+        ("mpjpe_mm", after.mean(), ttest_1samp(after, 0)),
+        ("mpjpe_mm_difference", change[1:].mean(), ttest_rel(after, before[1:])),
+    ):
+        found = [row[column + end] for end in ("", "_low", "_high")]
+        assert found == pytest.approx([mean, *test.confidence_interval(0.95)])
+
+
+@pytest.mark.parametrize(
+    ("metric", "change", "cell"),
+    [
+        ("mpjpe_mm", 0, "0"),
+        ("mpjpe_mm", [-1, 0, 1], "+0.0 [-2.5, +2.5]"),
+        ("mpjpe_mm", [-0.4, -0.2, -0.3], r"\textbf{-0.3} [-0.5, -0.1]"),
+        ("mpjpe_mm", [0.4, 0.2, 0.3], "+0.3 [+0.1, +0.5]"),
+        ("pck_150_percent", [0.4, 0.2, 0.3], r"\textbf{+0.3} [+0.1, +0.5]"),
+        ("mpjpe_mm", -0.02, "+0.0 [+0.0, +0.0]"),
+        ("mpjpe_mm", [-9, 0, 0], "-3.0 [-15.9, +9.9]"),
+        ("mpjpe_mm", [-1, np.nan, -3], "-2.0"),
+    ],
+)
+def test_a_gain_is_bold_if_its_interval_excludes_0(write_study, tabulate, metric, change, cell):
+    tex = tabulate(*write_study(compare(change, [metric]))).tex
+    assert rf"ours & its first estimate & {cell} \\" in tex.replace("$-$", "-")
+
+
+def test_the_best_mean_is_bold_even_if_it_is_the_first_estimate(write_study, tabulate):
+    metrics = ["mpjpe_mm", "pck_150_percent"]
+    tex = tabulate(*write_study(compare(4, [*metrics, "epe_px"]), metrics=metrics)).tex
+    assert r"estimate & \textbf{40.0} & 40.0 \\" in tex and r"ours & 44.0 & \textbf{44.0}" in tex
+    assert re.findall(r"\\label{(.*)}", tex) == ["tab:my-set-means", "tab:my-set-differences"]
+
+
+def test_a_control_without_flow_is_compared_with_the_row_that_it_names(write_study, tabulate):
+    control = make_row("control", "ours"), {"mpjpe_mm": ERRORS - 2}
+    means, differences = parse_tables(tabulate(*write_study([*compare(-6), control])).md)
+    assert means[-1] == ["control", "38.0", ""]
+    assert differences[-1] == ["control", "ours", "+4.0 [+4.0, +4.0]", ""]
+
+
+def test_the_authors_means_are_over_all_frames(write_study, tabulate):
+    metrics = ["mpjpe_mm", "epe_px", "epe_reference"]
+    result = tabulate(*write_study(compare(-3, metrics), n_frames=ERRORS, metrics=metrics))
+    means, authors, *_ = parse_tables(result.md)
+    assert means[2] == ["ours", "37.0", "37.000", "37.000"]
+    assert authors[2] == ["ours", "68.67", "68.667", "68.667"]
+    assert result.summary["mpjpe_mm_pooled"][FIRST] == pytest.approx((10**2 + 20**2 + 90**2) / 120)
+    assert "120 frames in total. " in result.prose and "over 14 joints" in result.prose
+
+
+def test_the_csv_has_all_metrics_with_values_and_markdown_fits_a_terminal(write_study, tabulate):
+    names = [metric.name for metric in METRICS]
+    results = compare([-1, -2, -4], names)
+    for _, values in results:
+        values[names[0]] = np.nan * ERRORS
+    result = tabulate(*write_study(results, metrics=names))
+    assert list(result.table.loc[:, "n_masked":])[1:-1] == names[1:]
+    assert max(map(len, result.md.splitlines())) <= 120
+    assert result.md.count("]") == len(names) - 1
+
+
+def test_the_true_flow_is_a_row_that_does_not_compete(write_study, tabulate):
+    true = make_row("true flow"), {"epe_px": [0.5, 0.5], "epe_person_px": [0, 0]}
+    results = [*compare(-6, ["mpjpe_mm", "epe_px", "epe_person_px"]), true]
+    result = tabulate(*write_study(results))
+    assert parse_tables(result.md)[0][-1] == ["true flow", "0.000", "", "0.500"]
+    assert "true flow is known in only 2 sequences" in result.prose
+    assert r"\textbf{34.000}" in result.tex and r"\textbf{0.500}" not in result.tex
+
+
+def test_one_sequence_without_ground_truth(write_study, tabulate):
+    result = tabulate(*write_study(compare(-2, WITHOUT_TRUTH, [5])))
+    assert parse_tables(result.md)[0][2] == ["ours", "3.00", "3.0", "3.00", "3.000", "3.00"]
+    assert "only how plausible" in result.prose and "−2.000" in result.md
+    assert "nan" not in result.md + result.tex and "[" not in result.md
+
+
+def test_a_first_estimate_alone_with_labels_in_2d(write_study, tabulate):
+    result = tabulate(*write_study(compare(0, ["error_2d_px", "pose_flow_px"])[:1]))
+    assert parse_tables(result.md) == [[["method", "2D error"], [FIRST, "40.00"]]]
+
+
+def test_sequences_without_scores_are_rows_with_their_reason(write_study, tabulate):
+    absent = {"missing": {"run": 'is "bad", very'}, "left_out": {"sit": "no labels"}}
+    result = tabulate(*write_study(compare(-6), **absent, recordings={"run": ["S9", "Run"]}))
+    assert (
+        result.table["missing"].fillna("").tolist()
+        == [*[""] * 3, "no labels", 'is "bad", very'] * 2
+    )
+    assert result.table.groupby("method")["mpjpe_mm"].mean().tolist() == [40, 34]
+    assert list(result.table)[-1] == "missing" and ",2,run,S9,Run," in result.csv.read_text()
+    assert result.md.startswith("**INCOMPLETE, without run**\n") and "out sit." in result.prose
+    assert result.tex.count(r"\caption{INCOMPLETE, without run.") == 2
+
+
+def test_frames_are_counted_and_a_sequence_without_a_person_is_named(write_study, tabulate):
+    counts = {"scored": 8, "interpolated": 1, "repaired": 3}
+    fields = {"flags": {flag: np.arange(10) < n for flag, n in counts.items()}, "has_person": False}
+    result = tabulate(*write_study(compare(0, errors=[4.1234567]), fields=fields))
+    assert ',a,10,8,1,3,0,4.12346,4.12346,"nobody was found' in result.csv.read_text()
+    assert re.search("scored in 8 .* interpolated in 1 .* Nobody was found in a", result.prose)
+
+
+def test_scores_that_are_missing_are_an_error(write_study, tmp_path):
+    study, files = write_study(compare(np.nan, errors=[np.nan]))
+    for arguments, message in (
+        ((study, files), "no metric has a value"),
+        ((study, files[:1]), "a: no file has the scores of id of ours"),
+        ((study, [tmp_path / "none.h5"]), "none.h5: no such file"),
+        ((replace(study, sequences=[]), []), "my set: no sequences"),
+    ):
+        with pytest.raises(InputError, match=message):
+            read_means(*arguments)
+
+
+def test_all_runs_joins_the_tables_that_it_can_read(write_study, tabulate, tmp_path, caplog):
+    known = tabulate(*write_study(make_two_factors(), missing={"007": "excluded"}))
+    study, files = write_study(compare(-2, WITHOUT_TRUTH))
+    unknown = tabulate(replace(study, dataset="unknown"), files)
+    bad, gone, csv, md = (tmp_path / name for name in ("bad.csv", "gone.csv", "all.csv", "all.md"))
+    bad.write_text("a,b\n1,2\n")
+    join_runs(unknown.csv, [bad, gone, known.csv], csv, md)
+    assert f"{bad}: not a flowpose table" in caplog.text and str(gone) in caplog.text
+    for (_, rows), alone in zip(pd.read_csv(csv).groupby("dataset"), (known, unknown), strict=True):
+        rows = rows[alone.table.columns].reset_index(drop=True)
+        pd.testing.assert_frame_equal(rows, alone.table, check_dtype=False)
+    first, second = parse_tables(md.read_text())
+    assert first[-1] == ["filter", "79.0"] and second[-1][:3] == ["ours", "38.00", "38.0"]
+    assert "no scores of 007" in md.read_text()

@@ -1,0 +1,368 @@
+"""Finding people in a video, with networks that take bright spots for people."""
+
+from fractions import Fraction
+from itertools import cycle
+from unittest.mock import Mock
+
+import cv2
+import numpy as np
+import pytest
+from fake_mediapipe import BODY, FakeMediaPipe
+from video_files import write_video
+
+from flowpose.errors import InputError
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
+from flowpose.pose.assembly.first_estimate import assemble_pose
+from flowpose.tracking import backward
+from flowpose.tracking import tracker
+from flowpose.tracking.detection import TiledDetector
+from flowpose.tracking.mediapipe_pose import DETECTOR_INPUT_PX
+from flowpose.tracking.objects import is_object
+from flowpose.tracking.people import track_people
+from flowpose.pose.assembly.sources import select_detections, select_joints
+from flowpose.settings import FrameSettings, VideoSettings
+from flowpose.stages.find_people import find_people
+from flowpose.types.people import Tracks
+from planning import code_digest
+
+EVERY_FRAME = FrameSettings(first=0)
+NETWORKS = FakeMediaPipe()
+SIZE = (320, 240)
+# Where the middle of somebody's hips is in each frame.
+WALK = [(100 + 3 * n, 110) for n in range(30)]
+ALL = {"first": 0, "step": 1, "rate": None, "start": None, "end": None}
+
+
+@pytest.fixture
+def video(tmp_path):
+    def write(*people, codec="ffv1", **options):
+        images = np.zeros((len(people[0]), SIZE[1], SIZE[0], 3), np.uint8)
+        for person in people:
+            for image, spot in zip(images, person, strict=True):
+                if spot:
+                    x, y, *brightness = spot
+                    image[y - 4 : y + 5, x - 4 : x + 5] = brightness or 255
+        return write_video(tmp_path / "walk.mkv", images, codec, pixels="yuv444p", **options)
+
+    return write
+
+
+def test_people_are_in_px_of_the_video_and_numbered_by_size(video, caplog):
+    caplog.set_level("INFO")
+    later = [None] * 9 + [(250, 120)] * 21
+    people = track_people(video(WALK, later, fps=10), NETWORKS, frames=EVERY_FRAME)
+    assert people.frames[people.numbers == 1].tolist() == list(range(30))
+    assert people.frames[people.numbers == 2].tolist() == list(range(9, 30))
+    hips = [MEDIAPIPE_33.index[joint] for joint in ("l_hip", "r_hip")]
+    centres = people.select_person(1).joints_2d[:, hips].mean(1)
+    np.testing.assert_allclose(centres, WALK, atol=1)
+    np.testing.assert_allclose(people.joints_3d, np.broadcast_to(BODY, (51, 33, 3)), atol=0.01)
+    assert people.skeleton.joints == MEDIAPIPE_33.joints
+    assert people.header.video.size == SIZE and people.header.time[-1] == pytest.approx(2.9)
+    assert people.estimator == NETWORKS.name
+    assert people.estimator in caplog.text
+    assert "person 2 is seen in 21 of the 21 frames from 9 to 29" in caplog.text
+
+
+def test_a_short_track_is_dropped(video):
+    brief = [(250, 120) if n in (5, 6, 7) else None for n in range(30)]
+    people = track_people(video(WALK, brief, fps=10), NETWORKS, frames=EVERY_FRAME)
+    assert set(people.numbers) == {1}
+
+
+@pytest.mark.parametrize(
+    ("brightness", "fps", "numbers"), [(238, 10, {1, 2}), (222, 10, {1}), (222, 5, {1, 2})]
+)
+def test_a_minor_track_with_unstable_bone_lengths_is_dropped(video, brightness, fps, numbers):
+    """By 7 % from frame to frame, or by 14 %. In a slow video, that may be a person."""
+    other = [(285, 120, (255, brightness)[n % 2]) for n in range(30)]
+    people = track_people(video(WALK, other, fps=fps), NETWORKS, frames=EVERY_FRAME)
+    assert set(people.numbers) == numbers
+
+
+@pytest.mark.parametrize("brightness", [222, 200], ids=["14 %", "24 %"])
+def test_a_central_person_with_unstable_bones_is_kept_with_a_warning(video, caplog, brightness):
+    """As a skater with a leg overhead, while a spectator sits still at the edge."""
+    skater = [(160, 120, (255, brightness)[n % 2]) for n in range(30)]
+    people = track_people(video(skater, [(30, 120)] * 30, fps=10), NETWORKS, frames=EVERY_FRAME)
+    main = people.select_person(1)
+    assert len(main.frames) == 30 and main.joints_2d[..., 0].mean() == pytest.approx(160, abs=2)
+    assert "person 1 is unstable" in people.doubts and people.doubts in caplog.text
+
+
+def test_a_brief_passer_by_does_not_remove_a_lasting_person_with_unstable_bones(video):
+    """Two spots together are a larger person."""
+    skater = [(100, 120, (255, 222)[n % 2]) for n in range(30)]
+    passing = ([(220, y)] * 8 + [None] * 22 for y in (116, 125))
+    people = track_people(video(skater, *passing, fps=10), NETWORKS, frames=EVERY_FRAME)
+    assert len(people.select_person(1).frames) == 30
+
+
+def test_the_only_track_is_kept_with_a_doubt_even_if_it_is_brief(video):
+    shadow = [(160, 120, (255, 200)[n % 2]) if n < 8 else None for n in range(30)]
+    people = track_people(video(shadow, fps=10), NETWORKS, frames=EVERY_FRAME)
+    assert people.frames.tolist() == list(range(8)) and "only briefly" in people.doubts
+
+
+class NeedsAFace(FakeMediaPipe):
+    """Its detector finds only the brightest spots. The landmark network sees dimmer ones, too."""
+
+    def detect(self, image):
+        is_detector = len(image) == DETECTOR_INPUT_PX
+        return super().detect(np.where(image > 245, image, 0) if is_detector else image)
+
+
+@pytest.mark.parametrize(("rate", "codec"), [(30, "ffv1"), (10, "ffv1"), (30, "libx264")])
+def test_somebody_who_is_found_late_is_tracked_backward(video, monkeypatch, rate, codec):
+    """They enter in frame 45, and show their face from frame 100 on."""
+    monkeypatch.setattr(tracker, "_CENTRAL_INTERVAL_S", 100)
+    monkeypatch.setattr(backward, "_MAX_PART_S", 0.5)
+    walk = [None] * 45 + [(n, 110, 255 if n >= 100 else 235) for n in range(45, 130)]
+    options = {"options": {"qp": "1", "g": "12"}} if codec == "libx264" else {}
+    path = video(walk, codec=codec, fps=30, **options)
+    people = track_people(path, NeedsAFace(), frames=FrameSettings(first=0, rate=rate))
+    step = 30 // rate
+    assert people.frames.tolist() == list(range(45, 130, step))
+    np.testing.assert_allclose(people.joints_2d[:, 23:25, 0].mean(1), people.frames, atol=1)
+
+
+def test_the_flow_at_the_joints_leads_from_the_earlier_frames_into_the_later_ones(
+    tmp_path, monkeypatch
+):
+    late = Mock(side_effect=[[]] * 12 + [[np.array([[112, 110], [112, 65.0]])]] + [[]] * 99)
+    monkeypatch.setattr(TiledDetector, "detect", late)
+    monkeypatch.setattr(tracker, "_CENTRAL_ROI", (9, 10))
+    path = write_textured(tmp_path / "a.mkv", range(40, 160, 2))
+    people = track_people(path, NETWORKS, frames=EVERY_FRAME)
+    assert len(people.frames) == 60 and late.call_count > 13
+    np.testing.assert_allclose(people.flow[:-3, :, 0, 0], [[2, 4, 6]] * 57, atol=0.2)
+
+
+def test_backward_tracking_ends_at_a_cut(tmp_path, monkeypatch):
+    monkeypatch.setattr(tracker, "_CENTRAL_ROI", (9, 10))
+    images = np.zeros((30, SIZE[1], SIZE[0], 3), np.uint8)
+    images[:15], images[:15, 106:115, 36:45], images[15:, 106:115, 46:55] = 90, 235, 255
+    path = write_video(tmp_path / "a.mkv", images, "ffv1", pixels="yuv444p", fps=10)
+    assert track_people(path, NeedsAFace(), frames=EVERY_FRAME).frames[0] == 15
+
+
+def test_somebody_in_the_middle_is_found_without_a_face(video):
+    people = track_people(video([(150, 130, 235)] * 20, fps=10), NeedsAFace(), frames=EVERY_FRAME)
+    assert people.frames.tolist() == list(range(20))
+
+
+def test_skipped_frames_do_not_make_a_slow_person_a_false_positive(video):
+    """The bones change by 2 % from frame to frame, so by 12 % between every other frame used."""
+    person = [(150, 120, round(255 * 0.98**n)) for n in range(30)]
+    people = track_people(video(person, fps=30), NETWORKS, frames=FrameSettings(first=0, rate=10))
+    assert people.frames.tolist() == list(range(0, 30, 3))
+
+
+@pytest.mark.parametrize(
+    ("wobble_px", "x", "other", "n_people", "doubt"),
+    [(14, 270, 255, 1, ""), (14, 180, 255, 2, ""), (1, 270, 255, 2, ""), (14, 270, 0, 1, "object")],
+    ids=["lamp", "central lamp", "person", "alone"],
+)
+@pytest.mark.parametrize("pan_px", [0, 2])
+def test_a_skeleton_that_wobbles_on_rigid_pixels_gives_way_to_a_person(
+    tmp_path, wobble_px, x, other, n_people, doubt, pan_px
+):
+    """The network is unsure of the joints of the dimmer spot, which is fixed to the wall."""
+    rng = np.random.default_rng(0)
+
+    class Unsure(FakeMediaPipe):
+        def infer(self, image):
+            if (result := super().infer(image)) is not None and image.max() < 230:
+                result.values[:, :2] += rng.normal(0, wobble_px, (33, 2))
+            return result
+
+    wall = cv2.GaussianBlur(rng.uniform(0, 1, SIZE[::-1]), (0, 0), 2)
+    wall = cv2.normalize(wall, None, 0, 90, cv2.NORM_MINMAX).astype(np.uint8)
+    wall[116:125, 76:85], wall[116:125, x - 4 : x + 5] = other, 200
+    images = np.array([np.roll(wall, pan_px * n, axis=1) for n in range(15)])[..., None]
+    path = write_video(tmp_path / "a.mkv", images.repeat(3, -1), "ffv1", pixels="yuv444p", fps=10)
+    people = track_people(path, Unsure(), frames=EVERY_FRAME)
+    assert people.numbers.max() == n_people
+    assert (people.select_person(1).joints_2d[..., 0].mean() < 120) == bool(other)
+    assert doubt in people.doubts and bool(doubt) == bool(people.doubts)
+
+
+@pytest.mark.parametrize(
+    ("flow_error_px", "speed_px", "expected"),
+    [(0, 0, True), (5, 0, False), (0, 10, False)],
+    ids=["object", "limbs move", "outruns the flow"],
+)
+def test_a_person_whom_the_flow_cannot_follow_is_no_object(flow_error_px, speed_px, expected):
+    rng, frames = np.random.default_rng(0), np.arange(30)
+    joints = rng.uniform(0, 100, (14, 2)) + rng.normal(0, 5, (30, 14, 2))
+    joints[..., 0] += speed_px * frames[:, None]
+    assert is_object(joints, rng.normal(0, flow_error_px, (30, 3, 14, 2)), frames) == expected
+
+
+def test_only_the_crop_is_searched(video):
+    other = [(250, 120)] * 30
+    people = track_people(video(WALK, other), NETWORKS, crop=(200, 0, 120, 240), frames=EVERY_FRAME)
+    assert set(people.numbers) == {1}
+    np.testing.assert_allclose(people.joints_2d[:, 23:25].mean(1), other, atol=1)
+
+
+def test_it_sees_square_pixels_and_answers_are_in_those_of_the_video(video):
+    path = video(WALK, codec="libx264", options={"qp": "1"}, aspect=Fraction(2))
+    people = track_people(path, NETWORKS, frames=EVERY_FRAME)
+    np.testing.assert_allclose(people.joints_2d[:, 23:25].mean(1), WALK, atol=1)
+
+
+@pytest.mark.parametrize(("rate", "searched"), [(10, range(3, 22, 6)), (30, range(3, 26, 2))])
+def test_people_are_of_the_frames_that_are_used(video, caplog, rate, searched):
+    caplog.set_level("INFO")
+    frames = {**ALL, "step": None, "rate": rate, "start": 0.05, "end": 0.44}
+    people = track_people(
+        video(WALK, fps=60), NETWORKS, frames=FrameSettings(**{"first": 0} | frames)
+    )
+    assert people.frames.tolist() == list(searched)
+    np.testing.assert_allclose(
+        people.joints_2d[:, 23:25].mean(1), np.take(WALK, searched, 0), atol=1
+    )
+    n, last = len(searched), searched[-1]
+    assert f"person 1 is seen in {n} of the {n} frames from 3 to {last}" in caplog.text
+
+
+def count_runs(path, **frames):
+    """Return the people, and in how many frames the landmark network has followed somebody."""
+    networks = FakeMediaPipe()
+    networks.infer_near = Mock(wraps=networks.infer_near)
+    people = track_people(path, networks, frames=FrameSettings(**{"first": 0} | frames))
+    return people, networks.infer_near.call_count
+
+
+@pytest.mark.parametrize(
+    ("px_per_frame", "rate", "n_runs"), [(3, 10, 27), (3, 30, 29), (0, 30, 11), (0, 5, 9)]
+)
+def test_every_frame_is_a_keyframe_while_somebody_is_fast(video, px_per_frame, rate, n_runs):
+    """The second frame shows the speed. Slow people are searched ten times a second."""
+    path = video([(100 + px_per_frame * n, 110) for n in range(30)], fps=30)
+    people, count = count_runs(path, rate=rate)
+    assert people.frames.tolist() == list(range(0, 30, 30 // rate))
+    assert count == n_runs
+
+
+def write_textured(path, x_positions, *, texture_follows=True):
+    """Write a video of a spot amid a dim texture that moves with it, or stands still."""
+    texture = cv2.GaussianBlur(np.random.default_rng(0).uniform(0, 1, SIZE[::-1]), (0, 0), 2)
+    texture = cv2.normalize(texture, None, 0, 90, cv2.NORM_MINMAX).astype(np.uint8)
+    images = np.array([np.roll(texture, x * texture_follows, axis=1) for x in x_positions])
+    for image, x in zip(images, x_positions, strict=True):
+        image[106:115, x - 4 : x + 5] = 255
+    return write_video(path, images[..., None].repeat(3, -1), "ffv1", pixels="yuv444p", fps=30)
+
+
+def test_between_keyframes_the_joints_follow_the_flow(tmp_path):
+    """The person sways, and is at the same place in all keyframes. Interpolation would miss it."""
+    x_positions = [150] * 6 + [150, 153, 152] * 7 + [150]
+    people, count = count_runs(write_textured(tmp_path / "a.mkv", x_positions))
+    assert count == 10
+    ankles = people.joints_2d[:, MEDIAPIPE_33.index["l_ankle"], 0]
+    np.testing.assert_allclose(ankles - ankles[0], np.subtract(x_positions, 150), atol=0.6)
+    # The flow of the left ankle after one and two frames.
+    flow = people.flow[:-2, :2, METRO_14.index["l_ankle"], 0]
+    steps = np.diff(x_positions)
+    np.testing.assert_allclose(flow, np.c_[steps[:-1], steps[:-1] + steps[1:]], atol=0.1)
+
+
+def test_where_the_flow_fails_the_network_runs_on_the_frames_between(tmp_path):
+    """The person jumps right after a keyframe, and the texture does not follow."""
+    x_positions = [150] * 7 + [158] * 6
+    path = write_textured(tmp_path / "a.mkv", x_positions, texture_follows=False)
+    people, _ = count_runs(path)
+    np.testing.assert_allclose(people.joints_2d[:, 23:25, 0].mean(1), x_positions, atol=1)
+
+
+def write_visitors(path, *visits):
+    """Write a video at 10 Hz. In each visit of 1 s, somebody wears a colour, or nobody is there."""
+    images = np.zeros((10 * len(visits), SIZE[1], SIZE[0], 3), np.uint8)
+    for n, colour in enumerate(visits):
+        if colour:
+            images[10 * n : 10 * n + 10, 80:150, 135:165] = colour
+            images[10 * n : 10 * n + 10, 106:115, 146:155] = 255
+    return write_video(path, images, "ffv1", pixels="yuv444p", fps=10)
+
+
+@pytest.mark.parametrize(("second_colour", "n_people"), [((85, 0, 5), 1), ((0, 0, 90), 2)])
+def test_who_comes_back_in_the_same_clothes_is_the_same_person(tmp_path, second_colour, n_people):
+    path = write_visitors(tmp_path / "a.mkv", (90, 0, 0), None, None, None, second_colour)
+    people = track_people(path, NETWORKS, frames=EVERY_FRAME)
+    assert people.frames.tolist() == [*range(10), *range(40, 50)]
+    assert people.numbers.max() == n_people
+
+
+def test_somebody_who_is_away_for_most_of_the_time_gets_a_pose(tmp_path):
+    path = write_visitors(tmp_path / "a.mkv", (90, 0, 0), None, None, None, (90, 0, 0))
+    people = track_people(path, NETWORKS, frames=EVERY_FRAME)
+    tracks = Tracks(people, "a")
+    estimates = select_joints(tracks, 1), select_detections(tracks, 1)
+    pose, _ = assemble_pose(*estimates, people.header, PinholeCamera.from_header(people.header))
+    assert pose.missing == tuple(range(10, 40))
+
+
+def test_bones_outside_the_image_do_not_make_a_person_a_false_positive(video):
+    """As in pull-ups: the network only guesses the legs, and they change by half their length."""
+
+    class Guessing(FakeMediaPipe):
+        lengths = cycle([1, 2])
+
+        def infer(self, image):
+            if (result := super().infer(image)) is not None:
+                result.values[25:, 2:5] *= next(self.lengths)
+            return result
+
+    low, high = ([(150, y)] * 20 for y in (228, 110))
+    people = track_people(video(low, fps=10), Guessing(), frames=EVERY_FRAME)
+    assert len(people.frames) == 20 and not people.doubts
+    assert "unstable" in track_people(video(high, fps=10), Guessing(), frames=EVERY_FRAME).doubts
+
+
+def test_a_start_beyond_the_end_is_refused(video):
+    message = r"walk.mkv: 30 frames, of which 0 are used .*: check frames.first, step, .* start"
+    with pytest.raises(InputError, match=message):
+        track_people(video(WALK, fps=10), NETWORKS, frames=FrameSettings(first=0, start=5))
+
+
+def test_a_crop_beyond_the_image_is_refused(video):
+    with pytest.raises(InputError, match=r"walk.mkv: the crop extends to \(330, 240\)"):
+        track_people(video(WALK), NETWORKS, crop=(300, 0, 30, 240), frames=EVERY_FRAME)
+
+
+def test_a_video_without_anybody_is_refused(video):
+    message = (
+        r"walk.mkv: MediaPipe finds nobody in 3 frames .* in water, in the dark, .* another tool"
+        r".* smaller than a fifth of the image: then set crop"
+    )
+    with pytest.raises(InputError, match=message):
+        track_people(video([None] * 3), NETWORKS, frames=EVERY_FRAME)
+
+
+def test_a_damaged_video_is_refused(video):
+    path = video(WALK * 3)
+    path.write_bytes(path.read_bytes()[:-2000])
+    with pytest.raises(InputError, match=r"walk.mkv: .*truncated or damaged"):
+        track_people(path, NETWORKS, frames=EVERY_FRAME)
+
+
+def test_an_edit_of_the_estimator_runs_it_again_and_one_of_a_reader_does_not():
+    counted = code_digest.list_code(code_digest.SCRIPTS / "find_people.py")
+    names = {path.relative_to(code_digest.SCRIPTS).as_posix() for path in counted}
+    assert "flowpose/tracking/mediapipe_pose.py" in names
+    assert not [name for name in names if name.startswith("flowpose/readers/")]
+
+
+@pytest.mark.parametrize(
+    ("n_empty", "person", "n_searched"), [(0, "largest", 36), (40, "largest", 70), (0, 1, 70)]
+)
+def test_a_count_limits_the_search_if_the_person_is_there(video, n_empty, person, n_searched):
+    walk = [None] * n_empty + [(100 + n, 110) for n in range(70 - n_empty)]
+    settings = VideoSettings.parse(
+        {"frames": {"first": 0, "step": 1, "count": 6}, "person": person}
+    )
+    people = find_people(video(walk), NETWORKS, settings)
+    assert len(people.searched) == n_searched and len(people.frames) >= 6

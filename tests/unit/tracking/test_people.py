@@ -1,0 +1,177 @@
+"""The people whom the workflow finds itself: their file, its readers and the table."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from plans import read_dataset
+from video_files import all_frames
+
+from flowpose.errors import InputError
+from flowpose.geometry.frames import FramesHeader, TrackingCrop
+from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
+from flowpose.tracking.overview import write_people_table
+from flowpose.pose.assembly.sources import match_person, select_detections, select_joints
+from flowpose.readers.people import read_tracks
+from flowpose.settings import VideoSettings
+from flowpose.storage.people_file import read_people, write_people
+from flowpose.types.estimates import Detections, joints_from_detections
+from flowpose.types.flow import BackgroundFlow
+from flowpose.types.people import People
+from flowpose.video.frame_selection import select_indices
+
+F, SIZE = 6, (640, 480)
+
+
+@pytest.fixture
+def landmarks(rng):
+    """Nobody was found in frames 0 and 3."""
+    world = rng.normal(0, 0.4, (F, 33, 3)).astype(np.float32)
+    pixels = 150 * world[..., :2] + np.float32([250, 240])
+    confidence = rng.uniform(0.1, 1, (F, 33)).astype(np.float32)
+    world[[0, 3]], pixels[[0, 3]], confidence[[0, 3]] = np.nan, np.nan, 0
+    return Detections("2D", np.arange(F), MEDIAPIPE_33, pixels, confidence), world
+
+
+def test_frames_count_in_which_joints_that_are_used_are_known(landmarks):
+    detections, world = landmarks
+    world[:, MEDIAPIPE_33.index["nose"]] = np.nan
+    detections.points[:, MEDIAPIPE_33.index["nose"]] = np.nan
+    world[1, MEDIAPIPE_33.index["l_ear"]] = 0
+    detections.points[2] = np.nan
+    detections.points[2, MEDIAPIPE_33.index["nose"]] = 7
+    joints = joints_from_detections(detections, world, "3D")
+    assert joints.frames.tolist() == [1, 4, 5]
+    unknown = [
+        MEDIAPIPE_33.joints[joint] for joint in np.flatnonzero(np.isnan(joints.points[0, :, 0]))
+    ]
+    assert unknown == ["nose", "l_ear"]
+
+
+@pytest.fixture
+def people(rng):
+    """Person 1 is in frames 1 to 4 but for 2, person 2 in frames 2 and 3."""
+    frames, numbers = np.array([[1, 1], [2, 2], [3, 1], [3, 2], [4, 1]]).T
+    world = rng.normal(0, 0.4, (5, 33, 3)).astype(np.float32)
+    pixels = 150 * world[..., :2] + np.float32([250, 240]) + 100 * numbers[:, None, None]
+    confidence = rng.uniform(0.1, 1, (5, 33)).astype(np.float32)
+    skeleton = Skeleton.with_midpoints(MEDIAPIPE_33.joints)
+    flow = np.float16([1, 2, 3])[:, None, None] * np.ones((5, 3, 14, 2), np.float16)
+    fb_error = np.float16(frames[:, None] * np.ones(14))
+    shifts = np.tile(np.eye(3), (F, 1, 1))
+    shifts[:, 0, 2] = range(F)
+    background = BackgroundFlow(shifts, np.ones((F, 2)), np.ones((F, 2)))
+    arrays = frames, numbers, pixels, world, confidence, flow, fb_error
+    header = all_frames(np.arange(F) / 3, SIZE)
+    return People(*arrays, skeleton, header, range(F), background, "Estimator 1")
+
+
+@pytest.fixture
+def file(people, tmp_path, provenance):
+    write_people(tmp_path / "people.h5", people, provenance)
+    return tmp_path / "people.h5"
+
+
+def test_people_come_back_as_they_were(people, file):
+    loaded = read_people(file)
+    for name in ("frames", "numbers", "joints_2d", "joints_3d", "confidence", "flow", "fb_error"):
+        np.testing.assert_array_equal(getattr(loaded, name), getattr(people, name))
+    np.testing.assert_array_equal(loaded.header.time, people.header.time)
+    np.testing.assert_array_equal(loaded.background.homography, people.background.homography)
+    assert loaded.searched == range(F)
+    assert (loaded.header.video.size, loaded.estimator, loaded.skeleton) == (
+        SIZE,
+        "Estimator 1",
+        people.skeleton,
+    )
+
+
+@pytest.mark.parametrize(
+    ("person", "rows", "frame_range"),
+    [("largest", [0, 2, 4], range(1, 5)), (2, [1, 3], range(2, 4))],
+)
+def test_a_reader_gives_one_person(people, file, person, rows, frame_range):
+    detections, joints = (
+        select_detections(read_tracks(file), person),
+        select_joints(read_tracks(file), person),
+    )
+    assert joints.frames.tolist() == people.frames[rows].tolist()
+    np.testing.assert_array_equal(joints.points, people.joints_3d[rows])
+    np.testing.assert_array_equal(joints.joints_2d, people.joints_2d[rows])
+    assert detections.frame_range == frame_range
+    assert detections.frames[detections.detected.any(1)].tolist() == people.frames[rows].tolist()
+    for read in (detections, joints):
+        assert (read.n_frames, read.image_size, read.numbering) == (F, SIZE, "video")
+
+
+def test_the_flow_of_a_sequence_is_in_px_of_its_frames(people):
+    """The frames have half the size, and their crop moves by 10 px of the video in each."""
+    track, index = people.select_person(1), np.arange(1, 5)
+    view = TrackingCrop(np.array([(10 * t, 0, 400, 400) for t in range(4)]), (200, 200))
+    header = FramesHeader(index, people.header.time[index], people.header.video, view)
+    keypoints = np.full((4, 14, 2), 50.0)
+    keypoints[1] = np.nan
+    flow, background = track.select_flow(keypoints, header)
+    np.testing.assert_allclose(flow.tracks[:, 0, 0], [(45.5, 50.5), (41, 51), (36.5, 51.5)])
+    is_known = np.isfinite(flow.tracks).all((2, 3))
+    assert is_known.tolist() == [[1, 0, 1, 0], [1, 0, 0, 0], [1, 0, 0, 0]]
+    assert flow.fb_error[[0, 2], 0].tolist() == [0.5, 1.5]
+    assert background.homography[:, 0, 2].tolist() == [1, 2, 3, 4]
+
+    every_other = replace(header, index=np.array([0, 2, 4, 6]))
+    assert track.select_flow(keypoints, every_other) is None
+
+
+def test_a_number_that_nobody_has_is_refused(file):
+    with pytest.raises(InputError, match=r"person: 3: .*people.h5 has 2 .*people.png shows"):
+        select_joints(read_tracks(file), 3)
+
+
+def test_keypoints_of_another_tool_tell_the_person(people, file):
+    """They are a little off, and the other person is nearer in one frame."""
+    second = replace(select_detections(read_tracks(file), 2), source="k.json")
+    points = second.points + 10
+    assert match_person(read_tracks(file), replace(second, points=points)) == 2
+    # Trackers of several animals have rows for each of them in every frame.
+    rows = {"frames": second.frames.repeat(2), "confidence": second.confidence.repeat(2, 0)}
+    empty = np.stack([points, np.full_like(points, np.nan)], 1).reshape(-1, *points.shape[1:])
+    assert match_person(read_tracks(file), replace(second, points=empty, **rows)) == 2
+    # Of several people, it is the largest, even if another one is detected more often.
+    rows = {"frames": people.frames[1:4], "confidence": people.confidence[1:4]}
+    assert (
+        match_person(read_tracks(file), replace(second, points=people.joints_2d[1:4], **rows)) == 1
+    )
+    with pytest.raises(InputError, match=r"k.json: .*people.h5 has nobody in these frames"):
+        match_person(read_tracks(file), replace(second, frames=second.frames + 100))
+
+
+def test_a_person_in_the_source_comes_before_that_of_the_sequence(file):
+    assert select_joints(read_tracks(file, 2), "largest").frames.tolist() == [2, 3]
+
+
+def test_the_table_has_a_sequence_for_each_person(people, file, tmp_path):
+    table, tracks = tmp_path / "my" / "people.tsv", "results/video/my/people.h5"
+    write_people_table(table, people, tracks, "my.mp4", VideoSettings(crop=(1, 2, 30, 40)))
+    dataset = read_dataset({"sequences": str(table)})
+    assert list(dataset.sequences) == ["my 1", "my 2"]
+    second = dataset["my 2"].settings
+    estimator = second.estimators["mediapipe"]
+    assert estimator.pose == estimator.keypoints == {"format": "people", "file": tracks}
+    assert (second.person, second.crop, second.fps) == (2, (1, 2, 30, 40), None)
+    assert select_indices(second.frames, people.header.time) == range(2, 4)
+
+
+@pytest.mark.parametrize(
+    ("joints", "neck", "head"),
+    [
+        ("l_shoulder r_shoulder l_ear r_ear", 0.5, 2.5),
+        ("l_shoulder r_shoulder neck head l_ear r_ear", 2, 3),
+        ("l_shoulder nose r_ear", None, None),
+    ],
+)
+def test_neck_and_head_are_between_shoulders_and_ears_where_not_named(joints, neck, head):
+    skeleton = Skeleton.with_midpoints(tuple(joints.split()))
+    points = convert_joints(np.arange(len(skeleton))[:, None] * np.ones(2), skeleton, METRO_14)
+    for name, expected in (("neck", neck), ("head", head)):
+        expected_value = np.nan if expected is None else expected
+        np.testing.assert_array_equal(points[METRO_14.index[name]], expected_value)

@@ -1,0 +1,1 @@
+"""Loading and running flow networks: RAFT, those of ptlflow, and the user's own."""

@@ -1,0 +1,80 @@
+"""Choosing and loading what `flow.model` names.
+
+Only the code of the chosen one is imported. So dense inverse search and RAFT in int8 do not wait
+for PyTorch.
+"""
+
+import logging
+import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any, Literal
+
+from flowpose.arrays import File
+from flowpose.flow.networks.disk_cache import Cache
+from flowpose.flow.estimator import Estimator
+from flowpose.settings import FlowSettings
+
+# A torch.nn.Module. Naming its class would import PyTorch.
+Module = Any
+Device = Literal["auto", "cpu", "cuda"]
+
+
+@contextmanager
+def open_estimator(
+    settings: FlowSettings,
+    weights: File | Module | None,
+    device: Device,
+    threads: int,
+    cache: Cache,
+) -> Iterator[Estimator]:
+    """Load an estimator, with or without a network. A GPU is reserved within the `with`.
+
+    Args:
+        weights: A checkpoint, or a module, which is copied. Only a checkpoint runs in int8.
+
+    Yields:
+        The estimator, with the precision and the device that were chosen.
+
+    Raises:
+        FlowposeError: The network cannot be loaded, or the device cannot be used.
+    """
+    if not settings.is_network:
+        from flowpose.flow.dis import DenseInverseSearch
+
+        yield DenseInverseSearch(threads)
+        return
+    if settings.precision == "int8" and isinstance(weights, str | Path) and not uses_gpu(device):
+        from flowpose.flow.networks.raft.int8_cache import get_int8_raft
+
+        int8 = get_int8_raft(weights, settings.model, cache)
+        if int8.parts:
+            from flowpose.flow.networks.raft.openvino_estimator import OpenVinoEstimator
+
+            assert settings.iterations is not None
+            logging.info("%s runs in int8", settings.model)
+            yield OpenVinoEstimator(int8, settings.iterations, threads, cache)
+            return
+        logging.info("int8 is not used: %s", int8.problem)
+        settings = settings.model_copy(update={"precision": "exact"})
+    elif settings.precision == "int8":
+        settings = settings.model_copy(update={"precision": "auto"})
+    from flowpose.flow.networks.network import open_network
+
+    with open_network(settings, weights, device, threads, cache) as network:
+        dtype = {"exact": "float32", "tf32": "TF32", "fast": "bfloat16"}[network.precision]
+        logging.info("%s runs in %s", settings.model, dtype)
+        yield network.make_estimator(threads)
+
+
+def uses_gpu(device: Device) -> bool:
+    """Say whether a network will run on a GPU.
+
+    For `auto`, PyTorch is asked only if a driver is installed.
+    """
+    if device != "auto" or not (shutil.which("nvidia-smi") or shutil.which("rocm-smi")):
+        return device == "cuda"
+    from flowpose._utils.devices import find_gpu_problem
+
+    return not find_gpu_problem()

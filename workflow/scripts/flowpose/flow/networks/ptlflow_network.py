@@ -1,0 +1,100 @@
+"""The networks of ptlflow (docs/own-network.md). An edit here repeats their finetunings."""
+
+from typing import Any
+
+import torch
+from torch import nn
+from torch.nn.functional import avg_pool2d
+
+from flowpose.arrays import File
+from flowpose.flow.networks.custom_network import CustomNetwork, Flows, Images
+from flowpose.flow.networks.padding import CELL_PX
+from flowpose.flow.networks.ptlflow_models import build_model, download_checkpoint, run_model
+from flowpose.flow.networks.weight_files import read_checkpoint, set_weights
+from flowpose.settings import is_checkpoint_name
+from flowpose.settings.flow_kinds import PTLFLOW_RAFT, parse_model
+
+# What ptlflow restores from a checkpoint beside the weights. Some networks compute with these.
+_HYPERPARAMETERS = ("train_size", "train_avg_length", "extra_params")
+
+
+class PtlflowNetwork(CustomNetwork):
+    """A model of ptlflow, which takes BGR in a dictionary. Its RAFT also takes an initial flow."""
+
+    @classmethod
+    def load(cls, name: str, weights: File | None) -> nn.Module:
+        """Build a model such as `ptlflow:sea_raft_m`, with a file or the name of a checkpoint."""
+        assert weights is not None
+        model_name = parse_model(name)[1]
+        if is_checkpoint_name(weights):
+            weights = download_checkpoint(model_name, str(weights))
+        model = build_model(model_name)
+        state, content = read_checkpoint(weights, name)
+        # These come before the weights, as MatchFlow builds a new encoder for its `train_size`.
+        for key in content.get("hyper_parameters", {}).keys() & _HYPERPARAMETERS:
+            setattr(model, key, content["hyper_parameters"][key])
+        # MemFlow reads `train_avg_length` only here.
+        if hasattr(model, "clear_memory"):
+            model.clear_memory()
+        # After one inference, RPKNet would use cached copies of its weights, which get no gradient.
+        for layer in model.modules():
+            if hasattr(layer, "cache_weights"):
+                layer.cache_weights = False
+        set_weights(model, state, weights, name)
+        return model
+
+    def takes(self, option: str) -> bool:
+        """Say whether the model takes `iterations` or `initial_flow`."""
+        if option == "iterations":
+            # Some have a list, with a number for each scale.
+            return isinstance(getattr(self.model, "iters", None), int)
+        return parse_model(self.name)[0] is PTLFLOW_RAFT
+
+    @property
+    def hyperparameters(self) -> dict[str, Any]:
+        """The values that a checkpoint sets in the module, beside its tensors."""
+        values = {key: getattr(self.model, key) for key in _HYPERPARAMETERS}
+        return {key: value for key, value in values.items() if value is not None}
+
+    @property
+    def _stride_px(self) -> int:
+        """Each model pads further by itself."""
+        return CELL_PX
+
+    def _call(self, images: Images, next_images: Images, **options: Any) -> Any:
+        """Run the model. ptlflow has no arguments for the options, so attributes stand in."""
+        changes = {"iters": options["iterations"]} if "iterations" in options else {}
+        if "initial_flow" in options:
+            # Its input `prev_preds` is no start for this pair: it is warped forward first.
+            positions = self._locate_start(images, options["initial_flow"])
+            changes["initialize_flow"] = lambda _: positions
+        attributes = vars(self.model)
+        earlier = {name: attributes[name] for name in changes.keys() & attributes.keys()}
+        attributes |= changes
+        self._forget_cached_tensors()
+        try:
+            pair = torch.stack([images, next_images], dim=1).flip(2)
+            return run_model(self.model, self.name, pair)
+        finally:
+            for name in changes:
+                del attributes[name]
+            attributes |= earlier
+            self._forget_cached_tensors()
+
+    def _forget_cached_tensors(self) -> None:
+        """Delete what a model in evaluation mode has computed from its weights, as they change."""
+        for layer in self.model.modules():
+            attributes = vars(layer)
+            if "cached_pos_code" in attributes:  # CRAFT
+                attributes["cached_pos_code"] = None
+            if "weight" in attributes and hasattr(layer, "weight_h"):  # RAPIDFlow and others
+                attributes["weight"] = None
+
+    def _locate_start(self, images: Images, initial_flow: Flows) -> tuple[Any, Any]:
+        """The positions of RAFT's cells in both images before its first iteration, in cells."""
+        grid, _ = self.model.initialize_flow(images)  # type: ignore[operator]
+        return grid, grid + avg_pool2d(initial_flow, CELL_PX) / CELL_PX
+
+    def _make_checkpoint(self) -> dict[str, Any]:
+        """What `ptlflow.get_model(name, ckpt_path=...)` loads."""
+        return {"state_dict": super()._make_checkpoint(), "hyper_parameters": self.hyperparameters}

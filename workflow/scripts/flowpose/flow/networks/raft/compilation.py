@@ -1,0 +1,84 @@
+"""Preparing a checkpoint of RAFT to run in int8 on a CPU (docs/method.md)."""
+
+import logging
+import time
+from dataclasses import replace
+
+import numpy as np
+from torchvision.models.optical_flow import RAFT
+
+from flowpose.arrays import File, Flow, Frame
+from flowpose.flow.networks.raft.dead_leaves import draw_pair
+from flowpose.flow.networks.raft.encoders import hash_encoders
+from flowpose.flow.networks.raft.estimator import RaftEstimator
+from flowpose.flow.networks.raft.network import RaftNetwork
+from flowpose.flow.networks.raft.openvino_estimator import OpenVinoEstimator
+from flowpose.flow.networks.raft.quantization import quantize_raft
+from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
+from flowpose.settings import FlowSettings
+from flowpose.types.int8_raft import Int8Raft
+
+# The images are synthetic, so that the result serves all videos.
+_CALIBRATION_SEEDS = (0, 1)
+_TEST_SEED = 2
+_ITERATIONS = 4
+# The limit for the median distance from the flow in float32. Where pixels become occluded, any
+# rounding changes the flow much, so the mean would say little.
+_MAX_DEVIATION_PX = 0.5
+
+
+def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
+    """Convert RAFT to int8, and compare it with float32 on one pair of images.
+
+    Args:
+        weights: A checkpoint of RAFT, or a network, which is not changed.
+        model: The architecture, "raft_large" or "raft_small".
+
+    Returns:
+        RAFT in int8; or only the reason, if that fails, is inaccurate or is slower on this CPU.
+
+    Raises:
+        InputError: The checkpoint cannot be loaded.
+    """
+    settings = FlowSettings(model=model, iterations=_ITERATIONS, precision="exact")
+    # With one thread, the result is the same for any number of cores.
+    with RaftNetwork.open(settings, weights, "cpu", threads=1) as raft:
+        return replace(_compile_and_test(raft), encoders=hash_encoders(raft.model))
+
+
+def _compile_and_test(raft: RaftNetwork) -> Int8Raft:
+    pair = draw_pair(_TEST_SEED)
+    try:
+        exact_flow, exact_s = _time_flow(TorchEstimator(raft), pair)
+        int8 = Int8Raft(quantize_raft(raft, map(draw_pair, _CALIBRATION_SEEDS)))
+        estimator = OpenVinoEstimator(int8, _ITERATIONS)
+        # The first call also generates machine code.
+        _time_flow(estimator, pair)
+        flow, seconds = _time_flow(estimator, pair)
+    except Exception as error:  # RAFT can run without OpenVINO, whatever is wrong with that
+        logging.info("the conversion has failed", exc_info=True)
+        remedy = "install the package openvino, and delete results/.cache/int8"
+        return _refuse(f"OpenVINO does not work: {error!r:.200} ({remedy})")
+
+    deviation_px = np.median(np.linalg.norm(flow - exact_flow, axis=-1))
+    logging.info(
+        "int8 is %.1f times as fast, and deviates by %.3f px", exact_s / seconds, deviation_px
+    )
+    if not deviation_px <= _MAX_DEVIATION_PX:
+        return _refuse(f"int8 deviates by {deviation_px:.2f} px with these weights on this CPU")
+    if seconds > exact_s:
+        return _refuse("int8 is slower on this CPU")
+    return int8
+
+
+def _time_flow(estimator: RaftEstimator, pair: tuple[Frame, Frame]) -> tuple[Flow, float]:
+    """Estimate a flow. Also return the processor time in s, which other programs hardly change."""
+    start = time.process_time()
+    flow = estimator.estimate_forward(estimator.encode(pair[0]), estimator.encode(pair[1]))
+    return flow, time.process_time() - start
+
+
+def _refuse(problem: str) -> Int8Raft:
+    """Say in the log why int8 is not used."""
+    logging.warning("on a CPU, RAFT will run in float32: %s", problem)
+    return Int8Raft(problem=problem)

@@ -1,0 +1,58 @@
+"""Compiling RAFT to int8 once for all jobs.
+
+No rule does that. It would also run for jobs on a GPU, or else another device would outdate flows.
+"""
+
+import hashlib
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from flowpose.arrays import File
+from flowpose.errors import InputError, wrap_parse_errors
+from flowpose.flow.networks.disk_cache import Cache
+from flowpose.storage.atomic import sha256
+from flowpose.storage.int8_file import read_int8_raft, write_int8_raft
+from flowpose.storage.locks import exclusive
+from flowpose.types.int8_raft import Int8Raft
+
+
+def get_int8_raft(weights: File, model: str, cache: Cache) -> Int8Raft:
+    """Read the result of `compile_raft` from the cache. Compile it if it is missing or damaged.
+
+    Raises:
+        FlowposeError: The weights cannot be loaded, or the disk is full.
+    """
+    with wrap_parse_errors(weights, "a readable checkpoint"):
+        digest = sha256(weights)
+    return _read_or_compile(weights, digest, model, cache)
+
+
+def get_int8_encoders(module: Any, digest: str, model: str, cache: Cache) -> Int8Raft:
+    """Get any compiled RAFT that has the encoders of a module. Its other networks may differ.
+
+    Args:
+        digest: The result of `hash_encoders` for the module.
+    """
+    return _read_or_compile(module, digest, model, cache)
+
+
+def _read_or_compile(weights: Any, digest: str, model: str, cache: Cache) -> Int8Raft:
+    """A new result is also stored under the digest of its encoders, for the finetuned networks."""
+
+    def locate(digest: str) -> Path:
+        key = hashlib.sha256(f"{digest} {model} {cache.code}".encode()).hexdigest()[:32]
+        return cache.folder / "int8" / f"{key}.zip"
+
+    with exclusive(locate(digest).with_suffix(".lock")):
+        with suppress(InputError):
+            return read_int8_raft(locate(digest))
+        # Only the compilation needs PyTorch.
+        from flowpose.flow.networks.raft.compilation import compile_raft
+
+        raft = compile_raft(weights, model)
+        # Somebody may delete the cache at this moment.
+        with suppress(FileNotFoundError):
+            for path in {locate(digest), locate(raft.encoders)}:
+                write_int8_raft(path, raft)
+        return raft

@@ -1,0 +1,63 @@
+"""RAFT's inference in PyTorch: in float32 or in bfloat16."""
+
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
+from typing import Any
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from flowpose.flow.networks.network import Network
+from flowpose.flow.networks.raft.encoders import Encoders
+from flowpose.flow.networks.raft.estimator import Part, RaftEstimator, RaftParts
+from flowpose.flow.networks.raft.parts import split_raft
+from flowpose.flow.networks.tensors import upload
+
+
+class TorchEstimator(RaftEstimator):
+    """RAFT in PyTorch. The network must be in evaluation mode.
+
+    Attributes:
+        modules: The networks that `parts` call.
+    """
+
+    def __init__(self, raft: Network, threads: int = 1) -> None:
+        assert raft.iterations is not None
+        self.precision, self.device = raft.precision, raft.device
+        self.modules = modules = split_raft(raft.model)
+        self._device = next(raft.model.parameters()).device
+        encoders = Encoders(raft)
+        upsample = self._wrap(modules.upsample, raft.autocast)
+        parts = RaftParts(
+            # bfloat16 is too coarse for the correlation.
+            self._wrap(lambda frame: [encoders.encode_features(frame).float()], nullcontext),
+            self._wrap(lambda frame: [encoders.encode_context(frame)], nullcontext),
+            self._wrap(modules.prepare, raft.autocast),
+            self._wrap(modules.correlate, nullcontext),
+            self._wrap(modules.update, raft.autocast),
+            lambda *inputs: [flow.cpu().numpy() for flow in upsample(*inputs)],
+        )
+        super().__init__(parts, raft.iterations, threads)
+
+    def _wrap(self, module: Part, autocast: Callable[[], AbstractContextManager[Any]]) -> Part:
+        """Let a module take arrays, too, and run without gradients."""
+
+        @torch.no_grad()
+        def call(*inputs: np.ndarray | Tensor) -> Any:
+            tensors = [x if torch.is_tensor(x) else upload(x, self._device) for x in inputs]
+            with autocast():
+                return module(*tensors)
+
+        return call
+
+    @contextmanager
+    def _share_threads(self, area_px: int) -> Iterator[int]:
+        """PyTorch's number of threads is global, so only one of these can be open at a time."""
+        n_pairs = self._count_parallel_pairs(area_px) if self._device.type == "cpu" else 1
+        threads = torch.get_num_threads()
+        try:
+            torch.set_num_threads(1 if n_pairs > 1 else threads)
+            yield n_pairs
+        finally:
+            torch.set_num_threads(threads)

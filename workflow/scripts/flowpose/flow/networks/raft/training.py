@@ -1,0 +1,227 @@
+"""RAFT's exact and fast forward pass for training. An edit here repeats all finetunings."""
+
+from collections.abc import Sequence
+from contextlib import nullcontext
+from copy import copy
+from typing import NamedTuple
+
+import numpy as np
+import torch
+from jaxtyping import Float
+from torch import Tensor
+from torch.nn.functional import avg_pool2d
+from torchvision.models.optical_flow import RAFT
+from torchvision.models.optical_flow._utils import grid_sample, make_coords_grid, upsample_flow
+
+from flowpose._utils.memory import count_parallel_pairs
+from flowpose.arrays import Flow, Flows, Frames
+from flowpose.flow.networks.forward_pass import ForwardPass
+from flowpose.flow.networks.network import Network
+from flowpose.flow.networks.padding import CELL_PX, Window, find_window, in_px, pad
+from flowpose.flow.networks.raft.correlation import build_pyramid, look_up
+from flowpose.flow.networks.raft.encoders import Encoders, Features, PaddedFrame
+from flowpose.flow.networks.raft.estimator import CONTINUED_ITERATIONS
+from flowpose.flow.networks.raft.recomputation import call, should_recompute
+from flowpose.flow.networks.tensors import as_images, pad_image, unpad, upload
+
+# The window of a fast step reaches this far beyond the skeleton.
+_MARGIN_CELLS = 2
+
+Positions = Float[Tensor, "1 2 rows columns"]  # x and y of each cell in the next frame, in cells
+
+
+class ExactPass(ForwardPass):
+    """All of RAFT from the frames, as in the authors' code.
+
+    Args:
+        raft: RAFT. With the precision "fast", its layers run in bfloat16.
+        frames: The T frames of the sequence, RGB.
+        memory_mb: The memory that the process may use on a CPU. None is no limit.
+    """
+
+    dtype = np.float64
+
+    def __init__(self, raft: Network, frames: Frames, memory_mb: float | None = None) -> None:
+        assert raft.iterations is not None
+        self.model: RAFT = raft.model
+        self._raft, self._iterations, self._frames = raft, raft.iterations, frames
+        self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
+        self._recompute = should_recompute(
+            self._device, self._shape, iterations=raft.iterations, memory_mb=memory_mb
+        )
+
+    def load(self, t: int) -> tuple[Tensor, ...]:
+        """Load the two frames of pair t."""
+        return tuple(pad_image(self._frames[n], self._device) for n in (t, t + 1))
+
+    def predict(self, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
+        """Run the encoders and all iterations."""
+        images = as_images(torch.stack(inputs))
+        recompute = self._recompute and torch.is_grad_enabled()
+        with self._raft.autocast():
+            flow = predict_flow(
+                self.model, images, iterations=self._iterations, recompute=recompute
+            )
+        return unpad(flow, self._shape)
+
+
+class FastInputs(NamedTuple):
+    """What a fast step starts from.
+
+    Attributes:
+        flow: The padded flow, px.
+        window: The part of the flow to predict. None is the frame without its padding.
+    """
+
+    frame: PaddedFrame
+    next_frame: PaddedFrame
+    flow: Float[Tensor, "2 h w"]
+    window: Window | None = None
+
+
+class FastPass(ForwardPass):
+    """RAFT with frozen encoders (docs/paper.md).
+
+    Only the GRU, the flow head and the upsampling get gradients. A step leaves nothing behind but
+    the weights. So memory and checkpoints do not grow with the video.
+
+    Args:
+        raft: RAFT. With the precision "fast", its layers run in bfloat16.
+        frames: The T frames of the sequence, RGB.
+        flows: Its own T-1 flows before the training, px. A step continues its flow, in a window
+            around the pixels whose target is another.
+    """
+
+    dtype = np.float32
+
+    def __init__(self, raft: Network, frames: Frames, flows: Flows) -> None:
+        assert raft.iterations is not None
+        self.model: RAFT = raft.model
+        self._raft, self._encoders, self._frames, self._flows = raft, Encoders(raft), frames, flows
+        self._iterations = min(raft.iterations, CONTINUED_ITERATIONS)
+        self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
+
+    def load(self, t: int) -> FastInputs:
+        """Load the two frames of pair t, and the flow to start from."""
+        return self._load(t, self._flows[t])
+
+    def load_step(self, t: int, target: Flow) -> tuple[FastInputs, Float[np.ndarray, "_ _ 2"]]:
+        """Load pair t, with a window around the pixels whose target differs from their flow."""
+        flow = self._flows[t]
+        is_drawn = np.any(pad(target != flow), axis=-1)
+        if not is_drawn.any():
+            return self._load(t, flow), target
+        window = find_window(is_drawn, _MARGIN_CELLS)
+        return self._load(t, flow, window), pad(target)[in_px(window)]
+
+    def predict(self, inputs: FastInputs) -> Float[Tensor, "1 2 H W"]:
+        """Run the iterations. The correlation and the flow stay in float32."""
+        model, block = self.model, self.model.update_block
+        features, encoded, next_features = self._encode(inputs)
+        flow = avg_pool2d(inputs.flow[None], CELL_PX) / CELL_PX
+        grid = make_coords_grid(1, *flow.shape[-2:], flow.device)
+        rows, columns = inputs.window or (slice(None), slice(None))
+        features, encoded, flow, grid = (
+            whole[..., rows, columns].float() for whole in (features, encoded, flow, grid)
+        )
+        # The cells of the window may move to any place in the next frame.
+        pyramid = build_pyramid(features, next_features.float())
+        hidden_state, context = _split_context(model, encoded)
+        with self._raft.autocast():
+            for remaining in range(self._iterations, 0, -1):
+                flow = flow.detach()
+                with torch.no_grad():
+                    correlation = look_up(pyramid, grid + flow, model.corr_block.radius)
+                    motion = block.motion_encoder(flow, correlation)
+                # The iterations before the last one only fill the hidden state.
+                with torch.no_grad() if remaining > 1 else nullcontext():
+                    gru_input = torch.cat([context, motion], 1)
+                    hidden_state = block.recurrent_block(hidden_state, gru_input)
+                    flow = flow + block.flow_head(hidden_state)
+            flow = _upsample(model, flow, hidden_state)
+        return flow if inputs.window else unpad(flow, self._shape)
+
+    def _encode(self, inputs: FastInputs) -> tuple[Features, Features, Features]:
+        """Get the features and the context of the frame, and the features of the next one."""
+        threads, encoders = torch.get_num_threads(), self._encoders
+        # The estimator gives small frames one thread each, which rounds differently. So does this,
+        # or else the weights would depend on which of the two has encoded a frame.
+        is_small = count_parallel_pairs(threads, self._shape[0] * self._shape[1]) > 1
+        torch.set_num_threads(1 if is_small and self._device.type == "cpu" else threads)
+        try:
+            return (
+                encoders.encode_features(inputs.frame),
+                encoders.encode_context(inputs.frame),
+                encoders.encode_features(inputs.next_frame),
+            )
+        finally:
+            torch.set_num_threads(threads)
+
+    def _load(self, t: int, flow: Flow, window: Window | None = None) -> FastInputs:
+        """Pad the frames of pair t and a flow, and copy them to the device."""
+        frame, next_frame = (upload(pad(self._frames[n])[None], self._device) for n in (t, t + 1))
+        return FastInputs(frame, next_frame, pad_image(flow, self._device).float(), window)
+
+
+def predict_flow(
+    model: RAFT, images: Float[Tensor, "2 3 h w"], *, iterations: int, recompute: bool = False
+) -> Float[Tensor, "1 2 h w"]:
+    """Predict the flow between two images in px, with gradients through all iterations.
+
+    The operations are those of torchvision's `RAFT.forward`, in the same order, because finetuning
+    amplifies rounding errors. But only the flow of the last iteration is upsampled.
+
+    Args:
+        model: RAFT, in training or evaluation mode.
+        images: Two padded images with values from -1 to 1.
+        recompute: Whether to save memory by computing activations again in the backward pass.
+    """
+    features = call(model.feature_encoder, images, recompute=recompute)
+    # A copy, so that the model does not keep the correlation pyramid after the step.
+    corr_block = copy(model.corr_block)
+    # bfloat16 is too coarse for the correlation.
+    with nullcontext() if images.is_meta else torch.autocast(images.device.type, enabled=False):
+        features = features.to(images.dtype)
+        corr_block.build_pyramid(features[:1], features[1:])
+    encoded = call(model.context_encoder, images[:1], recompute=recompute)
+    hidden_state, context = _split_context(model, encoded)
+    positions = grid = make_coords_grid(1, *context.shape[-2:], context.device)
+
+    def update(hidden_state: Tensor, positions: Tensor) -> tuple[Tensor, Tensor]:
+        correlation = _look_up_exactly(corr_block.corr_pyramid, positions, corr_block.radius)
+        return model.update_block(hidden_state, context, correlation, positions - grid)
+
+    for _ in range(iterations):
+        positions = positions.detach()
+        hidden_state, change = call(update, hidden_state, positions, recompute=recompute)
+        positions = positions + change
+    return _upsample(model, positions - grid, hidden_state)
+
+
+def _upsample(model: RAFT, flow: Features, hidden_state: Features) -> Float[Tensor, "1 2 h w"]:
+    """Turn the flow of each cell, in cells, into that of each pixel, in px."""
+    mask = None
+    if model.mask_predictor is not None:
+        mask = model.mask_predictor(hidden_state).to(flow.dtype)
+    return upsample_flow(flow, up_mask=mask)
+
+
+def _split_context(model: RAFT, encoded: Features) -> tuple[Features, Features]:
+    """Divide the result of the context encoder into the first hidden state and the context."""
+    hidden_size = model.update_block.hidden_state_size
+    return encoded[:, :hidden_size].tanh(), encoded[:, hidden_size:].relu()
+
+
+def _look_up_exactly(pyramid: Sequence[Tensor], positions: Positions, radius: int) -> Features:
+    """Do what `look_up` does, with the rounding of torchvision's `index_pyramid`."""
+    # That function would copy its offsets from the CPU, and so wait for a GPU in every iteration.
+    _, _, rows, columns = positions.shape
+    steps = torch.arange(-radius, radius + 1.0, device=positions.device)
+    offsets = torch.stack(torch.meshgrid(steps, steps, indexing="ij"), -1)
+    centres = positions.permute(0, 2, 3, 1).reshape(-1, 1, 1, 2)
+    samples = [
+        grid_sample(maps, centres / 2**level + offsets, align_corners=True)
+        for level, maps in enumerate(pyramid)
+    ]
+    samples = [values.view(1, rows, columns, -1) for values in samples]
+    return torch.cat(samples, -1).permute(0, 3, 1, 2).contiguous()

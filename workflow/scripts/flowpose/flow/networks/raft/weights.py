@@ -1,0 +1,78 @@
+"""Loading RAFT's weights, with the names of its authors or of torchvision."""
+
+import re
+
+import torch
+from torch import nn
+from torchvision.models.optical_flow import RAFT, raft_large, raft_small
+
+from flowpose.arrays import File
+from flowpose.errors import InputError, check
+from flowpose.flow.networks.weight_files import read_checkpoint, set_weights
+
+_BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
+
+# Names in princeton-vl's checkpoints -> names in torchvision's.
+_RENAMES = [
+    (r"^fnet\.", "feature_encoder."),
+    (r"^cnet\.", "context_encoder."),
+    (r"^(\w+_encoder)\.(conv|norm)1\.", r"\1.convnormrelu.\2."),
+    (r"^(\w+_encoder)\.conv2\.", r"\1.conv."),
+    (r"(layer\d\.\d)\.(conv|norm)(\d)\.", r"\1.convnormrelu\3.\2."),
+    (r"convnormrelu(\d?)\.conv\.", r"convnormrelu\1.0."),
+    (r"convnormrelu(\d?)\.norm\.", r"convnormrelu\1.1."),
+    (r"^update_block\.encoder\.convc(\d)\.", r"update_block.motion_encoder.convcorr\1.0."),
+    (r"^update_block\.encoder\.convf(\d)\.", r"update_block.motion_encoder.convflow\1.0."),
+    (r"^update_block\.encoder\.conv\.", r"update_block.motion_encoder.conv.0."),
+    (r"\.gru\.conv([zrq])(\d?)\.", r".recurrent_block.convgru\2.conv\1."),
+    (r"convgru\.", "convgru1."),
+    (r"^update_block\.mask\.0\.", "mask_predictor.convrelu.0."),
+    (r"^update_block\.mask\.2\.", "mask_predictor.conv."),
+]
+
+
+def load_raft(path: File, model: str = "raft_large") -> RAFT:
+    """Load RAFT from a checkpoint of princeton-vl, torchvision or flowpose.
+
+    Args:
+        path: The checkpoint. No code in it is run.
+        model: The architecture, "raft_large" or "raft_small".
+
+    Returns:
+        RAFT on the CPU, in evaluation mode.
+
+    Raises:
+        InputError: The file is missing or damaged, or has the weights of another network.
+    """
+    check(model in _BUILDERS, f"model: {model}", f"must be {' or '.join(_BUILDERS)}")
+    state, _ = read_checkpoint(path, model)
+    if any(key.removeprefix("module.").startswith("fnet.") for key in state):
+        state = {name: value for key, value in state.items() if (name := _convert_key(key))}
+    # The random initial weights must not change the caller's random numbers.
+    with torch.random.fork_rng(devices=[]):
+        raft = _BUILDERS[model]()
+        (other,) = _BUILDERS.keys() - {model}
+        is_wrong = state.keys() != raft.state_dict().keys()
+        if is_wrong and state.keys() == _BUILDERS[other]().state_dict().keys():
+            remedy = f"set flow.model to {other}, or change flow.weights"
+            problem = f"expected weights of {model}, found those of {other}"
+            raise InputError(f"{path}: {problem} ({remedy})")
+    set_weights(raft, state, path, model)
+    return raft.eval()
+
+
+def check_is_raft(model: nn.Module, name: str) -> None:
+    """Raise an InputError if a module that was given for `flow.model` is another network."""
+    problem = f"it is {name}, but a {type(model).__name__} was given"
+    check(isinstance(model, RAFT), "flow.model", problem, "set it to that network")
+
+
+def _convert_key(key: str) -> str | None:
+    """Translate a key of princeton-vl to torchvision's. Return None for a duplicate."""
+    key = key.removeprefix("module.")
+    # The norm of a block's shortcut is stored twice.
+    if re.search(r"layer\d\.\d\.norm[34]\.", key):
+        return None
+    for pattern, replacement in _RENAMES:
+        key = re.sub(pattern, replacement, key)
+    return key

@@ -1,0 +1,1 @@
+"""The optical flow at a few points: at the joints, and in the background."""

@@ -1,0 +1,70 @@
+"""The optical flow that the pose needs: at the keypoints, and of the background.
+
+The search for people measures both. For the keypoints of another tool, the video is read again.
+"""
+
+from collections.abc import Sequence
+
+import cv2
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import File, Joints2D, Progress
+from flowpose.flow.sparse.background import BACKGROUND_SIDE_PX, BackgroundTracker
+from flowpose.flow.sparse.lucas_kanade import JointTracker, Pyramid, build_pyramid
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.vectors import is_finite
+from flowpose.types.flow import JointFlow, SparseFlow
+from flowpose.video.source import VideoSource
+
+
+def track_sparse_flow(
+    video: File,
+    keypoints: Joints2D,
+    header: FramesHeader,
+    *,
+    fps: float | None = None,
+    progress: Progress = iter,
+) -> SparseFlow:
+    """Measure the flow at given keypoints, and that of the background.
+
+    Args:
+        video: A video file, or a folder of images.
+        keypoints: Positions in px of the frames, shape (T, 14, 2); NaN where undetected.
+        fps: A frame rate, Hz, that replaces that of the video; see `open_video`.
+
+    Returns:
+        The flow at the keypoints in px of the frames, and that of the background.
+
+    Raises:
+        InputError: The video is damaged, or is not the one of the header.
+    """
+    info = header.video
+    source = VideoSource(video, fps=fps, progress=progress)
+    joint_tracker, background = JointTracker(), BackgroundTracker(info.size)
+    images = source.read_images(info, header.frame_range, info.size)
+    for image, points in zip(images, header.crop.to_video(keypoints), strict=True):
+        pyramid = build_pyramid(image)
+        joint_tracker.update(pyramid, points)
+        update_background(background, pyramid, [points])
+    flow, fb_error = joint_tracker.result(range(len(keypoints)))
+    return SparseFlow(
+        JointFlow.from_video_px(flow, fb_error, keypoints, header), background.result()
+    )
+
+
+def update_background(
+    tracker: BackgroundTracker, pyramid: Pyramid, people: Sequence[Float[np.ndarray, "14 2"]]
+) -> None:
+    """Give the next frame to a tracker of the background.
+
+    Args:
+        people: The joints of everybody in the frame, px of the video. They may be NaN.
+    """
+    detected = [joints[is_finite(joints)] for joints in people]
+    boxes = [[*joints.min(0), *joints.max(0)] for joints in detected if len(joints)]
+    # From less than twice the size, bilinear scaling skips no pixels.
+    grey = next(level for level in pyramid if max(level.shape) < 2 * BACKGROUND_SIDE_PX)
+    if (scale := BACKGROUND_SIDE_PX / max(grey.shape)) < 1:
+        grey = cv2.resize(grey, [max(1, round(scale * side)) for side in grey.shape[::-1]])
+    tracker.update(grey, np.array(boxes, float).reshape(-1, 4))

@@ -1,0 +1,1 @@
+"""The training loop of every finetuning, with its checkpoints."""

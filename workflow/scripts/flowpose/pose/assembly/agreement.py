@@ -1,0 +1,305 @@
+"""Whatever is given must agree with the video.
+
+A pose is compared with its keypoints. Keypoints and flows are compared with the motion in the
+images. What cannot be right is refused, and what is doubtful gets a warning. The person's size is
+the diagonal of the box around their joints in the image.
+"""
+
+import logging
+from collections.abc import Iterator
+from itertools import compress
+
+import cv2
+import numpy as np
+from jaxtyping import Float
+from numpy.lib.stride_tricks import sliding_window_view
+
+from flowpose._utils.streams import Stream
+from flowpose.arrays import Flow, Flows, Frames, Joints2D, Joints3D, Values, Weights
+from flowpose.errors import check
+from flowpose.flow.dis import search_flow
+from flowpose.geometry.camera import PinholeCamera, solve_translation
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.skeletons import METRO_14, swap_permutations
+from flowpose.geometry.vectors import is_finite, mask_points, measure_person_size, norm
+from flowpose.geometry.warping import photometric_error
+from flowpose.pose.assembly.plausibility import measure_limb_length
+from flowpose.types.flow import JointFlow
+from flowpose.types.pose import Keypoints
+
+# A keypoint with a lower confidence may be anywhere.
+_MIN_CONFIDENCE = 0.5
+
+# --- Pose and keypoints ---
+# Keypoints that are usually farther from the pose's own 2D joints, as a fraction of the person's
+# size, are of somebody else.
+MAX_DISTANCE = 0.2
+# The mean distance of a projected pose from its keypoints, in heights of the person. Right poses
+# have up to the first value. Beyond the second, a pose is doubtful, and beyond the third, wrong.
+_USUAL_MISFIT, _DOUBTFUL_MISFIT, _MAX_MISFIT = 0.025, 0.06, 0.1
+# The limit of doubt for a single joint. It is about 20 cm.
+_DOUBTFUL_JOINT_MISFIT = 0.12
+# A person is this many times as high as the mean length of the bones in their limbs.
+_HEIGHT_PER_LIMB = 5
+# The groups of joints in which tools confuse left and right, as masks of the LIMB_GROUPS.
+_SWAPS = {"legs": [True, True, False], "arms": [False, False, True], "sides": [True, True, True]}
+# If a swap lowers the distance to the first fraction, the order is doubtful. At the second, wrong.
+_DOUBTFUL_SWAP_RATIO, _MIN_SWAP_RATIO = 0.7, 0.3
+
+# --- Keypoints and images ---
+# Motions are measured over this time, so that they are larger than the keypoints' noise.
+_MOTION_S = 0.3
+# A keypoint counts where it moves at least this fraction of the person's size in that time,
+_MIN_MOTION = 0.08
+# where no step is more than this many times as long as the mean one,
+_MAX_STEP_RATIO = 3
+# and where the flow's forward-backward error is below this fraction.
+_MAX_FB_ERROR = 0.01
+# The pixels under right keypoints follow them by 0.7 to 1 of their way. Below this, they do not.
+_MIN_FOLLOWED_FRACTION = 0.35
+# But the flow may also fail. So in this fraction of the motions, the images must contradict them:
+_MAX_CONTRADICTED_FRACTION = 0.12
+# the pixels move this fraction of the way in the opposite direction, or no more than this at all.
+_OPPOSITE_FRACTION, _STILL_FRACTION = -0.25, 0.03
+# Fewer motions show nothing.
+_MIN_MOTIONS = 60
+
+# --- Flows and images ---
+# This many evenly spaced pairs of frames are compared with dense inverse search.
+_N_PAIRS = 8
+# A pixel counts if the search moves it at least this far, px,
+_MIN_FLOW_PX = 1
+# and if that explains its surroundings of this size,
+_PATCH_PX = 5, 5
+# with less than half the error of no motion. That error must be above the noise, in grey levels.
+_MIN_CHANGE = 4
+# One axis of its motion counts if it has this fraction of the length.
+_MIN_AXIS_FRACTION = 0.4
+# Fewer pixels show nothing.
+_MIN_PIXELS = 200
+# Right flows mostly differ from the search by less than the first fraction of its length. Above it,
+# a usual mistake is certain if mending it halves the difference, and leaves less than half of the
+# length. Otherwise, a flow is doubtful above the second fraction.
+_MAX_FLOW_DIFFERENCE, _DOUBTFUL_FLOW_DIFFERENCE = 0.3, 0.7
+# A flow has another unit if it is longer or shorter by this factor.
+_MIN_UNIT_FACTOR = 1.4
+# The usual mistakes, each with the matrix that mends it.
+_FLOW_MISTAKES = {
+    "": np.eye(2),
+    "it points backward": -np.eye(2),
+    "its x and y are exchanged": np.eye(2)[::-1],
+    "its x points left": np.diag([-1, 1]),
+    "its y points up": np.diag([1, -1]),
+}
+
+_Vectors = Float[np.ndarray, "n 2"]
+
+_log = logging.getLogger(__name__)
+
+
+def check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> None:
+    """Check that keypoints are near a pose's own joints in the image, px of the frames.
+
+    Raises:
+        InputError: They are far apart in most frames.
+    """
+    distances = norm(keypoints.detected_joints() - pose_2d)
+    # Each frame's own size would not do, because a frame with a single joint has none.
+    size = np.median(measure_person_size(pose_2d[np.isfinite(distances).any(1)]))
+    misfit = _summarise(distances) / size
+    check(
+        misfit < MAX_DISTANCE,
+        where,
+        f"the distance between detections and pose is {misfit:.1f} times the person's size",
+        "are they from another sequence or person? For MediaPipe, the key person selects one",
+    )
+
+
+def check_pose(joints: Joints3D, keypoints: Keypoints, camera: PinholeCamera, where: str) -> None:
+    """Check that a 3D pose has the shape of the keypoints to which it was fitted.
+
+    Args:
+        joints: The pose in the camera's axes, m, with any origin; NaN in frames without one.
+        where: The files of both, for the messages.
+
+    Raises:
+        InputError: In most frames, no camera projects the pose onto the keypoints.
+    """
+    points = mask_points(keypoints.joints_2d, keypoints.confidence >= _MIN_CONFIDENCE)
+    distances = _measure_misfit(joints, points, camera)
+    misfit = _summarise(distances)
+    _log.info("%s: the projected pose is %.3f heights from the keypoints", where, misfit)
+    if misfit <= _USUAL_MISFIT:
+        return
+    problem = f"the projected 3D joints are {misfit:.0%} of the person's height from the 2D joints"
+    ratio, limbs = _try_swaps(joints, points, camera)
+    if ratio < _DOUBTFUL_SWAP_RATIO:
+        remedy = f"are the left and right {limbs} exchanged in one of them?"
+    else:
+        remedy = "do both have the same order of joints, the same frames and the same person?"
+    check(misfit < _MAX_MISFIT and ratio > _MIN_SWAP_RATIO, where, problem, remedy)
+    # A joint that is rarely detected counts as near.
+    is_far = np.median(np.nan_to_num(distances), axis=0) > _DOUBTFUL_JOINT_MISFIT
+    if misfit > _DOUBTFUL_MISFIT or ratio < _DOUBTFUL_SWAP_RATIO:
+        _log.warning("%s: %s (%s)", where, problem, remedy)
+    elif is_far.any():
+        message = "%s: the 3D and the 2D joints are far apart at %s (are their names mixed up?)"
+        _log.warning(message, where, ", ".join(compress(METRO_14.joints, is_far)))
+
+
+def check_keypoints(
+    keypoints: Keypoints, flow: JointFlow, header: FramesHeader, where: str
+) -> None:
+    """Warn if keypoints move, but the pixels under them do not follow.
+
+    This is never certain, because the flow may fail on a person without any texture.
+
+    Args:
+        flow: The flow at the keypoints.
+        where: Their file, for the message.
+    """
+    followed, restlessness = _measure_following(keypoints, flow, header)
+    if len(followed) < _MIN_MOTIONS:
+        return
+    is_contradicted = (followed < _OPPOSITE_FRACTION) | (restlessness < _STILL_FRACTION)
+    # Keypoints of another frame rate are right at first.
+    for half in np.array_split(np.arange(len(followed)), 2):
+        usual, contradicted = np.median(followed[half]), is_contradicted[half].mean()
+        _log.info("%s: the pixels follow the keypoints by %.2f of their way", where, usual)
+        if usual > _MIN_FOLLOWED_FRACTION or contradicted < _MAX_CONTRADICTED_FRACTION:
+            continue
+        message = (
+            "%s: the keypoints move, but the pixels under them do not follow (were they detected "
+            "at another frame rate than %.4g Hz, or in a trimmed, mirrored or other video?)"
+        )
+        _log.warning(message, where, header.video.fps)
+        return
+
+
+def check_flows(flows: Flows, frames: Frames, where: str, crop_motion: Flows | None = None) -> None:
+    """Check that given flows describe the motion from each frame to the next.
+
+    Args:
+        flows: The T-1 flows, px of the frames.
+        where: Their folder, for the messages.
+        crop_motion: The part of each flow that was not given, but comes from the moving crop.
+
+    Raises:
+        InputError: The flows fit the frames only with another direction, axes or unit.
+    """
+    given, found = map(np.concatenate, zip(*_sample_flows(flows, frames, crop_motion), strict=True))
+    # A wrong y must not hide behind a large motion in x. So each axis is judged where it moves.
+    moves = np.abs(found) > _MIN_AXIS_FRACTION * norm(found)[:, None]
+    moves &= moves.sum(0) >= _MIN_PIXELS
+    if not moves.any():
+        return
+    searched = np.ma.masked_array(found, ~moves)
+    difference = _compare_flows(given, searched)
+    _log.info("%s: the flow differs by %.2f from dense inverse search", where, difference)
+    if difference <= _MAX_FLOW_DIFFERENCE:
+        return
+    mended_difference, mistake = min(_try_mistakes(given, searched), default=(np.inf, ""))
+    check(
+        mended_difference > min(difference, 1) / 2,
+        where,
+        f"the flow does not fit the images: {mistake}",
+        "give the motion from each frame to the next in px of the flow's own image, with x right "
+        "and y down",
+    )
+    if np.median(norm(given - found) / norm(found)) > _DOUBTFUL_FLOW_DIFFERENCE:
+        message = "%s: the flow does not fit the images (is it of other frames or another video?)"
+        _log.warning(message, where)
+
+
+def _measure_misfit(joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera) -> Weights:
+    """Move a pose to its keypoints, and measure the distance of each, in heights of the person."""
+    placed = joints + solve_translation(joints, keypoints, is_finite(keypoints), camera)[:, None]
+    depth = placed[..., 2:].mean(1, keepdims=True)
+    errors_m = (camera.unproject(keypoints) - camera.unproject(camera.project(placed))) * depth
+    return np.asarray(norm(errors_m) / (_HEIGHT_PER_LIMB * measure_limb_length(joints)))
+
+
+def _try_swaps(joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera) -> tuple[float, str]:
+    """Exchange left and right keypoints. Return the lowest ratio of misfits, and its limbs."""
+    # This import takes long, and a pose that fits does not need it.
+    from flowpose.geometry.orientation import solve_rotation
+
+    def fit(points: Joints2D) -> float:
+        rotated = joints @ solve_rotation(joints, points, camera).as_matrix().T
+        return _summarise(_measure_misfit(rotated, points, camera))
+
+    misfit = max(fit(keypoints), _USUAL_MISFIT / 2)
+    orders = {limbs: swap_permutations(np.array(groups)) for limbs, groups in _SWAPS.items()}
+    return min((fit(keypoints[:, order]) / misfit, limbs) for limbs, order in orders.items())
+
+
+def _summarise(distances: Weights) -> float:
+    """Take the mean over the joints, and the median over the frames. It is 0 if all are NaN."""
+    known = distances[np.isfinite(distances).any(1)]
+    return float(np.median(np.nanmean(known, axis=1))) if len(known) else 0.0
+
+
+def _measure_following(
+    keypoints: Keypoints, flow: JointFlow, header: FramesHeader
+) -> tuple[Values, Values]:
+    """Compare each motion of a keypoint with the flow under it, in the order of time.
+
+    Returns:
+        How far the pixels move along with it, and how far in any direction. Both are fractions of
+        the keypoint's way.
+    """
+    detected = header.crop.to_video(keypoints.detected_joints())
+    size = np.median(measure_person_size(detected[np.isfinite(detected).any((1, 2))]))
+    points = mask_points(detected, keypoints.confidence >= _MIN_CONFIDENCE)
+    # The crop may move, and each track ends in the next frame.
+    ends = header.crop.to_video(np.roll(flow.tracks[0], 1, axis=0))[1:]
+    is_reliable = flow.fb_error < _MAX_FB_ERROR * size * header.scales[:-1, :1]
+    steps = np.array([ends - points[:-1], np.diff(points, axis=0)])
+    lengths = norm(steps)
+    steps = np.where((is_reliable & is_finite(steps).all(0))[..., None], steps, 0)
+
+    n = min(max(1, round(_MOTION_S * header.fps)), len(ends))
+    windows = sliding_window_view(steps, n, axis=1)
+    followed, motion = windows.sum(-1)
+    # A detector that is unsure jumps from one place to another. Real motion takes several frames.
+    is_steady = np.linalg.norm(windows[1], axis=-2).max(-1) < norm(motion) * _MAX_STEP_RATIO / n
+    moves = is_steady & (norm(motion) > _MIN_MOTION * size)
+    flow_way, keypoint_way = sliding_window_view(lengths, n, axis=1).sum(-1)[:, moves]
+    followed, motion = followed[moves], motion[moves]
+    return np.vecdot(followed, motion) / np.vecdot(motion, motion), flow_way / keypoint_way
+
+
+def _sample_flows(
+    flows: Stream[Flow], frames: Frames, crop_motion: Flows | None
+) -> Iterator[tuple[_Vectors, _Vectors]]:
+    """Yield the given flow and that of a search, at the pixels whose motion is certain."""
+    for t in np.unique(np.linspace(0, len(flows) - 1, _N_PAIRS).astype(int)).tolist():
+        pair = frames[t], frames[t + 1]
+        still = np.zeros_like(flows[t]) if crop_motion is None else crop_motion[t]
+        found = search_flow(*pair, still)
+        error, change = (
+            cv2.blur(photometric_error(*pair, flow), _PATCH_PX) for flow in (found, still)
+        )
+        moves = (norm(found - still) > _MIN_FLOW_PX) & (change > _MIN_CHANGE) & (error < change / 2)
+        yield (flows[t] - still)[moves], (found - still)[moves]
+
+
+def _compare_flows(given: _Vectors, searched: np.ma.MaskedArray) -> float:
+    """Compute the median of their relative difference, in the axis in which it is larger."""
+    return float(np.ma.median(abs(given / searched - 1), axis=0).max())
+
+
+def _try_mistakes(given: _Vectors, searched: np.ma.MaskedArray) -> Iterator[tuple[float, str]]:
+    """Mend each usual mistake. Yield the difference that remains, and the mistake."""
+    for mistake, matrix in _FLOW_MISTAKES.items():
+        turned = given @ matrix
+        # Fractions of an image have another factor in x than in y.
+        factors = np.ma.median(turned / searched, axis=0)
+        if factors.min() <= 0:
+            continue
+        if abs(np.ma.log(factors)).min() > np.log(_MIN_UNIT_FACTOR):
+            unit = f"it has {factors.mean():.2g} times the right length"
+            mistakes = " and ".join(filter(None, (mistake, unit)))
+            yield _compare_flows(turned / factors.filled(1), searched), mistakes
+        elif mistake:
+            yield _compare_flows(turned, searched), mistake

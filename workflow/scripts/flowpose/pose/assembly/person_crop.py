@@ -1,0 +1,238 @@
+"""Choosing the crop around a person's keypoints: a fixed box, or one that tracks them."""
+
+from contextlib import suppress
+from dataclasses import replace
+
+import numpy as np
+from jaxtyping import Float
+from numpy.lib.stride_tricks import sliding_window_view
+
+from flowpose.arrays import Box, Indices, Person, Pixels, Points2D, Times, Values
+from flowpose.errors import InputError, check
+from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
+from flowpose.geometry.interpolation import resample_linear
+from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
+from flowpose.pose.assembly.following import follow_person
+from flowpose.types.estimates import Detections, align_to_video, detect_numbering
+
+# The margin on each side, in heights of the person. Joints are inside the body, and RAFT needs
+# context.
+_MARGIN_HEIGHTS = 0.2
+# A joint moves along a straight line for about this time, which is half a step of a fast walk.
+_LINEAR_MOTION_S = 0.25
+# A robust line needs this many keypoints. Of fewer, more than half may be outliers by chance.
+_MIN_LINE_POINTS = 4
+# A tracking crop is interpolated between keyframes at this interval. The box of each keyframe
+# contains the joints from the previous keyframe to the next.
+_KEYFRAME_INTERVAL_S = 0.5
+# Its size is smoothed over this many keyframes on each side. That is longer than a step of a slow
+# walk, so that the crop does not grow and shrink with every step.
+_SIZE_SMOOTHING_KEYFRAMES = 4
+# A tracking crop is used only if it shows the person larger than the fixed box by this factor.
+_MIN_TRACKING_ZOOM = 1.25
+
+
+def choose_person_crop(
+    detections: Detections,
+    used: range,
+    whole: FramesHeader,
+    *,
+    max_side: int | None,
+    person: Person = "largest",
+) -> Box | TrackingCrop:
+    """Choose between a fixed box around a person and a crop that tracks them.
+
+    A person who walks far would be small in a fixed box, once that is scaled down to `max_side`.
+
+    Args:
+        used: The numbers of the frames that are used.
+        whole: The header of all frames of the video.
+        max_side: The longer side of the frames after scaling, px. If None, they are not scaled down
+            and the box is fixed.
+        person: Whom to follow, if the detections are of several people.
+
+    Returns:
+        The result of `find_person_box`, or a crop with a box for each used frame.
+
+    Raises:
+        InputError: The detections are of nobody or of another video, or there is no such person.
+    """
+    detections = detect_numbering(detections, used, whole.video)
+    if len(detections.crowded_frames):
+        in_video = align_to_video(detections, whole.video)
+        detections, _ = follow_person(in_video, person, used, whole.video)
+    fixed_box = find_person_box(detections, used, whole)
+    fixed_side = max(fixed_box[2:])
+    if max_side is None or fixed_side <= max_side or detections.numbering == "used":
+        return fixed_box
+    video = whole.video
+    time = whole.time[used]
+    keyframe_times = np.arange(time[0], time[-1] + _KEYFRAME_INTERVAL_S, _KEYFRAME_INTERVAL_S)
+    corners = _find_keyframe_boxes(detections, used, whole, keyframe_times)
+    sides = _smooth_sides(corners[:, 2:] - corners[:, :2], max_side)
+    if fixed_side < _MIN_TRACKING_ZOOM * np.median(sides.max(1)):
+        return fixed_box
+
+    centres = (corners[:, :2] + corners[:, 2:]) / 2
+    top_left = np.clip(centres - sides / 2, 0, np.array(video.size) - sides)
+    # Between two keyframes, both boxes contain the joints, and so does each interpolated box.
+    boxes = resample_linear(np.hstack([top_left, sides]), keyframe_times, time)
+    boxes = np.rint(boxes).astype(int)
+    boxes[:, :2] = np.minimum(boxes[:, :2], np.array(video.size) - boxes[:, 2:])
+    largest = tuple(boxes[boxes[:, 2].argmax()].tolist())
+    size = CropTransform.from_video_size(video.size, largest, None, max_side, video.aspect).size
+    return TrackingCrop(boxes, size)
+
+
+def find_person_box(detections: Detections, used: range, whole: FramesHeader) -> Box:
+    """Find the box that contains a person in all used frames, with a margin. Outliers are ignored.
+
+    Args:
+        detections: The keypoints of one person.
+        used: The numbers of the frames that are used.
+        whole: The header of all frames of the video.
+
+    Returns:
+        x, y, width and height in px of the video. The box lies inside the image.
+
+    Raises:
+        InputError: The detections are of nobody, or of another video.
+    """
+    detections = align_to_video(detections, whole.video)
+    frames = detections.frames
+    has_only_used = detections.numbering == "used"
+    is_used = frames <= len(used) if has_only_used else np.isin(frames, used)
+    rows = np.flatnonzero(is_used & detections.detected.any(1))
+    check(
+        len(rows),
+        detections.source,
+        f"nobody was found in the {len(used)} frames that are used",
+        "use other frames of the video (the keys of frames), or give your own estimates",
+    )
+    if has_only_used:
+        # Some detectors count frames from 1, so only differences between these times are valid.
+        time = frames * used.step / whole.fps
+    else:
+        in_video = (frames >= 0) & (frames < len(whole.time))
+        time = np.where(in_video, whole.time.take(frames, mode="clip"), np.nan)
+
+    # Sizes and distances are measured in square px.
+    to_square = np.array([whole.video.aspect, 1.0])
+    is_alone = ~np.isin(frames, detections.crowded_frames)[:, None]
+    points = mask_points(detections.points * to_square, detections.detected & is_alone)
+    margin = _MARGIN_HEIGHTS * float(np.nan_to_num(person_height(points[rows])))
+    top_left, bottom_right = _find_inlier_bounds(points, rows, time, margin)
+    start = np.maximum(np.floor((top_left - margin) / to_square), 0)
+    stop = np.minimum(np.ceil((bottom_right + margin) / to_square) + 1, whole.video.size)
+    check(
+        (start < stop).all(),
+        detections.source,
+        f"all joints lie outside the image of {whole.video.size} px",
+        "are joints given in px of the video, and not as fractions of it?",
+    )
+    return tuple(np.r_[start, stop - start].astype(int).tolist())
+
+
+def _find_keyframe_boxes(
+    detections: Detections, used: range, whole: FramesHeader, keyframe_times: Values
+) -> Float[np.ndarray, "n 4"]:
+    """Find left, top, right and bottom of the person's box around each keyframe, px."""
+    detections = replace(align_to_video(detections, whole.video), n_frames=whole.video.n_frames)
+    detection_times = whole.time.take(detections.frames, mode="clip")
+    order = np.argsort(detection_times, kind="stable")
+    detection_times = detection_times[order]
+    used_times = whole.time[used]
+    boxes = {}
+    for time in keyframe_times:
+        window = (time - _KEYFRAME_INTERVAL_S, time + _KEYFRAME_INTERVAL_S)
+        first, last = np.searchsorted(used_times, window, "left")
+        # The test for outliers also needs keypoints from beyond the window.
+        nearby = detections.select_rows(order[_find_near(detection_times, time)])
+        # Where nobody was found, the box is interpolated.
+        with suppress(InputError):
+            x, y, width, height = find_person_box(nearby, used[first : last + 1], whole)
+            boxes[time] = x, y, x + width, y + height
+    corners = np.array(list(boxes.values()), float)
+    return resample_linear(corners, np.array(list(boxes)), keyframe_times)
+
+
+def _find_near(sorted_times: Values, time: float) -> slice:
+    """Find the times that are at most two keyframe intervals from a given one."""
+    reach = 2 * _KEYFRAME_INTERVAL_S
+    first = np.searchsorted(sorted_times, time - reach, "left")
+    return slice(first, np.searchsorted(sorted_times, time + reach, "right"))
+
+
+def _smooth_sides(required: Float[np.ndarray, "n 2"], max_side: int) -> Float[np.ndarray, "n 2"]:
+    """Enlarge widths and heights (px) so that they have one aspect ratio and change slowly.
+
+    No crop is smaller than the frames, because it would have to be scaled up.
+    """
+    largest = required.max(0)
+    fraction = np.maximum((required / largest).max(1), min(1, max_side / largest.max()))
+    window = 2 * _SIZE_SMOOTHING_KEYFRAMES + 1
+    # A moving mean of moving maxima over the same window never falls below the original value.
+    for reduce in (np.max, np.mean):
+        padded = np.pad(fraction, _SIZE_SMOOTHING_KEYFRAMES, "edge")
+        fraction = reduce(sliding_window_view(padded, window), axis=1)
+    return np.asarray(fraction[:, None] * largest)
+
+
+def _find_inlier_bounds(points: Points2D, rows: Indices, time: Times, tolerance: float) -> Pixels:
+    """Find the bounding box of the keypoints in some rows, without outliers.
+
+    Keypoints are tested from the outside inward, until one is an inlier. If none is, all count.
+
+    Returns:
+        The upper left and the lower right corner, px.
+    """
+    detected = is_finite(points)
+    selected, joints = np.nonzero(detected[rows])
+    rows = rows[selected]
+    order = np.argsort(time, kind="stable")
+    sorted_times = time[order]
+
+    def is_inlier(n: int) -> bool:
+        row, joint = rows[n], joints[n]
+        nearby = order[_find_near(sorted_times, time[row])]
+        others = nearby[detected[nearby, joint] & (nearby != row)]
+        time_offsets = time[others] - time[row]
+        return _fits_trajectory(points[row, joint], points[others, joint], time_offsets, tolerance)
+
+    bounds = np.empty((2, 2))
+    for axis, coordinates in enumerate(points[rows, joints].T):
+        for bound, inward in enumerate((np.argsort(coordinates), np.argsort(-coordinates))):
+            outermost = next(filter(is_inlier, inward.tolist()), inward[0])
+            bounds[bound, axis] = coordinates[outermost]
+    return bounds
+
+
+def _fits_trajectory(
+    point: Float[np.ndarray, "2"], others: Pixels, time_offsets: Values, tolerance: float
+) -> bool:
+    """Tell whether a keypoint is near a line through the same joint's keypoints at other times.
+
+    Three lines are fitted: to the keypoints before it, after it, and around it.
+
+    Returns:
+        True if any line is within the tolerance (px), or if there are too few keypoints for a line.
+    """
+    # The windows are slightly widened, because the times of frames are rounded.
+    windows = _LINEAR_MOTION_S * np.array([(-1, 0), (0, 1), (-0.5, 0.5)]) + [-1e-6, 1e-6]
+    has_line = False
+    for start, end in windows:
+        in_window = (time_offsets >= start) & (time_offsets <= end)
+        if in_window.sum() >= _MIN_LINE_POINTS and np.ptp(time_offsets[in_window]) > 0:
+            predicted = _fit_intercept(others[in_window], time_offsets[in_window])
+            if float(norm(point - predicted)) <= tolerance:
+                return True
+            has_line = True
+    return not has_line
+
+
+def _fit_intercept(points: Float[np.ndarray, "n 2"], times: Values) -> Float[np.ndarray, "2"]:
+    """Fit a line by the repeated median (Siegel 1982), and return its position at time 0."""
+    dt = times[None] - times[:, None]
+    slopes = (points[None] - points[:, None]) / np.where(dt == 0, np.nan, dt)[..., None]
+    slope = np.median(np.nanmedian(slopes, axis=1), axis=0)
+    return np.asarray(np.median(points - slope * times[:, None], axis=0))

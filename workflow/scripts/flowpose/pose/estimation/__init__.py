@@ -1,1 +1,0 @@
-"""Detecting and tracking people, and the first estimate of their pose."""

@@ -1,0 +1,1 @@
+"""What users get of a pose: its angles, which joints are visible, and their own skeleton."""

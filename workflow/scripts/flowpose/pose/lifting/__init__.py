@@ -1,0 +1,1 @@
+"""Giving keypoints their depth: the lifting network, joint centres, straight limbs, and feet."""

@@ -1,0 +1,223 @@
+"""table.md and table.tex: the means of the main metrics, and the paired differences."""
+
+import textwrap
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+import pandas as pd
+
+from flowpose import __version__
+from flowpose.arrays import File
+from flowpose.tables.csv_tables import PARTS
+from flowpose.tables.latex import format_latex_table
+from flowpose.metrics.metric import Metric
+from flowpose.metrics.sequence import WITHOUT_TRUTH, select_main_metrics
+from flowpose.tables.study import MIN_SEQUENCES, TRUTH, Row, Study, find_varied
+from flowpose.storage.atomic import write_text
+from flowpose.storage.tables import format_markdown_table, name_missing
+
+# Markdown is also read in a terminal. The columns of a wider table continue in a block below.
+_MAX_LINE_LENGTH = 120
+_TEXT_WIDTH = 100
+_ABOUT_POOLED = (
+    "Means over all frames, as the authors' code prints them: a longer sequence counts more. The "
+    "authors' protocol divides the EPE by 32 joints, so the standard EPE is about twice as large."
+)
+
+
+@dataclass(frozen=True)
+class TextTable:
+    """A table whose cells are formatted.
+
+    Attributes:
+        kind: The end of its label in LaTeX.
+        title: Its heading in Markdown.
+        texts: The columns that name each row.
+        numbers: The other columns, by the lines of their headings, with `**` around what is bold.
+        about_bold: The end of the caption in LaTeX. Markdown has no bold numbers.
+    """
+
+    kind: str
+    title: str
+    texts: pd.DataFrame
+    numbers: Mapping[tuple[str, ...], Sequence[str]]
+    caption: str
+    about_bold: str = "The best result is bold."
+
+    def to_markdown(self) -> str:
+        """Format a section, with as few blocks of columns as fit a terminal."""
+        for n_blocks in range(1, len(self.numbers) + 1):
+            parts = np.array_split(range(len(self.numbers)), n_blocks)
+            blocks = [self._format_block(columns.tolist()) for columns in parts]
+            if max(block.index("\n") for block in blocks) <= _MAX_LINE_LENGTH:
+                break
+        return "\n\n".join([f"# {self.title}", *blocks, textwrap.fill(self.caption, _TEXT_WIDTH)])
+
+    def _format_block(self, columns: Sequence[int]) -> str:
+        """Format some columns. Their units get a row of their own, which keeps them narrow."""
+        numbers = pd.DataFrame(self.numbers).iloc[:, columns].map(lambda x: x.replace("**", ""))
+        titles, *units = zip(*numbers.columns, strict=True)
+        rows = [[""] * self.texts.shape[1] + list(line) for line in units]
+        rows += np.hstack([self.texts, numbers])[(numbers != "").any(axis=1)].tolist()
+        cells = pd.DataFrame(rows, columns=[*self.texts, *titles])
+        return format_markdown_table(cells, self.texts.shape[1])
+
+
+def write_text_tables(
+    study: Study, means: pd.DataFrame, summary: pd.DataFrame, markdown: File, latex: File
+) -> None:
+    """Write table.md and table.tex, from the results of `read_means` and `build_summary`."""
+    metrics = select_main_metrics(list(means), study.metrics)
+    texts = _name_rows(study, [study.methods[name] for name in summary["method"]])
+    caption = " ".join([*_describe_frames(study, means), *_describe_errors(study, means, metrics)])
+    title = f"Main errors of {study.dataset}"
+    tables = [TextTable("means", title, texts, format_means(summary, metrics), caption)]
+    if any(metric.name == "epe_reference" for metric in metrics):
+        precise = [replace(metric, digits=max(2, metric.digits)) for metric in metrics]
+        numbers = format_means(summary, precise, "_pooled")
+        title = "Errors as the authors' code prints them"
+        tables.append(TextTable("pooled", title, texts, numbers, _ABOUT_POOLED))
+    if study.compared:
+        tables.append(_tabulate_differences(study, summary, metrics))
+    write_tables(study, tables, markdown, latex)
+
+
+def write_tables(study: Study, tables: Sequence[TextTable], markdown: File, latex: File) -> None:
+    """Write tables as Markdown and LaTeX. Both files name the sequences that are missing."""
+    sections = [table.to_markdown() for table in tables]
+    sections.append("table.csv has each sequence and all metrics. summary.csv has their means.")
+    notice = ""
+    if study.missing:
+        sections.insert(0, f"**{name_missing(study.missing)}**")
+        notice = f"{name_missing(study.missing)}. "
+    write_text(markdown, "\n\n".join(sections) + "\n")
+    floats = [f"% {notice}Written by flowpose {__version__}. It needs the package booktabs."]
+    for table in tables:
+        label = f"tab:{study.dataset}-{table.kind}".lower().replace(" ", "-")
+        caption = f"{notice}{table.caption} {table.about_bold}".strip()
+        floats.append(format_latex_table(table.texts, pd.DataFrame(table.numbers), caption, label))
+    write_text(latex, "\n".join(floats))
+
+
+def format_means(
+    summary: pd.DataFrame, metrics: Sequence[Metric], suffix: str = ""
+) -> dict[tuple[str, ...], list[str]]:
+    """Format the columns `<metric><suffix>` as the `numbers` of a `TextTable`."""
+    return {
+        (metric.title, f"({metric.unit})"): format_column(summary, metric.name + suffix, metric)
+        for metric in metrics
+    }
+
+
+def format_column(table: pd.DataFrame, column: str, metric: Metric) -> list[str]:
+    """Format means. The best of several is bold, but the true flow does not compete."""
+    rivals = table[column][table["algorithm"] != TRUTH]
+    best = metric.format(rivals.min() if metric.better == "lower" else rivals.max())
+    cells = table[column].map(metric.format)
+    is_bold = (cells == best) & (table["algorithm"] != TRUTH) & (rivals.count() > 1)
+    return list(cells.mask(is_bold, f"**{best}**"))
+
+
+def _name_rows(study: Study, rows: Sequence[Row]) -> pd.DataFrame:
+    """Tabulate the labels, the parts that tell rows with one label apart, and a grid's numbers."""
+    by_label = defaultdict(list)
+    for row in rows:
+        by_label[row.label].append({"algorithm": row.algorithm, **row.parts})
+    varied = [key for parts in by_label.values() for key in find_varied(parts)]
+    keys = [key for key in ("algorithm", *PARTS, *varied) if key in varied]
+    if not any("crop_flow" in row.choices for row in rows):
+        keys = [key for key in keys if key != "crop_flow"]
+    values = [{"method": row.label, **vars(row), **row.parts, **row.settings} for row in rows]
+    columns = {
+        key: [str(item.get(key, "")) for item in values]
+        for key in ("method", *keys, *study.find_sweeps())
+    }
+    return pd.DataFrame(columns).rename(columns=lambda key: key.removeprefix("refinement."))
+
+
+def _tabulate_differences(
+    study: Study, summary: pd.DataFrame, metrics: Sequence[Metric]
+) -> TextTable:
+    texts = pd.DataFrame(
+        {"method": row.name, "compared with": study.name_baseline(row)} for row in study.compared
+    )
+    rows = summary.set_index("method").loc[texts["method"]]
+    numbers: dict[tuple[str, ...], list[str]] = {}
+    for metric in metrics:
+        values = rows[[f"{metric.name}_difference{end}" for end in ("", "_low", "_high")]]
+        cells = [_format_difference(metric, *row) for row in values.to_numpy()]
+        numbers[metric.title, f"({metric.unit})"] = cells
+    caption = f"Each method minus the row that it is compared with, on {study.dataset}. "
+    if len(study.sequences) < MIN_SEQUENCES:
+        caption += f"A 95 % interval needs at least {MIN_SEQUENCES} sequences."
+        about_bold = ""
+    else:
+        caption += "The brackets have the 95 % interval of the mean over the sequences."
+        about_bold = "A gain is bold if its interval does not contain 0."
+    return TextTable("differences", "Paired differences", texts, numbers, caption, about_bold)
+
+
+def _format_difference(metric: Metric, mean: float, low: float, high: float) -> str:
+    """Format a difference with its interval. A gain is bold if the rounded interval excludes 0."""
+    # Both rows have the same result, such as the pose if only the flow is changed.
+    if mean == 0 and not high > low:
+        return "0"
+    text = metric.format(mean, "+")
+    if np.isnan(low):
+        return text
+    if round(-high if metric.better == "lower" else low, metric.digits) > 0:
+        text = f"**{text}**"
+    return f"{text} [{metric.format(low, '+')}, {metric.format(high, '+')}]"
+
+
+def _describe_frames(study: Study, means: pd.DataFrame) -> Iterator[str]:
+    """Say what the means are over, and what they leave out."""
+    totals = means.groupby("method").sum()
+    n_frames, sequences = totals["n_frames"].max(), count_sequences(len(study.sequences))
+    yield f"Means over {sequences} of {study.dataset}, with {n_frames} frames in total."
+    totals = totals[totals["n_frames"] == n_frames]
+    if totals["n_scored"].any() and totals["n_scored"].min() < n_frames:
+        yield f"The 3D pose is scored in {_format_range(totals['n_scored'])} of them."
+    if (interpolated := totals["n_interpolated"]).any():
+        yield f"The first estimate is interpolated in {_format_range(interpolated)} of them."
+    if len(empty := means[~means["has_person"]].index.unique("sequence")):
+        yield f"Nobody was found in {', '.join(empty)}."
+    if study.left_out:
+        yield f"The protocol leaves out {', '.join(study.left_out)}."
+    for name, rows in means.groupby("method"):
+        if len(rows) < len(study.sequences):
+            yield f"The {name} is known in only {count_sequences(len(rows))}."
+
+
+def _describe_errors(study: Study, means: pd.DataFrame, metrics: Sequence[Metric]) -> Iterator[str]:
+    """Say what the errors depend on, including the parts that do not vary."""
+    parts = [row.parts for row in study.methods.values()]
+    varied = find_varied(parts)
+    same = {key: name for item in parts for key, name in item.items() if key not in varied}
+    if same:
+        yield f"Parts that do not vary: {', '.join(f'{key} {same[key]}' for key in same)}."
+    for column, sentence in {
+        "n_joints": "3D errors are over {} joints.",
+        "rate_hz": "The frame rate is {} Hz.",
+        "width_px": "The frames are {} px wide, but errors are in px of the video.",
+    }.items():
+        if means[column].count():
+            yield sentence.format(_format_range(means[column]))
+    if "epe_px" in means and any(row.algorithm == TRUTH for row in study.methods.values()):
+        yield "Even the true flow has an error at the joints, as joints are hidden and limbs turn."
+    if all(metric.name in WITHOUT_TRUTH for metric in metrics):
+        yield "Without ground truth, the metrics say only how plausible the poses are."
+    if study.note:
+        yield study.note
+
+
+def _format_range(values: pd.Series) -> str:
+    """Format whole numbers as "10 to 30", or as "10" if all are equal."""
+    return " to ".join(dict.fromkeys(f"{value:.0f}" for value in (values.min(), values.max())))
+
+
+def count_sequences(n: int) -> str:
+    """Write "1 sequence" or "2 sequences"."""
+    return f"{n} sequence{'s' * (n != 1)}"

@@ -1,0 +1,119 @@
+"""Tracking people backward from the frame in which they were first found.
+
+The detector needs a face, and searches only a part of the image each time. So it often finds
+somebody late. The landmark network can follow them from any side, and in either direction of time.
+"""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from itertools import chain, islice
+
+import numpy as np
+
+from flowpose.arrays import File
+from flowpose.flow.sparse.lucas_kanade import build_pyramid
+from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
+from flowpose.geometry.vectors import norm
+from flowpose.tracking.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
+from flowpose.tracking.mediapipe_pose import MediaPipe
+from flowpose.tracking.observation import Observation
+from flowpose.tracking.recorder import Recorder, Track
+from flowpose.tracking.selection import is_brief
+from flowpose.tracking.tracker import DUPLICATE_DISTANCE_RADII
+from flowpose.types.flow import TRACK_STEPS
+from flowpose.video.decoding import open_video
+
+# The video is read again for this. So only the most prominent tracks are extended,
+_MAX_TRACKS = 3
+# and by no more than this time.
+_MAX_BACKWARD_S = 10
+# The tracking ends if the person is not found for this long.
+_MAX_GAP_S = 0.3
+# A video can be decoded only forward. So it is read in parts of at most this size and duration.
+_MAX_PART_BYTES, _MAX_PART_S = 150e6, 2
+
+
+@dataclass(frozen=True)
+class BackwardTracker:
+    """Extends the tracks of a video toward its start.
+
+    Attributes:
+        fps: A frame rate, Hz, that replaces that of the video; see `open_video`.
+        header: All frames of the video.
+        transform: The region in which people are searched.
+        tracked: The numbers of the frames that the tracker gets.
+        used: Those among them that get results.
+    """
+
+    video: File
+    fps: float | None
+    networks: MediaPipe
+    header: FramesHeader
+    transform: CropTransform
+    tracked: range
+    used: range
+
+    def extend_tracks(self, tracks: dict[int, Track]) -> dict[int, Track]:
+        """Let the most prominent tracks begin where their people can first be seen."""
+        tracks = dict(tracks)
+        for i in sorted(tracks, key=lambda i: -tracks[i].total_prominence)[:_MAX_TRACKS]:
+            lasting = [t for t in tracks.values() if not is_brief(t, self.header.time, self.used)]
+            observations = self._observe_earlier(tracks[i], lasting)
+            if any(number in self.used for number in observations):
+                tracks[i] = tracks[i].prepend(self._record(observations))
+        return tracks
+
+    def _observe_earlier(self, track: Track, others: list[Track]) -> dict[int, Observation]:
+        """Find a track's person in earlier frames, until they are lost or in another track."""
+        time, observations, earliest = self.header.time, {}, track.start
+        if track.start == self.tracked.start:
+            return {}
+        for frame, people in self._track_backward(track):
+            for person in people.values():
+                if any(self._has_person(other, frame.number, person) for other in others):
+                    return observations
+                observations[earliest := frame.number] = person
+            if time[earliest] - time[frame.number] > _MAX_GAP_S:
+                break
+        return observations
+
+    def _track_backward(self, track: Track) -> Iterator[TrackedFrame]:
+        """Yield the frames before a track's start, the latest first, with its person if found."""
+        rate = frame_rate(self.header.time[self.tracked])
+        tracker = KeyframeTracker(self.networks, rate, self.transform, self.used, only=track.first)
+        backward = self.tracked[self.tracked.index(track.start) :: -1]
+        backward = backward[: round(_MAX_BACKWARD_S * rate)]
+        image_bytes = 3 * np.prod(self.header.video.size)
+        n = max(2, int(min(_MAX_PART_BYTES / image_bytes, _MAX_PART_S * rate)))
+        parts = (backward[start : start + n] for start in range(0, len(backward), n))
+        frames = chain.from_iterable(reversed(list(self._read(part[::-1]))) for part in parts)
+        # The track's own first frame comes first. It shows whether there is a cut right before it.
+        tracker.add(next(frames))
+        for frame in frames:
+            yield from tracker.add(frame)
+        yield from tracker.flush()
+
+    def _has_person(self, track: Track, frame: int, person: Observation) -> bool:
+        """Tell whether a track is of this person in the frame with this number."""
+        keypoints = track.select_keypoints(frame)
+        if keypoints is None:
+            return False
+        distance = norm(self.transform.to_frame(keypoints) - person.main_joints).mean()
+        return bool(distance < DUPLICATE_DISTANCE_RADII * person.radius)
+
+    def _record(self, observations: dict[int, Observation]) -> Track:
+        """Make a track of observations, which are given by their frame numbers."""
+        # The flow leads from the last of them into the next frames.
+        stop = min(max(observations) + TRACK_STEPS * self.used.step + 1, self.tracked.stop)
+        recorder = Recorder(self.header.video, self.transform, self.used)
+        for frame in self._read(range(min(observations), stop, self.tracked.step)):
+            person = observations.get(frame.number)
+            recorder.add(frame, {} if person is None else {0: person})
+        return recorder.finish()[0]
+
+    def _read(self, numbers: range) -> Iterator[VideoFrame]:
+        """Decode some frames of the video."""
+        with open_video(self.video, fps=self.fps) as source:
+            source.skip_to(numbers.start)
+            for number, image in islice(source.read_images(numbers), len(numbers)):
+                yield VideoFrame(number, image, build_pyramid(image))

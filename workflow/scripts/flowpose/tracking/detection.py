@@ -1,0 +1,164 @@
+"""Detecting the people who are not tracked yet, in tiles of the image."""
+
+import math
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import RgbImage
+from flowpose.tracking.masks import draw_person, paint_over
+from flowpose.tracking.mediapipe_pose import (
+    DETECTOR_INPUT_PX,
+    MediaPipe,
+    Roi,
+)
+from flowpose.tracking.observation import Observation
+
+# Detection takes longer than tracking a person, so it does not run in every frame.
+_DETECTION_INTERVAL_S = 0.33
+# Tiles in which nothing moves but the tracked people are searched even less often.
+_STATIC_TILE_INTERVAL_S = 4
+# Shadows, leaves or a moving camera change a tile all the time. While somebody is tracked, such a
+# tile is searched at this interval,
+_RESTLESS_TILE_INTERVAL_S = 1.5
+# or as soon as it changes this many times as much as before its last search.
+_UNUSUAL_CHANGE_RATIO = 3
+# A pixel has changed if its grey level (0 to 255) differs by more than this, which is above noise.
+_CHANGED_PIXEL_GREY_LEVELS = 25
+# Something has moved in a tile if more than this fraction of its pixels have changed.
+_CHANGED_TILE_FRACTION = 0.002
+# Most detections search only this many tiles, those that have changed most. Otherwise, a moving
+# camera would make the detector take most of the time.
+_MAX_TILES = 2
+# The motion of tracked people is ignored within a mask that is this many times as thick as theirs.
+_MOTION_MASK_SCALE = 4
+
+
+class _Tile(NamedTuple):
+    """A square of the downscaled image: its upper left corner and its side, px."""
+
+    x: int
+    y: int
+    side: int
+
+    def cut(self, image: np.ndarray) -> np.ndarray:
+        """Cut the tile out of an image. The result is smaller where the image ends."""
+        return image[self.y : self.y + self.side, self.x : self.x + self.side]
+
+
+class _Search(NamedTuple):
+    """The search of a tile: its frame, the background then, and how many px had changed before."""
+
+    frame: int
+    background: Float[np.ndarray, "h w"]
+    change: float
+
+
+class TiledDetector:
+    """Detects the people who are not tracked yet.
+
+    The detector's input is small, so it would miss distant people in the whole image. It therefore
+    also runs on overlapping tiles of half the size. To save time, it skips the tiles that have not
+    changed since they were last searched.
+
+    Args:
+        rate: The frame rate, Hz.
+
+    Attributes:
+        interval_frames: The number of frames from one detection to the next.
+    """
+
+    def __init__(self, networks: MediaPipe, rate: float) -> None:
+        self._networks = networks
+        self._rate = rate
+        self.interval_frames = max(1, round(_DETECTION_INTERVAL_S * rate))
+        self._last_search: dict[_Tile, _Search] = {}
+
+    def reset(self) -> None:
+        """Make the next detection search all tiles."""
+        self._last_search = {}
+
+    def detect(
+        self, image: RgbImage, frame: int, tracked: list[Observation], *, search_everywhere: bool
+    ) -> list[Roi]:
+        """Find people other than the tracked ones in the whole image of the frame with this number.
+
+        Args:
+            tracked: The people who have been observed in it. They are masked.
+            search_everywhere: Whether to search all tiles, and not only two that have changed.
+
+        Returns:
+            ROIs in px of the image. As tiles overlap, one person may have several.
+        """
+        height, width = image.shape[:2]
+        scale = 2 * DETECTOR_INPUT_PX / max(height, width)
+        size = (max(1, round(width * scale)), max(1, round(height * scale)))
+        downscaled = cv2.resize(image, size, interpolation=cv2.INTER_AREA)
+
+        mask = np.zeros(downscaled.shape[:2], np.uint8)
+        motion_mask = np.zeros_like(mask)
+        for person in tracked:
+            joints = person.main_joints * scale
+            draw_person(mask, joints, person.radius * scale)
+            draw_person(motion_mask, joints, _MOTION_MASK_SCALE * person.radius * scale)
+        # The background is NaN around tracked people, so that their motion is not a change.
+        grey = cv2.cvtColor(downscaled, cv2.COLOR_RGB2GRAY)
+        background = np.where(motion_mask, np.float32(np.nan), grey)
+        paint_over(downscaled, mask)
+
+        tiles = _make_tiles(*size)
+        changes = dict.fromkeys(tiles, 0.0)
+        if self._last_search and not search_everywhere:
+            changes = {tile: self._measure_change(tile, background) for tile in tiles}
+            tiles = [t for t in tiles if self._needs_search(t, changes[t], frame, bool(tracked))]
+            tiles = sorted(tiles, key=lambda tile: -self._rank(tile, changes[tile], frame))
+            tiles = tiles[:_MAX_TILES]
+        self._last_search |= {tile: _Search(frame, background, changes[tile]) for tile in tiles}
+        rois_by_tile = self._networks.map(lambda tile: self._search(downscaled, tile), tiles)
+        return [roi / scale for rois in rois_by_tile for roi in rois]
+
+    def _measure_change(self, tile: _Tile, background: Float[np.ndarray, "h w"]) -> float:
+        """Count the px of a tile that have changed since its last search."""
+        difference = np.abs(tile.cut(background) - tile.cut(self._last_search[tile].background))
+        return float(np.count_nonzero(difference > _CHANGED_PIXEL_GREY_LEVELS))
+
+    def _needs_search(self, tile: _Tile, change: float, frame: int, is_tracking: bool) -> bool:
+        """Tell whether a tile has changed in a new way, or its last search is too old."""
+        last = self._last_search[tile]
+        age_s = (frame - last.frame) / self._rate
+        has_changed = change > _CHANGED_TILE_FRACTION * tile.side**2
+        is_usual = is_tracking and change < _UNUSUAL_CHANGE_RATIO * last.change
+        if has_changed and not is_usual:
+            return True
+        return age_s >= (_RESTLESS_TILE_INTERVAL_S if has_changed else _STATIC_TILE_INTERVAL_S)
+
+    def _rank(self, tile: _Tile, change: float, frame: int) -> float:
+        """Tell how urgent a tile is: by its change, unless it has waited too long."""
+        age_s = (frame - self._last_search[tile].frame) / self._rate
+        return np.inf if age_s >= _STATIC_TILE_INTERVAL_S else change
+
+    def _search(self, downscaled: RgbImage, tile: _Tile) -> Float[np.ndarray, "n 2 2"]:
+        """Run the detector on one tile, and return the ROIs in px of the downscaled image."""
+        patch = tile.cut(downscaled)
+        height, width = patch.shape[:2]
+        patch = np.pad(patch, ((0, tile.side - height), (0, tile.side - width), (0, 0)))
+        input_size = (DETECTOR_INPUT_PX, DETECTOR_INPUT_PX)
+        patch = cv2.resize(patch, input_size, interpolation=cv2.INTER_AREA)
+        return self._networks.detect(patch) * tile.side / DETECTOR_INPUT_PX + [tile.x, tile.y]
+
+
+def _make_tiles(width: int, height: int) -> list[_Tile]:
+    """Make one tile for the whole downscaled image, and a grid of tiles of half that side."""
+
+    def space_evenly(length: int) -> list[int]:
+        """Choose where the tiles start along one axis, so that they overlap by at least half."""
+        last_start = max(0, length - DETECTOR_INPUT_PX)
+        n_tiles = 1 + math.ceil(2 * last_start / DETECTOR_INPUT_PX)
+        return np.linspace(0, last_start, n_tiles).astype(int).tolist()
+
+    grid = [
+        _Tile(x, y, DETECTOR_INPUT_PX) for y in space_evenly(height) for x in space_evenly(width)
+    ]
+    return [_Tile(0, 0, 2 * DETECTOR_INPUT_PX), *grid]

@@ -1,0 +1,150 @@
+"""Running the networks only on keyframes, and carrying the joints between them by optical flow.
+
+There are ten keyframes a second, and every frame is one while somebody is fast, occluded or lost.
+From one keyframe, a person's joints follow the flow to the next. If they arrive where the network
+sees them, the flow was right, and gives the joints in the frames between. If not, the network runs
+on these frames, too.
+"""
+
+from collections.abc import Container
+from dataclasses import replace
+from itertools import pairwise
+from typing import NamedTuple
+
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import RgbImage
+from flowpose.flow.sparse.lucas_kanade import Pyramid, track_points
+from flowpose.geometry.frames import CropTransform
+from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
+from flowpose.geometry.vectors import norm
+from flowpose.tracking.mediapipe_pose import MIN_VISIBILITY, MediaPipe
+from flowpose.tracking.observation import Observation
+from flowpose.tracking.tracker import Tracker
+
+# The regular rate of keyframes. Within 0.1 s, limbs keep their look, and move almost straight.
+_KEYFRAME_RATE_HZ = 10
+# The flow has failed if it misses a visible joint by more than this, in radii of the person's ROI.
+_MAX_DRIFT_RADII = 0.1
+# Only the joints of the limbs count. Face, fingers and feet are small, and often lost.
+_IS_LIMB = np.array(
+    [
+        name.endswith(("shoulder", "elbow", "wrist", "hip", "knee", "ankle"))
+        for name in MEDIAPIPE_33.joints
+    ]
+)
+
+
+class VideoFrame(NamedTuple):
+    """A decoded frame: its number in the video, the whole RGB image, and a pyramid for the flow."""
+
+    number: int
+    image: RgbImage
+    pyramid: Pyramid
+
+
+# A frame, and the people in it by their track IDs.
+TrackedFrame = tuple[VideoFrame, dict[int, Observation]]
+
+
+class KeyframeTracker:
+    """Finds everybody in every frame, with few runs of the networks.
+
+    Call `add` with each frame in order, and then `flush`.
+
+    Args:
+        rate: The rate of the frames, Hz.
+        transform: The region in which people are searched. The results are in its px.
+        used: The numbers of the frames whose joints must be exact. The others only help to track.
+        only: A person in the first frame. If given, nobody else is searched for.
+    """
+
+    def __init__(
+        self,
+        networks: MediaPipe,
+        rate: float,
+        transform: CropTransform,
+        used: Container[int],
+        only: Observation | None = None,
+    ) -> None:
+        self._tracker = Tracker(networks, rate, only)
+        self._transform = transform
+        self._used = used
+        self._interval = max(1, round(rate / _KEYFRAME_RATE_HZ))
+        self._n_frames = 0
+        self._keyframe: TrackedFrame | None = None
+        self._waiting: list[VideoFrame] = []
+
+    def add(self, frame: VideoFrame) -> list[TrackedFrame]:
+        """Take the next frame. Return the result of `flush` for a keyframe, or else nothing."""
+        is_keyframe = self._n_frames % self._interval == 0 or self._tracker.needs_next_frame
+        self._n_frames += 1
+        self._waiting.append(frame)
+        return self.flush() if is_keyframe else []
+
+    def flush(self) -> list[TrackedFrame]:
+        """Make the latest frame a keyframe, and return all frames not yet returned, in order."""
+        frames, self._waiting = self._waiting, []
+        if not frames:
+            return []
+        image = self._transform.apply(frames[-1].image)
+        people = self._tracker.update(image, elapsed_frames=len(frames))
+        between: list[TrackedFrame] = [(frame, {}) for frame in frames[:-1]]
+        if between and self._keyframe:
+            previous_frame, previous_people = self._keyframe
+            for track_id in people.keys() & previous_people.keys():
+                observations = self._fill(
+                    [previous_frame, *frames], previous_people[track_id], people[track_id]
+                )
+                for (_, people_between), observation in zip(between, observations, strict=True):
+                    people_between[track_id] = observation
+        self._keyframe = frames[-1], people
+        return [*between, self._keyframe]
+
+    def _fill(
+        self, frames: list[VideoFrame], first: Observation, last: Observation
+    ) -> list[Observation]:
+        """Find a person in the frames between the first and the last one."""
+        carried = self._carry(frames, first)
+        drift = last.joints_2d - carried[-1]
+        drift_radii = norm(drift) / last.radius
+        # At a hidden joint, the flow is that of something else.
+        is_visible = _IS_LIMB & (np.minimum(first.confidence, last.confidence) >= MIN_VISIBILITY)
+        # Where the image has no texture, the flow is unknown. That matters only if the joint moves.
+        motion_radii = norm(last.joints_2d - first.joints_2d) / last.radius
+        error_radii = np.where(np.isnan(drift_radii), motion_radii, drift_radii)
+        has_failed = (error_radii[is_visible] > _MAX_DRIFT_RADII).any()
+
+        follows_flow = (drift_radii <= _MAX_DRIFT_RADII)[:, None]
+        observations = []
+        for t, frame in enumerate(frames[1:-1], 1):
+            fraction = t / (len(frames) - 1)
+            observation = _interpolate(first, last, fraction)
+            # The drift is spread evenly. Joints that the flow has lost move in a straight line.
+            joints_2d = np.where(follows_flow, carried[t] + fraction * drift, observation.joints_2d)
+            main_joints = convert_joints(joints_2d, MEDIAPIPE_33, METRO_14)
+            observation = replace(observation, joints_2d=joints_2d, main_joints=main_joints)
+            if has_failed and frame.number in self._used:
+                image = self._transform.apply(frame.image)
+                observation = self._tracker.observe(image, observation, t) or observation
+            observations.append(observation)
+        return observations
+
+    def _carry(self, frames: list[VideoFrame], person: Observation) -> Float[np.ndarray, "n 33 2"]:
+        """Follow a person's joints from the first frame through all, px; NaN once they are lost."""
+        positions = [self._transform.to_video(person.joints_2d)]
+        size = float(np.ptp(positions[0], axis=0).max())
+        for frame, next_frame in pairwise(frames):
+            positions.append(track_points(frame.pyramid, next_frame.pyramid, positions[-1], size))
+        return self._transform.to_frame(np.array(positions))
+
+
+def _interpolate(first: Observation, last: Observation, fraction: float) -> Observation:
+    """Interpolate all arrays of two observations linearly."""
+    names = ("joints_2d", "joints_3d", "confidence", "roi", "main_joints", "bone_lengths")
+    arrays = {
+        name: (1 - fraction) * getattr(first, name) + fraction * getattr(last, name)
+        for name in names
+    }
+    return replace(first, **arrays)

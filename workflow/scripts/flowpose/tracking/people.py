@@ -1,0 +1,186 @@
+"""Searching a video: everybody's joints, the flow at these, and the flow of the background."""
+
+import logging
+from collections.abc import Iterable, Iterator
+from itertools import chain, zip_longest
+from typing import Any
+
+import numpy as np
+
+from flowpose._utils.streams import prefetch_map
+from flowpose.arrays import Box, File, Progress, RgbImage, VideoTimes
+from flowpose.errors import check
+from flowpose.flow.sparse.background import BackgroundTracker
+from flowpose.flow.sparse.lucas_kanade import build_pyramid
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, frame_rate
+from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
+from flowpose.tracking.backward import BackwardTracker
+from flowpose.tracking.identity import Identity
+from flowpose.tracking.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
+from flowpose.tracking.mediapipe_pose import MediaPipe
+from flowpose.tracking.recorder import Recorder, Track, encode_thumbnail
+from flowpose.tracking.selection import select_people
+from flowpose.flow.sparse.measurement import update_background
+from flowpose.settings import FrameSettings
+from flowpose.types.flow import TRACK_STEPS, BackgroundFlow
+from flowpose.types.people import People
+from flowpose.video.decoding import open_video
+from flowpose.video.frame_selection import check_crop, check_frame_count, select_indices
+
+# At a lower frame rate, the tracker would lose people who move fast.
+_MIN_TRACKING_RATE_HZ = 18
+# The decoder may be this many frames ahead of the networks, so that neither waits for the other.
+_PREFETCH_FRAMES = 6
+# The networks do not tell why they find nobody, so each usual cause gets its own advice.
+_REMEDY_FOR_NOBODY = (
+    "it often fails in water, in the dark, and if the head or the trunk is hidden: then use the "
+    "keypoints of another tool, see docs/own-estimates.md. It also misses people who are smaller "
+    "than a fifth of the image: then set crop"
+)
+# The arrays of `People` that come from the tracks, without any rows.
+_EMPTY_COLUMNS = {
+    "joints_2d": np.empty((0, len(MEDIAPIPE_33), 2), np.float32),
+    "joints_3d": np.empty((0, len(MEDIAPIPE_33), 3), np.float32),
+    "confidence": np.empty((0, len(MEDIAPIPE_33)), np.float32),
+    "flow": np.empty((0, TRACK_STEPS, len(METRO_14), 2), np.float16),
+    "fb_error": np.empty((0, len(METRO_14)), np.float16),
+}
+
+_log = logging.getLogger(__name__)
+
+
+def track_people(
+    video: File,
+    networks: MediaPipe,
+    *,
+    crop: Box | None = None,
+    frames: FrameSettings,
+    fps: float | None = None,
+    allow_nobody: bool = False,
+    progress: Progress = iter,
+) -> People:
+    """Track everybody in a video, and estimate their joints and the optical flow at these.
+
+    While somebody moves fast, the tracker gets at least 18 frames per second, even if fewer are
+    used. The most prominent people are also tracked backward from where they were found.
+
+    Args:
+        video: A video file, or a folder of images.
+        crop: The region to search: x, y, width and height in px. None is the whole image.
+        fps: A frame rate, Hz, that replaces that of the video; see `open_video`.
+        allow_nobody: Whether a video without people gives an empty result instead of an error.
+
+    Returns:
+        A row for each person in each used frame. People are numbered from 1, the main one first.
+
+    Raises:
+        InputError: The video is damaged or shows nobody, or `crop` or `frames` lie outside it.
+    """
+    with open_video(video, fps=fps) as source:
+        header = source.probe()
+        info = header.video
+        used = select_indices(frames, header.time)
+        check_frame_count(video, info.n_frames, used)
+        transform = CropTransform.from_video_size(info.size, crop, None, aspect=info.aspect)
+        check_crop(video, info.size, transform)
+
+        tracked = _select_tracked_frames(used, header.time)
+        rate = frame_rate(header.time[tracked])
+        _log.info(networks.name)
+        # The decoder reports a damaged video only at its end, so it must be read to the end.
+        with_progress = zip_longest(source.read_images(tracked), progress(tracked))
+        images = (image for image, _ in with_progress if image)
+        with_people = _track(images, KeyframeTracker(networks, rate, transform, used))
+        tracks, background, thumbnails = _record(with_people, info, transform, used)
+
+    # Probing may have counted a last frame that cannot be decoded.
+    header = FramesHeader.for_all_frames(source.info, source.times)
+    tracked, used = (range(r.start, min(r.stop, len(header.time)), r.step) for r in (tracked, used))
+    backward = BackwardTracker(video, fps, networks, header, transform, tracked, used)
+    tracks = backward.extend_tracks(tracks)
+    people, doubts = select_people(tracks, header.time, used)
+    problem = f"MediaPipe finds nobody in {len(used)} frames"
+    check(people or allow_nobody, video, problem, _REMEDY_FOR_NOBODY)
+    _log_people(people, tracks, used.step, doubts)
+    for piece in (piece for person in people for piece in person.tracklets):
+        thumbnails |= tracks[piece.track_id].thumbnails
+    return People(
+        **_join_rows(people, tracks),
+        skeleton=MEDIAPIPE_33,
+        header=header,
+        searched=used,
+        background=background,
+        estimator=networks.name,
+        ending_at_crossing=tuple(n for n, p in enumerate(people, 1) if p.ends_at_crossing),
+        doubts=doubts,
+        thumbnails=thumbnails,
+    )
+
+
+def _select_tracked_frames(used: range, times: VideoTimes) -> range:
+    """Add evenly spaced frames between the used ones, if their rate is too low for tracking."""
+    rate = frame_rate(times[used[0] : used[-1] + 1])
+    divisors = [step for step in range(1, used.step + 1) if used.step % step == 0]
+    step = max((step for step in divisors if rate / step >= _MIN_TRACKING_RATE_HZ), default=1)
+    return range(used[0], used[-1] + 1, step)
+
+
+def _track(
+    images: Iterable[tuple[int, RgbImage]], tracker: KeyframeTracker
+) -> Iterator[TrackedFrame]:
+    """Yield each frame with its people. The networks run in a thread of their own."""
+    frames = (VideoFrame(n, image, build_pyramid(image)) for n, image in images)
+    yield from chain.from_iterable(prefetch_map(tracker.add, frames, 1, _PREFETCH_FRAMES))
+    yield from tracker.flush()
+
+
+def _record(
+    frames: Iterable[TrackedFrame], video: VideoInfo, transform: CropTransform, used: range
+) -> tuple[dict[int, Track], BackgroundFlow, dict[int, bytes]]:
+    """Collect the tracks, the flow of the background, and a thumbnail of the first frame."""
+    recorder, background = Recorder(video, transform, used), BackgroundTracker(video.size)
+    thumbnails = {}
+    for frame, people in frames:
+        recorder.add(frame, people)
+        if frame.number in used:
+            joints = [transform.to_video(person.main_joints) for person in people.values()]
+            update_background(background, frame.pyramid, joints)
+        # A video without people has a picture, too.
+        if frame.number == used.start:
+            thumbnails[frame.number] = encode_thumbnail(frame.image, video)
+    return recorder.finish(), background.result(), thumbnails
+
+
+def _join_rows(people: list[Identity], tracks: dict[int, Track]) -> dict[str, Any]:
+    """Put the rows of all people into the order of their frames, as `People` has them."""
+    pieces = [
+        (number, tracks[piece.track_id], slice(piece.rows.start, piece.rows.stop))
+        for number, person in enumerate(people, 1)
+        for piece in person.tracklets
+    ]
+    columns = {
+        name: np.concatenate([empty, *(track.columns[name][rows] for _, track, rows in pieces)])
+        for name, empty in _EMPTY_COLUMNS.items()
+    }
+    listed = [(frame, number) for number, track, rows in pieces for frame in track.frames[rows]]
+    columns["frames"], columns["numbers"] = np.array(listed, int).reshape(-1, 2).T
+    order = np.argsort(columns["frames"], kind="stable")
+    # One column after the other, which halves the memory for a long video.
+    return {name: columns.pop(name)[order] for name in list(columns)}
+
+
+def _log_people(people: list[Identity], tracks: dict[int, Track], step: int, doubts: str) -> None:
+    """Say when each person is seen, why they are lost, and what is doubtful about the first."""
+    for number, (pieces, ends_at_crossing) in enumerate(people, 1):
+        frames = [tracks[piece.track_id].frames[row] for piece in pieces for row in piece.rows]
+        first, last = frames[0], frames[-1]
+        count = f"{len(frames)} of the {(last - first) // step + 1} frames"
+        _log.info("person %d is seen in %s from %d to %d", number, count, first, last)
+        if ends_at_crossing:
+            message = (
+                "person %d cannot be distinguished from somebody else after %.1f s, so the track "
+                "ends there"
+            )
+            _log.warning(message, number, pieces[-1].time[-1])
+    if doubts:
+        _log.warning("%s Look at people.png", doubts)

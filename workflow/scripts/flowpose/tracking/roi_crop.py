@@ -1,0 +1,165 @@
+"""Running the landmark network on the crop of a region of interest (ROI)."""
+
+from collections.abc import Iterable
+
+import numpy as np
+from jaxtyping import Float, UInt8
+
+from flowpose.arrays import RgbImage
+from flowpose.geometry.frames import warp_affine
+from flowpose.geometry.skeletons import (
+    MEDIAPIPE_33,
+    METRO_14,
+    convert_joints,
+)
+from flowpose.geometry.vectors import bone_lengths, mask_points
+from flowpose.tracking.masks import draw_person, is_unmasked, paint_over
+from flowpose.tracking.mediapipe_pose import (
+    LANDMARK_INPUT_PX,
+    MIN_VISIBILITY,
+    MediaPipe,
+    Roi,
+)
+from flowpose.tracking.observation import Observation
+from flowpose.tracking.prominence import measure_prominence
+
+# MediaPipe's crop has a side of 1.25 diameters of the ROI. Ours is tighter by this factor, which
+# gives more accurate 3D joints.
+_TIGHTNESS = 0.9
+_CROP_SCALE = 1.25 * _TIGHTNESS
+# In this tighter crop, the network returns an ROI that is too small by this factor. Without a
+# correction, the ROI would shrink from frame to frame.
+_ROI_SHRINKAGE = 0.965
+# The shot counts as half-body if both ankles have a visibility below the first of these, and as
+# full-body if one is above the second.
+_ANKLE_VISIBILITY = MIN_VISIBILITY, 0.8
+# In a half-body shot, the network is too sure of the knees. Below this, 5 of 6 were hidden.
+_MIN_HALF_BODY_KNEE_VISIBILITY = 0.8
+_KNEES, _ANKLES = MEDIAPIPE_33.sides("knee"), MEDIAPIPE_33.sides("ankle")
+# If a smaller fraction of the joints is unoccluded, the network only guesses.
+_MIN_UNOCCLUDED_FRACTION = 0.5
+# The network keeps reporting people who have left the image. Head, neck and shoulders are 4 joints.
+_MIN_JOINTS_IN_IMAGE = 4
+# The smallest radius of an ROI, as a fraction of the longer side of the image. The detector finds
+# only people of at least twice this radius, so smaller ones are false positives.
+_MIN_RADIUS_FRACTION = 0.05
+
+
+class _RoiCrop:
+    """The similarity transform between the image and the landmark network's input for an ROI.
+
+    The crop is centred on the hips, and rotated so that the head is at the top.
+    """
+
+    def __init__(self, roi: Roi) -> None:
+        x, y = (roi[1] - roi[0]) * 2 * _CROP_SCALE / LANDMARK_INPUT_PX
+        # This maps the crop's upward axis onto the line from the hips to the head.
+        self._matrix = np.array([[-y, -x], [x, -y]])
+        self._offset = roi[0] - self._matrix @ [LANDMARK_INPUT_PX / 2, LANDMARK_INPUT_PX / 2]
+        self.scale = np.sqrt(np.linalg.det(self._matrix))  # px of the image per px of the crop
+        self.rotation = self._matrix / self.scale  # from the crop's axes to those of the image
+
+    def extract(self, image: RgbImage) -> UInt8[np.ndarray, "256 256 3"]:
+        """Cut the crop out of the image."""
+        # This repeats the border of the image. With black padding, the network would squeeze limbs
+        # that are outside the image into it.
+        transform = np.column_stack([self._matrix, self._offset])
+        return warp_affine(image, transform, (LANDMARK_INPUT_PX, LANDMARK_INPUT_PX))
+
+    def to_image(self, points: Float[np.ndarray, "n 2"]) -> Float[np.ndarray, "n 2"]:
+        """Convert px of the crop to px of the image."""
+        return points @ self._matrix.T + self._offset
+
+    def from_image(self, points: Float[np.ndarray, "n 2"]) -> Float[np.ndarray, "n 2"]:
+        """Convert px of the image to px of the crop."""
+        return (points - self._offset) @ np.linalg.inv(self._matrix).T
+
+
+def observe_person(
+    networks: MediaPipe,
+    image: RgbImage,
+    roi: Roi,
+    occluders: Iterable[Observation],
+    *,
+    flip_test: bool = True,
+    prediction: Observation | None = None,
+    flip: bool = False,
+) -> Observation | None:
+    """Run the landmark network on an ROI of a whole frame.
+
+    Args:
+        roi: Where the person is expected, px.
+        occluders: The people to mask.
+        flip_test: Whether to average with the result for the mirrored crop, at twice the cost.
+        prediction: The expected pose. If the first result is like it, the flip test is left out.
+        flip: Whether that first result is of the mirrored crop.
+
+    Returns:
+        The person in the ROI. None if there is nobody, or if the person is tiny, mostly occluded,
+        or has left the image.
+    """
+    crop = _RoiCrop(roi)
+    crop_image = crop.extract(image)
+    mask = np.zeros(crop_image.shape[:2], np.uint8)
+    for occluder in occluders:
+        draw_person(mask, crop.from_image(occluder.main_joints), occluder.radius / crop.scale)
+    paint_over(crop_image, mask)
+
+    if prediction is not None:
+        result = networks.infer_near(crop_image, crop.from_image(prediction.joints_2d), flip)
+    elif flip_test:
+        result = networks.infer_with_flip_test(crop_image)
+    else:
+        result = networks.infer(crop_image)
+    if result is None:
+        return None
+
+    new_roi = _make_next_roi(crop.to_image(result.roi), result.visibility)
+    if np.linalg.norm(new_roi[1] - new_roi[0]) < _MIN_RADIUS_FRACTION * max(image.shape):
+        return None
+    main_joints_in_crop = convert_joints(result.joints_2d, MEDIAPIPE_33, METRO_14)
+    if is_unmasked(mask, main_joints_in_crop).mean() < _MIN_UNOCCLUDED_FRACTION:
+        return None
+    main_joints = crop.to_image(main_joints_in_crop)
+    in_image = np.all((main_joints >= 0) & (main_joints < image.shape[1::-1]), axis=-1)
+    if in_image.sum() < _MIN_JOINTS_IN_IMAGE:
+        return None
+
+    # Outside the image, the network only guesses, and the bones of real people change, too.
+    main_joints_3d = convert_joints(result.joints_3d, MEDIAPIPE_33, METRO_14)
+    joints_3d = result.joints_3d.copy()
+    joints_3d[:, :2] = joints_3d[:, :2] @ crop.rotation.T
+    joints_2d = crop.to_image(result.joints_2d)
+    confidence = _correct_knee_visibility(result.visibility) * is_unmasked(mask, result.joints_2d)
+    size = image.shape[1], image.shape[0]
+    return Observation(
+        joints_2d=joints_2d,
+        joints_3d=joints_3d,
+        confidence=confidence,
+        roi=new_roi,
+        main_joints=main_joints,
+        bone_lengths=bone_lengths(mask_points(main_joints_3d, in_image)),
+        prominence=float(measure_prominence(joints_2d, confidence >= MIN_VISIBILITY, size)),
+        had_masked_input=bool(mask.any()),
+    )
+
+
+def _make_next_roi(roi: Roi, visibility: Float[np.ndarray, "33"]) -> Roi:
+    """Enlarge the network's ROI, so that the person has the right size in the next crop.
+
+    A half-body shot gets MediaPipe's wider crop. In the tight one, the network would shrink the
+    person from frame to frame, until the legs fit into the trunk.
+    """
+    widening = 1 / (_TIGHTNESS * _ROI_SHRINKAGE)
+    scale = np.interp(visibility[_ANKLES].max(), _ANKLE_VISIBILITY, [widening, 1]) / _ROI_SHRINKAGE
+    return np.array([roi[0], roi[0] + scale * (roi[1] - roi[0])])
+
+
+def _correct_knee_visibility(visibility: Float[np.ndarray, "33"]) -> Float[np.ndarray, "33"]:
+    """In a half-body shot, make doubtful knees as invisible as the ankles."""
+    ankles, knees = visibility[_ANKLES].max(), visibility[_KNEES]
+    corrected = visibility.copy()
+    if ankles < MIN_VISIBILITY:
+        is_sure = knees >= _MIN_HALF_BODY_KNEE_VISIBILITY
+        corrected[_KNEES] = np.where(is_sure, knees, np.minimum(knees, ankles))
+    return corrected

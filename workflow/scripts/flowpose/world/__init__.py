@@ -1,0 +1,1 @@
+"""The motion of the camera, the direction of gravity, and the ground."""
