@@ -33,7 +33,7 @@ from flowpose.geometry.frames import FramesHeader, VideoInfo  # noqa: E402
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera  # noqa: E402
 from flowpose.paper.refine import refine_joints_3d  # noqa: E402
 from flowpose.settings import PaperSettings  # noqa: E402
-from flowpose.types.pose import Keypoints, Pose  # noqa: E402
+from flowpose.types.pose import Keypoints, PaperVariables, Pose  # noqa: E402
 
 SIDE_PX = 256
 # Steps of Adam in a measurement. Those of the authors' code take much longer.
@@ -56,7 +56,9 @@ def make_moving_person(n_frames: int) -> tuple[Pose, Keypoints, np.ndarray]:
     pixels = camera.project(true)
     flow = np.stack([make_flow(*pair, rng) for pair in itertools.pairwise(pixels)])
     joints = true + rng.normal(0, 0.02, true.shape)
-    pose = Pose(joints, np.zeros((n_frames, 3)), camera.project(joints), weak_camera=camera)
+    pose = Pose(
+        joints, np.zeros((n_frames, 3)), camera.project(joints), paper=PaperVariables(camera)
+    )
     keypoints = pixels + rng.normal(0, 2, pixels.shape)
     return pose, Keypoints(keypoints, np.ones((n_frames, 14))), flow
 

@@ -38,7 +38,7 @@ from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import TRACK_STEPS, JointFlow
-from flowpose.types.pose import Keypoints, Pose
+from flowpose.types.pose import EstimateTraits, Keypoints, PaperVariables, Pose
 
 FPS = 30
 IMAGE_SIZE = 1920, 1080
@@ -169,9 +169,8 @@ def film(
         relative,
         root,
         camera.project(relative + root[:, None]),
-        in_crop_camera=not has_pose,
-        needs_lifting=True,
-        keypoints_with_confidence=only_2d,
+        traits=EstimateTraits(in_crop_camera=not has_pose, needs_lifting=True),
+        paper=PaperVariables(keypoints=only_2d),
     )
     later = np.pad(pixels, ((0, TRACK_STEPS), (0, 0), (0, 0)), constant_values=np.nan)
     moves = np.array([later[step + 1 :][: len(pixels)] - pixels for step in range(TRACK_STEPS)])

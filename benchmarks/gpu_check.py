@@ -28,8 +28,8 @@ from random_raft import write_random_raft  # noqa: E402
 from toy import CONFIG, new_project, write_inputs  # noqa: E402
 
 from flowpose._utils.devices import configure_torch  # noqa: E402
-from flowpose.flow.training.checkpoints import TrainingOptions  # noqa: E402
 from flowpose.flow.networks.raft.network import RaftNetwork  # noqa: E402
+from flowpose.flow.training.checkpoints import TrainingOptions  # noqa: E402
 from flowpose.settings import FinetuningSettings  # noqa: E402
 from flowpose.stages.finetune import finetune  # noqa: E402
 

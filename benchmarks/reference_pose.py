@@ -16,7 +16,7 @@ def refine_frame_by_frame(
 ) -> list[float]:
     """Refine a pose with Adam. Returns the loss before each step."""
     joints = torch.tensor(initial.joints_3d, requires_grad=True)
-    camera = torch.tensor(initial.weak_camera.parameters, requires_grad=True)
+    camera = torch.tensor(initial.paper.weak_camera.parameters, requires_grad=True)
     adam = torch.optim.Adam([joints, camera], lr=1e-3)
     losses = []
     for _ in range(steps):
@@ -37,7 +37,7 @@ def _compute_energy(joints, camera, initial: Pose, keypoints: Keypoints, flow) -
     total = torch.zeros(())
     previous = None
     for t in range(len(joints)):
-        pixels = _project(joints[t], camera[t], initial.weak_camera.crop, t)
+        pixels = _project(joints[t], camera[t], initial.paper.weak_camera.crop, t)
         lengths = torch.stack(
             [distance(joints[t, a][None], joints[t, b][None]) for a, b in LENGTH_BONES]
         )

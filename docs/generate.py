@@ -21,12 +21,12 @@ from pydantic import BaseModel
 from snakemake.api import SnakemakeApi
 from snakemake.settings.types import ConfigSettings, OutputSettings, ResourceSettings
 
-from flowpose.formats import find_formats
-from flowpose.tables.csv_tables import COUNTS
+from flowpose.formats import FORMATS
 from flowpose.metrics.sequence import METRICS
 from flowpose.settings import EstimateSettings, FinetuningSettings, FlowSettings
 from flowpose.settings.merging import flatten
 from flowpose.settings.parts import FINETUNINGS, FLOWS, REFINEMENTS
+from flowpose.tables.csv_tables import COUNTS
 from planning.configuration import (
     OWN_VIDEO_CONFIG,
     Config,
@@ -158,11 +158,13 @@ def describe_formats() -> str:
         [
             f"`{kind}`",
             f"`{name}`",
-            ", ".join(f"`{key}`" + " (optional)" * (key in item.optional) for key in item.keys),
-            item.summary.removeprefix("Read "),
+            ", ".join(
+                [*map("`{}`".format, item.required), *map("`{}` (optional)".format, item.optional)]
+            ),
+            item.load().__doc__.splitlines()[0].removeprefix("Read "),
         ]
         for kind in ("pose", "keypoints", "truth", "true_flow")
-        for name, item in find_formats()[kind].items()
+        for name, item in FORMATS[kind].items()
     ]
     return make_table(["input", "`format`", "keys", "reads"], rows)
 

@@ -5,7 +5,7 @@
 Each FOLDER has the results of a sequence with ground truth, whose first estimate is MediaPipe's.
 Several views of the same person follow one `--person`, so that each person counts once.
 
-This writes workflow/scripts/flowpose/pose/lifting/joint_regressor.npz. It also prints the errors of the
+This writes pose/lifting/joint_regressor.npz in the library. It also prints the errors of the
 refined poses in a leave-one-person-out cross-validation, with and without the lifting network.
 """
 

@@ -1,9 +1,9 @@
 """The paper's exact inference and training, for comparisons with other implementations."""
 
-from flowpose.flow.training.checkpoints import TrainingOptions
-from flowpose.flow.training.finetuning import plan_steps, train
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.training import ExactPass
+from flowpose.flow.training.checkpoints import TrainingOptions
+from flowpose.flow.training.finetuning import plan_steps, train
 from flowpose.settings import FinetuningSettings
 
 

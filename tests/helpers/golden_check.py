@@ -55,7 +55,7 @@ from flowpose.paper.sampling import FlowSampler
 from flowpose.paper.targets import _sample_bones
 from flowpose.readers.paper import DCPOSE_17
 from flowpose.settings import PaperWeights
-from flowpose.types.pose import Keypoints, Pose
+from flowpose.types.pose import Keypoints, PaperVariables, Pose
 
 
 class Case(Mapping):
@@ -82,7 +82,9 @@ class Case(Mapping):
         crop = Crop(self["scale"], self["start_pt"].astype(np.float64), int(self["img_size"]))
         camera = WeakCamera(self["cam"], crop)
         root_translation = np.zeros((len(self["X"]), 3))
-        return Pose(self["X"], root_translation, camera.project(self["X"]), weak_camera=camera)
+        return Pose(
+            self["X"], root_translation, camera.project(self["X"]), paper=PaperVariables(camera)
+        )
 
     @property
     def keypoints(self) -> Keypoints:
@@ -125,7 +127,7 @@ def check_pose(case: Case) -> Iterator[Row]:
     yield absolute("joints_orig", pose.joints_2d, case["joints_orig"][:, 0], PROJECTION_PX)
     pixels = unscaled_pixels(len(pose.joints_3d))
     energy = PaperEnergy(
-        pose.joints_3d, pose.weak_camera.crop, keypoints, flow, pixels, PaperWeights()
+        pose.joints_3d, pose.paper.weak_camera.crop, keypoints, flow, pixels, PaperWeights()
     )
     trace = dict(
         zip(case["trace_steps"], zip(case["trace_X"], case["trace_cam"], strict=True), strict=True)

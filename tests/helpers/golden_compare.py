@@ -110,7 +110,7 @@ def compare_refined(refined, loss, joints, camera, prefix: str = "") -> Iterator
     yield absolute(f"{prefix}X_optim (m)", refined.pose.joints_3d, joints[:, 0], tolerance)
     yield absolute(
         f"{prefix}camera_optim",
-        refined.pose.weak_camera.parameters,
+        refined.pose.paper.weak_camera.parameters,
         camera.reshape(-1, 3),
         tolerance,
     )

@@ -11,7 +11,7 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.metrics.metric import MetricValues
 from flowpose.metrics.pose import score_pose
 from flowpose.metrics.sequence import write_scores
-from flowpose.pose.kinematics.comparison_files import read_pose_comparison
+from flowpose.pose.kinematics.comparison import read_pose_comparison
 from flowpose.storage.flow_file import write_flows
 from flowpose.storage.pose_file import write_pose
 from flowpose.storage.truth_file import write_truth

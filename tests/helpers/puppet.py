@@ -7,8 +7,8 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.pose.kinematics.comparison import compare_poses
-from flowpose.pose.lifting.feet import add_feet
 from flowpose.pose.kinematics.visibility import find_visible_joints
+from flowpose.pose.lifting.feet import add_feet
 from flowpose.types.pose import Keypoints, Pose
 
 SIZE = 320, 240

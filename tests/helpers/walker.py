@@ -11,7 +11,7 @@ from refining import refine_pose
 
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import HIPS
-from flowpose.types.pose import Keypoints, Pose, RefinedPose
+from flowpose.types.pose import EstimateTraits, Keypoints, Pose, RefinedPose
 
 # Width and height of the frames, px. A person of 1.7 m is about 60 px tall in them.
 SIZE = 160, 120
@@ -80,11 +80,17 @@ class Scene:
         """Exact detections."""
         return Keypoints(self.pixels, np.ones(self.joints.shape[:2]))
 
-    def estimate(self, change=lambda joints: joints, **fields) -> Pose:
+    def estimate(self, change=lambda joints: joints, missing=(), **traits) -> Pose:
         """An estimate, whose joints relative to the hips are changed by a function."""
         hips = self.joints[:, HIPS].mean(1)
         joints = change(self.joints - hips[:, None])
-        return Pose(joints, hips, self.camera.project(joints + hips[:, None]), **fields)
+        return Pose(
+            joints,
+            hips,
+            self.camera.project(joints + hips[:, None]),
+            missing,
+            traits=EstimateTraits(**traits),
+        )
 
     def refined(self, estimate: Pose, keypoints=None, flow=None, **options) -> RefinedPose:
         """The refined estimate, by default with exact detections and flow."""

@@ -1,6 +1,7 @@
 """The public API: its examples on the demo's clip, and its agreement with the workflow."""
 
 import doctest
+import re
 import subprocess
 import sys
 from dataclasses import replace
@@ -48,11 +49,23 @@ def demo(tmp_path_factory, downloads, shared_folder):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["api.clip", "api.settings", "api.steps", "api.video"])
+@pytest.mark.parametrize(
+    "name", ["api.clip", "api.evaluation", "api.settings", "api.steps", "api.video"]
+)
 def test_the_examples_run(demo, name):
     module = import_module(f"flowpose.{name}")
     result = doctest.testmod(module, extraglobs=demo, optionflags=doctest.ELLIPSIS)
     assert result.attempted and not result.failed
+
+
+@pytest.mark.slow
+def test_the_page_of_examples_runs(demo):
+    """`make test-pythons` also runs it after `pip install .`."""
+    blocks = re.findall(r"```python\n(.*?)```", (ROOT / "docs/example.md").read_text(), re.DOTALL)
+    Path("docs").mkdir(exist_ok=True)
+    exec("".join(blocks), names := {})
+    before, after = names["table"]["mpjpe_mm"]
+    assert after < before and names["joints"].shape == names["joints_3d"].shape
 
 
 def assert_same(result, folder: Path, pose_file: str, flow_file: str | None) -> None:

@@ -91,7 +91,7 @@ def test_two_changes_at_once(project):
 def test_edits_of_other_code_repeat_no_job_of_the_papers_method(project):
     append_to(project.folder / LIBRARY / "viz/figures.py")
     assert stages(project.planned(target=[TABLE, f"{RIGHT}/figure.png"])) == {"draw_figures": 1}
-    for folder in ("viz", "exports", "metrics", "pose/estimation", "pose/refinement", "api"):
+    for folder in ("viz", "exports", "metrics", "tables", "world", "pose/refinement", "api"):
         files = list(project.folder.glob(f"{LIBRARY}/{folder}/*.py"))
         assert files, folder
         for file in files:
@@ -105,7 +105,7 @@ def test_edits_of_other_code_repeat_no_job_of_the_papers_method(project):
 @pytest.mark.parametrize(
     ("file", "old", "new"),
     [
-        ("flow/raft/estimator.py", "CONTINUED_ITERATIONS = 3", "CONTINUED_ITERATIONS = 1"),
+        ("flow/networks/raft/estimator.py", "CONTINUED_ITERATIONS = 3", "CONTINUED_ITERATIONS = 1"),
         ("flow/schedule.py", "settings.epochs * n_pairs", "settings.epochs * n_pairs // 2"),
     ],
 )

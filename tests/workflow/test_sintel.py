@@ -155,7 +155,7 @@ def test_the_paper_refines_2d_joints_with_its_own_weights(project, tmp_path):
     assert run.ok, run.text
     results = project.folder / "results" / "sintel-paper" / SCENE
     files = ("estimators/joints-2d/pose_0.h5", "paper/joints-2d.raft-exact.exact/paper/pose_1.h5")
-    before, after = (read_pose(results / file).keypoints_with_confidence for file in files)
+    before, after = (read_pose(results / file).paper.keypoints for file in files)
     moved = np.abs(after - before)[0, :, :2]
     # In the first frame, the flow pulls with 300 at most, and the detection with 400 d.
     assert 0.1 < moved.max() < 0.76

@@ -1,5 +1,6 @@
 # Reads the config, validates it, and fills in its defaults.
 import gc
+import os
 import sys
 from pathlib import Path
 
@@ -13,6 +14,15 @@ from planning.given_files import exit_on_input_error
 
 # Planning makes many objects, but little garbage. Searching it would take a tenth longer.
 gc.set_threshold(100_000)
+
+# The jobs inherit these. OpenCV would use all cores, but our images are too small to gain from it.
+os.environ.setdefault("OPENCV_FOR_THREADS_NUM", "1")
+# Idle threads of OpenBLAS sleep after 2**20 cycles. By default, each spins for a tenth of a second.
+os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "20")
+# Pydantic would search all installed packages for plugins.
+os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "1")
+# Many containers set this. Then every job would compile the library anew, in up to 0.3 s.
+os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 
 # If jobs run in conda environments, Snakemake's own may lack their packages.
 USES_CONDA = bool(workflow.deployment_settings.deployment_method)

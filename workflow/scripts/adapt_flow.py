@@ -1,6 +1,5 @@
 """Estimate the flow again on the crops, with the pose as a guide."""
 
-from jobs import digest_network_code, get_cache, get_device, job, progress, read_settings
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import open_estimator
 from flowpose.settings import FlowSettings
@@ -8,6 +7,7 @@ from flowpose.stages.adapt_flow import adapt_flow
 from flowpose.storage.flow_file import open_flows, write_flows
 from flowpose.storage.frames_file import open_frames, read_header
 from flowpose.storage.pose_file import read_pose
+from jobs import digest_network_code, get_cache, get_device, job, progress, read_settings
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
 

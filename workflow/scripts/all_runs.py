@@ -1,7 +1,7 @@
 """Join the table of this config with those of the other data sets in the results."""
 
-from jobs import job
 from flowpose.tables.all_runs import join_runs
+from jobs import job
 
 with job(snakemake):
     join_runs(snakemake.input.table, snakemake.params.others, *snakemake.output)

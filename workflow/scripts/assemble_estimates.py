@@ -1,10 +1,10 @@
 """Make the first estimate of the pose, with its keypoints and the flow at these."""
 
-from jobs import get_source, get_video_settings, job, progress, read_settings
 from flowpose.pose.assembly.sources import read_sources
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import write_first_estimate
+from jobs import get_source, get_video_settings, job, progress, read_settings
 
 with job(snakemake) as provenance:
     inputs, values = snakemake.input, read_settings(snakemake.input.estimator)

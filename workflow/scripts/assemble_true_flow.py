@@ -1,10 +1,10 @@
 """Read the true flow of a data set, for the frames that are used."""
 
-from jobs import get_source, job, read_settings
-from flowpose.stages.assemble_true_flow import assemble_true_flow
 from flowpose.formats import read_source
+from flowpose.stages.assemble_true_flow import assemble_true_flow
 from flowpose.storage.pose_file import read_first_estimate
 from flowpose.storage.true_flow_file import write_true_flow
+from jobs import get_source, job, read_settings
 
 with job(snakemake) as provenance:
     formats = read_settings(snakemake.input.settings)["formats"]

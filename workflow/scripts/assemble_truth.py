@@ -1,10 +1,10 @@
 """Resample the true joints of any data set to the frames that are used."""
 
-from jobs import get_source, job, read_settings
 from flowpose.formats import read_source
 from flowpose.stages.assemble_truth import assemble_truth
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.truth_file import write_truth
+from jobs import get_source, job, read_settings
 
 with job(snakemake) as provenance:
     formats = read_settings(snakemake.input.settings)["formats"]

@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from jobs import job
 from flowpose.tables.check_table import show_check
+from jobs import job
 from planning.cost import describe_cost
 
 with job(snakemake):

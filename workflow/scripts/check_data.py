@@ -1,9 +1,9 @@
 """Score the first estimates of all sequences. Compare METRO's with its published result."""
 
-from jobs import job, progress
-from flowpose.tables.check_table import write_check
 from flowpose.settings import VideoSettings
 from flowpose.stages.check_data import SequenceFiles, check_data
+from flowpose.tables.check_table import write_check
+from jobs import job, progress
 
 with job(snakemake):
     params = snakemake.params

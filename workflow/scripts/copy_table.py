@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from jobs import job
 from flowpose.storage.atomic import write_text
+from jobs import job
 
 with job(snakemake):
     for source, copy in zip(snakemake.input.tables, snakemake.output, strict=True):

@@ -1,12 +1,12 @@
 """Draw the figures of a sequence, before and after the method."""
 
-from jobs import job
 from flowpose.metrics.sequence import read_scores
-from flowpose.pose.kinematics.comparison_files import read_pose_comparison
+from flowpose.pose.kinematics.comparison import read_pose_comparison
 from flowpose.storage.loss_file import read_loss
 from flowpose.viz.figures import draw_angle_curves, draw_figure
 from flowpose.viz.previews import extract_preview
 from flowpose.viz.scene import read_scene
+from jobs import job
 
 with job(snakemake):
     inputs, output, title = snakemake.input, snakemake.output, snakemake.params.title

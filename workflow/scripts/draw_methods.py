@@ -1,9 +1,9 @@
 """Draw an example of some methods, and the mean errors of all, in one figure."""
 
-from jobs import job
-from flowpose.tables.study import Study, read_means
 from flowpose.storage.loss_file import read_loss
+from flowpose.tables.study import Study, read_means
 from flowpose.viz.methods_figure import draw_methods, read_example
+from jobs import job
 
 with job(snakemake):
     inputs, names = snakemake.input, snakemake.params.examples

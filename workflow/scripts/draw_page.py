@@ -1,9 +1,9 @@
 """Draw the overlay and the page of a sequence. With scores, they show the flow and the errors."""
 
-from jobs import job, progress, read_settings
-from flowpose.pose.kinematics.comparison_files import read_pose_comparison
+from flowpose.pose.kinematics.comparison import read_pose_comparison
 from flowpose.video.source import VideoSource
 from flowpose.viz.page import draw_page
+from jobs import job, progress, read_settings
 
 with job(snakemake):
     inputs = snakemake.input

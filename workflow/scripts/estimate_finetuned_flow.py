@@ -1,6 +1,5 @@
 """Estimate the dense flow again, with a finetuned network."""
 
-from jobs import digest_network_code, get_cache, get_device, job, progress, read_settings
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.network import open_network
 from flowpose.settings import FinetuningSettings, FlowSettings
@@ -8,6 +7,7 @@ from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 from flowpose.storage.flow_file import open_flows, write_flows
 from flowpose.storage.frames_file import open_frames
 from flowpose.storage.pose_file import read_first_estimate
+from jobs import digest_network_code, get_cache, get_device, job, progress, read_settings
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
 

@@ -2,13 +2,13 @@
 
 from contextlib import ExitStack
 
-from jobs import digest_network_code, get_cache, get_device, job, progress, read_settings
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import open_estimator
 from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.storage.flow_file import write_flows
 from flowpose.storage.frames_file import open_frames
+from jobs import digest_network_code, get_cache, get_device, job, progress, read_settings
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
 

@@ -1,11 +1,11 @@
 """Write the flow after the method in a format of other tools, for the crop or the whole image."""
 
-from jobs import job, progress, read_settings
 from flowpose.exports.flow_formats import export_flow
 from flowpose.flow.adaptation.whole_image import extend_flow, show_whole_image
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import read_header
 from flowpose.video.frame_extraction import FrameExtraction
+from jobs import job, progress, read_settings
 
 inputs, bar = snakemake.input, progress(snakemake, "frame")
 

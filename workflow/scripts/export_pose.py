@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
-from jobs import job
 from flowpose.exports.writers import export_pose
-from flowpose.pose.kinematics.comparison_files import read_pose_comparison
+from flowpose.pose.kinematics.comparison import read_pose_comparison
+from jobs import job
 
 with job(snakemake):
     pose = read_pose_comparison(snakemake.input.before, snakemake.input.after)

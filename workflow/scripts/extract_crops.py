@@ -1,11 +1,11 @@
 """Cut zoomed crops of the person out of the video."""
 
-from jobs import job, progress, read_settings
 from flowpose.stages.extract_crops import extract_crops
 from flowpose.storage.atomic import write_text
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import read_pose
 from flowpose.video.frame_extraction import write_frames
+from jobs import job, progress, read_settings
 
 with job(snakemake) as provenance:
     inputs, area = snakemake.input, snakemake.wildcards.area

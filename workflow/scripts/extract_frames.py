@@ -1,10 +1,10 @@
 """Decode, crop and scale the frames that are used."""
 
-from jobs import get_source, get_video_settings, job, progress, read_settings
 from flowpose.pose.assembly.sources import read_sources
 from flowpose.stages.extract_frames import extract_frames
 from flowpose.storage.atomic import write_text
 from flowpose.video.frame_extraction import write_frames
+from jobs import get_source, get_video_settings, job, progress, read_settings
 
 with job(snakemake) as provenance:
     inputs, values = snakemake.input, read_settings(snakemake.input.settings)

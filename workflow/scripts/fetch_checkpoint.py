@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from jobs import job
 from flowpose.flow.networks.ptlflow_models import download_checkpoint
+from jobs import job
 
 with job(snakemake):
     wildcards = snakemake.wildcards

@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from jobs import job
 from flowpose.storage.download import fetch_download
+from jobs import job
 
 with job(snakemake):
     fetch_download(Path(snakemake.output[0]), snakemake.params.source)

@@ -1,9 +1,9 @@
 """Smooth the first estimate over time."""
 
-from jobs import job, read_settings
 from flowpose.settings import FilterSettings
 from flowpose.stages.filter_pose import filter_pose
 from flowpose.storage.pose_file import read_first_estimate, write_pose
+from jobs import job, read_settings
 
 with job(snakemake) as provenance:
     first = read_first_estimate(snakemake.input.estimate, snakemake.input.keypoints)

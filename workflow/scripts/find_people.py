@@ -1,10 +1,10 @@
 """Find everybody in the video with MediaPipe Pose."""
 
-from jobs import get_video_settings, job, progress, read_settings
-from flowpose.tracking.mediapipe_pose import MediaPipe
-from flowpose.tracking.overview import draw_people, write_people_table
 from flowpose.stages.find_people import find_people
 from flowpose.storage.people_file import write_people
+from flowpose.tracking.mediapipe_pose import MediaPipe
+from flowpose.tracking.overview import draw_people, write_people_table
+from jobs import get_video_settings, job, progress, read_settings
 
 with job(snakemake) as provenance:
     inputs, output = snakemake.input, snakemake.output

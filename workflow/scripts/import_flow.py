@@ -1,9 +1,9 @@
 """Take the first flow from a folder of files."""
 
-from jobs import job, progress
 from flowpose.stages.import_flow import import_flow
 from flowpose.storage.flow_file import write_flows
 from flowpose.storage.frames_file import open_frames, read_header
+from jobs import job, progress
 
 with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames:
     header = read_header(snakemake.input.frames)

@@ -28,21 +28,6 @@ from planning.network_code import delete_bytecode, digest_network
 _SCRIPT = Path(sys.argv[0])
 _STARTED = _SCRIPT.stat().st_mtime if _SCRIPT.is_file() else time.time()
 
-# Ctrl-C during the imports ends a script without a traceback. So scripts import this module first.
-signal.signal(signal.SIGINT, signal.SIG_DFL)
-
-# Imports make no garbage, so it is not collected until the job begins.
-gc.disable()
-# Many containers forbid this. Then every job would compile the library anew, in up to 0.3 s.
-sys.dont_write_bytecode = False
-
-# OpenCV would use all cores, also those of other jobs. Our images are too small to gain from it.
-os.environ.setdefault("OPENCV_FOR_THREADS_NUM", "1")
-# Idle threads of OpenBLAS sleep after 2**20 cycles. By default, each spins for a tenth of a second.
-os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "20")
-# Pydantic would search all installed packages for plugins.
-os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "1")
-
 # The time until a progress bar appears, and between its updates.
 _TERMINAL_INTERVAL_S = 0.5
 # The same if the output is a file, which would grow quickly.
@@ -58,10 +43,8 @@ def job(snakemake) -> Iterator[Provenance]:
     An error ends the script, and is the last line of the log. The job also fails if its code or
     its inputs change after the planning.
     """
-    # The modules are not searched for garbage again, not even at the exit.
+    # The modules are not searched for garbage again, not even at the exit. That saves up to 0.5 s.
     gc.freeze()
-    gc.enable()
-    signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGTERM, _raise_on_sigterm)
     log = Path(snakemake.log[0])
     # If Snakemake was killed, an earlier run's process may still work on the same job.

@@ -1,7 +1,7 @@
 """Make the labels of Human3.6M from its original files."""
 
-from jobs import job, read_settings
 from flowpose.datasets.h36m_raw import make_labels
+from jobs import job, read_settings
 
 with job(snakemake):
     inputs, output = snakemake.input, snakemake.output

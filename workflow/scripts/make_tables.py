@@ -1,12 +1,12 @@
 """Write the tables of a data set, and plot the differences between its methods."""
 
-from jobs import job
+from flowpose.storage.tables import write_csv
 from flowpose.tables.action_table import write_action_table
 from flowpose.tables.csv_tables import build_summary, build_table
 from flowpose.tables.study import Study, read_means
 from flowpose.tables.text_tables import write_text_tables
-from flowpose.storage.tables import write_csv
 from flowpose.viz.differences import draw_differences
+from jobs import job
 
 with job(snakemake):
     study, output = Study.from_dict(snakemake.params.contents), snakemake.output

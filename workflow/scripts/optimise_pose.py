@@ -1,10 +1,10 @@
 """Minimise the paper's energy of the pose."""
 
-from jobs import job, progress, read_settings
 from flowpose.settings import PaperSettings
 from flowpose.stages.optimise_pose import optimise_pose
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_first_estimate, write_pose
+from jobs import job, progress, read_settings
 
 with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows:
     first = read_first_estimate(snakemake.input.estimate, snakemake.input.keypoints)

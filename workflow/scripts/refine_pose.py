@@ -2,11 +2,11 @@
 
 from contextlib import nullcontext
 
-from jobs import job, progress, read_settings
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_first_estimate, write_pose
+from jobs import job, progress, read_settings
 
 inputs = snakemake.input
 

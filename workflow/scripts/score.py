@@ -3,7 +3,6 @@
 from contextlib import nullcontext
 from dataclasses import replace
 
-from jobs import job
 from flowpose.metrics.flow import score_flow
 from flowpose.metrics.pose import score_pose
 from flowpose.metrics.sequence import write_scores
@@ -13,6 +12,7 @@ from flowpose.storage.pose_file import read_first_estimate, read_pose, read_repa
 from flowpose.storage.true_flow_file import open_true_flow
 from flowpose.storage.truth_file import read_truth
 from flowpose.types.pose import RefinedPose
+from jobs import job
 
 with job(snakemake) as provenance:
     inputs, wildcards = snakemake.input, snakemake.wildcards

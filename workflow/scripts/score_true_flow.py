@@ -2,7 +2,6 @@
 
 from dataclasses import replace
 
-from jobs import job
 from flowpose.metrics.flow import score_flow, without_masks
 from flowpose.metrics.pose import score_pose
 from flowpose.metrics.sequence import write_scores
@@ -11,6 +10,7 @@ from flowpose.storage.pose_file import read_first_estimate
 from flowpose.storage.true_flow_file import open_true_flow
 from flowpose.storage.truth_file import read_truth
 from flowpose.types.pose import RefinedPose
+from jobs import job
 
 inputs = snakemake.input
 

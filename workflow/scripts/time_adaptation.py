@@ -2,7 +2,6 @@
 
 import json
 
-from jobs import digest_network_code, get_cache, get_device, job, read_settings
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import open_estimator
 from flowpose.settings import FlowSettings
@@ -10,6 +9,7 @@ from flowpose.stages._timing import Sample, time_adaptation
 from flowpose.storage.atomic import write_text
 from flowpose.storage.frames_file import open_frames
 from flowpose.storage.pose_file import read_first_estimate
+from jobs import digest_network_code, get_cache, get_device, job, read_settings
 
 inputs, device = snakemake.input, get_device(snakemake)
 

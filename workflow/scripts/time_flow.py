@@ -3,13 +3,13 @@
 import json
 from contextlib import ExitStack
 
-from jobs import digest_network_code, get_cache, get_device, job, read_settings
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import open_estimator
 from flowpose.settings import FlowSettings
 from flowpose.stages._timing import Sample, time_flow
 from flowpose.storage.atomic import write_text
 from flowpose.storage.frames_file import open_frames
+from jobs import digest_network_code, get_cache, get_device, job, read_settings
 
 inputs, device = snakemake.input, get_device(snakemake)
 

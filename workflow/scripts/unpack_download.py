@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from jobs import job
 from flowpose.storage.manifest import unpack_download
+from jobs import job
 
 with job(snakemake):
     unpack_download(Path(snakemake.input[0]), snakemake.wildcards.member, Path(snakemake.output[0]))

@@ -17,7 +17,7 @@ from flowpose.exports.pose_formats import (
 )
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, convert_joints
-from flowpose.pose.kinematics.comparison_files import read_pose_comparison
+from flowpose.pose.kinematics.comparison import read_pose_comparison
 from flowpose.readers.keypoints import BODY_25, read_coco, read_openpose
 from flowpose.storage.atomic import sha256
 from flowpose.storage.flow_file import open_flows, write_flows

@@ -16,7 +16,7 @@ from flowpose.exports.pose_formats import (
 )
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.pose.kinematics.comparison_files import read_pose_comparison
+from flowpose.pose.kinematics.comparison import read_pose_comparison
 from flowpose.readers.npz import read_npz
 
 PAGE = Path(__file__).parents[3] / "docs" / "exports.md"

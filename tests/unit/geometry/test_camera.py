@@ -20,7 +20,7 @@ from flowpose.geometry.camera import (
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, VideoInfo
 from flowpose.geometry.vectors import root_relative
 from flowpose.storage.frames_file import add_header, read_header
-from flowpose.types.pose import Keypoints, Pose
+from flowpose.types.pose import EstimateTraits, Keypoints, Pose
 from flowpose.video.decoding import open_video
 
 SIZE = (1920, 1080)
@@ -119,7 +119,7 @@ def test_the_intrinsics_of_human36m_remove_the_errors_of_a_guessed_camera():
             joints,
             solve_translation(joints, pixels, confidence, camera),
             pixels,
-            in_crop_camera=True,
+            traits=EstimateTraits(in_crop_camera=True),
         )
         flow = JointFlow(pixels, view.size[::-1])
         pose = refine_pose(estimate, Keypoints(pixels, confidence), flow, camera, scene.time).pose

@@ -18,7 +18,7 @@ from flowpose.pose.refinement.smoothing import FILTERS, smooth_pose
 from flowpose.readers.paper import DCPOSE_17, read_dcpose
 from flowpose.settings import PaperWeights
 from flowpose.storage.pose_file import read_pose, write_pose
-from flowpose.types.pose import Keypoints, Pose, RefinedPose
+from flowpose.types.pose import Keypoints, PaperVariables, Pose, RefinedPose
 
 HEIGHT, WIDTH = 90, 120
 PAPER = PaperWeights(flow=300, prior=400)
@@ -98,9 +98,7 @@ def test_flow_and_detections_are_balanced_by_their_weights(moving):
     )
     expected = np.zeros((2, 15, 3))
     expected[:, WRIST, 0] = 0.75, -0.75
-    np.testing.assert_allclose(
-        refined.pose.keypoints_with_confidence - detections, expected, atol=1e-3
-    )
+    np.testing.assert_allclose(refined.pose.paper.keypoints - detections, expected, atol=1e-3)
     correction = refined.pose.joints_2d - pose.joints_2d
     np.testing.assert_allclose(correction, expected[:, :14, :2], atol=1e-3)
     assert 20 < len(refined.loss) < 1500
@@ -113,7 +111,7 @@ def as_pose_and_keypoints(detections):
         unknown,
         unknown[:, 0],
         detections[:, :14, :2].astype(float),
-        keypoints_with_confidence=detections,
+        paper=PaperVariables(keypoints=detections),
     )
     return pose, Keypoints(detections[:, :14, :2], detections[:, :14, 2])
 
@@ -179,7 +177,7 @@ def test_detections_alone_become_a_pose(estimates, tmp_path, provenance, body):
     unknown = np.isnan(pose.joints_3d).all(-1)
     assert unknown[:, ANKLE].all() and unknown.sum() == len(unknown)
     assert pose.missing == (3,)
-    np.testing.assert_allclose(pose.keypoints_with_confidence[:, NOSE], estimates[:, 0], atol=1e-5)
+    np.testing.assert_allclose(pose.paper.keypoints[:, NOSE], estimates[:, 0], atol=1e-5)
 
 
 def test_2d_joints_alone_become_a_3d_pose(estimates, tmp_path, rng):

@@ -17,7 +17,7 @@ from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.paper.energy import PaperEnergy
 from flowpose.paper.refine import _minimize
 from flowpose.settings import PaperSettings, PaperWeights
-from flowpose.types.pose import Keypoints, Pose
+from flowpose.types.pose import Keypoints, PaperVariables, Pose
 
 T = 5
 HEIGHT, WIDTH = 40, 60
@@ -157,7 +157,7 @@ def standing_still(body, shift=(0, 0)):
     camera = WeakCamera(np.tile([0.5, 0.01, 0.0], (T, 1)), whole_image(T, WIDTH, HEIGHT))
     joints = np.tile(body, (T, 1, 1))
     pixels = camera.project(joints)
-    pose = Pose(joints, np.zeros((T, 3)), pixels, weak_camera=camera)
+    pose = Pose(joints, np.zeros((T, 3)), pixels, paper=PaperVariables(camera))
     return pose, Keypoints(pixels + np.float32(shift), np.ones((T, 14)))
 
 
@@ -171,9 +171,9 @@ def test_a_pose_that_agrees_with_everything_does_not_change(body):
     result = refine(pose, keypoints, weights={})
     np.testing.assert_array_equal(result.loss, np.zeros(11))
     np.testing.assert_array_equal(result.pose.joints_3d, np.float32(pose.joints_3d))
-    weak = result.pose.weak_camera
-    np.testing.assert_array_equal(weak.parameters, np.float32(pose.weak_camera.parameters))
-    assert weak.crop is pose.weak_camera.crop
+    weak = result.pose.paper.weak_camera
+    np.testing.assert_array_equal(weak.parameters, np.float32(pose.paper.weak_camera.parameters))
+    assert weak.crop is pose.paper.weak_camera.crop
     np.testing.assert_array_equal(result.pose.joints_2d, pose.joints_2d)
 
 

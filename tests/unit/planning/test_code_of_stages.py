@@ -13,23 +13,32 @@ from flowpose.settings import FlowSettings
 from planning.code_digest import SCRIPTS, digest_code, digest_modules
 from planning.networks import digest_library_code
 
-NETWORK = """_utils.devices _utils.memory _utils.streams flow.networks.disk_cache flow.estimator
-    flow.networks.forward_pass flow.networks.network flow.networks.padding flow.networks.tensors flow.networks.weight_files"""
-RAFT = f"""{NETWORK} flow.networks.raft.correlation flow.networks.raft.encoders flow.networks.raft.estimator flow.networks.raft.network
-    flow.networks.raft.parts flow.networks.raft.recomputation flow.networks.raft.torch_estimator flow.networks.raft.training
-    flow.networks.raft.weights flow.networks.raft.dead_leaves flow.networks.raft.compilation flow.networks.raft.int8_cache
-    flow.networks.raft.openvino_estimator flow.networks.raft.quantization storage.int8_file types.int8_raft"""
+
+def within(package, names):
+    return " ".join(f"{package}.{name}" for name in names.split())
+
+
+NETWORK = "_utils.devices _utils.memory _utils.streams flow.estimator " + within(
+    "flow.networks", "disk_cache forward_pass network padding tensors weight_files"
+)
+RAFT = f"{NETWORK} storage.int8_file types.int8_raft " + within(
+    "flow.networks.raft",
+    """compilation correlation dead_leaves encoders estimator int8_cache network openvino_estimator
+    parts quantization recomputation torch_estimator training weights""",
+)
 POSE = """_utils.batches _utils.rounding geometry.camera geometry.frames geometry.skeletons
     geometry.vectors geometry.weak_perspective types.camera types.pose"""
 POSE_FILE = f"{POSE} storage.background_flow storage.pose_file types.first_estimate"
 FLOW_FILE = """_utils.rounding geometry.frames storage.flow_file storage.frames_file storage.hdf5
     types.flow"""
 FLOW = f"{FLOW_FILE} {RAFT} flow.dis flow.networks.opening geometry.warping"
-TRAINING = f"""{NETWORK} {POSE} flow.training.checkpoints flow.training.finetuning flow.training.loss_log flow.training.schedule
-    paper.targets stages.finetune"""
+TRAINING = f"{NETWORK} {POSE} paper.targets stages.finetune " + within(
+    "flow.training", "checkpoints finetuning loss_log schedule"
+)
+ADAPTATION = within("flow.adaptation", "crops guidance limbs")
 MODULES = {
     "estimate_flow": f"{FLOW} flow.consistency",
-    "adapt_flow": f"{FLOW} {POSE_FILE} flow.adaptation.crops flow.adaptation.guidance flow.adaptation.limbs geometry.interpolation",
+    "adapt_flow": f"{FLOW} {POSE_FILE} {ADAPTATION} geometry.interpolation",
     "finetune": f"{TRAINING} {FLOW_FILE} {POSE_FILE} stages._fingerprint storage.loss_file",
     "estimate_finetuned_flow": f"""{NETWORK} {FLOW_FILE} {POSE_FILE} flow.consistency
         geometry.warping paper.near_person stages.estimate_flow""",
@@ -65,13 +74,13 @@ def test_the_modules_that_repeat_a_training():
 )
 def test_another_network_counts_with_its_adapters(model, adapters):
     modules = list_modules_of_flow(model=model)
-    assert {f"flow.{name}" for name in adapters} <= modules
-    assert not [name for name in modules if name.startswith("flow.raft")]
+    assert {f"flow.networks.{name}" for name in adapters} <= modules
+    assert not [name for name in modules if name.startswith("flow.networks.raft")]
 
 
 def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_refinement():
     modules = list_modules("extract_frames", "assemble_estimates", "optimise_pose")
-    others = ("metrics.", "flow.adaptation.guidance", "pose.estimation.", "pose.refinement.")
+    others = ("metrics.", "flow.adaptation.guidance", "tracking.tracker", "pose.refinement.")
     others += ("world.camera_motion", "pose.lifting.joint_regressor")
     assert "paper.energy" in modules and not [name for name in modules if name.startswith(others)]
 
@@ -80,7 +89,9 @@ def test_pictures_and_exports_do_not_reach_a_network_through_the_pose():
     modules = list_modules("extract_frames", "assemble_estimates", "extract_crops")
     modules |= list_modules("refine_pose", "optimise_pose")
     late = ("viz.", "exports.", "video.encoding")
-    assert "pose.lifting.network" in modules and not [name for name in modules if name.startswith(late)]
+    assert "pose.lifting.network" in modules and not [
+        name for name in modules if name.startswith(late)
+    ]
 
 
 def test_code_that_is_imported_on_demand_counts():
@@ -89,6 +100,8 @@ def test_code_that_is_imported_on_demand_counts():
 
 
 def test_a_flow_without_a_network_does_not_import_pytorch():
-    modules = "flowpose.flow.networks.opening, flowpose.stages.estimate_flow, flowpose.stages.adapt_flow"
+    modules = (
+        "flowpose.flow.networks.opening, flowpose.stages.estimate_flow, flowpose.stages.adapt_flow"
+    )
     code = f"import sys, {modules}; assert 'torch' not in sys.modules"
     subprocess.run([sys.executable, "-c", code], cwd=SCRIPTS, check=True)

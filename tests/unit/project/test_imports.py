@@ -32,7 +32,11 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         # Who needs only poses can do without PyTorch: `make pose`.
         *("flowpose.stages.find_people", "flowpose.stages.assemble_estimates"),
         *("flowpose.stages.estimate_flow", "flowpose.stages.adapt_flow", "flowpose.flow.dis"),
-        *("flowpose.flow.networks.opening", "flowpose.flow.adaptation.whole_image", "flowpose.viz.overlay"),
+        *(
+            "flowpose.flow.networks.opening",
+            "flowpose.flow.adaptation.whole_image",
+            "flowpose.viz.overlay",
+        ),
         # Nor does RAFT in int8 wait for PyTorch.
         "flowpose.flow.networks.raft.openvino_estimator",
         *("flowpose.metrics.pose", "flowpose.metrics.flow"),

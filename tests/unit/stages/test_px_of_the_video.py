@@ -16,7 +16,7 @@ from flowpose.settings import PaperSettings
 from flowpose.stages.optimise_pose import optimise_pose
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
-from flowpose.types.pose import Keypoints, RefinedPose
+from flowpose.types.pose import Keypoints, PaperVariables, RefinedPose
 
 T, SIDE = 4, 320
 POSE = make_pose(T, (SIDE, SIDE), (4, 0))
@@ -75,7 +75,9 @@ def test_the_papers_refinement(crop, has_3d_pose):
         if not has_3d_pose:
             joints = first.pose.joints_2d[:, [*range(14), 13]]
             detections = np.dstack([joints, np.ones((T, 15))])
-            first = replace(first, pose=replace(first.pose, keypoints_with_confidence=detections))
+            first = replace(
+                first, pose=replace(first.pose, paper=PaperVariables(keypoints=detections))
+            )
         settings = PaperSettings(steps=40, weights={"flow": 1})
         refined = optimise_pose(first, make_flows(crop, [7, 4]), settings)
         return refined.loss, crop.to_video(refined.pose.joints_2d)
@@ -97,6 +99,6 @@ def test_an_undetected_keypoint_may_be_far_outside_the_crop():
     crop = CropTransform((200, 200, 100, 100))
     first, detections = make_first(crop), np.full((T, 15, 3), 50.0)
     detections[:, 0] = 0
-    first = replace(first, pose=replace(first.pose, keypoints_with_confidence=detections))
+    first = replace(first, pose=replace(first.pose, paper=PaperVariables(keypoints=detections)))
     refined = optimise_pose(first, make_flows(crop, [0, 0]), PaperSettings(steps=3)).pose
-    np.testing.assert_array_equal(refined.keypoints_with_confidence, detections)
+    np.testing.assert_array_equal(refined.paper.keypoints, detections)

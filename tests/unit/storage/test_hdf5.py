@@ -21,7 +21,14 @@ from flowpose.storage.pose_file import (
 )
 from flowpose.storage.truth_file import read_truth, write_truth
 from flowpose.types.ground_truth import GroundTruth
-from flowpose.types.pose import Keypoints, Pose, RefinedPose, Repairs
+from flowpose.types.pose import (
+    EstimateTraits,
+    Keypoints,
+    PaperVariables,
+    Pose,
+    RefinedPose,
+    Repairs,
+)
 
 
 @pytest.fixture
@@ -34,10 +41,10 @@ def refined(walk, rng):
         rng.uniform(0, 99, (6, 14, 2)),
         missing=(0, 5),
         fused_2d=rng.uniform(0, 99, (6, 14, 2)),
-        in_crop_camera=True,
-        needs_lifting=True,
-        weak_camera=WeakCamera(rng.uniform(0.5, 1, (6, 3)), crop),
-        keypoints_with_confidence=rng.uniform(0, 99, (6, 15, 3)),
+        traits=EstimateTraits(in_crop_camera=True, needs_lifting=True, bad_frames=(2,)),
+        paper=PaperVariables(
+            WeakCamera(rng.uniform(0.5, 1, (6, 3)), crop), rng.uniform(0, 99, (6, 15, 3))
+        ),
     )
     repairs = Repairs(*(rng.uniform(size=(6, n)) < 0.5 for n in (3, 3, 14)))
     return RefinedPose(pose, repairs, np.arange(9.0))

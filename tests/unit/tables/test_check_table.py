@@ -5,9 +5,9 @@ import pandas as pd
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.tables.check_table import show_check, write_check
 from flowpose.metrics.metric import MetricValues, Scores
 from flowpose.settings import FrameSettings
+from flowpose.tables.check_table import show_check, write_check
 from planning.configuration import Human36m
 from planning.human36m import compare_with_test_set
 

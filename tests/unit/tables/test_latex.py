@@ -7,8 +7,8 @@ import matplotlib
 import pandas as pd
 import pytest
 
-from flowpose.tables.latex import format_latex_table
 from flowpose.metrics.sequence import METRICS
+from flowpose.tables.latex import format_latex_table
 
 TEXTS = pd.DataFrame({"method": ["paper (exact)"], "network": ["SEA-RAFT"], "estimator": ["METRO"]})
 # Adobe's widths of the letters of Times, in thousandths of the font's size.

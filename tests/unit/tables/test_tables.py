@@ -11,12 +11,12 @@ from scipy.stats import ttest_1samp, ttest_rel
 from studies import FIRST, SIGMAS, make_row, make_two_factors, parse_tables
 
 from flowpose.errors import InputError
+from flowpose.metrics.sequence import METRICS, WITHOUT_TRUTH, read_scores
+from flowpose.storage.tables import write_csv
 from flowpose.tables.all_runs import join_runs
 from flowpose.tables.csv_tables import COUNTS, PARTS, build_summary, build_table
-from flowpose.metrics.sequence import METRICS, WITHOUT_TRUTH, read_scores
 from flowpose.tables.study import read_means
 from flowpose.tables.text_tables import write_text_tables
-from flowpose.storage.tables import write_csv
 
 ERRORS = np.array([10, 20, 90])
 

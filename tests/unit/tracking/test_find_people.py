@@ -14,15 +14,14 @@ from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
 from flowpose.pose.assembly.first_estimate import assemble_pose
-from flowpose.tracking import backward
-from flowpose.tracking import tracker
+from flowpose.pose.assembly.sources import select_detections, select_joints
+from flowpose.settings import FrameSettings, VideoSettings
+from flowpose.stages.find_people import find_people
+from flowpose.tracking import backward, tracker
 from flowpose.tracking.detection import TiledDetector
 from flowpose.tracking.mediapipe_pose import DETECTOR_INPUT_PX
 from flowpose.tracking.objects import is_object
 from flowpose.tracking.people import track_people
-from flowpose.pose.assembly.sources import select_detections, select_joints
-from flowpose.settings import FrameSettings, VideoSettings
-from flowpose.stages.find_people import find_people
 from flowpose.types.people import Tracks
 from planning import code_digest
 

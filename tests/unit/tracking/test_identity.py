@@ -8,17 +8,17 @@ import pytest
 from video_files import write_video
 
 from flowpose.geometry.skeletons import HIPS, METRO_14, convert_joints
-from flowpose.tracking.identity import Tracklet, identify_people, measure_slip
-from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.pose.assembly.sources import Sources
 from flowpose.settings import DETECTOR, LANDMARKS, VideoSettings
 from flowpose.settings.parts import OWN_VIDEO
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.find_people import find_people
 from flowpose.storage.people_file import read_people, write_people
-from flowpose.storage.pose_file import read_pose, write_pose
+from flowpose.storage.pose_file import read_track, write_first_estimate
+from flowpose.tracking.identity import Tracklet, identify_people, measure_slip
+from flowpose.tracking.mediapipe_pose import MediaPipe
+from flowpose.types.first_estimate import TrackInfo
 from flowpose.types.people import Tracks
-from flowpose.types.pose import RefinedPose
 
 GREY, DARK, RED = (25.0, 0, 0), (17.0, 0, 0), (25.0, 50, 30)
 DEMO = "resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"
@@ -197,13 +197,12 @@ def test_mediapipe_slides_to_the_next_person_but_the_pose_ends(downloads, tmp_pa
     assert x[copy].min() - x[man].max() > 30 and min(man.sum(), copy.sum()) > 12
     tracks = Tracks(people, "people.h5", int(people.numbers[0]))
     estimate = assemble_estimates(Sources(tracks, tracks), settings)
-    assert estimate.pose.ends_at_crossing and 1 < estimate.header.time[-1] < 1.6
-
-    write_pose(tmp_path / "pose_0.h5", RefinedPose(estimate.pose), provenance)
-    pose = read_pose(tmp_path / "pose_0.h5")
-    assert (pose.person, pose.n_other_people, pose.ends_at_crossing) == (tracks.person, 1, True)
+    assert 1 < estimate.header.time[-1] < 1.6
+    assert estimate.track == TrackInfo(tracks.person, 1, ends_at_crossing=True)
 
     first = Tracks(replace(people, doubts="A doubt."), "people.h5", 1)
     estimate = assemble_estimates(Sources(first, first), settings)
-    write_pose(tmp_path / "pose_0.h5", RefinedPose(estimate.pose), provenance)
-    assert read_pose(tmp_path / "pose_0.h5").doubts == "A doubt."
+    write_first_estimate(tmp_path / "pose_0.h5", tmp_path / "keypoints.h5", estimate, provenance)
+    assert (
+        read_track(tmp_path / "pose_0.h5") == estimate.track and estimate.track.doubts == "A doubt."
+    )

@@ -11,6 +11,7 @@ from ai_edge_litert.schema_py_generated import Model
 
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import MEDIAPIPE_33
+from flowpose.settings import DETECTOR, LANDMARKS
 from flowpose.tracking.mediapipe_pose import (
     DETECTOR_INPUT_PX,
     LANDMARK_INPUT_PX,
@@ -18,7 +19,6 @@ from flowpose.tracking.mediapipe_pose import (
     MediaPipe,
     _prune_model,
 )
-from flowpose.settings import DETECTOR, LANDMARKS
 
 PORTRAIT = Path(matplotlib.get_data_path()) / "sample_data" / "grace_hopper.jpg"
 # What the package mediapipe 0.10.21 itself finds: px, m, visibility. Her hips are not in the image.

@@ -3,7 +3,6 @@ import os
 import time
 from contextlib import nullcontext
 from types import SimpleNamespace
-from unittest.mock import patch
 
 import pytest
 import torch
@@ -14,6 +13,7 @@ from flowpose._utils.devices import (
     resolve_precision,
 )
 from flowpose.errors import FlowposeError
+from jobs import get_device
 
 
 @pytest.fixture
@@ -139,7 +139,4 @@ def test_a_cpu_computes_in_bfloat16_only_if_it_has_the_instructions(
 
 def choose_device(configured, reserved):
     job = SimpleNamespace(config={"device": configured}, resources=SimpleNamespace(gpu=reserved))
-    # Importing this module changes signals and the garbage collector, as a job needs them.
-    with patch("signal.signal"), patch("gc.disable"):
-        from jobs import get_device
     return get_device(job)

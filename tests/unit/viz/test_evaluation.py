@@ -30,7 +30,7 @@ import flowpose
 from flowpose.errors import InputError
 from flowpose.geometry.frames import TrackingCrop
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.pose.kinematics.comparison_files import read_pose_comparison
+from flowpose.pose.kinematics.comparison import read_pose_comparison
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
 from flowpose.video.source import VideoSource

@@ -7,6 +7,7 @@ import pytest
 from puppet import filmed, squats
 
 from flowpose.geometry.skeletons import WITH_FEET
+from flowpose.types.first_estimate import TrackInfo
 from flowpose.viz.summary import summarise
 
 FPS = 30
@@ -38,12 +39,12 @@ def test_a_pose_without_gaps_has_two_sentences():
     ],
 )
 def test_a_tracked_person_is_named_by_their_number(n_others, end):
-    pose = replace(hide(), person=2, n_other_people=n_others)
+    pose = replace(hide(), track=TrackInfo(2, n_others))
     assert summarise(pose)[0] == f"This page shows person 2 in {end}"
 
 
 def test_a_doubt_about_the_person_is_the_last_sentence():
-    assert summarise(replace(hide(), doubts="A doubt."))[-1] == "A doubt."
+    assert summarise(replace(hide(), track=TrackInfo(doubts="A doubt.")))[-1] == "A doubt."
 
 
 def test_a_short_track_has_the_seconds_of_its_video():
@@ -51,7 +52,7 @@ def test_a_short_track_has_the_seconds_of_its_video():
     header = pose.header
     video = replace(header.video, n_frames=20 * FPS)
     later = replace(header, index=header.index + 4 * FPS, time=header.time + 4, video=video)
-    assert summarise(replace(pose, header=later, ends_at_crossing=True))[1] == (
+    assert summarise(replace(pose, header=later, track=TrackInfo(ends_at_crossing=True)))[1] == (
         "It covers 4.0 to 10.0 s of the video's 20.0 s, "
         "and ends where this person cannot be told from another one."
     )

@@ -1,6 +1,7 @@
 """flowpose: optical flow and 3D human pose from one video, each improved by the other.
 
-`process_video` does everything for one video. The other functions are its steps.
+`process_video` does everything for one video. `Clip.from_arrays` takes frames and joints that are
+in memory, and the other functions are the steps from there.
 """
 
 from importlib import import_module
@@ -11,12 +12,15 @@ __version__ = "0.1.0"
 if TYPE_CHECKING:
     from flowpose.api import (
         Clip,
+        Cycles,
         Result,
         Settings,
         VideoResult,
         adapt_flow,
+        bootstrap,
         estimate_flow,
         estimate_pose,
+        evaluate,
         finetune,
         process_video,
         refine_pose,
@@ -29,6 +33,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Clip",
+    "Cycles",
     "FlowResult",
     "InputError",
     "Pose",
@@ -36,8 +41,10 @@ __all__ = [
     "Settings",
     "VideoResult",
     "adapt_flow",
+    "bootstrap",
     "estimate_flow",
     "estimate_pose",
+    "evaluate",
     "finetune",
     "load_raft",
     "mpjpe",
@@ -51,7 +58,7 @@ _MODULES = {
     "FlowResult": "types.flow",
     "InputError": "errors",
     "Pose": "types.pose",
-    "load_raft": "flow.raft.weights",
+    "load_raft": "flow.networks.raft.weights",
     "mpjpe": "metrics.pose",
     "pa_mpjpe": "metrics.pose",
 }

@@ -1,76 +1,104 @@
-"""The formats of estimates and ground truth. Each is a function with the decorator `reader`.
+"""The formats of estimates and ground truth, and their readers.
 
-Snakemake must know the formats while it plans, where NumPy may not even be installed. So they are
-found in the source of the readers, which is not imported. CONTRIBUTING.md says how to add one.
+Snakemake must know the formats while it plans, where NumPy may not even be installed. So a reader
+is imported only when it is used. CONTRIBUTING.md says how to add one.
 """
 
-import ast
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from functools import cache
-from importlib import import_module
-from pathlib import Path
-from typing import Any, Literal, TypeVar
+from pkgutil import resolve_name
+from typing import Any, Literal
 
 Kind = Literal["pose", "keypoints", "truth", "true_flow"]
-Function = TypeVar("Function", bound=Callable[..., Any])
 # A `format`, and the arguments of its reader, as in the config.
 Source = Mapping[str, Any]
 
-# The packages that have readers.
-_PACKAGES = ("flowpose.readers", "flowpose.datasets")
+# The keys that name files and folders. Those are inputs of the jobs.
+FILE_KEYS = ("file", "file_2d", "calibration", "labels")
+FOLDER_KEYS = ("folder", "persons", "occlusions")
 
 
 @dataclass(frozen=True)
 class Format:
-    """A file format and its reader.
+    """A file format.
 
     Attributes:
-        keys: Its parameters, which are keys of the config. Each has the name of its type: `File`,
-            `Folder`, `str`, `int` or `Person`.
-        optional: The keys that may be left out.
-        summary: The first paragraph of its docstring.
-        needs_torch: Whether the reader imports PyTorch.
-    """
-
-    module: str
-    function: str
-    keys: Mapping[str, str]
-    optional: tuple[str, ...]
-    summary: str
-    needs_torch: bool = False
-
-
-def reader(kind: Kind, name: str, *, needs_torch: bool = False) -> Callable[[Function], Function]:
-    """Mark a function as the reader of a format. The arguments must be literals.
-
-    Args:
-        kind: What it reads. It returns `Joints` for a pose, `Detections` for keypoints, `Labels`
-            for the truth, and `FlowFiles` for a true flow.
-        name: The value of `format` in the config.
+        reader: Its function in `flowpose`, as `module:function`. That returns `Joints` for a pose,
+            `Detections` for keypoints, `Labels` for the truth, and `FlowFiles` for a true flow.
+        required: The parameters of that function, which are keys of the config.
+        optional: Those that may be left out.
         needs_torch: Whether it needs the conda environment with PyTorch.
     """
-    return lambda function: function
+
+    reader: str
+    required: tuple[str, ...] = ("file",)
+    optional: tuple[str, ...] = ()
+    needs_torch: bool = False
+
+    @property
+    def module(self) -> str:
+        """The full name of the reader's module."""
+        return f"flowpose.{self.reader.partition(':')[0]}"
+
+    def load(self) -> Callable[..., Any]:
+        """Import the reader."""
+        return resolve_name(f"flowpose.{self.reader}")
 
 
-@cache
-def find_formats() -> dict[str, dict[str, Format]]:
-    """Find the formats of each kind of input, by name and in alphabetical order."""
-    root = Path(__file__).parents[1]
-    found = [
-        item
-        for package in _PACKAGES
-        for path in root.joinpath(*package.split(".")).glob("*.py")
-        for item in _find_readers(f"{package}.{path.stem}", path.read_text(encoding="utf-8"))
-    ]
-    formats: dict[str, dict[str, Format]] = {}
-    for kind, name, file_format in sorted(found, key=lambda item: item[:2]):
-        formats.setdefault(kind, {})[name] = file_format
-    return formats
+FORMATS: dict[str, dict[str, Format]] = {
+    "pose": {
+        "mediapipe": Format("readers.poses:read_mediapipe_joints", ("file", "camera")),
+        "metro": Format("readers.paper:read_metro", needs_torch=True),
+        "mmpose_3d": Format("readers.lifters:read_mmpose_3d"),
+        "motionbert": Format("readers.lifters:read_motionbert"),
+        "none": Format("readers.poses:read_no_pose", ()),
+        "npz": Format("readers.poses:read_npz_joints", optional=("axes",)),
+        "people": Format("readers.people:read_tracks", optional=("person",)),
+        "people_3dpw": Format(
+            "datasets.threedpw:read_labelled_track", ("file", "labels", "person_id")
+        ),
+        "phalp": Format("readers.poses:read_phalp_joints", needs_torch=True),
+        "trc": Format("readers.poses:read_trc"),
+        "videopose3d": Format("readers.lifters:read_videopose3d_joints"),
+    },
+    "keypoints": {
+        "coco": Format("readers.keypoints:read_coco", optional=("idx",)),
+        "dcpose": Format("readers.paper:read_dcpose", optional=("numbering",)),
+        "mediapipe": Format("readers.poses:read_mediapipe_detections", ("file", "camera")),
+        "mmpose": Format("readers.keypoints:read_mmpose"),
+        "movement": Format("readers.keypoints:read_movement"),
+        "npz": Format("readers.poses:read_npz_detections"),
+        "openpose": Format("readers.keypoints:read_openpose", ("folder",)),
+        "people": Format("readers.people:read_tracks", optional=("person",)),
+        "people_3dpw": Format(
+            "datasets.threedpw:read_labelled_track", ("file", "labels", "person_id")
+        ),
+        "phalp": Format("readers.poses:read_phalp_detections", needs_torch=True),
+        "ultralytics": Format("readers.keypoints:read_ultralytics", ("folder",)),
+        "videopose3d": Format("readers.videopose3d:read_videopose3d", optional=("video",)),
+    },
+    "truth": {
+        "3dpw": Format("datasets.threedpw:read_labels", ("file", "person_id")),
+        "human36m": Format(
+            "datasets.h36m_labels:read_labels",
+            ("file", "file_2d", "subject", "action", "camera"),
+            needs_torch=True,
+        ),
+        "multiview": Format("datasets.joint_labels:read_multiview", ("file", "camera")),
+        "none": Format("datasets.joint_labels:read_no_labels", ()),
+        "npz": Format("datasets.joint_labels:read_npz_labels"),
+        "opencap": Format("datasets.joint_labels:read_opencap", ("file", "calibration", "camera")),
+    },
+    "true_flow": {
+        "files": Format(
+            "datasets.flow_files:read_true_flow", ("folder",), optional=("persons", "occlusions")
+        ),
+    },
+}
 
 
 def read_source(kind: Kind, source: Source) -> Any:
-    """Read an input with the reader of its format. No other reader is imported.
+    """Read an input with the reader of its format.
 
     Args:
         source: The `format`, and the arguments of its reader.
@@ -79,34 +107,4 @@ def read_source(kind: Kind, source: Source) -> Any:
         InputError: A file is missing, or is not of this format.
     """
     arguments = dict(source)
-    file_format = find_formats()[kind][arguments.pop("format")]
-    return getattr(import_module(file_format.module), file_format.function)(**arguments)
-
-
-def _find_readers(module: str, code: str) -> Iterator[tuple[str, str, Format]]:
-    """Yield the kind, the name and the format of each reader in the code of a module."""
-    for node in ast.parse(code).body if "@reader(" in code else ():
-        if not isinstance(node, ast.FunctionDef):
-            continue
-        for call in node.decorator_list:
-            if isinstance(call, ast.Call) and ast.unparse(call.func) == "reader":
-                kind, name = map(ast.literal_eval, call.args)
-                options = {str(item.arg): ast.literal_eval(item.value) for item in call.keywords}
-                summary = " ".join((ast.get_docstring(node) or "").split("\n\n")[0].split())
-                yield (
-                    kind,
-                    name,
-                    Format(module, node.name, *_list_keys(node.args), summary, **options),
-                )
-
-
-def _list_keys(arguments: ast.arguments) -> tuple[dict[str, str], tuple[str, ...]]:
-    """Return the type of each parameter, and the parameters that have a default."""
-    parameters = [*arguments.args, *arguments.kwonlyargs]
-    n_required = len(arguments.args) - len(arguments.defaults)
-    defaults = [*[None] * n_required, *arguments.defaults, *arguments.kw_defaults]
-    types = {
-        item.arg: ast.unparse(item.annotation).removesuffix(" | None") if item.annotation else "str"
-        for item in parameters
-    }
-    return types, tuple(name for name, default in zip(types, defaults, strict=True) if default)
+    return FORMATS[kind][arguments.pop("format")].load()(**arguments)

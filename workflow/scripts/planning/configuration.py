@@ -1,7 +1,6 @@
 """The config of the workflow: its videos, the parts of methods, and the methods."""
 
 import os
-import re
 from collections.abc import Mapping
 from functools import cached_property
 from pathlib import Path
@@ -13,6 +12,7 @@ from flowpose._utils.validation import Model, expects, make_error
 from flowpose.datasets.h36m_names import ACTIVITIES
 from flowpose.errors import InputError, check
 from flowpose.exports.writers import POSE_WRITERS
+from flowpose.metrics.names import METRIC_NAMES
 from flowpose.settings import (
     ALTERNATIVES,
     DEFAULT_DOWNLOADS,
@@ -38,7 +38,6 @@ from flowpose.settings.parts import (
     OWN_VIDEO,
     OWN_VIDEO_METHOD,
 )
-from planning.code_digest import SCRIPTS
 from planning.human36m import locate_paper_estimates, locate_raw_positions
 from planning.named_videos import (
     sequence_from_video,
@@ -67,12 +66,6 @@ def _matching(pattern: str, allowed: str, reserved: str | None = None) -> Any:
         return text
 
     return Annotated[str, Field(pattern=pattern), AfterValidator(refuse_reserved), expects(allowed)]
-
-
-def _list_metrics() -> list[str]:
-    """Read the names of all metrics from their code, as Snakemake may lack its packages."""
-    files = (SCRIPTS / "flowpose" / "metrics" / name for name in ("pose.py", "flow.py"))
-    return re.findall(r'METRICS\.define\(\s*"(\w+)"', "".join(map(Path.read_text, files)))
 
 
 DatasetName = _matching(r"^[A-Za-z0-9_][A-Za-z0-9_ -]*$", "letters, digits, dashes and spaces")
@@ -107,7 +100,7 @@ Export = Literal[
     "whole_flow/kitti",
 ]
 MetricName = _matching(
-    f"^({'|'.join(_list_metrics())})$", "the name of a metric in docs/results.md, such as mpjpe_mm"
+    f"^({'|'.join(METRIC_NAMES)})$", "the name of a metric in docs/results.md, such as mpjpe_mm"
 )
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.errors import check
-from flowpose.formats import Format, Source, find_formats
+from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS, Format, Source
 from flowpose.settings import DOWNLOADS, EstimateSettings, FlowSettings
 from flowpose.storage.manifest import FOLDER_MANIFEST
 from planning.configuration import SequenceSettings
@@ -20,12 +20,12 @@ class Sources(dict[str, Source]):
     def files(self) -> dict[str, str]:
         """The paths, with the names that `jobs.get_source` expects, such as `pose_file`."""
         paths = {}
-        for (kind, source), reader in zip(self.items(), self.readers, strict=True):
+        for kind, source in self.items():
             for key, path in source.items():
                 # Snakemake downloads files, not folders: the manifest represents the folder.
-                if reader.keys.get(key) == "Folder" and Path(path).is_relative_to(DOWNLOADS):
+                if key in FOLDER_KEYS and Path(path).is_relative_to(DOWNLOADS):
                     paths[f"{kind}_{key}"] = f"{path}/{FOLDER_MANIFEST}"
-                elif reader.keys.get(key) in ("File", "Folder"):
+                elif key in (*FILE_KEYS, *FOLDER_KEYS):
                     paths[f"{kind}_{key}"] = path
         return paths
 
@@ -40,7 +40,7 @@ class Sources(dict[str, Source]):
     @property
     def readers(self) -> list[Format]:
         """The reader of each source."""
-        return [find_formats()[kind][source["format"]] for kind, source in self.items()]
+        return [FORMATS[kind][source["format"]] for kind, source in self.items()]
 
 
 @dataclass(eq=False)

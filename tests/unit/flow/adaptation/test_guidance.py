@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 from guided_scene import make_pose, make_scene
 
-from flowpose.flow.dis import DenseInverseSearch, search_flow
 from flowpose.flow.adaptation.guidance import FusedFlow, GuidedPair
 from flowpose.flow.adaptation.limbs import RenderedLimbs
+from flowpose.flow.dis import DenseInverseSearch, search_flow
 from flowpose.geometry.frames import CropTransform
 from flowpose.pose.assembly.first_estimate import make_empty_estimates
 

@@ -2,7 +2,13 @@ import numpy as np
 import pytest
 from far_poses import far_pose
 
-from flowpose.flow.adaptation.limbs import _POINTS_PER_LIMB, _RADII_M, Body, _rasterize_limbs, _sample_limbs
+from flowpose.flow.adaptation.limbs import (
+    _POINTS_PER_LIMB,
+    _RADII_M,
+    Body,
+    _rasterize_limbs,
+    _sample_limbs,
+)
 from flowpose.geometry.skeletons import METRO_14
 
 SHAPE = 200, 240

@@ -9,9 +9,9 @@ from guided_scene import make_pose, make_scene
 from torch import nn
 
 from flowpose.errors import InputError
-from flowpose.flow.training.checkpoints import TrainingOptions
 from flowpose.flow.networks.custom_network import CustomNetwork
 from flowpose.flow.networks.network import open_network
+from flowpose.flow.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.finetune import finetune
 

@@ -16,16 +16,15 @@ from guided_scene import make_scene
 from torchvision.models.optical_flow import raft_small
 
 from flowpose.flow.networks import opening
-from flowpose.flow.training.checkpoints import TrainingOptions
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.network import open_network
 from flowpose.flow.networks.opening import open_estimator
-from flowpose.flow.networks.raft import compilation
-from flowpose.flow.networks.raft import int8_cache
+from flowpose.flow.networks.raft import compilation, int8_cache
 from flowpose.flow.networks.raft.encoders import Encoders
 from flowpose.flow.networks.raft.estimator import RaftEstimator
 from flowpose.flow.networks.raft.openvino_estimator import OpenVinoEstimator
 from flowpose.flow.networks.raft.weights import load_raft
+from flowpose.flow.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 from flowpose.stages.estimate_flow import estimate_flow

@@ -15,6 +15,8 @@ from one_convolution import OneConvolution, make_network
 from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose.errors import FlowposeError
+from flowpose.flow.networks.custom_network import CustomNetwork
+from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.training import checkpoints
 from flowpose.flow.training.checkpoints import (
     Checkpoint,
@@ -23,8 +25,6 @@ from flowpose.flow.training.checkpoints import (
     TrainingOptions,
     resumable_training,
 )
-from flowpose.flow.networks.custom_network import CustomNetwork
-from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.settings import FinetuningSettings
 from flowpose.stages.finetune import finetune
 

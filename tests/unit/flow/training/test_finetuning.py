@@ -17,14 +17,14 @@ from torchvision.models.optical_flow import raft_large, raft_small
 from tqdm import tqdm
 
 from flowpose.errors import InputError
-from flowpose.flow.training.checkpoints import TrainingOptions
 from flowpose.flow.networks.disk_cache import Cache
-from flowpose.flow.training.finetuning import plan_steps
 from flowpose.flow.networks.network import request_precision
 from flowpose.flow.networks.raft import training
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.weights import load_raft
+from flowpose.flow.training.checkpoints import TrainingOptions
+from flowpose.flow.training.finetuning import plan_steps
 from flowpose.paper.targets import draw_target
 from flowpose.pose.assembly.first_estimate import make_empty_estimates
 from flowpose.settings import FinetuningSettings, FlowSettings

@@ -9,8 +9,8 @@ from guided_scene import make_scene
 from one_convolution import make_network
 from torchvision.models.optical_flow import raft_small
 
-from flowpose.flow.training.checkpoints import TrainingOptions
 from flowpose.flow.networks.network import open_network
+from flowpose.flow.training.checkpoints import TrainingOptions
 from flowpose.paper import targets
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages._fingerprint import compute_fingerprint
@@ -103,6 +103,11 @@ def test_the_stage_and_the_network_import_all_code_that_a_training_runs(tmp_path
     finally:
         sys.setprofile(None)
     ran = {name.removeprefix(f"{SCRIPTS}/") for name in called if name.startswith(str(SCRIPTS))}
-    hashed = digest_modules("flowpose.stages.finetune", "flowpose.flow.networks.raft.network").keys()
+    hashed = digest_modules(
+        "flowpose.stages.finetune", "flowpose.flow.networks.raft.network"
+    ).keys()
     assert ran - hashed == {"flowpose/errors.py"}
-    assert {"flowpose/flow/training/schedule.py", "flowpose/flow/networks/raft/correlation.py"} < ran
+    assert {
+        "flowpose/flow/training/schedule.py",
+        "flowpose/flow/networks/raft/correlation.py",
+    } < ran

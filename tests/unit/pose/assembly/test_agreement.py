@@ -2,45 +2,24 @@
 
 import json
 
-import cv2
 import numpy as np
 import pytest
-from mini_human36m_files import METRO_14 as IN_HUMAN36M
 from scipy.spatial.transform import Rotation
+from textured_man import FOCAL_PX, JOINTS, N_FRAMES, SIZE, draw_frames, make_texture, project
 from video_files import write_video
-from walker import walking
 
 from flowpose import estimate_pose, refine_pose
 from flowpose.errors import InputError
 from flowpose.geometry.camera import look_at_rotation
-from flowpose.geometry.skeletons import COCO_17, FLOW_BONES, HIPS, HUMAN36M_17, METRO_14
+from flowpose.geometry.skeletons import COCO_17, HIPS, HUMAN36M_17, METRO_14
 from flowpose.geometry.vectors import norm, root_relative
 from flowpose.pose.assembly.agreement import check_flows
-
-SIZE, FOCAL_PX, N_FRAMES = (400, 240), 300, 75
-JOINTS = walking(range(0, 2 * N_FRAMES, 2))[:, IN_HUMAN36M] + [-0.4, 0, -2]
-
-
-def project(joints):
-    return FOCAL_PX * joints[..., :2] / joints[..., 2:] + (np.array(SIZE) - 1) / 2
-
-
-def make_texture(seed, shape=SIZE[::-1]):
-    noise = cv2.GaussianBlur(np.random.default_rng(seed).uniform(0, 1, (*shape, 3)), (0, 0), 2)
-    return cv2.normalize(noise, None, 0, 255, cv2.NORM_MINMAX).astype(np.uint8)
 
 
 @pytest.fixture(scope="module")
 def video(tmp_path_factory):
-    """Each joint carries a patch of texture."""
-    images = np.array([make_texture(0)] * N_FRAMES)
-    patches = [make_texture(1 + n, (15, 15)) for n in range(14)]
-    for image, pixels in zip(images, project(JOINTS).round().astype(int), strict=True):
-        cv2.polylines(image, list(pixels[np.array(FLOW_BONES)]), False, (90, 90, 90), 9)
-        for (x, y), patch in zip(pixels, patches, strict=True):
-            image[y - 7 : y + 8, x - 7 : x + 8] = patch
     path = tmp_path_factory.mktemp("walk") / "walk.mkv"
-    return write_video(path, images, "ffv1", pixels="yuv444p", fps=25)
+    return write_video(path, draw_frames(), "ffv1", pixels="yuv444p", fps=25)
 
 
 @pytest.fixture

@@ -107,7 +107,7 @@ def test_both_are_in_the_frames_and_px_that_are_used(metro_joints, detections):
     expected = in_frames(project_weak(metro_joints.points))
     np.testing.assert_allclose(pose.joints_2d, expected, atol=1e-3)
     in_video = project_weak(metro_joints.points)[USED]
-    np.testing.assert_allclose(pose.weak_camera.project(pose.joints_3d), in_video, atol=1e-3)
+    np.testing.assert_allclose(pose.paper.weak_camera.project(pose.joints_3d), in_video, atol=1e-3)
     assert pose.missing == () and (keypoints.confidence == 1).all()
 
 
@@ -139,7 +139,7 @@ def test_pixels_that_are_not_square_become_so(metro_joints, detections):
     ):
         expected = (pixels[USED] - [40, 60] + 0.5) * [533 / 400, 1] - 0.5
         np.testing.assert_allclose(actual, expected, atol=1e-3)
-    assert pose.weak_camera is None
+    assert pose.paper.weak_camera is None
 
 
 def test_skeletons_are_converted(rng, detections):
@@ -272,7 +272,7 @@ def test_a_frame_without_a_pose_is_interpolated_and_flagged(metro_joints, detect
     np.testing.assert_allclose(
         pose.joints_3d[1], (metro_joints.points[1] + metro_joints.points[7]) / 2
     )
-    scale = pose.weak_camera.parameters[:, 0]
+    scale = pose.paper.weak_camera.parameters[:, 0]
     np.testing.assert_allclose(scale, 2 + 0.001 * np.array([1, 4, 7, 8]))
     np.testing.assert_array_equal(pose.joints_3d[2], metro_joints.points[7])
 
@@ -503,7 +503,7 @@ def test_a_pose_is_refused_only_if_it_fits_the_image_in_few_frames(joints, detec
     points = detections.points.copy()
     points[4] = 2 * CENTRE - points[4]
     pose, _ = assemble(joints, replace(detections, points=points), header())
-    assert header().index[list(pose.bad_frames)].tolist() == [4]
+    assert header().index[list(pose.traits.bad_frames)].tolist() == [4]
     np.testing.assert_array_equal(
         pose.joints_3d, assemble(joints, detections, header())[0].joints_3d
     )

@@ -12,7 +12,12 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, MIRRORED
 from flowpose.pose.assembly.first_estimate import assemble_pose
-from flowpose.pose.assembly.plausibility import check_shape, check_size, find_bad_frames, warn_of_small_body
+from flowpose.pose.assembly.plausibility import (
+    check_shape,
+    check_size,
+    find_bad_frames,
+    warn_of_small_body,
+)
 from flowpose.readers.poses import read_mediapipe_detections, read_mediapipe_joints
 from flowpose.settings import FrameSettings
 from flowpose.types.estimates import Joints

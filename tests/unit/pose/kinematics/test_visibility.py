@@ -10,7 +10,7 @@ from walker import JointFlow, walker
 
 from flowpose.exports.pose_formats import write_coco, write_openpose
 from flowpose.geometry.skeletons import COCO_17, WITH_FEET
-from flowpose.pose.kinematics.comparison_files import read_pose_comparison
+from flowpose.pose.kinematics.comparison import read_pose_comparison
 from flowpose.readers.keypoints import BODY_25
 from flowpose.storage.pose_file import write_pose
 from flowpose.types.pose import Keypoints, RefinedPose

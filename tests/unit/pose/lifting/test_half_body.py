@@ -10,9 +10,9 @@ import pytest
 from flowpose.geometry.frames import is_in_image
 from flowpose.geometry.skeletons import HIPS, MEDIAPIPE_33, NECK
 from flowpose.geometry.vectors import norm
+from flowpose.settings import DETECTOR, LANDMARKS
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.tracking.tracker import Tracker
-from flowpose.settings import DETECTOR, LANDMARKS
 
 DEMO = "resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam0{}.mp4"
 LEGS = MEDIAPIPE_33.sides("knee") + MEDIAPIPE_33.sides("ankle")

@@ -10,7 +10,7 @@ from walker import film_joints
 
 from flowpose.geometry.skeletons import HEAD, HIPS, METRO_14, NECK
 from flowpose.geometry.vectors import norm
-from flowpose.types.pose import Keypoints
+from flowpose.types.pose import EstimateTraits, Keypoints
 
 T = 60
 
@@ -58,10 +58,10 @@ def test_an_error_of_one_side_in_some_frames_is_no_offset(scene):
 def test_bad_frames_are_interpolated_and_marked(scene):
     estimate = scene.estimate()
     estimate.joints_3d[20:23] *= 0.3
-    refined = scene.refined(replace(estimate, bad_frames=(20, 21, 22))).pose
+    refined = scene.refined(replace(estimate, traits=EstimateTraits(bad_frames=(20, 21, 22)))).pose
     expected = scene.refined(scene.estimate()).pose
     assert np.abs(refined.joints_camera - expected.joints_camera).max() < 0.02
-    assert refined.missing == (20, 21, 22) and not refined.bad_frames
+    assert refined.missing == (20, 21, 22) and not refined.traits.bad_frames
 
 
 def test_an_error_of_both_wrists_is_no_offset(body):

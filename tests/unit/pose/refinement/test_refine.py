@@ -17,7 +17,7 @@ from flowpose.pose.lifting.joint_regressor import regress_joint_centres
 from flowpose.pose.refinement import solver
 from flowpose.pose.refinement.initialisation import compute_height_scale, equalise_bone_lengths
 from flowpose.settings import EnergySettings
-from flowpose.types.pose import Keypoints
+from flowpose.types.pose import EstimateTraits, Keypoints
 
 T = 20
 WRIST, HEAD = METRO_14.index["r_wrist"], METRO_14.index["head"]
@@ -69,7 +69,9 @@ def test_a_long_absence_does_not_change_the_size_of_a_person(body):
     turned = np.interp(time, [0.9, 5], [1, -1])[:, None, None] * [1, 0, 1] + [0, 1, 0]
     scene = film_joints(body * turned + [0, 0, 4], time)
     missing = range(10, 50)
-    estimate = replace(scene.estimate(), missing=tuple(missing), needs_lifting=True)
+    estimate = replace(
+        scene.estimate(), missing=tuple(missing), traits=EstimateTraits(needs_lifting=True)
+    )
     confidence = np.ones((60, 14))
     confidence[missing] = 0
     keypoints = Keypoints(scene.camera.project(scene.joints), confidence)
@@ -424,7 +426,9 @@ def test_poses_of_crops_are_rotated(walk):
     ]
     assert errors[0] < 0.005
     assert errors[1] > 0.02
-    assert not scene.refined(scene.estimate(as_in_crops, in_crop_camera=True)).pose.in_crop_camera
+    assert not scene.refined(
+        scene.estimate(as_in_crops, in_crop_camera=True)
+    ).pose.traits.in_crop_camera
 
 
 def test_joints_that_were_never_detected_follow_the_others(walk, noise):

@@ -24,6 +24,8 @@ from flowpose.errors import InputError
 
 # The type of an error whose message is complete.
 _EXPLAINED = "explained"
+# A longer value is cut off in a message.
+_MAX_SHOWN = 100
 _NUMBER_HINT = ' (in a config file, write "007" in quotes; with --config, write a path as ./007)'
 
 
@@ -89,7 +91,7 @@ def expects(allowed: str) -> WrapValidator:
         except ValidationError as error:
             is_text = {problem["type"] for problem in error.errors()} == {"string_type"}
             hint = _NUMBER_HINT if is_text and isinstance(value, int | float) else ""
-            raise make_error([((), f"expected {allowed}, found {value!r}{hint}")]) from None
+            raise make_error([((), f"expected {allowed}, found {_show(value)}{hint}")]) from None
 
     return WrapValidator(check)
 
@@ -123,8 +125,14 @@ def _describe(problem: ErrorDetails, keys: Iterable[str]) -> str:
     if kind == "missing":
         return "this key must be set"
     if kind in ("model_type", "dict_type"):
-        return f"expected keys with values, found {value!r}"
-    return f"{problem['msg'].replace('Input should be', 'expected')}, found {value!r}"
+        return f"expected keys with values, found {_show(value)}"
+    return f"{problem['msg'].replace('Input should be', 'expected')}, found {_show(value)}"
+
+
+def _show(value: Any) -> str:
+    """Write a value for a message. An array, or the list that it has become, may be huge."""
+    text = " ".join(repr(value).splitlines())
+    return text if len(text) <= _MAX_SHOWN else f"{text[:_MAX_SHOWN]}..."
 
 
 def _to_plain(value: Any) -> Any:

@@ -7,18 +7,22 @@ small RAFT.
 """
 
 from flowpose.api.clip import Clip, estimate_pose
+from flowpose.api.evaluation import evaluate
 from flowpose.api.settings import Settings
 from flowpose.api.steps import adapt_flow, estimate_flow, finetune, refine_pose
-from flowpose.api.video import Result, VideoResult, process_video
+from flowpose.api.video import Cycles, Result, VideoResult, bootstrap, process_video
 
 __all__ = [
     "Clip",
+    "Cycles",
     "Result",
     "Settings",
     "VideoResult",
     "adapt_flow",
+    "bootstrap",
     "estimate_flow",
     "estimate_pose",
+    "evaluate",
     "finetune",
     "process_video",
     "refine_pose",

@@ -12,8 +12,9 @@ from typing import Any
 import pooch
 
 from flowpose.arrays import File, Frames
-from flowpose.flow.networks.disk_cache import Cache
+from flowpose.errors import check
 from flowpose.flow.estimator import Estimator
+from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import Device, Module, open_estimator
 from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS, FlowSettings
 from flowpose.storage.download import fetch
@@ -30,7 +31,7 @@ def load_network(
     from flowpose.flow.networks.network import open_network
 
     weights = _choose_weights(flow, network)
-    return open_network(flow, weights, device, count_threads(), _get_cache(frames))
+    return open_network(flow, weights, device, count_threads(), _get_cache(flow, frames))
 
 
 def load_estimator(
@@ -42,7 +43,27 @@ def load_estimator(
         frames: Those whose encodings RAFT should keep for a finetuning.
     """
     weights = _choose_weights(flow, network)
-    return open_estimator(flow, weights, device, count_threads(), _get_cache(frames))
+    return open_estimator(flow, weights, device, count_threads(), _get_cache(flow, frames))
+
+
+def describe_network(network: Module, flow: FlowSettings) -> FlowSettings:
+    """Give the settings that run a module. They are `flow` if that names a network of its kind.
+
+    Raises:
+        InputError: It is no module of PyTorch.
+    """
+    name = type(network).__name__
+    problem = f"expected a torch.nn.Module, found {name}"
+    check(hasattr(network, "state_dict"), "network", problem)
+    if flow.is_network and not flow.kind.is_optimised:
+        return flow
+    package = type(network).__module__.partition(".")[0]
+    if package == "torchvision" and name == "RAFT":
+        return flow if flow.is_network else FlowSettings()
+    if package == "ptlflow":
+        return FlowSettings(model=f"ptlflow:{name.lower()}")
+    # A module needs no file, and messages should name its class.
+    return FlowSettings(model="network.py:build").model_copy(update={"model": name})
 
 
 def locate_file(path: str) -> File:
@@ -74,9 +95,11 @@ def _choose_weights(flow: FlowSettings, network: Module | None) -> File | Module
     return locate_file(str(flow.weights)) if network is None and has_file else network
 
 
-def _get_cache(frames: Frames | None) -> Cache:
+def _get_cache(flow: FlowSettings, frames: Frames | None) -> Cache:
     """The cache of this process. It needs no digest, as no other code will see it."""
-    return Cache(_make_temporary_folder(), code="", frames=frames)
+    # Only RAFT writes to it.
+    folder = _make_temporary_folder() if flow.kind.is_optimised else Path(os.devnull)
+    return Cache(folder, code="", frames=frames)
 
 
 @cache

@@ -3,8 +3,11 @@
 from collections.abc import Sequence
 from typing import Any
 
+import numpy as np
+
+from flowpose.api.arrays import ArrayLike, to_floats
 from flowpose.api.clip import Clip, make_progress_bar
-from flowpose.api.networks import count_threads, load_estimator, load_network
+from flowpose.api.networks import count_threads, describe_network, load_estimator, load_network
 from flowpose.arrays import Flow
 from flowpose.errors import check
 from flowpose.flow.networks.opening import Module
@@ -13,21 +16,24 @@ from flowpose.stages.adapt_flow import adapt_flow as adapt_flow_stage
 from flowpose.stages.estimate_flow import estimate_flow as estimate_flow_stage
 from flowpose.stages.extract_crops import extract_crops
 from flowpose.stages.filter_pose import filter_pose
-from flowpose.stages.import_flow import import_flow
+from flowpose.stages.import_flow import check_flow_size, convert_given_flows, import_flow
 from flowpose.stages.refine_pose import refine_pose as refine_pose_stage
 from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose
 
+# The result of `estimate_flow`, or an array or tensor with the shape (T-1, H, W, 2).
+FlowsLike = Sequence[FlowResult] | ArrayLike
+
 
 def estimate_flow(
-    clip: Clip, network: Module | None = None, earlier_flows: Sequence[FlowResult] | None = None
+    clip: Clip, network: Module | None = None, earlier_flows: FlowsLike | None = None
 ) -> list[FlowResult]:
     """Estimate the optical flow from each frame of a clip to the next, with its part `flow`.
 
     Args:
-        clip: The result of `estimate_pose`.
-        network: The result of `load_raft` or `finetune`, in place of `flow.weights`. It never runs
-            in int8.
+        clip: The result of `estimate_pose` or `Clip.from_arrays`.
+        network: Any module that takes two images and returns their flow (docs/own-network.md), in
+            place of the part's own. It is copied, and never runs in int8.
         earlier_flows: For the result of `finetune`, the flows from before it. After a fast
             finetuning, RAFT continues them near the person. That is faster and more accurate than
             a new start.
@@ -48,7 +54,8 @@ def estimate_flow(
     if earlier_flows is not None:
         return _estimate_finetuned_flow(clip, flow, network, earlier_flows)
     if flow.folder:
-        return list(map(FlowResult, import_flow(flow.folder, clip.header, clip.frames)))
+        given = import_flow(flow.folder, clip.header, clip.frames)
+        return [FlowResult(given[t]) for t in range(len(given))]
     if flow.inference == "exact":
         with load_network(flow, network, settings.device, clip.frames) as loaded:
             return list(map(FlowResult, loaded.estimate_exactly(clip.frames)))
@@ -57,15 +64,16 @@ def estimate_flow(
         return list(estimate_flow_stage(clip.frames, estimator))
 
 
-def refine_pose(clip: Clip, flows: Sequence[FlowResult] | None = None) -> Pose:
+def refine_pose(clip: Clip, flows: FlowsLike | None = None) -> Pose:
     """Refine the pose of a clip, as its `algorithm` and `refinement` say.
 
     Ours repairs the pose, scales it to `height`, and fits it to the keypoints and the flow.
 
     Args:
-        clip: The result of `estimate_pose`.
-        flows: The result of `estimate_flow` or `adapt_flow`. None uses the clip's sparse flow,
-            which serves the pose as well.
+        clip: The result of `estimate_pose` or `Clip.from_arrays`.
+        flows: The result of `estimate_flow` or `adapt_flow`. Or any flows in px of the video or of
+            the frames, shape (T-1, H, W, 2). None uses the clip's sparse flow, which serves the
+            pose as well.
 
     Returns:
         The refined pose.
@@ -82,7 +90,8 @@ def refine_pose(clip: Clip, flows: Sequence[FlowResult] | None = None) -> Pose:
     if isinstance(settings, FilterSettings):
         return filter_pose(clip, settings).pose
     if flows is not None:
-        fields = _list_fields(clip, flows)
+        flows = parse_flows(clip, flows)
+        fields = [result.flow for result in flows]
         errors = [result.fb_error for result in flows if result.fb_error is not None]
         fb_errors = errors if len(errors) == len(flows) else None
     if isinstance(settings, PaperSettings):
@@ -98,7 +107,7 @@ def refine_pose(clip: Clip, flows: Sequence[FlowResult] | None = None) -> Pose:
 
 
 def adapt_flow(
-    clip: Clip, flows: Sequence[FlowResult], pose: Pose, network: Module | None = None
+    clip: Clip, flows: FlowsLike, pose: Pose, network: Module | None = None
 ) -> list[FlowResult]:
     """Improve the flow on the person, with the pose as a guide (docs/method.md).
 
@@ -108,7 +117,7 @@ def adapt_flow(
         clip: The result of `estimate_pose`. Its video is read again, for zoomed crops.
         flows: The result of `estimate_flow`, or the flows of any other estimator.
         pose: The result of `refine_pose`.
-        network: The result of `load_raft` or `finetune`, in place of `flow.weights`.
+        network: Any flow network in place of the part's own; see `estimate_flow`.
 
     Returns:
         The adapted flow of each pair of frames, and its forward-backward error, in px.
@@ -122,8 +131,8 @@ def adapt_flow(
         True
     """
     flow = _get_flow(clip, "crop_flow", network)
-    _check_flows(clip, flows)
-    _check_pose(clip, pose)
+    flows = parse_flows(clip, flows)
+    clip.check_pose(pose)
     extraction = extract_crops(
         clip.video, clip.pose, clip.header, area_px=flow.crop_area_px, fps=clip.settings.fps
     )
@@ -136,14 +145,14 @@ def adapt_flow(
 
 
 def finetune(
-    clip: Clip, pose: Pose, network: Module | None = None, flows: Sequence[FlowResult] | None = None
+    clip: Clip, pose: Pose, network: Module | None = None, flows: FlowsLike | None = None
 ) -> Module:
     """Finetune the network of a clip's `flow` toward the motion of a pose (docs/paper.md).
 
     Args:
         clip: The result of `estimate_pose`, with the algorithm `paper`.
         pose: `clip.pose`, or the result of `refine_pose`.
-        network: The network to start from, in place of `flow.weights`. It is not changed.
+        network: The network to start from, in place of the part's own. It is not changed.
         flows: The result of `estimate_flow` for this network, if you have it.
 
     Returns:
@@ -160,7 +169,7 @@ def finetune(
         'RAFT'
     """
     settings = _get_part(clip, "finetuning")
-    _check_pose(clip, pose)
+    clip.check_pose(pose)
     from flowpose.flow.training.checkpoints import TrainingOptions
     from flowpose.stages.finetune import configure_for_training
     from flowpose.stages.finetune import finetune as finetune_stage
@@ -168,7 +177,7 @@ def finetune(
     if flows is None and settings.batch_norm == "frozen":
         flows = estimate_flow(clip, network)
     fields = None if flows is None else _list_fields(clip, flows)
-    flow = configure_for_training(_get_part(clip, "flow"), settings)
+    flow = configure_for_training(_get_flow(clip, "flow", network), settings)
     options = TrainingOptions(progress=make_progress_bar("finetune"))
     with load_network(flow, network, clip.settings.device, clip.frames) as loaded:
         finetune_stage(clip.frames, pose, loaded, settings, options, fields, clip.header)
@@ -176,7 +185,7 @@ def finetune(
 
 
 def _estimate_finetuned_flow(
-    clip: Clip, flow: FlowSettings, network: Module | None, earlier_flows: Sequence[FlowResult]
+    clip: Clip, flow: FlowSettings, network: Module | None, earlier_flows: FlowsLike
 ) -> list[FlowResult]:
     """Estimate the flow after a finetuning."""
     finetuning, earlier = _get_part(clip, "finetuning"), _list_fields(clip, earlier_flows)
@@ -198,28 +207,31 @@ def _get_part(clip: Clip, name: str) -> Any:
 
 
 def _get_flow(clip: Clip, name: str, network: Module | None) -> FlowSettings:
-    """Get the part `flow` or `crop_flow`, and check that it can run a network that was given."""
+    """Get the part `flow` or `crop_flow`, or the settings for a network that takes its place."""
     flow = _get_part(clip, name)
-    problem = f"it is {flow.model}, but a network was given"
-    remedy = f'first call clip.with_settings({name}="raft")'
-    check(network is None or flow.is_network, name, problem, remedy)
-    return flow
+    return flow if network is None else describe_network(network, flow)
 
 
-def _list_fields(clip: Clip, flows: Sequence[FlowResult]) -> list[Flow]:
+def _list_fields(clip: Clip, flows: FlowsLike) -> list[Flow]:
     """Check that flows are of a clip, and leave out their forward-backward errors."""
-    _check_flows(clip, flows)
-    return [result.flow for result in flows]
+    return [result.flow for result in parse_flows(clip, flows)]
 
 
-def _check_pose(clip: Clip, pose: Pose) -> None:
-    """Raise an InputError unless a pose has as many frames as the clip."""
-    check(len(pose.joints_2d) == len(clip.frames), "pose", "it does not belong to this clip")
+def parse_flows(clip: Clip, flows: FlowsLike) -> list[FlowResult]:
+    """Check the flows of a clip. An array gets the checks of files, and px of the frames.
 
-
-def _check_flows(clip: Clip, flows: Sequence[FlowResult]) -> None:
-    """Raise an InputError unless there is a flow of the frames' size for each pair of frames."""
-    expected = [(*clip.header.crop.size[::-1], 2)] * (len(clip.frames) - 1)
-    problem = f"expected {len(expected)} flows of shape {expected[0]}"
-    remedy = "use the result of estimate_flow for this clip"
-    check([result.flow.shape for result in flows] == expected, "flows", problem, remedy)
+    Raises:
+        InputError: Their number, size, direction or unit does not fit the frames.
+    """
+    n_pairs, header = len(clip.frames) - 1, clip.header
+    if isinstance(flows, Sequence) and all(isinstance(result, FlowResult) for result in flows):
+        expected = [(*header.crop.size[::-1], 2)] * n_pairs
+        problem = f"expected {n_pairs} flows of shape {expected[0]}"
+        remedy = "use the result of estimate_flow for this clip"
+        check([result.flow.shape for result in flows] == expected, "flows", problem, remedy)
+        return list(flows)
+    fields = to_floats(flows, "flows", n_pairs, "H", "W", 2).astype(np.float32, copy=False)
+    check_flow_size(fields[0], header, "flows")
+    check(np.isfinite(fields).all(), "flows", "values that are not finite", "give a dense flow")
+    converted = convert_given_flows(fields, header, clip.frames, "flows")
+    return [FlowResult(converted[t]) for t in range(n_pairs)]

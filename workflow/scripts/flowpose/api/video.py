@@ -4,10 +4,13 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import cache, cached_property, partial
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
+import numpy as np
 import pandas as pd
+from jaxtyping import Float
 
+from flowpose.api.arrays import ArrayLike
 from flowpose.api.clip import Clip, estimate_pose
 from flowpose.api.steps import adapt_flow, estimate_flow, finetune, refine_pose
 from flowpose.arrays import File, Times
@@ -43,7 +46,7 @@ class Result:
     def comparison(self) -> PoseComparison:
         """The first estimate and this pose, in px of the video and with feet."""
         poses = to_single_precision(self.clip.pose), to_single_precision(self.pose)
-        return compare_poses(*poses, self.clip.header)
+        return compare_poses(*poses, self.clip.header, self.clip.track)
 
     @property
     def time(self) -> Times:
@@ -94,11 +97,70 @@ class VideoResult(Result):
         return list(self._get_flows())
 
 
-def process_video(video: File, **settings: Any) -> VideoResult:
+class Cycles(NamedTuple):
+    """The result of the paper's cycles. The first item of each list is the first estimate.
+
+    Attributes:
+        flows: The T-1 flows after each cycle, in px of the frames, shape (T-1, H, W, 2).
+        poses: The pose after each cycle. The paper ends with a finetuning, so the last of several
+            cycles keeps the pose of the one before.
+        network: The network after the last finetuning. None if the method has no finetuning.
+    """
+
+    flows: list[Float[np.ndarray, "pairs H W 2"]]
+    poses: list[Pose]
+    network: Module | None
+
+
+def bootstrap(clip: Clip, network: Module | None = None, **settings: Any) -> Cycles:
+    """Run the paper's cycles: finetune the network toward the pose, and fit the pose to the flow.
+
+    Args:
+        clip: The result of `estimate_pose` or `Clip.from_arrays`.
+        network: Any `torch.nn.Module` that takes two images and returns their flow
+            (docs/own-network.md). It is not changed. None is the part `flow`, by default RAFT.
+        **settings: `cycles`, `finetuning`, `refinement`, `flow` or `device`; see `Settings`.
+
+    Returns:
+        The flows and the poses of all cycles, and the finetuned network.
+
+    Raises:
+        InputError: A setting is not valid, or the network does not return a flow.
+        FlowposeError: The training has diverged.
+
+    Examples:
+        >>> raft = flowpose.load_raft(weights, "raft_small")
+        >>> short = {"flow": {"iterations": 2}, "finetuning": {"epochs": 1}}
+        >>> flows, poses, finetuned = flowpose.bootstrap(clip, raft, cycles=1, **short)
+        >>> len(flows), len(poses), type(finetuned).__name__
+        (2, 2, 'RAFT')
+    """
+    clip = clip.with_settings(**{**settings, "algorithm": "paper"})
+    n_cycles, finetuning = clip.settings.cycles, clip.settings.finetuning
+    flows, pose = estimate_flow(clip, network), clip.pose
+    all_flows, poses = [_stack(flows)], [pose]
+    for cycle in range(1, n_cycles + 1 if finetuning else 2):
+        if finetuning:
+            network = finetune(clip, pose, network, flows)
+            flows = estimate_flow(clip, network, flows)
+        # The paper ends with a finetuning, but a single cycle should improve the pose, too.
+        if cycle < n_cycles or cycle == 1:
+            pose = refine_pose(clip, flows)
+        all_flows.append(_stack(flows))
+        poses.append(pose)
+    return Cycles(all_flows, poses, network if finetuning else None)
+
+
+def _stack(flows: list[FlowResult]) -> Float[np.ndarray, "pairs H W 2"]:
+    """Join flows to one array, without their forward-backward errors."""
+    return np.array([result.flow for result in flows])
+
+
+def process_video(video: File | ArrayLike, **settings: Any) -> VideoResult:
     """Run the whole method on a video, as `snakemake --config video=...` does.
 
     Args:
-        video: A video file, or a folder of images.
+        video: A video file, a folder of images, or RGB frames with the shape (T, H, W, 3).
         **settings: The keys of `Settings`, such as `height`, `crop`, `frames`, `algorithm`,
             `estimator`, `flow` and `refinement`.
 
@@ -141,18 +203,10 @@ def _adapt_later(clip: Clip, get_flows: LazyFlows, pose: Pose) -> LazyFlows:
 
 
 def _run_paper(clip: Clip) -> VideoResult:
-    """Finetune the network toward the pose, estimate the flow, and optimise the pose."""
-    settings = clip.settings
-    pose, flows, network = clip.pose, estimate_flow(clip), None
-    if not settings.finetuning:
-        return VideoResult(clip, refine_pose(clip, flows), lambda: flows)
-    for cycle in range(1, settings.cycles + 1):
-        network = finetune(clip, pose, network, flows)
-        flows = estimate_flow(clip, network, flows)
-        # The paper ends with a finetuning, but a single cycle should improve the pose, too.
-        if cycle < settings.cycles or cycle == 1:
-            pose = refine_pose(clip, flows)
-    return VideoResult(clip, pose, lambda: flows, network)
+    """Keep the last of the paper's cycles."""
+    flows, poses, network = bootstrap(clip)
+    last = list(map(FlowResult, flows[-1]))
+    return VideoResult(clip, poses[-1], lambda: last, network)
 
 
 def _run_filter(clip: Clip) -> VideoResult:

@@ -10,7 +10,6 @@ import numpy as np
 
 from flowpose.arrays import File, Flow, Folder, Mask
 from flowpose.errors import check
-from flowpose.formats import reader
 from flowpose.geometry.frames import FramesHeader
 from flowpose.video.file_names import natural_sort_key
 
@@ -65,7 +64,6 @@ class FlowFiles:
             yield flow, person, occluded
 
 
-@reader("true_flow", "files")
 def read_true_flow(
     folder: Folder, persons: Folder | None = None, occlusions: Folder | None = None
 ) -> FlowFiles:

@@ -22,7 +22,6 @@ from flowpose.datasets.h36m_names import (
     canonical_action,
 )
 from flowpose.errors import check
-from flowpose.formats import reader
 from flowpose.geometry.skeletons import Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.readers.npz import as_float_array, read_pickled
@@ -64,7 +63,6 @@ Positions = Float[np.ndarray, "F 32 3"]  # m
 CoordinateFrame = Literal["world", "camera"]
 
 
-@reader("truth", "human36m", needs_torch=True)
 def read_labels(file: File, file_2d: File, *, subject: str, action: str, camera: str) -> Labels:
     """Read a recording of Human3.6M from VideoPose3D's two label files.
 
@@ -101,24 +99,10 @@ def read_labels(file: File, file_2d: File, *, subject: str, action: str, camera:
         joints_camera = joints_3d
 
     remarks = [f"the 3D labels are in {coordinates} coordinates"]
-    where = f"{file_2d}: {subject} {action}"
     matching_camera = _identify_camera(joints_world, joints_2d, subject, camera)
+    _check_camera(matching_camera, camera, coordinates, f"{file_2d}: {subject} {action}")
     if matching_camera is None:
-        # Labels in camera coordinates need no calibration, so they remain usable.
-        check(
-            coordinates == "camera",
-            where,
-            f"neither camera {camera} nor another one projects the 3D labels to the 2D labels",
-            "are they from another subject, or in px of a different resolution?",
-        )
         remarks.append("no camera of Human3.6M projects the 3D labels to the 2D labels")
-    else:
-        check(
-            matching_camera.name == camera,
-            where,
-            f"the 2D labels listed for camera {camera} belong to {matching_camera.name}",
-            f"put the cameras in the order {', '.join(CAMERAS)}",
-        )
     if (subject, action) in SHIFTED_RECORDINGS:
         remarks.append(SHIFTED_RECORDINGS[subject, action])
     return Labels(
@@ -132,6 +116,21 @@ def read_labels(file: File, file_2d: File, *, subject: str, action: str, camera:
         may_end_early=True,
         remarks=tuple(remarks),
     )
+
+
+def _check_camera(
+    matching: H36mCamera | None, camera: str, coordinates: CoordinateFrame, where: str
+) -> None:
+    """Raise an InputError unless the camera that explains the 2D labels is the expected one."""
+    if matching is None:
+        problem = f"neither camera {camera} nor another one projects the 3D labels to the 2D labels"
+        remedy = "are they from another subject, or in px of a different resolution?"
+        # Labels in camera coordinates need no calibration, so they remain usable.
+        check(coordinates == "camera", where, problem, remedy)
+    else:
+        problem = f"the 2D labels listed for camera {camera} belong to {matching.name}"
+        remedy = f"put the cameras in the order {', '.join(CAMERAS)}"
+        check(matching.name == camera, where, problem, remedy)
 
 
 def read_motions(path: File, subject: str) -> list[Float[np.ndarray, "_ 32 3"]]:

@@ -10,10 +10,10 @@ import numpy as np
 
 from flowpose.arrays import File, Joints3D, Points2D, Points3D
 from flowpose.errors import check, wrap_parse_errors
-from flowpose.formats import reader
 from flowpose.geometry.skeletons import HIPS, METRO_14, Skeleton, convert_joints, find_skeleton
 from flowpose.geometry.vectors import is_finite, mask_points, subtract_mean
 from flowpose.readers.npz import (
+    Arrays,
     get_numbers,
     get_strings,
     make_camera_reader,
@@ -45,7 +45,6 @@ _OPENSIM_SKELETON = Skeleton.with_midpoints(
 )
 
 
-@reader("truth", "multiview")
 def read_multiview(file: File, camera: str) -> Labels:
     """Read joints that calibrated cameras have seen, from an npz file like the demo's.
 
@@ -68,7 +67,6 @@ def read_multiview(file: File, camera: str) -> Labels:
     return _project_to_camera(world_mm, file, camera, source)
 
 
-@reader("truth", "opencap")
 def read_opencap(file: File, calibration: File, camera: str) -> Labels:
     """Read the JSON of OpenCap's visualizer, with a calibration of its camera.
 
@@ -98,7 +96,6 @@ def read_opencap(file: File, calibration: File, camera: str) -> Labels:
     return replace(labels, time=time - video_start_s)
 
 
-@reader("truth", "npz")
 def read_npz_labels(file: File) -> Labels:
     """Read your own 3D labels, 2D labels or both from an npz file.
 
@@ -123,29 +120,51 @@ def read_npz_labels(file: File) -> Labels:
     has_label = np.ones((n_frames, len(skeleton)), bool)
     if "confidence" in arrays:
         has_label = get_numbers(arrays, file, "confidence", *has_label.shape) > 0
-    points = {name: np.full((*has_label.shape, d), np.nan) for name, d in _DIMENSIONS.items()}
-    for name in given:
-        values = get_numbers(arrays, file, name, *points[name].shape).astype(float)
-        points[name] = mask_points(values, has_label & is_finite(values) & values.any(-1))
-        check(np.isfinite(points[name]).any(), f"{file}: {name}", "all joints are missing")
+    points = {
+        name: mask_points(
+            get_numbers(arrays, file, name, *has_label.shape, _DIMENSIONS[name]), has_label
+        )
+        for name in given
+    }
+    return make_labels(points, skeleton, {name: f"{file}: {name}" for name in given})
 
-    joints_3d, joints_2d = points.values()
+
+def make_labels(points: Arrays, skeleton: Skeleton, sources: dict[str, str]) -> Labels:
+    """Check the labels of every frame of a video.
+
+    Args:
+        points: `joints_3d` (F, J, 3) in m in the camera's coordinates, or `joints_2d` (F, J, 2) in
+            px of the video, or both. NaN or 0 means that a joint has no label.
+        sources: Where each of these is from, for messages.
+
+    Raises:
+        InputError: The 3D joints are not in the camera's coordinates, or the 2D joints are
+            fractions of the image.
+    """
+    first = next(iter(points))
+    known = {
+        name: np.full((*points[first].shape[:2], d), np.nan) for name, d in _DIMENSIONS.items()
+    }
+    for name, values in points.items():
+        known[name] = mask_points(values.astype(float), is_finite(values) & values.any(-1))
+        check(np.isfinite(known[name]).any(), sources[name], "all joints are missing")
+
+    joints_3d, joints_2d = known.values()
     remarks: tuple[str, ...] = ()
-    if "joints_2d" in given:
+    if "joints_2d" in points:
         check(
             (np.abs(joints_2d) > _MAX_NORMALIZED_COORDINATE).any(),
-            f"{file}: joints_2d",
+            sources["joints_2d"],
             f"all are within {_MAX_NORMALIZED_COORDINATE:g} px of the corner",
             "are they fractions of the image? Multiply x by the video's width, y by its height",
         )
     else:
-        remarks = (f"{file} has no joints_2d, so the flow is not scored at the joints",)
-    if "joints_3d" in given:
-        _check_camera_coordinates(joints_3d, joints_2d, skeleton, f"{file}: joints_3d")
-    return Labels(f"{file}: {first}", joints_3d, skeleton, joints_2d, skeleton, remarks=remarks)
+        remarks = ("the truth has no joints_2d, so the flow is not scored at the joints",)
+    if "joints_3d" in points:
+        _check_camera_coordinates(joints_3d, joints_2d, skeleton, sources["joints_3d"])
+    return Labels(sources[first], joints_3d, skeleton, joints_2d, skeleton, remarks=remarks)
 
 
-@reader("truth", "none")
 def read_no_labels() -> Labels:
     """Read no labels, so that no errors are computed."""
     joints_3d = np.empty((0, len(METRO_14), 3))

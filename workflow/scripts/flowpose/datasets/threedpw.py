@@ -14,8 +14,7 @@ from scipy.ndimage import uniform_filter1d
 
 from flowpose.arrays import File, Joints2D, Values
 from flowpose.errors import check, wrap_parse_errors
-from flowpose.formats import reader
-from flowpose.geometry.skeletons import METRO_14, MIRRORED, Skeleton, convert_joints
+from flowpose.geometry.skeletons import METRO_14, MIRRORED, SMPL_24, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points, norm
 from flowpose.readers.keypoints import OPENPOSE_18
 from flowpose.readers.npz import as_float_array, read_pickle
@@ -24,11 +23,6 @@ from flowpose.types.estimates import check_row_count
 from flowpose.types.ground_truth import Labels
 from flowpose.types.people import People, Tracks
 
-# The joints of SMPL's kinematic tree (Loper et al., SIGGRAPH Asia 2015).
-SMPL_24 = Skeleton.from_names(
-    "pelvis l_hip r_hip spine1 l_knee r_knee spine2 l_ankle r_ankle spine3 l_foot r_foot neck "
-    "l_collar r_collar head l_shoulder r_shoulder l_elbow r_elbow l_wrist r_wrist l_hand r_hand"
-)
 _KEYS = ("jointPositions", "poses2d", "campose_valid", "cam_poses", "cam_intrinsics")
 # A track shows a labelled person if its joints are nearer than this, as a fraction of the diagonal
 # of the person's box.
@@ -92,7 +86,6 @@ def read_recording(file: File) -> Recording:
     return Recording(joints_3d, joints_2d, keypoints, tuple(intrinsics.tolist()))
 
 
-@reader("truth", "3dpw")
 def read_labels(file: File, person_id: int) -> Labels:
     """Read SMPL's joints of one person from a `.pkl` of 3DPW.
 
@@ -117,8 +110,6 @@ def read_labels(file: File, person_id: int) -> Labels:
     )
 
 
-@reader("pose", "people_3dpw")
-@reader("keypoints", "people_3dpw")
 def read_labelled_track(file: File, labels: File, person_id: int) -> Tracks:
     """Read those tracks of a `people.h5` that show a labelled person of 3DPW.
 

@@ -190,6 +190,11 @@ def frame_rate(times: Times) -> float:
     return (len(times) - 1) / duration if duration else 0.0
 
 
+def frame_interval(times: Times) -> float:
+    """Compute the median time between two frames, s. It is 1 for a single frame."""
+    return float(np.median(np.diff(times))) if len(times) > 1 else 1.0
+
+
 def is_in_image(points: Pixels, size: Size) -> Bool[np.ndarray, "*n"]:
     """Tell which points (..., 2) are inside an image of this width and height in px. NaN is not."""
     return np.asarray(((points >= -0.5) & (points <= np.array(size) - 0.5)).all(-1))

@@ -87,6 +87,11 @@ HUMAN36M_17 = Skeleton.from_names(
     "pelvis r_hip r_knee r_ankle l_hip l_knee l_ankle spine neck nose head "
     "l_shoulder l_elbow l_wrist r_shoulder r_elbow r_wrist"
 )
+# The joints of SMPL's kinematic tree (Loper et al., SIGGRAPH Asia 2015).
+SMPL_24 = Skeleton.from_names(
+    "pelvis l_hip r_hip spine1 l_knee r_knee spine2 l_ankle r_ankle spine3 l_foot r_foot neck "
+    "l_collar r_collar head l_shoulder r_shoulder l_elbow r_elbow l_wrist r_wrist l_hand r_hand"
+)
 MEDIAPIPE_33 = Skeleton.from_names(
     "nose l_eye_inner l_eye l_eye_outer r_eye_inner r_eye r_eye_outer l_ear r_ear mouth_l mouth_r "
     "l_shoulder r_shoulder l_elbow r_elbow l_wrist r_wrist l_pinky r_pinky l_index r_index "
@@ -94,6 +99,14 @@ MEDIAPIPE_33 = Skeleton.from_names(
     "r_foot_index",
     **_MIDPOINTS,
 )
+# Users may give these by their names.
+SKELETONS = {
+    "coco17": COCO_17,
+    "h36m17": HUMAN36M_17,
+    "smpl24": SMPL_24,
+    "metro14": METRO_14,
+    "mediapipe33": MEDIAPIPE_33,
+}
 
 # Indices into METRO_14 and WITH_FEET. Pairs have the right joint first.
 HIPS = METRO_14.sides("hip")
@@ -160,7 +173,8 @@ def find_skeleton(names: Sequence[str], where: str) -> Skeleton:
     """Create a skeleton from the joint names of any tool.
 
     Args:
-        names: The names in any common style, such as "l_hip", "LeftHip" or "hip-left".
+        names: The names in any common style, such as "l_hip", "LeftHip" or "hip-left". Or only
+            the name of one of the `SKELETONS`.
         where: The file and the field in it, for messages.
 
     Returns:
@@ -169,11 +183,14 @@ def find_skeleton(names: Sequence[str], where: str) -> Skeleton:
     Raises:
         InputError: A joint occurs twice, or none of the joints is in METRO_14.
     """
+    if len(names) == 1 and names[0] in SKELETONS:
+        return SKELETONS[names[0]]
     joints = tuple(map(_normalize_name, names))
     check(len(set(joints)) == len(joints), where, f"duplicate name: {', '.join(names)}")
     skeleton = Skeleton.with_midpoints(joints)
     problem = f"none of {', '.join(METRO_14.joints)} is among {', '.join(names)}"
-    check(any(find_sources(skeleton, METRO_14)), where, problem)
+    remedy = f"name each joint, or one of the skeletons {', '.join(SKELETONS)}"
+    check(any(find_sources(skeleton, METRO_14)), where, problem, remedy)
     return skeleton
 
 

@@ -18,7 +18,7 @@ from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
 from flowpose.paper.energy import PaperEnergy, PaperEnergy2D
 from flowpose.paper.sampling import VideoPixels
 from flowpose.settings import PaperSettings
-from flowpose.types.pose import Keypoints, Pose, RefinedPose
+from flowpose.types.pose import Keypoints, PaperVariables, Pose, RefinedPose
 
 # Adam stops when the loss has been equal to this many decimals for this many steps.
 _STOP_DECIMALS = 4
@@ -48,7 +48,7 @@ def refine_joints_3d(
         InputError: The loss is not finite, or a joint is where the authors' code cannot read the
             flow.
     """
-    weak_camera, pixels = estimate.weak_camera, VideoPixels.from_header(header)
+    weak_camera, pixels = estimate.paper.weak_camera, VideoPixels.from_header(header)
     if weak_camera is None:
         weak_camera = fit_weak_perspective(estimate.joints_3d, pixels.to_video(estimate.joints_2d))
     initial_joints = estimate.joints_3d.astype(np.float32)
@@ -66,7 +66,7 @@ def refine_joints_3d(
         joints_3d=joints_3d,
         root_translation=solve_translation(joints_3d, joints_2d, equal_weights, camera),
         joints_2d=joints_2d,
-        weak_camera=weak_camera,
+        paper=PaperVariables(weak_camera),
     )
     return RefinedPose(pose.with_detections(keypoints.joints_2d, keypoints.weights()), loss=losses)
 
@@ -111,8 +111,8 @@ def refine_joints_2d(
     Raises:
         InputError: The loss is not finite.
     """
-    assert estimate.keypoints_with_confidence is not None
-    detections = estimate.keypoints_with_confidence.astype(np.float64)
+    assert estimate.paper.keypoints is not None
+    detections = estimate.paper.keypoints.astype(np.float64)
     keypoints, confidence = detections[..., :2], detections[..., 2:]
     is_detected, pixels = confidence > 0, VideoPixels.from_header(header)
     initial = np.where(is_detected, pixels.to_video(keypoints), keypoints)
@@ -125,7 +125,7 @@ def refine_joints_2d(
     pose = replace(
         estimate,
         joints_2d=estimate.joints_2d + correction[:, : len(METRO_14)],
-        keypoints_with_confidence=np.dstack([refined, confidence]).astype(np.float32),
+        paper=PaperVariables(keypoints=np.dstack([refined, confidence]).astype(np.float32)),
     )
     return RefinedPose(pose, loss=losses)
 

@@ -34,7 +34,7 @@ def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str, scale: float = 
     """
     unit_px = max(flow.shape[:2]) / 100 if limb_width.endswith("%") else scale
     radius = max(1, round(float(limb_width.rstrip("px% ")) * unit_px / 2))
-    if (keypoints := pose.keypoints_with_confidence) is not None:
+    if (keypoints := pose.paper.keypoints) is not None:
         return _draw_keypoint_target(flow, keypoints[t], keypoints[t + 1], radius)
     return draw_skeleton_target(flow, pose.joints_2d[t], pose.joints_2d[t + 1], radius)
 

@@ -1,4 +1,4 @@
 """Readers of the 3D poses and 2D keypoints that other tools estimate (docs/own-estimates.md).
 
-`@reader` gives each the name of its `format`. Its parameters are the other keys of the config.
+`flowpose.formats` names each one's `format`. Its parameters are the other keys of the config.
 """

@@ -12,7 +12,6 @@ from jaxtyping import Float
 
 from flowpose.arrays import File, Folder, Indices
 from flowpose.errors import check, wrap_parse_errors
-from flowpose.formats import reader
 from flowpose.geometry.skeletons import COCO_17, Skeleton, find_skeleton
 from flowpose.geometry.vectors import is_finite
 from flowpose.storage.hdf5 import open_unlocked
@@ -49,7 +48,6 @@ _YOLO_MAX_COLUMNS = _YOLO_KEYPOINTS_END + 2
 _FramePeople = list[Float[np.ndarray, "K 3"]]
 
 
-@reader("keypoints", "coco")
 def read_coco(file: File, idx: int | None = None) -> Detections:
     """Read COCO's results or annotations, or AlphaPose's `alphapose-results.json`.
 
@@ -109,7 +107,6 @@ def read_coco(file: File, idx: int | None = None) -> Detections:
     )
 
 
-@reader("keypoints", "mmpose")
 def read_mmpose(file: File) -> Detections:
     """Read MMPose's JSON for a video.
 
@@ -168,7 +165,6 @@ def parse_mmpose(file: File) -> tuple[Indices, np.ndarray, np.ndarray, int]:
         return np.array([t for t, _ in instances], int), points, scores, len(frames)
 
 
-@reader("keypoints", "movement")
 def read_movement(file: File) -> Detections:
     """Read the netCDF file into which movement converts DeepLabCut, SLEAP or Lightning Pose.
 
@@ -201,7 +197,6 @@ def read_movement(file: File) -> Detections:
     return _make_detections(file, frames.repeat(n_people), skeleton, keypoints)
 
 
-@reader("keypoints", "openpose")
 def read_openpose(folder: Folder) -> Detections:
     """Read OpenPose's `--write_json` (BODY_25, COCO), or that of Pose2Sim (HALPE_26).
 
@@ -228,7 +223,6 @@ def read_openpose(folder: Folder) -> Detections:
     return replace(detections, files=names)
 
 
-@reader("keypoints", "ultralytics")
 def read_ultralytics(folder: Folder) -> Detections:
     """Read YOLO's `save_txt=True` or `to_json()`, written without `vid_stride`.
 

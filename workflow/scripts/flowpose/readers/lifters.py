@@ -5,14 +5,12 @@ from jaxtyping import Float
 
 from flowpose.arrays import File
 from flowpose.errors import check, wrap_parse_errors
-from flowpose.formats import reader
 from flowpose.geometry.skeletons import HUMAN36M_17
 from flowpose.readers.keypoints import parse_mmpose
 from flowpose.readers.npz import as_float_array
 from flowpose.types.estimates import Joints
 
 
-@reader("pose", "mmpose_3d")
 def read_mmpose_3d(file: File) -> Joints:
     """Read MMPose's JSON for a video, with the 17 joints of Human3.6M in 3D.
 
@@ -41,7 +39,6 @@ def read_mmpose_3d(file: File) -> Joints:
     return Joints(str(file), frames, HUMAN36M_17, points, in_boxes=True, n_frames=n_frames)
 
 
-@reader("pose", "motionbert")
 def read_motionbert(file: File) -> Joints:
     """Read MotionBERT's `X3D.npy`. It needs the `keypoints` from which it was lifted.
 
@@ -62,7 +59,6 @@ def read_motionbert(file: File) -> Joints:
     return Joints(str(file), np.arange(len(points)), HUMAN36M_17, points, in_image=True)
 
 
-@reader("pose", "videopose3d")
 def read_videopose3d_joints(file: File) -> Joints:
     """Read the `.npy` that VideoPose3D's `run.py` writes with `--viz-export`.
 

@@ -16,7 +16,6 @@ import numpy as np
 
 from flowpose.arrays import File
 from flowpose.errors import InputError, check, wrap_parse_errors
-from flowpose.formats import reader
 from flowpose.geometry.skeletons import METRO_14, Skeleton
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.readers.npz import read_pickled
@@ -45,7 +44,6 @@ class _MetroRecord(NamedTuple):
     crop_size: int  # px
 
 
-@reader("keypoints", "dcpose")
 def read_dcpose(file: File, numbering: str | None = None) -> Detections:
     """Read DCPose's JSON, for every frame of the video or for those that are used.
 
@@ -81,7 +79,6 @@ def read_dcpose(file: File, numbering: str | None = None) -> Detections:
     )
 
 
-@reader("pose", "metro", needs_torch=True)
 def read_metro(file: File) -> Joints:
     """Read the npz in which the paper's authors have saved METRO's poses.
 

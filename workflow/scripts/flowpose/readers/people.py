@@ -1,13 +1,10 @@
 """The reader of `people.h5`, the tracks that flowpose itself estimates for a video."""
 
 from flowpose.arrays import File, Person
-from flowpose.formats import reader
 from flowpose.storage.people_file import read_people
 from flowpose.types.people import Tracks
 
 
-@reader("pose", "people")
-@reader("keypoints", "people")
 def read_tracks(file: File, person: Person | None = None) -> Tracks:
     """Read the `people.h5` of an earlier run.
 

@@ -12,7 +12,6 @@ from jaxtyping import Float
 
 from flowpose.arrays import File, Indices
 from flowpose.errors import check, wrap_parse_errors
-from flowpose.formats import reader
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, find_skeleton
 from flowpose.readers.npz import (
     Arrays,
@@ -27,9 +26,9 @@ from flowpose.types.estimates import (
     Detections,
     Joints,
     clip_confidence,
-    is_detected,
     joints_from_detections,
-    mask_placeholders,
+    make_detections,
+    make_joints,
 )
 
 _N_PHALP_JOINTS = 45
@@ -42,12 +41,10 @@ _M_PER_TRC_UNIT = {"m": 1.0, "mm": 1e-3}
 _log = logging.getLogger(__name__)
 
 
-@reader("pose", "none")
 def read_no_pose() -> None:
     """Read no pose, so that our network lifts it from the keypoints."""
 
 
-@reader("keypoints", "npz")
 def read_npz_detections(file: File) -> Detections:
     """Read the keypoints of any tool from an npz file.
 
@@ -65,27 +62,18 @@ def read_npz_detections(file: File) -> Detections:
 
 
 def _parse_detections(arrays: Arrays, file: File) -> Detections:
-    """Check the arrays of the format `npz`, and take the keypoints from them."""
+    """Take the keypoints from the arrays of the format `npz`."""
     skeleton = find_skeleton(get_strings(arrays, file, "joints"), f"{file}: joints")
-    points = get_numbers(arrays, file, "joints_2d", "frames", len(skeleton), 2).astype(float)
-    detected = is_detected(points)
-    if "confidence" in arrays:
-        confidence = get_numbers(arrays, file, "confidence", *detected.shape).astype(float)
-    else:
-        confidence = np.where(detected, 1.0, 0.0)
-    where = f"{file}: confidence"
-    check(np.isfinite(confidence[detected]).all(), where, "NaN where joints_2d are known", "use 0")
-    return Detections(
-        source=f"{file}: joints_2d",
-        frames=np.arange(len(points)),
-        skeleton=skeleton,
-        points=points,
-        confidence=clip_confidence(np.where(detected, confidence, 0), where),
-        n_frames=len(points),
+    points = get_numbers(arrays, file, "joints_2d", "frames", len(skeleton), 2)
+    has_confidence = "confidence" in arrays
+    confidence = (
+        get_numbers(arrays, file, "confidence", *points.shape[:2]) if has_confidence else None
+    )
+    return make_detections(
+        points, confidence, skeleton, f"{file}: joints_2d", f"{file}: confidence"
     )
 
 
-@reader("pose", "npz")
 def read_npz_joints(file: File, axes: str = "camera") -> Joints:
     """Read the 3D joints of any tool from an npz file.
 
@@ -101,7 +89,6 @@ def read_npz_joints(file: File, axes: str = "camera") -> Joints:
     Raises:
         InputError: An array is missing, or has a wrong shape or range.
     """
-    check(axes in ("camera", "crop"), "axes", f"expected camera or crop, found {axes!r}")
     arrays, source = read_joints_npz(file), f"{file}: joints_3d"
     if "joints_2d" in arrays:
         detections = _parse_detections(arrays, file)
@@ -109,13 +96,11 @@ def read_npz_joints(file: File, axes: str = "camera") -> Joints:
         joints = joints_from_detections(detections, points.astype(float), source)
     else:
         skeleton = find_skeleton(get_strings(arrays, file, "joints"), f"{file}: joints")
-        points = get_numbers(arrays, file, "joints_3d", "frames", len(skeleton), 3).astype(float)
-        points = mask_placeholders(points, skeleton)
-        joints = Joints(source, np.arange(len(points)), skeleton, points, n_frames=len(points))
+        points = get_numbers(arrays, file, "joints_3d", "frames", len(skeleton), 3)
+        joints = make_joints(points, skeleton, source)
     return replace(joints, in_crop_camera=axes == "crop")
 
 
-@reader("keypoints", "mediapipe")
 def read_mediapipe_detections(file: File, camera: str) -> Detections:
     """Read MediaPipe's 2D landmarks from an npz file like the demo's.
 
@@ -144,7 +129,6 @@ def read_mediapipe_detections(file: File, camera: str) -> Detections:
     )
 
 
-@reader("pose", "mediapipe")
 def read_mediapipe_joints(file: File, camera: str) -> Joints:
     """Read MediaPipe's 3D landmarks from an npz file like the demo's.
 
@@ -164,7 +148,6 @@ def read_mediapipe_joints(file: File, camera: str) -> Joints:
     return joints_from_detections(detections, points, f"{file}: world_m", mediapipe=True)
 
 
-@reader("keypoints", "phalp", needs_torch=True)
 def read_phalp_detections(file: File) -> Detections:
     """Read the projected joints in 4D-Humans' `demo_<video>.pkl`. Real keypoints are better.
 
@@ -181,7 +164,6 @@ def read_phalp_detections(file: File) -> Detections:
     return detections
 
 
-@reader("pose", "phalp", needs_torch=True)
 def read_phalp_joints(file: File) -> Joints:
     """Read the longest track in 4D-Humans' `demo_<video>.pkl`.
 
@@ -203,7 +185,6 @@ def read_phalp_joints(file: File) -> Joints:
     return replace(joints, in_crop_camera=True)
 
 
-@reader("pose", "trc")
 def read_trc(file: File) -> Joints:
     """Read the markers of OpenCap, Pose2Sim or OpenSim from a TRC file.
 

@@ -7,7 +7,6 @@ from jaxtyping import Float
 
 from flowpose.arrays import File, FrameMask, Points2D
 from flowpose.errors import check, wrap_parse_errors
-from flowpose.formats import reader
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import COCO_17
 from flowpose.readers.npz import as_float_array, read_pickled
@@ -25,7 +24,6 @@ _MIN_STEP_COSINE = 0.9
 _log = logging.getLogger(__name__)
 
 
-@reader("keypoints", "videopose3d")
 def read_videopose3d(file: File, video: str | None = None) -> Detections:
     """Read VideoPose3D's `data_2d_custom_<name>.npz`.
 

@@ -13,7 +13,7 @@ from pydantic import (
 from pydantic_core import CoreSchema
 
 from flowpose._utils.validation import Model, make_error
-from flowpose.formats import find_formats
+from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS
 from flowpose.settings.fields import (
     File,
     FilePattern,
@@ -24,6 +24,14 @@ from flowpose.settings.fields import (
     Text,
     key,
 )
+
+# The keys of formats that are neither paths nor any text.
+_OTHER_TYPES = {
+    "idx": Index,
+    "person_id": Index,
+    "person": Person,
+    "axes": Literal["camera", "crop"],
+}
 
 
 @dataclass(frozen=True)
@@ -42,11 +50,11 @@ class SourceOf:
         return AfterValidator(self._validate).__get_pydantic_core_schema__(type_, handler)
 
     def __get_pydantic_json_schema__(self, *_: Any) -> dict[str, Any]:
-        names = find_formats()[self.kind]
+        names = FORMATS[self.kind]
         return {"anyOf": [_build_source(self, name).model_json_schema() for name in names]}
 
     def _validate(self, source: dict[str, Any]) -> dict[str, Any]:
-        name, names = source.get("format", self.default), list(find_formats()[self.kind])
+        name, names = source.get("format", self.default), list(FORMATS[self.kind])
         if name not in names:
             raise make_error([(("format",), f"expected one of {', '.join(names)}, found {name!r}")])
         return _build_source(self, name).model_validate(source).model_dump(exclude_none=True)
@@ -55,15 +63,18 @@ class SourceOf:
 @cache
 def _build_source(source: SourceOf, name: str) -> type[Model]:
     """Make the model of a format from the parameters of its reader."""
-    reader = find_formats()[source.kind][name]
-    types: dict[str, Any] = {"File": File, "Folder": Folder, "str": Text, "Person": Person}
-    types["int"] = Index
-    if source.kind in EstimateSettings.model_fields:
-        types |= {"File": FilePattern, "Folder": FolderPattern}
+    reader = FORMATS[source.kind][name]
+    has_placeholders = source.kind in EstimateSettings.model_fields
+    types: dict[str, Any] = {
+        **dict.fromkeys(FILE_KEYS, FilePattern if has_placeholders else File),
+        **dict.fromkeys(FOLDER_KEYS, FolderPattern if has_placeholders else Folder),
+        **_OTHER_TYPES,
+    }
     fields: dict[str, Any] = {"format": (Literal[name], name if name == source.default else ...)}
-    for parameter, type_name in reader.keys.items():
-        is_optional = parameter in reader.optional
-        fields[parameter] = (types[type_name] | None, None) if is_optional else types[type_name]
+    fields |= {parameter: types.get(parameter, Text) for parameter in reader.required}
+    fields |= {
+        parameter: (types.get(parameter, Text) | None, None) for parameter in reader.optional
+    }
     return create_model(name, __base__=Model, **fields)
 
 

@@ -8,7 +8,7 @@ from typing import Any
 
 @dataclass(frozen=True, eq=False)
 class FlowKind:
-    """A kind of `flow.model`. Its modules are named relative to `flowpose.flow`.
+    """A kind of `flow.model`. Its modules are named relative to `flowpose.flow.networks`.
 
     Attributes:
         pattern: A regular expression for the value. Its group is the name or the path in it.

@@ -9,8 +9,8 @@ from pathlib import Path
 import numpy as np
 
 from flowpose.arrays import Flow, Flows, Frames
-from flowpose.flow.training.finetuning import plan_steps
 from flowpose.flow.networks.network import Network, request_precision
+from flowpose.flow.training.finetuning import plan_steps
 from flowpose.geometry.frames import FramesHeader
 from flowpose.paper.targets import draw_target
 from flowpose.settings import FinetuningSettings, FlowSettings

@@ -21,6 +21,7 @@ from flowpose.storage.flow_file import write_flows
 from flowpose.storage.provenance import Provenance
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import FlowResult
+from flowpose.types.pose import PaperVariables
 
 # A sample has two runs of this many frames. Videos often begin and end with little motion.
 _RUN_FRAMES = 4
@@ -74,7 +75,7 @@ class Sample(NamedTuple):
             header = replace(header, crop=self._select_rows(crop))
         # An interpolated pose takes as long as an estimated one.
         missing = () if first.pose.estimated.any() else tuple(range(len(self.frames)))
-        pose = replace(self._select_rows(first.pose), missing=missing, weak_camera=None)
+        pose = replace(self._select_rows(first.pose), missing=missing, paper=PaperVariables())
         return FirstEstimate(self._select_rows(header), pose, self._select_rows(first.keypoints))
 
     def estimate_quickly(self) -> list[FlowResult]:

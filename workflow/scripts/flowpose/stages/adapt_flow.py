@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from flowpose._utils.streams import Stream
 from flowpose.arrays import Frames
-from flowpose.flow.estimator import Estimator
 from flowpose.flow.adaptation.guidance import PoseGuide
+from flowpose.flow.estimator import Estimator
 from flowpose.geometry.frames import FramesHeader, TrackingCrop
 from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose

@@ -3,15 +3,15 @@
 import logging
 from dataclasses import replace
 
-from flowpose.arrays import File, Joints2D, Person, Progress, Size
+from flowpose.arrays import Joints2D, Person, Progress, Size
 from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader
 from flowpose.pose.assembly.agreement import check_keypoints
-from flowpose.pose.assembly.first_estimate import assemble_pose, make_empty_estimates
-from flowpose.pose.assembly.numbering import convert_detections_to_video
 from flowpose.pose.assembly.back_projection import back_project, back_project_boxes
+from flowpose.pose.assembly.first_estimate import assemble_pose, make_empty_estimates
 from flowpose.pose.assembly.following import follow_person
 from flowpose.pose.assembly.frame_choice import choose_frames
+from flowpose.pose.assembly.numbering import convert_detections_to_video
 from flowpose.pose.assembly.sources import (
     Sources,
     match_person,
@@ -21,10 +21,10 @@ from flowpose.pose.assembly.sources import (
 )
 from flowpose.settings import VideoSettings
 from flowpose.types.estimates import Detections, Joints
-from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.first_estimate import FirstEstimate, TrackInfo
 from flowpose.types.flow import SparseFlow
 from flowpose.types.people import Tracks
-from flowpose.types.pose import Pose
+from flowpose.video.image_array import VideoInput
 
 _log = logging.getLogger(__name__)
 
@@ -33,7 +33,7 @@ def assemble_estimates(
     sources: Sources,
     settings: VideoSettings,
     *,
-    video: File | None = None,
+    video: VideoInput | None = None,
     header: FramesHeader | None = None,
     fixed_crop: bool = False,
     calibrated_size: Size | None = None,
@@ -70,18 +70,20 @@ def assemble_estimates(
     joints = _select_joints(sources, detections, header, settings)
     camera = PinholeCamera.from_header(header)
     pose, keypoints = assemble_pose(joints, detections, header, camera, settings.height)
+    track = TrackInfo()
     if isinstance(sources.keypoints, Tracks):
-        pose = _describe_track(pose, sources.keypoints, header, settings)
+        track = _describe_track(sources.keypoints, header, settings)
     flow = _find_sparse_flow(
         video, sources, keypoints.detected_joints(), header, settings, progress
     )
     if flow and detections.is_external:
         check_keypoints(keypoints, flow.joints, header, detections.source)
-    return FirstEstimate(header, pose, keypoints, *flow or (None, None))
+    joint_flow, background = flow or (None, None)
+    return FirstEstimate(header, pose, keypoints, joint_flow, background, track)
 
 
 def _choose_tracked_frames(
-    video: File | None, sources: Sources, settings: VideoSettings, fixed_crop: bool
+    video: VideoInput | None, sources: Sources, settings: VideoSettings, fixed_crop: bool
 ) -> FramesHeader:
     """Choose the frames as `extract_frames` does, from the first to the last with the person."""
     tracks = sources.keypoints
@@ -92,21 +94,18 @@ def _choose_tracked_frames(
         from flowpose.video.decoding import probe_video
 
         whole = probe_video(video, fps=settings.fps)
-    name = video or tracks.source
+    name = tracks.source if video is None else video
     return choose_frames(
         name, whole, sources, settings, only_with_person=True, fixed_crop=fixed_crop
     )
 
 
-def _describe_track(
-    pose: Pose, tracks: Tracks, header: FramesHeader, settings: VideoSettings
-) -> Pose:
-    """Add what the page says about a track: its number, how it ends, and who else was found."""
+def _describe_track(tracks: Tracks, header: FramesHeader, settings: VideoSettings) -> TrackInfo:
+    """Collect what the page says about a track: its number, how it ends, and who else was found."""
     people, track = tracks.people, select_track(tracks, settings.person)
     number, used = int(track.numbers[0]), header.frame_range
     is_at_end = track.frames[-1] < used[-1] + used.step
-    return replace(
-        pose,
+    return TrackInfo(
         ends_at_crossing=bool(is_at_end and number in track.ending_at_crossing),
         person=number,
         n_other_people=len(set(people.numbers.tolist())) - 1,
@@ -167,7 +166,7 @@ def _select_joints(
 
 
 def _find_sparse_flow(
-    video: File | None,
+    video: VideoInput | None,
     sources: Sources,
     keypoints: Joints2D,
     header: FramesHeader,

@@ -1,4 +1,4 @@
-"""The true flow of a sequence, from the files of a data set."""
+"""The stage that takes the true flow of a sequence from the files of a data set."""
 
 from collections.abc import Iterator
 

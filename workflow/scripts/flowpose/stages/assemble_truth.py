@@ -1,4 +1,4 @@
-"""The ground truth of a sequence, from the labels of a data set."""
+"""The stage that takes the ground truth of a sequence from the labels of a data set."""
 
 import logging
 from functools import partial

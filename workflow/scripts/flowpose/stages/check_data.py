@@ -8,10 +8,10 @@ from flowpose.errors import FlowposeError
 from flowpose.formats import Source, read_source
 from flowpose.metrics.metric import Scores
 from flowpose.metrics.pose import score_pose
-from flowpose.stages.assemble_truth import assemble_truth
 from flowpose.pose.assembly.sources import read_sources
 from flowpose.settings import VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
+from flowpose.stages.assemble_truth import assemble_truth
 from flowpose.stages.extract_frames import extract_frames
 from flowpose.types.estimates import Joints
 from flowpose.types.people import Tracks

@@ -2,15 +2,16 @@
 
 from dataclasses import replace
 
-from flowpose.arrays import File, Progress
+from flowpose.arrays import Progress
 from flowpose.flow.adaptation.crops import follow_person
 from flowpose.geometry.frames import FramesHeader
 from flowpose.types.pose import Pose
 from flowpose.video.frame_extraction import FrameExtraction
+from flowpose.video.image_array import VideoInput
 
 
 def extract_crops(
-    video: File,
+    video: VideoInput,
     pose: Pose,
     header: FramesHeader,
     *,

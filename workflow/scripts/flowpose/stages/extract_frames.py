@@ -1,15 +1,16 @@
 """The stage that decodes the frames that are used."""
 
-from flowpose.arrays import File, Progress
+from flowpose.arrays import Progress
 from flowpose.pose.assembly.frame_choice import choose_frames
 from flowpose.pose.assembly.sources import Sources
 from flowpose.settings import VideoSettings
 from flowpose.video.decoding import probe_video
 from flowpose.video.frame_extraction import FrameExtraction
+from flowpose.video.image_array import VideoInput
 
 
 def extract_frames(
-    video: File,
+    video: VideoInput,
     sources: Sources,
     settings: VideoSettings,
     *,

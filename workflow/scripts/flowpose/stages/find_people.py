@@ -4,18 +4,19 @@ from dataclasses import replace
 from functools import partial
 
 from flowpose._utils.rounding import round_joints
-from flowpose.arrays import File, Progress
+from flowpose.arrays import Progress
+from flowpose.settings import VideoSettings
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.tracking.people import track_people
-from flowpose.settings import VideoSettings
 from flowpose.types.people import People
+from flowpose.video.image_array import VideoInput
 
 # With `frames.count`, this many further frames are searched. A very short track would be dropped.
 _MARGIN_FRAMES = 30
 
 
 def find_people(
-    video: File,
+    video: VideoInput,
     networks: MediaPipe,
     settings: VideoSettings,
     *,

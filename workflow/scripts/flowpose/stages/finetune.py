@@ -3,17 +3,24 @@
 An edit of this module, or of one that it imports, repeats all finetunings.
 """
 
+import io
+import os
+from collections.abc import Iterable
+from pathlib import Path
+from tempfile import TemporaryFile, gettempdir
+
 import numpy as np
 
-from flowpose.arrays import Flow, Flows, Frames, Losses
+from flowpose._utils.streams import LazyStream
+from flowpose.arrays import File, Flow, Flows, Frames, Losses
 from flowpose.errors import check
-from flowpose.flow.training.checkpoints import TrainingOptions
-from flowpose.flow.networks.disk_cache import DiskCache
-from flowpose.flow.training.finetuning import plan_steps, train
 from flowpose.flow.networks.network import Network
+from flowpose.flow.training.checkpoints import TrainingOptions
+from flowpose.flow.training.finetuning import plan_steps, train
 from flowpose.geometry.frames import FramesHeader
 from flowpose.paper.targets import draw_target
 from flowpose.settings import FinetuningSettings, FlowSettings
+from flowpose.storage.atomic import wrap_disk_full
 from flowpose.types.pose import Pose
 
 
@@ -59,11 +66,11 @@ def finetune(
         network.train_batch_norm()
         flows = None
     forward, pairs = network.make_exact_pass(frames, options.memory_mb), range(len(frames) - 1)
-    with DiskCache(options.scratch) as cache:
+    with TemporaryFile(dir=options.scratch, buffering=0) as file:
+        own_flows: Flows = [] if flows is None else flows
         if flows is None and not options.is_finished:
-            for t, flow in zip(options.progress(pairs), forward.estimate(pairs), strict=True):
-                cache[t] = flow
-        own_flows = cache if flows is None else flows
+            estimated = zip(options.progress(pairs), forward.estimate(pairs), strict=True)
+            own_flows = _spool((flow for _, flow in estimated), file, options.scratch)
         if settings.mode == "fast":
             forward = network.make_fast_pass(frames, own_flows)
 
@@ -73,3 +80,18 @@ def finetune(
 
         plan = plan_steps(len(pairs), settings, network.fast_learning_rate)
         return train(forward, plan, make_target, settings.loss, options)
+
+
+def _spool(flows: Iterable[Flow], file: io.RawIOBase, folder: File | None) -> Flows:
+    """Write flows to a temporary file in a folder, as they may take gigabytes."""
+    ends = [0]
+    with wrap_disk_full(Path(folder or gettempdir(), "temporary flows")):
+        for flow in flows:
+            np.save(file, flow)
+            ends.append(file.tell())
+
+    def load(t: int) -> Flow:
+        # Unlike `seek` and `read`, this is safe in several threads.
+        return np.load(io.BytesIO(os.pread(file.fileno(), ends[t + 1] - ends[t], ends[t])))
+
+    return LazyStream(load, range(len(ends) - 1))

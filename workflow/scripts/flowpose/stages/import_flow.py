@@ -1,5 +1,7 @@
 """The stage that takes the first flow from files that another program has written."""
 
+from itertools import chain
+
 import numpy as np
 
 from flowpose._utils.streams import LazyStream
@@ -27,7 +29,6 @@ def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:
             pixels, or the flows have another direction or unit.
     """
     paths = list(select_pair_files(list_flows(folder), header))
-    video = CropTransform.from_video_size(header.video.size, None, None)
 
     def read(t: int) -> Flow:
         path = paths[t]
@@ -35,23 +36,34 @@ def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:
         assert path is not None
         flow = read_flow(path)
         check(np.isfinite(flow).all(), path, "has invalid pixels", "give a dense flow")
-        size = flow.shape[1::-1]
-        problem = "{} x {} px, but the video has {} x {} px, and the frames {} x {} px"
-        problem = problem.format(*size, *video.size, *header.crop.size)
-        check(
-            size in (video.size, header.crop.size),
-            path,
-            problem,
-            "give flows of one of these sizes",
-        )
+        check_flow_size(flow, header, str(path))
         return flow
+
+    return convert_given_flows(LazyStream(read, range(len(paths))), header, frames, str(folder))
+
+
+def check_flow_size(flow: Flow, header: FramesHeader, where: str) -> None:
+    """Raise an InputError unless a flow has the size of the video, or that of the frames."""
+    sizes = flow.shape[1::-1], header.video.size, header.crop.size
+    problem = "{} x {} px, but the video has {} x {} px, and the frames {} x {} px"
+    problem = problem.format(*chain(*sizes))
+    check(sizes[0] in sizes[1:], where, problem, "give flows of one of these sizes")
+
+
+def convert_given_flows(flows: Flows, header: FramesHeader, frames: Frames, where: str) -> Flows:
+    """Convert T-1 flows in px of the video or of the frames to the latter, and check them.
+
+    Raises:
+        InputError: They have another direction or unit than the motion in the frames.
+    """
+    video = CropTransform.from_video_size(header.video.size, None, None)
 
     def to_frames(flow: Flow, t: int) -> Flow:
         if flow.shape[1::-1] != video.size:
             return flow
         return convert_flow(flow, (video, video), (header.crop.at(t), header.crop.at(t + 1)))
 
-    pairs, zero = range(len(paths)), np.zeros_like(read(0))
-    flows = LazyStream(lambda t: to_frames(read(t), t), pairs)
-    check_flows(flows, frames, str(folder), LazyStream(lambda t: to_frames(zero, t), pairs))
-    return flows
+    pairs, zero = range(len(flows)), np.zeros_like(flows[0])
+    converted = LazyStream(lambda t: to_frames(flows[t], t), pairs)
+    check_flows(converted, frames, where, LazyStream(lambda t: to_frames(zero, t), pairs))
+    return converted

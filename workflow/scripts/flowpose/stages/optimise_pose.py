@@ -28,7 +28,7 @@ def optimise_pose(
     """
     if not first.pose.estimated.any():
         return RefinedPose(first.pose)
-    if first.pose.keypoints_with_confidence is not None:
+    if first.pose.paper.keypoints is not None:
         return refine_joints_2d(first.pose, flows, first.header, settings, progress)
     keypoints = first.keypoints
     # The authors' code also uses the keypoints of bad frames.

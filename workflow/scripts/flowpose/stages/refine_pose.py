@@ -1,19 +1,19 @@
 """The stage that refines the pose against the keypoints and the flow (docs/method.md)."""
 
 from dataclasses import replace
+from typing import NamedTuple
 
 import numpy as np
 
 from flowpose._utils.rounding import round_joints
 from flowpose._utils.streams import Stream
-from flowpose.arrays import FbErrorMap, Flows, Joints3D, Progress, Vectors
+from flowpose.arrays import FbErrorMap, Flows, Joints3D, Progress, Values, Vectors, Weights
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.vectors import norm
-from flowpose.world.camera_motion import estimate_camera
 from flowpose.pose.lifting.feet import add_feet
 from flowpose.pose.lifting.foreshortening import straighten_limbs
-from flowpose.world.ground import add_world_frame
+from flowpose.pose.refinement.energy import Observations
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.initialisation import initialise_pose
 from flowpose.pose.refinement.other_tools import remove_keypoint_offsets, weigh_pose_and_keypoints
@@ -25,9 +25,12 @@ from flowpose.pose.refinement.preparation import (
 )
 from flowpose.pose.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.settings import PoseSettings
+from flowpose.types.camera import Rotations
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import JointFlow
-from flowpose.types.pose import Pose, RefinedPose
+from flowpose.types.pose import EstimateTraits, Pose, RefinedPose
+from flowpose.world.camera_motion import estimate_camera
+from flowpose.world.ground import add_world_frame
 
 
 def refine_pose(
@@ -80,14 +83,45 @@ def refine_pose(
     joints, root = initialise_pose(
         repaired, observations, camera, height=height, network=settings.network
     )
-    confidence, prior_weights = observations.confidence, compute_prior_weights(estimate, repairs)
+    start = _Start(joints, root, compute_prior_weights(estimate, repairs))
+    pose, energy_history = _fit_pose(
+        estimate, start, observations, camera, motion.rotation, settings, progress
+    )
+
+    # 4. Add the feet, take the camera's rotation out of the pose, and find the ground.
+    keypoints = first.keypoints.apply_repairs(repairs)
+    pose = add_feet(pose, keypoints, camera, time)
+    pose = pose.with_detections(keypoints.detected_joints(), observations.confidence)
+    pose = add_world_frame(pose.in_first_camera(motion))
+    return RefinedPose(pose.round(), repairs, energy_history)
+
+
+class _Start(NamedTuple):
+    """The pose at which the solver starts, in m, and the weight of each of its joints."""
+
+    joints: Joints3D
+    root: Vectors
+    weights: Weights
+
+
+def _fit_pose(
+    estimate: Pose,
+    start: _Start,
+    observations: Observations,
+    camera: PinholeCamera,
+    rotation: Rotations | None,
+    settings: PoseSettings,
+    progress: Progress,
+) -> tuple[Pose, Values]:
+    """Minimise the energy. Return the pose with its residuals, and the energy after each step."""
+    joints, root, weights = start
     # A pose that is lifted from the keypoints has their definition of the joints already.
-    if not estimate.needs_lifting:
+    if not estimate.traits.needs_lifting:
         observations = remove_keypoint_offsets(observations, joints, root, camera, settings)
-        observations, prior_weights = weigh_pose_and_keypoints(
-            observations, prior_weights, joints, root, camera
+        observations, weights = weigh_pose_and_keypoints(
+            observations, weights, joints, root, camera
         )
-    observations = add_foot_contact(observations, joints, root, camera, motion.rotation)
+    observations = add_foot_contact(observations, joints, root, camera, rotation)
     if not settings.follow_flow:
         observations = replace(observations, flow_weights=np.zeros_like(observations.flow_weights))
     joints, root, energy_history = minimise_stabilised_energy(
@@ -95,24 +129,17 @@ def refine_pose(
         root,
         observations,
         camera,
-        motion.rotation,
-        prior_weights=prior_weights,
+        rotation,
+        prior_weights=weights,
         config=settings,
         progress=progress,
     )
-    if estimate.needs_lifting:
+    if estimate.traits.needs_lifting:
         seen = observations.confidence > 0
-        joints = straighten_limbs(joints + root[:, None], time, seen) - root[:, None]
+        joints = straighten_limbs(joints + root[:, None], observations.time, seen) - root[:, None]
     pose = _replace_joints(estimate, joints, root, camera)
-
-    # 4. Add the feet, take the camera's rotation out of the pose, and find the ground.
-    keypoints = first.keypoints.apply_repairs(repairs)
-    pose = add_feet(pose, keypoints, camera, time)
-    pose = pose.with_detections(keypoints.detected_joints(), confidence)
     errors = camera.unproject(observations.keypoints) - camera.unproject(pose.joints_2d)
-    pose = replace(pose, residual=norm(errors) * pose.root_translation[:, 2:])
-    pose = add_world_frame(pose.in_first_camera(motion))
-    return RefinedPose(pose.round(), repairs, energy_history)
+    return replace(pose, residual=norm(errors) * pose.root_translation[:, 2:]), energy_history
 
 
 def _round(first: FirstEstimate) -> FirstEstimate:
@@ -144,4 +171,4 @@ def _replace_joints(estimate: Pose, joints: Joints3D, root: Vectors, camera: Pin
     """Put the solver's result into the estimate. Its single precision halves the memory."""
     pose = estimate.with_joints(joints.astype(estimate.joints_3d.dtype), root.copy(), camera)
     joints_2d = pose.joints_2d.astype(estimate.joints_2d.dtype)
-    return replace(pose, joints_2d=joints_2d, in_crop_camera=False, needs_lifting=False)
+    return replace(pose, joints_2d=joints_2d, traits=EstimateTraits())

@@ -1,5 +1,7 @@
 """Reading and writing pose_k.h5 and keypoints.h5. docs/results.md lists their datasets."""
 
+from dataclasses import asdict
+
 import h5py
 import numpy as np
 
@@ -19,9 +21,16 @@ from flowpose.storage.hdf5 import (
 )
 from flowpose.storage.provenance import Provenance
 from flowpose.types.camera import CameraEstimate
-from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.first_estimate import FirstEstimate, TrackInfo
 from flowpose.types.flow import TRACK_STEPS, JointFlow, SparseFlow
-from flowpose.types.pose import Keypoints, Pose, RefinedPose, Repairs
+from flowpose.types.pose import (
+    EstimateTraits,
+    Keypoints,
+    PaperVariables,
+    Pose,
+    RefinedPose,
+    Repairs,
+)
 
 
 def write_pose(
@@ -29,12 +38,15 @@ def write_pose(
     refined: RefinedPose,
     provenance: Provenance,
     header: FramesHeader | None = None,
+    track: TrackInfo | None = None,
 ) -> None:
-    """Write pose_k.h5. A first estimate also has the header of the frames."""
+    """Write pose_k.h5. A first estimate also has the header of the frames, and says who it is."""
     with create(path, provenance) as h5:
         _add_pose(h5, refined)
         if header is not None:
             add_header(h5, header)
+        if track and track.person is not None:
+            h5.attrs.update(asdict(track))
 
 
 def _add_pose(h5: h5py.File, refined: RefinedPose) -> None:
@@ -46,26 +58,12 @@ def _add_pose(h5: h5py.File, refined: RefinedPose) -> None:
             add_joints(h5, name, array, joints)
     add(h5, "root_translation", pose.root_translation, axes="frame xyz", unit="m")
     add(h5, "estimated", pose.estimated, axes="frame")
-    if pose.bad_frames:
-        add(h5, "bad", np.isin(range(len(pose.joints_3d)), pose.bad_frames), axes="frame")
-    h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
-    h5.attrs.update(ends_at_crossing=pose.ends_at_crossing, n_other_people=pose.n_other_people)
-    if pose.person is not None:
-        h5.attrs.update(person=pose.person, doubts=pose.doubts)
+    _add_traits(h5, pose.traits, len(pose.joints_3d))
+    _add_paper_variables(h5, pose.paper)
     if pose.residual is not None:
         add(h5, "residual", pose.residual, axes="frame joint", unit="m", joints=METRO_14.joints)
     if pose.camera_to_world is not None:
         add(h5, "camera_to_world", pose.camera_to_world, axes="row column", unit="1, m")
-    if pose.keypoints_with_confidence is not None:
-        add(
-            h5,
-            "keypoints_with_confidence",
-            pose.keypoints_with_confidence,
-            axes="frame joint x_y_score",
-            joints=METRO_AND_NOSE.joints,
-        )
-    if pose.weak_camera is not None:
-        _add_weak_camera(h5, pose.weak_camera)
     if (rotation := pose.camera_estimate.rotation) is not None:
         add(h5, "camera_rotation", rotation, axes="frame row column")
     if (focal_length := pose.camera_estimate.focal_length_px) is not None:
@@ -87,18 +85,12 @@ def read_pose(path: File) -> Pose:
             h5,
             Pose,
             missing=_list_frames(~read(h5, "estimated")),
-            bad_frames=_list_frames(read(h5, "bad")) if "bad" in h5 else (),
-            weak_camera=_read_weak_camera(h5) if "camera" in h5 else None,
             camera_estimate=CameraEstimate(
                 read(h5, "camera_rotation") if "camera_rotation" in h5 else None,
                 h5.attrs.get("focal_length_px"),
             ),
-            in_crop_camera=bool(h5.attrs["in_crop_camera"]),
-            needs_lifting=bool(h5.attrs["needs_lifting"]),
-            ends_at_crossing=bool(h5.attrs.get("ends_at_crossing")),
-            person=int(h5.attrs["person"]) if "person" in h5.attrs else None,
-            n_other_people=int(h5.attrs.get("n_other_people", 0)),
-            doubts=h5.attrs.get("doubts", ""),
+            traits=_read_traits(h5),
+            paper=_read_paper_variables(h5),
         )
 
 
@@ -162,7 +154,7 @@ def write_first_estimate(
     pose_path: File, keypoints_path: File, estimate: FirstEstimate, provenance: Provenance
 ) -> None:
     """Write pose_0.h5 with the header, and keypoints.h5 with the sparse flow."""
-    write_pose(pose_path, RefinedPose(estimate.pose), provenance, estimate.header)
+    write_pose(pose_path, RefinedPose(estimate.pose), provenance, estimate.header, estimate.track)
     flow, background = estimate.joint_flow, estimate.background
     sparse_flow = SparseFlow(flow, background) if flow and background else None
     write_keypoints(keypoints_path, estimate.keypoints, provenance, sparse_flow)
@@ -174,12 +166,30 @@ def read_first_estimate(pose_path: File, keypoints_path: File) -> FirstEstimate:
     Raises:
         InputError: A file is missing or damaged, or an array has the wrong shape.
     """
+    joint_flow, background = read_sparse_flow(keypoints_path) or (None, None)
     return FirstEstimate(
         read_header(pose_path),
         read_pose(pose_path),
         read_keypoints(keypoints_path),
-        *read_sparse_flow(keypoints_path) or (None, None),
+        joint_flow,
+        background,
+        read_track(pose_path),
     )
+
+
+def read_track(path: File) -> TrackInfo:
+    """Read from pose_0.h5 who the person is.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
+    with open_file(path) as h5:
+        if "person" not in h5.attrs:
+            return TrackInfo()
+        person, n_other_people = (int(h5.attrs[name]) for name in ("person", "n_other_people"))
+        return TrackInfo(
+            person, n_other_people, bool(h5.attrs["ends_at_crossing"]), h5.attrs["doubts"]
+        )
 
 
 def _list_frames(mask: FrameMask) -> tuple[int, ...]:
@@ -195,16 +205,34 @@ def _add_repairs(h5: h5py.File, repairs: Repairs) -> None:
     add(h5, "outliers", repairs.outliers, axes="frame joint", joints=METRO_14.joints)
 
 
-def _add_weak_camera(h5: h5py.File, camera: WeakCamera) -> None:
-    """Store METRO's weak-perspective camera and its crops."""
-    add(h5, "camera", camera.parameters, axes="frame s_tx_ty", unit="1, m, m")
-    crops = np.column_stack([camera.crop.scale, camera.crop.start])
-    add(h5, "crop", crops, axes="frame scale_x_y", unit="1, px, px")
-    h5["crop"].attrs["size_px"] = camera.crop.size
+def _add_traits(h5: h5py.File, traits: EstimateTraits, n_frames: int) -> None:
+    h5.attrs.update(in_crop_camera=traits.in_crop_camera, needs_lifting=traits.needs_lifting)
+    if traits.bad_frames:
+        add(h5, "bad", np.isin(range(n_frames), traits.bad_frames), axes="frame")
 
 
-def _read_weak_camera(h5: h5py.File) -> WeakCamera:
-    """Return the camera that `_add_weak_camera` stored."""
-    crops = read(h5, "crop")
-    size = int(h5["crop"].attrs["size_px"])
-    return WeakCamera(read(h5, "camera"), Crop(crops[:, 0], crops[:, 1:], size))
+def _read_traits(h5: h5py.File) -> EstimateTraits:
+    return EstimateTraits(
+        in_crop_camera=bool(h5.attrs["in_crop_camera"]),
+        needs_lifting=bool(h5.attrs["needs_lifting"]),
+        bad_frames=_list_frames(read(h5, "bad")) if "bad" in h5 else (),
+    )
+
+
+def _add_paper_variables(h5: h5py.File, variables: PaperVariables) -> None:
+    if variables.keypoints is not None:
+        axes, joints = "frame joint x_y_score", METRO_AND_NOSE.joints
+        add(h5, "keypoints_with_confidence", variables.keypoints, axes=axes, joints=joints)
+    if (camera := variables.weak_camera) is not None:
+        add(h5, "camera", camera.parameters, axes="frame s_tx_ty", unit="1, m, m")
+        crops = np.column_stack([camera.crop.scale, camera.crop.start])
+        add(h5, "crop", crops, axes="frame scale_x_y", unit="1, px, px")
+        h5["crop"].attrs["size_px"] = camera.crop.size
+
+
+def _read_paper_variables(h5: h5py.File) -> PaperVariables:
+    camera, name = None, "keypoints_with_confidence"
+    if "camera" in h5:
+        crops, size = read(h5, "crop"), int(h5["crop"].attrs["size_px"])
+        camera = WeakCamera(read(h5, "camera"), Crop(crops[:, 0], crops[:, 1:], size))
+    return PaperVariables(camera, read(h5, name) if name in h5 else None)

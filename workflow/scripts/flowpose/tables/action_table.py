@@ -6,9 +6,9 @@ from flowpose.arrays import File
 from flowpose.datasets.h36m_names import ACTIVITIES, get_activity
 from flowpose.metrics.metric import Metric
 from flowpose.metrics.sequence import METRICS_BY_NAME, select_main_metrics
+from flowpose.storage.tables import write_csv
 from flowpose.tables.study import Study, mean_with_interval, pool
 from flowpose.tables.text_tables import TextTable, format_column, write_tables
-from flowpose.storage.tables import write_csv
 
 _OVER_ACTIONS = "mean over actions"
 

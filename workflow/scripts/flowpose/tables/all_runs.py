@@ -7,11 +7,11 @@ import pandas as pd
 
 from flowpose.arrays import File
 from flowpose.errors import InputError, check
-from flowpose.tables.csv_tables import COUNTS, PARTS
 from flowpose.metrics.sequence import METRICS_BY_NAME, select_main_metrics
-from flowpose.tables.text_tables import TextTable, count_sequences, format_means
 from flowpose.storage.atomic import write_text
 from flowpose.storage.tables import read_csv, write_csv
+from flowpose.tables.csv_tables import COUNTS, PARTS
+from flowpose.tables.text_tables import TextTable, count_sequences, format_means
 
 _TEXT_COLUMNS = ("dataset", "method", "algorithm", *PARTS, "sequence", "missing")
 _log = logging.getLogger(__name__)

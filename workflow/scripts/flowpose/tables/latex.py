@@ -2,15 +2,16 @@
 
 import re
 from collections.abc import Iterator, Sequence
-from string import ascii_uppercase
 
 import pandas as pd
+from matplotlib.font_manager import FontProperties
+from matplotlib.textpath import text_to_path
 from tabulate import LATEX_ESCAPE_RULES
 
 # The width of CVPR's text, and the space between two columns.
 _PAGE_PT, _GAP_PT = 496, 6
-# The widths of characters in Times at 8 pt, rounded up. Digits and other letters have 4 pt.
-_WIDTHS_PT = dict.fromkeys(" .,()[]", 2.7) | dict.fromkeys(ascii_uppercase + "mw±+−%", 6.5)
+# This font comes with Matplotlib, and has the widths of Times.
+_FONT = FontProperties(family="STIXGeneral", size=8)
 # A longer text is wrapped.
 _MAX_TEXT_PT = 100
 _SYMBOLS = {"±": r"$\pm$", "²": "$^2$", "³": "$^3$", "–": "--", "−": "$-$"}
@@ -72,8 +73,10 @@ def _format_row(texts: Sequence[str], numbers: Sequence[str]) -> str:
 
 
 def _measure(cells: Sequence[str]) -> float:
-    """Estimate the width of the widest cell, pt."""
-    return max(sum(_WIDTHS_PT.get(c, 4) for c in cell.replace("**", "")) for cell in cells)
+    """Measure the width of the widest cell, pt."""
+    # LaTeX puts some space around a sign in a formula, which makes it as wide as a W.
+    texts = {re.sub("[±−]", "W", cell.replace("**", "")) for cell in cells}
+    return max(text_to_path.get_text_width_height_descent(t, _FONT, False)[0] for t in texts)
 
 
 def _escape(text: str) -> str:

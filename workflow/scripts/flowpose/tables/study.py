@@ -149,7 +149,7 @@ def read_means(study: Study, files: Sequence[File]) -> pd.DataFrame:
     """
     check(study.sequences, study.dataset, "no sequences", "are the videos where the config says?")
     scores = map(read_scores, dict.fromkeys(files))
-    found = {(item.method, item.sequence): _average(item) for item in scores}
+    found = {(item.method, item.sequence): average_scores(item) for item in scores}
     rows = []
     for row, sequence in product(study.methods.values(), study.sequences):
         if means := found.get((row.id, sequence)):
@@ -163,7 +163,7 @@ def read_means(study: Study, files: Sequence[File]) -> pd.DataFrame:
     return table
 
 
-def _average(scores: Scores) -> dict[str, Any]:
+def average_scores(scores: Scores) -> dict[str, Any]:
     """Reduce the scores of a sequence to single numbers."""
     row = {name: getattr(scores, name) for name in ("rate_hz", "has_person", "width_px")}
     row["n_frames"] = len(scores.flags["scored"])

@@ -10,13 +10,13 @@ import pandas as pd
 
 from flowpose import __version__
 from flowpose.arrays import File
-from flowpose.tables.csv_tables import PARTS
-from flowpose.tables.latex import format_latex_table
 from flowpose.metrics.metric import Metric
 from flowpose.metrics.sequence import WITHOUT_TRUTH, select_main_metrics
-from flowpose.tables.study import MIN_SEQUENCES, TRUTH, Row, Study, find_varied
 from flowpose.storage.atomic import write_text
 from flowpose.storage.tables import format_markdown_table, name_missing
+from flowpose.tables.csv_tables import PARTS
+from flowpose.tables.latex import format_latex_table
+from flowpose.tables.study import MIN_SEQUENCES, TRUTH, Row, Study, find_varied
 
 # Markdown is also read in a terminal. The columns of a wider table continue in a block below.
 _MAX_LINE_LENGTH = 120

@@ -10,7 +10,6 @@ from itertools import chain, islice
 
 import numpy as np
 
-from flowpose.arrays import File
 from flowpose.flow.sparse.lucas_kanade import build_pyramid
 from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
 from flowpose.geometry.vectors import norm
@@ -22,6 +21,7 @@ from flowpose.tracking.selection import is_brief
 from flowpose.tracking.tracker import DUPLICATE_DISTANCE_RADII
 from flowpose.types.flow import TRACK_STEPS
 from flowpose.video.decoding import open_video
+from flowpose.video.image_array import VideoInput
 
 # The video is read again for this. So only the most prominent tracks are extended,
 _MAX_TRACKS = 3
@@ -45,7 +45,7 @@ class BackwardTracker:
         used: Those among them that get results.
     """
 
-    video: File
+    video: VideoInput
     fps: float | None
     networks: MediaPipe
     header: FramesHeader
@@ -65,7 +65,8 @@ class BackwardTracker:
 
     def _observe_earlier(self, track: Track, others: list[Track]) -> dict[int, Observation]:
         """Find a track's person in earlier frames, until they are lost or in another track."""
-        time, observations, earliest = self.header.time, {}, track.start
+        time, earliest = self.header.time, track.start
+        observations: dict[int, Observation] = {}
         if track.start == self.tracked.start:
             return {}
         for frame, people in self._track_backward(track):

@@ -8,24 +8,25 @@ from typing import Any
 import numpy as np
 
 from flowpose._utils.streams import prefetch_map
-from flowpose.arrays import Box, File, Progress, RgbImage, VideoTimes
+from flowpose.arrays import Box, Progress, RgbImage, VideoTimes
 from flowpose.errors import check
 from flowpose.flow.sparse.background import BackgroundTracker
 from flowpose.flow.sparse.lucas_kanade import build_pyramid
+from flowpose.flow.sparse.measurement import update_background
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, frame_rate
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
+from flowpose.settings import FrameSettings
 from flowpose.tracking.backward import BackwardTracker
 from flowpose.tracking.identity import Identity
 from flowpose.tracking.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.tracking.recorder import Recorder, Track, encode_thumbnail
 from flowpose.tracking.selection import select_people
-from flowpose.flow.sparse.measurement import update_background
-from flowpose.settings import FrameSettings
 from flowpose.types.flow import TRACK_STEPS, BackgroundFlow
 from flowpose.types.people import People
 from flowpose.video.decoding import open_video
 from flowpose.video.frame_selection import check_crop, check_frame_count, select_indices
+from flowpose.video.image_array import VideoInput
 
 # At a lower frame rate, the tracker would lose people who move fast.
 _MIN_TRACKING_RATE_HZ = 18
@@ -50,7 +51,7 @@ _log = logging.getLogger(__name__)
 
 
 def track_people(
-    video: File,
+    video: VideoInput,
     networks: MediaPipe,
     *,
     crop: Box | None = None,

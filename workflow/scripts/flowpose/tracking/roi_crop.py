@@ -5,7 +5,7 @@ from collections.abc import Iterable
 import numpy as np
 from jaxtyping import Float, UInt8
 
-from flowpose.arrays import RgbImage
+from flowpose.arrays import RgbImage, Size
 from flowpose.geometry.frames import warp_affine
 from flowpose.geometry.skeletons import (
     MEDIAPIPE_33,
@@ -17,6 +17,7 @@ from flowpose.tracking.masks import draw_person, is_unmasked, paint_over
 from flowpose.tracking.mediapipe_pose import (
     LANDMARK_INPUT_PX,
     MIN_VISIBILITY,
+    Landmarks,
     MediaPipe,
     Roi,
 )
@@ -113,15 +114,21 @@ def observe_person(
         result = networks.infer(crop_image)
     if result is None:
         return None
+    return _make_observation(result, crop, mask, (image.shape[1], image.shape[0]))
 
+
+def _make_observation(
+    result: Landmarks, crop: _RoiCrop, mask: UInt8[np.ndarray, "256 256"], size: Size
+) -> Observation | None:
+    """Convert landmarks to an image of this size. None if they cannot be of a visible person."""
     new_roi = _make_next_roi(crop.to_image(result.roi), result.visibility)
-    if np.linalg.norm(new_roi[1] - new_roi[0]) < _MIN_RADIUS_FRACTION * max(image.shape):
+    if np.linalg.norm(new_roi[1] - new_roi[0]) < _MIN_RADIUS_FRACTION * max(size):
         return None
     main_joints_in_crop = convert_joints(result.joints_2d, MEDIAPIPE_33, METRO_14)
     if is_unmasked(mask, main_joints_in_crop).mean() < _MIN_UNOCCLUDED_FRACTION:
         return None
     main_joints = crop.to_image(main_joints_in_crop)
-    in_image = np.all((main_joints >= 0) & (main_joints < image.shape[1::-1]), axis=-1)
+    in_image = np.all((main_joints >= 0) & (main_joints < size), axis=-1)
     if in_image.sum() < _MIN_JOINTS_IN_IMAGE:
         return None
 
@@ -131,7 +138,6 @@ def observe_person(
     joints_3d[:, :2] = joints_3d[:, :2] @ crop.rotation.T
     joints_2d = crop.to_image(result.joints_2d)
     confidence = _correct_knee_visibility(result.visibility) * is_unmasked(mask, result.joints_2d)
-    size = image.shape[1], image.shape[0]
     return Observation(
         joints_2d=joints_2d,
         joints_3d=joints_3d,

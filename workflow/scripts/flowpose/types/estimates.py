@@ -127,6 +127,11 @@ class Joints(Estimates):
     in_image: bool = False
     in_boxes: bool = False
 
+    @property
+    def is_in_metres(self) -> bool:
+        """Whether the joints are in m, and their rows are known frames."""
+        return not (self.in_image or self.in_boxes or self.numbering == "either")
+
 
 _EstimatesT = TypeVar("_EstimatesT", bound=Estimates)
 
@@ -199,6 +204,36 @@ def count_usable_frames(used: range, video: VideoInfo) -> int:
     return len(range(used.start, video.n_frames, used.step))
 
 
+def make_detections(
+    points: Float[np.ndarray, "F K 2"],
+    confidence: Float[np.ndarray, "F K"] | None,
+    skeleton: Skeleton,
+    source: str,
+    confidence_source: str,
+) -> Detections:
+    """Take the keypoints (px) of one person in every frame of a video.
+
+    Args:
+        confidence: From 0 to 1. If None, all detected keypoints have 1.
+        confidence_source: Where the confidence is from, for messages.
+
+    Raises:
+        InputError: A confidence is NaN, or far above 1.
+    """
+    detected = is_detected(points)
+    scores = np.where(detected, 1.0 if confidence is None else confidence.astype(float), 0)
+    check(np.isfinite(scores).all(), confidence_source, "NaN where joints_2d are known", "use 0")
+    scores = clip_confidence(scores, confidence_source)
+    frames = np.arange(len(points))
+    return Detections(source, frames, skeleton, points.astype(float), scores, n_frames=len(frames))
+
+
+def make_joints(points: Float[np.ndarray, "F J 3"], skeleton: Skeleton, source: str) -> Joints:
+    """Take the 3D joints of one person in every frame of a video. NaN or (0, 0, 0) is missing."""
+    known = _mask_placeholders(points.astype(float), skeleton)
+    return Joints(source, np.arange(len(points)), skeleton, known, n_frames=len(points))
+
+
 def joints_from_detections(
     detections: Detections, points: Float[np.ndarray, "n J 3"], source: str, mediapipe: bool = False
 ) -> Joints:
@@ -214,7 +249,7 @@ def joints_from_detections(
     """
     skeleton = detections.skeleton
     detected = detections.detected
-    points = mask_placeholders(points, skeleton)
+    points = _mask_placeholders(points, skeleton)
     metro_joints = [joint for sources in find_sources(skeleton, METRO_14) for joint in sources]
     valid = is_finite(points[:, metro_joints]).any(1) & detected[:, metro_joints].any(1)
     rows = slice(None) if valid.all() else valid  # A slice copies nothing.
@@ -266,7 +301,7 @@ def clip_confidence(scores: Float[np.ndarray, "*n"], where: str) -> Float[np.nda
     return scores.clip(0, 1)
 
 
-def mask_placeholders(
+def _mask_placeholders(
     points: Float[np.ndarray, "n J 3"], skeleton: Skeleton
 ) -> Float[np.ndarray, "n J 3"]:
     """Replace by NaN the joints that are (0, 0, 0) because they were not estimated.

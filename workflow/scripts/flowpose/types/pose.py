@@ -18,6 +18,37 @@ _LEGS = list(LIMB_GROUPS).index("legs")
 
 
 @dataclass(frozen=True)
+class EstimateTraits:
+    """What our refinement has to mend in an estimate. The other algorithms leave it as it is.
+
+    Attributes:
+        in_crop_camera: Whether the joints are in the axes of a virtual camera that looks at the
+            person, because the estimator saw only a crop. See `rotate_from_crop_camera`.
+        needs_lifting: Whether the lifting network must supply the depth. This is so for
+            MediaPipe's joints, and for joints that were detected only in 2D.
+        bad_frames: The frames in which another tool's estimate is impossible. They are scored.
+    """
+
+    in_crop_camera: bool = False
+    needs_lifting: bool = False
+    bad_frames: tuple[int, ...] = ()
+
+
+@dataclass(frozen=True)
+class PaperVariables:
+    """What the paper's energy optimises, apart from the 3D joints.
+
+    Attributes:
+        weak_camera: METRO's weak-perspective camera. It projects to px of the video.
+        keypoints: If there is no 3D pose: x, y and confidence of METRO_AND_NOSE, in px of the
+            frames, shape (T, 15, 3). Undetected keypoints are 0.
+    """
+
+    weak_camera: WeakCamera | None = None
+    keypoints: Float[np.ndarray, "T 15 3"] | None = None
+
+
+@dataclass(frozen=True)
 class Pose:
     """The 3D pose of one person in T frames.
 
@@ -27,17 +58,7 @@ class Pose:
         root_translation: The root, a point near the hips, in camera coordinates, shape (T, 3).
         joints_2d: The projected joints in px of the frames, shape (T, 14, 2).
         missing: The frames without an estimate. They are interpolated.
-        bad_frames: The frames in which another tool's estimate is impossible. They are kept as they
-            are, for the scores. Our refinement interpolates them.
         fused_2d: `joints_2d` blended with the detected keypoints; see `with_detections`.
-        in_crop_camera: Whether the joints are in the axes of a virtual camera that looks at the
-            person, because the estimator saw only a crop. See `rotate_from_crop_camera`.
-        needs_lifting: Whether the lifting network must supply the depth. This is so for
-            MediaPipe's joints, and for joints that were detected only in 2D.
-        weak_camera: METRO's weak-perspective camera, which the paper refines. It projects to px
-            of the video.
-        keypoints_with_confidence: What the paper refines if there is no 3D pose: x, y and
-            confidence of METRO_AND_NOSE, shape (T, 15, 3). Undetected keypoints are 0.
         feet: The FEET, each relative to its ankle in m, shape (T, 4, 3).
         confidence: The detector's confidence in the joints and feet, from 0 to 1, shape (T, J).
             It is NaN for joints that the detector does not have.
@@ -49,31 +70,22 @@ class Pose:
             estimate has no rotation, and is in the axes of each frame's camera.
         residual: How far each refined joint is from its keypoint, in m at the person, shape
             (T, 14). It is NaN without a keypoint. A first estimate has none.
-        ends_at_crossing: Whether the person cannot be told from another one after the last frame.
-        person: The person's number in people.png. None if another tool has found the keypoints.
-        n_other_people: How many other people were tracked in the video.
-        doubts: Sentences that say why this may be the wrong person; mostly empty.
+        traits: What is still to be mended, if this is an estimate.
+        paper: What only the paper's method needs.
     """
 
     joints_3d: Joints3D
     root_translation: Vectors
     joints_2d: Joints2D
     missing: tuple[int, ...] = ()
-    bad_frames: tuple[int, ...] = ()
     fused_2d: Joints2D | None = None
-    in_crop_camera: bool = False
-    needs_lifting: bool = False
-    weak_camera: WeakCamera | None = None
-    keypoints_with_confidence: Float[np.ndarray, "T 15 3"] | None = None
     feet: Float[np.ndarray, "T 4 3"] | None = None
     confidence: Float[np.ndarray, "T J"] | None = None
     camera_to_world: Transform | None = None
     camera_estimate: CameraEstimate = field(default_factory=CameraEstimate)
     residual: Weights | None = None
-    ends_at_crossing: bool = False
-    person: int | None = None
-    n_other_people: int = 0
-    doubts: str = ""
+    traits: EstimateTraits = field(default_factory=EstimateTraits)
+    paper: PaperVariables = field(default_factory=PaperVariables)
 
     @property
     def joints_camera(self) -> Joints3D:

@@ -22,6 +22,7 @@ from flowpose.arrays import File, RgbImage, Size, VideoTimes
 from flowpose.errors import InputError, check
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.storage.atomic import check_readable
+from flowpose.video.image_array import ImageArray, VideoInput
 from flowpose.video.image_folder import ImageFolder
 
 # Containers may count a frame or two that no decoder returns.
@@ -305,8 +306,8 @@ class Video:
 
 @contextmanager
 def open_video(
-    path: File, threads: int = 1, fps: float | None = None
-) -> Iterator[Video | ImageFolder]:
+    path: VideoInput, threads: int = 1, fps: float | None = None
+) -> Iterator[Video | ImageFolder | ImageArray]:
     """Open a video or a folder of images.
 
     Args:
@@ -317,6 +318,9 @@ def open_video(
         InputError: The path is missing or is not a video, or it is a folder and `fps` is None.
         FlowposeError: The file cannot be read.
     """
+    if isinstance(path, ImageArray):
+        yield path
+        return
     if Path(path).is_dir():
         remedy = "set fps, for example: --config fps=30"
         check(fps is not None, path, "a folder of images has no frame rate", remedy)
@@ -340,7 +344,7 @@ def _open_container(path: File) -> InputContainer:
     return av.open(f"file:{path}", metadata_errors="replace")
 
 
-def probe_video(path: File, threads: int = 1, fps: float | None = None) -> FramesHeader:
+def probe_video(path: VideoInput, threads: int = 1, fps: float | None = None) -> FramesHeader:
     """Find the size of a video or a folder of images, and the times of all its frames.
 
     H.264 and HEVC in MP4 are usually not decoded for this, so their last frame may later turn out

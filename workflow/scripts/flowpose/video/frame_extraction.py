@@ -16,6 +16,7 @@ from flowpose.video.decoding import open_video
 from flowpose.video.frame_selection import (
     check_frame_count,
 )
+from flowpose.video.image_array import VideoInput
 
 # Pillow's default, with which the authors' code saves its frames.
 _PAPER_JPEG_QUALITY = 75
@@ -34,7 +35,7 @@ class FrameExtraction:
             for a folder of images.
     """
 
-    video: File
+    video: VideoInput
     header: FramesHeader
     fps: float | None = None
     jpeg: bool = False

@@ -6,10 +6,11 @@ from collections.abc import Callable
 
 import numpy as np
 
-from flowpose.arrays import Box, File, Size, VideoTimes
+from flowpose.arrays import Box, Size, VideoTimes
 from flowpose.errors import check
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, frame_rate
 from flowpose.settings import FrameSettings
+from flowpose.video.image_array import VideoInput
 
 # Finds a crop, from the indices of the selected frames and the header of all frames.
 CropFinder = Callable[[range, FramesHeader], Box | TrackingCrop]
@@ -49,7 +50,7 @@ def select_indices(
 
 
 def select_frames(
-    video: File,
+    video: VideoInput,
     whole: FramesHeader,
     settings: FrameSettings,
     crop: Box | CropFinder | None,
@@ -85,7 +86,7 @@ def select_frames(
     return FramesHeader(np.array(indices), whole.time[indices], info, transform)
 
 
-def check_frame_count(video: File, n_frames: int, indices: range) -> None:
+def check_frame_count(video: VideoInput, n_frames: int, indices: range) -> None:
     """Check that enough of the `n_frames` of a video are selected.
 
     Raises:
@@ -96,7 +97,7 @@ def check_frame_count(video: File, n_frames: int, indices: range) -> None:
     check(len(indices) >= _MIN_FRAMES, video, f"{n_frames} frames, {problem}", remedy)
 
 
-def check_crop(video: File, size: Size, transform: CropTransform) -> None:
+def check_crop(video: VideoInput, size: Size, transform: CropTransform) -> None:
     """Check that a crop lies inside the video and gives frames that RAFT can process.
 
     Args:

@@ -5,10 +5,11 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from flowpose.arrays import File, Progress, RgbImage, Size
+from flowpose.arrays import Progress, RgbImage, Size
 from flowpose.errors import check
 from flowpose.geometry.frames import VideoInfo
 from flowpose.video.decoding import open_video
+from flowpose.video.image_array import VideoInput
 
 
 @dataclass(frozen=True)
@@ -20,7 +21,7 @@ class VideoSource:
         fps: The frame rate of the recording, Hz; see `open_video`.
     """
 
-    file: File
+    file: VideoInput
     threads: int = 1
     fps: float | None = None
     progress: Progress = iter

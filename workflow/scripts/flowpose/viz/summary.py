@@ -23,22 +23,22 @@ def summarise(pose: PoseComparison) -> list[str]:
         return [f"Nobody was found in the video's {duration:.1f} s."]
 
     seconds = f"It covers {edges[0]:.1f} to {edges[-1]:.1f} s of the video's {duration:.1f} s"
-    if pose.ends_at_crossing:
+    if pose.track.ends_at_crossing:
         seconds += ", and ends where this person cannot be told from another one"
     sentences = [_name_person(pose), f"{seconds}."]
     if gaps := "; ".join(_list_gaps(pose, edges)):
         sentences.append(f"{gaps.capitalize()}.")
-    if pose.doubts:
-        sentences.append(pose.doubts)
+    if pose.track.doubts:
+        sentences.append(pose.track.doubts)
     return sentences
 
 
 def _name_person(pose: PoseComparison) -> str:
     """Say who is shown, and how to choose somebody else."""
-    if pose.person is None:
+    if pose.track.person is None:
         return "This page shows the person in the given estimates."
-    sentence = f"This page shows person {pose.person} in people.png"
-    if n := pose.n_other_people:
+    sentence = f"This page shows person {pose.track.person} in people.png"
+    if n := pose.track.n_other_people:
         others = "one other person" if n == 1 else f"{n} other people"
         sentence += f", which has {others} (choose with person=N)"
     return f"{sentence}."

@@ -15,9 +15,9 @@ from jaxtyping import Float
 from flowpose._utils.streams import Stream, prefetch_map
 from flowpose.arrays import FbErrorMap, Flow, Frame, Frames, Mask
 from flowpose.flow.adaptation.crops import TransformPair, convert_flow, convert_image
+from flowpose.flow.adaptation.limbs import Body, RenderedLimbs
 from flowpose.flow.dis import search_flow
 from flowpose.flow.estimator import Encoded, Estimator
-from flowpose.flow.adaptation.limbs import Body, RenderedLimbs
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.warping import ErrorMap, forward_backward_error, photometric_error
 from flowpose.types.flow import FlowResult

@@ -18,7 +18,12 @@ from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.padding import locate_image, pad
 from flowpose.flow.networks.tensors import as_array, upload
-from flowpose.flow.networks.user_module import build_module, check_finite, check_iterations, check_shape
+from flowpose.flow.networks.user_module import (
+    build_module,
+    check_finite,
+    check_iterations,
+    check_shape,
+)
 from flowpose.flow.networks.weight_files import read_checkpoint, set_weights
 
 Images = Float[Tensor, "1 3 h w"]  # RGB from 0 to 1

@@ -1,25 +1,22 @@
-"""Files that only save time or memory. Their arrays may take gigabytes."""
+"""The encoded frames that RAFT keeps on disk. They only save time, and may take gigabytes."""
 
 import hashlib
 import io
 import os
 import shutil
-import tempfile
-import threading
 import time
 import zipfile
 import zlib
-from collections.abc import Callable, Hashable, Iterable
+from collections.abc import Callable, Iterable
 from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import NamedTuple, Self
+from typing import NamedTuple
 
 import numpy as np
 from filelock import FileLock
 
 from flowpose._utils.memory import MAX_CACHE_BYTES
-from flowpose.arrays import File, Frames
-from flowpose.storage.atomic import wrap_disk_full
+from flowpose.arrays import Frames
 
 # A full folder is emptied to this fraction of its limit, so that it is rarely listed.
 _FRACTION_AFTER_EVICTION = 0.9
@@ -56,41 +53,6 @@ def hash_arrays(text: str, arrays: Iterable[np.ndarray]) -> str:
     for array in arrays:
         digest.update(str(array.shape).encode() + array.tobytes())
     return digest.hexdigest()[:32]
-
-
-class DiskCache:
-    """Keeps arrays on disk like a dictionary, within a `with`. Even a killed job leaves no file.
-
-    Args:
-        folder: Where the temporary file is. None is the system's folder.
-    """
-
-    def __init__(self, folder: File | None = None) -> None:
-        self._path = Path(folder or tempfile.gettempdir(), "temporary flows")
-        self._offsets: dict[Hashable, int] = {}
-        # Several threads may read, and the file has only one position.
-        self._lock = threading.Lock()
-
-    def __enter__(self) -> Self:
-        # Without a buffer, a full disk is noticed where an array is written.
-        self._file = tempfile.TemporaryFile(dir=self._path.parent, buffering=0)
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self._file.close()
-
-    def __setitem__(self, key: Hashable, array: np.ndarray) -> None:
-        with wrap_disk_full(self._path):
-            self._offsets[key] = self._file.seek(0, 2)
-            np.save(self._file, array)
-
-    def __len__(self) -> int:
-        return len(self._offsets)
-
-    def __getitem__(self, key: Hashable) -> np.ndarray:
-        with self._lock:
-            self._file.seek(self._offsets[key])
-            return np.load(self._file)
 
 
 class FolderCache:

@@ -22,8 +22,8 @@ from flowpose._utils.devices import (
     resolve_precision,
 )
 from flowpose.arrays import File, Flow, Flows, Frames
-from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.estimator import Estimator
+from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.weight_files import copy_module
 from flowpose.settings import FlowSettings
@@ -182,7 +182,7 @@ def open_network(
     cache: Cache | None = None,
 ) -> AbstractContextManager[Network]:
     """Call `Network.open` of the class that runs `settings.model`. No other class is imported."""
-    network_class = resolve_name(f"flowpose.flow.{settings.kind.network_class}")
+    network_class = resolve_name(f"flowpose.flow.networks.{settings.kind.network_class}")
     return network_class.open(settings, weights, device, threads, cache)
 
 

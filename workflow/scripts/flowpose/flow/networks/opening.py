@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any, Literal
 
 from flowpose.arrays import File
-from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.estimator import Estimator
+from flowpose.flow.networks.disk_cache import Cache
 from flowpose.settings import FlowSettings
 
 # A torch.nn.Module. Naming its class would import PyTorch.

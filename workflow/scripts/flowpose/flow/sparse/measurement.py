@@ -9,17 +9,18 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File, Joints2D, Progress
+from flowpose.arrays import Joints2D, Progress
 from flowpose.flow.sparse.background import BACKGROUND_SIDE_PX, BackgroundTracker
 from flowpose.flow.sparse.lucas_kanade import JointTracker, Pyramid, build_pyramid
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite
 from flowpose.types.flow import JointFlow, SparseFlow
+from flowpose.video.image_array import VideoInput
 from flowpose.video.source import VideoSource
 
 
 def track_sparse_flow(
-    video: File,
+    video: VideoInput,
     keypoints: Joints2D,
     header: FramesHeader,
     *,

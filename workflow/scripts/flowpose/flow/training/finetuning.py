@@ -11,11 +11,11 @@ from torch.nn.functional import l1_loss, mse_loss, smooth_l1_loss
 
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flow, Losses
-from flowpose.flow.training.checkpoints import Checkpoint, TrainingOptions
 from flowpose.flow.networks.forward_pass import ForwardPass
+from flowpose.flow.networks.tensors import upload
+from flowpose.flow.training.checkpoints import Checkpoint, TrainingOptions
 from flowpose.flow.training.loss_log import LossLog, check_gradients, check_trainable
 from flowpose.flow.training.schedule import count_steps
-from flowpose.flow.networks.tensors import upload
 from flowpose.settings import FinetuningSettings
 
 _LOSSES = {"smooth_l1": smooth_l1_loss, "l1": l1_loss, "l2": mse_loss}

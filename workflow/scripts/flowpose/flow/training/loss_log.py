@@ -9,8 +9,8 @@ import torch
 from torch import Tensor, nn
 
 from flowpose.errors import check
-from flowpose.flow.training.checkpoints import DivergenceError, TrainingOptions
 from flowpose.flow.networks.weight_files import is_finite
+from flowpose.flow.training.checkpoints import DivergenceError, TrainingOptions
 from flowpose.storage.atomic import wrap_disk_full
 
 # Reading a loss waits for a GPU. So its losses are read this many at a time, and after each epoch.

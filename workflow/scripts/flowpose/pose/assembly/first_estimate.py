@@ -1,7 +1,7 @@
 """Assembling the pose and the keypoints of a sequence from the estimates of any reader.
 
 Readers return rows as their files have them: with any skeleton, in px of the video, and perhaps of
-several people. This package selects the used frames and the person, converts to METRO_14 and px of
+several people. This module selects the used frames and the person, converts to METRO_14 and px of
 the frames, fills gaps, solves for the root translation, and checks that the result is plausible.
 """
 
@@ -25,9 +25,6 @@ from flowpose.pose.assembly.agreement import check_pose, check_same_person
 from flowpose.pose.assembly.checks import check_in_frames
 from flowpose.pose.assembly.numbering import check_length, warn_of_unclear_numbering
 from flowpose.pose.assembly.placement import fit_root_translation, rotate_to_camera_axes
-from flowpose.pose.assembly.selection import resample_joints, select_keypoints, select_person
-from flowpose.pose.lifting.feet import add_feet
-from flowpose.pose.lifting.network import lift_pose
 from flowpose.pose.assembly.plausibility import (
     check_shape,
     check_size,
@@ -35,13 +32,16 @@ from flowpose.pose.assembly.plausibility import (
     warn_of_flat_pose,
     warn_of_small_body,
 )
+from flowpose.pose.assembly.selection import resample_joints, select_keypoints, select_person
+from flowpose.pose.lifting.feet import add_feet
+from flowpose.pose.lifting.network import lift_pose
 from flowpose.types.estimates import (
     Detections,
     Joints,
     align_to_video,
     detect_numbering,
 )
-from flowpose.types.pose import Keypoints, Pose
+from flowpose.types.pose import EstimateTraits, Keypoints, PaperVariables, Pose
 
 # The confidence of MediaPipe's 2D joints where they stand in for another tool's keypoints.
 _FILLED_CONFIDENCE = 0.5
@@ -130,7 +130,8 @@ def _assemble_from_3d(
     # Our own tracks have keypoints wherever they have a pose.
     if joints.needs_lifting and detections.is_external:
         keypoints = _fill_empty_frames(keypoints, estimated_2d)
-    return replace(pose, bad_frames=tuple(np.flatnonzero(is_bad).tolist())), keypoints
+    traits = replace(pose.traits, bad_frames=tuple(np.flatnonzero(is_bad).tolist()))
+    return replace(pose, traits=traits), keypoints
 
 
 def _place_pose(
@@ -171,9 +172,8 @@ def _place_pose(
         # The paper refines METRO's own projection, so that one is kept.
         camera.project(joints_3d + translation[:, None]) if joints.camera is None else pixels,
         missing=tuple(np.flatnonzero(missing).tolist()),
-        in_crop_camera=joints.in_crop_camera,
-        needs_lifting=joints.needs_lifting,
-        weak_camera=resampled.camera if header.video.aspect == 1 else None,
+        traits=EstimateTraits(joints.in_crop_camera, joints.needs_lifting),
+        paper=PaperVariables(resampled.camera if header.video.aspect == 1 else None),
     )
     if joints.is_external:
         check_in_frames(pose, header, joints.source)
@@ -213,9 +213,8 @@ def _assemble_from_2d(
         translation,
         joints_2d,
         missing=tuple(np.flatnonzero(~detected.any(1)).tolist()),
-        in_crop_camera=True,
-        needs_lifting=True,
-        keypoints_with_confidence=with_confidence.astype(np.float32),
+        traits=EstimateTraits(in_crop_camera=True, needs_lifting=True),
+        paper=PaperVariables(keypoints=with_confidence.astype(np.float32)),
     )
     if detections.is_external:
         check_in_frames(pose, header, source)

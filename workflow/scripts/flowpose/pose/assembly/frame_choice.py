@@ -2,16 +2,17 @@
 
 from functools import partial
 
-from flowpose.arrays import Box, File
+from flowpose.arrays import Box
 from flowpose.geometry.frames import FramesHeader
 from flowpose.pose.assembly.sources import Sources, select_detections
 from flowpose.settings import VideoSettings
 from flowpose.types.people import Tracks
 from flowpose.video.frame_selection import CropFinder, select_frames
+from flowpose.video.image_array import VideoInput
 
 
 def choose_frames(
-    video: File,
+    video: VideoInput,
     whole: FramesHeader,
     sources: Sources,
     settings: VideoSettings,

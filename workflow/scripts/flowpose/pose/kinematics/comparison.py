@@ -7,6 +7,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import (
+    File,
     FrameMask,
     Indices,
     JointMask,
@@ -20,11 +21,14 @@ from flowpose.geometry.frames import FramesHeader, is_in_image
 from flowpose.geometry.joint_angles import ANGLES, joint_angles, unwrap_degrees
 from flowpose.geometry.skeletons import HIPS, METRO_14, WITH_FEET, Skeleton
 from flowpose.geometry.vectors import mask_points, transform_points
-from flowpose.pose.lifting.foreshortening import find_uncertain_flexions
-from flowpose.world.ground import add_world_frame
 from flowpose.pose.kinematics.visibility import find_detected_joints, find_visible_joints
+from flowpose.pose.lifting.foreshortening import find_uncertain_flexions
+from flowpose.storage.frames_file import read_header
+from flowpose.storage.pose_file import read_pose, read_track
 from flowpose.types.camera import CameraEstimate
+from flowpose.types.first_estimate import TrackInfo
 from flowpose.types.pose import Pose
+from flowpose.world.ground import add_world_frame
 
 # Angles are computed for this many frames at a time, so that a long video needs little memory.
 _BLOCK_FRAMES = 2000
@@ -67,10 +71,7 @@ class PoseComparison:
         camera_to_world: The world frame of the refined pose; see `Pose`.
         camera: How the camera turns, and the focal length if it was estimated.
         residual: The distance of each refined joint from its keypoint; see `Pose`.
-        ends_at_crossing: Whether the person cannot be told from another one after the last frame.
-        person: The person's number in people.png; see `Pose`.
-        n_other_people: How many other people were tracked in the video.
-        doubts: Sentences that say why this may be the wrong person; mostly empty.
+        track: Who this is among the people whom flowpose has tracked.
         is_lifted: Whether the refined pose has its depth from MediaPipe or our network alone.
     """
 
@@ -82,10 +83,7 @@ class PoseComparison:
     camera_to_world: Transform
     camera: CameraEstimate = field(default_factory=CameraEstimate)
     residual: Weights | None = None
-    ends_at_crossing: bool = False
-    person: int | None = None
-    n_other_people: int = 0
-    doubts: str = ""
+    track: TrackInfo = field(default_factory=TrackInfo)
     is_lifted: bool = False
 
     @property
@@ -194,11 +192,14 @@ class PoseComparison:
         return angles
 
 
-def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseComparison:
+def compare_poses(
+    estimate: Pose, refined: Pose, header: FramesHeader, track: TrackInfo | None = None
+) -> PoseComparison:
     """Combine the initial and the refined pose of a sequence, in the coordinates of the video.
 
     Args:
         refined: The refined pose. If it has no world frame yet, that is found here.
+        track: Who this is. None if another tool has found the keypoints.
     """
     after = VideoPose.from_pose(refined, header)
     before = after if estimate is refined else VideoPose.from_pose(estimate, header)
@@ -221,11 +222,8 @@ def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseCo
         refined.camera_to_world,
         camera,
         refined.residual,
-        refined.ends_at_crossing,
-        refined.person,
-        refined.n_other_people,
-        refined.doubts,
-        is_lifted=estimate.needs_lifting,
+        track or TrackInfo(),
+        is_lifted=estimate.traits.needs_lifting,
     )
 
 
@@ -235,3 +233,20 @@ def to_single_precision(pose: Pose) -> Pose:
     arrays = {name: getattr(pose, name) for name in names if getattr(pose, name) is not None}
     single = {name: array.astype(np.float32) for name, array in arrays.items()}
     return replace(pose, fused_2d=None, **single)
+
+
+def read_pose_comparison(before: File, after: File) -> PoseComparison:
+    """Read the initial and the refined pose of a sequence, for exports and figures.
+
+    Both have single precision, which is exact to a micrometre and halves the memory.
+
+    Args:
+        before: pose_0.h5, which also has the header of the frames.
+        after: The last pose_k.h5.
+
+    Raises:
+        InputError: A file is missing or damaged.
+    """
+    estimate = to_single_precision(read_pose(before))
+    refined = estimate if after == before else to_single_precision(read_pose(after))
+    return compare_poses(estimate, refined, read_header(before), read_track(before))

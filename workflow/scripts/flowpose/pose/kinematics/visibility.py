@@ -10,6 +10,7 @@ from jaxtyping import Bool, Float
 from scipy.ndimage import binary_propagation, gaussian_filter1d, median_filter, uniform_filter1d
 
 from flowpose.arrays import FrameMask, JointMask, Points3D, Times, Values, Weights
+from flowpose.geometry.frames import frame_interval
 from flowpose.geometry.skeletons import ANKLE_OF, HIPS, LIMBS, METRO_14, NECK
 from flowpose.geometry.vectors import left_to_right, norm, normalize
 from flowpose.pose.refinement.flips import find_flipped_frames
@@ -93,7 +94,7 @@ def find_visible_joints(
 
 def _is_mostly_true(mask: np.ndarray, time: Times) -> np.ndarray:
     """Tell for each frame whether a mask is true in most frames of the window around it."""
-    rate = 1 / np.median(np.diff(time)) if len(time) > 1 else 1
+    rate = 1 / frame_interval(time)
     window = 2 * round(_WINDOW_S * rate / 2) + 1
     return uniform_filter1d(mask.astype(np.float32), window, axis=0) > 0.5
 
@@ -163,7 +164,7 @@ def _check_distance(joints: Points3D, time: Times, estimated: FrameMask) -> Fram
     wrong = np.zeros(len(time), bool)
     if len(frames) > 1:
         distance, time = distance[frames], time[frames]
-        interval = np.median(np.diff(time))
+        interval = frame_interval(time)
         smooth = gaussian_filter1d(distance, _DISTANCE_SIGMA_S / interval)
         leaps = np.abs(np.gradient(smooth, time)) > _MAX_SPEED_M_S
         window = round(_DISTANCE_WINDOW_S / interval) | 1

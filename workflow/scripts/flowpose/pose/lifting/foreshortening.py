@@ -1,7 +1,7 @@
-"""What the picture shows of the bend of a knee or elbow. See docs/method.md.
+"""What the image shows of the bend of a knee or elbow. See docs/method.md.
 
-A bone of length L that is tilted out of the picture's plane by the angle a has the length L cos a
-in the picture (Taylor, CVIU 2000). So a limb that looks straight, and has its full length, is
+A bone of length L that is tilted out of the image plane by the angle a has the length L cos a
+in the image (Taylor, CVIU 2000). So a limb that looks straight, and has its full length, is
 straight. The lifting network does not know this, and bends limbs in postures that it has not seen.
 
 But the cosine is flat. A bend of 30 degrees along the line of sight shortens a limb by only 3 %,
@@ -17,42 +17,43 @@ from jaxtyping import Bool, Float
 from scipy.ndimage import gaussian_filter1d, maximum_filter1d
 
 from flowpose.arrays import JointMask, Points3D, Times
+from flowpose.geometry.frames import frame_interval
 from flowpose.geometry.skeletons import LIMBS
 from flowpose.geometry.vectors import norm, normalize
 
-# A bone's full length is this quantile of its lengths in the picture. Higher ones follow the noise.
+# A bone's full length is this quantile of its lengths in the image. Higher ones follow the noise.
 _FULL_LENGTH_QUANTILE = 0.75
-# It may never lie in the picture's plane, so it has at least this fraction of its estimated length.
+# It may never lie in the image plane, so it has at least this fraction of its estimated length.
 _MIN_FULL_LENGTH = 0.95
-# A length in the picture is usually wrong by the first fraction of that, and at most by the second.
+# A length in the image is usually wrong by the first fraction of that, and at most by the second.
 _USUAL_LENGTH_ERROR = 0.03
 _MAX_LENGTH_ERROR = 0.08
 # Between these flexions, the estimate counts as evidence: it does not bend straight limbs so far.
-_SURE_FLEXION_DEG = 50, 60
-# It bends those that are held out by so much more.
-_HELD_OUT_BEND_DEG = 15
-# A clear bend vouches for the smaller ones so long before and after it, as in a squat or a step.
+_RELIABLE_FLEXION_DEG = 50, 60
+# It bends those that are elevated by so much more.
+_ELEVATED_BIAS_DEG = 15
+# A clear bend also proves the smaller ones within this time of it, as in a squat or a step.
 _WINDOW_S = 0.3
 # Up to the first flexion, a limb is nearly straight. The second is a clear bend.
 _NEARLY_STRAIGHT_DEG = 20
 _CLEAR_BEND_DEG = 35
-# From the side, a smaller bend is known if the picture shows all of it but for this margin. From
-# the front there is none, because a small bend in the picture is mostly the noise of the keypoints.
+# From the side, a smaller bend is known if the image shows all of it but for this margin. From
+# the front there is none, because a small bend in the image is mostly the noise of the keypoints.
 _SIDE_MARGIN_DEG = 10
-# A limb is folded in the picture if it looks bent by more than this.
+# A limb is folded in the image if it looks bent by more than this.
 _FOLDED_DEG = 120
 # Its flexion is uncertain if it would be larger by this much with the lower bone's depth mirrored.
 _MAX_AMBIGUITY_DEG = 30
 # The largest certain angle may be smaller than the largest of all by this much.
 _MAX_LOST_RANGE_DEG = 15
-# A limb comes to be held out between these angles, to the side or above the horizontal. The network
+# A limb counts as elevated between these angles, to the side or above the horizontal. The network
 # knows the other limbs well, and straightening them raises the error in real clips.
-_HELD_OUT_DEG = 20, 35
+_ELEVATION_DEG = 20, 35
 # A limb is not made straighter than this, which is how people hold a straight one.
 _RELAXED_DEG = 10
 # How knee and ankle, and elbow and wrist, move in depth to straighten their limb. The ankle may
 # stand on the ground, but the wrist's depth is the least certain of all.
-_SHARES_OF_SHIFT = np.array([[1, 0], [0.5, -1]])
+_SHIFT_WEIGHTS = np.array([[1, 0], [0.5, -1]])
 # The motion that this adds is smoothed by so much, or a limb would snap straight.
 _SMOOTHING_SIGMA_S = 0.07
 # Avoids a division by 0 for a bone that points at the camera.
@@ -66,7 +67,7 @@ _BoneConstants = Float[np.ndarray, "2 1 2 2"]
 
 
 def straighten_limbs(joints: Points3D, time: Times, seen: JointMask) -> Points3D:
-    """Straighten the limbs that are held out, as far as their lengths in the picture demand.
+    """Straighten the limbs that are elevated, as far as their lengths in the image demand.
 
     Only knees, elbows and wrists move, and only along their lines of sight. So the projected pose,
     the hips and the feet stay where they are.
@@ -86,24 +87,24 @@ def straighten_limbs(joints: Points3D, time: Times, seen: JointMask) -> Points3D
     allowed = np.sign(bend) * np.subtract(*limbs.tilt.clip(-max_tilt, max_tilt))
     excess = np.maximum(np.abs(bend) - np.maximum(allowed, np.radians(_RELAXED_DEG)), 0)
 
-    excess *= limbs.held_out * (1 - limbs.compute_trust(np.degrees(np.abs(bend))))
+    excess *= limbs.elevation * (1 - limbs.compute_confidence(np.degrees(np.abs(bend))))
     # An elbow that is clearly bent stays: in real clips, its bend is already too small.
-    shown = limbs.find_shown(time)[:, 1]
-    excess[:, 1] *= np.interp(shown, [_NEARLY_STRAIGHT_DEG, _CLEAR_BEND_DEG], [1, 0])
+    min_flexion = limbs.find_min_flexion(time)[:, 1]
+    excess[:, 1] *= np.interp(min_flexion, [_NEARLY_STRAIGHT_DEG, _CLEAR_BEND_DEG], [1, 0])
 
     # If the middle joint alone comes nearer by this much, the bend loses about its excess.
     shift = np.nan_to_num(np.sign(bend) * excess / (1 / limbs.length).sum(0))
-    shift = gaussian_filter1d(shift, _SMOOTHING_SIGMA_S * _measure_rate(time), axis=0)
+    shift = gaussian_filter1d(shift, _SMOOTHING_SIGMA_S / frame_interval(time), axis=0)
     moves = shift[:, :, None, :, None] * normalize(joints[:, LIMBS[:, 1:]])
     straightened = joints.copy()
-    straightened[:, LIMBS[:, 1:]] -= np.nan_to_num(_SHARES_OF_SHIFT[..., None, None] * moves)
+    straightened[:, LIMBS[:, 1:]] -= np.nan_to_num(_SHIFT_WEIGHTS[..., None, None] * moves)
     return straightened
 
 
 def find_uncertain_flexions(joints: Points3D, time: Times, seen: JointMask) -> JointMask:
     """Find the knees and elbows of a lifted pose that would look the same with another flexion.
 
-    A bent limb may as well be straight. And if a limb is folded in the picture, its lower bone may
+    A bent limb may as well be straight. And if a limb is folded in the image, its lower bone may
     lead toward the camera or away from it.
 
     Args:
@@ -119,7 +120,7 @@ def find_uncertain_flexions(joints: Points3D, time: Times, seen: JointMask) -> J
     flexion = limbs.compute_flexion(limbs.tilt)
     margin = _SIDE_MARGIN_DEG * limbs.side_view
     needed = np.minimum(flexion - margin, _CLEAR_BEND_DEG)
-    uncertain = (flexion > _NEARLY_STRAIGHT_DEG) & (limbs.find_shown(time) < needed)
+    uncertain = (flexion > _NEARLY_STRAIGHT_DEG) & (limbs.find_min_flexion(time) < needed)
 
     mirrored = limbs.compute_flexion(limbs.tilt * np.array([1, -1])[:, None, None, None])
     is_folded = limbs.cosine < np.cos(np.radians(_FOLDED_DEG))
@@ -139,20 +140,20 @@ class _Limbs:
 
     Attributes:
         seen: Whether its two outer joints are seen.
-        sight: The direction of that line.
+        view_direction: The direction of that line.
         side_view: From 0 if the person is seen from the front or the back, to 1 from the side.
-        held_out: From 0 to 1: whether the limb reaches across the picture to the side or upward.
-        length: Of each bone in the picture, m at the joint.
-        full_length: The length that it has when it lies in the picture's plane, m. It is NaN if
+        elevation: From 0 to 1: whether the limb reaches across the image to the side or upward.
+        length: Of each bone in the image, m at the joint.
+        full_length: The length that it has when it lies in the image plane, m. It is NaN if
             the limb is never seen.
         tilt: Its angle from that plane, rad. It is positive if the bone leads away from the camera.
-        cosine: Of the angle between the two bones in the picture.
+        cosine: Of the angle between the two bones in the image.
     """
 
     seen: _LimbMask
-    sight: Float[np.ndarray, "T 2 2 3"]
+    view_direction: Float[np.ndarray, "T 2 2 3"]
     side_view: _LimbValues
-    held_out: _LimbValues
+    elevation: _LimbValues
     length: _BoneValues
     full_length: _BoneConstants
     tilt: _BoneValues
@@ -160,28 +161,28 @@ class _Limbs:
 
     @classmethod
     def measure(cls, joints: Points3D, seen: JointMask) -> "_Limbs":
-        """Split each bone into its parts in the picture and along the line of sight."""
+        """Split each bone into its parts in the image and along the line of sight."""
         start, middle, end = np.moveaxis(joints[:, LIMBS], 2, 0)
-        bones, sight = np.array([middle - start, end - middle]), normalize(middle)
-        depth = np.vecdot(bones, sight)
-        in_picture = bones - depth[..., None] * sight
-        length = np.maximum(norm(in_picture), _MIN_LENGTH_M)
+        bones, view_direction = np.array([middle - start, end - middle]), normalize(middle)
+        depth = np.vecdot(bones, view_direction)
+        projected = bones - depth[..., None] * view_direction
+        length = np.maximum(norm(projected), _MIN_LENGTH_M)
         is_seen = np.all(seen[:, LIMBS[:, 1:]], axis=2)
         # A hip or a shoulder that was never detected gives no direction.
         outward = np.nan_to_num(normalize(start - start[:, :, ::-1]))
         up = np.nan_to_num(normalize(np.diff(start.mean(2, keepdims=True), axis=1)))
-        direction = in_picture.sum(0) / norm(end - start)[..., None].clip(_MIN_LENGTH_M)
+        direction = projected.sum(0) / norm(end - start)[..., None].clip(_MIN_LENGTH_M)
         reach = np.maximum(np.vecdot(direction, outward), np.vecdot(direction, up))
-        low, high = np.sin(np.radians(_HELD_OUT_DEG))
+        low, high = np.sin(np.radians(_ELEVATION_DEG))
         return cls(
             seen=is_seen,
-            sight=sight,
-            side_view=np.vecdot(outward, sight) ** 2,
-            held_out=np.clip((reach - low) / (high - low), 0, 1),
+            view_direction=view_direction,
+            side_view=np.vecdot(outward, view_direction) ** 2,
+            elevation=np.clip((reach - low) / (high - low), 0, 1),
             length=length,
             full_length=_measure_full_length(length, norm(bones), is_seen),
             tilt=np.arctan2(depth, length),
-            cosine=np.vecdot(*in_picture) / length.prod(0),
+            cosine=np.vecdot(*projected) / length.prod(0),
         )
 
     def compute_tilt(self, error: float) -> _BoneValues:
@@ -189,41 +190,36 @@ class _Limbs:
         return np.arccos(np.clip(self.length / self.full_length + error, 0, 1))
 
     def compute_flexion(self, tilt: _BoneValues) -> _LimbValues:
-        """Compute the flexion in degrees for any tilts of the bones, with the same picture."""
+        """Compute the flexion in degrees for any tilts of the bones, with the same image."""
         cosine = self.cosine * np.cos(tilt).prod(0) + np.sin(tilt).prod(0)
         return np.degrees(np.arccos(cosine.clip(-1, 1)))
 
-    def compute_trust(self, bend: _LimbValues) -> _LimbValues:
+    def compute_confidence(self, bend: _LimbValues) -> _LimbValues:
         """Rate estimated bends (degrees) from 0 to 1. At 1, one is too large to be invented."""
-        return np.interp(bend - _HELD_OUT_BEND_DEG * self.held_out, _SURE_FLEXION_DEG, [0, 1])
+        return np.interp(bend - _ELEVATED_BIAS_DEG * self.elevation, _RELIABLE_FLEXION_DEG, [0, 1])
 
-    def find_shown(self, time: Times) -> _LimbValues:
+    def find_min_flexion(self, time: Times) -> _LimbValues:
         """Find the flexion (degrees) that a limb must reach near each frame to look as it does."""
         # Each bone leads to the side that the estimate says, by an angle within these limits.
         least = self.compute_tilt(_MAX_LENGTH_ERROR)
         most = np.maximum(self.compute_tilt(-_MAX_LENGTH_ERROR), np.abs(self.tilt))
         low, high = np.where(self.tilt > 0, [least, most], [-most, -least])
-        most_alike = ((low.max(0) + high.min(0)) / 2).clip(low, high)
+        straightest = ((low.max(0) + high.min(0)) / 2).clip(low, high)
         flexion = self.compute_flexion(self.tilt)
-        sure = flexion * self.compute_trust(flexion)
-        shown = np.nan_to_num(np.maximum(self.compute_flexion(most_alike), sure))
-        radius = round(_WINDOW_S * _measure_rate(time))
-        return maximum_filter1d(shown, 2 * radius + 1, axis=0)
+        reliable = flexion * self.compute_confidence(flexion)
+        min_flexion = np.nan_to_num(np.maximum(self.compute_flexion(straightest), reliable))
+        radius = round(_WINDOW_S / frame_interval(time))
+        return maximum_filter1d(min_flexion, 2 * radius + 1, axis=0)
 
 
 def _measure_full_length(
-    in_picture: _BoneValues, in_space: _BoneValues, seen: _LimbMask
+    projected: _BoneValues, in_3d: _BoneValues, seen: _LimbMask
 ) -> _BoneConstants:
     """Estimate each bone's full length from its lengths in the frames in which it is seen, m."""
-    full_length = np.full_like(in_picture[:, :1], np.nan)
+    full_length = np.full_like(projected[:, :1], np.nan)
     for limb, side in np.argwhere(seen.any(0)):
         rows = np.s_[:, seen[:, limb, side], limb, side]
-        longest = np.quantile(in_picture[rows], _FULL_LENGTH_QUANTILE, axis=1)
-        least = _MIN_FULL_LENGTH * np.median(in_space[rows], axis=1)
+        longest = np.quantile(projected[rows], _FULL_LENGTH_QUANTILE, axis=1)
+        least = _MIN_FULL_LENGTH * np.median(in_3d[rows], axis=1)
         full_length[:, 0, limb, side] = np.maximum(longest, least)
     return full_length
-
-
-def _measure_rate(time: Times) -> float:
-    """Return the usual number of frames per second; 1 for a single frame."""
-    return float(1 / np.median(np.diff(time))) if len(time) > 1 else 1.0

@@ -49,6 +49,7 @@ from scipy.spatial.transform import Rotation
 
 from flowpose.arrays import Joints2D, Joints3D, Times, Vectors, Weights
 from flowpose.geometry.camera import MIN_DEPTH_M, PinholeCamera
+from flowpose.geometry.frames import frame_interval
 from flowpose.geometry.interpolation import low_pass
 from flowpose.geometry.skeletons import ANKLES, LENGTH_BONES, METRO_14
 from flowpose.geometry.vectors import is_finite, norm
@@ -364,7 +365,7 @@ def _compute_contact_sigma(
     observations: Observations, config: EnergySettings
 ) -> Float[np.ndarray, "pairs 2"]:
     """Compute sigma_contact, which falls from sigma_contact_m to sigma_stance_m if a foot stays."""
-    radius = round(_STANCE_WINDOW_S / 2 / _compute_frame_interval(observations.time))
+    radius = round(_STANCE_WINDOW_S / 2 / frame_interval(observations.time))
     mean_contact = uniform_filter1d(observations.foot_contact, 2 * radius + 1, axis=0)
     return np.interp(mean_contact, _STANCE_RAMP, [config.sigma_contact_m, config.sigma_stance_m])
 
@@ -412,8 +413,8 @@ def _compute_expected_acceleration(
         The expected acceleration, m per (0.1 s)². It is 0 for the root, and for joints near a frame
         in which their estimate is unreliable.
     """
-    frame_interval = _compute_frame_interval(time)
-    cutoff_hz = min(_CUTOFF_HZ, _MAX_CUTOFF_PER_FPS / frame_interval)
+    interval = frame_interval(time)
+    cutoff_hz = min(_CUTOFF_HZ, _MAX_CUTOFF_PER_FPS / interval)
 
     def keep_below(values: np.ndarray, frequency_hz: float) -> np.ndarray:
         # `low_pass` halves a wave whose period is four times its second argument.
@@ -425,7 +426,7 @@ def _compute_expected_acceleration(
     measured_power = _measure_power(below_cutoff - keep_below(variables, _MIN_MOTION_HZ), time)
     gain = 1 - noise_power / np.maximum(measured_power, noise_power)
 
-    window = 2 * round(_ERROR_SPREAD_S / frame_interval) + 1
+    window = 2 * round(_ERROR_SPREAD_S / interval) + 1
     joint_is_reliable = minimum_filter1d(prior_weights, window, axis=0)[1:-1] >= 1  # (T-2, 14)
     is_reliable = np.zeros(acceleration.shape, bool)
     is_reliable[:, :-3] = np.repeat(joint_is_reliable, 3, axis=1)
@@ -434,12 +435,7 @@ def _compute_expected_acceleration(
 
 def _measure_power(values: Float[np.ndarray, "n 45"], time: Times) -> Float[np.ndarray, "n 45"]:
     """Compute the mean square around each frame."""
-    return gaussian_filter1d(values**2, _POWER_FILTER_S / _compute_frame_interval(time), axis=0)
-
-
-def _compute_frame_interval(time: Times) -> float:
-    """Compute the median time between two frames, s."""
-    return float(np.median(np.diff(time)))
+    return gaussian_filter1d(values**2, _POWER_FILTER_S / frame_interval(time), axis=0)
 
 
 def _compute_lengths(bones: Float[np.ndarray, "T 15 3"]) -> Float[np.ndarray, "T 15"]:

@@ -49,26 +49,25 @@ def initialise_pose(
         InputError: The file `network` does not have the network's weights.
     """
     keypoints, confidence, time = observations.keypoints, observations.confidence, observations.time
-    joints = estimate.joints_3d
-    root = estimate.root_translation
-    is_2d_only = estimate.keypoints_with_confidence is not None
+    joints, root, traits = estimate.joints_3d, estimate.root_translation, estimate.traits
+    is_2d_only = estimate.paper.keypoints is not None
 
     def fit_root(joints: Joints3D, fallback: Vectors) -> Vectors:
         translation = solve_translation(joints, keypoints, confidence, camera)
         return np.where(np.isfinite(translation), translation, fallback)
 
     # From keypoints alone, there is no 3D pose without the network.
-    if estimate.needs_lifting and (network or is_2d_only):
+    if traits.needs_lifting and (network or is_2d_only):
         weights_file = WEIGHTS_FILE if isinstance(network, bool) else network
         rough_joints = None if is_2d_only else joints
         joints = lift_pose(keypoints, confidence, camera, time, rough_joints, weights_file)
-    if estimate.in_crop_camera:
+    if traits.in_crop_camera:
         root = fit_root(joints, fallback=root)
         joints = rotate_from_crop_camera(joints, root).astype(joints.dtype)
-    if estimate.needs_lifting and not is_2d_only:
+    if traits.needs_lifting and not is_2d_only:
         joints = regress_joint_centres(joints)
     # In a long gap, the interpolated bones shrink. So only the other frames tell their lengths.
-    if estimate.needs_lifting:
+    if traits.needs_lifting:
         joints = equalise_bone_lengths(joints, estimate.estimated)
     if height is not None:
         joints = joints * compute_height_scale(joints[estimate.estimated], height)

@@ -15,8 +15,8 @@ from flowpose.arrays import (
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import HIPS, swap_permutations
-from flowpose.pose.refinement.flips import undo_depth_flips
 from flowpose.pose.refinement.energy import Observations
+from flowpose.pose.refinement.flips import undo_depth_flips
 from flowpose.pose.refinement.flow_weights import (
     FlowWeights,
     compute_flow_weights,
@@ -42,16 +42,18 @@ def bridge_bad_frames(estimate: Pose, time: Times) -> Pose:
     Args:
         time: The time of each frame, s, shape (T,).
     """
-    if not estimate.bad_frames:
+    if not (bad_frames := estimate.traits.bad_frames):
         return estimate
-    _log.info("pose: interpolated in frames %s", list(estimate.bad_frames))
-    missing = tuple(sorted({*estimate.missing, *estimate.bad_frames}))
+    _log.info("pose: interpolated in frames %s", list(bad_frames))
+    missing = tuple(sorted({*estimate.missing, *bad_frames}))
     good = np.delete(np.arange(len(time)), missing)
     bridged: dict[str, Any] = {
         name: resample_linear(getattr(estimate, name)[good], time[good], time)
         for name in ("joints_3d", "root_translation", "joints_2d")
     }
-    return replace(estimate, **bridged, missing=missing, bad_frames=())
+    return replace(
+        estimate, **bridged, missing=missing, traits=replace(estimate.traits, bad_frames=())
+    )
 
 
 def repair_estimate(

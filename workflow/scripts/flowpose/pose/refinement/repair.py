@@ -22,6 +22,7 @@ from scipy.ndimage import correlate1d, maximum_filter1d
 from flowpose._utils.batches import in_batches
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Pixels, Times, Values
 from flowpose.geometry.camera import PinholeCamera, solve_translation
+from flowpose.geometry.frames import frame_interval
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import (
     HEIGHT_M,
@@ -307,7 +308,7 @@ def _detect_bouncing_legs(keypoints: Joints2D, were_swapped: FrameMask, time: Ti
         keypoints: With the other swaps undone.
         were_swapped: The frames in which that has changed the legs.
     """
-    radius = round(_MOMENTUM_S / np.median(np.diff(time))) if len(time) > 1 else 0
+    radius = round(_MOMENTUM_S / frame_interval(time))
     if radius < _MIN_MOMENTUM_FRAMES or len(time) < 2 * radius:
         return np.zeros(len(time), bool)
     separation = np.diff(keypoints[:, LIMBS[0]], axis=2)[:, :, 0] * _SEPARATION_WEIGHTS[:, None]

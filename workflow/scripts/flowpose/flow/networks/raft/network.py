@@ -9,7 +9,7 @@ from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.training import ExactPass, FastPass
-from flowpose.flow.networks.raft.weights import check_is_raft, load_raft
+from flowpose.flow.networks.raft.weights import load_raft
 
 
 @dataclass
@@ -24,9 +24,6 @@ class RaftNetwork(Network):
         """Load `raft_large` or `raft_small` from a checkpoint."""
         assert weights is not None
         return load_raft(weights, name)
-
-    def __post_init__(self) -> None:
-        check_is_raft(self.model, self.name)
 
     def make_estimator(self, threads: int = 1) -> TorchEstimator:
         """Prepare RAFT for estimating flows, with this number of CPU threads."""

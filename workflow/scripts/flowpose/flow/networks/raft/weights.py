@@ -3,7 +3,6 @@
 import re
 
 import torch
-from torch import nn
 from torchvision.models.optical_flow import RAFT, raft_large, raft_small
 
 from flowpose.arrays import File
@@ -59,12 +58,6 @@ def load_raft(path: File, model: str = "raft_large") -> RAFT:
             raise InputError(f"{path}: {problem} ({remedy})")
     set_weights(raft, state, path, model)
     return raft.eval()
-
-
-def check_is_raft(model: nn.Module, name: str) -> None:
-    """Raise an InputError if a module that was given for `flow.model` is another network."""
-    problem = f"it is {name}, but a {type(model).__name__} was given"
-    check(isinstance(model, RAFT), "flow.model", problem, "set it to that network")
 
 
 def _convert_key(key: str) -> str | None:

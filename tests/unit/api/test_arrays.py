@@ -1,0 +1,202 @@
+"""The API with arrays and tensors in place of files."""
+
+import tempfile
+
+import cv2
+import numpy as np
+import pandas as pd
+import pytest
+import torch
+from scipy.spatial.transform import Rotation
+from textured_man import ALL_JOINTS, FOCAL_PX, JOINTS, SIZE, draw_frames, project
+
+import flowpose
+from flowpose.geometry.skeletons import COCO_17, HUMAN36M_17, METRO_14, convert_joints
+from flowpose.geometry.vectors import norm, root_relative
+
+T = 20
+FRAMES = draw_frames()[:T]
+# The 17 usual joints among the 32 of Human3.6M.
+TRUE = ALL_JOINTS[:T, [0, 1, 2, 3, 6, 7, 8, 12, 13, 14, 15, 17, 18, 19, 25, 26, 27]]
+NOISY = TRUE - TRUE[:, :1] + np.random.default_rng(0).normal(0, 0.02, TRUE.shape)
+KEYPOINTS = np.insert(project(TRUE), 2, 0.9, axis=-1)
+CAMERA = {"focal_length": f"{FOCAL_PX} px"}
+MAIN = [HUMAN36M_17.index[name] for name in METRO_14.joints]
+
+
+def make_clip(frames=FRAMES, joints=NOISY, keypoints=KEYPOINTS, **keys):
+    keys = {"skeleton": "h36m17", "fps": 25, **CAMERA, **keys}
+    return flowpose.Clip.from_arrays(frames, joints_3d=joints, keypoints=keypoints, **keys)
+
+
+@pytest.fixture(scope="module")
+def clip():
+    return make_clip()
+
+
+@pytest.fixture(scope="module")
+def pose(clip):
+    return flowpose.refine_pose(clip)
+
+
+@pytest.fixture(scope="module")
+def flows(clip):
+    return np.array([result.flow for result in flowpose.estimate_flow(clip)])
+
+
+def test_three_calls_give_a_better_pose_and_its_errors_without_any_file(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    clip = make_clip()
+    pose = flowpose.refine_pose(clip, flowpose.estimate_flow(clip))
+    errors = flowpose.evaluate(clip, pose, truth=TRUE)["mpjpe_mm"]
+    expected = norm(root_relative(NOISY[:, MAIN]) - root_relative(JOINTS[:T])).mean()
+    assert errors["first estimate"] == pytest.approx(1000 * expected)
+    assert errors["refined"] < 0.7 * errors["first estimate"]
+    assert not list(tmp_path.iterdir())
+
+
+def test_arrays_and_files_give_the_same(clip, flows, tmp_path):
+    for name in ("images", "flows"):
+        (tmp_path / name).mkdir()
+    for t, frame in enumerate(FRAMES):
+        cv2.imwrite(f"{tmp_path}/images/{t}.png", frame[..., ::-1])
+    for t, flow in enumerate(flows):
+        cv2.writeOpticalFlow(f"{tmp_path}/flows/{t}.flo", flow)
+    np.savez(tmp_path / "pose.npz", joints="h36m17", joints_3d=NOISY)
+    points, confidence = KEYPOINTS[..., :2], KEYPOINTS[..., 2]
+    np.savez(tmp_path / "keypoints.npz", joints="h36m17", joints_2d=points, confidence=confidence)
+    files = {
+        kind: {"format": "npz", "file": f"{tmp_path}/{kind}.npz"} for kind in ("pose", "keypoints")
+    }
+    for crop, max_side in ((None, None), ("person", 128)):
+        from_files = flowpose.estimate_pose(
+            tmp_path / "images",
+            fps=25,
+            crop=crop,
+            frames={"step": 1, "max_side": max_side},
+            estimator=files,
+            flow={"model": f"folder:{tmp_path}/flows"},
+            **CAMERA,
+        )
+        clip = make_clip(crop=crop, max_side=max_side)
+        for given, read in ((None, None), (flows, flowpose.estimate_flow(from_files))):
+            poses = flowpose.refine_pose(clip, given), flowpose.refine_pose(from_files, read)
+            np.testing.assert_array_equal(*(pose.joints_camera for pose in poses))
+            np.testing.assert_array_equal(
+                clip.to_skeleton(poses[0]), from_files.to_skeleton(poses[1])
+            )
+
+
+def test_tensors_give_the_same_as_arrays(clip, flows):
+    joints = torch.tensor(NOISY, requires_grad=True)
+    other = make_clip(list(torch.tensor(FRAMES)), joints, torch.tensor(KEYPOINTS))
+    poses = flowpose.refine_pose(clip, flows), flowpose.refine_pose(other, torch.tensor(flows))
+    tables = (
+        flowpose.evaluate(clip, poses[0], TRUE),
+        flowpose.evaluate(other, poses[1], torch.tensor(TRUE)),
+    )
+    pd.testing.assert_frame_equal(*tables)
+    assert make_clip(joints=joints.bfloat16()).pose.joints_3d.shape == (T, 14, 3)
+
+
+def test_keypoints_may_have_their_own_skeleton(pose):
+    in_coco = convert_joints(project(TRUE), HUMAN36M_17, COCO_17)
+    names = [name.replace("l_", "left ").replace("r_", "right ") for name in COCO_17.joints]
+    for skeleton in ("coco17", names):
+        other = flowpose.refine_pose(make_clip(keypoints=in_coco, keypoint_skeleton=skeleton))
+        assert norm(other.joints_3d - pose.joints_3d).mean() < 0.015
+
+
+def test_the_refined_joints_come_back_in_the_given_skeleton(clip, pose):
+    joints = clip.to_skeleton(pose)
+    assert joints.shape == NOISY.shape
+    np.testing.assert_allclose(
+        root_relative(joints[:, MAIN]), root_relative(pose.joints_3d), atol=1e-5
+    )
+    np.testing.assert_allclose(joints[:, [1, 4]].mean(1), NOISY[:, [1, 4]].mean(1), atol=1e-6)
+    np.testing.assert_allclose(clip.to_skeleton(clip.pose), NOISY, atol=1e-6)
+
+
+def test_other_joints_follow_a_new_height_and_the_given_axes_stay():
+    """The room has z up, and one frame has no estimate."""
+    turn = Rotation.from_euler("x", -90, degrees=True).as_matrix()
+    true = (TRUE - TRUE[:, :1]) @ turn.T
+    given = 0.8 * true
+    given[7] = np.nan
+    heights = make_clip(joints=given, height=1.7), make_clip(joints=true, height=1.7)
+    small, right = (clip.to_skeleton(flowpose.refine_pose(clip)) for clip in heights)
+    assert norm(small - right).max() < 0.03 and norm(small - true).mean() < 0.03
+
+
+def test_the_table_has_the_errors_of_a_flow(clip, pose, flows):
+    table = flowpose.evaluate(
+        clip, pose, truth_2d=project(TRUE), flows=flows, true_flows=flows + [3, 4]
+    )
+    assert table.loc["refined", "epe_person_px"] == pytest.approx(5, abs=1e-4)
+    assert table.loc["refined", "epe_px"] < 2 and "mpjpe_mm" not in table
+    assert table["n_frames"].tolist() == [T, T]
+
+
+class Shift(torch.nn.Module):
+    """It sees the same motion everywhere."""
+
+    def __init__(self):
+        super().__init__()
+        self.motion = torch.nn.Parameter(torch.zeros(1, 2, 1, 1))
+
+    def forward(self, images, next_images):
+        return self.motion.expand(1, 2, *images.shape[2:])
+
+
+def test_the_papers_cycles_take_any_module():
+    clip, network = make_clip(FRAMES[:5], NOISY[:5], KEYPOINTS[:5]), Shift()
+    flows, poses, finetuned = flowpose.bootstrap(
+        clip, network, finetuning={"learning_rate": 0.01}, refinement={"steps": 30}
+    )
+    assert [flow.shape for flow in flows] == [(4, *SIZE[::-1], 2)] * 3
+    # The man walks to the right.
+    assert 0 == flows[0][..., 0].mean() < flows[1][..., 0].mean() < flows[2][..., 0].mean()
+    assert isinstance(finetuned, Shift) and finetuned.motion[0, 0] > 0 and not network.motion.any()
+    assert poses[0] is clip.pose and poses[1] is poses[2]
+    assert not np.allclose(poses[1].joints_3d, poses[0].joints_3d)
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        ({"frames": FRAMES / 255}, r"frames: expected uint8 .* found float64 .* 0 to 255"),
+        ({"frames": FRAMES.transpose(0, 3, 1, 2)}, r"found uint8 of shape \(20, 3, 240, 400\)"),
+        ({"frames": [FRAMES[0], FRAMES[1, :9]]}, "frames: expected items of one shape"),
+        ({"joints": NOISY[1:]}, r"joints_3d: expected .* \(20, 17, 3\), found .* \(19, 17, 3\)"),
+        ({"joints": 1000 * NOISY}, "joints_3d: .* in mm instead of m"),
+        ({"keypoints": KEYPOINTS[..., :2] / SIZE}, "joints_3d.* fractions"),
+        ({"keypoints": KEYPOINTS * [1, 1, 100]}, "keypoints: expected confidences from 0 to 1"),
+        ({"skeleton": "h36m"}, "skeleton: .* coco17, h36m17, smpl24, metro14"),
+        ({"skeleton": "smpl24"}, r"expected numbers of shape \(20, 24, 3\)"),
+        ({"fps": None}, "fps: "),
+        ({"estimator": {"pose": NOISY}}, "estimator.pose: expected keys with values"),
+    ],
+)
+def test_a_wrong_array_gets_a_short_message(change, message):
+    with pytest.raises(flowpose.InputError, match=message) as error:
+        make_clip(**change)
+    assert len(str(error.value)) < 260 and "\n" not in str(error.value)
+
+
+def test_wrong_flows_labels_and_networks_get_a_message(clip, pose, flows):
+    calls = {
+        r"flows: expected numbers of shape \(19, H, W, 2\)": lambda: flowpose.refine_pose(
+            clip, flows.transpose(0, 3, 1, 2)
+        ),
+        "flows: the flow does not fit the images: it points backward": lambda: flowpose.refine_pose(
+            clip, -flows
+        ),
+        "truth: .* in mm instead of m": lambda: flowpose.evaluate(clip, pose, 1000 * TRUE),
+        "truth: .* behind the camera": lambda: flowpose.evaluate(clip, pose, NOISY),
+        "pose: expected a Pose, found ndarray": lambda: flowpose.evaluate(clip, NOISY, TRUE),
+        "network: expected a torch.nn.Module": lambda: flowpose.bootstrap(clip, "raft"),
+    }
+    for message, call in calls.items():
+        with pytest.raises(flowpose.InputError, match=message):
+            call()

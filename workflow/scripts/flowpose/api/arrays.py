@@ -1,0 +1,82 @@
+"""Checking the arrays and tensors that users give. Their content gets the checks of files."""
+
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+
+from flowpose.errors import InputError, check
+from flowpose.geometry.skeletons import Skeleton, find_skeleton
+from flowpose.readers.npz import as_float_array
+from flowpose.types.estimates import Detections, make_detections
+from flowpose.video.image_array import ImageArray
+
+# A NumPy array or a tensor of PyTorch on any device, or a list of these.
+ArrayLike = Any
+# The name of a known skeleton, or the names of the joints.
+SkeletonLike = str | Sequence[str]
+
+
+def to_numpy(value: ArrayLike, name: str) -> np.ndarray:
+    """Convert an array, a tensor or a list of them. An array is not copied.
+
+    Raises:
+        InputError: The items of a list have different shapes.
+    """
+    if hasattr(value, "detach"):
+        tensor = value.detach().cpu()
+        # NumPy has no bfloat16.
+        return np.asarray(tensor.float() if "bfloat" in str(tensor.dtype) else tensor)
+    if isinstance(value, list | tuple):
+        value = [to_numpy(item, name) for item in value]
+        if len(shapes := {item.shape for item in value}) > 1:
+            found = " and ".join(map(str, sorted(shapes)[:2]))
+            raise InputError(f"{name}: expected items of one shape, found {found}")
+    return np.asarray(value)
+
+
+def to_floats(value: ArrayLike, name: str, *shape: int | str) -> np.ndarray:
+    """Convert numbers of this shape. A text stands for an axis of any length.
+
+    Raises:
+        InputError: They are no numbers, or have another shape.
+    """
+    return as_float_array(to_numpy(value, name), name, *shape)
+
+
+def parse_skeleton(skeleton: SkeletonLike, name: str) -> Skeleton:
+    """Look up a skeleton by its name, or make one from the names of its joints.
+
+    Raises:
+        InputError: The name is unknown, or so are all joints.
+    """
+    names = [skeleton] if isinstance(skeleton, str) else to_numpy(skeleton, name).ravel().tolist()
+    return find_skeleton([str(joint) for joint in names], name)
+
+
+def parse_frames(frames: ArrayLike, fps: float | None) -> ImageArray:
+    """Take RGB images with the shape (T, H, W, 3) as a video with this rate, Hz.
+
+    Raises:
+        InputError: They have another shape or dtype, or the rate is missing.
+    """
+    images = to_numpy(frames, "frames")
+    is_rgb = images.ndim == 4 and images.shape[-1] == 3 and images.size > 0
+    problem = f"expected uint8 of shape (T, H, W, 3), found {images.dtype} of shape {images.shape}"
+    check(is_rgb, "frames", problem, "put the colours last")
+    check(images.dtype == np.uint8, "frames", problem, "use values from 0 to 255")
+    check(fps, "fps", "frames in memory have no frame rate", "pass it, for example: fps=30")
+    return ImageArray([np.ascontiguousarray(image) for image in images], fps or 0)
+
+
+def parse_keypoints(keypoints: ArrayLike, skeleton: Skeleton, n_frames: int) -> Detections:
+    """Take keypoints with x, y and perhaps a confidence in their last axis.
+
+    Raises:
+        InputError: They have another shape, or a confidence is not from 0 to 1.
+    """
+    values = to_numpy(keypoints, "keypoints")
+    has_confidence = values.shape[-1:] == (3,)
+    values = to_floats(values, "keypoints", n_frames, len(skeleton), 2 + has_confidence)
+    confidence = values[..., 2] if has_confidence else None
+    return make_detections(values[..., :2], confidence, skeleton, "keypoints", "keypoints")

@@ -1,0 +1,97 @@
+"""The errors of a pose and of a flow, as the workflow's table has them."""
+
+from dataclasses import replace
+
+import pandas as pd
+
+from flowpose.api.arrays import ArrayLike, SkeletonLike, parse_skeleton, to_floats
+from flowpose.api.clip import Clip
+from flowpose.api.steps import FlowsLike, parse_flows
+from flowpose.datasets.joint_labels import make_labels, read_no_labels
+from flowpose.errors import check
+from flowpose.flow.adaptation.limbs import draw_person_masks
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.metrics.flow import score_flow
+from flowpose.metrics.names import METRIC_NAMES
+from flowpose.metrics.pose import score_pose
+from flowpose.stages.assemble_truth import assemble_truth
+from flowpose.tables.study import average_scores
+from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
+from flowpose.types.pose import Pose, RefinedPose
+
+_COLUMNS = ("n_frames", "n_scored", "n_interpolated", *METRIC_NAMES)
+
+
+def evaluate(
+    clip: Clip,
+    pose: Pose,
+    truth: ArrayLike | None = None,
+    *,
+    truth_2d: ArrayLike | None = None,
+    skeleton: SkeletonLike | None = None,
+    flows: FlowsLike | None = None,
+    true_flows: ArrayLike | None = None,
+) -> pd.DataFrame:
+    """Compute the errors of the first estimate and of a refined pose (docs/results.md).
+
+    Args:
+        clip: The result of `estimate_pose` or `Clip.from_arrays`.
+        pose: The result of `refine_pose`.
+        truth: The true joints in all F frames of the video, shape (F, J, 3); NaN where unknown.
+            They are in m from the camera's centre, with x right, y down and z forward.
+        truth_2d: The same joints in px of the video, shape (F, J, 2). The EPE needs them.
+        skeleton: The J joints; see `Clip.from_arrays`. By default, those that the clip was given.
+        flows: The flows that belong to the pose; see `refine_pose`.
+        true_flows: Their ground truth in px of the frames, shape (T-1, H, W, 2); NaN where unknown.
+
+    Returns:
+        The rows "first estimate" and "refined", with the columns of `table.csv` that have a value.
+        Only the second row has the errors of the flow.
+
+    Raises:
+        InputError: A shape or a unit is wrong, or the truth is not in the camera's coordinates.
+
+    Examples:
+        >>> table = flowpose.evaluate(clip, pose, truth=pose.joints_camera)
+        >>> table["mpjpe_mm"].round().gt(0).tolist()
+        [True, False]
+    """
+    clip.check_pose(pose)
+    check(flows is not None or true_flows is None, "true_flows", "no flows to compare with them")
+    labels = _assemble_labels(clip, truth, truth_2d, skeleton)
+    first, refined = (
+        score_pose(RefinedPose(item), clip.pose, labels, clip.keypoints, clip.header.crop)
+        for item in (clip.pose, pose)
+    )
+    if flows is not None:
+        fields = [result.flow for result in parse_flows(clip, flows)]
+        true = None if true_flows is None else _add_masks(clip, true_flows)
+        of_flow = score_flow(fields, pose, labels, clip.frames, clip, true_flows=true)
+        refined = replace(refined, metrics=refined.metrics | of_flow)
+    methods = pd.Index(["first estimate", "refined"], name="method")
+    return pd.DataFrame(map(average_scores, (first, refined)), methods).filter(_COLUMNS)
+
+
+def _assemble_labels(
+    clip: Clip, truth: ArrayLike | None, truth_2d: ArrayLike | None, skeleton: SkeletonLike | None
+) -> GroundTruth:
+    """Check the true joints, and select the frames that are used."""
+    names = clip.joints.skeleton if clip.joints else METRO_14
+    if skeleton is not None:
+        names = parse_skeleton(skeleton, "skeleton")
+    shape, points = (clip.header.video.n_frames, len(names)), {}
+    if truth is not None:
+        points["joints_3d"] = to_floats(truth, "truth", *shape, 3)
+    if truth_2d is not None:
+        points["joints_2d"] = to_floats(truth_2d, "truth_2d", *shape, 2)
+    sources = {"joints_3d": "truth", "joints_2d": "truth_2d"}
+    labels = make_labels(points, names, sources) if points else read_no_labels()
+    return assemble_truth(labels, clip.header)
+
+
+def _add_masks(clip: Clip, true_flows: ArrayLike) -> list[GroundTruthFlow]:
+    """Check true flows, and draw the person from the first estimate."""
+    shape = clip.header.crop.size[::-1]
+    fields = to_floats(true_flows, "true_flows", len(clip.frames) - 1, *shape, 2)
+    persons = draw_person_masks(clip.pose, clip.keypoints, shape)
+    return [GroundTruthFlow(flow, persons[t]) for t, flow in enumerate(fields)]

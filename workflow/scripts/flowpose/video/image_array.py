@@ -1,0 +1,46 @@
+"""Images in memory that stand in for a video."""
+
+from collections.abc import Container, Iterator, Sequence
+
+import cv2
+import numpy as np
+
+from flowpose.arrays import File, RgbImage, Size
+from flowpose.geometry.frames import FramesHeader, VideoInfo
+
+
+class ImageArray:
+    """RGB images of one size, with the interface of an open `Video`.
+
+    Args:
+        fps: Their rate, Hz.
+    """
+
+    def __init__(self, images: Sequence[RgbImage], fps: float) -> None:
+        self._images = images
+        self.size = images[0].shape[1], images[0].shape[0]
+        self.times = np.arange(len(images)) / fps
+        self.info = VideoInfo(self.size, fps, len(images))
+
+    def __str__(self) -> str:
+        """Name the images in messages."""
+        return "frames"
+
+    def probe(self) -> FramesHeader:
+        """Return a header for all frames, without a crop."""
+        return FramesHeader.for_all_frames(self.info, self.times)
+
+    def skip_to(self, index: int) -> None:
+        """Do nothing, as nothing has to be decoded."""
+
+    def read_images(
+        self, indices: Container[int], size: Size | None = None
+    ) -> Iterator[tuple[int, RgbImage]]:
+        """Yield the index and the image of selected frames, scaled to a size in px if given."""
+        for index, image in enumerate(self._images):
+            if index in indices:
+                yield index, image if size in (None, self.size) else cv2.resize(image, size)
+
+
+# A video file, a folder of images, or images in memory.
+VideoInput = File | ImageArray
