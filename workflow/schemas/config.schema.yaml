@@ -136,7 +136,9 @@ $defs:
                 type: string
               axes:
                 anyOf:
-                - minLength: 1
+                - enum:
+                  - camera
+                  - crop
                   type: string
                 - type: 'null'
                 default: null

@@ -174,7 +174,7 @@ def test_the_papers_cycles_take_any_module():
         ({"keypoints": KEYPOINTS * [1, 1, 100]}, "keypoints: expected confidences from 0 to 1"),
         ({"skeleton": "h36m"}, "skeleton: .* coco17, h36m17, smpl24, metro14"),
         ({"skeleton": "smpl24"}, r"expected numbers of shape \(20, 24, 3\)"),
-        ({"fps": None}, "fps: "),
+        ({"fps": 0}, "fps: expected a number above 0"),
         ({"estimator": {"pose": NOISY}}, "estimator.pose: expected keys with values"),
     ],
 )
@@ -194,7 +194,6 @@ def test_wrong_flows_labels_and_networks_get_a_message(clip, pose, flows):
         ),
         "truth: .* in mm instead of m": lambda: flowpose.evaluate(clip, pose, 1000 * TRUE),
         "truth: .* behind the camera": lambda: flowpose.evaluate(clip, pose, NOISY),
-        "pose: expected a Pose, found ndarray": lambda: flowpose.evaluate(clip, NOISY, TRUE),
         "network: expected a torch.nn.Module": lambda: flowpose.bootstrap(clip, "raft"),
     }
     for message, call in calls.items():

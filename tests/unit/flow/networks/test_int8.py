@@ -248,7 +248,8 @@ def test_the_trained_raft_is_as_accurate_in_int8(downloads):
 def test_int8_does_not_overflow_on_a_cpu_without_vnni(downloads):
     """oneDNN, which OpenVINO uses, can be limited to the instructions of an older CPU."""
     code = "import logging, sys; logging.basicConfig(level=20, stream=sys.stdout); "
-    code += "from flowpose.flow.networks.raft.compilation import *; compile_raft(sys.argv[1], 'raft_large')"
+    code += "from flowpose.flow.networks.raft.compilation import *; "
+    code += "compile_raft(sys.argv[1], 'raft_large')"
     command = [sys.executable, "-c", code, downloads(FlowSettings().weights)]
     environment = os.environ | {"ONEDNN_MAX_CPU_ISA": "AVX2"}
     log = subprocess.check_output(command, cwd=SCRIPTS, env=environment, text=True)

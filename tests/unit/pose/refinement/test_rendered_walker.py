@@ -1,5 +1,6 @@
 """Our refinement and its limbs' motion, against the truth of a rendered man who walks past."""
 
+from dataclasses import replace
 from functools import cache
 
 import mini_human36m_body as body
@@ -12,7 +13,7 @@ from walker import FOCAL_PX, SIZE, Scene, walker, walking
 
 from flowpose.flow.adaptation.limbs import Body
 from flowpose.geometry.skeletons import METRO_14, swap_permutations
-from flowpose.types.pose import Keypoints, Pose, RefinedPose
+from flowpose.types.pose import EstimateTraits, Keypoints, Pose, RefinedPose
 
 # The man of `walking` has long legs: his joints are those of an average person of 1.8 m.
 HEIGHT = 1.8
@@ -74,9 +75,7 @@ def refine(needs_lifting: bool) -> RefinedPose:
     """Refine the estimate. With `needs_lifting`, it is treated like MediaPipe's."""
     scene, flow, fb_errors = rendered()
     estimate, keypoints = estimated()
-    given = Pose(
-        **vars(estimate) | {"in_crop_camera": needs_lifting, "needs_lifting": needs_lifting}
-    )
+    given = replace(estimate, traits=EstimateTraits(needs_lifting, needs_lifting))
     return scene.refined(given, keypoints, flow, fb_errors=fb_errors, height=HEIGHT)
 
 

@@ -3,6 +3,7 @@
 from itertools import chain
 
 import numpy as np
+from jaxtyping import Float
 
 from flowpose._utils.streams import LazyStream
 from flowpose.arrays import Flow, Flows, Folder, Frames
@@ -58,7 +59,7 @@ def convert_given_flows(flows: Flows, header: FramesHeader, frames: Frames, wher
     """
     video = CropTransform.from_video_size(header.video.size, None, None)
 
-    def to_frames(flow: Flow, t: int) -> Flow:
+    def to_frames(flow: Float[np.ndarray, "h w 2"], t: int) -> Flow:
         if flow.shape[1::-1] != video.size:
             return flow
         return convert_flow(flow, (video, video), (header.crop.at(t), header.crop.at(t + 1)))

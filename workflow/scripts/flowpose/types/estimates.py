@@ -306,14 +306,16 @@ def _mask_placeholders(
 ) -> Float[np.ndarray, "n J 3"]:
     """Replace by NaN the joints that are (0, 0, 0) because they were not estimated.
 
-    A root joint is (0, 0, 0), too. It is the only joint that is zero in every frame with a person,
-    and then the pose is not centred on the hips.
+    A root joint is (0, 0, 0), too. It is the only joint that is zero in every frame with a person.
+    If the pose is centred on the hips, no joint of METRO_14 can be the root.
     """
     is_zero = (points == 0).all(-1)
     has_person = (is_finite(points) & ~is_zero).any(1)
     always_zero = is_zero[has_person].all(0)
     mid_hips = convert_joints(points[has_person], skeleton, METRO_14)[:, HIPS].mean(1)
-    if always_zero.sum() == 1 and np.mean(norm(mid_hips) > _MAX_HIP_OFFSET_M) > 0.5:
+    is_centred = has_person.any() and np.mean(norm(mid_hips) > _MAX_HIP_OFFSET_M) <= 0.5
+    is_main = always_zero[[joint for ends in find_sources(skeleton, METRO_14) for joint in ends]]
+    if always_zero.sum() == 1 and not (is_centred and is_main.any()):
         is_zero &= ~always_zero
     return mask_points(points, ~is_zero)
 

@@ -9,6 +9,7 @@ from dataclasses import replace
 from itertools import pairwise
 
 import numpy as np
+from jaxtyping import Int
 
 from flowpose.arrays import Indices, Joints2D, Joints3D, Pixels, Values
 from flowpose.errors import check
@@ -121,7 +122,7 @@ def back_project_boxes(joints: Joints, detections: Detections, video: VideoInfo)
     return _scale_to_adult(joints, frames[rows], points, pixels[rows])
 
 
-def _follow_pose(frames: Indices, shapes: Joints3D, misfits: Values) -> Indices:
+def _follow_pose(frames: Indices, shapes: Joints3D, misfits: Values) -> Int[np.ndarray, "chosen"]:
     """Choose one of several poses in each frame, by the Viterbi algorithm.
 
     People who do the same look alike in the image, but differ in depth. So the chosen poses should
