@@ -7,12 +7,11 @@ BIN := .venv/bin
 SNAKEMAKE = $(BIN)/snakemake --quiet rules host --cores $(CORES)
 CONFIG = $(if $(DEVICE),--config device=$(DEVICE))
 
-.PHONY: table paper h36m pose ptlflow gpu-check help
+.PHONY: table paper h36m pose ptlflow gpu-check site help
 .DELETE_ON_ERROR:
 
-table: .venv/workflow ## Install flowpose and compute the demo's table (default).
-	$(SNAKEMAKE) results/table.csv results/demo/figure.png $(CONFIG)
-	@echo "The table is results/table.md, and its figure is results/demo/figure.png."
+table: .venv/workflow ## Install flowpose and run the demo (default).
+	@PYTHONPATH=workflow/scripts TQDM_DISABLE=1 $(BIN)/snakemake --logger progress --cores $(CORES) $(CONFIG)
 
 paper: .venv/workflow ## Compare the paper's exact finetuning with the fast one.
 	$(SNAKEMAKE) results/table.csv --configfile config/demo_paper.yaml $(CONFIG)
@@ -30,6 +29,9 @@ ptlflow: .venv/ptlflow ## Add the flow networks of ptlflow (docs/own-network.md)
 gpu-check: DEVICE = cuda
 gpu-check: .venv/dev ## Check flowpose on a GPU. DEVICE=cpu tries it without one.
 	$(BIN)/python benchmarks/gpu_check.py --device $(DEVICE)
+
+site: .venv/dev ## Build the documentation as a website. It begins at site/index.html.
+	$(BIN)/mkdocs build
 
 help: ## Show this list.
 	@awk -F ':.* ## ' '/^[a-z.].* ## / { printf "make %-16s%s\n", $$1, $$2 }' Makefile

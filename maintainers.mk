@@ -8,7 +8,7 @@ RENDER := PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/pyth
 RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
-.PHONY: lint lint-python lint-workflow bench scenes docs api-docs lock
+.PHONY: lint lint-python lint-workflow bench scenes docs animation lock
 .PHONY: results-demo results-paper results-clips results-h36m results-good-poses results-scenes results-large-scenes results-long-scenes results-limbs
 
 test: .venv/dev
@@ -52,7 +52,7 @@ test-conda: .venv/dev
 unit: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) -m "not slow" tests/unit
 
-lint: lint-python lint-workflow api-docs
+lint: lint-python lint-workflow site
 
 lint-python: .venv/dev
 	$(BIN)/ruff check .
@@ -99,6 +99,11 @@ WRITE_TABLES := PYTHONPATH=workflow/scripts $(BIN)/python docs/result_tables.py
 
 results-demo: table
 	$(WRITE_TABLES) demo
+	cp results/demo/figure.png docs/demo.png
+
+animation: .venv/workflow
+	$(SNAKEMAKE) fetch
+	PYTHONPATH=workflow/scripts $(BIN)/python docs/animation.py
 
 results-paper: paper
 	$(WRITE_TABLES) paper
@@ -142,10 +147,6 @@ results-limbs: .venv/dev
 
 $(RENDERED):
 	$(MAKE) scenes
-
-# Build the reference of the Python API in site/. A warning about a docstring is an error.
-api-docs: .venv/dev
-	$(BIN)/mkdocs build
 
 # Update the versions of all packages.
 lock: .venv/dev

@@ -1,14 +1,21 @@
 # The demo: one man, two of four cameras, every 6th frame (10 Hz). config/README.md explains all keys.
 dataset: demo
 
+# RAFT in 8-bit integers, which is about twice as fast on a processor.
+flows:
+  quick-raft: {precision: int8}
+
 # The rows of the table. MediaPipe takes the place of the paper's METRO and DCPose.
 methods:
   - {algorithm: filter, name: Gaussian filter}
-  - {algorithm: paper, cycles: [1, 2]}
-  - {algorithm: ours, flow: raft}
+  - {algorithm: paper, flow: quick-raft, cycles: [1, 2]}
+  - {algorithm: ours, flow: quick-raft}
   # These controls show what the flow contributes to the pose.
-  - {name: paper without flow, algorithm: paper, finetuning: none, refinement: paper-without-flow, compared_with: paper}
-  - {name: ours without flow, algorithm: ours, flow: raft, crop_flow: none, refinement: ours-without-flow, compared_with: ours}
+  - {name: paper without flow, algorithm: paper, flow: quick-raft, finetuning: none, refinement: paper-without-flow, compared_with: paper}
+  - {name: ours without flow, algorithm: ours, flow: quick-raft, crop_flow: none, refinement: ours-without-flow, compared_with: ours}
+
+# Besides the table and its figure, a run makes a page for each sequence.
+exports: [table.csv, page.html]
 
 sequences:
   cam01:

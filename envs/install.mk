@@ -4,36 +4,47 @@ PIP := $(BIN)/python -m pip install --disable-pip-version-check
 # uv takes half of pip's time.
 INSTALL := $(if $(shell command -v uv),uv pip install --python $(BIN)/python,$(PIP)) --require-hashes
 
+# The installers print hundreds of lines. These go to a log, whose end is shown after a failure.
+LOG := .venv/install.log
+LOGGED = >> $(LOG) 2>&1 || { tail -n 20 $(LOG); echo "The installation failed. Its log is $(LOG)."; exit 1; }
+# One line for all steps of an installation.
+ANNOUNCE = $(if $(ANNOUNCED),,$(eval ANNOUNCED := yes)echo "Installing packages in .venv (log: $(LOG)). This can take some minutes.")
+
 .venv/bin/python:
 	@$(PYTHON) -c 'import sys; v = sys.version_info; (3, 11) <= v < (3, 15) or sys.exit( \
 	  f"Python 3.11 to 3.14 is needed, {sys.executable} is {v[0]}.{v[1]}: make PYTHON=python3.12 ...")'
-	$(PYTHON) -m venv .venv
+	@$(PYTHON) -m venv .venv
 
 # The package immutables has no wheel for Python 3.14, and not everybody has a C compiler. The wheel for 3.13 works
 # there, too: it also contains the same in Python. Its tag has to say so, or uv would replace it.
 .venv/pose: envs/requirements-pose.txt | .venv/bin/python
-	$(PIP) --require-hashes --constraint $< --no-deps --upgrade \
+	@$(ANNOUNCE)
+	@$(PIP) --require-hashes --constraint $< --no-deps --upgrade \
 	  --only-binary=:all: --python-version=3.13 --target .venv/lib/python3*/site-packages \
-	  'immutables; python_version >= "3.14"'
+	  'immutables; python_version >= "3.14"' $(LOGGED)
 	@for file in .venv/lib/python3.14/site-packages/immutables-*/WHEEL; do \
 	  if [ -f $$file ]; then printf 'Wheel-Version: 1.0\nTag: py3-none-any\n' > $$file; fi; done
-	$(INSTALL) -r $<
+	@$(INSTALL) -r $< $(LOGGED)
 	@touch $@
 
 .venv/workflow: envs/requirements.txt .venv/pose
-	$(INSTALL) -r $<
+	@$(ANNOUNCE)
+	@$(INSTALL) -r $< $(LOGGED)
 	@touch $@
 
 .venv/dev: envs/requirements-dev.txt .venv/workflow
-	$(INSTALL) -r $<
+	@$(ANNOUNCE)
+	@$(INSTALL) -r $< $(LOGGED)
 	@touch $@
 
 # Without its dependencies, which would replace our pandas, SciPy and OpenCV. The file lists what it needs.
 .venv/ptlflow: envs/requirements-ptlflow.txt .venv/workflow
-	$(INSTALL) --no-deps -r $<
+	@$(ANNOUNCE)
+	@$(INSTALL) --no-deps -r $< $(LOGGED)
 	@touch $@
 
 # In a folder of its own, so that the workflow's packages stay as they are locked.
 .venv/scenes/installed: benchmarks/scenes/requirements.txt .venv/workflow
-	$(PIP) --require-hashes --no-deps --upgrade --target $(@D) -r $<
+	@$(ANNOUNCE)
+	@$(PIP) --require-hashes --no-deps --upgrade --target $(@D) -r $< $(LOGGED)
 	@touch $@

@@ -269,7 +269,10 @@ def list_targets():
     """The files of a run without a target."""
     exports = [name for name in CONFIG.exports if name != "table.csv"]
     targets = expand(f"{SEQUENCE}/{{export}}", sequence=list(dataset.sequences), export=exports)
-    return [f"{CONFIG.results}/table.csv", *targets] if "table.csv" in CONFIG.exports else targets
+    if "table.csv" not in CONFIG.exports:
+        return targets
+    has_flow = any(method.has("flow") for method in study.list_main())
+    return [f"{CONFIG.results}/table.csv", *targets, *[f"{DATASET}/figure.png"] * has_flow]
 
 
 def scored_results(w):
@@ -364,6 +367,7 @@ def example_results(w):
         "example_poses": [study.locate(method, "pose", sequence) for method in methods],
         "example_flows": [study.locate(method, "flow", sequence) for method in methods],
         "losses": [path for item in methods for path in study.locate(item, "losses", sequence)],
+        **true_flow_for(methods[0], sequence),
     }
 
 

@@ -61,6 +61,7 @@ rule draw_page:
     threads: threads_of_video
     params:
         title=lambda w: f"{w.sequence}: {exported(w).name}",
+        parts=lambda w: {"algorithm": exported(w).algorithm, **exported(w).parts},
     script:
         "../scripts/draw_page.py"
 

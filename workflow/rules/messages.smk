@@ -39,4 +39,4 @@ onsuccess:
 
 onerror:
     tidy_openpose_folders(dataset)
-    print(report_failures(dataset, STARTED), file=sys.stderr)
+    atexit.register(print, report_failures(dataset, STARTED), file=sys.stderr)

@@ -8,13 +8,8 @@ from jobs import job
 with job(snakemake):
     inputs, names = snakemake.input, snakemake.params.examples
     study = Study.from_dict(snakemake.params.contents)
-    with_flow = [name for name in names if study.methods[name].has_flow]
-    poses = dict(zip(names, inputs.example_poses, strict=True))
-    flows = dict(zip(with_flow, inputs.get("example_flows") or [], strict=True))
-    draw_methods(
-        read_example(inputs.frames, inputs.truth, poses, flows),
-        read_means(study, list(inputs.scores)),
-        [read_loss(path) for path in inputs.get("losses") or []],
-        *snakemake.output,
-        title=study.dataset,
-    )
+    files = zip(inputs.example_poses, inputs.example_flows, strict=True)
+    methods = dict(zip(names, files, strict=True))
+    example = read_example(inputs.frames, inputs.truth, inputs.get("true_flow") or None, methods)
+    losses = [read_loss(path) for path in inputs.get("losses") or []]
+    draw_methods(example, study, read_means(study, list(inputs.scores)), losses, *snakemake.output)

@@ -16,5 +16,6 @@ with job(snakemake):
         flows = inputs.get("flows") or []
         evaluation = read_evaluation(inputs.after, inputs.truth, inputs.scores, flows)
     video = VideoSource(inputs.video, snakemake.threads, fps, progress(snakemake, "frame"))
-    title = snakemake.params.title
-    draw_page(*snakemake.output, pose, video, title=title, evaluation=evaluation)
+    title, parts = snakemake.params.title, snakemake.params.parts
+    method = "Method: " + ", ".join(f"{part} {name}" for part, name in parts.items()) + "."
+    draw_page(*snakemake.output, pose, video, title=title, method=method, evaluation=evaluation)

@@ -82,8 +82,9 @@ def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, 
         x, y = pose.after.joints_2d[4, [INDEX[end] for end in ends]].mean(0).round().astype(int)
         return images[4, y, x].astype(int)
 
-    assert colour("r_knee", "r_ankle") @ [1, 0, -1] > 60
-    assert colour("l_hip", "l_knee") @ [-1, 0, 1] > 60
+    # Both sides are blue, and the left one is lighter.
+    right, left = colour("r_knee", "r_ankle"), colour("l_hip", "l_knee")
+    assert min(right @ [-1, 0, 1], left @ [-1, 0, 1]) > 40 and left[0] > right[0] + 40
     assert colour("l_knee", "l_ankle").max() < 10
 
 

@@ -31,4 +31,4 @@ def test_names_that_end_in_an_underscore_are_not_links():
 
 
 def test_the_data_and_the_methods_are_items_of_a_list():
-    assert introduction().count("<list_item>") == 6
+    assert introduction().count("<list_item>") == 3

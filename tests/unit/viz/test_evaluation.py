@@ -36,7 +36,7 @@ from flowpose.types.pose import Repairs
 from flowpose.video.source import VideoSource
 from flowpose.viz.overlay import write_overlay
 from flowpose.viz.page import draw_page
-from flowpose.viz.palette import GREEN, YELLOW, to_rgb
+from flowpose.viz.palette import COLOURS, to_rgb
 
 WRIST = METRO_14.index["l_wrist"]
 WITHOUT_TRUTH = ["Flow–pose consistency", "Reprojection error", "Acceleration"]
@@ -134,7 +134,9 @@ def test_the_first_estimate_is_shown_without_an_evaluation(results, walk, tmp_pa
     lines = read_data(page)["angles"]["Trunk lean right"]
     assert [line["series"] for line in lines] == ["before", "after"]
     x, y = pose.before.joints_2d[0, METRO_14.index["r_wrist"]].round().astype(int)
-    np.testing.assert_allclose(decode(overlay, range(1))[1][0, y, x], to_rgb(YELLOW), atol=45)
+    np.testing.assert_allclose(
+        decode(overlay, range(1))[1][0, y, x], to_rgb(COLOURS["before"]), atol=45
+    )
 
 
 def test_the_true_lean_does_not_turn_with_the_camera(results, walk):
@@ -183,8 +185,12 @@ def test_the_overlay_has_the_poses_and_the_flows_of_a_crop_that_moves(results, w
 
     wrists = crop.to_video(centered_pose(walk).joints_2d)[:, METRO_14.index["r_wrist"]]
     for t in (1, 5):
-        np.testing.assert_allclose(colour(2 * t, wrists[t] + [7, 0]), to_rgb(YELLOW), atol=45)
-        np.testing.assert_allclose(colour(2 * t, wrists[t] - [70, 0]), to_rgb(GREEN), atol=45)
+        np.testing.assert_allclose(
+            colour(2 * t, wrists[t] + [7, 0]), to_rgb(COLOURS["before"]), atol=45
+        )
+        np.testing.assert_allclose(
+            colour(2 * t, wrists[t] - [70, 0]), to_rgb(COLOURS["truth"]), atol=45
+        )
     np.testing.assert_allclose(colour(8, wrists[4] - [70, 0]), GREY, atol=6)
     np.testing.assert_allclose(images[:, HEIGHT + 100, 100], [RED] * 11, atol=12)
     # Pair 1 lasts for frames 2 and 3. Its 5 px are half of the wheel's 10 px.

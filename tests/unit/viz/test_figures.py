@@ -1,6 +1,9 @@
 """The numbers that figures show, and the previews from which they are drawn."""
 
+from collections import defaultdict
+
 import numpy as np
+import pandas as pd
 import pytest
 from matplotlib.colors import to_hex
 from matplotlib.figure import Figure
@@ -8,9 +11,11 @@ from page_content import centered_pose, write_results
 from studies import make_scores
 
 from flowpose.geometry.frames import TrackingCrop
+from flowpose.tables.study import FIRST, Row, Study
 from flowpose.viz.figures import _bin_means, _draw_angle, _draw_change, _draw_metric, draw_figure
+from flowpose.viz.methods_figure import Estimate, Example, draw_methods
 from flowpose.viz.palette import COLOURS
-from flowpose.viz.panels import PANEL_METRICS, _save_figure
+from flowpose.viz.panels import PANEL_METRICS, _save_figure, draw_losses
 from flowpose.viz.previews import PreviewPair, choose_preview_pair
 from flowpose.viz.scene import read_scene
 
@@ -149,5 +154,56 @@ def test_a_method_without_flow_has_the_panels_of_its_pose(tmp_path, walk, proven
     preview = PreviewPair(choose_preview_pair(*scores), np.zeros((240, 320, 3), np.uint8), {})
     monkeypatch.setattr("flowpose.viz.panels._save_figure", figures.append)
     draw_figure(preview, read_scene(files["poses"], files["truth"]), scores, title="")
-    _, *panels = figures[0].axes
+    before, _, after, side, *panels = figures[0].axes
+    for panel, series in ((before, "before"), (after, "after"), (side, "after")):
+        assert {line.get_color() for line in panel.lines} == {COLOURS["truth"], COLOURS[series]}
+    # The first line joins the true hips, whose middle is the centre.
+    hips = walk[preview.pair, [2, 3]]
+    expected = (hips - hips.mean(0))[:, [2, 1]]
+    np.testing.assert_allclose(side.lines[0].get_xydata(), expected, atol=1e-5)
     assert [legend(panel)[1] for panel in panels] == ["after: mean 30.0", "after: mean 20.0"]
+
+
+def test_the_loss_says_whether_each_training_has_converged():
+    falling, flat = np.array([[4.0, 2], [2, 1]]), np.array([[1.0, 1], [1, 0.99]])
+    short, none = np.array([[1, np.nan], [np.nan, np.nan]]), np.full((2, 2), np.nan)
+    axes = Figure().subplots()
+    draw_losses(axes, [falling, flat, short, none, falling[::-1]])
+    assert legend(axes) == [
+        "cycle 1: still falling, 50% an epoch",
+        "cycle 2: converged",
+        "cycle 3: only one epoch",
+        "cycle 5: rising, 100% an epoch",
+    ]
+    np.testing.assert_allclose(axes.lines[3].get_xydata(), [[5.5, 1], [7.5, 0.995]])
+    assert axes.get_ylim()[0] == 0
+
+
+@pytest.mark.parametrize(("true_flow", "maps"), [(None, [4]), (5, [4, 0])])
+def test_each_method_has_its_panels_and_controls_have_their_bars(
+    walk, monkeypatch, true_flow, maps
+):
+    def estimate(flow):
+        field = None if flow is None else np.full((24, 32, 2), [flow, 0.0])
+        return Estimate(10 + 5 * walk[0, :, :2], walk[0], field)
+
+    rows = [
+        Row("a", "first", "", FIRST),
+        Row("b", "ours", "", "ours", compared_with="first"),
+        Row("c", "control", "", "ours", compared_with="ours"),
+    ]
+    study, figures = Study("mine", {row.name: row for row in rows}, ["walk"]), []
+    index = pd.MultiIndex.from_product([study.methods, ["walk"]], names=["method", "sequence"])
+    methods = {"first": estimate(1), "ours": estimate(5)}
+    example = Example(0, np.zeros((24, 32, 3), np.uint8), estimate(true_flow), methods)
+    monkeypatch.setattr("flowpose.viz.panels._save_figure", figures.append)
+    draw_methods(example, study, pd.DataFrame({"mpjpe_mm": [50.0, 30, 40]}, index), [])
+    panels = defaultdict(list)
+    for axes in figures[0].axes:
+        panels[axes.get_title(loc="left")].append(axes)
+    colours = [panel.lines[-1].get_color() for panel in panels["from the side"]]
+    assert colours == [COLOURS["before"], COLOURS["after"]]
+    shown = panels["its error" if true_flow else "its change"]
+    assert [panel.images[0].get_array().mean() for panel in shown] == maps
+    bars = [(bar.get_width(), bool(bar.get_hatch())) for bar in panels["MPJPE"][0].patches]
+    assert bars == [(50, False), (30, False), (40, True)]

@@ -34,6 +34,8 @@ def describe_results(dataset: Dataset, since: float) -> str:
         lines.append("For more, add one of these targets to the same command, before --config:")
         width = max(map(len, targets))
         lines += [f"    {path:{width}}  {meaning}" for path, meaning in targets.items()]
+    if is_new(figure := Path(dataset.folder, "figure.png")):
+        lines.append(f"Figure: {figure}")
     if is_new(page := folder / "page.html"):
         lines.append(f"Open in a browser: {page.resolve().as_uri()}")
     return "\n".join(lines)
@@ -66,7 +68,7 @@ def report_failures(dataset: Dataset, since: float) -> str:
     if 0 < len(failed) < len(dataset.sequences):
         option = shlex.quote(f"exclude=[{', '.join([*dataset.config.exclude, *failed])}]")
         lines.append(f"For tables without these sequences, add {option} to --config.")
-    return "\n".join(lines) or "No job has logged an error. Snakemake's messages above say more."
+    return "\n".join(lines) or "No job has logged an error. The log in .snakemake/log says more."
 
 
 def _read_error(log: Path, since: float) -> str:

@@ -8,6 +8,7 @@ import numpy as np
 import torch
 from jaxtyping import Float
 from torch import Tensor
+from torch.optim.adam import adam
 
 from flowpose.arrays import Flows, Points2D, Points3D, Progress
 from flowpose.errors import check
@@ -138,19 +139,49 @@ def _minimize(
 ) -> tuple[list[np.ndarray], Float[np.ndarray, "steps"]]:
     """Minimise `energy(*variables)`. Return the final variables, and the loss before each step."""
     variables = [torch.tensor(values, requires_grad=True) for values in initial]
-    optimizer = torch.optim.Adam(variables, lr=settings.learning_rate)
+    update = _create_adam(variables, settings.learning_rate)
     remedy = "lower refinement.learning_rate or refinement.weights"
     losses: list[float] = []
     for step in progress(range(1, settings.steps + 1)):
-        optimizer.zero_grad()
         loss = energy(*variables)
         losses.append(loss.item())
         check(math.isfinite(losses[-1]), "pose", f"the energy is not finite at step {step}", remedy)
-        loss.backward()
-        optimizer.step()
+        update(torch.autograd.grad(loss, variables, materialize_grads=True))
         if _has_converged(losses):
             break
     return [variable.detach().numpy() for variable in variables], np.array(losses)
+
+
+def _create_adam(
+    variables: list[Tensor], learning_rate: float
+) -> Callable[[Sequence[Tensor]], None]:
+    """Make a function that updates the variables in place with their gradients.
+
+    It computes the same as `torch.optim.Adam`. But that class imports PyTorch's compiler, which
+    takes a fifth of a short job's time.
+    """
+    means, squares = ([torch.zeros_like(variable) for variable in variables] for _ in range(2))
+    steps = [torch.tensor(0.0) for _ in variables]
+
+    @torch.no_grad()
+    def update(gradients: Sequence[Tensor]) -> None:
+        adam(
+            variables,
+            list(gradients),
+            means,
+            squares,
+            [],
+            steps,
+            lr=learning_rate,
+            beta1=0.9,
+            beta2=0.999,
+            eps=1e-8,
+            weight_decay=0,
+            amsgrad=False,
+            maximize=False,
+        )
+
+    return update
 
 
 def _has_converged(losses: list[float]) -> bool:

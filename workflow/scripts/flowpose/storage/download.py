@@ -27,6 +27,9 @@ _REMEDY = (
 # Packages are downloaded for their data. All machines get the same file, which has a known SHA-256.
 _WHEEL_OPTIONS = ("--python-version=3.12", "--platform=manylinux_2_28_x86_64")
 
+# Pooch would print each download, and its SHA-256.
+pooch.get_logger().setLevel(logging.WARNING)
+
 
 def fetch_download(manifest: Path, download: Mapping[str, str]) -> None:
     """Download the files of a package, and list them in a manifest.
@@ -113,12 +116,20 @@ def _fetch_from_archives(
                 (archive,) = fetch(Path(folder), **source)
                 for file in unzip(archive, Path(folder, "extracted")):
                     if file.name == path.name and atomic.sha256(file) == sha256:
+                        if failures:
+                            _report_second_source(path, *source.values())
                         return file.replace(path)
             failures.append(f"{source}: no {path.name} with the SHA-256 {sha256}")
         except FlowposeError as error:
             failures.append(f"{source}: {error.__cause__ or error}")
-        logging.getLogger(__name__).warning(failures[-1])
+        logging.info(failures[-1])
     raise FlowposeError(f"{'; '.join(failures)} ({_REMEDY.format(path)})")
+
+
+def _report_second_source(path: Path, address: str | None) -> None:
+    logging.warning(
+        "%s comes from its second source, %s, with the same SHA-256", path.name, address
+    )
 
 
 def _retrieve(path: Path, address: str, sha256: str | None, download: Callable) -> Path:
@@ -135,7 +146,7 @@ def _download_package(requirement: str, path: str, _: object) -> None:
     with TemporaryDirectory(dir=Path(path).parent) as folder:
         options = ["--no-deps", "--only-binary=:all:", *_WHEEL_OPTIONS, "--dest", folder]
         command = [sys.executable, "-m", "pip", "download", *options, requirement]
-        process = subprocess.run(command, stderr=subprocess.PIPE, text=True, check=False)
+        process = subprocess.run(command, capture_output=True, text=True, check=False)
         if process.returncode:
             raise FlowposeError(f"{' '.join(command)} failed:\n{process.stderr.strip()}")
         (wheel,) = Path(folder).iterdir()

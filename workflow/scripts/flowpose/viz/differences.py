@@ -20,10 +20,12 @@ from flowpose.tables.study import (
     mean_with_interval,
     subtract_baseline,
 )
-from flowpose.viz.palette import BLACK, BLUE, GREEN, ORANGE, SKY_BLUE, VERMILION
+from flowpose.viz.palette import COLOURS, WHITE
 from flowpose.viz.panels import create_figure
 
-_COLOURS = (BLUE, VERMILION, GREEN, ORANGE, SKY_BLUE, BLACK)
+# All curves are results of methods, so they have one colour.
+_COLOUR = COLOURS["after"]
+_LINE_STYLES = ("-", "--", ":", "-.")
 _MARKERS = "os^Dv"
 # Curves are shifted sideways by this much, so that their intervals do not hide each other.
 _SHIFT_INCHES = 0.06
@@ -57,7 +59,7 @@ def draw_differences(study: Study, means: pd.DataFrame, *paths: File) -> None:
                 _draw_list(axes, means, metric, others)
             labels = [f"{row.name}\nminus {study.name_baseline(row)}" for row in others]
             areas[-1].axes[0].set_yticks(range(len(others)), labels, fontsize=11)
-            areas[-1].supxlabel("Each blue dot is one sequence.", fontsize=11, color="0.3")
+            areas[-1].supxlabel("Each circle is one sequence.", fontsize=11, color="0.3")
 
 
 def _write_title(study: Study) -> str:
@@ -83,8 +85,8 @@ def _draw_list(axes: Axes, means: pd.DataFrame, metric: Metric, rows: Sequence[R
         differences = subtract_baseline(means, row, metric.name)
         mean, _, high = mean_with_interval(differences)
         axes.axhline(y, color="0.93", linewidth=1, zorder=0)
-        axes.plot(differences, [y] * len(differences), "o", color=SKY_BLUE, markersize=4)
-        axes.errorbar(mean, y, xerr=high - mean, fmt="D", color=BLACK, capsize=3)
+        axes.plot(differences, [y] * len(differences), "o", color=_COLOUR, markerfacecolor=WHITE)
+        axes.errorbar(mean, y, xerr=high - mean, fmt="D", color=_COLOUR, capsize=3)
     axes.set(xlabel=_label_axis(metric), yticks=[], ylim=(len(rows) - 0.5, -0.5))
     axes.locator_params("x", nbins=4)
 
@@ -97,11 +99,11 @@ def _draw_curves(
     if 0 < _LOG_RATIO * values[0] <= values[-1]:
         axes.set_xscale("log")
     axes.axhline(0, color="0.5", linewidth=1)
-    for n, (rows, colour, marker) in enumerate(zip(curves, cycle(_COLOURS), cycle(_MARKERS))):
+    for n, (rows, line, marker) in enumerate(zip(curves, cycle(_LINE_STYLES), cycle(_MARKERS))):
         intervals = [mean_with_interval(subtract_baseline(means, row, metric.name)) for row in rows]
         mean, _, high = np.transpose(intervals)
         x = [row.choices[key] for row in rows]
-        curve = axes.errorbar(x, mean, high - mean, color=colour, marker=marker, capsize=3)
+        curve = axes.errorbar(x, mean, high - mean, fmt=marker + line, color=_COLOUR, capsize=3)
         shift = _SHIFT_INCHES * (n - (len(curves) - 1) / 2)
         translation = ScaledTranslation(shift, 0, axes.figure.dpi_scale_trans)
         for artist in curve.get_children():

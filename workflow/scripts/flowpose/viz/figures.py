@@ -28,7 +28,9 @@ from flowpose.viz.panels import (
     draw_flows,
     draw_image,
     draw_losses,
-    draw_skeleton,
+    draw_maps,
+    draw_pose,
+    draw_side_views,
     find_person_crop,
     zoom_to,
 )
@@ -41,8 +43,6 @@ _ARROW_FACTORS = (1, 2, 5, 10, 20, 50, 100)
 _MAX_ARROW_FRACTION = 0.4
 # Longer curves of metrics are averaged down to this number of points, so that they stay legible.
 _MAX_CURVE_POINTS = 250
-# The colour scale of the change covers this fraction of the pixels. The others are outliers.
-_CHANGE_QUANTILE = 0.995
 # The smallest range of an axis, so that small changes of an angle do not look large.
 _MIN_RANGE_DEG = 30
 # The angles that get a panel for each side, with their joints.
@@ -69,45 +69,29 @@ def draw_figure(
     The suffixes of `paths` select the formats. `losses` has an item for each finetuning.
     `scores` are those of the first estimate, and those of the method if it is another one.
     """
-    image, t, index = preview.image, preview.pair, scene.header.index
+    t, index = preview.pair, scene.header.index
     title += f": {scene.header.time[t]:.2f} s, frames {index[t]} to {index[t + 1]}"
-    poses = {series: joints[preview.pair] for series, joints in scene.joints_2d.items()}
-    if not preview.flows:
-        with create_figure(paths, title, (16, 6)) as figure:
-            _draw_without_flow(figure, preview, poses, scores, scene.header.time)
-        return
-    # The flows are compared with the motion of the true joints, or else with that of the last pose.
-    has_truth = "truth" in poses and is_finite(poses["truth"]).any()
-    baseline = "truth" if has_truth else list(poses)[-1]
-    displacements = {
-        "truth" if has_truth else "pose": scene.compute_displacements(baseline, preview.pair),
-        "before": sample_flow(preview.flows["before"], poses[baseline]),
-        "after": sample_flow(preview.flows["after"], poses[baseline]),
-    }
-    if not has_truth:
+    crop = find_person_crop(preview.image, [joints[t] for joints in scene.joints_2d.values()])
+    has_truth = "truth" in scene.joints_2d and is_finite(scene.joints_2d["truth"][t]).any()
+    if preview.flows and not has_truth:
         title += ", where the distance between pose and flow changed most"
-    elif not np.array_equal(preview.flows["before"], preview.flows["after"]):
+    elif preview.flows and not np.array_equal(*preview.flows.values()):
         title += ", where the flow's error changed most"
 
-    with create_figure(paths, title, (16, 10)) as figure:
-        upper, lower = figure.subfigures(2, 1, squeeze=False).flat
-        pose_panel, arrow_panel, *flow_panels = upper.subplots(1, 4)
-        *metric_panels, change_panel = lower.subplots(1, len(PANEL_METRICS) + 1 + bool(losses))
+    n_rows = 3 if preview.flows else 2
+    with create_figure(paths, title, (16, 4.6 * n_rows)) as figure:
+        rows = figure.subfigures(n_rows, 1, squeeze=False)[:, 0]
+        _draw_poses(rows[0].subplots(1, 4), preview, scene, crop)
+        shown = set(scene.joints_2d)
+        if preview.flows:
+            shown |= _draw_flows(rows[1].subplots(1, 4), preview, scene, crop, has_truth)
+        metrics = PANEL_METRICS if preview.flows else PANEL_METRICS[1:]
+        panels = rows[-1].subplots(1, len(metrics) + bool(losses))
+        for panel, candidates in zip(panels, metrics, strict=False):
+            _draw_metric(panel, candidates, scores, scene.header.time, t)
         if losses:
-            draw_losses(metric_panels.pop(), losses)
-        crop = find_person_crop(image, list(poses.values()))
-        _draw_poses(pose_panel, image, poses)
-        _draw_arrows(arrow_panel, image, poses[baseline], displacements, max(image[crop].shape))
-        for panel in (pose_panel, arrow_panel):
-            zoom_to(panel, crop)
-        flows = {
-            f"Flow {series}": flow[crop] / preview.scale for series, flow in preview.flows.items()
-        }
-        draw_flows(flow_panels, flows)
-        _draw_change(change_panel, preview, crop)
-        for panel, candidates in zip(metric_panels, PANEL_METRICS, strict=True):
-            _draw_metric(panel, candidates, scores, scene.header.time, preview.pair)
-        _add_legend(figure, displacements)
+            draw_losses(panels[-1], losses)
+        _add_legend(figure, shown)
 
 
 def draw_angle_curves(pose: PoseComparison, truth: Joints3D, *paths: File, title: str) -> None:
@@ -145,22 +129,6 @@ def draw_angle_curves(pose: PoseComparison, truth: Joints3D, *paths: File, title
         _add_legend(figure, angles)
 
 
-def _draw_without_flow(
-    figure: Figure,
-    preview: PreviewPair,
-    poses: Mapping[str, Pixels],
-    scores: Sequence[Scores],
-    time: np.ndarray,
-) -> None:
-    """Draw the poses in one frame, and beside them the metrics of the pose over time."""
-    pose_panel, *metric_panels = figure.subplots(1, len(PANEL_METRICS))
-    _draw_poses(pose_panel, preview.image, poses)
-    zoom_to(pose_panel, find_person_crop(preview.image, list(poses.values())))
-    for panel, candidates in zip(metric_panels, PANEL_METRICS[1:], strict=True):
-        _draw_metric(panel, candidates, scores, time, preview.pair)
-    _add_legend(figure, poses)
-
-
 def _add_legend(figure: Figure, shown: Collection[str]) -> None:
     """Add a legend of the series that are shown below the figure."""
     ordered = [series for series in COLOURS if series in shown]
@@ -169,11 +137,42 @@ def _add_legend(figure: Figure, shown: Collection[str]) -> None:
     figure.legend(lines, labels, loc="outside lower center", ncols=3)
 
 
-def _draw_poses(axes: Axes, image: Frame, poses: Mapping[str, Pixels]) -> None:
-    """Draw the skeleton of each series on the image."""
-    draw_image(axes, "Poses", image, opacity=0.7)
-    for series, joints in poses.items():
-        draw_skeleton(axes, joints, COLOURS[series], LINE_WIDTHS[series])
+def _draw_poses(
+    panels: Sequence[Axes], preview: PreviewPair, scene: Scene, crop: tuple[slice, slice]
+) -> None:
+    """Draw the pose before and after, each with the truth, on the image and from the side."""
+    t, views = preview.pair, []
+    for panel, series in zip(panels[::2], ("before", "after"), strict=True):
+        # The first estimate has no other pose afterwards.
+        pose = series if series in scene.joints_2d else "before"
+        shown = [name for name in ("truth", pose) if name in scene.joints_2d]
+        poses = {name: scene.joints_2d[name][t] for name in shown}
+        draw_pose(panel, f"Pose {series}", preview.image, poses, crop)
+        views.append({name: scene.joints_3d[name][t] for name in shown})
+    draw_side_views(panels[1::2], views)
+
+
+def _draw_flows(
+    panels: Sequence[Axes],
+    preview: PreviewPair,
+    scene: Scene,
+    crop: tuple[slice, slice],
+    has_truth: bool,
+) -> set[str]:
+    """Draw both flows as arrows and in colours, and their change. Return the arrows' series."""
+    # The flows are compared with the motion of the true joints, or else with that of the last pose.
+    baseline = "truth" if has_truth else list(scene.joints_2d)[-1]
+    joints = scene.joints_2d[baseline][preview.pair]
+    displacements = {
+        "truth" if has_truth else "pose": scene.compute_displacements(baseline, preview.pair),
+        **{series: sample_flow(flow, joints) for series, flow in preview.flows.items()},
+    }
+    _draw_arrows(panels[0], preview.image, joints, displacements, max(preview.image[crop].shape))
+    zoom_to(panels[0], crop)
+    flows = [flow[crop] / preview.scale for flow in preview.flows.values()]
+    draw_flows(panels[1:3], [f"Flow {series}" for series in preview.flows], flows)
+    _draw_change(panels[3], preview, crop)
+    return set(displacements)
 
 
 def _draw_arrows(
@@ -200,24 +199,10 @@ def _draw_change(axes: Axes, preview: PreviewPair, crop: tuple[slice, slice]) ->
     """Draw how the error of each pixel has changed; without a true flow, how much its flow has."""
     before, after, true = preview.flows["before"], preview.flows["after"], preview.true_flow
     if true is None:
-        change = norm((after - before) / preview.scale)[crop]
-        draw_image(axes, "Change of the flow", change)
+        draw_maps([axes], "Change of the flow", [norm((after - before) / preview.scale)[crop]])
     else:
         old_error, error = (norm((flow - true) / preview.scale) for flow in (before, after))
-        change = (error - old_error)[crop]
-        draw_image(axes, "Error change (blue: better)", change)
-    axes.set_facecolor("0.85")
-    # The 0 keeps the array from being empty.
-    magnitudes = np.append(np.abs(change[np.isfinite(change)]), 0)
-    limit = np.quantile(magnitudes, _CHANGE_QUANTILE) or magnitudes.max() or 1
-    heatmap = axes.images[0]
-    if true is None:
-        heatmap.set(cmap="Greys", clim=(0, limit))
-    else:
-        heatmap.set(cmap="RdBu_r", clim=(-limit, limit))
-    bar_axes = axes.inset_axes((0, -0.07, 1, 0.03))
-    extend = "max" if true is None else "both"
-    axes.figure.colorbar(heatmap, bar_axes, location="bottom", label="px", extend=extend)
+        draw_maps([axes], "Error change (blue: better)", [(error - old_error)[crop]], signed=True)
 
 
 def _draw_metric(

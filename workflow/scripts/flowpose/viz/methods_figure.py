@@ -3,81 +3,106 @@
 import textwrap
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
 import numpy as np
 import pandas as pd
 from matplotlib.axes import Axes
+from matplotlib.figure import SubFigure
+from matplotlib.lines import Line2D
+from matplotlib.patches import Patch
 
 from flowpose.arrays import File, Flow, Frame, Losses, Pixels
 from flowpose.geometry.sampling import compensate_crop_motion
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.geometry.vectors import norm
 from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.storage.flow_file import read_pairs
 from flowpose.storage.frames_file import open_frames, read_header
 from flowpose.storage.pose_file import read_pose
+from flowpose.storage.true_flow_file import open_true_flow
 from flowpose.storage.truth_file import read_truth
-from flowpose.viz import palette
+from flowpose.tables.study import FIRST, TRUTH, Study
+from flowpose.viz.palette import COLOURS, WHITE
 from flowpose.viz.panels import (
     PANEL_METRICS,
+    Joints,
     create_figure,
     draw_flows,
-    draw_image,
     draw_losses,
-    draw_skeleton,
+    draw_maps,
+    draw_pose,
+    draw_side_views,
     find_person_crop,
-    zoom_to,
 )
 
-# For the poses of the example. Those that are drawn first are wider, so that they stay visible.
-_COLOURS = (palette.VERMILION, palette.BLUE, palette.GREEN, palette.ORANGE)
-_LINE_WIDTHS = (3.5, 2.5, 1.8, 1.2)
-# The number of characters that fit above a flow.
-_TITLE_WIDTH = 28
+# The bars of each kind of row, by its name in the legend.
+_BARS: dict[str, dict[str, Any]] = {
+    "ground truth": {"facecolor": COLOURS["truth"]},
+    "first estimate": {"facecolor": COLOURS["before"]},
+    "method": {"facecolor": COLOURS["after"]},
+    "control or ablation": {"facecolor": WHITE, "edgecolor": COLOURS["after"], "hatch": "//"},
+}
+_DOTS: dict[str, Any] = {"marker": "o", "linestyle": "", "color": "0.3", "markerfacecolor": WHITE}
+# The number of characters that fit above a method's panels.
+_TITLE_WIDTH = 36
+
+
+@dataclass(frozen=True)
+class Estimate:
+    """The result of a method, or the ground truth, in one pair of frames.
+
+    Attributes:
+        joints_2d: The joints in the first frame, px; NaN if they are not known.
+        joints_3d: The same in camera coordinates, m.
+        flow: In px of the video, without the crop's motion. None if it is not known.
+    """
+
+    joints_2d: Pixels
+    joints_3d: Joints
+    flow: Flow | None
 
 
 @dataclass(frozen=True)
 class Example:
-    """One pair of frames with the first estimate, and with the result of each method.
+    """One pair of frames with the results of some methods.
 
     Attributes:
         time: The time of its first frame, s.
         image: That frame.
-        truth: Its true joints, px; NaN if they are not known.
-        poses: The joints of up to four methods in px, by their names.
-        flows: The flows of those that have one, in px of the video, without the crop's motion.
+        methods: The first estimate and up to three methods, by their names. All have a flow.
     """
 
     time: float
     image: Frame
-    truth: Pixels
-    poses: Mapping[str, Pixels]
-    flows: Mapping[str, Flow]
+    truth: Estimate
+    methods: Mapping[str, Estimate]
 
 
 def read_example(
-    frames: File, truth: File, poses: Mapping[str, File], flows: Mapping[str, File]
+    frames: File, truth: File, true_flow: File | None, methods: Mapping[str, tuple[File, File]]
 ) -> Example:
     """Read the pair in the middle of a sequence, which favours no method.
 
-    `poses` and `flows` have the files of the methods, by their names.
+    `methods` has the files of each method's pose and flow, by its name.
     """
-    header = read_header(frames)
+    header, true = read_header(frames), read_truth(truth)
     t = (len(header.time) - 1) // 2
+    scale, estimates, field = header.scales[t + 1], {}, None
+    for name, (pose_file, flow_file) in methods.items():
+        pose, joints = read_pose(pose_file), np.s_[t, : len(METRO_14)]
+        flow = compensate_crop_motion(read_pairs(flow_file, [t])[t], header.crop, t)
+        estimates[name] = Estimate(pose.joints_2d[joints], pose.joints_3d[joints], flow / scale)
+    if true_flow:
+        with open_true_flow(true_flow) as fields:
+            field = fields[t].flow / scale if np.isfinite(fields[t].flow).any() else None
     with open_frames(frames) as images:
-        return Example(
-            float(header.time[t]),
-            images[t],
-            read_truth(truth).metro_joints_2d()[t],
-            {name: read_pose(path).joints_2d[t] for name, path in poses.items()},
-            {
-                name: compensate_crop_motion(read_pairs(path, [t])[t], header.crop, t)
-                / header.scales[t + 1]
-                for name, path in flows.items()
-            },
-        )
+        labels = Estimate(true.metro_joints_2d()[t], true.joints_3d[t], field)
+        return Example(float(header.time[t]), images[t], labels, estimates)
 
 
 def draw_methods(
-    example: Example, means: pd.DataFrame, losses: Sequence[Losses], *paths: File, title: str
+    example: Example, study: Study, means: pd.DataFrame, losses: Sequence[Losses], *paths: File
 ) -> None:
     """Draw the poses and flows of an example, and below them the mean errors and the loss.
 
@@ -86,51 +111,76 @@ def draw_methods(
         means: The result of `flowpose.tables.study.read_means`.
         losses: The losses of the finetunings in the first sequence, if it has any.
     """
-    title += f": {means.index[0][1]} at {example.time:.2f} s, and the means of all sequences"
-    methods = means.index.unique("method")
-    colours = dict.fromkeys(methods, "0.55") | dict(zip(example.poses, _COLOURS, strict=False))
-    heights = 4.5, max(4.5, 0.3 * len(methods))
+    title = f"{study.dataset}: {means.index[0][1]} at {example.time:.2f} s"
+    kinds = {name: _classify(study, name) for name in means.index.unique("method")}
+    heights = 1.6 + 16 / max(3, len(example.methods)), max(4.5, 0.3 * len(kinds))
     with create_figure(paths, title, (16, sum(heights))) as figure:
         upper, lower = figure.subfigures(2, 1, squeeze=False, height_ratios=heights).flat
-        _draw_example(list(upper.subplots(1, 1 + len(example.flows), squeeze=False)[0]), example)
+        _draw_example(upper, example)
         panels = lower.subplots(1, len(PANEL_METRICS) + bool(losses))
         for panel, candidates in zip(panels, PANEL_METRICS, strict=False):
-            _draw_means(panel, candidates, means, colours)
-        panels[0].set_yticks(range(len(methods)), methods)
+            _draw_means(panel, candidates, means, kinds)
+        panels[0].set_yticks(range(len(kinds)), kinds)
         if losses:
             draw_losses(panels[-1], losses)
+        shown = {
+            *kinds.values(),
+            *["ground truth"] * bool(np.isfinite(example.truth.joints_2d).any()),
+        }
+        handles = [Patch(label=kind, **style) for kind, style in _BARS.items() if kind in shown]
+        dot = Line2D([], [], label="one sequence", **_DOTS)
+        figure.legend(handles=[*handles, dot], loc="outside lower center", ncols=5)
 
 
-def _draw_example(panels: Sequence[Axes], example: Example) -> None:
-    """Draw all poses on the image, and then each flow with the same colour scale."""
-    crop = find_person_crop(example.image, [example.truth, *example.poses.values()])
-    has_truth = np.isfinite(example.truth).any()
-    draw_image(panels[0], "Poses" + " (truth in black)" * bool(has_truth), example.image, 0.6)
-    draw_skeleton(panels[0], example.truth, palette.BLACK, 5)
-    for joints, colour, width in zip(example.poses.values(), _COLOURS, _LINE_WIDTHS, strict=False):
-        draw_skeleton(panels[0], joints, colour, width)
-    zoom_to(panels[0], crop)
-    flows = {
-        textwrap.fill(f"Flow: {name}", _TITLE_WIDTH): flow[crop]
-        for name, flow in example.flows.items()
-    }
-    if flows:
-        draw_flows(panels[1:], flows)
+def _classify(study: Study, name: str) -> str:
+    """Return the key of `_BARS` for a row. A control is compared with another method."""
+    row = study.methods[name]
+    if row.algorithm in (FIRST, TRUTH):
+        return "first estimate" if row.algorithm == FIRST else "ground truth"
+    is_control = row.compared_with and study.methods[row.compared_with].algorithm != FIRST
+    return "control or ablation" if is_control else "method"
+
+
+def _draw_example(area: SubFigure, example: Example) -> None:
+    """Draw four panels for each method: its pose from two sides, its flow, and a map."""
+    truth, estimates = example.truth, list(example.methods.values())
+    crop = find_person_crop(example.image, [item.joints_2d for item in (truth, *estimates)])
+    blocks = area.subfigures(1, len(estimates), squeeze=False, wspace=0.04)[0]
+    panels = np.array([block.subplots(2, 2).ravel() for block in blocks])
+    views = []
+    for n, (name, estimate) in enumerate(example.methods.items()):
+        series = "after" if n else "before"
+        blocks[n].suptitle(textwrap.fill(name, _TITLE_WIDTH), color=COLOURS[series], weight="bold")
+        poses = {"truth": truth.joints_2d, series: estimate.joints_2d}
+        draw_pose(panels[n, 0], "pose", example.image, poses, crop)
+        views.append({"truth": truth.joints_3d, series: estimate.joints_3d})
+    draw_side_views(list(panels[:, 1]), views)
+
+    flows = [item.flow[crop] for item in estimates if item.flow is not None]
+    draw_flows(list(panels[:, 2]), ["flow"] * len(flows), flows)
+    if truth.flow is not None:
+        errors = [norm(flow - truth.flow[crop]) for flow in flows]
+        draw_maps(list(panels[:, 3]), "its error", errors)
+    else:
+        panels[0, 3].set_axis_off()
+        changes = [norm(flow - flows[0]) for flow in flows[1:]]
+        draw_maps(list(panels[1:, 3]), "its change", changes)
 
 
 def _draw_means(
-    axes: Axes, candidates: Sequence[str], means: pd.DataFrame, colours: Mapping[str, str]
+    axes: Axes, candidates: Sequence[str], means: pd.DataFrame, kinds: Mapping[str, str]
 ) -> None:
     """Draw the first candidate that has values, with bars for methods and dots for sequences."""
     metric = METRICS_BY_NAME[next((name for name in candidates if name in means), candidates[0])]
-    axes.set(title=metric.title, xlabel=metric.unit, yticks=[], ylim=(len(colours) - 0.5, -0.5))
+    axes.set(title=metric.title, xlabel=metric.unit, yticks=[], ylim=(len(kinds) - 0.5, -0.5))
     if metric.name not in means:
         axes.text(0.5, 0.5, "not known", ha="center", transform=axes.transAxes)
         axes.set(xticks=[], xlabel="")
         return
-    for y, (method, colour) in enumerate(colours.items()):
+    box = {"facecolor": WHITE, "edgecolor": "none", "pad": 1.5}
+    for y, (method, kind) in enumerate(kinds.items()):
         values = means.loc[method][metric.name]
-        axes.barh(y, values.mean(), color=colour)
-        label = f" {metric.format(values.mean())}"
-        axes.text(0, y, label, va="center", color=palette.WHITE, fontweight="bold")
-        axes.plot(values, [y] * len(values), "o", color=palette.BLACK, markersize=4)
+        axes.barh(y, values.mean(), **_BARS[kind])
+        label = metric.format(values.mean())
+        axes.annotate(label, (0, y), (6, 0), textcoords="offset points", va="center", bbox=box)
+        axes.plot(values, [y] * len(values), **_DOTS)

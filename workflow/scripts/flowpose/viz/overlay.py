@@ -17,7 +17,7 @@ from flowpose.pose.kinematics.comparison import PoseComparison
 from flowpose.video.encoding import compute_slowdown, create_video
 from flowpose.video.source import VideoSource
 from flowpose.viz import palette
-from flowpose.viz.palette import GREEN, SIDE_COLOURS, WHITE, YELLOW, draw_lines, to_rgb
+from flowpose.viz.palette import COLOURS, WHITE, draw_lines, shade, to_rgb
 
 if TYPE_CHECKING:
     from flowpose.viz.evaluation import Evaluation
@@ -36,8 +36,8 @@ _FEET = zip(*map(WITH_FEET.sides, ("ankle", "heel", "toe")), strict=True)
 _BONES = np.array([HIPS, *FLOW_BONES, *(bone for foot in _FEET for bone in combinations(foot, 2))])
 # The joints of each side, by its colour. Their names begin with "r_" or "l_".
 _SIDES = {
-    colour: np.char.startswith(WITH_FEET.joints, f"{side[0]}_")
-    for side, colour in SIDE_COLOURS.items()
+    shade(COLOURS["after"], side): np.char.startswith(WITH_FEET.joints, f"{side[0]}_")
+    for side in ("right", "left")
 }
 
 
@@ -105,11 +105,11 @@ def _draw_frames(
         yield image
 
 
-def _draw_label(image: RgbImage, text: str, colour: str = WHITE, line: int = 0) -> None:
-    """Write a text on black into one of the lines at the top left of an image."""
+def _draw_label(image: RgbImage, text: str, colour: str = palette.BLACK, line: int = 0) -> None:
+    """Write a text on white into one of the lines at the top left of an image."""
     (width, height), _ = cv2.getTextSize(text, *_FONT, 1)
     top = line * (height + 12)
-    image[top : top + height + 12, : width + 12] = 0
+    image[top : top + height + 12, : width + 12] = 255
     cv2.putText(image, text, (6, top + height + 4), *_FONT, to_rgb(colour))
 
 
@@ -119,7 +119,7 @@ def _draw_skeleton(image: RgbImage, joints: Pixels, visible: Bool[np.ndarray, "J
     # Not every pose has feet.
     bones = _BONES[_BONES.max(1) < len(visible)]
     bones = bones[visible[bones].all(1)]
-    # Without an outline, orange is hard to see on skin. Bones between the sides stay white.
+    # Without an outline, blue is hard to see on dark clothes. Bones between the sides stay white.
     draw_lines(image, joints[bones], WHITE, width + 2)
     for colour, is_of_side in _SIDES.items():
         draw_lines(image, joints[bones[is_of_side[bones].all(1)]], colour, width)
@@ -131,14 +131,14 @@ def _add_compared_poses(
 ) -> Iterator[RgbImage]:
     """Draw the ground truth and the first estimate as thin lines, with a legend."""
     bones = np.array([HIPS, *FLOW_BONES])
-    # Each has a label and a colour. Orange and blue are taken by the sides.
+    # Each has a label and a colour.
     poses = {}
     if evaluation:
         true = pose.header.crop.to_video(evaluation.truth.metro_joints_2d())
-        poses["green: ground truth", GREEN] = true
+        poses["ground truth", COLOURS["truth"]] = true
     if pose.is_refined:
         first = mask_points(pose.before.joints_2d, pose.estimated[:, None] & pose.visible.any(0))
-        poses["yellow: first estimate", YELLOW] = first[:, : len(METRO_14)]
+        poses["first estimate", COLOURS["before"]] = first[:, : len(METRO_14)]
     poses = {
         style: _resample_joints(joints, pose.header, frames)
         for style, joints in poses.items()
@@ -148,9 +148,11 @@ def _add_compared_poses(
         scale = np.divide(image.shape[1::-1], pose.header.video.size)
         for line, ((label, colour), joints) in enumerate(poses.items()):
             points = (joints[t] + 0.5) * scale - 0.5
-            draw_lines(image, points[bones], colour, 1)
+            draw_lines(image, points[bones], colour, 2)
             draw_lines(image, points[:, None], colour, 4)
             _draw_label(image, label, colour, line)
+        if poses and pose.is_refined:
+            _draw_label(image, "refined (left is lighter)", COLOURS["after"], len(poses))
         yield image
 
 

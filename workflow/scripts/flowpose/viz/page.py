@@ -20,7 +20,7 @@ from flowpose.storage.atomic import write_text
 from flowpose.video.encoding import compute_slowdown
 from flowpose.video.source import VideoSource
 from flowpose.viz.overlay import write_overlay
-from flowpose.viz.palette import BLACK, ORANGE, SIDE_COLOURS, format_joint
+from flowpose.viz.palette import COLOURS, format_joint, shade
 from flowpose.viz.summary import summarise
 
 if TYPE_CHECKING:
@@ -37,21 +37,24 @@ def draw_page(
     video: VideoSource,
     *,
     title: str,
+    method: str = "",
     evaluation: "Evaluation | None" = None,
 ) -> None:
     """Write overlay.mp4, and then page.html, which needs no network.
 
     Both must be in the same folder. An evaluation adds the ground truth, the flows and the errors.
+    `method` is a sentence that says how the pose was computed.
 
     Raises:
         InputError: The video is missing, or is not the one that the pose was estimated from.
     """
     write_overlay(overlay, video, pose, title=title, evaluation=evaluation)
     data = _collect_data(pose, evaluation)
-    fragments = SIDE_COLOURS | {
+    fragments = COLOURS | {
         "title": html.escape(title),
         "version": __version__,
-        "orange": ORANGE,
+        "left": shade(COLOURS["after"], "left"),
+        "method": html.escape(method),
         # `</` in a text would end the script element.
         "data": json.dumps(data, allow_nan=False, separators=(",", ":")).replace("<", "\\u003c"),
         "video": _link_video(Path(overlay)),
@@ -83,7 +86,7 @@ def _collect_data(pose: PoseComparison, evaluation: "Evaluation | None") -> dict
 
 
 def _collect_errors(pose: PoseComparison, evaluation: "Evaluation") -> dict:
-    """Collect the charts and the remarks of the section "Before and after"."""
+    """Collect the charts and the remarks of the section "Errors"."""
     charts = [
         {
             "title": metric.heading,
@@ -114,8 +117,8 @@ def _group_angles(
     for name, series in product(angles["after"], angles):
         if np.isfinite(angle := angles[series][name]).any():
             side, _, name_without_side = name.partition(" ")
-            title = name_without_side if side in SIDE_COLOURS else name
-            colour = SIDE_COLOURS.get(side, BLACK)
+            title = name_without_side if side in ("right", "left") else name
+            colour = shade(COLOURS[series], side)
             line = {"series": series, "colour": colour, "values": _to_list(angle, 1)}
             if series != "truth":
                 line["uncertain"] = uncertain[name].astype(int).tolist()

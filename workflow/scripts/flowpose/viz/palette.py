@@ -15,15 +15,13 @@ from flowpose.arrays import Flow, Pixels, RgbImage
 BLACK = "#000000"
 BLUE = "#0072B2"
 GREEN = "#009E73"
-ORANGE = "#E69F00"
-SKY_BLUE = "#56B4E9"
+PURPLE = "#CC79A7"
 VERMILION = "#D55E00"
 WHITE = "#FFFFFF"
-YELLOW = "#F0E442"
-SIDE_COLOURS = {"right": VERMILION, "left": BLUE}
-# The series that are compared, in drawing order. "pose" is the motion of the estimated pose, which
-# stands in for a missing ground truth.
+# A colour has the same meaning everywhere. These are the series that are compared, in drawing
+# order. "pose" is the motion of the estimated pose, which stands in for a missing ground truth.
 COLOURS = {"truth": BLACK, "pose": GREEN, "before": VERMILION, "after": BLUE}
+LOSS_COLOUR = PURPLE
 # Lines that are drawn first are wider, so that they stay visible below the others.
 LINE_WIDTHS = {"truth": 4.5, "pose": 4.5, "before": 3, "after": 1.8}
 
@@ -45,6 +43,13 @@ _MAX_COORDINATE_PX = 1e6
 def to_rgb(colour: str) -> tuple[int, ...]:
     """Convert "#RRGGBB" to red, green and blue from 0 to 255, for OpenCV."""
     return tuple(bytes.fromhex(colour[1:]))
+
+
+def shade(colour: str, side: str) -> str:
+    """Return a colour for one side of the body: "left" is lighter, and any other is unchanged."""
+    if side != "left":
+        return colour
+    return "#" + bytes((value + 255) // 2 for value in to_rgb(colour)).hex().upper()
 
 
 def draw_lines(image: RgbImage, lines: Pixels, colour: str, width: float) -> None:

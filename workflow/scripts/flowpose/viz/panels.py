@@ -1,22 +1,28 @@
 """The style of Matplotlib's figures, and the panels that they share."""
 
+import itertools
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 import numpy as np
+from jaxtyping import Float
 from matplotlib import rc_context
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.ticker import MaxNLocator
 
 from flowpose.arrays import File, Flow, Frame, Losses, Pixels
-from flowpose.geometry.skeletons import FLOW_BONES
+from flowpose.geometry.skeletons import FLOW_BONES, HIPS
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.storage.atomic import atomic_write
 from flowpose.viz import palette
-from flowpose.viz.palette import COLOURS, SKY_BLUE
+from flowpose.viz.palette import COLOURS, LINE_WIDTHS, LOSS_COLOUR
+
+# A METRO_14 pose in one frame, and a value for each pixel of one frame.
+Joints = Float[np.ndarray, "14 3"]
+Map = Float[np.ndarray, "H W"]
 
 # The candidates for the panels of the flow, the pose and its motion. Each panel shows the first
 # metric that has values.
@@ -27,6 +33,10 @@ PANEL_METRICS = (
 )
 # The side of the square that is shown of a frame, relative to the extent of the person.
 _CROP_MARGIN = 1.35
+# The colour scale of a map covers this fraction of the pixels. The others are outliers.
+_MAP_QUANTILE = 0.995
+# A training has converged if its last epoch changes the loss by less than this fraction.
+_CONVERGED_CHANGE = 0.02
 _STYLE: dict[Any, Any] = {
     "font.size": 13,
     "axes.titlesize": 14,
@@ -85,19 +95,70 @@ def draw_image(axes: Axes, title: str, image: np.ndarray, opacity: float = 1) ->
     axes.spines[:].set(visible=True, color="0.8")
 
 
-def draw_skeleton(axes: Axes, joints: Pixels, colour: str, width: float) -> None:
-    """Draw the bones of a METRO_14 pose in px on an image, with lines of `width` points."""
-    x, y = joints[np.array(FLOW_BONES)].T
-    axes.plot(x, y, color=colour, linewidth=width, solid_capstyle="round")
+def draw_pose(
+    axes: Axes, title: str, image: Frame, poses: Mapping[str, Pixels], crop: tuple[slice, slice]
+) -> None:
+    """Draw METRO_14 poses in px on a part of an image. The keys are series, such as "truth"."""
+    draw_image(axes, title, image, opacity=0.5)
+    _draw_skeletons(axes, poses)
+    zoom_to(axes, crop)
 
 
-def draw_flows(panels: Sequence[Axes], flows: Mapping[str, Flow]) -> None:
-    """Draw flows in px with one colour scale and the colour wheel. Their keys are the titles."""
-    max_magnitude = float(norm(np.array(list(flows.values()))).max()) or 1
-    for panel, (title, flow) in zip(panels, flows.items(), strict=True):
+def draw_side_views(panels: Sequence[Axes], poses: Sequence[Mapping[str, Joints]]) -> None:
+    """Draw 3D poses from the side, with their hips at the centre. All panels have one scale.
+
+    Args:
+        poses: For each panel, METRO_14 poses in camera coordinates, m, by their series.
+    """
+    views = [{series: view_from_side(pose) for series, pose in item.items()} for item in poses]
+    radius = 1.1 * np.nanmax(np.abs([v for item in views for v in item.values()]), initial=0.1)
+    for axes, view in zip(panels, views, strict=True):
+        _draw_skeletons(axes, view)
+        axes.set(title="from the side", xlim=(-radius, radius), ylim=(radius, -radius))
+        axes.set(aspect="equal", xticks=[], yticks=[], anchor="N")
+        axes.text(0.02, 0.02, "← camera", color="0.4", fontsize=10, transform=axes.transAxes)
+        axes.spines[:].set(visible=True, color="0.8")
+
+
+def view_from_side(joints: Joints) -> Float[np.ndarray, "14 2"]:
+    """Return the depth and the downward coordinate of each joint, relative to the hips, m."""
+    return (joints - joints[list(HIPS)].mean(0))[:, [2, 1]]
+
+
+def _draw_skeletons(axes: Axes, poses: Mapping[str, Pixels]) -> None:
+    for series, joints in poses.items():
+        x, y = joints[np.array([HIPS, *FLOW_BONES])].T
+        width = LINE_WIDTHS["truth" if series == "truth" else "before"] - 1
+        axes.plot(x, y, color=COLOURS[series], linewidth=width, solid_capstyle="round")
+
+
+def draw_flows(panels: Sequence[Axes], titles: Sequence[str], flows: Sequence[Flow]) -> None:
+    """Draw flows in px with one colour scale. The first panel has the colour wheel."""
+    max_magnitude = float(norm(np.array(flows)).max()) or 1
+    for panel, title, flow in zip(panels, titles, flows, strict=True):
         draw_image(panel, title, palette.flow_to_rgb(flow / max_magnitude))
-    draw_image(panels[-1].inset_axes((0.78, 0, 0.22, 0.22)), "", palette.render_colour_wheel(201))
-    panels[-1].set_xlabel(f"rim of the wheel: {max_magnitude:.1f} px", loc="right")
+    draw_image(panels[0].inset_axes((0.78, 0, 0.22, 0.22)), "", palette.render_colour_wheel(201))
+    panels[0].set_xlabel(f"rim of the wheel: {max_magnitude:.1f} px", loc="right")
+
+
+def draw_maps(
+    panels: Sequence[Axes], title: str, maps: Sequence[Map], *, signed: bool = False
+) -> None:
+    """Draw lengths in px for each pixel, with one colour scale. NaN is light grey.
+
+    If they are `signed`, negative values are blue and positive ones red.
+    """
+    values = np.abs(np.array(maps))
+    # The 0 keeps the array from being empty.
+    values = np.append(values[np.isfinite(values)], 0)
+    limit = np.quantile(values, _MAP_QUANTILE) or values.max() or 1
+    for axes, lengths in zip(panels, maps, strict=True):
+        draw_image(axes, title, lengths)
+        axes.set_facecolor("0.85")
+        heatmap = axes.images[0]
+        heatmap.set(cmap="RdBu_r" if signed else "Greys", clim=(-limit * signed, limit))
+        bar_axes, extend = axes.inset_axes((0, -0.07, 1, 0.03)), "both" if signed else "max"
+        axes.figure.colorbar(heatmap, bar_axes, location="bottom", label="px", extend=extend)
 
 
 def draw_curve(axes: Axes, x: np.ndarray, y: np.ndarray, colour: str, label: str = "") -> None:
@@ -107,14 +168,39 @@ def draw_curve(axes: Axes, x: np.ndarray, y: np.ndarray, colour: str, label: str
 
 
 def draw_losses(axes: Axes, losses: Sequence[Losses]) -> None:
-    """Draw the mean loss of each epoch, with a curve for each cycle."""
-    for k, loss in enumerate(losses, 1):
-        colour = COLOURS["after"] if k == len(losses) else SKY_BLUE
-        draw_curve(axes, np.arange(1, len(loss) + 1), np.nanmean(loss, 1), colour, f"cycle {k}")
-    axes.set(title="Finetuning loss", xlabel="epoch", ylabel="mean over steps")
+    """Draw the loss of each step and each epoch, with one cycle after the other.
+
+    The legend says whether each training has converged.
+    """
+    start = 0
+    for cycle, (loss, marker) in enumerate(zip(losses, itertools.cycle("os^D")), 1):
+        # `max_steps` may end a training early.
+        epochs = [steps[np.isfinite(steps)] for steps in loss if np.isfinite(steps).any()]
+        if not epochs:
+            continue
+        ends = start + np.cumsum([len(steps) for steps in epochs])
+        steps, means = np.concatenate(epochs), [float(steps.mean()) for steps in epochs]
+        axes.plot(np.arange(start, ends[-1]) + 1, steps, color=LOSS_COLOUR, alpha=0.3, linewidth=1)
+        label = f"cycle {cycle}: {describe_convergence(means)}"
+        centres = ends - [(len(steps) - 1) / 2 for steps in epochs]
+        axes.plot(centres, means, f"{marker}-", color=LOSS_COLOUR, label=label)
+        start = ends[-1]
+    axes.set(title="Finetuning loss", xlabel="step (dots: means of epochs)")
     axes.xaxis.set_major_locator(MaxNLocator(5, integer=True))
-    if losses:
-        axes.legend()
+    if start:
+        # An axis from 0 does not enlarge noise. The room above is for the legend.
+        axes.set_ylim(0, 1.5 * axes.dataLim.y1 or 1)
+        axes.legend(loc="upper right", fontsize=10)
+
+
+def describe_convergence(means: Sequence[float]) -> str:
+    """Say whether a training has converged, from the mean loss of each epoch."""
+    if len(means) < 2:
+        return "only one epoch"
+    change = means[-1] / means[-2] - 1 if means[-2] else 0
+    if abs(change) < _CONVERGED_CHANGE:
+        return "converged"
+    return f"{'still falling' if change < 0 else 'rising'}, {abs(change):.0%} an epoch"
 
 
 def _save_figure(figure: Figure, *paths: File) -> None:

@@ -3,8 +3,9 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from flowpose.arrays import File, Joints2D, Pixels
+from flowpose.arrays import File, Joints2D, Joints3D, Pixels
 from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import is_finite
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import read_pose
@@ -19,11 +20,13 @@ class Scene:
     Attributes:
         header: The times of the frames, and where they are in the video.
         joints_2d: The joints of each series in px of the frames, shape (T, 14, 2).
+        joints_3d: The same in camera coordinates, m, shape (T, 14, 3).
         truth: The ground truth with its own skeleton.
     """
 
     header: FramesHeader
     joints_2d: Mapping[str, Joints2D]
+    joints_3d: Mapping[str, Joints3D]
     truth: GroundTruth
 
     def compute_displacements(self, series: str, t: int) -> Pixels:
@@ -35,9 +38,10 @@ class Scene:
 def read_scene(poses: Sequence[File], truth: File) -> Scene:
     """Read pose_0.h5, the last pose_k.h5 if there is one, and truth.h5 if it has any joint."""
     true = read_truth(truth)
-    joints_2d = {}
+    joints_2d, joints_3d = {}, {}
     if is_finite(true.joints_3d).any() or is_finite(true.metro_joints_2d()).any():
-        joints_2d["truth"] = true.metro_joints_2d()
+        joints_2d["truth"], joints_3d["truth"] = true.metro_joints_2d(), true.joints_3d
     for series, pose in zip(("before", "after"), map(read_pose, poses), strict=False):
         joints_2d[series] = pose.joints_2d.astype(float)
-    return Scene(read_header(poses[0]), joints_2d, true)
+        joints_3d[series] = pose.joints_3d[:, : len(METRO_14)].astype(float)
+    return Scene(read_header(poses[0]), joints_2d, joints_3d, true)

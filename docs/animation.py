@@ -1,0 +1,76 @@
+"""Draw the animation of the README, docs/animation.gif: `make animation`.
+
+It shows our method on the whole video of the demo's first camera, so no moment was chosen.
+"""
+
+import numpy as np
+import yaml
+from matplotlib.backends.backend_agg import FigureCanvasAgg
+from matplotlib.figure import Figure
+from pages import ROOT
+from PIL import Image
+
+import flowpose
+from flowpose.datasets.joint_labels import read_multiview
+from flowpose.viz.palette import COLOURS, estimate_max_magnitude, flow_to_rgb
+from flowpose.viz.panels import draw_image, draw_side_views, view_from_side
+
+CAMERA = "cam01"
+# Every third frame gives 20 Hz. They are played at half the speed.
+FRAMES = {"first": 0, "step": 3, "width": 320}
+FRAME_DURATION_MS = 100
+# The person is in these columns of the frames.
+COLUMNS = np.s_[:, 30:290]
+
+
+def draw_frame(image, flows, poses, radius: float) -> Image.Image:
+    """Draw an image, its two coloured flows, and two sets of 3D poses within `radius` m."""
+    figure = Figure((10, 2.75), dpi=100)
+    figure.subplots_adjust(0.002, 0.01, 0.998, 0.9, wspace=0.03)
+    panels = figure.subplots(1, 5)
+    draw_image(panels[0], "video", image[COLUMNS])
+    draw_side_views(panels[3:], poses)
+    for n, series in enumerate(("before", "after")):
+        draw_image(panels[1 + n], "", flows[n][COLUMNS])
+        panels[1 + n].set_title(f"flow {series}", color=COLOURS[series])
+        panels[3 + n].set_title(f"pose {series}, from the side", color=COLOURS[series], size=11)
+        half_width = radius * image[COLUMNS].shape[1] / image.shape[0]
+        panels[3 + n].axis((-half_width, half_width, radius, -radius))
+    canvas = FigureCanvasAgg(figure)
+    canvas.draw()
+    return Image.fromarray(np.asarray(canvas.buffer_rgba())).convert("RGB")
+
+
+def main() -> None:
+    """Run the method, and write the animation."""
+    view = yaml.safe_load((ROOT / "config/config.yaml").read_text())["sequences"][CAMERA]
+    estimator = view["estimators"]["mediapipe"]
+    clip = flowpose.estimate_pose(
+        view["video"],
+        crop=view["crop"],
+        frames=FRAMES,
+        estimator=estimator,
+        flow={"precision": "int8"},
+        refinement="ours",
+    )
+    first = flowpose.estimate_flow(clip)
+    pose = flowpose.refine_pose(clip, first)
+    flows = first, flowpose.adapt_flow(clip, first, pose)
+    truth = read_multiview(view["truth"]["file"], CAMERA).joints_3d[clip.header.index]
+
+    magnitude = estimate_max_magnitude(pair.flow for pair in first)
+    radius = 1.1 * np.nanmax(np.abs([view_from_side(joints) for joints in truth]))
+    images = []
+    for t in range(len(first)):
+        colours = [flow_to_rgb(pairs[t].flow / magnitude) for pairs in flows]
+        poses = [
+            {"truth": truth[t], "before": clip.pose.joints_3d[t]},
+            {"truth": truth[t], "after": pose.joints_3d[t]},
+        ]
+        images.append(draw_frame(clip.frames[t], colours, poses, radius))
+    path = ROOT / "docs/animation.gif"
+    images[0].save(path, append_images=images[1:], duration=FRAME_DURATION_MS, loop=0)
+
+
+if __name__ == "__main__":
+    main()
