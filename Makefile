@@ -30,7 +30,7 @@ gpu-check: DEVICE = cuda
 gpu-check: .venv/dev ## Check flowpose on a GPU. DEVICE=cpu tries it without one.
 	$(BIN)/python benchmarks/gpu_check.py --device $(DEVICE)
 
-site: .venv/dev ## Build the documentation as a website. It begins at site/index.html.
+site: .venv/dev ## Build the docs as a website, site/index.html.
 	$(BIN)/mkdocs build
 
 help: ## Show this list.

@@ -1,8 +1,40 @@
-# `make api-docs` builds the reference of the Python API from the docstrings, in site/.
+# `make site` builds the documentation in site/. A broken link or a bad docstring is an error.
 site_name: flowpose
-docs_dir: docs/api
 strict: true
-theme: readthedocs
+theme: {name: readthedocs, navigation_depth: 2}
+# The site then also works without a server.
+use_directory_urls: false
+validation: {anchors: warn, nav: {omitted_files: ignore}}
+# With this hook, paths are those in the repository.
+hooks: [docs/site_files.py]
+
+nav:
+  - flowpose: README.md
+  - Install: docs/install.md
+  - Tutorial: docs/tutorial.md
+  - How-to:
+      - Your own video: docs/own-video.md
+      - Your own estimates and labels: docs/own-estimates.md
+      - Your own flow network: docs/own-network.md
+      - Arrays in Python: docs/example.md
+      - Benchmarks: docs/benchmarks.md
+      - Clusters and GPUs: docs/cluster.md
+      - As a module: docs/module.md
+  - Method:
+      - The paper: docs/paper.md
+      - Our method: docs/method.md
+      - The lifting network: docs/lifter.md
+      - The rendered scenes: benchmarks/scenes/README.md
+  - Reference:
+      - The config: config/README.md
+      - Results: docs/results.md
+      - Exports: docs/exports.md
+      - The rules: workflow/rules/README.md
+      - The Python API: docs/api/index.md
+      - Contributing: CONTRIBUTING.md
+      - Changelog: CHANGELOG.md
+      - Notices: NOTICE.md
+
 plugins:
   - search
   - mkdocstrings:

@@ -25,7 +25,7 @@ COLUMNS = np.s_[:, 30:290]
 
 def draw_frame(image, flows, poses, radius: float) -> Image.Image:
     """Draw an image, its two coloured flows, and two sets of 3D poses within `radius` m."""
-    figure = Figure((10, 2.75), dpi=100)
+    figure = Figure((10, 2.75), dpi=86)
     figure.subplots_adjust(0.002, 0.01, 0.998, 0.9, wspace=0.03)
     panels = figure.subplots(1, 5)
     draw_image(panels[0], "video", image[COLUMNS])
@@ -33,7 +33,7 @@ def draw_frame(image, flows, poses, radius: float) -> Image.Image:
     for n, series in enumerate(("before", "after")):
         draw_image(panels[1 + n], "", flows[n][COLUMNS])
         panels[1 + n].set_title(f"flow {series}", color=COLOURS[series])
-        panels[3 + n].set_title(f"pose {series}, from the side", color=COLOURS[series], size=11)
+        panels[3 + n].set_title(f"3D pose {series}", color=COLOURS[series])
         half_width = radius * image[COLUMNS].shape[1] / image.shape[0]
         panels[3 + n].axis((-half_width, half_width, radius, -radius))
     canvas = FigureCanvasAgg(figure)

@@ -56,7 +56,7 @@ def tabulate_metrics(rows: dict[str, pd.Series], names: Sequence[str]) -> str:
 def describe_demo() -> Iterator[Part]:
     """All methods of the demo."""
     names = *_POSE_METRICS, "accel_mm", "epe_px"
-    yield "README.md", "errors", tabulate_metrics(read_means("demo"), names)
+    yield "docs/tutorial.md", "errors", tabulate_metrics(read_means("demo"), names)
 
 
 def describe_paper() -> Iterator[Part]:

@@ -68,5 +68,4 @@ def test_the_unit_tests_pass(clone):
     if version.strip() == str(sys.version_info[:2]):
         run(clone, "../python/bin/python", "-c", "import flowpose; flowpose.process_video")
     else:
-        # The installation's output would hide that of a test which fails.
-        subprocess.run(["make", "unit", "PIP_QUIET=2"], cwd=clone, check=True)
+        subprocess.run(["make", "unit"], cwd=clone, check=True)

@@ -142,7 +142,7 @@ def test_both_methods_and_a_control_are_in_one_figure(project):
     control = OURS | {"name": "control", "refinement": "ours-without-flow", "crop_flow": "none"}
     project.set("methods", [PAPER, OURS, control | {"compared_with": "ours"}])
     # The figure of the sequence still shows our method.
-    run = project.snakemake(target=["all", "results/toy/figure.png"])
+    run = project.snakemake(target="all")
     jobs = {"refine_pose": 1, "score": 1, "draw_methods": 1, "all": 1, **TABLES}
     assert run.ok and without_settings(run.jobs()) == jobs, run.text
     assert (project.folder / "results/toy/figure.png").read_bytes().startswith(b"\x89PNG")

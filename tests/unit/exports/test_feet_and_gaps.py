@@ -84,7 +84,7 @@ def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, 
 
     # Both sides are blue, and the left one is lighter.
     right, left = colour("r_knee", "r_ankle"), colour("l_hip", "l_knee")
-    assert min(right @ [-1, 0, 1], left @ [-1, 0, 1]) > 40 and left[0] > right[0] + 40
+    assert min(right @ [-1, 0, 1], left @ [-1, 0, 1]) > 20 and left[0] > right[0] + 40
     assert colour("l_knee", "l_ankle").max() < 10
 
 

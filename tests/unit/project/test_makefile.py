@@ -1,6 +1,7 @@
 """`make help` fits on one screen, and the targets that it lists exist."""
 
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -32,3 +33,21 @@ def test_each_target_of_the_help_does_something():
 
 def test_make_without_a_target_makes_the_table():
     assert list_commands() == list_commands("table")
+
+
+def test_an_installation_prints_one_line_unless_it_fails(tmp_path):
+    for name in ("Makefile", "maintainers.mk"):
+        shutil.copy(ROOT / name, tmp_path)
+    shutil.copytree(ROOT / "envs", tmp_path / "envs")
+    (tmp_path / ".venv/bin").mkdir(parents=True)
+    (tmp_path / ".venv/bin/python").touch()
+
+    def install(target, installer):
+        command = ["make", "--no-print-directory", target, "PIP=echo", f"INSTALL={installer}"]
+        return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+
+    (line,) = install(".venv/workflow", "echo").stdout.splitlines()
+    assert line.startswith("Installing") and ".venv/install.log" in line
+    failed = install(".venv/dev", "sh -c 'echo no space; exit 1'")
+    assert failed.returncode and "no space\nThe installation failed" in failed.stdout
+    assert not (tmp_path / ".venv/dev").exists()

@@ -47,7 +47,8 @@ def test_the_workflow_neither_reads_nor_patches_the_internals_of_snakemake():
     forbidden = [
         r"\bworkflow\.(?:dag|rules|get_rule|persistence|scheduler|globals|_)",
         # A class or a module can only be patched if it is imported.
-        r"\bimport snakemake|\bfrom snakemake(?!\.utils )|['\"]snakemake[.'\"]",
+        # The interface for plugins is public.
+        r"\bimport snakemake|\bfrom snakemake(?!\.utils |_interface_logger_plugins)|['\"]snakemake[.'\"]",
         r"\b(?:workflow|snakemake|logger)\.[\w.]+ = ",
         r"\b(?:setattr|type)\((?:workflow|snakemake)",
     ]

@@ -125,7 +125,7 @@ def test_a_folder_of_google_drive_is_completed_after_a_failure(drive, tmp_path):
 
 @pytest.mark.parametrize("served", ["answer = 42\n", "answer = 43\n", None])
 def test_a_file_comes_from_its_authors_or_else_from_a_package(
-    server, tiny_wheel, tmp_path, monkeypatch, served
+    server, tiny_wheel, tmp_path, monkeypatch, served, caplog, capfd
 ):
     right = "answer = 42\n"
     monkeypatch.setenv("PIP_NO_INDEX", "1")
@@ -140,5 +140,8 @@ def test_a_file_comes_from_its_authors_or_else_from_a_package(
     for _ in range(2):
         assert fetch(folder, sha256=sha256, **source) == list(folder.iterdir())
     assert (folder / "tiny.py").read_text() == right and len(server.requests) == 1
+    said = [] if served == right else ["tiny.py comes from its second source, tiny==1.5"]
+    assert [message.partition(", with")[0] for message in caplog.messages] == said
+    assert capfd.readouterr().out == ""
     with pytest.raises(FlowposeError, match=r"(?s)no tiny.py with the SHA-256 .*fetched/tiny.py"):
         fetch(folder, sha256=SHA256, **source)

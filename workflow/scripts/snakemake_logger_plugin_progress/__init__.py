@@ -71,7 +71,10 @@ class LogHandler(LogHandlerBase):
             counts = Counter(self.running.values()).items()
             rules = (rule if count == 1 else f"{count} x {rule}" for rule, count in counts)
             self.bar.set_description_str(", ".join(rules), refresh=False)
-            self.bar.update(n_finished)
+            self.bar.n += n_finished
+            # The next job starts at once, and a file should name it.
+            if self.running:
+                self.bar.update(0)
 
 
 def _is_important(record: logging.LogRecord) -> bool:

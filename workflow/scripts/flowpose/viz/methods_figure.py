@@ -44,8 +44,8 @@ _BARS: dict[str, dict[str, Any]] = {
     "control or ablation": {"facecolor": WHITE, "edgecolor": COLOURS["after"], "hatch": "//"},
 }
 _DOTS: dict[str, Any] = {"marker": "o", "linestyle": "", "color": "0.3", "markerfacecolor": WHITE}
-# The number of characters that fit above a method's panels.
-_TITLE_WIDTH = 36
+# The number of characters that fit above a panel.
+_TITLE_WIDTH = 20
 
 
 @dataclass(frozen=True)
@@ -145,14 +145,15 @@ def _draw_example(area: SubFigure, example: Example) -> None:
     """Draw four panels for each method: its pose from two sides, its flow, and a map."""
     truth, estimates = example.truth, list(example.methods.values())
     crop = find_person_crop(example.image, [item.joints_2d for item in (truth, *estimates)])
-    blocks = area.subfigures(1, len(estimates), squeeze=False, wspace=0.04)[0]
-    panels = np.array([block.subplots(2, 2).ravel() for block in blocks])
+    # A row for each method, with its panels in the order of reading.
+    panels = area.subplots(2, 2 * len(estimates)).reshape(2, -1, 2).swapaxes(0, 1).reshape(-1, 4)
     views = []
     for n, (name, estimate) in enumerate(example.methods.items()):
         series = "after" if n else "before"
-        blocks[n].suptitle(textwrap.fill(name, _TITLE_WIDTH), color=COLOURS[series], weight="bold")
         poses = {"truth": truth.joints_2d, series: estimate.joints_2d}
-        draw_pose(panels[n, 0], "pose", example.image, poses, crop)
+        draw_pose(panels[n, 0], "", example.image, poses, crop)
+        title = textwrap.fill(name, _TITLE_WIDTH)
+        panels[n, 0].set_title(title, color=COLOURS[series], weight="bold")
         views.append({"truth": truth.joints_3d, series: estimate.joints_3d})
     draw_side_views(list(panels[:, 1]), views)
 

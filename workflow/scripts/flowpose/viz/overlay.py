@@ -152,7 +152,7 @@ def _add_compared_poses(
             draw_lines(image, points[:, None], colour, 4)
             _draw_label(image, label, colour, line)
         if poses and pose.is_refined:
-            _draw_label(image, "refined (left is lighter)", COLOURS["after"], len(poses))
+            _draw_label(image, "refined", COLOURS["after"], len(poses))
         yield image
 
 
