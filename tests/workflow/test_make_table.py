@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from forked_snakemake import run_snakemake
 from toy import ONE_THREAD, ROOT
 
 pytestmark = pytest.mark.slow
@@ -38,8 +39,10 @@ def test_a_run_has_one_bar_its_table_and_two_paths(project):
     assert "algorithm paper" in (project.folder / "results/toy/right/page.html").read_text()
     assert make_table(project)[1][-1].startswith("Nothing to be done")
 
-    run = project.snakemake("--report", "report.html", target=[])
-    assert run.ok, run.text
+    # It needs neither targets nor --cores.
+    arguments = ["--configfile", project.configfile, "--report", "report.html"]
+    code, text = run_snakemake(arguments, project.folder)
+    assert code == 0, text
     report = (project.folder / "report.html").read_text()
     assert "results/toy/figure.png" in report and "angles.png" not in report
 

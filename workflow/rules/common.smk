@@ -252,7 +252,11 @@ def memory_of_readers(sources):
 
 def threads_of_video(w=None):
     """Up to 4 threads. Several videos at a time make better use of the cores."""
-    return min(4, max(1, workflow.cores // max(1, len(dataset.sequences))))
+    try:
+        return min(4, max(1, workflow.cores // max(1, len(dataset.sequences))))
+    except WorkflowError:
+        # `--report` needs no --cores.
+        return 1
 
 
 def threads_of_flow(flow):

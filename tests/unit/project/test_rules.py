@@ -48,7 +48,8 @@ def test_the_workflow_neither_reads_nor_patches_the_internals_of_snakemake():
         r"\bworkflow\.(?:dag|rules|get_rule|persistence|scheduler|globals|_)",
         # A class or a module can only be patched if it is imported.
         # The interface for plugins is public.
-        r"\bimport snakemake|\bfrom snakemake(?!\.utils |_interface_logger_plugins)|['\"]snakemake[.'\"]",
+        r"\bimport snakemake|\bfrom snakemake(?!\.utils |_interface_logger_plugins)",
+        r"['\"]snakemake[.'\"]",
         r"\b(?:workflow|snakemake|logger)\.[\w.]+ = ",
         r"\b(?:setattr|type)\((?:workflow|snakemake)",
     ]

@@ -69,8 +69,8 @@ def write_overlay(
 
     joints = _resample_joints(pose.after.joints_2d, header, frames)
     visible = resample_linear(pose.visible.astype(float), header.time, time) >= 0.5
-    images = _draw_frames(video, info, frames, joints, visible & is_in_image(joints, info.size))
-    images = _add_compared_poses(images, pose, evaluation, frames)
+    images = _add_compared_poses(_read_frames(video, info, frames), pose, evaluation, frames)
+    images = _add_refined_pose(images, info, joints, visible & is_in_image(joints, info.size))
     if evaluation and evaluation.flows:
         images = _add_flows(images, evaluation, header, frames, _MAX_SIDE_PX // 2)
 
@@ -91,17 +91,22 @@ def _resample_joints(
     return resample_cubic(joints, header.time, np.interp(frames, header.index, header.time))
 
 
-def _draw_frames(
-    video: VideoSource, info: VideoInfo, frames: range, joints: Points2D, visible: JointMask
-) -> Iterator[RgbImage]:
-    """Yield frames of a video with their joints, which are in px of the video."""
+def _read_frames(video: VideoSource, info: VideoInfo, frames: range) -> Iterator[RgbImage]:
+    """Yield frames of a video in the size of the overlay."""
     scaled = CropTransform.from_video_size(info.size, None, None, _MAX_SIDE_PX, info.aspect)
     width, height = scaled.size
     # H.264 needs even sides.
-    size = width - width % 2, height - height % 2
-    for t, image in enumerate(video.read_images(info, frames, size)):
+    yield from video.read_images(info, frames, (width - width % 2, height - height % 2))
+
+
+def _add_refined_pose(
+    images: Iterator[RgbImage], info: VideoInfo, joints: Points2D, visible: JointMask
+) -> Iterator[RgbImage]:
+    """Draw the visible joints, which are in px of the video."""
+    for t, image in enumerate(images):
+        scale = np.divide(image.shape[1::-1], info.size)
         if visible[t].any():
-            _draw_skeleton(image, (joints[t] + 0.5) * size / info.size - 0.5, visible[t])
+            _draw_skeleton(image, (joints[t] + 0.5) * scale - 0.5, visible[t])
         yield image
 
 
@@ -148,7 +153,7 @@ def _add_compared_poses(
         scale = np.divide(image.shape[1::-1], pose.header.video.size)
         for line, ((label, colour), joints) in enumerate(poses.items()):
             points = (joints[t] + 0.5) * scale - 0.5
-            draw_lines(image, points[bones], colour, 2)
+            draw_lines(image, points[bones], colour, 1)
             draw_lines(image, points[:, None], colour, 4)
             _draw_label(image, label, colour, line)
         if poses and pose.is_refined:
