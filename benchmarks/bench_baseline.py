@@ -10,6 +10,7 @@ working tree includes uncommitted changes, but not untracked files. They compute
   STUDY may have several files. BASELINE_STUDY gives the baseline other ones.
 
 PRECISION=exact keeps the flow `raft` in float32 in both, as on a laptop without bfloat16.
+The demo has a flow of its own, which this does not change.
 """
 
 import argparse
@@ -97,11 +98,13 @@ def compare_on_study(folders: list[Path], precision: str, studies: list[str]) ->
         folder: ["--configfile", *study.split()] if study else []
         for folder, study in zip(folders, studies, strict=True)
     }
-    targets = ["results/table.csv", *([] if any(studies) else ["results/demo/figure.png"])]
 
     def measure(folder: Path) -> Measurement:
         # Earlier commits have a single flow.
         has_parts = (folder / "workflow/rules/methods.smk").exists()
+        targets = ["results/table.csv"]
+        if not any(studies):
+            targets += ["all"] if has_parts else ["results/demo/figure.png"]
         flow = {"precision": precision}
         keys = f"flows={{raft: {flow}}}" if has_parts else f"flow={flow}"
         return measure_run(
