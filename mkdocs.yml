@@ -5,6 +5,7 @@ theme: {name: readthedocs, navigation_depth: 2}
 # The site then also works without a server.
 use_directory_urls: false
 validation: {anchors: warn, nav: {omitted_files: ignore}}
+markdown_extensions: [pymdownx.superfences]
 # With this hook, paths are those in the repository.
 hooks: [docs/site_files.py]
 

@@ -2,6 +2,7 @@
 import gc
 import os
 import sys
+from copy import deepcopy
 from pathlib import Path
 
 # The folder of flowpose. Snakemake may run in another one, or have this workflow as a module.
@@ -28,6 +29,9 @@ os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 USES_CONDA = bool(workflow.deployment_settings.deployment_method)
 if workflow.storage_settings.default_storage_provider:
     sys.exit("--default-storage-provider: not supported (use a file system that all nodes share)")
+
+# Somebody who replaces the demo's methods gets no warning about the demo's unused parts.
+KEYS_WITH_METHODS = deepcopy(config) if "methods" in config else None
 
 # A config without videos of its own changes the demo.
 if not Config.names_videos(config):

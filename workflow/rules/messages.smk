@@ -12,7 +12,7 @@ if not IS_MODULE:
 
 
 onstart:
-    for warning in list_warnings(dataset, USER_KEYS):
+    for warning in list_warnings(dataset, KEYS_WITH_METHODS or USER_KEYS):
         print(warning, file=sys.stderr)
     has_network = any(
         flow.is_network and f"flows/{name}" in needed_settings

@@ -18,10 +18,6 @@ with job(snakemake):
     draw_figure(
         preview, scene, scores, output.figure, output.figure_pdf, title=title, losses=losses
     )
-    draw_angle_curves(
-        read_pose_comparison(inputs.before, inputs.after),
-        scene.truth.joints_3d,
-        output.angles,
-        output.angles_pdf,
-        title=title,
-    )
+    pose = read_pose_comparison(inputs.before, inputs.after)
+    truth = scene.truth.in_first_camera(pose.camera.rotation)
+    draw_angle_curves(pose, truth, output.angles, output.angles_pdf, title=title)

@@ -1,6 +1,7 @@
 """The API with arrays and tensors in place of files."""
 
 import tempfile
+from dataclasses import replace
 
 import cv2
 import numpy as np
@@ -146,7 +147,25 @@ class Shift(torch.nn.Module):
         self.motion = torch.nn.Parameter(torch.zeros(1, 2, 1, 1))
 
     def forward(self, images, next_images):
-        return self.motion.expand(1, 2, *images.shape[2:])
+        return self.motion.expand(1, 2, images.shape[2], images.shape[3])
+
+
+def test_a_truth_is_in_the_axes_of_each_frame(clip, pose):
+    """A refined pose is in those of the first frame."""
+    rotation = Rotation.from_rotvec(np.outer(np.linspace(0, 0.4, T), [0, 1, 0])).as_matrix()
+    camera = replace(pose.camera_estimate, rotation=rotation)
+    turned = replace(pose._rotate(rotation), camera_estimate=camera)
+    errors = [flowpose.evaluate(clip, item, TRUE)["mpjpe_mm"] for item in (pose, turned)]
+    np.testing.assert_allclose(*errors, atol=0.01)
+
+
+@pytest.mark.filterwarnings("ignore:`torch.jit")
+@pytest.mark.parametrize("convert", [torch.jit.script, torch.nn.Module.double])
+def test_torchscript_and_float64_are_trained_even_without_gradients(convert):
+    clip, network = make_clip(FRAMES[:3], NOISY[:3], KEYPOINTS[:3]), convert(Shift())
+    with torch.no_grad():
+        finetuned = flowpose.finetune(clip.with_settings(algorithm="paper"), clip.pose, network)
+    assert finetuned.motion[0, 0] > 0 and not network.motion.any()
 
 
 def test_the_papers_cycles_take_any_module():
@@ -194,6 +213,9 @@ def test_wrong_flows_labels_and_networks_get_a_message(clip, pose, flows):
         ),
         "truth: .* in mm instead of m": lambda: flowpose.evaluate(clip, pose, 1000 * TRUE),
         "truth: .* behind the camera": lambda: flowpose.evaluate(clip, pose, NOISY),
+        "truth: it does not fit the person": lambda: flowpose.evaluate(
+            clip, pose, TRUE * [1, -1, 1]
+        ),
         "network: expected a torch.nn.Module": lambda: flowpose.bootstrap(clip, "raft"),
     }
     for message, call in calls.items():

@@ -82,7 +82,7 @@ def list_configs(page):
     blocks += re.findall(r"\n\n(    \w+:.*\n(?:    .*\n)*)", page)
     for block in blocks:
         yield ["config/h36m.yaml"] * ("{subject}" in block), yaml.safe_load(block)
-    page = page.replace("\\\n", "").replace("$H", "config/h36m.yaml")
+    page = page.replace("\\\n", "")
     for before, keys in re.findall(r"([^`\n]*)--config ([^`#\n]+)", page):
         yield re.findall(r"config/\w+\.yaml", before), parse_config(shlex.split(keys))
 

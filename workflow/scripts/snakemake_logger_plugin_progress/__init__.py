@@ -34,6 +34,8 @@ class LogHandler(LogHandlerBase):
         """Follow one of Snakemake's events."""
         fields = vars(record)
         match fields.get("event"):
+            case _ if self.common_settings.dryrun:
+                print(record.getMessage(), file=sys.stderr)
             case LogEvent.RUN_INFO:
                 self._start(fields["stats"]["total"])
             case LogEvent.JOB_INFO:

@@ -54,7 +54,7 @@ def describe_network(network: Module, flow: FlowSettings) -> FlowSettings:
     """
     name = type(network).__name__
     problem = f"expected a torch.nn.Module, found {name}"
-    check(hasattr(network, "state_dict"), "network", problem)
+    check(hasattr(network, "state_dict") and not isinstance(network, type), "network", problem)
     if flow.is_network and not flow.kind.is_optimised:
         return flow
     package = type(network).__module__.partition(".")[0]

@@ -170,6 +170,8 @@ def finetune(
     """
     settings = _get_part(clip, "finetuning")
     clip.check_pose(pose)
+    import torch
+
     from flowpose.flow.training.checkpoints import TrainingOptions
     from flowpose.stages.finetune import configure_for_training
     from flowpose.stages.finetune import finetune as finetune_stage
@@ -179,7 +181,11 @@ def finetune(
     fields = None if flows is None else _list_fields(clip, flows)
     flow = configure_for_training(_get_flow(clip, "flow", network), settings)
     options = TrainingOptions(progress=make_progress_bar("finetune"))
-    with load_network(flow, network, clip.settings.device, clip.frames) as loaded:
+    # Evaluation code often runs within `torch.no_grad()`.
+    with (
+        torch.enable_grad(),
+        load_network(flow, network, clip.settings.device, clip.frames) as loaded,
+    ):
         finetune_stage(clip.frames, pose, loaded, settings, options, fields, clip.header)
         return loaded.model
 

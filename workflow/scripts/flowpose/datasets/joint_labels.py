@@ -10,8 +10,9 @@ import numpy as np
 
 from flowpose.arrays import File, Joints3D, Points2D, Points3D
 from flowpose.errors import check, wrap_parse_errors
+from flowpose.geometry.camera import correlate_with_image
 from flowpose.geometry.skeletons import HIPS, METRO_14, Skeleton, convert_joints, find_skeleton
-from flowpose.geometry.vectors import is_finite, mask_points, subtract_mean
+from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.readers.npz import (
     Arrays,
     get_numbers,
@@ -162,7 +163,9 @@ def make_labels(points: Arrays, skeleton: Skeleton, sources: dict[str, str]) -> 
         remarks = ("the truth has no joints_2d, so the flow is not scored at the joints",)
     if "joints_3d" in points:
         _check_camera_coordinates(joints_3d, joints_2d, skeleton, sources["joints_3d"])
-    return Labels(sources[first], joints_3d, skeleton, joints_2d, skeleton, remarks=remarks)
+    labels = Labels(sources[first], joints_3d, skeleton, joints_2d, skeleton, remarks=remarks)
+    # Nothing says that this camera rests.
+    return replace(labels, moving_camera=True)
 
 
 def read_no_labels() -> Labels:
@@ -184,13 +187,8 @@ def _check_camera_coordinates(
     problem = f"{1 - fraction:.0%} of the joints are behind the camera"
     check(fraction > _MIN_FRACTION_IN_FRONT, where, problem, remedy)
 
-    # Whatever the intrinsics are, the rays to the joints have the shape of the 2D labels.
-    in_both = in_front & is_finite(joints_2d)
-    points = mask_points(joints_3d, in_both)
-    rays = subtract_mean(points[..., :2] / points[..., 2:], 1)
-    pixels = subtract_mean(mask_points(joints_2d, in_both), 1)
-    min_product = _MIN_CORRELATION * np.sqrt(np.nansum(rays**2) * np.nansum(pixels**2))
-    check(np.nansum(rays * pixels) >= min_product, where, "they do not fit joints_2d", remedy)
+    is_wrong = correlate_with_image(joints_3d, joints_2d) < _MIN_CORRELATION
+    check(not is_wrong, where, "they do not fit joints_2d", remedy)
 
 
 def _project_to_camera(world_mm: Joints3D, calibration: File, camera: str, source: str) -> Labels:
@@ -216,4 +214,5 @@ def _project_to_camera(world_mm: Joints3D, calibration: File, camera: str, sourc
     scale = read_finite("video_to_calibration_scale")
     offset = read_finite("video_to_calibration_offset_px", 2)
     video_px = calibration_px / scale - offset
-    return Labels(source, camera_mm * _M_PER_MM, METRO_14, video_px, METRO_14)
+    # The rendered scenes store the joints of a moving camera in this format.
+    return Labels(source, camera_mm * _M_PER_MM, METRO_14, video_px, METRO_14, moving_camera=True)

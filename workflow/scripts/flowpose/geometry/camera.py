@@ -10,7 +10,7 @@ from flowpose._utils.batches import in_batches
 from flowpose.arrays import Indices, Points2D, Points3D, Vectors
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader, VideoInfo
-from flowpose.geometry.vectors import is_finite, mask_points, normalize
+from flowpose.geometry.vectors import is_finite, mask_points, normalize, subtract_mean
 
 # The near plane. The depth of nearer points is clamped, so that their projection stays finite.
 MIN_DEPTH_M = 0.2
@@ -201,3 +201,16 @@ def look_at_rotation(points: Float[np.ndarray, "*n 3"]) -> Float[np.ndarray, "*n
         [x, y, z],
     )
     return np.stack([np.stack(row, -1) for row in rows], -2)
+
+
+def correlate_with_image(joints_3d: Points3D, joints_2d: Points2D) -> float:
+    """Correlate the rays to joints in camera coordinates with their positions in px.
+
+    It is near 1 for any intrinsics if the axes are right, and NaN if no joint is in both.
+    """
+    in_both = (joints_3d[..., 2] > 0) & is_finite(joints_2d)
+    points = mask_points(joints_3d, in_both)
+    rays = subtract_mean(points[..., :2] / points[..., 2:], 1)
+    pixels = subtract_mean(mask_points(joints_2d, in_both), 1)
+    scale = np.sqrt(np.nansum(rays**2) * np.nansum(pixels**2))
+    return float(np.nansum(rays * pixels) / scale) if scale else np.nan

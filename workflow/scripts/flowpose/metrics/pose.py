@@ -8,6 +8,7 @@ from jaxtyping import Float
 from flowpose.arrays import FrameMask, Points2D, Points3D, Times
 from flowpose.errors import check
 from flowpose.geometry import vectors
+from flowpose.geometry.camera import correlate_with_image
 from flowpose.geometry.frames import CropTransform, TrackingCrop, frame_rate
 from flowpose.geometry.joint_angles import angle_differences, joint_angles
 from flowpose.geometry.skeletons import HIPS
@@ -44,6 +45,8 @@ _PCK_2D_FRACTION = 0.1
 # If the true and the detected person differ in size by more than this factor, the ground truth is
 # for images of another resolution.
 _MAX_SIZE_RATIO = 1.33
+# True joints that correlate less with the keypoints are in other axes.
+_MIN_CORRELATION = 0.3
 
 Errors = Float[np.ndarray, "T J"]
 
@@ -334,6 +337,8 @@ def score_pose(
     estimated_2d = is_finite(first.joints_2d) & counts
     detected = keypoints.apply_repairs(refined.repairs).detected_joints()
     _check_person_size(true_2d, detected)
+    if not is_finite(true_2d).any():
+        _check_axes(truth.joints_3d, detected)
 
     joints_3d = mask_points(truth.align_axes(pose).joints_camera, estimated_3d)
     joints_2d = mask_points(pose.joints_2d, estimated_2d)
@@ -384,3 +389,10 @@ def _check_person_size(true: Points2D, keypoints: Points2D) -> None:
     remedy = "is the ground truth or its calibration for a different resolution?"
     is_plausible = np.isnan(ratio) or 1 / _MAX_SIZE_RATIO < ratio < _MAX_SIZE_RATIO
     check(is_plausible, "truth", problem, remedy)
+
+
+def _check_axes(true: Points3D, keypoints: Points2D) -> None:
+    """Raise an InputError unless the rays to the true joints have the shape of the keypoints."""
+    remedy = "use the camera's coordinates: x is right, y down, z forward"
+    is_wrong = correlate_with_image(true, keypoints) < _MIN_CORRELATION
+    check(not is_wrong, "truth", "it does not fit the person in the video", remedy)

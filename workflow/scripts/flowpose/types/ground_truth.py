@@ -65,6 +65,12 @@ class GroundTruth:
         """
         return pose.in_moving_camera() if self.moving_camera else pose
 
+    def in_first_camera(self, rotation: Float[np.ndarray, "T 3 3"] | None) -> Joints3D:
+        """Return the 3D joints in the axes of the first frame, given a pose's camera `rotation`."""
+        if rotation is None or not self.moving_camera:
+            return self.joints_3d
+        return self.joints_3d @ rotation.mT
+
     def metro_joints_2d(self) -> Joints2D:
         """Convert the 2D joints to METRO_14 in px, shape (T, 14, 2). Missing joints are NaN."""
         return convert_joints(self.joints_2d.astype(float), Skeleton(self.names_2d), METRO_14)

@@ -59,10 +59,8 @@ class Evaluation:
 
     def compute_true_angles(self, pose: PoseComparison) -> dict[str, Angle]:
         """Compute the `name_angles` of the truth in degrees, with the vertical of a pose."""
-        joints = self.truth.joints_3d
-        if self.truth.moving_camera and pose.camera.rotation is not None:
-            # The vertical is known in the axes of the first frame.
-            joints = joints @ pose.camera.rotation.mT
+        # The vertical is known in the axes of the first frame.
+        joints = self.truth.in_first_camera(pose.camera.rotation)
         angles = name_angles(joint_angles(joints, pose.up))
         return {name: unwrap_degrees(angle) for name, angle in angles.items()}
 

@@ -98,7 +98,7 @@ def draw_angle_curves(pose: PoseComparison, truth: Joints3D, *paths: File, title
     """Draw the joint angles over time, with a panel for each angle.
 
     Args:
-        truth: The true joints in camera coordinates, m, shape (T, 14, 3); NaN where missing.
+        truth: The true joints in the first frame's axes, m, shape (T, 14, 3); NaN where missing.
     """
     angles = {"before": pose.angles(pose.before), "after": pose.angles(pose.after)}
     if np.isfinite(truth).any():

@@ -14,7 +14,6 @@ from matplotlib.patches import Patch
 
 from flowpose.arrays import File, Flow, Frame, Losses, Pixels
 from flowpose.geometry.sampling import compensate_crop_motion
-from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import norm
 from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.storage.flow_file import read_pairs
@@ -90,9 +89,9 @@ def read_example(
     t = (len(header.time) - 1) // 2
     scale, estimates, field = header.scales[t + 1], {}, None
     for name, (pose_file, flow_file) in methods.items():
-        pose, joints = read_pose(pose_file), np.s_[t, : len(METRO_14)]
+        pose = true.align_axes(read_pose(pose_file))
         flow = compensate_crop_motion(read_pairs(flow_file, [t])[t], header.crop, t)
-        estimates[name] = Estimate(pose.joints_2d[joints], pose.joints_3d[joints], flow / scale)
+        estimates[name] = Estimate(pose.joints_2d[t], pose.joints_3d[t], flow / scale)
     if true_flow:
         with open_true_flow(true_flow) as fields:
             field = fields[t].flow / scale if np.isfinite(fields[t].flow).any() else None

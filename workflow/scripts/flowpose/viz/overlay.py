@@ -69,8 +69,9 @@ def write_overlay(
 
     joints = _resample_joints(pose.after.joints_2d, header, frames)
     visible = resample_linear(pose.visible.astype(float), header.time, time) >= 0.5
-    images = _add_compared_poses(_read_frames(video, info, frames), pose, evaluation, frames)
+    images = _read_frames(video, info, frames)
     images = _add_refined_pose(images, info, joints, visible & is_in_image(joints, info.size))
+    images = _add_compared_poses(images, pose, evaluation, frames)
     if evaluation and evaluation.flows:
         images = _add_flows(images, evaluation, header, frames, _MAX_SIDE_PX // 2)
 

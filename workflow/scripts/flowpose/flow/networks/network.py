@@ -121,7 +121,7 @@ class Network(ABC):
             device_name = torch.cuda.get_device_name(torch_device) if is_gpu else torch_device.type
             with configure_torch(threads, tf32=precision != "exact"):
                 if isinstance(weights, nn.Module):
-                    model = copy_module(weights)
+                    model = copy_module(weights).float()
                 else:
                     # Each job gets the same random weights, and the caller keeps its generator.
                     with torch.random.fork_rng(devices=[]):

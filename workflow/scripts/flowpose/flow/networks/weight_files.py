@@ -113,8 +113,12 @@ def set_weights(model: nn.Module, state: dict[str, Tensor], path: File, name: st
 
 def copy_module(model: nn.Module) -> nn.Module:
     """Copy a network, even if it still holds tensors of its last training step, as CRAFT does."""
-    with _DetachingCopies():
-        return deepcopy(model)
+    # With gradients, the copy of a TorchScript module would depend on the original.
+    with torch.no_grad(), _DetachingCopies():
+        copy = deepcopy(model)
+    for weights, original in zip(copy.parameters(), model.parameters(), strict=True):
+        weights.requires_grad_(original.requires_grad)
+    return copy
 
 
 class _DetachingCopies(TorchFunctionMode):
