@@ -107,7 +107,7 @@ def _fetch_from_archives(
     if path.is_file() and atomic.sha256(path) == sha256:
         return path
     path.parent.mkdir(parents=True, exist_ok=True)
-    failures = []
+    failures: list[str] = []
     for source in sources:
         if not all(source.values()):
             continue

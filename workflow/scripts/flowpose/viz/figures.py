@@ -72,10 +72,10 @@ def draw_figure(
     t, index = preview.pair, scene.header.index
     title += f": {scene.header.time[t]:.2f} s, frames {index[t]} to {index[t + 1]}"
     crop = find_person_crop(preview.image, [joints[t] for joints in scene.joints_2d.values()])
-    has_truth = "truth" in scene.joints_2d and is_finite(scene.joints_2d["truth"][t]).any()
+    has_truth = "truth" in scene.joints_2d and bool(is_finite(scene.joints_2d["truth"][t]).any())
     if preview.flows and not has_truth:
         title += ", where the distance between pose and flow changed most"
-    elif preview.flows and not np.array_equal(*preview.flows.values()):
+    elif preview.flows and not np.array_equal(preview.flows["before"], preview.flows["after"]):
         title += ", where the flow's error changed most"
 
     n_rows = 3 if preview.flows else 2
