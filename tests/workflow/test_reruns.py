@@ -49,11 +49,11 @@ CHANGES = [
     ("inputs/truth.npz", None, 2 * FROM_TRUTH),
     ("inputs/raft.pth", None, 2 * FROM_FLOW),
     (f"{LIBRARY}/pose/refinement/energy.py", None, 2 * FROM_OUR_POSE),
-    (f"{LIBRARY}/flow/guidance.py", None, 2 * FROM_OUR_FLOW),
+    (f"{LIBRARY}/flow/adaptation/guidance.py", None, 2 * FROM_OUR_FLOW),
     # The photometric error of every flow is measured on the limbs.
-    (f"{LIBRARY}/flow/limbs.py", None, 2 * ["adapt_flow", *SCORES]),
+    (f"{LIBRARY}/flow/adaptation/limbs.py", None, 2 * ["adapt_flow", *SCORES]),
     (f"{LIBRARY}/paper/targets.py", None, 2 * FROM_WEIGHTS),
-    (f"{LIBRARY}/metrics/text_tables.py", None, []),
+    (f"{LIBRARY}/tables/text_tables.py", None, []),
     (f"{LIBRARY}/datasets/joint_labels.py", None, 2 * FROM_TRUTH),
     # Only one sequence has this reader.
     (f"{LIBRARY}/readers/paper.py", None, FROM_ESTIMATE),
@@ -62,6 +62,7 @@ CHANGES = [
 
 def append_to(path: Path) -> None:
     """Edit any file, and give it an old date, as mv, cp -p, rsync -a and unzip may."""
+    assert path.is_file(), path
     with path.open("ab") as stream:
         stream.write(b"EDITED = True\n")
     os.utime(path, (1e9, 1e9))
@@ -106,7 +107,11 @@ def test_edits_of_other_code_repeat_no_job_of_the_papers_method(project):
     ("file", "old", "new"),
     [
         ("flow/networks/raft/estimator.py", "CONTINUED_ITERATIONS = 3", "CONTINUED_ITERATIONS = 1"),
-        ("flow/schedule.py", "settings.epochs * n_pairs", "settings.epochs * n_pairs // 2"),
+        (
+            "flow/training/schedule.py",
+            "settings.epochs * n_pairs",
+            "settings.epochs * n_pairs // 2",
+        ),
     ],
 )
 def test_an_edit_of_any_code_of_the_training_gives_other_weights(project, file, old, new):
@@ -236,7 +241,7 @@ def test_dates_in_the_future_hide_no_change(project):
 @pytest.mark.parametrize(
     ("file", "rule"),
     [
-        (f"{LIBRARY}/pose/ground_truth.py", "extract_frames"),
+        (f"{LIBRARY}/stages/assemble_truth.py", "extract_frames"),
         ("inputs/truth.npz", "extract_frames"),
         ("inputs/truth.npz", "assemble_truth"),
         ("results/toy/.settings/sequences/right/truth.json", "assemble_truth"),

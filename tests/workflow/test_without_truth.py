@@ -37,7 +37,14 @@ def project(finished, tmp_path_factory):
 def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
     run = project.snakemake(target="all")
     assert run.ok, run.text
-    jobs = {"assemble_truth": 1, "score": 2, **TABLES, "draw_figures": 1, "all": 1}
+    jobs = {
+        "assemble_truth": 1,
+        "score": 2,
+        **TABLES,
+        "draw_figures": 1,
+        "draw_methods": 1,
+        "all": 1,
+    }
     assert without_settings(run.jobs()) == jobs
     table = project.read_table()
     assert list_metrics(table) == [*PLAUSIBLE, "photometric_error", *AGREEMENT]

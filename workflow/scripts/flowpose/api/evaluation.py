@@ -52,7 +52,10 @@ def evaluate(
         InputError: A shape or a unit is wrong, or the truth is not in the camera's coordinates.
 
     Examples:
-        >>> table = flowpose.evaluate(clip, pose, truth=pose.joints_camera)
+        >>> import numpy as np
+        >>> truth = np.full((clip.header.video.n_frames, 14, 3), np.nan)
+        >>> truth[clip.header.index] = pose.joints_camera
+        >>> table = flowpose.evaluate(clip, pose, truth)
         >>> table["mpjpe_mm"].round().gt(0).tolist()
         [True, False]
     """
