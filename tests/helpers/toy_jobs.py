@@ -31,10 +31,15 @@ EDITS = [
     ("pose/refinement/energy.py", "from dataclasses", "import os\nfrom dataclasses", ALL_POSES),
     ("metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 100", ALL_SCORES),
     ("metrics/flow.py", "PAPER_N_JOINTS = 32", "PAPER_N_JOINTS = 17", ALL_SCORES),
-    ("metrics/csv_tables.py", '"Frames that are used."', '"Frames used."', TABLES),
+    ("tables/csv_tables.py", '"Frames that are used."', '"Frames used."', TABLES),
     # The photometric error of every flow is measured on the limbs.
-    ("flow/limbs.py", "POINTS_PER_LIMB = 22", "POINTS_PER_LIMB = 23", ALL_ADAPTED | ALL_SCORES),
-    ("flow/guidance.py", "_FADE_M = 0.05", "_FADE_M = 0.06", ALL_ADAPTED),
+    (
+        "flow/adaptation/limbs.py",
+        "POINTS_PER_LIMB = 22",
+        "POINTS_PER_LIMB = 23",
+        ALL_ADAPTED | ALL_SCORES,
+    ),
+    ("flow/adaptation/guidance.py", "_FADE_M = 0.05", "_FADE_M = 0.06", ALL_ADAPTED),
     (
         "datasets/joint_labels.py",
         "_M_PER_MM = 1e-3",

@@ -162,7 +162,7 @@ def test_edits_that_change_no_result(project):
     """
     for file, old, new in (
         # Comments and docstrings.
-        ("flow/guidance.py", "_FADE_M = 0.05", "_FADE_M = 0.05  # 5 cm"),
+        ("flow/adaptation/guidance.py", "_FADE_M = 0.05", "_FADE_M = 0.05  # 5 cm"),
         # A new key, which is in no settings file.
         ("../planning/configuration.py", "    show: Text", "    new: int = 1\n    show: Text"),
         ("metrics/pose.py", '"""Metrics of', '"""The metrics of'),

@@ -153,7 +153,8 @@ def test_figures_and_report(finished):
     with zipfile.ZipFile(finished.folder / "report.zip") as archive:
         inside = archive.namelist()
         page = archive.read("report/report.html").decode()
-    assert sum(name.endswith(".png") for name in inside) == 2 * len(names)
+    # One more is the figure of all methods.
+    assert sum(name.endswith(".png") for name in inside) == 2 * len(names) + 1
     for words in ("flowpose on toy", "gaussian", "How to read it", "Walking 1", "joint angles"):
         assert words in page
     # The log must not contain messages about the fonts of the PDF.

@@ -9,15 +9,19 @@ from filelock import FileLock, Timeout
 
 
 @contextmanager
-def exclusive(path: Path) -> Iterator[None]:
-    """Lock a file within a `with`. If another process has locked it, say so, and wait for it."""
+def exclusive(path: Path, *, quiet: bool = False) -> Iterator[None]:
+    """Lock a file within a `with`. If another process has locked it, say so, and wait for it.
+
+    `quiet` is for a short wait that is usual.
+    """
     lock = FileLock(path, fallback_to_soft=False)
     # Some file systems have no locks.
     with suppress(OSError):
         try:
             lock.acquire(blocking=False)
         except Timeout:
-            print(f"{path}: waiting for another job that does the same", file=sys.stderr)
+            if not quiet:
+                print(f"{path}: waiting for another job that does the same", file=sys.stderr)
             lock.acquire(poll_interval=0.5)
     try:
         yield

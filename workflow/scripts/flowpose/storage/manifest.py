@@ -120,8 +120,10 @@ def unzip(archive: Path, folder: Path, member: str = ".") -> list[Path]:
         FlowposeError: The archive is damaged, or is not a zip file.
     """
     # All jobs import this module, and few need Pooch.
-    from pooch import Unzip
+    from pooch import Unzip, get_logger
 
+    # It would print each file.
+    get_logger().setLevel("WARNING")
     extract = Unzip(None if member == "." else [member], str(folder.resolve()))
     try:
         return sorted(map(Path, extract(str(archive), "download", None)))

@@ -81,10 +81,10 @@ def draw_figure(
     n_rows = 3 if preview.flows else 2
     with create_figure(paths, title, (16, 4.6 * n_rows)) as figure:
         rows = figure.subfigures(n_rows, 1, squeeze=False)[:, 0]
-        _draw_poses(rows[0].subplots(1, 4), preview, scene, crop)
+        _draw_poses(list(rows[0].subplots(1, 4)), preview, scene, crop)
         shown = set(scene.joints_2d)
         if preview.flows:
-            shown |= _draw_flows(rows[1].subplots(1, 4), preview, scene, crop, has_truth)
+            shown |= _draw_flows(list(rows[1].subplots(1, 4)), preview, scene, crop, has_truth)
         metrics = PANEL_METRICS if preview.flows else PANEL_METRICS[1:]
         panels = rows[-1].subplots(1, len(metrics) + bool(losses))
         for panel, candidates in zip(panels, metrics, strict=False):

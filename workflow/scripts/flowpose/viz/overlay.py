@@ -157,8 +157,6 @@ def _add_compared_poses(
             draw_lines(image, points[bones], colour, 1)
             draw_lines(image, points[:, None], colour, 4)
             _draw_label(image, label, colour, line)
-        if poses and pose.is_refined:
-            _draw_label(image, "refined", COLOURS["after"], len(poses))
         yield image
 
 

@@ -44,7 +44,7 @@ def _read_or_compile(weights: Any, digest: str, model: str, cache: Cache) -> Int
         key = hashlib.sha256(f"{digest} {model} {cache.code}".encode()).hexdigest()[:32]
         return cache.folder / "int8" / f"{key}.zip"
 
-    with exclusive(locate(digest).with_suffix(".lock")):
+    with exclusive(locate(digest).with_suffix(".lock"), quiet=True):
         with suppress(InputError):
             return read_int8_raft(locate(digest))
         # Only the compilation needs PyTorch.
