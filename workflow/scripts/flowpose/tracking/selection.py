@@ -67,11 +67,11 @@ def select_people(
         _log.info(message, i, times[track.start], times[track.end], 100 * track.last.bone_jitter)
     weights = {i: _OBJECT_WEIGHT if doubt == _OBJECT else 1 for i, doubt in doubts.items()}
     tracklets = {i: _to_tracklet(i, tracks[i], weights[i], times, used.step) for i in tracks}
-    sure = [tracklet for i, tracklet in tracklets.items() if not doubts[i]]
+    confident = [tracklet for i, tracklet in tracklets.items() if not doubts[i]]
     kept = {
         i: tracklet
         for i, tracklet in tracklets.items()
-        if not doubts[i] or (doubts[i] != _BRIEF and _is_rival(tracklet, sure))
+        if not doubts[i] or (doubts[i] != _BRIEF and _is_rival(tracklet, confident))
     }
     main = max(tracks, key=lambda i: tracks[i].total_prominence)
     people = identify_people(list((kept | {main: tracklets[main]}).values()))

@@ -195,7 +195,7 @@ class _Limbs:
         return np.degrees(np.arccos(cosine.clip(-1, 1)))
 
     def compute_confidence(self, bend: _LimbValues) -> _LimbValues:
-        """Rate estimated bends (degrees) from 0 to 1. At 1, one is too large to be invented."""
+        """Rate estimated flexions (degrees) from 0 to 1. At 1, one is too large to be noise."""
         return np.interp(bend - _ELEVATED_BIAS_DEG * self.elevation, _RELIABLE_FLEXION_DEG, [0, 1])
 
     def find_min_flexion(self, time: Times) -> _LimbValues:
