@@ -23,7 +23,7 @@ nav:
       - As a module: docs/module.md
   - Method:
       - The paper: docs/paper.md
-      - Our method: docs/method.md
+      - The guided method: docs/method.md
       - The lifting network: docs/lifter.md
       - The rendered scenes: benchmarks/scenes/README.md
   - Reference:

@@ -62,7 +62,7 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
 
 
 def run_inference(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray:
-    """Estimate the flows as our method does, px."""
+    """Estimate the flows as the guided method does, px."""
     with configure_torch(torch.get_num_threads(), tf32=precision != "exact"):
         estimator = TorchEstimator(
             RaftNetwork(model, ITERATIONS, precision), torch.get_num_threads()

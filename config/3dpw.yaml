@@ -17,4 +17,4 @@ fps: 30
 # RAFT estimates the flow on the person. This needs no GPU.
 methods:
   - {algorithm: filter}
-  - {algorithm: ours, flow: dis, crop_flow: raft-int8, refinement: ours-sparse}
+  - {algorithm: guided, flow: dis, crop_flow: raft-int8, refinement: guided-sparse}

@@ -9,11 +9,11 @@ refinements:
 
 methods:
   - {algorithm: filter, refinement: [gaussian, savitzky-golay]}
-  - {algorithm: ours, flow: dis}
+  - {algorithm: guided, flow: dis}
   # To save time, these rows keep the first flow.
   - name: ablation
-    algorithm: ours
+    algorithm: guided
     flow: dis
     crop_flow: none
-    refinement: [ours-without-flow, no-flow-term, no-network, no-repair]
-    compared_with: ours
+    refinement: [guided-without-flow, no-flow-term, no-network, no-repair]
+    compared_with: guided

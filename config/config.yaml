@@ -9,10 +9,10 @@ flows:
 methods:
   - {algorithm: filter, name: Gaussian filter}
   - {algorithm: paper, flow: quick-raft, cycles: [1, 2]}
-  - {algorithm: ours, flow: quick-raft}
+  - {algorithm: guided, flow: quick-raft}
   # These controls show what the flow contributes to the pose.
   - {name: paper without flow, algorithm: paper, flow: quick-raft, finetuning: none, refinement: paper-without-flow, compared_with: paper}
-  - {name: ours without flow, algorithm: ours, flow: quick-raft, crop_flow: none, refinement: ours-without-flow, compared_with: ours}
+  - {name: guided without flow, algorithm: guided, flow: quick-raft, crop_flow: none, refinement: guided-without-flow, compared_with: guided}
 
 # Besides the table and its figure, a run makes a page for each sequence.
 exports: [table.csv, page.html]

@@ -1,4 +1,4 @@
-# How much does our method improve a pose that is good already?
+# How much does the guided method improve a pose that is good already?
 #     make results-good-poses C2F=<folder>
 # The recording is that of config/h36m_sample.yaml. The simulated estimators have a part of C2F's error.
 dataset: good-poses
@@ -22,5 +22,5 @@ frames: {first: 0, step: 1, max_side: 320}
 
 methods:
   - {name: Gaussian filter, algorithm: filter, estimator: &all [c2f, c2f-75, c2f-50, c2f-25]}
-  - &ours {algorithm: ours, estimator: *all, flow: dis, crop_flow: none}
-  - {<<: *ours, name: ours without flow, refinement: ours-without-flow, compared_with: ours}
+  - &guided {algorithm: guided, estimator: *all, flow: dis, crop_flow: none}
+  - {<<: *guided, name: guided without flow, refinement: guided-without-flow, compared_with: guided}

@@ -1,4 +1,4 @@
-# Human3.6M without a GPU: the paper's fast mode, our method, and their controls. docs/benchmarks.md lists the licensed files.
+# Human3.6M without a GPU: the paper's fast mode, the guided method, and their controls. docs/benchmarks.md lists the licensed files.
 #     snakemake --cores 4 results/table.csv --configfile config/h36m_fast.yaml
 # With the target `check`, it only scores the first estimates and states the hours and the disk.
 # This is not the authors' protocol; h36m.yaml is.
@@ -7,13 +7,13 @@ dataset: h36m-fast
 methods:
   - {name: Gaussian filter, algorithm: filter, estimator: metro}
   - {algorithm: paper, estimator: metro, flow: raft-int8, finetuning: long, cycles: [1, 2]}
-  - {algorithm: ours, estimator: metro}
+  - {algorithm: guided, estimator: metro}
   # These controls show what the flow contributes to the pose.
   - {name: paper without flow, algorithm: paper, estimator: metro, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: paper}
-  - {name: ours without flow, algorithm: ours, estimator: metro, crop_flow: none, refinement: ours-without-flow, compared_with: ours}
+  - {name: guided without flow, algorithm: guided, estimator: metro, crop_flow: none, refinement: guided-without-flow, compared_with: guided}
   # These show what the pose contributes to the flow.
   - {name: paper without training, algorithm: paper, estimator: metro, flow: raft-int8, finetuning: no-steps, compared_with: "paper, 2 cycles"}
-  - {name: zoom alone, algorithm: ours, estimator: metro, crop_flow: zoom-alone, compared_with: ours}
+  - {name: zoom alone, algorithm: guided, estimator: metro, crop_flow: zoom-alone, compared_with: guided}
 
 # The person covers only an eighth of the video, so RAFT sees a crop that follows them.
 crop: person

@@ -17,4 +17,4 @@ refinements:
   own-lifter: {network: data/h36m/lifter.npz}
 
 methods:
-  - {algorithm: ours, estimator: dcpose, refinement: own-lifter}
+  - {algorithm: guided, estimator: dcpose, refinement: own-lifter}

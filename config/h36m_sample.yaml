@@ -23,5 +23,5 @@ methods:
   - {name: Gaussian filter, algorithm: filter, estimator: &all [c2f, c2f-alone, mediapipe]}
   - &paper {algorithm: paper, estimator: *all, flow: dis, finetuning: none}
   - {<<: *paper, name: paper without flow, refinement: paper-without-flow, compared_with: paper}
-  - &ours {algorithm: ours, estimator: *all, flow: dis, crop_flow: none}
-  - {<<: *ours, name: ours without flow, refinement: ours-without-flow, compared_with: ours}
+  - &guided {algorithm: guided, estimator: *all, flow: dis, crop_flow: none}
+  - {<<: *guided, name: guided without flow, refinement: guided-without-flow, compared_with: guided}

@@ -20,8 +20,8 @@ follow: c2f
 methods:
   - {name: Gaussian filter, algorithm: filter, estimator: c2f}
   - {algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: long, cycles: [1, 2]}
-  - {algorithm: ours, estimator: c2f}
+  - {algorithm: guided, estimator: c2f}
   - {name: paper without flow, algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: paper}
-  - {name: ours without flow, algorithm: ours, estimator: c2f, crop_flow: none, refinement: ours-without-flow, compared_with: ours}
+  - {name: guided without flow, algorithm: guided, estimator: c2f, crop_flow: none, refinement: guided-without-flow, compared_with: guided}
   - {name: paper without training, algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: no-steps, compared_with: "paper, 2 cycles"}
-  - {name: zoom alone, algorithm: ours, estimator: c2f, crop_flow: zoom-alone, compared_with: ours}
+  - {name: zoom alone, algorithm: guided, estimator: c2f, crop_flow: zoom-alone, compared_with: guided}

@@ -5,10 +5,10 @@ dataset: large-scenes
 
 # The controls run RAFT on the same zoomed crops, without the pose's motion.
 methods:
-  - {algorithm: ours}
-  - {name: zoom alone, algorithm: ours, crop_flow: zoom-alone, compared_with: ours}
-  - {name: large crops, algorithm: ours, crop_flow: large}
-  - {name: large zoom alone, algorithm: ours, crop_flow: large-zoom-alone, compared_with: large crops}
+  - {algorithm: guided}
+  - {name: zoom alone, algorithm: guided, crop_flow: zoom-alone, compared_with: guided}
+  - {name: large crops, algorithm: guided, crop_flow: large}
+  - {name: large zoom alone, algorithm: guided, crop_flow: large-zoom-alone, compared_with: large crops}
 flows:
   zoom-alone: {iterations: 6, precision: int8, use_pose_motion: false}
   large: &large {iterations: 6, precision: int8, crop_area_px: 500000}

@@ -7,10 +7,10 @@ dataset: scenes
 # The paper's row takes most of the time.
 methods:
   - {algorithm: paper}
-  - {algorithm: ours, flow: [raft, raft-int8]}
-  - {name: ours after DIS, algorithm: ours, flow: dis, crop_flow: raft-int8}
+  - {algorithm: guided, flow: [raft, raft-int8]}
+  - {name: guided after DIS, algorithm: guided, flow: dis, crop_flow: raft-int8}
   # This control runs RAFT on the same zoomed crops, without the pose's motion.
-  - {name: zoom alone, algorithm: ours, flow: raft, crop_flow: zoom-alone, compared_with: ours}
+  - {name: zoom alone, algorithm: guided, flow: raft, crop_flow: zoom-alone, compared_with: guided}
 flows:
   zoom-alone: {use_pose_motion: false}
 

@@ -39,7 +39,7 @@ flows:
     iterations: 20
 
 methods:
-  - {algorithm: ours}
+  - {algorithm: guided}
 
 downloads:
   raft-things:

@@ -1,6 +1,6 @@
 """Draw the animation of the README, docs/animation.gif: `make animation`.
 
-It shows our method on the whole video of the demo's first camera, so no moment was chosen.
+It shows the guided method on the whole video of the demo's first camera, so no moment was chosen.
 """
 
 import numpy as np
@@ -51,7 +51,7 @@ def main() -> None:
         frames=FRAMES,
         estimator=estimator,
         flow={"precision": "int8"},
-        refinement="ours",
+        refinement="guided",
     )
     first = flowpose.estimate_flow(clip)
     pose = flowpose.refine_pose(clip, first)

@@ -37,7 +37,7 @@ from planning.configuration import (
 from planning.methods import Algorithm
 
 # The picture of each algorithm.
-PICTURES = {"ours": ROOT / "docs/rules.dot", "paper": ROOT / "docs/rules_paper.dot"}
+PICTURES = {"guided": ROOT / "docs/rules.dot", "paper": ROOT / "docs/rules_paper.dot"}
 # These rules compute nothing.
 _HIDDEN_RULES = (
     "fetch_download",

@@ -78,7 +78,7 @@ def describe_scenes() -> Iterator[Part]:
         "first estimate, raft": "RAFT",
         "paper": "the paper's method (fast)",
         "zoom alone": "zoomed crop, without the pose's motion",
-        "ours, raft": "our method",
+        "guided, raft": "the guided method",
         "true flow": "the true flow",
     }
     means = read_means("scenes", titles)
@@ -90,8 +90,8 @@ def describe_scenes() -> Iterator[Part]:
     table = read_table("scenes")
     regions = {"on the person": "epe_person_px", "background": "epe_background_px"}
     before_and_after = {
-        "RAFT": ["first estimate, raft-int8", "ours, raft-int8"],
-        "DIS": ["first estimate, dis", "ours after DIS"],
+        "RAFT": ["first estimate, raft-int8", "guided, raft-int8"],
+        "DIS": ["first estimate, dis", "guided after DIS"],
     }
 
     def list_changes(scene: str) -> list[str]:
@@ -111,7 +111,7 @@ def describe_large_scenes() -> Iterator[Part]:
     titles = {
         "first estimate": "RAFT in int8",
         "zoom alone": "crops of 200,000 px, without the pose's motion",
-        "ours": "crops of 200,000 px",
+        "guided": "crops of 200,000 px",
         "large zoom alone": "crops of 500,000 px, without the pose's motion",
         "large crops": "crops of 500,000 px",
     }
@@ -163,8 +163,8 @@ def describe_h36m() -> Iterator[Part]:
         "Gaussian filter": "Gaussian filter",
         "paper": "the paper's refinement",
         "paper without flow": "the same without flow",
-        "ours": "our method",
-        "ours without flow": "our method without flow",
+        "guided": "the guided method",
+        "guided without flow": "the guided method without flow",
     }
     yield "docs/benchmarks.md", "errors", tabulate(titles, list(columns))
 
@@ -173,10 +173,10 @@ def describe_h36m() -> Iterator[Part]:
         "Gaussian filter": "Gaussian filter",
         "paper, 1 cycle": "the paper's method (fast), 1 cycle",
         "paper, 2 cycles": "the paper's method (fast), 2 cycles",
-        "ours": "our method",
+        "guided": "the guided method",
         "paper without flow": "control: the paper's method without flow",
         "paper without training": "control: its 2 cycles without training",
-        "ours without flow": "control: our method without flow",
+        "guided without flow": "control: the guided method without flow",
         "zoom alone": "control: zoomed crop, without the pose's motion",
     }
     rows = read_means("h36m-sample-fast", titles)
@@ -190,8 +190,8 @@ def describe_good_poses() -> Iterator[Part]:
     titles = {
         "first estimate": "first estimate",
         "Gaussian filter": "Gaussian filter",
-        "ours": "our method",
-        "ours without flow": "our method without flow",
+        "guided": "the guided method",
+        "guided without flow": "the guided method without flow",
     }
     rows = (
         [title, *(f"{means[f'{label}, {name}'].mpjpe_mm:.1f}" for name in estimators)]
@@ -206,7 +206,7 @@ def describe_clips() -> Iterator[Part]:
     clips = list(table.index.unique("sequence"))
     rows = (
         [title, *(format_errors(table.loc[clip, method]) for clip in clips)]
-        for method, title in (("first estimate", "as estimated"), ("ours", "refined"))
+        for method, title in (("first estimate", "as estimated"), ("guided", "refined"))
     )
     yield "docs/method.md", "clips", make_table(["", *clips], rows)
 
@@ -220,7 +220,7 @@ def describe_clips() -> Iterator[Part]:
 def read_angles(clip: str) -> list[dict[str, np.ndarray]]:
     """Compute the true, the estimated and the refined joint angles of a clip, in degrees."""
     folder = ROOT / "results/evidence" / clip
-    files = "estimators/mediapipe/pose_0.h5", "ours/mediapipe.dis.ours-sparse/pose_1.h5"
+    files = "estimators/mediapipe/pose_0.h5", "guided/mediapipe.dis.guided-sparse/pose_1.h5"
     poses = [read_truth(folder / "truth.h5"), *(read_pose(folder / file) for file in files)]
     is_known = np.isfinite(poses[0].joints_3d).any((1, 2))
     return [joint_angles(pose.joints_3d[is_known]) for pose in poses]

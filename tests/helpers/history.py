@@ -61,15 +61,19 @@ EDITS = {
 }
 FIRST_FLOW = "results/a/right/flows/own/flow_0.h5"
 WEIGHTS = "results/a/right/paper/toy.own.fast/weights_1.pt"
-OUR_POSE = "results/a/right/ours/toy.own.ours/pose_1.h5"
+GUIDED_POSE = "results/a/right/guided/toy.own.guided/pose_1.h5"
 
 
 def make_methods(on: Callable[[str], bool]) -> list[dict]:
     paper = {"algorithm": "paper", "flow": "own", "cycles": 1 + on("cycles")}
-    ours = {"algorithm": "ours", "flow": "own", "crop_flow": "dis" if on("crop flow") else "none"}
-    ours["refinement"] = "close" if on("other part") else "ours"
+    guided = {
+        "algorithm": "guided",
+        "flow": "own",
+        "crop_flow": "dis" if on("crop flow") else "none",
+    }
+    guided["refinement"] = "close" if on("other part") else "guided"
     smooth = {"algorithm": "filter", "name": "smooth" if on("name") else "filter"}
-    methods = [paper, smooth] if on("removed method") else [paper, smooth, ours]
+    methods = [paper, smooth] if on("removed method") else [paper, smooth, guided]
     if on("added method"):
         methods.append(paper | {"refinement": "paper-without-flow", "cycles": 1})
     return [method | {"estimator": "toy"} for method in methods[:: -1 if on("order") else 1]]
@@ -101,7 +105,7 @@ def make_config(on: Callable[[str], bool]) -> dict:
         "finetunings": {"fast": {"epochs": 2 + on("epochs"), "learning_rate": 0.05}},
         "refinements": {
             "paper": {"steps": 5 + on("steps")},
-            "ours": {"flow": "sparse" if on("sparse") else "dense"},
+            "guided": {"flow": "sparse" if on("sparse") else "dense"},
             "close": {"sigma_flow_m": 0.01},
         },
         "methods": make_methods(on),

@@ -64,7 +64,7 @@ def mini_config(scenes: Sequence[str] = SCENES) -> dict[str, Any]:
         "follow": None,
         "flows": {},
         "downloads": {},
-        "methods": [{"algorithm": "ours", "estimator": "noisy"}],
+        "methods": [{"algorithm": "guided", "estimator": "noisy"}],
     }
 
 

@@ -45,7 +45,7 @@ def make_two_factors():
     for (n, name), (refinement, sigma) in product(enumerate(first, 1), SIGMAS.items()):
         settings = {"refinement.sigma_flow_m": sigma, "refinement.repair": True}
         parts = {"estimator": name, "flow": "dis", "crop_flow": "dis", "refinement": refinement}
-        row = make_row(f"ours, {name}, {refinement}", f"{FIRST}, {name}", settings, **parts)
+        row = make_row(f"guided, {name}, {refinement}", f"{FIRST}, {name}", settings, **parts)
         results.append((row, {"mpjpe_mm": first[name] - n * sigma * np.array([100, 200, 300])}))
     row = make_row("filter", f"{FIRST}, mine", estimator="mine", refinement="gaussian")
     return [*results, (row, {"mpjpe_mm": first["mine"] - [0, 1, 2]})]

@@ -36,7 +36,7 @@ NETWORKS = [
     "mediapipe/modules/pose_detection/pose_detection.tflite",
     "mediapipe/modules/pose_landmark/pose_landmark_full.tflite",
 ]
-OURS = {"algorithm": "ours", "estimator": "toy", "flow": "small"}
+GUIDED = {"algorithm": "guided", "estimator": "toy", "flow": "small"}
 PAPER = {"algorithm": "paper", "estimator": "toy", "flow": "small"}
 CONFIG = {
     "dataset": "toy",
@@ -60,7 +60,7 @@ CONFIG = {
     },
     "finetunings": {"fast": {"epochs": 1}},
     "refinements": {"paper": {"steps": 20}},
-    "methods": [{"algorithm": "filter", "estimator": "toy"}, PAPER, OURS],
+    "methods": [{"algorithm": "filter", "estimator": "toy"}, PAPER, GUIDED],
 }
 
 # Two sequences at the same time, with one thread each, are faster than one with two threads.

@@ -69,13 +69,13 @@ def test_the_crops_get_the_estimator_of_the_first_flow_by_default(keys, model, c
 @pytest.mark.parametrize(
     ("keys", "line"),
     [
-        ({"algorithm": "both"}, "algorithm: expected one of filter, paper, ours, found 'both'"),
-        ({"finetuning": "fast"}, "finetuning: ours has no such part"),
+        ({"algorithm": "both"}, "algorithm: expected one of filter, paper, guided, found 'both'"),
+        ({"finetuning": "fast"}, "finetuning: guided has no such part"),
         ({"algorithm": "filter", "flow": "dis"}, "flow: filter has no such part"),
         ({"algorithm": "paper", "crop_flow": "dis"}, "crop_flow: paper has no such part"),
         ({"algorithm": "paper", "flow": "dis"}, "flow: dis is no network"),
         ({"algorithm": "paper", "refinement": {"repair": True}}, "refinement.repair: unknown key"),
-        ({"refinement": "paper"}, "refinement: expected a dictionary or one of ours, "),
+        ({"refinement": "paper"}, "refinement: expected a dictionary or one of guided, "),
         ({"flow": "none"}, "flow: expected a dictionary or one of raft, "),
         ({"flow": {"model": "dis", "weights": "a.pth"}}, "flow.weights: no effect with dis"),
         ({"flow": {"model": "raft_small"}}, "flow.weights: must be set for raft_small"),

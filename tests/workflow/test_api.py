@@ -85,7 +85,7 @@ def assert_same(result, folder: Path, pose_file: str, flow_file: str | None) -> 
 def test_the_workflow_finds_the_same_in_an_own_video(demo):
     Path("my.mp4").symlink_to(demo["video"])
     project = Project(Path.cwd(), configfile=None)
-    folder = Path("results/video/my/ours/mediapipe.dis.ours-sparse")
+    folder = Path("results/video/my/guided/mediapipe.dis.guided-sparse")
     keys = ["video=my.mp4", "height=1.7", f"frames={FRAMES}"]
     run = project.snakemake("--config", *keys, target=f"{folder}/dis/flow_1.h5")
     assert run.ok, run.text
@@ -127,8 +127,8 @@ def toy(tmp_path_factory):
     [
         ({"algorithm": "filter"}, "filter/own.gaussian", "pose.h5", None),
         (
-            {"algorithm": "ours", "flow": "small", "refinement": "ours", "cycles": 2},
-            "ours/own.small.ours/small",
+            {"algorithm": "guided", "flow": "small", "refinement": "guided", "cycles": 2},
+            "guided/own.small.guided/small",
             "pose_2.h5",
             "flow_2.h5",
         ),
@@ -151,7 +151,7 @@ def toy(tmp_path_factory):
             "flows/dis/flow_0.h5",
         ),
     ],
-    ids=["filter", "ours", "paper", "exact paper", "paper without finetuning"],
+    ids=["filter", "guided", "paper", "exact paper", "paper without finetuning"],
 )
 def test_each_algorithm_agrees_with_the_workflow(toy, monkeypatch, method, folder, pose, flow):
     monkeypatch.chdir(toy.folder)

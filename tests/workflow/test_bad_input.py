@@ -7,11 +7,14 @@ import shutil
 import h5py
 import numpy as np
 import pytest
-from toy import OURS, TABLE, VIDEOS
+from toy import GUIDED, TABLE, VIDEOS
 from toy_jobs import TABLES, without_settings
 
-FIRST_FLOW, POSE = "flows/small/flow_0.h5", "ours/toy.small.ours/pose_1.h5"
-FLOW, SCORES = "ours/toy.small.ours/small/flow_1.h5", "scores/ours.toy.small.ours.small.1.h5"
+FIRST_FLOW, POSE = "flows/small/flow_0.h5", "guided/toy.small.guided/pose_1.h5"
+FLOW, SCORES = (
+    "guided/toy.small.guided/small/flow_1.h5",
+    "scores/guided.toy.small.guided.small.1.h5",
+)
 # What the first job of these sequences does instead of its work.
 FAULTS = {
     "unexpected": "raise OSError(5, 'Input/output error', 'frames.h5')",
@@ -52,7 +55,7 @@ def spoilt(finished, tmp_path_factory):
     """A project with a good sequence that is not complete and with the bad ones, after a run."""
     project = finished.copy(tmp_path_factory.mktemp("spoilt") / "project")
     inputs, results = (project.folder / name for name in ("inputs", "results/toy"))
-    project.set("methods", [OURS])
+    project.set("methods", [GUIDED])
     for name in MESSAGES | FAULTS:
         project.set(f"sequences.{name}", project.config["sequences"]["right"])
     project.keep_only(*MESSAGES | FAULTS, "right")
@@ -120,7 +123,7 @@ def test_the_traceback_of_an_error_that_nobody_expected_is_only_in_the_log(spoil
 
 def test_all_errors_of_the_config_are_reported_at_once(project):
     """The unit tests of the settings have the other messages."""
-    config = project.config | {"mehtods": [], "methods": [OURS | {"cycles": -1}]}
+    config = project.config | {"mehtods": [], "methods": [GUIDED | {"cycles": -1}]}
     del config["sequences"]["right"]["video"]
     project.write_config(config)
     run = project.snakemake("--dry-run")

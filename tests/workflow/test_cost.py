@@ -98,7 +98,7 @@ def test_check_times_each_network_in_the_first_sequence_and_outdates_nothing(pro
     timed = {"time_flow": 1, "time_finetuning": 1, "time_adaptation": 1}
     assert run.ok and run.jobs() == timed | {"check": 1}, run.text
     assert len(list(project.folder.glob("results/toy/Walking 1/timings/*.json"))) == 3
-    assert read_cost(run.text)[0] > read_cost(run.text, "ours")[0] > 0
+    assert read_cost(run.text)[0] > read_cost(run.text, "guided")[0] > 0
     assert project.planned() == {} and project.planned(target="check") == run.jobs()
 
 
@@ -179,7 +179,7 @@ def test_a_real_run_takes_the_disk_that_check_has_stated(tmp_path, downloads):
         "dataset": "real",
         "frames": {"first": 0, "step": 3, "count": 30, "width": 600},
         "sequences": {"a": demo | {"video": str(downloads(demo["video"]))}},
-        "methods": [{"algorithm": "ours", "flow": "dis"}],
+        "methods": [{"algorithm": "guided", "flow": "dis"}],
     }
     run = new_project(tmp_path, config).snakemake(target=["check", TABLE])
     assert run.ok, run.text

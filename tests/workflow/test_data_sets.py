@@ -111,6 +111,6 @@ def test_a_result_of_a_sequence_outside_the_config_can_be_an_input(project):
     del config["sequences"]["Walking 1"]
     config["flows"]["small"]["weights"] = "results/toy/Walking 1/paper/toy.small.fast/weights_1.pt"
     project.write_config(config)
-    target = "results/toy/right/ours/toy.small.ours/small/flow_1.h5"
+    target = "results/toy/right/guided/toy.small.guided/small/flow_1.h5"
     planned = project.planned("--forceall", target=target)
     assert planned["estimate_flow"] == planned["adapt_flow"] == planned["extract_frames"] == 1

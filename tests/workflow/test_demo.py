@@ -28,7 +28,7 @@ def distances_from_flow(folder):
     first = folder / "estimators/mediapipe"
     estimate, header = read_pose(first / "pose_0.h5"), read_header(first / "pose_0.h5")
     keypoints = read_keypoints(first / "keypoints.h5")
-    refined = read_pose(folder / "ours/mediapipe.raft-int8.ours/pose_1.h5")
+    refined = read_pose(folder / "guided/mediapipe.raft-int8.guided/pose_1.h5")
     with open_flows(folder / "flows/raft-int8/flow_0.h5") as flows:
         given = (estimate, keypoints, flows, PinholeCamera.from_header(header), header.time)
         without = refine_pose(*given, fb_errors=flows.fb_errors, follow_flow=False).pose
@@ -51,14 +51,14 @@ def test_demo_gets_better(tmp_path):
     # Smaller frames take a third of the time.
     config["frames"] |= {"first": 30, "count": None, "width": 224}
     # The next test has the paper's method.
-    config["methods"] = [{"algorithm": "ours"}]
+    config["methods"] = [{"algorithm": "guided"}]
     path.write_text(yaml.safe_dump(config))
     run = demo.snakemake(*ONE_THREAD)
     assert run.ok, run.text
     table = demo.read_table()
     errors = table.set_index("method")[IMPROVED]
     assert set(table["sequence"]) == {"cam04"}
-    assert (errors.loc["ours"] < errors.loc["first estimate"]).all(), errors
+    assert (errors.loc["guided"] < errors.loc["first estimate"]).all(), errors
     with_flow, without = distances_from_flow(demo.folder / "results" / "demo" / "cam04")
     assert with_flow < 0.9 * without
     assert "Nothing to be done" in demo.snakemake(*ONE_THREAD).text

@@ -19,12 +19,12 @@ from toy import ONE_THREAD, TABLE
 
 pytestmark = pytest.mark.slow
 
-PAPER, OURS = "paper/toy.small.fast", "ours/toy.small.ours"
+PAPER, GUIDED = "paper/toy.small.fast", "guided/toy.small.guided"
 # The script of each stage, and an output. Tests delete the output, so that the stage runs again.
 STAGES = {
-    "adapt_flow": f"{OURS}/small/flow_1.h5",
+    "adapt_flow": f"{GUIDED}/small/flow_1.h5",
     "finetune": f"{PAPER}/paper/weights_2.pt",
-    "refine_pose": f"{OURS}/pose_1.h5",
+    "refine_pose": f"{GUIDED}/pose_1.h5",
     "score": "scores/first.toy.small.h5",
     "optimise_pose": f"{PAPER}/paper/pose_1.h5",
     "estimate_finetuned_flow": f"{PAPER}/flow_1.h5",
@@ -148,7 +148,7 @@ def test_an_interrupted_finetuning_continues(project, tmp_path):
 
 def test_two_runs_at_once_and_an_interrupted_one(project):
     table = (project.folder / "results" / "table.csv").read_bytes()
-    target = f"results/toy/right/{OURS}/pose_1.h5"
+    target = f"results/toy/right/{GUIDED}/pose_1.h5"
     (project.folder / target).unlink()
     with started(project, target, TABLE) as run:
         job = wait_for(lambda: jobs("refine_pose", project.folder), run)[0]

@@ -15,7 +15,7 @@ import pandas as pd
 import pytest
 import torch
 from faulty_runs import Fault
-from history import FIRST_FLOW, OUR_POSE, WEIGHTS, History
+from history import FIRST_FLOW, GUIDED_POSE, WEIGHTS, History
 from toy import TABLE
 
 # Each history flips the next of these for good, and the next history goes on from there. So old
@@ -320,7 +320,7 @@ def test_results_can_be_adopted_after_an_edit(history):
     before = history.read_results()
     history.switch("training code", "sparse")
     assert history.run("--until", "write_settings").jobs().keys() == {"write_settings"}
-    assert history.planned(WEIGHTS, OUR_POSE) == {"finetune": 1, "refine_pose": 1}
+    assert history.planned(WEIGHTS, GUIDED_POSE) == {"finetune": 1, "refine_pose": 1}
     succeed(history, "--touch")
     assert history.planned() == {} and history.read_results() == before
 

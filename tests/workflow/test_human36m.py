@@ -1,4 +1,4 @@
-"""Our method runs on a small synthetic data set in the formats of Human3.6M."""
+"""The guided method runs on a small synthetic data set in the formats of Human3.6M."""
 
 import shutil
 import subprocess
@@ -28,18 +28,18 @@ NAMES = ("S9 Walking 1", "S9 TakingPhoto 1", "S11 Directions", "S11 TakingPhoto"
 RECORDINGS = [r for r in mini.RECORDINGS if f"{r.subject} {r.action}" in NAMES]
 LABELS = "results/h36m/labels"
 WALKING = "results/h36m/S9 Walking 1"
-OURS = {"algorithm": "ours", "estimator": "metro", "flow": "dis"}
+GUIDED = {"algorithm": "guided", "estimator": "metro", "flow": "dis"}
 TABLES = {"make_tables": 1, "copy_table": 1}
 
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory) -> Project:
-    """config/h36m.yaml with our method, no network and small frames, without the data set."""
+    """config/h36m.yaml with the guided method, no network and small frames. It has no data."""
     folder = tmp_path_factory.mktemp("human36m") / "project"
     copy_sources(folder)
     config = yaml.safe_load((ROOT / "config" / "h36m.yaml").read_text())
     config["human36m"]["raw"] = {subject: f"data/h36m/{subject}" for subject in ("S9", "S11")}
-    config |= {"methods": [OURS], "frames": {"width": 128}}
+    config |= {"methods": [GUIDED], "frames": {"width": 128}}
     project = Project(folder)
     project.write_config(config)
     return project
@@ -82,14 +82,14 @@ def test_the_poses_have_the_camera_of_the_data_set(project, table):
     header = read_header(project.folder / WALKING / "estimators/metro/pose_0.h5")
     assert header.video.intrinsics == pytest.approx([*Camera.focal_px, *Camera.centre_px])
     truth = mini.Truth.of(RECORDINGS[0], 30).camera[mini.FIRST :: mini.STEP]
-    pose = read_pose(project.folder / WALKING / "ours/metro.dis.ours/pose_1.h5")
+    pose = read_pose(project.folder / WALKING / "guided/metro.dis.guided/pose_1.h5")
     # With a guessed focal length, the person would be 26 % nearer.
     assert pose.root_translation[:, 2].mean() == pytest.approx(truth[:, 0, 2].mean(), rel=0.05)
 
 
 def test_table(project, finished_errors, table):
     """The first MPJPE is the known error of METRO's estimates. S11 Directions has no labels."""
-    assert "labels are left out" in table.loc[("S11 Directions", "ours"), "missing"]
+    assert "labels are left out" in table.loc[("S11 Directions", "guided"), "missing"]
     table = table.drop("S11 Directions")
     for name in finished_errors.keys() - {"S11 Directions"}:
         error = finished_errors[name]
@@ -100,8 +100,8 @@ def test_table(project, finished_errors, table):
     assert frames.query("n_interpolated > 0").index.tolist() == ["S11 Photo"]
     assert table.loc[("S9 Photo 1", "first"), ["subject", "action"]].tolist() == ["S9", "Photo 1"]
     mean = table.groupby("algorithm").mean(numeric_only=True)
-    assert mean.loc["ours", "epe_px"] < mean.loc["first", "epe_px"]
-    assert mean.loc["ours", "accel_mm"] < mean.loc["first", "accel_mm"]
+    assert mean.loc["guided", "epe_px"] < mean.loc["first", "epe_px"]
+    assert mean.loc["guided", "accel_mm"] < mean.loc["first", "accel_mm"]
 
 
 def test_the_check_has_the_first_errors_of_the_table(project, table, tmp_path):
@@ -131,13 +131,13 @@ def test_own_poses_are_checked_and_compared_with_metros(project, finished_errors
     project.set("estimators.mine", {"format": "npz", "file": "{subject} {action}.npz"})
     project.set("human36m.subjects", ["S9"])
     project.set("human36m.actions", ["Walking"])
-    refined = OURS | {"estimator": "mine", "crop_flow": "none"}
+    refined = GUIDED | {"estimator": "mine", "crop_flow": "none"}
 
     project.set("methods", [refined])
     run = project.snakemake(target="check")
     assert run.ok and " 10.00 |" in run.text and "54.04" not in run.text, run.text
 
-    first = OURS | {"algorithm": "first"}
+    first = GUIDED | {"algorithm": "first"}
     own = first | {"estimator": "mine", "name": "mine", "compared_with": "first estimate"}
     project.set("methods", [first, own, refined])
     run = project.snakemake()
@@ -146,7 +146,7 @@ def test_own_poses_are_checked_and_compared_with_metros(project, finished_errors
     metro, mine = finished_errors["S9 Walking 1"], rows.loc["mine"]
     assert mine["mpjpe_mm"] == pytest.approx(10, abs=0.01)
     assert mine["mpjpe_mm_difference"] == pytest.approx(10 - metro, abs=0.02)
-    after = rows.loc["ours"]
+    after = rows.loc["guided"]
     assert after["mpjpe_mm_difference"] == pytest.approx(after["mpjpe_mm"] - 10, abs=0.02)
 
 
@@ -180,10 +180,10 @@ def test_a_bad_sequence_costs_only_itself(project, finished_errors, table, tmp_p
         assert "INCOMPLETE, without S9 Walking 1" in first_line and "Directions" not in first_line
     rest = project.read_table().set_index(["sequence", "algorithm"]).sort_index()
     assert (
-        rest.loc[("S9 Photo 1", "ours"), "mpjpe_mm"]
-        == table.loc[("S9 Photo 1", "ours"), "mpjpe_mm"]
+        rest.loc[("S9 Photo 1", "guided"), "mpjpe_mm"]
+        == table.loc[("S9 Photo 1", "guided"), "mpjpe_mm"]
     )
-    assert "labels are left out" in rest.loc[("S11 Directions", "ours"), "missing"]
+    assert "labels are left out" in rest.loc[("S11 Directions", "guided"), "missing"]
 
 
 @pytest.mark.parametrize("rule", ["check_data", "make_labels"])
@@ -200,11 +200,11 @@ def test_the_check_fails_if_no_sequence_can_be_scored(project, finished_errors, 
 
 def test_actions(project, table):
     actions = pd.read_csv(project.folder / "results" / "h36m" / "by_action.csv")
-    assert set(actions.pop("method")) == {"first estimate", "ours"}
+    assert set(actions.pop("method")) == {"first estimate", "guided"}
     actions = actions.set_index(["metric", "algorithm"])
     means = ["mean over frames", "mean over actions", "low", "high"]
     assert list(actions.columns) == ["Photo", "Walking", *means]
-    for algorithm in ("first", "ours"):
+    for algorithm in ("first", "guided"):
         found = actions.loc[("mpjpe_mm", algorithm)]
         of = table.xs(algorithm, level="algorithm").drop("S11 Directions")
         photo = of[of.index.str.contains("Photo")]
@@ -269,7 +269,7 @@ def test_our_network_can_be_trained_and_used_instead_of_metro(project, finished_
     assert project.planned()["fetch_download"] == 2
     project.edit("config/toy.yaml", "resources/downloads/dcpose", "dcpose_estimates_h36m")
     project.set("methods", [config["methods"][0] | {"flow": "dis"}])
-    target = "results/h36m-lifter/S9 Walking 1/ours/dcpose.dis.own-lifter/pose_1.h5"
+    target = "results/h36m-lifter/S9 Walking 1/guided/dcpose.dis.own-lifter/pose_1.h5"
     run = project.snakemake(target=target)
     assert run.ok, run.text
     trained = read_pose(project.folder / target).joints_3d

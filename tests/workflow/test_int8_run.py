@@ -7,7 +7,7 @@ import cv2
 import numpy as np
 import pandas as pd
 import pytest
-from toy import CONFIG, ESTIMATES, OURS
+from toy import CONFIG, ESTIMATES, GUIDED
 from toy_jobs import without_settings
 
 import flowpose
@@ -19,14 +19,14 @@ INT8 = CONFIG["flows"]["small"] | {"precision": "int8"}
 
 
 def test_all_jobs_share_one_compilation_and_a_gpu_needs_none(project):
-    config = project.config | {"flows": {"small": INT8}, "methods": [OURS]}
+    config = project.config | {"flows": {"small": INT8}, "methods": [GUIDED]}
     cache = project.folder / "results/.cache/int8"
     project.write_config(config | {"device": "cuda"})
     run = project.snakemake(target="results/toy/right/flows/small/flow_0.h5")
     assert "this job needs a GPU" in run.text and not cache.exists()
 
     project.write_config(config)
-    flows = [f"results/toy/{name}/ours/toy.small.ours/small/flow_1.h5" for name in ESTIMATES]
+    flows = [f"results/toy/{name}/guided/toy.small.guided/small/flow_1.h5" for name in ESTIMATES]
     run = project.snakemake(target=flows)
     assert run.ok, run.text
     logs = [path.read_text() for path in project.folder.glob("results/toy/*/logs/*_flow.*.log")]
@@ -42,18 +42,18 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
     project.keep_only("right")
     settings = {"crop": [8, 4, 112, 120], "frames": CONFIG["frames"] | {"max_side": None}}
     config = project.config | settings | {"flows": {"small": INT8}}
-    config["methods"] = [OURS | {"flow": "dis", "crop_flow": "small"}]
+    config["methods"] = [GUIDED | {"flow": "dis", "crop_flow": "small"}]
     project.write_config(config)
     folder = Path("results/toy/right")
     target = f"{folder}/whole_flow/flo"
     run = project.snakemake(target=target)
     assert run.ok, run.text
 
-    parts = {"estimator": ESTIMATES["right"], "crop_flow": INT8, "refinement": "ours"}
+    parts = {"estimator": ESTIMATES["right"], "crop_flow": INT8, "refinement": "guided"}
     result = flowpose.process_video("inputs/right.avi", device="cpu", **settings, **parts)
     with (
         open_flows(folder / "flows/dis/flow_0.h5") as first,
-        open_flows(folder / "ours/toy.dis.ours/small/flow_1.h5") as flows,
+        open_flows(folder / "guided/toy.dis.guided/small/flow_1.h5") as flows,
     ):
         assert (first.precision, flows.precision) == ("exact", "fast")
         np.testing.assert_array_equal([item.flow for item in result.flows], list(flows))

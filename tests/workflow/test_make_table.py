@@ -36,7 +36,9 @@ def test_a_run_has_one_bar_its_table_and_two_paths(project):
     assert re.search(r" (\d+)/\1 steps", bar)
     assert lines[-2] == "Figure: results/toy/figure.png" and lines[-1].endswith("/page.html")
     assert any(line.startswith("| first estimate") for line in lines)
-    assert "Method: algorithm ours" in (project.folder / "results/toy/right/page.html").read_text()
+    assert (
+        "Method: algorithm guided" in (project.folder / "results/toy/right/page.html").read_text()
+    )
     assert make_table(project)[1][-1].startswith("Nothing to be done")
 
     # It needs neither targets nor --cores.

@@ -8,7 +8,7 @@ from toy import NETWORK_RULES, VIDEOS
 from flowpose.settings import FinetuningSettings, FlowSettings
 from planning.memory import finetuning_job_mb, flow_job_mb, read_shape
 
-ADAPTED = [f"results/toy/{sequence}/ours/toy.small.ours/small/flow_1.h5" for sequence in VIDEOS]
+ADAPTED = [f"results/toy/{sequence}/guided/toy.small.guided/small/flow_1.h5" for sequence in VIDEOS]
 
 
 def asked(project, finetuning=None):

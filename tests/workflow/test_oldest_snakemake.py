@@ -28,8 +28,8 @@ def test_the_lowest_version_that_is_allowed_works(project, tmp_path):
     assert snakemake("--version").strip() == version
     toy = ["--cores", "2", "--configfile", "config/toy.yaml", *ONE_THREAD]
     assert "Nothing to be done" in snakemake(*toy, "--dry-run", "results/table.csv")
-    pose = "results/toy/right/ours/toy.small.ours/pose_1.h5"
-    text = snakemake(*toy, "--config", "refinements={ours: {repair: false}}", "--", pose)
+    pose = "results/toy/right/guided/toy.small.guided/pose_1.h5"
+    text = snakemake(*toy, "--config", "refinements={guided: {repair: false}}", "--", pose)
     assert Run(True, text).jobs() == {"write_settings": 1, "refine_pose": 1}
     flow = "results/toy/right/flows/dis/flow_0.h5"
     snakemake(*toy, "--", flow)

@@ -25,7 +25,7 @@ MOTION = [3, -2]
 FLOW = "results/toy/right/flows/mine/flow_0.h5"
 
 
-def pick_flow(keys, method="algorithm: ours"):
+def pick_flow(keys, method="algorithm: guided"):
     """The arguments that define the flow `mine`, and a method with it."""
     return ["--config", f"flows={{mine: {{{keys}}}}}", f"methods=[{{{method}, flow: mine}}]"]
 

@@ -112,7 +112,7 @@ def test_videos_on_the_command_line_take_the_place_of_the_demo(project, named, n
 
 def test_the_pose_does_not_wait_for_raft(project):
     project = replace(project, configfile=None)
-    methods = "methods=[{algorithm: ours, flow: raft, refinement: ours-sparse}]"
+    methods = "methods=[{algorithm: guided, flow: raft, refinement: guided-sparse}]"
     config = ["--config", "video=inputs/right.avi", methods]
     pose, flow = (
         project.planned(*config, target=f"results/video/right/{name}")
@@ -146,4 +146,4 @@ def test_a_video_means_the_same_in_a_file_as_on_the_command_line(project):
         for arguments in (["--configfile", "mine.yaml"], keys)
     ]
     files = [sorted(re.findall(r"^results/.*", plan, re.MULTILINE)) for plan in plans]
-    assert files[0] == files[1] and "right/ours/mediapipe.dis.ours-sparse/pose_1.h5" in plans[0]
+    assert files[0] == files[1] and "right/guided/mediapipe.dis.guided-sparse/pose_1.h5" in plans[0]

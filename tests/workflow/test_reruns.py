@@ -9,21 +9,21 @@ from pathlib import Path
 import pytest
 import torch
 from history import make_methods
-from toy import CONFIG, NETWORK_RULES, OURS, PAPER, TABLE
+from toy import CONFIG, GUIDED, NETWORK_RULES, PAPER, TABLE
 
 LIBRARY = "workflow/scripts/flowpose"
 RIGHT = "results/toy/right"
 WEIGHTS = f"{RIGHT}/paper/toy.small.fast/weights_1.pt"
-OUR_POSE = "ours/toy.small.ours/pose_1.h5"
-NO_REPAIR = ("--config", "refinements={ours: {repair: false}}")
+GUIDED_POSE = "guided/toy.small.guided/pose_1.h5"
+NO_REPAIR = ("--config", "refinements={guided: {repair: false}}")
 
 # The jobs that follow from a change in one sequence. Twice such a list stands for both sequences.
 SCORES = ["score"] * 4
-FROM_OUR_FLOW = ["adapt_flow", "score"]
-FROM_OUR_POSE = ["refine_pose", *FROM_OUR_FLOW]
+FROM_GUIDED_FLOW = ["adapt_flow", "score"]
+FROM_GUIDED_POSE = ["refine_pose", *FROM_GUIDED_FLOW]
 FROM_PAPER_POSE = ["optimise_pose", "finetune_again", "estimate_finetuned_flow_again", "score"]
 FROM_WEIGHTS = ["finetune", "estimate_finetuned_flow", *FROM_PAPER_POSE]
-AFTER_FIRST_FLOW = ["score", *FROM_WEIGHTS, *FROM_OUR_POSE]
+AFTER_FIRST_FLOW = ["score", *FROM_WEIGHTS, *FROM_GUIDED_POSE]
 FROM_FLOW = ["estimate_flow", *AFTER_FIRST_FLOW]
 FROM_ESTIMATE = ["assemble_estimates", "extract_crops", "filter_pose", "score", *AFTER_FIRST_FLOW]
 FROM_TRUTH = ["assemble_truth", *SCORES]
@@ -33,23 +33,23 @@ TABLES = ["make_tables", "copy_table"]
 FILTER = CONFIG["methods"][0]
 # A key with its new value, or a file that is edited; and the jobs before the tables.
 CHANGES = [
-    ("refinements.ours.sigma_bone_m", 0.02, 2 * FROM_OUR_POSE),
+    ("refinements.guided.sigma_bone_m", 0.02, 2 * FROM_GUIDED_POSE),
     ("refinements.paper.steps", 2, 2 * FROM_PAPER_POSE),
     ("finetunings.fast.epochs", 3, 2 * FROM_WEIGHTS),
     ("flows.small.iterations", 3, 2 * FROM_FLOW),
-    ("methods", [FILTER, PAPER | {"cycles": 3}, OURS], 2 * FROM_PAPER_POSE),
-    ("methods", [FILTER, PAPER | {"cycles": 1}, OURS], 2 * ["score"]),
-    ("methods", [FILTER, OURS], []),
+    ("methods", [FILTER, PAPER | {"cycles": 3}, GUIDED], 2 * FROM_PAPER_POSE),
+    ("methods", [FILTER, PAPER | {"cycles": 1}, GUIDED], 2 * ["score"]),
+    ("methods", [FILTER, GUIDED], []),
     ("sequences", {"right": CONFIG["sequences"]["right"]}, []),
     ("sequences.again", CONFIG["sequences"]["right"], FROM_VIDEO),
-    ("sequences.right.height", 1.7, FROM_OUR_POSE),
+    ("sequences.right.height", 1.7, FROM_GUIDED_POSE),
     ("sequences.right.estimators.toy.camera", "left", FROM_ESTIMATE),
     ("sequences.right.video", "inputs/Walking 1.60457274.avi", FROM_VIDEO),
     ("inputs/right.avi", None, FROM_VIDEO),
     ("inputs/truth.npz", None, 2 * FROM_TRUTH),
     ("inputs/raft.pth", None, 2 * FROM_FLOW),
-    (f"{LIBRARY}/pose/refinement/energy.py", None, 2 * FROM_OUR_POSE),
-    (f"{LIBRARY}/flow/adaptation/guidance.py", None, 2 * FROM_OUR_FLOW),
+    (f"{LIBRARY}/pose/refinement/energy.py", None, 2 * FROM_GUIDED_POSE),
+    (f"{LIBRARY}/flow/adaptation/guidance.py", None, 2 * FROM_GUIDED_FLOW),
     # The photometric error of every flow is measured on the limbs.
     (f"{LIBRARY}/flow/adaptation/limbs.py", None, 2 * ["adapt_flow", *SCORES]),
     (f"{LIBRARY}/paper/targets.py", None, 2 * FROM_WEIGHTS),
@@ -133,13 +133,13 @@ def test_adding_renaming_and_reordering_methods_repeats_no_flow_and_no_pose(hist
 
 @pytest.mark.slow
 def test_a_new_algorithm_or_estimator_repeats_nothing_even_if_the_crop_follows_a_person(history):
-    paper, smooth, ours = make_methods(lambda _: False)
+    paper, smooth, guided = make_methods(lambda _: False)
     options = ["--config", "crop=person", "follow=toy"]
     assert (run := history.run(*options, f"methods={[paper]}")).ok, run.text
     before = history.read_dates()
     shutil.copy(history.installation.inputs / "other.npz", history.folder)
     options.append("estimators={new: {file: other.npz, camera: left}}")
-    methods = [ours | {"estimator": ["new", "toy"]}, smooth, paper]
+    methods = [guided | {"estimator": ["new", "toy"]}, smooth, paper]
     run = history.run(*options, f"methods={methods}")
     new = ["assemble_estimates", "filter_pose", *2 * ["refine_pose"], *SCORES]
     assert run.ok and stages(run.jobs()) == Counter(new + TABLES), run.text
@@ -225,16 +225,16 @@ def test_only_a_run_that_starts_outdates_anything(project):
 
 def test_a_dry_run_of_several_targets_with_new_settings(project):
     """Snakemake lists the folder of a target's input once, and sees no later file in it."""
-    targets = [f"results/toy/{name}/{OUR_POSE}" for name in project.config["sequences"]]
+    targets = [f"results/toy/{name}/{GUIDED_POSE}" for name in project.config["sequences"]]
     assert project.planned(*NO_REPAIR, target=targets) == {"write_settings": 1, "refine_pose": 2}
 
 
 def test_dates_in_the_future_hide_no_change(project):
-    os.utime(project.folder / RIGHT / OUR_POSE, (4e9, 4e9))
+    os.utime(project.folder / RIGHT / GUIDED_POSE, (4e9, 4e9))
     assert project.planned(*NO_REPAIR)["refine_pose"] == 2
-    os.utime(project.folder / "results/toy/.settings/refinements/ours.json", (4e9, 4e9))
+    os.utime(project.folder / "results/toy/.settings/refinements/guided.json", (4e9, 4e9))
     run = project.snakemake(*NO_REPAIR)
-    assert not run.ok and "ours.json: it is out of date, but its modification time" in run.text
+    assert not run.ok and "guided.json: it is out of date, but its modification time" in run.text
 
 
 @pytest.mark.slow
@@ -282,9 +282,9 @@ def test_a_rule_of_ones_own_reruns_when_it_should(project):
 
 
 def test_a_rule_can_be_inherited_with_another_output(project):
-    with (project.folder / "workflow/rules/ours.smk").open("a") as file:
-        file.write("use rule refine_pose as mine with:\n    output: OURS_1 + '/mine.h5'\n")
-    target = f"{RIGHT}/ours/toy.small.ours/mine.h5"
+    with (project.folder / "workflow/rules/guided.smk").open("a") as file:
+        file.write("use rule refine_pose as mine with:\n    output: GUIDED_1 + '/mine.h5'\n")
+    target = f"{RIGHT}/guided/toy.small.guided/mine.h5"
     run = project.snakemake(target=[TABLE, target])
     assert run.ok and run.jobs() == {"mine": 1}, run.text
     assert stages(project.planned(*NO_REPAIR, target=target)) == {"mine": 1}
@@ -311,7 +311,7 @@ def test_removed_files(project):
     """They are made again only if they are targets, or if a job that must run needs them."""
     (project.folder / WEIGHTS).unlink()
     assert project.planned(target=WEIGHTS) == {"finetune": 1}
-    for file in ("frames.h5", OUR_POSE, "flows/small/flow_0.h5", "scores/first.toy.small.h5"):
+    for file in ("frames.h5", GUIDED_POSE, "flows/small/flow_0.h5", "scores/first.toy.small.h5"):
         (project.folder / RIGHT / file).unlink()
     assert project.planned() == {}
     project.set("sequences.right.truth.camera", "left")

@@ -42,18 +42,18 @@ STAGES = [
     f"{PAPER}/paper/pose_1",
     f"{PAPER}/paper/weights_2",
     f"{PAPER}/paper/flow_2",
-    "ours/toy.small.ours/pose_1",
-    "ours/toy.small.ours/small/flow_1",
+    "guided/toy.small.guided/pose_1",
+    "guided/toy.small.guided/small/flow_1",
     "scores/first.toy.small",
     "scores/filter.toy.gaussian",
     "scores/paper.toy.small.fast.paper.2",
-    "scores/ours.toy.small.ours.small.1",
+    "scores/guided.toy.small.guided.small.1",
 ]
 NETWORK_JOBS = [
     "estimate_flow.small",
     "finetune.toy.small.fast",
     "estimate_finetuned_flow.toy.small.fast.paper.2",
-    "adapt_flow.toy.small.ours.small.1",
+    "adapt_flow.toy.small.guided.small.1",
 ]
 # All sequences of the project have 3D ground truth, and none has a true flow.
 NAMES = [metric.name for metric in METRICS if metric not in DENSE_METRICS]
@@ -69,7 +69,7 @@ def test_table(finished):
         ["first estimate", "first", "toy", "small", "", "", "", ""],
         ["filter", "filter", "toy", "", "", "", "gaussian", ""],
         ["paper", "paper", "toy", "small", "", "fast", "paper", 2],
-        ["ours", "ours", "toy", "small", "small", "", "ours", 1],
+        ["guided", "guided", "toy", "small", "small", "", "guided", 1],
     ]
     assert (table[["n_frames", "n_scored"]] == 5).all(axis=None)
     assert np.isfinite(table.query("method != 'filter'")[NAMES]).all(axis=None)
@@ -83,7 +83,7 @@ def test_table(finished):
     [
         ("first estimate", "estimators/toy/pose_0", "flows/small/flow_0"),
         ("paper", f"{PAPER}/paper/pose_1", f"{PAPER}/paper/flow_2"),
-        ("ours", "ours/toy.small.ours/pose_1", "ours/toy.small.ours/small/flow_1"),
+        ("guided", "guided/toy.small.guided/pose_1", "guided/toy.small.guided/small/flow_1"),
     ],
 )
 def test_a_row_has_the_errors_of_its_final_pose_and_flow(finished, method, pose, flow):

@@ -27,7 +27,7 @@ FIRST, COUNT = 1, 4
 SCALE = 4
 PIXELS = (slice(2, None, SCALE),) * 2
 RESULTS = f"results/mini-sintel/{SCENE}"
-OURS = {"algorithm": "ours", "flow": "dis"}
+GUIDED = {"algorithm": "guided", "flow": "dis"}
 DENSE = [metric.name for metric in DENSE_METRICS]
 
 
@@ -38,7 +38,7 @@ def project(tmp_path_factory) -> Project:
     config["frames"] = {"step": 1, "width": 1024 // SCALE}
     estimators = config["estimators"]
     estimators["joints-2d"] = estimators["noisy"] | {"pose": {"format": "none"}}
-    config["methods"] = [OURS | {"estimator": list(estimators)}]
+    config["methods"] = [GUIDED | {"estimator": list(estimators)}]
     project = new_project(tmp_path_factory.mktemp("sintel") / "project", config)
     mini_sintel.write_scenes(project.folder / mini_sintel.FOLDER, N_FRAMES, [SCENE])
     hide_person(project.folder / mini_sintel.FOLDER / "estimates" / f"{SCENE}.npz")
@@ -69,7 +69,7 @@ def test_errors_are_over_all_pixels_of_the_published_files(project):
     assert np.isfinite(table[DENSE]).all(axis=None)
     truth = read(project, "training/flow", ".flo", cv2.readOpticalFlow) / SCALE
     occluded = read(project, "training/occlusions", ".png", cv2.imread).any(-1)
-    files = {"first": "flows/dis/flow_0.h5", "ours": "ours/noisy.dis.ours/dis/flow_1.h5"}
+    files = {"first": "flows/dis/flow_0.h5", "guided": "guided/noisy.dis.guided/dis/flow_1.h5"}
     for algorithm, file in files.items():
         with open_flows(project.folder / RESULTS / file) as flows:
             residuals = [flows[t] - truth[t] for t in range(COUNT - 1)]
@@ -98,8 +98,10 @@ def test_without_masks_the_person_is_the_body_at_the_keypoints(project):
 def test_2d_joints_alone_give_a_pose_in_space(project):
     table = project.read_table().query("estimator == 'joints-2d'").set_index("algorithm")
     assert np.isfinite(table[DENSE]).all(axis=None)
-    assert table.loc["ours", "pose_accel_m_s2"] < table.loc["first", "pose_accel_m_s2"]
-    assert table.loc["first", "pose_detections_px"] < 1e-3 < table.loc["ours", "pose_detections_px"]
+    assert table.loc["guided", "pose_accel_m_s2"] < table.loc["first", "pose_accel_m_s2"]
+    assert (
+        table.loc["first", "pose_detections_px"] < 1e-3 < table.loc["guided", "pose_detections_px"]
+    )
 
 
 def test_a_scene_without_a_person_keeps_its_flow(project, tmp_path):
@@ -114,15 +116,15 @@ def test_a_scene_without_a_person_keeps_its_flow(project, tmp_path):
     cv2.writeOpticalFlow(f"{project.folder}/flow/frame_0002.flo", true)
     empty = {"video": "images", "true_flow": {"folder": "flow"}}
     config = project.config | {"sequences": {"empty": empty}, "frames": {"first": 0, "step": 1}}
-    project.write_config(config | {"follow": "mediapipe", "methods": [OURS]})
+    project.write_config(config | {"follow": "mediapipe", "methods": [GUIDED]})
     run = project.snakemake(target="all")
     assert run.ok, run.text
-    table = project.read_table().set_index("algorithm").loc[["first", "ours"]]
+    table = project.read_table().set_index("algorithm").loc[["first", "guided"]]
     assert set(table["missing"]) == {"nobody was found, so the first flow is kept"}
     results = project.folder / "results" / "mini-sintel" / "empty"
     with (
         open_flows(results / "flows/dis/flow_0.h5") as first,
-        open_flows(results / "ours/mediapipe.dis.ours/dis/flow_1.h5") as last,
+        open_flows(results / "guided/mediapipe.dis.guided/dis/flow_1.h5") as last,
     ):
         np.testing.assert_array_equal([first[t] for t in range(3)], [last[t] for t in range(3)])
         expected = np.linalg.norm(first[1] - true, axis=-1).mean()
@@ -135,8 +137,8 @@ def test_both_configs_are_planned_as_they_are(project, tmp_path):
         link = project.folder / "data/sintel/training" / kind / scene
         link.parent.mkdir(parents=True, exist_ok=True)
         link.symlink_to(project.folder / mini_sintel.FOLDER / "training" / kind / SCENE)
-    ours = Project(project.folder, "config/sintel.yaml").planned(target="all")
-    assert ours["find_people"] == ours["adapt_flow"] == ours["score_true_flow"] == 4
+    guided = Project(project.folder, "config/sintel.yaml").planned(target="all")
+    assert guided["find_people"] == guided["adapt_flow"] == guided["score_true_flow"] == 4
     configs = ["config/sintel.yaml", "config/sintel_paper.yaml"]
     paper = Project(project.folder, configs).planned(target="all")
     assert paper["find_people"] == paper["finetune_again"] == 4 and "adapt_flow" not in paper

@@ -14,9 +14,9 @@ import pytest
 import yaml
 from toy import (
     CONFIG,
+    GUIDED,
     NETWORK_RULES,
     ONE_THREAD,
-    OURS,
     PAPER,
     ROOT,
     TABLE,
@@ -123,7 +123,7 @@ def hungry(slurm, tmp_path_factory) -> Iterator[Submitted]:
 @pytest.fixture(scope="module")
 def local(hungry, tmp_path_factory) -> Project:
     """The toy project with one sequence, run without SLURM."""
-    config = CONFIG | {"methods": [PAPER, OURS]}
+    config = CONFIG | {"methods": [PAPER, GUIDED]}
     project = new_project(tmp_path_factory.mktemp("local") / "project", config)
     write_inputs(project.folder / "inputs")
     project.keep_only(SEQUENCE)

@@ -5,7 +5,7 @@ import re
 import cv2
 import numpy as np
 import pytest
-from toy import ESTIMATES, N_FRAMES, OURS, PAPER, SIDE, STEP, TABLE, Project, copy_sources
+from toy import ESTIMATES, GUIDED, N_FRAMES, PAPER, SIDE, STEP, TABLE, Project, copy_sources
 from toy_jobs import TABLES, without_settings
 
 from flowpose.geometry.skeletons import METRO_14
@@ -17,27 +17,27 @@ from flowpose.storage.truth_file import read_truth
 
 FOLDER = "results/toy/right"
 ESTIMATORS = ["toy", "metro"]
-SIGMAS_M = {"close": 0.01, "ours": 0.03, "loose": 0.1}
+SIGMAS_M = {"close": 0.01, "guided": 0.03, "loose": 0.1}
 GRID = [(estimator, name) for estimator in ESTIMATORS for name in SIGMAS_M]
 STUDY = {
     "estimators": {"metro": ESTIMATES["Walking 1"]},
     "refinements": {name: {"sigma_flow_m": sigma} for name, sigma in SIGMAS_M.items()},
     "methods": [
         {"algorithm": "filter", "estimator": "metro"},
-        OURS | {"estimator": ESTIMATORS, "refinement": list(SIGMAS_M), "crop_flow": "none"},
+        GUIDED | {"estimator": ESTIMATORS, "refinement": list(SIGMAS_M), "crop_flow": "none"},
     ],
-    "show": "ours, toy, close",
+    "show": "guided, toy, close",
     "exclude": ["Walking 1"],
 }
 # The pose of each row, in the order of the table.
 POSES = {
     **{f"first estimate, {name}": f"estimators/{name}/pose_0.h5" for name in ESTIMATORS},
     "filter": "filter/metro.gaussian/pose.h5",
-    **{f"ours, {a}, {b}": f"ours/{a}.small.{b}/pose_1.h5" for a, b in GRID},
+    **{f"guided, {a}, {b}": f"guided/{a}.small.{b}/pose_1.h5" for a, b in GRID},
 }
 EXPORTS = {
-    f"{FOLDER}/pose.npz": "ours, toy, close",
-    f"{FOLDER}/methods/ours-metro-loose/pose.npz": "ours, metro, loose",
+    f"{FOLDER}/pose.npz": "guided, toy, close",
+    f"{FOLDER}/methods/guided-metro-loose/pose.npz": "guided, metro, loose",
 }
 
 
@@ -92,10 +92,10 @@ def test_the_tables_show_the_parts_that_differ_and_each_first_estimate_once(stud
     project, _ = study
     lines = (project.folder / "results/toy" / file).read_text().splitlines()
     rows = [[cell.strip() for cell in line.strip("|").split(separator)[:4]] for line in lines]
-    assert [row for row in rows if row[0] in ("first estimate", "filter", "ours")][:9] == [
+    assert [row for row in rows if row[0] in ("first estimate", "filter", "guided")][:9] == [
         *(["first estimate", estimator, "", ""] for estimator in ESTIMATORS),
         ["filter", "metro", "gaussian", ""],
-        *(["ours", estimator, name, str(SIGMAS_M[name])] for estimator, name in GRID),
+        *(["guided", estimator, name, str(SIGMAS_M[name])] for estimator, name in GRID),
     ]
 
 
@@ -114,8 +114,8 @@ def test_the_comparison_has_a_curve_over_the_sigma_for_each_estimator(study):
     assert (project.folder / "results/toy/comparison.pdf").read_bytes().startswith(b"%PDF")
     texts = re.findall("<!-- (.*) -->", (project.folder / "comparison.svg").read_text())
     assert {"refinement.sigma_flow_m", "0.01", "0.03", "0.1", "filter"} <= set(texts)
-    curves = [f"ours, estimator {name}, minus its first estimate" for name in ESTIMATORS]
-    assert [text for text in texts if text.startswith("ours")] == curves
+    curves = [f"guided, estimator {name}, minus its first estimate" for name in ESTIMATORS]
+    assert [text for text in texts if text.startswith("guided")] == curves
 
 
 @pytest.mark.parametrize(("export", "name"), EXPORTS.items())
@@ -139,9 +139,9 @@ def test_showing_another_row_only_repeats_the_export_at_the_short_path(study):
 @pytest.mark.slow
 def test_both_methods_and_a_control_are_in_one_figure(project):
     project.keep_only("right")
-    control = OURS | {"name": "control", "refinement": "ours-without-flow", "crop_flow": "none"}
-    project.set("methods", [PAPER, OURS, control | {"compared_with": "ours"}])
-    # The figure of the sequence still shows our method.
+    control = GUIDED | {"name": "control", "refinement": "guided-without-flow", "crop_flow": "none"}
+    project.set("methods", [PAPER, GUIDED, control | {"compared_with": "guided"}])
+    # The figure of the sequence still shows the guided method.
     run = project.snakemake(target="all")
     jobs = {"refine_pose": 1, "score": 1, "draw_methods": 1, "all": 1, **TABLES}
     assert run.ok and without_settings(run.jobs()) == jobs, run.text
@@ -149,7 +149,7 @@ def test_both_methods_and_a_control_are_in_one_figure(project):
     summary = project.read_table("results/toy/summary.csv").set_index("method")
     errors, difference = summary["mpjpe_mm"], summary.loc["control", "mpjpe_mm_difference"]
     assert errors.is_unique
-    assert difference == pytest.approx(errors["control"] - errors["ours"], abs=2e-3)
+    assert difference == pytest.approx(errors["control"] - errors["guided"], abs=2e-3)
 
 
 @pytest.mark.slow

@@ -3,7 +3,7 @@
 import h5py
 import numpy as np
 import pytest
-from toy import OURS, PAPER
+from toy import GUIDED, PAPER
 from toy_jobs import TABLES, without_settings
 
 from flowpose.geometry.skeletons import METRO_14
@@ -26,7 +26,7 @@ def list_metrics(table):
 def project(finished, tmp_path_factory):
     """The finished toy project. Afterwards, its ground truth was removed from the config."""
     project = finished.copy(tmp_path_factory.mktemp("untrue") / "project")
-    config = project.config | {"methods": [OURS]}
+    config = project.config | {"methods": [GUIDED]}
     for sequence in config["sequences"].values():
         del sequence["truth"]
     project.write_config(config)
@@ -52,7 +52,7 @@ def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
     # The refinement makes the pose smoother, its bones more constant, and its motion like the flow.
     rows = table.set_index("method")
     for name in ("bone_sd_mm", "pose_accel_m_s2", "pose_jerk_m_s3", "pose_flow_px"):
-        assert rows.loc["ours", name] < rows.loc["first estimate", name], name
+        assert rows.loc["guided", name] < rows.loc["first estimate", name], name
     assert list(table["n_frames"]) == [5, 5]
     assert (table["n_scored"] == 0).all()
     readable = (project.folder / "results" / "table.md").read_text()
@@ -66,7 +66,7 @@ def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
 def test_with_joints_marked_in_the_picture_errors_are_those_there(project):
     """The 2D ground truth is the refined pose, shifted by (3, 4) px."""
     sequence = project.folder / "results" / "toy" / "right"
-    refined = sequence / "ours/toy.small.ours/pose_1.h5"
+    refined = sequence / "guided/toy.small.guided/pose_1.h5"
     with h5py.File(sequence / "frames.h5") as h5, h5py.File(refined) as pose:
         n, index, joints = int(h5.attrs["video_frames"]), h5["index"][:], pose["joints_2d"][:]
     marked = np.full((n, 14, 2), np.nan)
@@ -104,7 +104,7 @@ def test_own_labels_in_3d_score_all_frames_of_an_estimate_with_a_bad_one(project
         "estimators": {"toy": {"format": "npz", "file": "inputs/mine.npz"}},
         "truth": {"format": "npz", "file": "inputs/labels.npz"},
     }
-    methods = [PAPER | {"finetuning": "none"}, OURS | {"crop_flow": "none"}]
+    methods = [PAPER | {"finetuning": "none"}, GUIDED | {"crop_flow": "none"}]
     config = {"dataset": "mine", "methods": [method | {"flow": "dis"} for method in methods]}
     project.write_config(project.config | config | {"sequences": {"a": entry}})
     run = project.snakemake()
@@ -113,4 +113,4 @@ def test_own_labels_in_3d_score_all_frames_of_an_estimate_with_a_bad_one(project
     assert (table["n_scored"] == 5).all() and table["n_interpolated"].tolist() == [1, 1, 2]
     shrunk_mm = 600 * np.linalg.norm(root_relative(pose.joints_3d)[2], axis=-1).mean()
     errors = table["mpjpe_mm"]
-    assert errors["first estimate"] >= shrunk_mm / 5 > 1.5 * errors["ours"]
+    assert errors["first estimate"] >= shrunk_mm / 5 > 1.5 * errors["guided"]

@@ -88,7 +88,7 @@ rule time_finetuning:
 
 
 rule time_adaptation:
-    """The seconds of our method's flow for a pair of crops."""
+    """The seconds of the guided method's flow for a pair of crops."""
     input:
         unpack(lambda w: pretrained(w.crop_flow)),
         network=settings("flows/{crop_flow}"),

@@ -9,7 +9,7 @@ ALGORITHMS = {}
 include: "first.smk"
 include: "filter.smk"
 include: "paper.smk"
-include: "ours.smk"
+include: "guided.smk"
 
 
 with exit_on_input_error():

@@ -616,7 +616,7 @@ $defs:
           type: integer
         - type: 'null'
         default: null
-        description: 'if this is the `crop_flow` of our method: the area to which [the crop of the person](../docs/method.md#adapting-the-flow)
+        description: 'if this is the `crop_flow` of `guided`: the area to which [the crop of the person](../docs/method.md#adapting-the-flow)
           is zoomed. The time grows with it. `null` is the area of a frame, but at most 200,000'
         title: Crop Area Px
       use_pose_motion:
@@ -804,7 +804,7 @@ $defs:
             type: string
           minItems: 1
           type: array
-        description: '`ours`, `paper`, `filter`, or `first` for the first estimate alone'
+        description: '`guided`, `paper`, `filter`, or `first` for the first estimate alone'
         title: Algorithm
       estimator:
         anyOf:
@@ -843,7 +843,7 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: the flow that `ours` runs on zoomed crops of the person, if it is not `flow`. `none`
+        description: the flow that `guided` runs on zoomed crops of the person, if it is not `flow`. `none`
           keeps the first flow, which is the default for a folder of flows
         title: Crop Flow
       finetuning:
@@ -956,7 +956,7 @@ $defs:
           type: number
         - type: 'null'
         default: null
-        description: the person's height in m, to which our method scales the joints and the trajectory
+        description: the person's height in m, to which the guided method scales the joints and the trajectory
         title: Height
       crop:
         anyOf:
@@ -1321,7 +1321,7 @@ properties:
       type: number
     - type: 'null'
     default: null
-    description: the person's height in m, to which our method scales the joints and the trajectory
+    description: the person's height in m, to which the guided method scales the joints and the trajectory
     title: Height
   crop:
     anyOf:
@@ -1468,7 +1468,7 @@ properties:
           title: PaperSettings
           type: object
         - additionalProperties: false
-          description: How our method refines the pose.
+          description: How the guided method refines the pose.
           properties:
             sigma_prior_m:
               default: 0.05
@@ -1588,7 +1588,7 @@ properties:
     type: object
   methods:
     default:
-    - algorithm: ours
+    - algorithm: guided
     description: '[the rows of the table](#methods)'
     items:
       $ref: '#/$defs/MethodEntry'

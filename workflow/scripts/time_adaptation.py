@@ -1,4 +1,4 @@
-"""Time our method's flow on a few crops."""
+"""Time the guided method's flow on a few crops."""
 
 import json
 

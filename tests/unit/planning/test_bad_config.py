@@ -47,7 +47,7 @@ def test_a_path_that_leads_nowhere_ends_the_plan(key, path, nearby):
 @pytest.mark.parametrize(
     ("target", "message"),
     [
-        ("methods/our/pose.npz", "no such method .*methods/ours/"),
+        ("methods/our/pose.npz", "no such method .*methods/guided/"),
         ("methods/filter/flow/flo", "filter: this method has no flow"),
     ],
 )

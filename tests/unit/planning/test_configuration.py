@@ -56,7 +56,7 @@ def test_configs_of_this_repository_fit_the_model_and_its_schema(name, tmp_path,
     schema = yaml.safe_load((ROOT / "workflow/schemas/config.schema.yaml").read_text())
     jsonschema.validate(load(name), schema)
     with pytest.raises(jsonschema.ValidationError):
-        jsonschema.validate(load(name) | {"refinements": {"ours": {"sigma_flow_m": 0}}}, schema)
+        jsonschema.validate(load(name) | {"refinements": {"guided": {"sigma_flow_m": 0}}}, schema)
 
 
 @pytest.mark.parametrize(("name", "epochs"), [("h36m.yaml", 8), ("sintel_paper.yaml", 50)])
@@ -73,7 +73,7 @@ def test_the_papers_experiments_have_its_schedule(name, epochs):
 @pytest.mark.parametrize("name", ["config.yaml", "scenes.yaml"])
 def test_the_remedy_for_a_missing_pytorch_works(name):
     values = load(name)
-    update_config(values, {"methods": [{"algorithm": "ours", "flow": "dis"}]})
+    update_config(values, {"methods": [{"algorithm": "guided", "flow": "dis"}]})
     assert not any(flow.is_network for flow in read_dataset(values).flows.values())
 
 
@@ -93,7 +93,7 @@ def test_sequences_have_the_defaults_for_own_videos_only_without_a_dataset(confi
 
 
 def test_the_config_given_is_not_changed(config):
-    config["methods"] = [{"algorithm": ["ours", "paper"]}]
+    config["methods"] = [{"algorithm": ["guided", "paper"]}]
     config |= {"height": 1.7, "flows": {"raft": {"iterations": 3}}}
     before = copy.deepcopy(config)
     read_dataset(config)

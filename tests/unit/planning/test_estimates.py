@@ -27,7 +27,7 @@ def files(tmp_path, monkeypatch):
 
 
 def with_mine(config, **sources):
-    methods = [{"algorithm": "ours", "estimator": "mine"}]
+    methods = [{"algorithm": "guided", "estimator": "mine"}]
     return config | {"estimators": {"mine": sources}, "methods": methods}
 
 
@@ -142,6 +142,6 @@ def test_the_frames_depend_only_on_the_estimator_that_they_follow(keys, paths, o
 def test_a_sequence_that_one_method_lacks_is_left_out_of_all():
     touch("mine/a.npz")
     config = with_mine(VIDEOS, pose=MINE) | {"allow_missing": True}
-    config["methods"].insert(0, {"algorithm": "ours"})
+    config["methods"].insert(0, {"algorithm": "guided"})
     dataset = read_dataset(config)
     assert list(dataset.sequences) == ["a"] and "mine/b.npz" in dataset.missing["b"]

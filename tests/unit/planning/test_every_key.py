@@ -39,7 +39,7 @@ DATA_SETS = {
     "Human3.6M from raw files": {"human36m": {"raw": {"S9": "raw"}}},
     "3DPW": {"threedpw": {}},
 }
-METHODS = [{"algorithm": "filter"}, {"algorithm": ["paper", "ours"], "flow": "own"}]
+METHODS = [{"algorithm": "filter"}, {"algorithm": ["paper", "guided"], "flow": "own"}]
 STUDY = {
     "dataset": "mine",
     "methods": METHODS,
@@ -205,7 +205,7 @@ def try_keys(values, places):
 def test_a_key_of_a_part_changes_only_the_file_of_that_part(files):
     places = {"flows.own.": FlowSettings, "finetunings.fast.": FinetuningSettings}
     places["estimators.mediapipe."] = EstimateSettings
-    for name in ("filter", "paper", "ours"):
+    for name in ("filter", "paper", "guided"):
         algorithm = load_algorithms()[name]
         places[f"refinements.{algorithm.parts['refinement']}."] = algorithm.refinement
     for prefix, key, changed in try_keys(STUDY | DATA_SETS["sequences"], places):

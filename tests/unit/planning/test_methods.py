@@ -24,9 +24,9 @@ refinements: {close: {sigma_flow_m: 0.01}}
 methods:
   - {algorithm: filter, estimator: mine}
   - {algorithm: paper, estimator: mine, flow: gma, finetuning: short, cycles: 2}
-  - {algorithm: ours, estimator: [mine, mediapipe], flow: dis, refinement: [ours, close]}
+  - {algorithm: guided, estimator: [mine, mediapipe], flow: dis, refinement: [guided, close]}
 """)
-OURS, PAPER, FILTER = ({"algorithm": name} for name in ("ours", "paper", "filter"))
+GUIDED, PAPER, FILTER = ({"algorithm": name} for name in ("guided", "paper", "filter"))
 
 
 @pytest.fixture(autouse=True)
@@ -53,10 +53,10 @@ def test_each_row_is_compared_with_its_first_estimate():
         ("first estimate, mediapipe, dis", None),
         ("filter", "first estimate, mine, gma"),
         ("paper", "first estimate, mine, gma"),
-        ("ours, mine, ours", "first estimate, mine, dis"),
-        ("ours, mine, close", "first estimate, mine, dis"),
-        ("ours, mediapipe, ours", "first estimate, mediapipe, dis"),
-        ("ours, mediapipe, close", "first estimate, mediapipe, dis"),
+        ("guided, mine, guided", "first estimate, mine, dis"),
+        ("guided, mine, close", "first estimate, mine, dis"),
+        ("guided, mediapipe, guided", "first estimate, mediapipe, dis"),
+        ("guided, mediapipe, close", "first estimate, mediapipe, dis"),
     ]
 
 
@@ -88,8 +88,8 @@ def test_methods_share_their_common_results():
     ("methods", "first"),
     [
         ([FILTER], ["none"]),
-        ([FILTER, PAPER | {"cycles": [1, 2]}, OURS | {"flow": "raft"}], ["raft"]),
-        ([PAPER, OURS], ["raft", "raft-int8"]),
+        ([FILTER, PAPER | {"cycles": [1, 2]}, GUIDED | {"flow": "raft"}], ["raft"]),
+        ([PAPER, GUIDED], ["raft", "raft-int8"]),
         ([{"algorithm": "first", "flow": "raft", "name": "RAFT"}, PAPER], ["raft"]),
     ],
 )
@@ -103,12 +103,12 @@ def test_each_first_estimate_has_one_row(methods, first):
     [
         (PAPER | {"cycles": [1, 2]}, ["paper, 1 cycle", "paper, 2 cycles"]),
         (PAPER | {"cycles": [1, 2], "finetuning": "none"}, ["paper"]),
-        (OURS | {"flow": ["raft", "dis"], "name": "new"}, ["new, raft", "new, dis"]),
+        (GUIDED | {"flow": ["raft", "dis"], "name": "new"}, ["new, raft", "new, dis"]),
         (
-            OURS | {"crop_flow": ["raft-int8", "dis", "none"]},
-            ["ours", "ours, dis on crops", "ours, no crop flow"],
+            GUIDED | {"crop_flow": ["raft-int8", "dis", "none"]},
+            ["guided", "guided, dis on crops", "guided, no crop flow"],
         ),
-        ({"algorithm": ["paper", "ours"]}, ["paper", "ours"]),
+        ({"algorithm": ["paper", "guided"]}, ["paper", "guided"]),
     ],
 )
 def test_a_name_has_only_the_parts_that_differ(entry, names):
@@ -122,9 +122,13 @@ def test_a_name_has_only_the_parts_that_differ(entry, names):
         (PAPER, "fast/paper/pose_1.h5", "fast/paper/flow_2.h5"),
         (PAPER | {"cycles": 3}, "fast/paper/pose_2.h5", "fast/paper/flow_3.h5"),
         (PAPER | {"finetuning": "none"}, "none/paper/pose_1.h5", "flows/raft/flow_0.h5"),
-        (OURS, "mediapipe.raft-int8.ours/pose_1.h5", ".ours/raft-int8/flow_1.h5"),
-        (OURS | {"cycles": 2, "crop_flow": "dis"}, ".ours/dis/pose_2.h5", ".ours/dis/flow_2.h5"),
-        (OURS | {"crop_flow": "none"}, ".ours/pose_1.h5", "flows/raft-int8/flow_0.h5"),
+        (GUIDED, "mediapipe.raft-int8.guided/pose_1.h5", ".guided/raft-int8/flow_1.h5"),
+        (
+            GUIDED | {"cycles": 2, "crop_flow": "dis"},
+            ".guided/dis/pose_2.h5",
+            ".guided/dis/flow_2.h5",
+        ),
+        (GUIDED | {"crop_flow": "none"}, ".guided/pose_1.h5", "flows/raft-int8/flow_0.h5"),
     ],
 )
 def test_the_final_results_of_a_method(entry, pose, flow):
@@ -140,27 +144,31 @@ def test_a_new_name_or_order_changes_no_path():
 
 
 def test_a_control_is_compared_with_the_nearest_row_of_a_grid():
-    grid = OURS | {"estimator": ["mine", "mediapipe"]}
-    control = grid | {"name": "control", "refinement": "close", "compared_with": "ours"}
-    baselines = list_baselines(grid, control, FILTER | {"compared_with": "ours, mine"})
-    assert baselines["control, mine"] == baselines["filter"] == "ours, mine"
-    assert baselines["control, mediapipe"] == "ours, mediapipe"
+    grid = GUIDED | {"estimator": ["mine", "mediapipe"]}
+    control = grid | {"name": "control", "refinement": "close", "compared_with": "guided"}
+    baselines = list_baselines(grid, control, FILTER | {"compared_with": "guided, mine"})
+    assert baselines["control, mine"] == baselines["filter"] == "guided, mine"
+    assert baselines["control, mediapipe"] == "guided, mediapipe"
 
 
 def test_the_rows_of_a_grid_are_not_compared_with_each_other():
-    grid = OURS | {"flow": "dis", "refinement": ["ours", "close"], "compared_with": "ours"}
-    baselines = list_baselines(OURS, grid)
-    assert baselines["ours, dis, ours"] == baselines["ours, dis, close"] == "ours, raft-int8, ours"
+    grid = GUIDED | {"flow": "dis", "refinement": ["guided", "close"], "compared_with": "guided"}
+    baselines = list_baselines(GUIDED, grid)
+    assert (
+        baselines["guided, dis, guided"]
+        == baselines["guided, dis, close"]
+        == "guided, raft-int8, guided"
+    )
 
 
 def test_a_grid_can_be_compared_with_one_of_its_rows():
-    baselines = list_baselines(OURS | {"cycles": [1, 2], "compared_with": "ours, 1 cycle"})
-    assert list(baselines.values()) == [None, "first estimate", "ours, 1 cycle"]
+    baselines = list_baselines(GUIDED | {"cycles": [1, 2], "compared_with": "guided, 1 cycle"})
+    assert list(baselines.values()) == [None, "first estimate", "guided, 1 cycle"]
 
 
 def test_the_last_method_that_is_no_control_is_shown():
-    methods = PAPER | {"cycles": [1, 2]}, OURS, FILTER | {"compared_with": "ours"}
-    assert read(*methods).study.shown.name == "ours"
+    methods = PAPER | {"cycles": [1, 2]}, GUIDED, FILTER | {"compared_with": "guided"}
+    assert read(*methods).study.shown.name == "guided"
     study = read(*methods, show="paper, 1 cycle").study
     assert study.shown is study.by_folder[""] is study.by_folder["methods/paper-1-cycle/"]
 
@@ -168,17 +176,17 @@ def test_the_last_method_that_is_no_control_is_shown():
 def test_the_settings_of_a_part_never_depend_on_the_method():
     keys = ["flows/raft", "flows/raft-int8", "finetunings/fast", "refinements/close"]
     keys += ["sequences/a/frames", "sequences/a/people", "sequences/a/estimators/mine"]
-    others = [FILTER, OURS | {"flow": "raft"}, PAPER | {"flow": "raft-int8"}]
+    others = [FILTER, GUIDED | {"flow": "raft"}, PAPER | {"flow": "raft-int8"}]
     others += [PAPER | {"estimator": "mine", "finetuning": "exact"}]
-    datasets = [read(other, OURS | {"refinement": "close"}) for other in others]
+    datasets = [read(other, GUIDED | {"refinement": "close"}) for other in others]
     first, *rest = ([make_settings(dataset, key) for key in keys] for dataset in datasets)
     assert all(settings == first for settings in rest)
     assert [flow["values"]["iterations"] for flow in first[:2]] == [20, 6]
 
 
 def test_keys_change_a_built_in_part_but_no_other_one():
-    parts = {"ours-sparse": {"repair": False}, "ours": {"network": False}, "new": {}}
-    study = read(OURS | {"refinement": list(parts)}, refinements=parts).study
+    parts = {"guided-sparse": {"repair": False}, "guided": {"network": False}, "new": {}}
+    study = read(GUIDED | {"refinement": list(parts)}, refinements=parts).study
     found = [(item.flow, item.repair, item.network) for item in study.refinements.values()]
     assert found == [("sparse", False, True), ("dense", True, False), ("dense", True, True)]
 
@@ -195,25 +203,33 @@ def test_a_new_algorithm_needs_no_built_in_refinement():
     [
         ([], {}, "methods: "),
         ([{"algorithm": "both"}], {}, "methods.0.algorithm: expected one of first, filter, "),
-        ([PAPER, OURS | {"finetuning": "fast"}], {}, "methods.1.finetuning: ours has no such part"),
-        ([OURS | {"estimator": "metro"}], {}, "methods.0.estimator: .* mediapipe, mine, found"),
-        ([OURS | {"flow": ["dis", "none"]}], {}, "methods.0.flow: .* gma, found 'none'"),
-        ([OURS | {"flow": {"model": "dis"}}], {}, "methods.0.flow: expected a name"),
-        ([OURS | {"cycles": 0}], {}, "methods.0.cycles: expected an integer of at least 1"),
+        (
+            [PAPER, GUIDED | {"finetuning": "fast"}],
+            {},
+            "methods.1.finetuning: guided has no such part",
+        ),
+        ([GUIDED | {"estimator": "metro"}], {}, "methods.0.estimator: .* mediapipe, mine, found"),
+        ([GUIDED | {"flow": ["dis", "none"]}], {}, "methods.0.flow: .* gma, found 'none'"),
+        ([GUIDED | {"flow": {"model": "dis"}}], {}, "methods.0.flow: expected a name"),
+        ([GUIDED | {"cycles": 0}], {}, "methods.0.cycles: expected an integer of at least 1"),
         ([PAPER | {"flow": "dis"}], {}, "methods.0.flow: dis is no network.*finetuning: none"),
-        ([PAPER | {"refinement": "ours"}], {}, "methods.0.refinement: expected one of paper, "),
+        ([PAPER | {"refinement": "guided"}], {}, "methods.0.refinement: expected one of paper, "),
         ([PAPER | {"refinement": "close"}], {}, "refinements.close.sigma_flow_m: unknown key"),
         (
-            [{"algorithm": ["ours", "paper"], "refinement": "a"}],
+            [{"algorithm": ["guided", "paper"], "refinement": "a"}],
             {"refinements": {"a": {}}},
             "methods.0.refinement: another algorithm uses a",
         ),
-        ([OURS | {"compared_with": "ours"}], {}, "ours: compared_with: no other row has the name"),
+        (
+            [GUIDED | {"compared_with": "guided"}],
+            {},
+            "guided: compared_with: no other row has the name",
+        ),
         ([PAPER | {"cycles": [1, 2]}], {"show": "paper"}, "show: 'paper' stands for several rows"),
-        ([OURS | {"name": "a b"}, PAPER | {"name": "a, b"}], {}, "methods: .* too similar"),
+        ([GUIDED | {"name": "a b"}, PAPER | {"name": "a, b"}], {}, "methods: .* too similar"),
         ([PAPER | {"finetuning": None}], {}, "methods.0.finetuning: .*write none"),
-        ([OURS], {"flows": {"a.b": {}}}, "flows.a.b: expected a name"),
-        ([OURS], {"finetunings": {"none": {}}}, "finetunings.none: expected a name"),
+        ([GUIDED], {"flows": {"a.b": {}}}, "flows.a.b: expected a name"),
+        ([GUIDED], {"finetunings": {"none": {}}}, "finetunings.none: expected a name"),
     ],
 )
 def test_an_error_names_its_key(methods, keys, message):

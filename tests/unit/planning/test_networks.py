@@ -13,7 +13,7 @@ FLOW = "results/video/a/flows/own/flow_0.h5"
 
 
 def configure(flow, **method):
-    methods = [{"algorithm": "ours", "flow": "own"} | method]
+    methods = [{"algorithm": "guided", "flow": "own"} | method]
     return {"video": "a.mp4", "flows": {"own": flow}, "methods": methods}
 
 

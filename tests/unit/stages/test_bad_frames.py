@@ -53,7 +53,7 @@ def test_the_file_has_both_confidences(first):
         (lambda first: optimise_pose(first, FLOWS, PaperSettings(steps=20)), True),
         (lambda first: refine_pose(first, PoseSettings(repair=False), flows=FLOWS), False),
     ],
-    ids=["paper", "ours"],
+    ids=["paper", "guided"],
 )
 def test_only_the_paper_uses_the_keypoints_of_bad_frames(first, refine, uses_them):
     joints = refine(first).pose.joints_camera

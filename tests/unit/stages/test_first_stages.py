@@ -91,7 +91,7 @@ def test_tracks_of_other_frames_get_their_flow_from_the_video(video, tracks):
 
 
 def test_the_first_estimate_has_a_sparse_flow_and_is_not_rounded(tracks):
-    """Our method needs that flow, and the paper's needs every digit."""
+    """The guided method needs that flow, and the paper's needs every digit."""
     first = assemble_estimates(Sources(tracks, tracks), settings())
     assert first.joint_flow is not None
     assert 0 < np.abs(first.pose.round().joints_2d - first.pose.joints_2d).max() <= 2**-8

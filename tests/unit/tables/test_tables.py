@@ -47,7 +47,7 @@ def compare(change, metrics=("mpjpe_mm", "epe_px"), errors=ERRORS):
     """A first estimate, and a method that adds something to its errors."""
     return [
         (make_row(FIRST), dict.fromkeys(metrics, errors)),
-        (make_row("ours", cycles=2), dict.fromkeys(metrics, np.add(errors, change))),
+        (make_row("guided", cycles=2), dict.fromkeys(metrics, np.add(errors, change))),
     ]
 
 
@@ -61,7 +61,7 @@ def test_the_order_of_the_files_does_not_matter(write_study, tabulate, rng):
 
 def test_a_file_is_read_once_even_if_two_rows_share_it(write_study, tabulate, monkeypatch):
     (study, files), read = write_study(compare(-6)), []
-    twin = replace(study.methods["ours"], name="twin")
+    twin = replace(study.methods["guided"], name="twin")
     monkeypatch.setattr(
         "flowpose.tables.study.read_scores", lambda path: read.append(path) or read_scores(path)
     )
@@ -76,33 +76,33 @@ def test_a_study_of_two_factors_has_the_right_labels(write_study, tabulate):
         ["method", "estimator", "refinement", "sigma_flow_m", "MPJPE"],
         [FIRST, "mine", "", "", "80.0"],
         [FIRST, "lifter", "", "", "110.0"],
-        ["ours", "mine", "usual", "0.03", "74.0"],
-        ["ours", "mine", "close", "0.01", "78.0"],
-        ["ours", "mine", "loose", "0.1", "60.0"],
-        ["ours", "lifter", "usual", "0.03", "98.0"],
-        ["ours", "lifter", "close", "0.01", "106.0"],
-        ["ours", "lifter", "loose", "0.1", "70.0"],
+        ["guided", "mine", "usual", "0.03", "74.0"],
+        ["guided", "mine", "close", "0.01", "78.0"],
+        ["guided", "mine", "loose", "0.1", "60.0"],
+        ["guided", "lifter", "usual", "0.03", "98.0"],
+        ["guided", "lifter", "close", "0.01", "106.0"],
+        ["guided", "lifter", "loose", "0.1", "70.0"],
         ["filter", "mine", "gaussian", "", "79.0"],
     ]
-    assert differences[5] == ["ours, lifter, close", "its first estimate", "−4.0 [−9.0, +1.0]"]
+    assert differences[5] == ["guided, lifter, close", "its first estimate", "−4.0 [−9.0, +1.0]"]
     assert "flow dis" in result.prose and result.tex.count(f"\n{FIRST} &") == 2
-    assert r"ours & mine & loose & 0.1 & \textbf{60.0} \\" in result.tex
+    assert r"guided & mine & loose & 0.1 & \textbf{60.0} \\" in result.tex
     labels = ["dataset", "method", "algorithm", *PARTS, "refinement.sigma_flow_m", "sequence"]
     assert list(result.table) == [*labels, *COUNTS, "mpjpe_mm", "missing"]
-    ours = result.table.query("algorithm == 'ours'")
-    assert ours["refinement"].map(SIGMAS).equals(ours["refinement.sigma_flow_m"])
+    guided = result.table.query("algorithm == 'guided'")
+    assert guided["refinement"].map(SIGMAS).equals(guided["refinement.sigma_flow_m"])
 
 
 def test_only_the_parts_that_tell_rows_apart_have_columns(write_study, tabulate):
     rows = [make_row(FIRST), make_row("control", refinement="other")]
-    rows += [make_row(f"ours, {x}", flow=x, crop_flow=x, refinement="ours") for x in ("a", "b")]
+    rows += [make_row(f"guided, {x}", flow=x, crop_flow=x, refinement="guided") for x in ("a", "b")]
     result = tabulate(*write_study([(row, {"mpjpe_mm": [1]}) for row in rows]))
     assert parse_tables(result.md)[0][0] == ["method", "flow", "MPJPE"]
 
 
 def test_the_intervals_are_scipys_over_the_sequences_with_values(write_study, tabulate, rng):
     before, change = rng.normal(100, 30, 7), np.append(np.nan, rng.normal(-3, 1, 6))
-    row = tabulate(*write_study(compare(change, errors=before))).summary.loc["ours"]
+    row = tabulate(*write_study(compare(change, errors=before))).summary.loc["guided"]
     after = (before + change)[1:]
     for column, mean, test in (
         ("mpjpe_mm", after.mean(), ttest_1samp(after, 0)),
@@ -127,29 +127,29 @@ def test_the_intervals_are_scipys_over_the_sequences_with_values(write_study, ta
 )
 def test_a_gain_is_bold_if_its_interval_excludes_0(write_study, tabulate, metric, change, cell):
     tex = tabulate(*write_study(compare(change, [metric]))).tex
-    assert rf"ours & its first estimate & {cell} \\" in tex.replace("$-$", "-")
+    assert rf"guided & its first estimate & {cell} \\" in tex.replace("$-$", "-")
 
 
 def test_the_best_mean_is_bold_even_if_it_is_the_first_estimate(write_study, tabulate):
     metrics = ["mpjpe_mm", "pck_150_percent"]
     tex = tabulate(*write_study(compare(4, [*metrics, "epe_px"]), metrics=metrics)).tex
-    assert r"estimate & \textbf{40.0} & 40.0 \\" in tex and r"ours & 44.0 & \textbf{44.0}" in tex
+    assert r"estimate & \textbf{40.0} & 40.0 \\" in tex and r"guided & 44.0 & \textbf{44.0}" in tex
     assert re.findall(r"\\label{(.*)}", tex) == ["tab:my-set-means", "tab:my-set-differences"]
 
 
 def test_a_control_without_flow_is_compared_with_the_row_that_it_names(write_study, tabulate):
-    control = make_row("control", "ours"), {"mpjpe_mm": ERRORS - 2}
+    control = make_row("control", "guided"), {"mpjpe_mm": ERRORS - 2}
     means, differences = parse_tables(tabulate(*write_study([*compare(-6), control])).md)
     assert means[-1] == ["control", "38.0", ""]
-    assert differences[-1] == ["control", "ours", "+4.0 [+4.0, +4.0]", ""]
+    assert differences[-1] == ["control", "guided", "+4.0 [+4.0, +4.0]", ""]
 
 
 def test_the_authors_means_are_over_all_frames(write_study, tabulate):
     metrics = ["mpjpe_mm", "epe_px", "epe_reference"]
     result = tabulate(*write_study(compare(-3, metrics), n_frames=ERRORS, metrics=metrics))
     means, authors, *_ = parse_tables(result.md)
-    assert means[2] == ["ours", "37.0", "37.000", "37.000"]
-    assert authors[2] == ["ours", "68.67", "68.667", "68.667"]
+    assert means[2] == ["guided", "37.0", "37.000", "37.000"]
+    assert authors[2] == ["guided", "68.67", "68.667", "68.667"]
     assert result.summary["mpjpe_mm_pooled"][FIRST] == pytest.approx((10**2 + 20**2 + 90**2) / 120)
     assert "120 frames in total. " in result.prose and "over 14 joints" in result.prose
 
@@ -176,7 +176,7 @@ def test_the_true_flow_is_a_row_that_does_not_compete(write_study, tabulate):
 
 def test_one_sequence_without_ground_truth(write_study, tabulate):
     result = tabulate(*write_study(compare(-2, WITHOUT_TRUTH, [5])))
-    assert parse_tables(result.md)[0][2] == ["ours", "3.00", "3.0", "3.00", "3.000", "3.00"]
+    assert parse_tables(result.md)[0][2] == ["guided", "3.00", "3.0", "3.00", "3.000", "3.00"]
     assert "only how plausible" in result.prose and "−2.000" in result.md
     assert "nan" not in result.md + result.tex and "[" not in result.md
 
@@ -211,7 +211,7 @@ def test_scores_that_are_missing_are_an_error(write_study, tmp_path):
     study, files = write_study(compare(np.nan, errors=[np.nan]))
     for arguments, message in (
         ((study, files), "no metric has a value"),
-        ((study, files[:1]), "a: no file has the scores of id of ours"),
+        ((study, files[:1]), "a: no file has the scores of id of guided"),
         ((study, [tmp_path / "none.h5"]), "none.h5: no such file"),
         ((replace(study, sequences=[]), []), "my set: no sequences"),
     ):
@@ -231,5 +231,5 @@ def test_all_runs_joins_the_tables_that_it_can_read(write_study, tabulate, tmp_p
         rows = rows[alone.table.columns].reset_index(drop=True)
         pd.testing.assert_frame_equal(rows, alone.table, check_dtype=False)
     first, second = parse_tables(md.read_text())
-    assert first[-1] == ["filter", "79.0"] and second[-1][:3] == ["ours", "38.00", "38.0"]
+    assert first[-1] == ["filter", "79.0"] and second[-1][:3] == ["guided", "38.00", "38.0"]
     assert "no scores of 007" in md.read_text()

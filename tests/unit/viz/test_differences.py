@@ -25,7 +25,7 @@ def draw(write_study, monkeypatch):
 def test_a_grid_has_a_curve_for_each_estimator_and_other_rows_are_listed(draw):
     grid, others = draw(make_two_factors())
     assert [text.get_text() for text in grid.legends[0].get_texts()] == [
-        f"ours, estimator {name}, minus its first estimate" for name in ("mine", "lifter")
+        f"guided, estimator {name}, minus its first estimate" for name in ("mine", "lifter")
     ]
     assert grid.axes[0].get_xlabel() == "refinement.sigma_flow_m"
     # Student's interval for three values that are 1 apart.
@@ -41,7 +41,7 @@ def test_a_grid_has_a_curve_for_each_estimator_and_other_rows_are_listed(draw):
 
 @pytest.mark.parametrize(
     ("changes", "has_curve"),
-    [({}, True), ({"estimator": "other"}, False), ({"compared_with": "ours, 1"}, False)],
+    [({}, True), ({"estimator": "other"}, False), ({"compared_with": "guided, 1"}, False)],
 )
 def test_rows_on_a_curve_differ_in_nothing_else(draw, changes, has_curve):
     """The flow of the crops changes together with the first flow."""
@@ -49,7 +49,7 @@ def test_rows_on_a_curve_differ_in_nothing_else(draw, changes, has_curve):
     for n, more in ((1, {}), (2, {}), (3, changes)):
         settings = {"flow.iterations": n, "crop_flow.iterations": n}
         parts = {"flow": f"raft{n}", "crop_flow": f"raft{n}"}
-        rows.append(make_row(f"ours, {n}", settings=settings, **parts, **more))
+        rows.append(make_row(f"guided, {n}", settings=settings, **parts, **more))
     (area,) = draw([(row, {"epe_px": [n]}) for n, row in enumerate(rows)])
     assert (area.axes[0].get_xlabel() == "flow.iterations") == has_curve
 

@@ -189,12 +189,12 @@ def test_each_method_has_its_panels_and_controls_have_their_bars(
 
     rows = [
         Row("a", "first", "", FIRST),
-        Row("b", "ours", "", "ours", compared_with="first"),
-        Row("c", "control", "", "ours", compared_with="ours"),
+        Row("b", "guided", "", "guided", compared_with="first"),
+        Row("c", "control", "", "guided", compared_with="guided"),
     ]
     study, figures = Study("mine", {row.name: row for row in rows}, ["walk"]), []
     index = pd.MultiIndex.from_product([study.methods, ["walk"]], names=["method", "sequence"])
-    methods = {"first": estimate(1), "ours": estimate(5)}
+    methods = {"first": estimate(1), "guided": estimate(5)}
     example = Example(0, np.zeros((24, 32, 3), np.uint8), estimate(true_flow), methods)
     monkeypatch.setattr("flowpose.viz.panels._save_figure", figures.append)
     draw_methods(example, study, pd.DataFrame({"mpjpe_mm": [50.0, 30, 40]}, index), [])

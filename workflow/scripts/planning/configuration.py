@@ -207,13 +207,13 @@ class MethodEntry(Model):
     """An algorithm, and the parts that it picks. Lists give a method for each combination."""
 
     algorithm: Names = key(
-        ..., "`ours`, `paper`, `filter`, or `first` for the first estimate alone"
+        ..., "`guided`, `paper`, `filter`, or `first` for the first estimate alone"
     )
     estimator: Names | None = key(None, "the first estimate of the pose, and the keypoints")
     flow: Names | None = key(None, "the estimator of the first flow, which `paper` finetunes")
     crop_flow: Names | None = key(
         None,
-        "the flow that `ours` runs on zoomed crops of the person, if it is not `flow`. `none` "
+        "the flow that `guided` runs on zoomed crops of the person, if it is not `flow`. `none` "
         "keeps the first flow, which is the default for a folder of flows",
     )
     finetuning: Names | None = key(None, "how `paper` trains; `none` keeps the first flow")
@@ -256,7 +256,7 @@ class Config(SequenceSettings):
         {}, "[ways to refine a pose](#refinements) by their names"
     )
     methods: Annotated[list[MethodEntry], Field(min_length=1, validate_default=True)] = key(
-        [{"algorithm": "ours"}], "[the rows of the table](#methods)"
+        [{"algorithm": "guided"}], "[the rows of the table](#methods)"
     )
     show: Text | None = key(
         None,

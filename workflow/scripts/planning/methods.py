@@ -80,7 +80,7 @@ class Study:
     Attributes:
         methods: The first estimates, and then the methods in the order of the config.
         shown: The method whose page and exports are directly in the folder of a sequence.
-        by_folder: Each method by the folder of its exports, such as `methods/ours/`. For the
+        by_folder: Each method by the folder of its exports, such as `methods/guided/`. For the
             method that is shown, that is also the empty text.
         refinements: The settings of each refinement that a method uses, by its name.
 

@@ -90,14 +90,14 @@ def test_a_network_runs_in_both_methods_and_learns_and_ptlflow_loads_the_result(
 @pytest.mark.parametrize(
     "method",
     [
-        {"refinement": "ours"},
+        {"refinement": "guided"},
         {
             "algorithm": "paper",
             "finetuning": {"mode": "exact", "epochs": 1},
             "refinement": {"steps": 100},
         },
     ],
-    ids=["ours", "paper"],
+    ids=["guided", "paper"],
 )
 def test_its_raft_gives_the_pose_and_the_flow_of_our_own(downloads, request, method):
     """The frames are 120 px high, where ptlflow alone gives NaN."""

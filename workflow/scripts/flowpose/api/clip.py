@@ -134,7 +134,7 @@ class Clip(FirstEstimate):
 
         Returns:
             The joints in m, shape (T, J, 3). The middle of the hips is where it was given, and the
-            axes are the given ones. But our method turns those of a crop into the camera's.
+            axes are the given ones. But the guided method turns those of a crop into the camera's.
 
         Raises:
             InputError: The pose is of another clip, or no joints in m were given.

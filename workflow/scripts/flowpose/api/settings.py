@@ -34,12 +34,12 @@ PARTS = ("flow", "crop_flow", "finetuning", "refinement", "cycles")
 _DEFAULTS: dict[str, dict[str, Any]] = {
     "filter": {"refinement": "gaussian"},
     "paper": {"flow": "raft", "finetuning": "fast", "refinement": "paper", "cycles": 2},
-    "ours": {**OWN_VIDEO_METHOD, "crop_flow": None, "cycles": 1},
+    "guided": {**OWN_VIDEO_METHOD, "crop_flow": None, "cycles": 1},
 }
 _REFINEMENT_KEYS: dict[str, type[Model]] = {
     "filter": FilterSettings,
     "paper": PaperSettings,
-    "ours": PoseSettings,
+    "guided": PoseSettings,
 }
 _BUILT_IN: dict[str, Mapping[str, Any]] = {
     "estimator": ESTIMATORS,
@@ -58,7 +58,7 @@ class Settings(VideoSettings):
     Attributes:
         estimator: Where the first estimate of the pose comes from.
         flow: The estimator of the first flow. None for `filter`.
-        crop_flow: In `ours`, the estimator for the zoomed crops. By default, it is `flow`. It is
+        crop_flow: In `guided`, the estimator for the zoomed crops. By default, it is `flow`. It is
             None if "none" was given, which keeps the first flow.
         finetuning: How `paper` trains the network. It is None if "none" was given.
         refinement: How the pose is refined. Each algorithm has other keys.
@@ -70,7 +70,7 @@ class Settings(VideoSettings):
     """
 
     device: Literal["auto", "cpu", "cuda"] = "auto"
-    algorithm: Literal["ours", "paper", "filter"]
+    algorithm: Literal["guided", "paper", "filter"]
     estimator: EstimateSettings
     flow: FlowSettings | None = None
     crop_flow: FlowSettings | None = None
@@ -102,7 +102,7 @@ class Settings(VideoSettings):
         settings = super().parse(fill_in_step(merge(defaults, given)))
         settings._check_parts()
         flow = settings.flow
-        if algorithm == "ours" and "crop_flow" not in given and flow and not flow.folder:
+        if algorithm == "guided" and "crop_flow" not in given and flow and not flow.folder:
             return settings.model_copy(update={"crop_flow": flow})
         return settings
 

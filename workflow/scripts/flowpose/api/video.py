@@ -179,11 +179,13 @@ def process_video(video: File | ArrayLike, **settings: Any) -> VideoResult:
         5
     """
     clip = estimate_pose(video, **settings)
-    run = {"ours": _run_ours, "paper": _run_paper, "filter": _run_filter}[clip.settings.algorithm]
+    run = {"guided": _run_guided, "paper": _run_paper, "filter": _run_filter}[
+        clip.settings.algorithm
+    ]
     return run(clip)
 
 
-def _run_ours(clip: Clip) -> VideoResult:
+def _run_guided(clip: Clip) -> VideoResult:
     """Refine the pose, and adapt the flow to it. A flow is computed only when it is needed."""
     settings = clip.settings
     assert isinstance(settings.refinement, PoseSettings)

@@ -67,7 +67,7 @@ class FlowSettings(Model):
     )
     crop_area_px: Count | None = key(
         None,
-        "if this is the `crop_flow` of our method: the area to which [the crop of the person]"
+        "if this is the `crop_flow` of `guided`: the area to which [the crop of the person]"
         "(../docs/method.md#adapting-the-flow) is zoomed. The time grows with it. `null` is the "
         "area of a frame, but at most 200,000",
     )

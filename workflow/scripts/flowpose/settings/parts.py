@@ -17,14 +17,14 @@ FINETUNINGS: dict[str, dict[str, Any]] = {"fast": {}, "exact": {"mode": "exact"}
 REFINEMENTS: dict[str, dict[str, dict[str, Any]]] = {
     "filter": {"gaussian": {}, "savitzky-golay": {"filter": "savitzky_golay"}},
     "paper": {"paper": {}, "paper-without-flow": {"weights": {"flow": 0}}},
-    "ours": {
-        "ours": {},
-        "ours-sparse": {"flow": "sparse"},
-        "ours-without-flow": {"repair": False, "follow_flow": False},
+    "guided": {
+        "guided": {},
+        "guided-sparse": {"flow": "sparse"},
+        "guided-without-flow": {"repair": False, "follow_flow": False},
     },
 }
 
 # The defaults for a user's own video. Fast motion needs a high rate.
 OWN_VIDEO = {"crop": "person", "frames": {"first": 0, "rate": 30, "max_side": 320}}
 # This method is fast, and needs no PyTorch.
-OWN_VIDEO_METHOD = {"algorithm": "ours", "flow": "dis", "refinement": "ours-sparse"}
+OWN_VIDEO_METHOD = {"algorithm": "guided", "flow": "dis", "refinement": "guided-sparse"}

@@ -55,7 +55,7 @@ class EnergySettings(Model):
 
 
 class PoseSettings(EnergySettings):
-    """How our method refines the pose."""
+    """How the guided method refines the pose."""
 
     flow: Literal["dense", "sparse"] = key(
         "dense",

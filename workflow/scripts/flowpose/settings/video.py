@@ -77,7 +77,8 @@ class VideoSettings(Model):
         "`focal_length` is not used. Human3.6M and 3DPW have their own",
     )
     height: Height | None = key(
-        None, "the person's height in m, to which our method scales the joints and the trajectory"
+        None,
+        "the person's height in m, to which the guided method scales the joints and the trajectory",
     )
     crop: Crop | None = key(
         None,

@@ -157,7 +157,7 @@ def time_adaptation(
     estimator: Estimator,
     flow: FlowSettings,
 ) -> dict[str, Any]:
-    """Time our method's flow on the crops.
+    """Time the guided method's flow on the crops.
 
     Returns:
         `pair_s` is the time for each pair, and `crop_px` the area of a crop.

@@ -31,8 +31,8 @@ class Row:
 
     Attributes:
         id: What its files of scores call it. Two rows may have the same id.
-        name: Its unique name, such as "ours, mine, close".
-        label: What it is called beside the columns of its parts, such as "ours".
+        name: Its unique name, such as "guided, mine, close".
+        label: What it is called beside the columns of its parts, such as "guided".
         parts: The name of each of its parts, and its number of cycles.
         compared_with: The name of the row that is subtracted from it.
         settings: The settings of its parts, by keys such as "refinement.sigma_flow_m".

@@ -171,7 +171,7 @@ def find_bad_frames(
     if is_bad.any():
         message = (
             "%s: the person's place or size is impossible in these frames: %s. They are still "
-            "scored. Our method interpolates them"
+            "scored. The guided method interpolates them"
         )
         _log.warning(message, estimates.source, format_frames(header.index, is_bad))
     return is_bad

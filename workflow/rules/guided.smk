@@ -1,4 +1,4 @@
-# Our method. Each cycle refines the pose against the flow, and then estimates the flow again on
+# The guided method. Each cycle refines the pose against the flow, and then estimates the flow again on
 # zoomed crops, with the pose as a guide. Nothing is trained.
 #
 #     pose_0, flow_0 -> pose_1 -> flow_1
@@ -6,23 +6,23 @@ from flowpose.settings import PoseSettings
 
 CROPS = f"{SEQUENCE}/estimators/{{estimator}}/crops.{{area}}.h5"
 # The first refinement comes before any flow on the crops, so all of these share it.
-OURS_1 = f"{SEQUENCE}/ours/{{estimator}}.{{flow}}.{{refinement}}"
-OURS = f"{OURS_1}/{{crop_flow}}"
-OUR_POSE = Cycles(FIRST_POSE, f"{OURS_1}/pose_1.h5", f"{OURS}/pose_{{cycle}}.h5")
-OUR_FLOW = Cycles(FIRST_FLOW, f"{OURS}/flow_{{cycle}}.h5")
+GUIDED_1 = f"{SEQUENCE}/guided/{{estimator}}.{{flow}}.{{refinement}}"
+GUIDED = f"{GUIDED_1}/{{crop_flow}}"
+GUIDED_POSE = Cycles(FIRST_POSE, f"{GUIDED_1}/pose_1.h5", f"{GUIDED}/pose_{{cycle}}.h5")
+GUIDED_FLOW = Cycles(FIRST_FLOW, f"{GUIDED}/flow_{{cycle}}.h5")
 
-ALGORITHMS["ours"] = Algorithm(
+ALGORITHMS["guided"] = Algorithm(
     parts={
         "estimator": "mediapipe",
         "flow": "raft-int8",
-        "refinement": "ours",
+        "refinement": "guided",
         # The same as `flow`.
         "crop_flow": None,
         "cycles": 1,
     },
     refinement=PoseSettings,
-    pose=lambda parts: OUR_POSE.after(parts["cycles"]),
-    flow=lambda parts: OUR_FLOW.after(0 if parts["crop_flow"] == NONE else parts["cycles"]),
+    pose=lambda parts: GUIDED_POSE.after(parts["cycles"]),
+    flow=lambda parts: GUIDED_FLOW.after(0 if parts["crop_flow"] == NONE else parts["cycles"]),
 )
 
 
@@ -38,7 +38,7 @@ rule refine_pose:
         # The sparse flow is in keypoints.h5.
         flow=branch(lambda w: study.refinements[w.refinement].flow == "dense", then=FIRST_FLOW),
     output:
-        f"{OURS_1}/pose_1.h5",
+        f"{GUIDED_1}/pose_1.h5",
     log:
         f"{LOGS}/refine_pose.{{estimator}}.{{flow}}.{{refinement}}.log",
     priority: INPUT_PRIORITY
@@ -79,10 +79,10 @@ rule adapt_flow:
         frames=FRAMES,
         crops=crops,
         estimate=FIRST_POSE,
-        pose=OUR_POSE.current,
-        flow=OUR_FLOW.previous,
+        pose=GUIDED_POSE.current,
+        flow=GUIDED_FLOW.previous,
     output:
-        f"{OURS}/flow_{{cycle}}.h5",
+        f"{GUIDED}/flow_{{cycle}}.h5",
     log:
         f"{LOGS}/adapt_flow.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.{{cycle}}.log",
     benchmark:
@@ -106,9 +106,9 @@ use rule refine_pose as refine_pose_again with:
         lifter=lifter,
         estimate=FIRST_POSE,
         keypoints=KEYPOINTS,
-        flow=OUR_FLOW.previous,
+        flow=GUIDED_FLOW.previous,
     output:
-        f"{OURS}/pose_{{cycle}}.h5",
+        f"{GUIDED}/pose_{{cycle}}.h5",
     log:
         f"{LOGS}/refine_pose.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.{{cycle}}.log",
     wildcard_constraints:
