@@ -42,14 +42,14 @@ def refine_pose(
 
 def refine_as_authors(pose, keypoints, flow, camera, time, **settings):
     """The paper's refinement."""
-    from flowpose.stages.optimise_pose import optimise_pose
+    from flowpose.stages.refine_pose_paper import refine_pose_paper
 
     intrinsics = tuple(np.concatenate([values[0] for values in vars(camera).values()]).tolist())
     video = VideoInfo((1000, 1000), 10.0, len(time), intrinsics=intrinsics)
     first = FirstEstimate(
         FramesHeader.for_all_frames(video, np.asarray(time, float)), pose, keypoints
     )
-    return optimise_pose(first, flow, PaperSettings.parse(settings))
+    return refine_pose_paper(first, flow, PaperSettings.parse(settings))
 
 
 def smooth(pose, keypoints, camera, time):

@@ -31,7 +31,7 @@ def prepare(scripts: Path) -> None:
     _cache_by_content("flowpose.storage.pose_file", "read_pose")
     _prepare_planning(scripts)
     import_module("flowpose.stages.refine_pose").refine_pose = _refine_pose
-    import_module("flowpose.stages.optimise_pose").optimise_pose = _optimise_pose
+    import_module("flowpose.stages.refine_pose_paper").refine_pose_paper = _refine_pose_paper
     import_module("flowpose.stages.adapt_flow").adapt_flow = _adapt_flow
     import_module("flowpose.viz.differences").draw_differences = _draw_differences
     provenance = import_module("flowpose.storage.provenance")
@@ -91,7 +91,7 @@ def _refine_pose(first, settings, *, height=None, flows=None, **_):
     return RefinedPose(replace(pose, joints_3d=in_3d, joints_2d=in_2d))
 
 
-def _optimise_pose(first, flows, settings, _):
+def _refine_pose_paper(first, flows, settings, _):
     return _refine_pose(first, settings, flows=flows)
 
 

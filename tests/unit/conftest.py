@@ -15,7 +15,7 @@ from web import redirect_https, serving
 from flowpose._utils.devices import configure_torch
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.metrics.sequence import write_scores
-from flowpose.tables.study import Study
+from flowpose.tables.study import StudyDescription
 
 DEVICE = os.environ.get("FLOWPOSE_DEVICE")
 
@@ -98,7 +98,7 @@ def write_study(tmp_path, provenance):
     """A function that writes the scores of a study. It returns the study and its files.
 
     `results` has pairs of a row and its metrics, each with a value for the sequences a, b, c, ...
-    `n_frames` has their lengths. `fields` are those of `Scores`, and `contents` those of `Study`.
+    `n_frames` has their lengths. `fields` are those of `Scores`, and `contents` those of `StudyDescription`.
     """
 
     def run(results, *, n_frames=(10,) * 9, fields=None, **contents):
@@ -112,6 +112,6 @@ def write_study(tmp_path, provenance):
                 files.append(tmp_path / f"{len(files)}.h5")
                 write_scores(files[-1], scores, METRO_14.joints, provenance)
         methods = {row.name: row for row, _ in results}
-        return Study("my set", methods, sorted(sequences), **contents), files
+        return StudyDescription("my set", methods, sorted(sequences), **contents), files
 
     return run

@@ -26,7 +26,7 @@ STAGES = {
     "finetune": f"{PAPER}/paper/weights_2.pt",
     "refine_pose": f"{GUIDED}/pose_1.h5",
     "score": "scores/first.toy.small.h5",
-    "optimise_pose": f"{PAPER}/paper/pose_1.h5",
+    "refine_pose_paper": f"{PAPER}/paper/pose_1.h5",
     "estimate_finetuned_flow": f"{PAPER}/flow_1.h5",
     "estimate_flow": "flows/small/flow_0.h5",
     "assemble_estimates": "estimators/toy/pose_0.h5",

@@ -59,7 +59,7 @@ def test_jobs_ask_for_what_they_may_hold(project):
         **dict.fromkeys(set(NETWORK_RULES) - {"adapt_flow"}, asked(project)),
         **dict.fromkeys(["finetune", "finetune_again"], training),
         "refine_pose": 600,
-        "optimise_pose": 1100,
+        "refine_pose_paper": 1100,
     }
 
 

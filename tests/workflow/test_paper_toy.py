@@ -70,7 +70,7 @@ def test_another_pose_repeats_only_the_second_finetuning(paper, tmp_path):
     project.set("refinements.paper.steps", 2)
     run = project.snakemake(target=f"{RESULTS}/paper/weights_2.pt")
     assert run.ok and "reusing checkpoint" not in run.text, run.text
-    assert run.jobs() == {"write_settings": 1, "optimise_pose": 1, "finetune_again": 1}
+    assert run.jobs() == {"write_settings": 1, "refine_pose_paper": 1, "finetune_again": 1}
 
 
 @pytest.mark.slow

@@ -21,7 +21,7 @@ NO_REPAIR = ("--config", "refinements={guided: {repair: false}}")
 SCORES = ["score"] * 4
 FROM_GUIDED_FLOW = ["adapt_flow", "score"]
 FROM_GUIDED_POSE = ["refine_pose", *FROM_GUIDED_FLOW]
-FROM_PAPER_POSE = ["optimise_pose", "finetune_again", "estimate_finetuned_flow_again", "score"]
+FROM_PAPER_POSE = ["refine_pose_paper", "finetune_again", "estimate_finetuned_flow_again", "score"]
 FROM_WEIGHTS = ["finetune", "estimate_finetuned_flow", *FROM_PAPER_POSE]
 AFTER_FIRST_FLOW = ["score", *FROM_WEIGHTS, *FROM_GUIDED_POSE]
 FROM_FLOW = ["estimate_flow", *AFTER_FIRST_FLOW]
@@ -99,7 +99,7 @@ def test_edits_of_other_code_repeat_no_job_of_the_papers_method(project):
             append_to(file)
     project.set("methods", [PAPER])
     jobs = project.planned()
-    assert "score" in jobs and not jobs.keys() & {*NETWORK_RULES, "optimise_pose"}
+    assert "score" in jobs and not jobs.keys() & {*NETWORK_RULES, "refine_pose_paper"}
 
 
 @pytest.mark.slow
@@ -126,7 +126,7 @@ def test_an_edit_of_any_code_of_the_training_gives_other_weights(project, file, 
 def test_adding_renaming_and_reordering_methods_repeats_no_flow_and_no_pose(history):
     """The new row shares its training with an old one."""
     history.switch("added method")
-    assert stages(history.run().jobs()) == Counter(["optimise_pose", "score", *TABLES])
+    assert stages(history.run().jobs()) == Counter(["refine_pose_paper", "score", *TABLES])
     history.switch("order", "name")
     assert stages(history.planned()) == Counter(TABLES)
 

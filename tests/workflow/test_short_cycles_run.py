@@ -75,7 +75,7 @@ def test_the_results_are_the_same_if_each_job_encodes_the_frames_itself(finished
 def test_a_deleted_cache_repeats_no_job(project):
     shutil.rmtree(project.folder / "results/.cache")
     assert project.planned(target=FLOW) == {}
-    one_cycle = dict.fromkeys(["optimise_pose", *LAST_CYCLE], 1)
+    one_cycle = dict.fromkeys(["refine_pose_paper", *LAST_CYCLE], 1)
     assert project.planned(target=f"{RESULTS}/paper/flow_3.h5") == one_cycle
     project.set("refinements.paper.steps", 5)
     assert without_settings(project.planned(target=FLOW)) == one_cycle

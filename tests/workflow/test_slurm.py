@@ -170,7 +170,7 @@ def test_stages_around_the_flows_share_a_job(pipeline):
     assert len(re.findall(r"submitted.*/group_measure_", text)) == 1
     # The settings and the tables are written on the login node.
     alone = set(re.findall(r"submitted.*/slurm_logs/rule_(\w+)/", text))
-    assert alone == {*NETWORK_RULES, "refine_pose", "optimise_pose", "export_pose"}
+    assert alone == {*NETWORK_RULES, "refine_pose", "refine_pose_paper", "export_pose"}
 
 
 def test_without_a_gpu_all_jobs_go_to_the_other_partition(pipeline):

@@ -197,4 +197,4 @@ def test_the_profile_for_slurm_keeps_its_time_limits(tmp_path, option):
     run = demo.snakemake("--dry-run", option, "profiles/slurm", target=pose)
     resources = dict(re.findall(r"rule (\w+):\n(?:    .*\n)*?    resources: (.*)", run.text))
     assert "runtime=480" in resources["finetune"], run.text
-    assert "runtime=30" in resources["optimise_pose"]
+    assert "runtime=30" in resources["refine_pose_paper"]

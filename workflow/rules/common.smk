@@ -58,7 +58,7 @@ CYCLE_PRIORITY = 5
 LATER_CYCLES = r"[2-9]|[1-9]\d+"
 
 
-class Cycles:
+class CyclePaths:
     """The paths of a result in the cycles 0, 1 and so on. The last one serves all later cycles."""
 
     def __init__(self, *paths):

@@ -8,8 +8,8 @@ CROPS = f"{SEQUENCE}/estimators/{{estimator}}/crops.{{area}}.h5"
 # The first refinement comes before any flow on the crops, so all of these share it.
 GUIDED_1 = f"{SEQUENCE}/guided/{{estimator}}.{{flow}}.{{refinement}}"
 GUIDED = f"{GUIDED_1}/{{crop_flow}}"
-GUIDED_POSE = Cycles(FIRST_POSE, f"{GUIDED_1}/pose_1.h5", f"{GUIDED}/pose_{{cycle}}.h5")
-GUIDED_FLOW = Cycles(FIRST_FLOW, f"{GUIDED}/flow_{{cycle}}.h5")
+GUIDED_POSE = CyclePaths(FIRST_POSE, f"{GUIDED_1}/pose_1.h5", f"{GUIDED}/pose_{{cycle}}.h5")
+GUIDED_FLOW = CyclePaths(FIRST_FLOW, f"{GUIDED}/flow_{{cycle}}.h5")
 
 ALGORITHMS["guided"] = Algorithm(
     parts={

@@ -7,10 +7,10 @@ from flowpose.settings import PaperSettings
 # The first finetuning comes before any refinement, so all refinements share it.
 PAPER_1 = f"{SEQUENCE}/paper/{{estimator}}.{{flow}}.{{finetuning}}"
 PAPER = f"{PAPER_1}/{{refinement}}"
-PAPER_WEIGHTS = Cycles(None, f"{PAPER_1}/weights_1.pt", f"{PAPER}/weights_{{cycle}}.pt")
-PAPER_LOSS = Cycles(None, f"{PAPER_1}/weights_1.h5", f"{PAPER}/weights_{{cycle}}.h5")
-PAPER_FLOW = Cycles(FIRST_FLOW, f"{PAPER_1}/flow_1.h5", f"{PAPER}/flow_{{cycle}}.h5")
-PAPER_POSE = Cycles(FIRST_POSE, f"{PAPER}/pose_{{cycle}}.h5")
+PAPER_WEIGHTS = CyclePaths(None, f"{PAPER_1}/weights_1.pt", f"{PAPER}/weights_{{cycle}}.pt")
+PAPER_LOSS = CyclePaths(None, f"{PAPER_1}/weights_1.h5", f"{PAPER}/weights_{{cycle}}.h5")
+PAPER_FLOW = CyclePaths(FIRST_FLOW, f"{PAPER_1}/flow_1.h5", f"{PAPER}/flow_{{cycle}}.h5")
+PAPER_POSE = CyclePaths(FIRST_POSE, f"{PAPER}/pose_{{cycle}}.h5")
 
 ALGORITHMS["paper"] = Algorithm(
     parts={
@@ -93,10 +93,10 @@ rule estimate_finetuned_flow:
         "../scripts/estimate_finetuned_flow.py"
 
 
-rule optimise_pose:
+rule refine_pose_paper:
     """Minimise the paper's energy against the cycle's flow, starting from the first estimate."""
     input:
-        code=code("optimise_pose"),
+        code=code("refine_pose_paper"),
         refinement=settings("refinements/{refinement}"),
         estimate=FIRST_POSE,
         keypoints=KEYPOINTS,
@@ -104,14 +104,14 @@ rule optimise_pose:
     output:
         f"{PAPER}/pose_{{cycle}}.h5",
     log:
-        f"{LOGS}/optimise_pose.{{estimator}}.{{flow}}.{{finetuning}}.{{refinement}}.{{cycle}}.log",
+        f"{LOGS}/refine_pose_paper.{{estimator}}.{{flow}}.{{finetuning}}.{{refinement}}.{{cycle}}.log",
     priority: CYCLE_PRIORITY
     conda:
         TORCH_ENVIRONMENT
     resources:
         mem_mb=memory_of_refinement(1100),
     script:
-        "../scripts/optimise_pose.py"
+        "../scripts/refine_pose_paper.py"
 
 
 # --- The later cycles start from the results of the cycle before. ---

@@ -1,13 +1,13 @@
 """Draw an example of some methods, and the mean errors of all, in one figure."""
 
 from flowpose.storage.loss_file import read_loss
-from flowpose.tables.study import Study, read_means
+from flowpose.tables.study import StudyDescription, read_means
 from flowpose.viz.methods_figure import draw_methods, read_example
 from jobs import job
 
 with job(snakemake):
     inputs, names = snakemake.input, snakemake.params.examples
-    study = Study.from_dict(snakemake.params.contents)
+    study = StudyDescription.from_dict(snakemake.params.contents)
     files = zip(inputs.example_poses, inputs.example_flows, strict=True)
     methods = dict(zip(names, files, strict=True))
     example = read_example(inputs.frames, inputs.truth, inputs.get("true_flow") or None, methods)

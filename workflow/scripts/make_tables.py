@@ -3,13 +3,13 @@
 from flowpose.storage.tables import write_csv
 from flowpose.tables.action_table import write_action_table
 from flowpose.tables.csv_tables import build_summary, build_table
-from flowpose.tables.study import Study, read_means
+from flowpose.tables.study import StudyDescription, read_means
 from flowpose.tables.text_tables import write_text_tables
 from flowpose.viz.differences import draw_differences
 from jobs import job
 
 with job(snakemake):
-    study, output = Study.from_dict(snakemake.params.contents), snakemake.output
+    study, output = StudyDescription.from_dict(snakemake.params.contents), snakemake.output
     means = read_means(study, list(snakemake.input.scores))
     summary = build_summary(study, means)
     write_csv(build_table(study, means), output.csv)

@@ -79,7 +79,7 @@ def test_another_network_counts_with_its_adapters(model, adapters):
 
 
 def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_refinement():
-    modules = list_modules("extract_frames", "assemble_estimates", "optimise_pose")
+    modules = list_modules("extract_frames", "assemble_estimates", "refine_pose_paper")
     others = ("metrics.", "flow.adaptation.guidance", "tracking.tracker", "pose.refinement.")
     others += ("world.camera_motion", "pose.lifting.joint_regressor")
     assert "paper.energy" in modules and not [name for name in modules if name.startswith(others)]
@@ -87,7 +87,7 @@ def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_refinement():
 
 def test_pictures_and_exports_do_not_reach_a_network_through_the_pose():
     modules = list_modules("extract_frames", "assemble_estimates", "extract_crops")
-    modules |= list_modules("refine_pose", "optimise_pose")
+    modules |= list_modules("refine_pose", "refine_pose_paper")
     late = ("viz.", "exports.", "video.encoding")
     assert "pose.lifting.network" in modules and not [
         name for name in modules if name.startswith(late)

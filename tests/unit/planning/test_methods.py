@@ -74,7 +74,7 @@ def test_methods_share_their_common_results():
         "filter_pose": 1,
         "finetune": 1,
         "estimate_finetuned_flow": 1,
-        "optimise_pose": 2,
+        "refine_pose_paper": 2,
         "finetune_again": 2,
         "estimate_finetuned_flow_again": 2,
         "extract_crops": 2,

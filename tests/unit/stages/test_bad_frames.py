@@ -11,8 +11,8 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.pose.assembly.sources import Sources
 from flowpose.settings import PaperSettings, PoseSettings, VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
-from flowpose.stages.optimise_pose import optimise_pose
 from flowpose.stages.refine_pose import refine_pose
+from flowpose.stages.refine_pose_paper import refine_pose_paper
 from flowpose.storage.pose_file import read_first_estimate, write_first_estimate
 from flowpose.types.estimates import Detections, Joints
 
@@ -50,7 +50,7 @@ def test_the_file_has_both_confidences(first):
 @pytest.mark.parametrize(
     ("refine", "uses_them"),
     [
-        (lambda first: optimise_pose(first, FLOWS, PaperSettings(steps=20)), True),
+        (lambda first: refine_pose_paper(first, FLOWS, PaperSettings(steps=20)), True),
         (lambda first: refine_pose(first, PoseSettings(repair=False), flows=FLOWS), False),
     ],
     ids=["paper", "guided"],

@@ -13,7 +13,7 @@ from flowpose.metrics.flow import score_flow
 from flowpose.metrics.pose import score_pose
 from flowpose.paper.targets import draw_target
 from flowpose.settings import PaperSettings
-from flowpose.stages.optimise_pose import optimise_pose
+from flowpose.stages.refine_pose_paper import refine_pose_paper
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.pose import Keypoints, PaperVariables, RefinedPose
@@ -79,7 +79,7 @@ def test_the_papers_refinement(crop, has_3d_pose):
                 first, pose=replace(first.pose, paper=PaperVariables(keypoints=detections))
             )
         settings = PaperSettings(steps=40, weights={"flow": 1})
-        refined = optimise_pose(first, make_flows(crop, [7, 4]), settings)
+        refined = refine_pose_paper(first, make_flows(crop, [7, 4]), settings)
         return refined.loss, crop.to_video(refined.pose.joints_2d)
 
     (loss, joints), (expected_loss, expected) = refine(crop), refine(WHOLE)
@@ -100,5 +100,5 @@ def test_an_undetected_keypoint_may_be_far_outside_the_crop():
     first, detections = make_first(crop), np.full((T, 15, 3), 50.0)
     detections[:, 0] = 0
     first = replace(first, pose=replace(first.pose, paper=PaperVariables(keypoints=detections)))
-    refined = optimise_pose(first, make_flows(crop, [0, 0]), PaperSettings(steps=3)).pose
+    refined = refine_pose_paper(first, make_flows(crop, [0, 0]), PaperSettings(steps=3)).pose
     np.testing.assert_array_equal(refined.paper.keypoints, detections)

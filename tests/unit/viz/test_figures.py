@@ -11,7 +11,7 @@ from page_content import centered_pose, write_results
 from studies import make_scores
 
 from flowpose.geometry.frames import TrackingCrop
-from flowpose.tables.study import FIRST, Row, Study
+from flowpose.tables.study import FIRST, Row, StudyDescription
 from flowpose.viz.figures import _bin_means, _draw_angle, _draw_change, _draw_metric, draw_figure
 from flowpose.viz.methods_figure import Estimate, Example, draw_methods
 from flowpose.viz.palette import COLOURS
@@ -192,7 +192,7 @@ def test_each_method_has_its_panels_and_controls_have_their_bars(
         Row("b", "guided", "", "guided", compared_with="first"),
         Row("c", "control", "", "guided", compared_with="guided"),
     ]
-    study, figures = Study("mine", {row.name: row for row in rows}, ["walk"]), []
+    study, figures = StudyDescription("mine", {row.name: row for row in rows}, ["walk"]), []
     index = pd.MultiIndex.from_product([study.methods, ["walk"]], names=["method", "sequence"])
     methods = {"first": estimate(1), "guided": estimate(5)}
     example = Example(0, np.zeros((24, 32, 3), np.uint8), estimate(true_flow), methods)

@@ -17,7 +17,7 @@ from planning.human36m import find_missing_videos, find_unknown_actions, human36
 from planning.methods import Study
 from planning.networks import CHECKPOINTS, locate_weights
 from planning.placeholders import is_named_by
-from planning.sequence import Sequence
+from planning.sequence import VideoSequence
 from planning.threedpw import ABOUT_JOINTS, threedpw_sequences
 
 
@@ -42,7 +42,7 @@ class Dataset:
         self.folder = config.folder
         self.left_out: dict[str, str] = {}
         self._all = {
-            name: Sequence(name, f"{self.folder}/{name}", entry, config.settings_for(entry))
+            name: VideoSequence(name, f"{self.folder}/{name}", entry, config.settings_for(entry))
             for name, entry in self._list_entries().items()
         }
         self.flows = {name: config.flows[name] for name in study.list_names("flow", "crop_flow")}
@@ -52,7 +52,7 @@ class Dataset:
         self._check_estimators()
         self._check_flows()
 
-    def __getitem__(self, name: str) -> Sequence:
+    def __getitem__(self, name: str) -> VideoSequence:
         if name not in self._all:
             raise LookupError(f"The config has no sequence {name!r}.")
         return self._all[name]
@@ -217,14 +217,16 @@ class Dataset:
             problem = f"no effect in {sequence.name}, whose estimates are of one person"
             check(has_choice or sequence.settings.person == "largest", "person", problem)
         for estimator, kind in product(estimators, ("pose", "keypoints")):
-            owners: dict[str, Sequence] = {}
+            owners: dict[str, VideoSequence] = {}
             for sequence in self.sequences.values():
                 source = sequence.locate_estimates(estimator)[kind]
                 owner = owners.setdefault(str(source), sequence)
                 if owner is not sequence and source != {"format": "none"}:
                     self._check_shared_file(owner, sequence, estimator, kind)
 
-    def _check_shared_file(self, one: Sequence, other: Sequence, estimator: str, kind: str) -> None:
+    def _check_shared_file(
+        self, one: VideoSequence, other: VideoSequence, estimator: str, kind: str
+    ) -> None:
         """Raise an InputError unless two sequences can have the same pose or keypoints."""
         is_same_video = one.video == other.video
         if self.config.videos or self.config.human36m or self.config.threedpw:
@@ -253,7 +255,7 @@ class Dataset:
                 remedy = "put {sequence} into its path"
                 check(len(folders) == len(self.sequences), f"flows.{name}.model", problem, remedy)
 
-    def _list_files(self, sequence: Sequence) -> list[str]:
+    def _list_files(self, sequence: VideoSequence) -> list[str]:
         """List the files and folders that the methods need of a sequence."""
         estimates = map(sequence.locate_estimates, self.study.list_names("estimator"))
         sources = [*estimates, sequence.followed_sources, sequence.truth, sequence.true_flow]

@@ -13,7 +13,7 @@ from planning.configuration import SequenceSettings
 from planning.placeholders import fill_placeholders
 
 
-class Sources(dict[str, Source]):
+class SourceFiles(dict[str, Source]):
     """The format and the files of some of "pose", "keypoints", "truth" and "true_flow"."""
 
     @cached_property
@@ -44,7 +44,7 @@ class Sources(dict[str, Source]):
 
 
 @dataclass(eq=False)
-class Sequence:
+class VideoSequence:
     """One person in one video.
 
     Attributes:
@@ -64,15 +64,15 @@ class Sequence:
         return self.entry["video"]
 
     @property
-    def truth(self) -> Sources:
+    def truth(self) -> SourceFiles:
         """The ground truth of its joints. Without one, the format is `none`."""
-        return Sources(truth=self.entry.get("truth") or {"format": "none"})
+        return SourceFiles(truth=self.entry.get("truth") or {"format": "none"})
 
     @property
-    def true_flow(self) -> Sources:
+    def true_flow(self) -> SourceFiles:
         """The ground truth of its flow. It is empty without one."""
         source = self.entry.get("true_flow")
-        return Sources({"true_flow": source} if source else {})
+        return SourceFiles({"true_flow": source} if source else {})
 
     def select(self, *keys: str) -> dict[str, Any]:
         """Get some of its settings, as a config has them."""
@@ -85,14 +85,14 @@ class Sequence:
         check(name in estimators, where, f"there is no {name}", remedy)
         return estimators[name]
 
-    def locate_estimates(self, estimator: str) -> Sources:
+    def locate_estimates(self, estimator: str) -> SourceFiles:
         """Locate an estimator's pose and keypoints. What it leaves out comes from `find_people`.
 
         Raises:
             InputError: There is no such estimator, or no value for one of its placeholders.
         """
         own_tracks = {"format": "people", "file": f"{self.folder}/people.h5"}
-        sources = Sources()
+        sources = SourceFiles()
         for kind, source in self.get_estimator(estimator):
             filled = {
                 key: self._fill(value, f"estimators.{estimator}.{kind}.{key}")
@@ -116,15 +116,15 @@ class Sequence:
         return bool(self.followed) and self.get_estimator(self.followed).are_tracked
 
     @property
-    def followed_sources(self) -> Sources:
+    def followed_sources(self) -> SourceFiles:
         """The estimates that decide which frames are used, and where the person is."""
         if not (self.follows_tracker or self.settings.crop == "person"):
-            return Sources()
+            return SourceFiles()
         sources = self.locate_estimates(self.followed)
         # Another tool's keypoints may show several people. Then MediaPipe's pose selects one.
         if not self.follows_tracker and sources["pose"]["format"] in ("people", "people_3dpw"):
             return sources
-        return Sources(keypoints=sources["keypoints"])
+        return SourceFiles(keypoints=sources["keypoints"])
 
     def _fill(self, value: Any, where: str) -> Any:
         is_text = isinstance(value, str)

@@ -14,7 +14,7 @@ from planning.given_files import digest_file
 from planning.named_videos import check_same_video
 from planning.network_code import digest_network
 from planning.networks import digest_library_code, locate_weights
-from planning.sequence import Sequence, Sources
+from planning.sequence import SourceFiles, VideoSequence
 
 # The settings on which the frames depend, and those of the first estimate.
 FRAME_KEYS = ("fps", "frames", "crop", "person")
@@ -107,7 +107,7 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
     raise InputError(f"{key}: no such settings (does an entry of methods pick this part?)")
 
 
-def _describe_sequence(dataset: Dataset, sequence: Sequence, key: list[str]) -> Content:
+def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]) -> Content:
     # A true flow does not contain the motion of a crop.
     fixed_crop = sequence.settings.crop == "person" and bool(sequence.true_flow)
     match key:
@@ -144,7 +144,7 @@ def _describe_sequence(dataset: Dataset, sequence: Sequence, key: list[str]) -> 
     raise LookupError(f"A sequence has no settings {'/'.join(key)!r}.")
 
 
-def _describe_search(dataset: Dataset, sequence: Sequence) -> Content:
+def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:
     """The people are found before the frames are cut and scaled."""
     values, crops_to_person = sequence.select(*FRAME_KEYS), sequence.settings.crop == "person"
     values["frames"] |= {"width": None, "max_side": None, "jpeg": False}
@@ -158,13 +158,13 @@ def _describe_search(dataset: Dataset, sequence: Sequence) -> Content:
     return Content(values, {"detector": DETECTOR, "landmarks": LANDMARKS})
 
 
-def _describe_sources(sources: Sources, **values: Any) -> Content:
+def _describe_sources(sources: SourceFiles, **values: Any) -> Content:
     """Only the readers of these formats count."""
     code = digest_modules(*(reader.module for reader in sources.readers))
     return Content(values | {"formats": sources.formats}, sources.files, code)
 
 
-def _with_video(sequence: Sequence, content: Content) -> Content:
+def _with_video(sequence: VideoSequence, content: Content) -> Content:
     return replace(content, paths={**content.paths, "video": sequence.video})
 
 

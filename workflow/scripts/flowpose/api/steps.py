@@ -95,12 +95,12 @@ def refine_pose(clip: Clip, flows: FlowsLike | None = None) -> Pose:
         errors = [result.fb_error for result in flows if result.fb_error is not None]
         fb_errors = errors if len(errors) == len(flows) else None
     if isinstance(settings, PaperSettings):
-        from flowpose.stages.optimise_pose import optimise_pose
+        from flowpose.stages.refine_pose_paper import refine_pose_paper
 
         check(
             fields, "flows", "the paper's refinement needs them", "use the result of estimate_flow"
         )
-        return optimise_pose(clip, fields or [], settings).pose
+        return refine_pose_paper(clip, fields or [], settings).pose
     return refine_pose_stage(
         clip, settings, height=clip.settings.height, flows=fields, fb_errors=fb_errors
     ).pose

@@ -7,14 +7,14 @@ from flowpose.datasets.h36m_names import ACTIVITIES, get_activity
 from flowpose.metrics.metric import Metric
 from flowpose.metrics.sequence import METRICS_BY_NAME, select_main_metrics
 from flowpose.storage.tables import write_csv
-from flowpose.tables.study import Study, mean_with_interval, pool
+from flowpose.tables.study import StudyDescription, mean_with_interval, pool
 from flowpose.tables.text_tables import TextTable, format_column, write_tables
 
 _OVER_ACTIONS = "mean over actions"
 
 
 def write_action_table(
-    study: Study, means: pd.DataFrame, csv: File, markdown: File, latex: File
+    study: StudyDescription, means: pd.DataFrame, csv: File, markdown: File, latex: File
 ) -> None:
     """Write the result of `read_means` by action: all metrics as CSV, and the main ones as text.
 
@@ -32,7 +32,7 @@ def write_action_table(
     write_tables(study, [_format(study, table, metric) for metric in metrics], markdown, latex)
 
 
-def _average_actions(study: Study, means: pd.DataFrame, metric: str) -> dict[str, float]:
+def _average_actions(study: StudyDescription, means: pd.DataFrame, metric: str) -> dict[str, float]:
     """Average the sequences of one method by action, and over all actions."""
     groups = means.groupby(lambda sequence: get_activity(study.recordings[sequence][1]))
     actions = pd.Series({action: pool(rows, metric) for action, rows in groups}).filter(ACTIVITIES)
@@ -41,7 +41,7 @@ def _average_actions(study: Study, means: pd.DataFrame, metric: str) -> dict[str
     return {**actions, **overall, "low": low, "high": high}
 
 
-def _format(study: Study, table: pd.DataFrame, metric: Metric) -> TextTable:
+def _format(study: StudyDescription, table: pd.DataFrame, metric: Metric) -> TextTable:
     """Format the rows of one metric. Only the mean over actions gets its interval."""
     rows = table[table["metric"] == metric.name]
     columns = rows.columns.drop(["method", "algorithm", "metric", "low", "high"])

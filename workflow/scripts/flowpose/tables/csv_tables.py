@@ -6,7 +6,7 @@ import pandas as pd
 
 from flowpose.metrics.pose import FRAME_FLAGS
 from flowpose.metrics.sequence import METRICS_BY_NAME
-from flowpose.tables.study import Row, Study, mean_with_interval, pool, subtract_baseline
+from flowpose.tables.study import Row, StudyDescription, mean_with_interval, pool, subtract_baseline
 
 # The columns that count frames, and what they count.
 COUNTS = {
@@ -18,7 +18,7 @@ PARTS = ("estimator", "flow", "crop_flow", "finetuning", "refinement", "cycles")
 _NOBODY = "nobody was found, so the first flow is kept"
 
 
-def build_table(study: Study, means: pd.DataFrame) -> pd.DataFrame:
+def build_table(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
     """Tabulate the result of `read_means`. A sequence without scores has rows with the reason."""
     scored = means.reset_index()
     scored["missing"] = scored["has_person"].map({True: "", False: _NOBODY})
@@ -35,7 +35,7 @@ def build_table(study: Study, means: pd.DataFrame) -> pd.DataFrame:
     return _describe_methods(study).merge(table.filter(columns), on="method")
 
 
-def build_summary(study: Study, means: pd.DataFrame) -> pd.DataFrame:
+def build_summary(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
     """Tabulate the statistics of each method over the sequences of `read_means`.
 
     Returns:
@@ -66,7 +66,7 @@ def _summarise(row: Row, means: pd.DataFrame) -> dict[str, Any]:
     return cells
 
 
-def _describe_methods(study: Study) -> pd.DataFrame:
+def _describe_methods(study: StudyDescription) -> pd.DataFrame:
     """Tabulate the parts of each method, and the settings that the study varies."""
     varied = study.find_varied_settings()
     rows = [

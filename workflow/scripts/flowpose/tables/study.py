@@ -61,7 +61,7 @@ class Row:
 
 
 @dataclass(frozen=True)
-class Study:
+class StudyDescription:
     """What the tables of a data set show, apart from the scores.
 
     Attributes:
@@ -84,7 +84,7 @@ class Study:
     metrics: Sequence[str] | None = None
 
     @classmethod
-    def from_dict(cls, contents: Mapping[str, Any]) -> "Study":
+    def from_dict(cls, contents: Mapping[str, Any]) -> "StudyDescription":
         """Convert plain values, in which `methods` is a list with the fields of each `Row`."""
         fields = dict(contents)
         fields["methods"] = {row["name"]: Row(**row) for row in contents["methods"]}
@@ -136,7 +136,7 @@ def find_varied(mappings: Iterable[Mapping[str, Any]]) -> list[str]:
     return [key for key, items in values.items() if any(item != items[0] for item in items)]
 
 
-def read_means(study: Study, files: Sequence[File]) -> pd.DataFrame:
+def read_means(study: StudyDescription, files: Sequence[File]) -> pd.DataFrame:
     """Read files of scores, in any order, and average the values in each.
 
     Returns:

@@ -16,7 +16,7 @@ from flowpose.storage.atomic import write_text
 from flowpose.storage.tables import format_markdown_table, name_missing
 from flowpose.tables.csv_tables import PARTS
 from flowpose.tables.latex import format_latex_table
-from flowpose.tables.study import MIN_SEQUENCES, TRUTH, Row, Study, find_varied
+from flowpose.tables.study import MIN_SEQUENCES, TRUTH, Row, StudyDescription, find_varied
 
 # Markdown is also read in a terminal. The columns of a wider table continue in a block below.
 _MAX_LINE_LENGTH = 120
@@ -66,7 +66,7 @@ class TextTable:
 
 
 def write_text_tables(
-    study: Study, means: pd.DataFrame, summary: pd.DataFrame, markdown: File, latex: File
+    study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame, markdown: File, latex: File
 ) -> None:
     """Write table.md and table.tex, from the results of `read_means` and `build_summary`."""
     metrics = select_main_metrics(list(means), study.metrics)
@@ -84,7 +84,9 @@ def write_text_tables(
     write_tables(study, tables, markdown, latex)
 
 
-def write_tables(study: Study, tables: Sequence[TextTable], markdown: File, latex: File) -> None:
+def write_tables(
+    study: StudyDescription, tables: Sequence[TextTable], markdown: File, latex: File
+) -> None:
     """Write tables as Markdown and LaTeX. Both files name the sequences that are missing."""
     sections = [table.to_markdown() for table in tables]
     sections.append("table.csv has each sequence and all metrics. summary.csv has their means.")
@@ -120,7 +122,7 @@ def format_column(table: pd.DataFrame, column: str, metric: Metric) -> list[str]
     return list(cells.mask(is_bold, f"**{best}**"))
 
 
-def _name_rows(study: Study, rows: Sequence[Row]) -> pd.DataFrame:
+def _name_rows(study: StudyDescription, rows: Sequence[Row]) -> pd.DataFrame:
     """Tabulate the labels, the parts that tell rows with one label apart, and a grid's numbers."""
     by_label = defaultdict(list)
     for row in rows:
@@ -138,7 +140,7 @@ def _name_rows(study: Study, rows: Sequence[Row]) -> pd.DataFrame:
 
 
 def _tabulate_differences(
-    study: Study, summary: pd.DataFrame, metrics: Sequence[Metric]
+    study: StudyDescription, summary: pd.DataFrame, metrics: Sequence[Metric]
 ) -> TextTable:
     texts = pd.DataFrame(
         {"method": row.name, "compared with": study.name_baseline(row)} for row in study.compared
@@ -172,7 +174,7 @@ def _format_difference(metric: Metric, mean: float, low: float, high: float) -> 
     return f"{text} [{metric.format(low, '+')}, {metric.format(high, '+')}]"
 
 
-def _describe_frames(study: Study, means: pd.DataFrame) -> Iterator[str]:
+def _describe_frames(study: StudyDescription, means: pd.DataFrame) -> Iterator[str]:
     """Say what the means are over, and what they leave out."""
     totals = means.groupby("method").sum()
     n_frames, sequences = totals["n_frames"].max(), count_sequences(len(study.sequences))
@@ -191,7 +193,9 @@ def _describe_frames(study: Study, means: pd.DataFrame) -> Iterator[str]:
             yield f"The {name} is known in only {count_sequences(len(rows))}."
 
 
-def _describe_errors(study: Study, means: pd.DataFrame, metrics: Sequence[Metric]) -> Iterator[str]:
+def _describe_errors(
+    study: StudyDescription, means: pd.DataFrame, metrics: Sequence[Metric]
+) -> Iterator[str]:
     """Say what the errors depend on, including the parts that do not vary."""
     parts = [row.parts for row in study.methods.values()]
     varied = find_varied(parts)

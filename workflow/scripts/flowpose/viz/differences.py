@@ -15,7 +15,7 @@ from flowpose.metrics.sequence import select_main_metrics
 from flowpose.tables.study import (
     MIN_SEQUENCES,
     Row,
-    Study,
+    StudyDescription,
     find_varied,
     mean_with_interval,
     subtract_baseline,
@@ -33,7 +33,7 @@ _SHIFT_INCHES = 0.06
 _LOG_RATIO = 8
 
 
-def draw_differences(study: Study, means: pd.DataFrame, *paths: File) -> None:
+def draw_differences(study: StudyDescription, means: pd.DataFrame, *paths: File) -> None:
     """Draw the differences in the main metrics, from the result of `read_means`.
 
     Each number that a grid varies gets a row of curves. The other methods are listed below them.
@@ -62,7 +62,7 @@ def draw_differences(study: Study, means: pd.DataFrame, *paths: File) -> None:
             areas[-1].supxlabel("Each circle is one sequence.", fontsize=11, color="0.3")
 
 
-def _write_title(study: Study) -> str:
+def _write_title(study: StudyDescription) -> str:
     if not study.compared:
         return f"{study.dataset}: no method is compared with another one"
     title = f"{study.dataset}: mean paired differences"
@@ -113,7 +113,7 @@ def _draw_curves(
     axes.minorticks_off()
 
 
-def _name_curves(study: Study, key: str, rows: Sequence[Row]) -> list[str]:
+def _name_curves(study: StudyDescription, key: str, rows: Sequence[Row]) -> list[str]:
     """Name curves by what tells them apart. `rows` has one row of each."""
     part = key.partition(".")[0]
     varied = [name for name in find_varied(row.choices for row in rows) if name not in (key, part)]

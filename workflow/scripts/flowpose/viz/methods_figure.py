@@ -21,7 +21,7 @@ from flowpose.storage.frames_file import open_frames, read_header
 from flowpose.storage.pose_file import read_pose
 from flowpose.storage.true_flow_file import open_true_flow
 from flowpose.storage.truth_file import read_truth
-from flowpose.tables.study import FIRST, TRUTH, Study
+from flowpose.tables.study import FIRST, TRUTH, StudyDescription
 from flowpose.viz.palette import COLOURS, WHITE
 from flowpose.viz.panels import (
     PANEL_METRICS,
@@ -101,7 +101,11 @@ def read_example(
 
 
 def draw_methods(
-    example: Example, study: Study, means: pd.DataFrame, losses: Sequence[Losses], *paths: File
+    example: Example,
+    study: StudyDescription,
+    means: pd.DataFrame,
+    losses: Sequence[Losses],
+    *paths: File,
 ) -> None:
     """Draw the poses and flows of an example, and below them the mean errors and the loss.
 
@@ -131,7 +135,7 @@ def draw_methods(
         figure.legend(handles=[*handles, dot], loc="outside lower center", ncols=5)
 
 
-def _classify(study: Study, name: str) -> str:
+def _classify(study: StudyDescription, name: str) -> str:
     """Return the key of `_BARS` for a row. A control is compared with another method."""
     row = study.methods[name]
     if row.algorithm in (FIRST, TRUTH):

@@ -115,7 +115,9 @@ def check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> No
     )
 
 
-def check_pose(joints: Joints3D, keypoints: Keypoints, camera: PinholeCamera, where: str) -> None:
+def check_pose_fits_keypoints(
+    joints: Joints3D, keypoints: Keypoints, camera: PinholeCamera, where: str
+) -> None:
     """Check that a 3D pose has the shape of the keypoints to which it was fitted.
 
     Args:

@@ -21,7 +21,7 @@ from flowpose.geometry.skeletons import (
     METRO_AND_NOSE,
 )
 from flowpose.geometry.vectors import is_finite, mask_points
-from flowpose.pose.assembly.agreement import check_pose, check_same_person
+from flowpose.pose.assembly.agreement import check_pose_fits_keypoints, check_same_person
 from flowpose.pose.assembly.checks import check_in_frames
 from flowpose.pose.assembly.numbering import check_length, warn_of_unclear_numbering
 from flowpose.pose.assembly.placement import fit_root_translation, rotate_to_camera_axes
@@ -165,7 +165,7 @@ def _place_pose(
         estimated = mask_points(joints_3d, ~missing[:, None])
         if joints.in_crop_camera:
             estimated = rotate_from_crop_camera(estimated, translation)
-        check_pose(estimated, targets, camera, sources)
+        check_pose_fits_keypoints(estimated, targets, camera, sources)
     pose = Pose(
         joints_3d,
         translation,

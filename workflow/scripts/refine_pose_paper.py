@@ -1,7 +1,7 @@
 """Minimise the paper's energy of the pose."""
 
 from flowpose.settings import PaperSettings
-from flowpose.stages.optimise_pose import optimise_pose
+from flowpose.stages.refine_pose_paper import refine_pose_paper
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_first_estimate, write_pose
 from jobs import job, progress, read_settings
@@ -9,5 +9,5 @@ from jobs import job, progress, read_settings
 with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows:
     first = read_first_estimate(snakemake.input.estimate, snakemake.input.keypoints)
     settings = PaperSettings(**read_settings(snakemake.input.refinement))
-    refined = optimise_pose(first, flows, settings, progress(snakemake, "step"))
+    refined = refine_pose_paper(first, flows, settings, progress(snakemake, "step"))
     write_pose(snakemake.output[0], refined, provenance)

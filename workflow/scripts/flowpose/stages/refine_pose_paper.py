@@ -9,7 +9,7 @@ from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.pose import RefinedPose
 
 
-def optimise_pose(
+def refine_pose_paper(
     first: FirstEstimate, flows: Flows, settings: PaperSettings, progress: Progress = iter
 ) -> RefinedPose:
     """Minimise the paper's energy with Adam, as the authors' code does.
