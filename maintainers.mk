@@ -86,7 +86,7 @@ else
 	$(BIN)/python benchmarks/bench.py --device $(or $(DEVICE),cpu)
 endif
 
-# Render the scenes of config/scenes.yaml to data/scenes.
+# Render the scenes of benchmarks/configs/scenes.yaml to data/scenes.
 scenes: .venv/scenes/installed
 	$(RENDER) benchmarks/scenes/render.py
 
@@ -109,7 +109,7 @@ results-paper: paper
 	$(WRITE_TABLES) paper
 
 results-clips: .venv/pose
-	$(SNAKEMAKE) results/table.csv --configfile config/evidence.yaml
+	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/evidence.yaml
 	$(WRITE_TABLES) clips
 
 # C2F is a checkout of the repository that docs/benchmarks.md names.
@@ -118,25 +118,25 @@ CONVERT_C2F = $(if $(C2F),,$(error name the checkout: make $@ C2F=<folder>; see 
 
 results-good-poses: .venv/pose
 	$(CONVERT_C2F)
-	$(SNAKEMAKE) results/table.csv --configfile config/good_poses.yaml
+	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/good_poses.yaml
 	$(WRITE_TABLES) good-poses
 
 results-h36m: .venv/workflow
 	$(CONVERT_C2F)
-	$(SNAKEMAKE) results/table.csv --configfile config/h36m_sample.yaml
-	$(SNAKEMAKE) results/table.csv --configfile config/h36m_fast.yaml config/h36m_sample_fast.yaml
+	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/h36m_sample.yaml
+	$(SNAKEMAKE) results/table.csv --configfile config/h36m_fast.yaml benchmarks/configs/h36m_sample_fast.yaml
 	$(WRITE_TABLES) h36m
 
 results-scenes: $(RENDERED)
-	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml
+	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/scenes.yaml
 	$(WRITE_TABLES) scenes
 
 results-large-scenes: $(RENDERED)
-	$(SNAKEMAKE) results/table.csv --configfile config/large_scenes.yaml
+	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/large_scenes.yaml
 	$(WRITE_TABLES) large-scenes
 
 results-long-scenes: $(RENDERED)
-	$(SNAKEMAKE) results/table.csv --configfile config/long_scenes.yaml
+	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/long_scenes.yaml
 	$(WRITE_TABLES) long-scenes
 
 # MOCAP is a folder of motion capture like resources/mocap/feet, which is only a sample.

@@ -6,8 +6,8 @@ working tree includes uncommitted changes, but not untracked files. They compute
 * By default, the demo's table, as `make table` does.
 * With VIDEO=my.mp4, your video with the default settings. VIDEO may also be a folder of videos.
   Two more rows are for planning a run on 1,000 links to the video, or to the folder's largest file.
-* With STUDY=config/long_scenes.yaml, the table of this config. Each version reads its own copy.
-  STUDY may have several files. BASELINE_STUDY gives the baseline other ones.
+* With STUDY=benchmarks/configs/long_scenes.yaml, the table of this config. Each version reads its
+  own copy. STUDY may have several files. BASELINE_STUDY gives the baseline other ones.
 
 PRECISION=exact keeps the flow `raft` in float32 in both, as on a laptop without bfloat16.
 The demo has a flow of its own, which this does not change.

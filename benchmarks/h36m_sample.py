@@ -1,4 +1,4 @@
-"""Convert one real recording of Human3.6M for config/h36m_sample.yaml and config/good_poses.yaml.
+"""Convert one real recording of Human3.6M for configs/h36m_sample.yaml and good_poses.yaml.
 
     python benchmarks/h36m_sample.py CHECKOUT FOLDER
 

@@ -98,7 +98,8 @@ def write_study(tmp_path, provenance):
     """A function that writes the scores of a study. It returns the study and its files.
 
     `results` has pairs of a row and its metrics, each with a value for the sequences a, b, c, ...
-    `n_frames` has their lengths. `fields` are those of `Scores`, and `contents` those of `StudyDescription`.
+    `n_frames` has their lengths. `fields` are those of `Scores`, and `contents` those of
+    `StudyDescription`.
     """
 
     def run(results, *, n_frames=(10,) * 9, fields=None, **contents):

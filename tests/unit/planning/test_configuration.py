@@ -16,6 +16,11 @@ from flowpose.settings import VideoSettings
 from planning.configuration import Config
 
 ROOT = Path(__file__).parents[3]
+CONFIGS = {
+    path.name: path
+    for folder in ("config", "benchmarks/configs")
+    for path in (ROOT / folder).glob("*.yaml")
+}
 # These are only added to others.
 ADDED_TO = {
     "ablation.yaml": "config.yaml",
@@ -43,11 +48,11 @@ def problems(config):
 def load(name):
     values = {}
     for file in filter(None, (ADDED_TO.get(name), name)):
-        update_config(values, yaml.safe_load((ROOT / "config" / file).read_text()))
+        update_config(values, yaml.safe_load(CONFIGS[file].read_text()))
     return values
 
 
-@pytest.mark.parametrize("name", sorted(path.name for path in ROOT.glob("config/*.yaml")))
+@pytest.mark.parametrize("name", sorted(CONFIGS))
 def test_configs_of_this_repository_fit_the_model_and_its_schema(name, tmp_path, monkeypatch):
     # The sequences of 3DPW are listed from its labels.
     monkeypatch.chdir(tmp_path)

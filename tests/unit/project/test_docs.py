@@ -43,7 +43,8 @@ def test_named_paths_exist(name):
 
 
 def test_the_pages_that_code_and_configs_name_exist():
-    for pattern in ("workflow/**/*.py", "workflow/*/*.smk", "workflow/*/*.rst", "config/*.yaml"):
+    configs = "config/*.yaml", "benchmarks/configs/*.yaml"
+    for pattern in ("workflow/**/*.py", "workflow/*/*.smk", "workflow/*/*.rst", *configs):
         for file in ROOT.glob(pattern):
             assert set(re.findall(r"docs/[\w-]+\.md", file.read_text())) <= set(PAGES), file
 

@@ -1,6 +1,6 @@
 # Errors of the flow at every pixel, and of the pose: ten rendered scenes with exact ground truth.
 #     make scenes
-#     snakemake --cores 2 --configfile config/scenes.yaml
+#     snakemake --cores 2 --configfile benchmarks/configs/scenes.yaml
 # benchmarks/scenes/README.md describes the scenes, config/README.md all keys.
 dataset: scenes
 

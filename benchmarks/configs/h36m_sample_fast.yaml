@@ -1,4 +1,4 @@
-# Add this file to h36m_fast.yaml, to run that on the one real recording of h36m_sample.yaml:
+# Add this file to config/h36m_fast.yaml, to run that on the one real recording of h36m_sample.yaml:
 #     make results-h36m C2F=<folder>
 dataset: h36m-sample-fast
 
@@ -16,7 +16,7 @@ estimators:
   c2f: {pose: &c2f {format: npz, file: data/h36m-sample/c2f.npz}, keypoints: *c2f}
 follow: c2f
 
-# The same rows as in h36m_fast.yaml.
+# The same rows as in config/h36m_fast.yaml.
 methods:
   - {name: Gaussian filter, algorithm: filter, estimator: c2f}
   - {algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: long, cycles: [1, 2]}

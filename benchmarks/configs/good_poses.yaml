@@ -1,6 +1,6 @@
 # How much does the guided method improve a pose that is good already?
 #     make results-good-poses C2F=<folder>
-# The recording is that of config/h36m_sample.yaml. The simulated estimators have a part of C2F's error.
+# The recording is that of benchmarks/configs/h36m_sample.yaml. The simulated estimators have a part of C2F's error.
 dataset: good-poses
 
 sequences:
