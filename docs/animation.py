@@ -46,23 +46,19 @@ def main() -> None:
     view = yaml.safe_load((ROOT / "config/config.yaml").read_text())["sequences"][CAMERA]
     estimator = view["estimators"]["mediapipe"]
     clip = flowpose.estimate_pose(
-        view["video"],
-        crop=view["crop"],
-        frames=FRAMES,
-        estimator=estimator,
-        flow={"precision": "int8"},
-        refinement="guided",
+        view["video"], crop=view["crop"], frames=FRAMES, estimator=estimator
     )
-    first = flowpose.estimate_flow(clip)
+    raft = flowpose.FlowSettings(precision="int8")
+    first = flowpose.estimate_flow(clip, flow=raft)
     pose = flowpose.refine_pose(clip, first)
-    flows = first, flowpose.adapt_flow(clip, first, pose)
+    flows = first, flowpose.adapt_flow(clip, first, pose, crop_flow=raft)
     truth = read_multiview(view["truth"]["file"], CAMERA).joints_3d[clip.header.index]
 
-    magnitude = estimate_max_magnitude(pair.flow for pair in first)
+    magnitude = estimate_max_magnitude(first.array)
     radius = 1.1 * np.nanmax(np.abs([view_from_side(joints) for joints in truth]))
     images = []
     for t in range(len(first)):
-        colours = [flow_to_rgb(pairs[t].flow / magnitude) for pairs in flows]
+        colours = [flow_to_rgb(pairs[t] / magnitude) for pairs in flows]
         poses = [
             {"truth": truth[t], "before": clip.pose.joints_3d[t]},
             {"truth": truth[t], "after": pose.joints_3d[t]},

@@ -1,25 +1,48 @@
 """The settings of the method, as the API and the workflow share them."""
 
+import inspect
 from pathlib import Path
 
 import numpy as np
 import pytest
 from pydantic import ValidationError
 
-from flowpose import Settings
+import flowpose
+from flowpose.api.settings import parse_flow, parse_part, parse_video
 from flowpose.errors import InputError
-from flowpose.settings import EnergySettings
+from flowpose.settings import (
+    EnergySettings,
+    EstimateSettings,
+    FinetuningSettings,
+    FlowSettings,
+    FrameSettings,
+    PaperSettings,
+    PoseSettings,
+)
 
 RECORDING = {"file": "recording.npz", "camera": "cam01"}
 MEDIAPIPE = RECORDING | {"format": "mediapipe"}
 METRO, DCPOSE = {"format": "metro", "file": "m.npz"}, {"format": "dcpose", "file": "d.json"}
 
-EXACT = {"algorithm": "paper", "flow": "raft-exact", "finetuning": "exact"}
+PARTS = {
+    "estimator": EstimateSettings,
+    "flow": FlowSettings,
+    "finetuning": FinetuningSettings,
+    "refinement": PoseSettings,
+}
 
 
-def problems(**values):
+def parse(**keyword):
+    """Validate one keyword of the API."""
+    ((name, value),) = keyword.items()
+    if name in PARTS:
+        return parse_part(name, value, PARTS[name])
+    return getattr(parse_video(**{"frames": None, name: value}), name)
+
+
+def problems(**keyword):
     with pytest.raises(InputError) as error:
-        Settings.parse(values)
+        parse(**keyword)
     return str(error.value).splitlines()
 
 
@@ -30,63 +53,53 @@ def nested(name, value):
 
 
 def test_the_exact_parts_have_the_papers_settings():
-    settings = Settings.parse(EXACT | {"refinement": {"weights": {"flow": 3}}})
+    refinement = parse_part("refinement", {"weights": {"flow": 3}}, PaperSettings)
     weights = {"prior": 400, "temporal": 300, "bones": 10000, "camera": 0.1, "keypoints": 0.01}
-    assert settings.refinement.weights.model_dump() == weights | {"flow": 3}
-    assert (settings.cycles, settings.finetuning.epochs, settings.flow.iterations) == (2, 8, 20)
-    assert settings.flow.precision == settings.flow.inference == "exact"
+    assert refinement.weights.model_dump() == weights | {"flow": 3}
+    flow = parse(flow="raft-exact")
+    assert (parse(finetuning="exact").epochs, flow.iterations, flow.inference) == (8, 20, "exact")
+    assert flow.precision == "exact"
 
 
-def test_the_defaults_are_those_of_an_own_video_and_any_key_replaces_them():
-    video = Settings.parse({})
-    assert (video.crop, video.frames.rate, video.frames.step) == ("person", 30, None)
-    assert (video.flow.model, video.refinement.flow, video.cycles) == ("dis", "sparse", 1)
-    changed = Settings.parse({"crop": None, "frames": {"step": 2, "width": 99}})
-    frames = changed.frames
-    assert (changed.crop, frames.step, frames.rate, frames.max_side) == (None, 2, None, None)
-    paper = Settings.parse({"algorithm": "paper"})
-    assert (paper.frames, paper.flow.model, paper.crop_flow) == (video.frames, "raft_large", None)
-    smoothed = Settings.parse({"algorithm": "filter"})
-    assert (smoothed.refinement.filter, smoothed.flow) == ("gaussian", None)
+def test_the_frames_have_the_defaults_of_an_own_video_and_any_key_replaces_them():
+    default = parse(frames={})
+    assert (default.rate, default.step, default.max_side) == (30, None, 320)
+    for keys in ({"step": 2, "width": 99}, FrameSettings(step=2, width=99)):
+        frames = parse(frames=keys)
+        assert (frames.first, frames.step, frames.rate, frames.max_side) == (0, 2, None, None)
 
 
-@pytest.mark.parametrize(
-    ("keys", "model", "crop_model"),
-    [
-        ({}, "dis", "dis"),
-        ({"flow": "raft", "crop_flow": None}, "raft_large", "raft_large"),
-        ({"crop_flow": "raft-int8"}, "dis", "raft_large"),
-        ({"crop_flow": "none"}, "dis", None),
-        ({"flow": {"model": "folder:flows"}}, "folder:flows", None),
-    ],
-)
-def test_the_crops_get_the_estimator_of_the_first_flow_by_default(keys, model, crop_model):
-    settings = Settings.parse(keys)
-    assert settings.flow.model == model
-    assert (settings.crop_flow and settings.crop_flow.model) == crop_model
+def test_a_part_is_a_name_or_its_settings_or_a_dictionary():
+    keys = {"iterations": 6, "precision": "int8"}
+    assert parse_flow("flow", "raft-int8") == parse(flow=keys) == parse(flow=FlowSettings(**keys))
+
+
+def test_the_signatures_name_every_keyword():
+    functions = [getattr(flowpose, name) for name in flowpose.__all__ if name.islower()]
+    for function in (*functions, flowpose.Clip.from_arrays):
+        for parameter in inspect.signature(function).parameters.values():
+            assert parameter.kind not in (parameter.VAR_KEYWORD, parameter.VAR_POSITIONAL)
+            assert parameter.annotation is not parameter.empty
+    assert Path(flowpose.__file__).with_name("py.typed").exists()
 
 
 @pytest.mark.parametrize(
     ("keys", "line"),
     [
-        ({"algorithm": "both"}, "algorithm: expected one of filter, paper, guided, found 'both'"),
-        ({"finetuning": "fast"}, "finetuning: guided has no such part"),
-        ({"algorithm": "filter", "flow": "dis"}, "flow: filter has no such part"),
-        ({"algorithm": "paper", "crop_flow": "dis"}, "crop_flow: paper has no such part"),
-        ({"algorithm": "paper", "flow": "dis"}, "flow: dis is no network"),
-        ({"algorithm": "paper", "refinement": {"repair": True}}, "refinement.repair: unknown key"),
-        ({"refinement": "paper"}, "refinement: expected a dictionary or one of guided, "),
-        ({"flow": "none"}, "flow: expected a dictionary or one of raft, "),
+        ({"refinement": "paper"}, "refinement: expected PoseSettings, a dictionary or one of gui"),
+        ({"refinement": {"steps": 3}}, "refinement.steps: unknown key"),
+        ({"flow": "none"}, "flow: expected FlowSettings, a dictionary or one of raft, "),
         ({"flow": {"model": "dis", "weights": "a.pth"}}, "flow.weights: no effect with dis"),
         ({"flow": {"model": "raft_small"}}, "flow.weights: must be set for raft_small"),
         ({"flow": {"inference": "exact", "precision": "int8"}}, "flow.precision: int8 needs"),
         ({"crop_flow": {"model": "raft_small"}}, "crop_flow.weights: must be set for"),
         ({"crop_flow": {"model": "folder:flows"}}, "crop_flow: cannot be a folder"),
+        ({"cycles": 0}, "cycles: expected an integer of at least 1"),
     ],
 )
-def test_a_part_that_does_not_fit_the_method_is_refused(keys, line):
-    (found,) = problems(**keys)
-    assert found.startswith(line)
+def test_a_wrong_part_is_refused_before_the_video_is_read(keys, line):
+    with pytest.raises(InputError, match=f"^{line}[^\n]*$"):
+        flowpose.process_video("missing.mp4", **keys)
 
 
 @pytest.mark.parametrize(
@@ -113,7 +126,6 @@ def test_a_part_that_does_not_fit_the_method_is_refused(keys, line):
             ["26 cm", "-3 mm", "0.0 mm", "1e3 px", "px"],
             "a length with its unit, such as 1500 px or 26 mm",
         ),
-        ("frames", [None], "keys with values"),
     ],
 )
 def test_a_value_that_is_not_allowed_is_named_with_what_is(name, values, allowed):
@@ -141,15 +153,15 @@ def test_a_value_that_is_not_allowed_is_named_with_what_is(name, values, allowed
     ],
 )
 def test_texts_and_python_values_are_converted(name, given, expected):
-    value = Settings.parse(nested(name, given))
-    for part in name.split("."):
+    value = parse(**nested(name, given))
+    for part in name.split(".")[1:]:
         value = getattr(value, part)
     assert value == expected and type(value) is type(expected)
 
 
 def test_all_errors_are_named_at_once_and_unknown_keys_with_those_allowed():
-    assert problems(algorithm="paper", cycles="-1", finetuning={"stpes": 1}) == [
-        "cycles: expected an integer of at least 1, found -1",
+    assert problems(finetuning={"epochs": "-1", "stpes": 1}) == [
+        "finetuning.epochs: expected an integer of at least 1, found -1",
         "finetuning.stpes: unknown key; allowed: mode, epochs, max_steps, learning_rate, "
         "batch_norm, loss, "
         "limb_width",
@@ -174,7 +186,7 @@ def test_two_keys_that_say_the_same_otherwise_are_refused(frames):
     ],
 )
 def test_estimates_are_of_a_pose_and_of_keypoints(short, pose, keypoints):
-    estimates = Settings.parse({"estimator": short}).estimator
+    estimates = parse(estimator=short)
     assert (estimates.pose, estimates.keypoints, estimates.are_tracked) == (pose, keypoints, False)
 
 
@@ -206,7 +218,7 @@ def test_settings_cannot_be_changed():
 @pytest.mark.parametrize("null", [None, "null"], ids=["in a file", "on the command line"])
 def test_null_takes_back_only_its_own_key(null):
     def frames(name):
-        chosen = Settings.parse({"frames": {name: null}}).frames
+        chosen = parse(frames={name: null})
         return chosen.step, chosen.rate, chosen.max_side
 
     assert frames("width") == frames("step") == (None, 30, 320)

@@ -50,7 +50,7 @@ def demo(tmp_path_factory, downloads, shared_folder):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "name", ["api.clip", "api.evaluation", "api.settings", "api.steps", "api.video"]
+    "name", ["api.clip", "api.evaluation", "api.guided", "api.paper", "api.video"]
 )
 def test_the_examples_run(demo, name):
     module = import_module(f"flowpose.{name}")
@@ -70,15 +70,13 @@ def test_the_page_of_examples_runs(demo):
     assert names["joints"].shape == names["joints_3d"].shape
 
 
-def assert_same(result, folder: Path, pose_file: str, flow_file: str | None) -> None:
-    """The result of the API is that in a folder of the workflow, which stores it in float32."""
-    pose = read_pose(folder / pose_file)
-    np.testing.assert_allclose(result.pose.joints_camera, pose.joints_camera, atol=1e-6)
-    if flow_file is None:
-        assert result.flows == []
-        return
-    with open_flows(folder / flow_file) as flows:
-        np.testing.assert_array_equal([item.flow for item in result.flows], list(flows))
+def assert_same(pose, flows, folder: Path, pose_file: str, flow_file: str | None) -> None:
+    """The results of the API are those in a folder of the workflow, which stores float32."""
+    stored = read_pose(folder / pose_file)
+    np.testing.assert_allclose(pose.joints_camera, stored.joints_camera, atol=1e-6)
+    if flow_file:
+        with open_flows(folder / flow_file) as stored:
+            np.testing.assert_array_equal(flows, list(stored))
 
 
 @pytest.mark.slow
@@ -90,11 +88,10 @@ def test_the_workflow_finds_the_same_in_an_own_video(demo):
     run = project.snakemake("--config", *keys, target=f"{folder}/dis/flow_1.h5")
     assert run.ok, run.text
     result = flowpose.process_video("my.mp4", height=1.7, frames=FRAMES)
-    assert_same(result, folder, "pose_1.h5", "dis/flow_1.h5")
+    assert_same(result.pose, result.flows, folder, "pose_1.h5", "dis/flow_1.h5")
 
 
 TOY_VIDEO = {
-    "device": "cpu",
     "fps": 50,
     "crop": [8, 4, 112, 120],
     "frames": {"first": 0, "step": 2},
@@ -156,17 +153,34 @@ def toy(tmp_path_factory):
 def test_each_algorithm_agrees_with_the_workflow(toy, monkeypatch, method, folder, pose, flow):
     monkeypatch.chdir(toy.folder)
     method, folder = method | {"estimator": "own"}, Path("results/video/images", folder)
-    toy.write_config(TOY_VIDEO | PARTS | {"video": "images", "follow": "own", "methods": [method]})
+    keys = {"video": "images", "follow": "own", "device": "cpu", "methods": [method]}
+    toy.write_config(TOY_VIDEO | PARTS | keys)
     run = toy.snakemake(target=[f"{folder}/{file}" for file in (pose, flow) if file])
     assert run.ok, run.text
 
     keys = {part: PARTS.get(f"{part}s", {}).get(name, name) for part, name in method.items()}
-    result = flowpose.process_video("images", **TOY_VIDEO, **keys)
-    assert result.clip.frames[0].shape == (120, 112, 3)
-    assert_same(result, folder, pose, flow)
-    if result.clip.settings.finetuning:
-        weights = torch.load(folder / f"weights_{result.clip.settings.cycles}.pt")
-        torch.testing.assert_close(result.network.state_dict(), weights)
+    found_pose, flows, network = run_in_python(**keys)
+    assert_same(found_pose, flows, folder, pose, flow)
+    if network:
+        weights = torch.load(folder / f"weights_{method.get('cycles', 2)}.pt")
+        torch.testing.assert_close(network.state_dict(), weights)
+
+
+def run_in_python(algorithm, estimator, **parts):
+    """Run a method on the toy's images. Return its pose, its flows and its network."""
+    if algorithm == "guided":
+        keys = TOY_VIDEO | parts | {"estimator": estimator, "device": "cpu"}
+        result = flowpose.process_video("images", **keys)
+        return result.pose, result.flows, None
+    clip = flowpose.estimate_pose("images", **TOY_VIDEO, estimator=estimator)
+    assert clip.frames[0].shape == (120, 112, 3)
+    if algorithm == "filter":
+        return flowpose.filter_pose(clip), None, None
+    if parts["finetuning"] == "none":
+        flows = flowpose.estimate_flow(clip, flow=parts["flow"])
+        return flowpose.refine_pose_paper(clip, flows, refinement=parts["refinement"]), flows, None
+    flows, poses, network = flowpose.bootstrap(clip, **parts, device="cpu")
+    return poses[-1], flows[-1], network
 
 
 def test_the_pose_of_an_own_video_needs_no_dense_flow_and_no_pytorch(demo):
@@ -176,18 +190,11 @@ def test_the_pose_of_an_own_video_needs_no_dense_flow_and_no_pytorch(demo):
         import flowpose
         from flowpose.api import video
         calls, estimate = [], video.estimate_flow
-        video.estimate_flow = lambda clip: calls.append(1) or estimate(clip)
+        video.estimate_flow = lambda clip, **keys: calls.append(1) or estimate(clip, **keys)
         result = flowpose.process_video(sys.argv[1], height=1.7, frames={FRAMES})
-        print(len(calls), len(result.flows + result.flows), len(calls), "torch" in sys.modules)
+        print(len(calls), len([*result.flows, *result.flows]), len(calls), "torch" in sys.modules)
     """
     assert subprocess.check_output([sys.executable, "-c", code, demo["video"]]) == b"0 8 1 False\n"
-
-
-def test_a_clip_keeps_its_parts_unless_the_algorithm_changes(demo):
-    clip = demo["clip"].with_settings(refinement={"repair": False}).with_settings(flow="raft-int8")
-    assert not clip.settings.refinement.repair and clip.settings.crop_flow.precision == "int8"
-    paper = clip.with_settings(algorithm="paper").settings
-    assert (paper.flow.precision, paper.refinement.steps, paper.frames.rate) == ("auto", 1500, 10)
 
 
 def test_the_uncertain_angles_are_those_of_the_exported_file(demo, tmp_path):
@@ -206,8 +213,8 @@ def test_the_adapted_flow_explains_the_images_better(demo):
     clip, flows = demo["clip"], demo["flows"]
 
     def mean_error(results):
-        pairs = zip(clip.frames, clip.frames[1:], results, strict=False)
-        return np.mean([photometric_error(*images, result.flow) for *images, result in pairs])
+        pairs = zip(clip.frames, clip.frames[1:], results.array, strict=False)
+        return np.mean([photometric_error(*pair) for pair in pairs])
 
     assert mean_error(flowpose.adapt_flow(clip, flows, demo["pose"])) < mean_error(flows)
 
@@ -215,28 +222,26 @@ def test_the_adapted_flow_explains_the_images_better(demo):
 @pytest.mark.slow
 def test_a_finetuned_raft_is_nearer_to_the_pose_and_the_given_one_stays(demo):
     """The limbs are so wide that they cover most of the frames."""
-    clip = demo["clip"].with_settings(
-        algorithm="paper",
-        flow={"model": "raft_small", "weights": demo["weights"], "iterations": 4},
-        finetuning={"epochs": 10, "limb_width": "50 %"},
-    )
+    clip, flow = demo["clip"], {"iterations": 4}
+    parts = {"flow": flow, "finetuning": {"epochs": 10, "limb_width": "50 %"}}
     motion = np.float32([2, -1])
     joints = clip.pose.joints_2d[0] + np.arange(5)[:, None, None] * motion
     network = flowpose.load_raft(demo["weights"], "raft_small")
-    first = flowpose.estimate_flow(clip, network)
-    finetuned = flowpose.finetune(clip, replace(clip.pose, joints_2d=joints), network)
+    first = flowpose.estimate_flow(clip, network, flow=flow)
+    finetuned = flowpose.finetune(clip, replace(clip.pose, joints_2d=joints), network, **parts)
 
     def distance(flows):
         """Only the flow near the person is continued."""
-        found = sample_flow_at_joints(clip.pose.joints_2d, [result.flow for result in flows])
+        found = sample_flow_at_joints(clip.pose.joints_2d, flows.array)
         return np.median(np.abs(found - motion).sum(-1))
 
-    assert distance(flowpose.estimate_flow(clip, network)) == distance(first)
-    assert distance(flowpose.estimate_flow(clip, finetuned, first)) < 0.5 * distance(first)
+    assert distance(flowpose.estimate_flow(clip, network, flow=flow)) == distance(first)
+    continued = flowpose.estimate_finetuned_flow(clip, finetuned, first, **parts)
+    assert distance(continued) < 0.5 * distance(first)
 
 
 def test_flows_of_another_estimator_need_no_forward_backward_errors(demo):
-    flows = [flowpose.FlowResult(result.flow) for result in demo["flows"]]
+    flows = np.asarray(demo["flows"])
     pose = flowpose.refine_pose(demo["clip"], flows)
     assert np.abs(pose.joints_camera - demo["pose"].joints_camera).mean() < 0.01
     assert len(flowpose.adapt_flow(demo["clip"], flows, pose)) == len(flows)
@@ -259,17 +264,20 @@ def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
     ("call", "message"),
     [
         (lambda demo: flowpose.process_video("none.mp4", height=170), "height"),
-        (lambda demo: flowpose.process_video("none.mp4", rate=10), "rate: unknown key"),
+        (lambda demo: flowpose.process_video("none.mp4", frames={"hz": 9}), "hz: unknown key"),
         (
-            lambda demo: demo["clip"].with_settings(flow={"model": "dis", "iterations": 3}),
+            lambda demo: flowpose.estimate_flow(
+                demo["clip"], flow={"model": "dis", "iterations": 3}
+            ),
             "flow.iterations: no effect",
         ),
-        (lambda demo: demo["clip"].with_settings(crop=None), "crop: it affects the first estimate"),
-        (lambda demo: flowpose.refine_pose(demo["clip"], demo["flows"][1:]), "expected 4 flows"),
         (
-            lambda demo: flowpose.finetune(demo["clip"], demo["pose"]),
-            "its settings have no finetuning",
+            lambda demo: flowpose.refine_pose(
+                demo["clip"], flowpose.OpticalFlow(demo["flows"][1:])
+            ),
+            r"flows: expected the shape \(4, ",
         ),
+        (lambda demo: flowpose.bootstrap(demo["clip"], cycles=0), "cycles: expected an integer"),
     ],
 )
 def test_wrong_arguments_are_named(demo, call, message):
@@ -285,4 +293,5 @@ def test_only_load_raft_imports_pytorch():
 
 def test_the_reference_has_every_name():
     page = (ROOT / "docs" / "api" / "index.md").read_text()
-    assert all(f"::: flowpose.{name}\n" in page for name in flowpose.__all__)
+    for name in flowpose.__all__:
+        assert (f"`{name}`" if name.endswith("Settings") else f"::: flowpose.{name}\n") in page

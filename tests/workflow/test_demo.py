@@ -71,18 +71,17 @@ def test_the_fast_finetuning_lowers_the_error_of_rafts_flow(downloads):
     view = demo["sequences"]["cam04"]
     clip = flowpose.estimate_pose(
         downloads(view["video"]),
-        algorithm="paper",
         crop=view["crop"],
         frames=demo["frames"] | {"width": 192},
         estimator={"file": ROOT / view["estimators"]["mediapipe"]["file"], "camera": "cam04"},
-        flow={"weights": downloads(FlowSettings().weights)},
     )
+    flow = {"weights": downloads(FlowSettings().weights)}
     joints = read_multiview(ROOT / view["truth"]["file"], "cam04").joints_2d[clip.header.index]
-    first = flowpose.estimate_flow(clip)
-    network = flowpose.finetune(clip, clip.pose, flows=first)
-    finetuned = flowpose.estimate_flow(clip, network, earlier_flows=first)
+    first = flowpose.estimate_flow(clip, flow=flow)
+    network = flowpose.finetune(clip, clip.pose, flows=first, flow=flow)
+    finetuned = flowpose.estimate_finetuned_flow(clip, network, first, flow=flow)
     before, after = (
-        end_point_errors([pair.flow for pair in flows], clip.header.crop.to_frame(joints)).mean()
+        end_point_errors(flows.array, clip.header.crop.to_frame(joints)).mean()
         for flows in (first, finetuned)
     )
     assert after < 0.95 * before

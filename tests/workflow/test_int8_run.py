@@ -56,7 +56,7 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
         open_flows(folder / "guided/toy.dis.guided/small/flow_1.h5") as flows,
     ):
         assert (first.precision, flows.precision) == ("exact", "fast")
-        np.testing.assert_array_equal([item.flow for item in result.flows], list(flows))
+        np.testing.assert_array_equal(result.flows, list(flows))
         row = pd.read_csv(f"{target}/pixels.csv").iloc[0]
         whole = cv2.readOpticalFlow(f"{target}/{row['file']}")
         assert whole.shape == (128, 128, 2) and (row.x0, row.y0, row.dx, row.dy) == (0, 0, 1, 1)

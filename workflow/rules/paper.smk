@@ -3,6 +3,7 @@
 #
 #     pose_0, flow_0 -> weights_1 -> flow_1 -> pose_1 -> weights_2 -> flow_2
 from flowpose.settings import PaperSettings
+from flowpose.settings.parts import PAPER_METHOD
 
 # The first finetuning comes before any refinement, so all refinements share it.
 PAPER_1 = f"{SEQUENCE}/paper/{{estimator}}.{{flow}}.{{finetuning}}"
@@ -13,13 +14,7 @@ PAPER_FLOW = CyclePaths(FIRST_FLOW, f"{PAPER_1}/flow_1.h5", f"{PAPER}/flow_{{cyc
 PAPER_POSE = CyclePaths(FIRST_POSE, f"{PAPER}/pose_{{cycle}}.h5")
 
 ALGORITHMS["paper"] = Algorithm(
-    parts={
-        "estimator": "mediapipe",
-        "flow": "raft",
-        "finetuning": "fast",
-        "refinement": "paper",
-        "cycles": 2,
-    },
+    parts=PAPER_METHOD,
     refinement=PaperSettings,
     # The paper ends with a finetuning, but a single cycle should improve the pose, too.
     pose=lambda parts: PAPER_POSE.after(max(1, parts["cycles"] - 1)),

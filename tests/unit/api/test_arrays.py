@@ -2,6 +2,7 @@
 
 import tempfile
 from dataclasses import replace
+from typing import ClassVar
 
 import cv2
 import numpy as np
@@ -42,7 +43,7 @@ def pose(clip):
 
 @pytest.fixture(scope="module")
 def flows(clip):
-    return np.array([result.flow for result in flowpose.estimate_flow(clip)])
+    return np.asarray(flowpose.estimate_flow(clip))
 
 
 def test_three_calls_give_a_better_pose_and_its_errors_without_any_file(tmp_path, monkeypatch):
@@ -77,11 +78,11 @@ def test_arrays_and_files_give_the_same(clip, flows, tmp_path):
             crop=crop,
             frames={"step": 1, "max_side": max_side},
             estimator=files,
-            flow={"model": f"folder:{tmp_path}/flows"},
             **CAMERA,
         )
         clip = make_clip(crop=crop, max_side=max_side)
-        for given, read in ((None, None), (flows, flowpose.estimate_flow(from_files))):
+        imported = flowpose.estimate_flow(from_files, flow={"model": f"folder:{tmp_path}/flows"})
+        for given, read in ((None, None), (flows, imported)):
             poses = flowpose.refine_pose(clip, given), flowpose.refine_pose(from_files, read)
             np.testing.assert_array_equal(*(pose.joints_camera for pose in poses))
             np.testing.assert_array_equal(
@@ -164,7 +165,7 @@ def test_a_truth_is_in_the_axes_of_each_frame(clip, pose):
 def test_torchscript_and_float64_are_trained_even_without_gradients(convert):
     clip, network = make_clip(FRAMES[:3], NOISY[:3], KEYPOINTS[:3]), convert(Shift())
     with torch.no_grad():
-        finetuned = flowpose.finetune(clip.with_settings(algorithm="paper"), clip.pose, network)
+        finetuned = flowpose.finetune(clip, clip.pose, network)
     assert finetuned.motion[0, 0] > 0 and not network.motion.any()
 
 
@@ -179,6 +180,46 @@ def test_the_papers_cycles_take_any_module():
     assert isinstance(finetuned, Shift) and finetuned.motion[0, 0] > 0 and not network.motion.any()
     assert poses[0] is clip.pose and poses[1] is poses[2]
     assert not np.allclose(poses[1].joints_3d, poses[0].joints_3d)
+
+
+class Recorder(Shift):
+    """It notes the size of its images, its iterations, and whether it got an initial flow."""
+
+    calls: ClassVar[set] = set()
+
+    def forward(self, images, next_images, iterations=32, initial_flow=None):
+        is_moving = initial_flow is not None and bool(initial_flow.any())
+        self.calls.add((images.shape[2] * images.shape[3], iterations, is_moving))
+        return super().forward(images, next_images)
+
+
+def test_an_own_module_gets_the_keys_of_the_flow():
+    clip = make_clip(FRAMES[:3], NOISY[:3], KEYPOINTS[:3])
+    pose, still = flowpose.refine_pose(clip), flowpose.estimate_flow(clip, Shift())
+
+    def record(function, *arguments, **keys):
+        Recorder.calls.clear()
+        function(clip, *arguments, Recorder(), **keys)
+        return list(map(set, zip(*Recorder.calls, strict=True)))
+
+    assert record(flowpose.estimate_flow)[1] == {32}
+    short = {"cycles": 1, "finetuning": {"epochs": 1}, "refinement": {"steps": 2}}
+    for flow in ({"iterations": 2}, flowpose.FlowSettings(iterations=2)):
+        assert record(flowpose.bootstrap, flow=flow, **short)[1] == {2}
+    (area,), _, is_moving = record(flowpose.adapt_flow, still, pose)
+    assert any(is_moving)
+    control = {"use_pose_motion": False, "crop_area_px": area // 2, "iterations": 3}
+    (smaller,), iterations, is_moving = record(flowpose.adapt_flow, still, pose, crop_flow=control)
+    assert smaller == pytest.approx(area / 2, rel=0.1) and iterations == {3} and not any(is_moving)
+
+
+def test_flows_come_out_as_they_go_in(clip, pose):
+    flows = flowpose.estimate_flow(clip)
+    assert flows.shape == np.asarray(flows).shape == (T - 1, *SIZE[::-1], 2)
+    assert len(flows.fb_error) == len(flows) and np.shares_memory(flows[3], flows.array)
+    for given in (flows, np.asarray(flows), torch.tensor(flows.array)):
+        adapted = flowpose.adapt_flow(clip, given, pose)
+        assert type(adapted) is type(flows) and adapted.shape == flows.shape
 
 
 @pytest.mark.parametrize(
@@ -217,6 +258,7 @@ def test_wrong_flows_labels_and_networks_get_a_message(clip, pose, flows):
             clip, pose, TRUE * [1, -1, 1]
         ),
         "network: expected a torch.nn.Module": lambda: flowpose.bootstrap(clip, "raft"),
+        "flow: dis is no network": lambda: flowpose.bootstrap(clip, flow="dis"),
     }
     for message, call in calls.items():
         with pytest.raises(flowpose.InputError, match=message):

@@ -46,7 +46,6 @@ def test_joints_are_in_the_camera_of_their_frame_where_that_is_valid(write, pers
     np.testing.assert_allclose(labels.joints_3d[VALID], PEOPLE[person_id][VALID], atol=1e-9)
     np.testing.assert_allclose(labels.joints_2d[VALID], project(PEOPLE[person_id])[VALID])
     assert np.isnan(labels.joints_3d[~VALID]).all() and np.isnan(labels.joints_2d[~VALID]).all()
-    assert labels.moving_camera
 
 
 def test_a_copy_that_python_3_has_written_is_the_same(write, tmp_path):
@@ -125,14 +124,13 @@ def test_without_detections_the_projected_labels_select_the_track(write):
     assert select(file, 1, *tracks) == (list(range(40)), [2] * 40)
 
 
-@pytest.mark.parametrize("moving_camera", [True, False])
-def test_a_refined_pose_is_scored_in_the_camera_of_each_frame(moving_camera, provenance, tmp_path):
+def test_a_refined_pose_is_scored_in_the_camera_of_each_frame(provenance, tmp_path):
     joints, pixels = PEOPLE[0], project(PEOPLE[0])
     root = joints[:, 2]
     first = Pose(joints - root[:, None], root, pixels)
     rotation = Rotation.from_euler("y", np.linspace(0, 1, 40)[:, None]).as_matrix()
     refined = first.in_first_camera(CameraEstimate(rotation))
-    truth = GroundTruth(joints, pixels, METRO_14.joints, np.arange(40) / 30, moving_camera)
+    truth = GroundTruth(joints, pixels, METRO_14.joints, np.arange(40) / 30)
     write_truth(tmp_path / "truth.h5", truth, provenance)
     poses, keypoints = (
         [RefinedPose(first), RefinedPose(refined)],
@@ -142,4 +140,4 @@ def test_a_refined_pose_is_scored_in_the_camera_of_each_frame(moving_camera, pro
         poses[1], poses[0].pose, read_truth(tmp_path / "truth.h5"), keypoints, UNSCALED
     ).metrics
     for name in ("mpjpe_mm", "path_mm"):
-        assert scores[name].mean() < 1e-6 if moving_camera else scores[name].mean() > 50
+        assert scores[name].mean() < 1e-6

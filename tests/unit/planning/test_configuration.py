@@ -1,6 +1,7 @@
 """The keys that only the workflow has. tests/unit/test_settings.py tests those of the method."""
 
 import copy
+import inspect
 from pathlib import Path
 
 import jsonschema
@@ -10,9 +11,10 @@ import yaml
 from plans import read_dataset
 from snakemake.utils import update_config
 
-from flowpose.api.settings import Settings
+import flowpose
+from flowpose.api.settings import parse_flow, parse_part, parse_video
 from flowpose.errors import InputError
-from flowpose.settings import VideoSettings
+from flowpose.settings import PoseSettings, VideoSettings
 from planning.configuration import Config
 
 ROOT = Path(__file__).parents[3]
@@ -84,11 +86,17 @@ def test_the_remedy_for_a_missing_pytorch_works(name):
 
 @pytest.mark.parametrize("more", [{}, {"dataset": "mine"}])
 def test_a_video_has_the_same_settings_in_any_config_and_in_python(more):
-    dataset = read_dataset({"video": "my.mp4", "height": 1.7} | more)
-    expected = Settings.parse({"height": 1.7}).model_dump(mode="json")
-    found = dataset["my"].select(*VideoSettings.model_fields)
-    found |= dataset.study.list_settings(dataset.study.shown)
-    assert found == {name: expected[name] for name in found}
+    height = {"height": 1.7}
+    dataset = read_dataset({"video": "my.mp4"} | height | more)
+    parameters = inspect.signature(flowpose.process_video).parameters
+    defaults = {name: parameter.default for name, parameter in parameters.items()}
+    video = parse_video(**{name: defaults[name] for name in VideoSettings.model_fields} | height)
+    assert dataset["my"].select(*VideoSettings.model_fields) == video.model_dump(mode="json")
+    flow = parse_flow("flow", defaults["flow"]).model_dump(mode="json")
+    refinement = parse_part("refinement", defaults["refinement"], PoseSettings).model_dump()
+    parts = dataset.study.list_settings(dataset.study.shown)
+    assert parts == {"flow": flow, "crop_flow": flow, "refinement": refinement}
+    assert dataset.study.shown.parts["cycles"] == defaults["cycles"]
 
 
 def test_sequences_have_the_defaults_for_own_videos_only_without_a_dataset(config):

@@ -143,7 +143,7 @@ def test_the_true_lean_does_not_turn_with_the_camera(results, walk):
     files = results(walk)
     evaluation, pose = evaluate(files), read_pose_comparison(*files["poses"])
     rotation = Rotation.from_rotvec(np.outer(TIME, [0, 0, 1])).as_matrix()
-    truth = replace(evaluation.truth, joints_3d=walk @ rotation, moving_camera=True)
+    truth = replace(evaluation.truth, joints_3d=walk @ rotation)
     filmed = replace(pose, camera=replace(pose.camera, rotation=rotation))
     actual = replace(evaluation, truth=truth).compute_true_angles(filmed)
     expected = evaluation.compute_true_angles(pose)

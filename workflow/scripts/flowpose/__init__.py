@@ -13,49 +13,69 @@ if TYPE_CHECKING:
     from flowpose.api import (
         Clip,
         Cycles,
+        OpticalFlow,
         Result,
-        Settings,
         VideoResult,
         adapt_flow,
         bootstrap,
+        estimate_finetuned_flow,
         estimate_flow,
         estimate_pose,
         evaluate,
+        filter_pose,
         finetune,
         process_video,
         refine_pose,
+        refine_pose_paper,
     )
     from flowpose.errors import InputError
     from flowpose.flow.networks.raft.weights import load_raft
     from flowpose.metrics.pose import mpjpe, pa_mpjpe
-    from flowpose.types.flow import FlowResult
+    from flowpose.settings import (
+        EstimateSettings,
+        FilterSettings,
+        FinetuningSettings,
+        FlowSettings,
+        FrameSettings,
+        PaperSettings,
+        PoseSettings,
+    )
     from flowpose.types.pose import Pose
 
 __all__ = [
     "Clip",
     "Cycles",
-    "FlowResult",
+    "EstimateSettings",
+    "FilterSettings",
+    "FinetuningSettings",
+    "FlowSettings",
+    "FrameSettings",
     "InputError",
+    "OpticalFlow",
+    "PaperSettings",
     "Pose",
+    "PoseSettings",
     "Result",
-    "Settings",
     "VideoResult",
     "adapt_flow",
     "bootstrap",
+    "estimate_finetuned_flow",
     "estimate_flow",
     "estimate_pose",
     "evaluate",
+    "filter_pose",
     "finetune",
     "load_raft",
     "mpjpe",
     "pa_mpjpe",
     "process_video",
     "refine_pose",
+    "refine_pose_paper",
 ]
 # Names are imported on first use: PyTorch takes seconds, and Snakemake plans without NumPy.
 # Those that are not listed here are in `flowpose.api`.
 _MODULES = {
-    "FlowResult": "types.flow",
+    **{name: "settings" for name in __all__ if name.endswith("Settings")},
     "InputError": "errors",
     "Pose": "types.pose",
     "load_raft": "flow.networks.raft.weights",

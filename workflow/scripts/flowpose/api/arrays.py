@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
+from numpy.typing import ArrayLike
 
 from flowpose.errors import InputError, check
 from flowpose.geometry.skeletons import Skeleton, find_skeleton
@@ -11,14 +12,12 @@ from flowpose.readers.npz import as_float_array
 from flowpose.types.estimates import Detections, make_detections
 from flowpose.video.image_array import ImageArray
 
-# A NumPy array or a tensor of PyTorch on any device, or a list of these.
-ArrayLike = Any
 # The name of a known skeleton, or the names of the joints.
 SkeletonLike = str | Sequence[str]
 
 
-def to_numpy(value: ArrayLike, name: str) -> np.ndarray:
-    """Convert an array, a tensor or a list of them. An array is not copied.
+def to_numpy(value: Any, name: str) -> np.ndarray:
+    """Convert an array, a tensor on any device, or a list of them. An array is not copied.
 
     Raises:
         InputError: The items of a list have different shapes.

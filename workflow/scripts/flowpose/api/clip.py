@@ -1,17 +1,18 @@
 """The first step: finding the person in a video, and the first estimate of their pose."""
 
 from collections import deque
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from pathlib import Path
-from typing import Any, Literal
+from typing import Literal
 
 import numpy as np
+from numpy.typing import ArrayLike
 from tqdm import tqdm
 
 from flowpose._utils.streams import LazyStream
 from flowpose.api.arrays import (
-    ArrayLike,
     SkeletonLike,
     parse_frames,
     parse_keypoints,
@@ -19,14 +20,14 @@ from flowpose.api.arrays import (
     to_floats,
 )
 from flowpose.api.networks import count_threads, locate_file
-from flowpose.api.settings import PARTS, Settings
+from flowpose.api.settings import EstimatorPart, Keys, parse_part, parse_video
 from flowpose.arrays import File, Frames, Points3D, Progress
 from flowpose.errors import check
 from flowpose.geometry.interpolation import fill_gaps
 from flowpose.pose.assembly.numbering import index_in_used_frames
 from flowpose.pose.assembly.sources import Sources, read_sources
 from flowpose.pose.kinematics.retargeting import retarget_pose
-from flowpose.settings import DETECTOR, LANDMARKS, VideoSettings
+from flowpose.settings import DETECTOR, LANDMARKS, EstimateSettings, FrameSettings, VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.extract_frames import extract_frames
 from flowpose.stages.find_people import find_people
@@ -38,9 +39,6 @@ from flowpose.types.pose import Pose
 from flowpose.video.frame_extraction import FrameExtraction
 from flowpose.video.image_array import VideoInput
 
-# The keys that a clip cannot change, because they have decided its first estimate.
-FIXED_KEYS = {*VideoSettings.model_fields, "estimator"} - {"height"}
-
 
 @dataclass(frozen=True, kw_only=True)
 class Clip(FirstEstimate):
@@ -51,19 +49,17 @@ class Clip(FirstEstimate):
         pose: The estimated 3D pose.
         keypoints: The detected 2D joints, in px of the frames.
         video: The video file, the folder of images, or the images in memory.
-        settings: The settings of all steps.
+        settings: The keys of the video, such as `height`.
         frames: T images (H, W, 3) in RGB. They are decoded when they are first needed.
         tracks: Everybody whom MediaPipe has found. None if `estimator` has another source.
         joints: The 3D joints as another tool has given them. None if they are MediaPipe's.
     """
 
     video: VideoInput
-    settings: Settings
+    settings: VideoSettings
     frames: Frames
     tracks: Tracks | None = None
     joints: Joints | None = field(default=None, repr=False)
-    # The settings as they were given, without their defaults.
-    _keys: dict[str, Any] = field(default_factory=dict, repr=False)
 
     @staticmethod
     def from_arrays(
@@ -75,12 +71,17 @@ class Clip(FirstEstimate):
         skeleton: SkeletonLike = "metro14",
         keypoint_skeleton: SkeletonLike | None = None,
         axes: Literal["camera", "crop"] = "camera",
+        height: float | None = None,
+        person: int | Literal["largest"] = "largest",
+        crop: Sequence[int] | Literal["person"] | None = None,
         max_side: int | None = None,
-        **settings: Any,
+        focal_length: str | None = None,
+        intrinsics: ArrayLike | None = None,
+        estimator: EstimatorPart = "mediapipe",
     ) -> "Clip":
         """Make the first estimate from NumPy arrays or tensors. Nothing is written to disk.
 
-        They pass the same checks as files. MediaPipe provides what is left out.
+        They pass the same checks as files. `estimate_pose` explains the keywords that it has, too.
 
         Args:
             frames: RGB as uint8, shape (T, H, W, 3).
@@ -93,7 +94,7 @@ class Clip(FirstEstimate):
             keypoint_skeleton: The same for the K keypoints, if they have another skeleton.
             axes: "crop" if the pose's estimator saw only a crop of the person, as METRO does.
             max_side: Scale the frames down to this, px, which makes a dense flow faster.
-            **settings: Other keys of `Settings`, such as `height`. By default, there is no `crop`.
+            estimator: It provides the joints or the keypoints that are left out.
 
         Returns:
             The clip, whose pose has the 14 joints of METRO. See `to_skeleton` for the way back.
@@ -108,9 +109,16 @@ class Clip(FirstEstimate):
             (5, 14, 3)
         """
         check(axes in ("camera", "crop"), "axes", f"expected camera or crop, found {axes!r}")
-        every_frame = {"first": 0, "step": 1, "max_side": max_side}
-        keys = {"crop": None, **settings, "fps": fps, "frames": every_frame}
-        video = parse_frames(frames, Settings.parse(keys).fps)
+        settings = parse_video(
+            {"first": 0, "step": 1, "max_side": max_side},
+            height=height,
+            person=person,
+            crop=crop,
+            fps=fps,
+            focal_length=focal_length,
+            intrinsics=intrinsics,
+        )
+        video = parse_frames(frames, settings.fps)
         n_frames, joints, detections = video.info.n_frames, None, None
         if joints_3d is not None:
             names = parse_skeleton(skeleton, "skeleton")
@@ -122,7 +130,7 @@ class Clip(FirstEstimate):
             else:
                 names = parse_skeleton(keypoint_skeleton, "keypoint_skeleton")
             detections = parse_keypoints(keypoints, names, n_frames)
-        return _make_clip(video, Sources(joints, detections), keys)
+        return _make_clip(video, Sources(joints, detections), estimator, settings)
 
     def to_skeleton(self, pose: Pose) -> Points3D:
         """Convert a refined pose to the skeleton and the order in which the joints were given.
@@ -139,7 +147,7 @@ class Clip(FirstEstimate):
         Raises:
             InputError: The pose is of another clip, or no joints in m were given.
         """
-        self.check_pose(pose)
+        self.check_owns(pose)
         joints = self.joints
         problem, remedy = "its pose was not given in m for each frame", "use pose.joints_camera"
         check(joints, "clip", problem, remedy)
@@ -153,7 +161,7 @@ class Clip(FirstEstimate):
             fill_gaps(given, self.header.time), joints.skeleton, self.pose.joints_3d, refined
         )
 
-    def check_pose(self, pose: Pose) -> None:
+    def check_owns(self, pose: Pose) -> None:
         """Check that a pose can be of this clip.
 
         Raises:
@@ -163,38 +171,35 @@ class Clip(FirstEstimate):
         check(isinstance(pose, Pose), "pose", problem, "use the result of refine_pose")
         check(len(pose.joints_2d) == len(self.frames), "pose", "it does not belong to this clip")
 
-    def with_settings(self, **changes: Any) -> "Clip":
-        """Change the settings of the steps that follow.
 
-        Args:
-            **changes: `height`, `device`, or keys of the method. Each part is replaced as a whole.
-                Another `algorithm` starts from its own default parts.
-
-        Returns:
-            A copy with these settings.
-
-        Raises:
-            InputError: A key is not valid, or would change the first estimate.
-
-        Examples:
-            >>> clip.with_settings(refinement={"repair": False}).settings.refinement.repair
-            False
-        """
-        for name in sorted(FIXED_KEYS & changes.keys()):
-            check(False, name, "it affects the first estimate", "pass it to estimate_pose")
-        is_same = changes.get("algorithm", self.settings.algorithm) == self.settings.algorithm
-        kept = {name: value for name, value in self._keys.items() if is_same or name not in PARTS}
-        return replace(self, settings=Settings.parse(kept | changes), _keys=kept | changes)
-
-
-def estimate_pose(video: File | ArrayLike, **settings: Any) -> Clip:
+def estimate_pose(
+    video: File | ArrayLike,
+    *,
+    height: float | None = None,
+    person: int | Literal["largest"] = "largest",
+    crop: Sequence[int] | Literal["person"] | None = "person",
+    frames: FrameSettings | Keys | None = None,
+    fps: float | None = None,
+    focal_length: str | None = None,
+    intrinsics: ArrayLike | None = None,
+    estimator: EstimatorPart = "mediapipe",
+) -> Clip:
     """Make the first estimate: with MediaPipe, or from the files that `estimator` names.
 
     The first call with MediaPipe downloads its networks.
 
     Args:
         video: A video file, a folder of images, or RGB frames with the shape (T, H, W, 3).
-        **settings: The keys of `Settings`. The clip keeps them for later steps.
+        height: The person's height in m. `refine_pose` scales the pose to it.
+        person: The largest and most central person, or the number of another one.
+        crop: x, y, width and height in px of the video. "person" follows the person, and None is
+            the whole image.
+        frames: Which frames are used, and their size. By default, they have about 30 Hz and at
+            most 320 px.
+        fps: The frame rate of images or of a slow motion, Hz.
+        focal_length: With its unit: "1500 px" of the video, or "26 mm" as on 35 mm film.
+        intrinsics: fx, fy, cx and cy of a calibrated camera, in px of the video.
+        estimator: "mediapipe", or `EstimateSettings` with the files of other tools.
 
     Returns:
         The frames around the person, with the 3D pose, the 2D keypoints and the flow at these.
@@ -204,19 +209,28 @@ def estimate_pose(video: File | ArrayLike, **settings: Any) -> Clip:
             person.
 
     Examples:
-        >>> short = flowpose.estimate_pose(video, frames={"rate": 10, "end": 0.3})
+        >>> short = flowpose.estimate_pose(video, frames=flowpose.FrameSettings(rate=10, end=0.3))
         >>> short.keypoints.joints_2d.shape
         (3, 14, 2)
     """
-    if not isinstance(video, str | Path):
-        video = parse_frames(video, Settings.parse(settings).fps)
-    return _make_clip(video, Sources(), settings)
+    settings = parse_video(
+        frames,
+        height=height,
+        person=person,
+        crop=crop,
+        fps=fps,
+        focal_length=focal_length,
+        intrinsics=intrinsics,
+    )
+    source = video if isinstance(video, str | Path) else parse_frames(video, settings.fps)
+    return _make_clip(source, Sources(), estimator, settings)
 
 
-def _make_clip(video: VideoInput, arrays: Sources, keys: dict[str, Any]) -> Clip:
-    """Make the first estimate from arrays, or else from the files of `keys`, or else MediaPipe."""
-    settings = Settings.parse(keys)
-    estimator = settings.estimator
+def _make_clip(
+    video: VideoInput, arrays: Sources, part: EstimatorPart, settings: VideoSettings
+) -> Clip:
+    """Make the first estimate from arrays, or else from an estimator's files, or else MediaPipe."""
+    estimator = parse_part("estimator", part, EstimateSettings)
     files = read_sources(estimator.pose, estimator.keypoints)
     pose, keypoints = arrays.pose or files.pose, arrays.keypoints or files.keypoints
     # The format `none` gives no pose, but MediaPipe's must not take its place.
@@ -250,7 +264,6 @@ def _make_clip(video: VideoInput, arrays: Sources, keys: dict[str, Any]) -> Clip
         frames=LazyStream(lambda t: decode()[t], range(len(first.header.index))),
         tracks=tracks if needs_pose and not keypoints else None,
         joints=pose if isinstance(pose, Joints) and pose.is_in_metres else None,
-        _keys=keys,
     )
 
 

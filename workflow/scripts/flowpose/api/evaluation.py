@@ -3,10 +3,11 @@
 from dataclasses import replace
 
 import pandas as pd
+from numpy.typing import ArrayLike
 
-from flowpose.api.arrays import ArrayLike, SkeletonLike, parse_skeleton, to_floats
+from flowpose.api.arrays import SkeletonLike, parse_skeleton, to_floats
 from flowpose.api.clip import Clip
-from flowpose.api.steps import FlowsLike, parse_flows
+from flowpose.api.flows import parse_flows
 from flowpose.datasets.joint_labels import make_labels, read_no_labels
 from flowpose.errors import check
 from flowpose.flow.adaptation.limbs import draw_person_masks
@@ -29,7 +30,7 @@ def evaluate(
     *,
     truth_2d: ArrayLike | None = None,
     skeleton: SkeletonLike | None = None,
-    flows: FlowsLike | None = None,
+    flows: ArrayLike | None = None,
     true_flows: ArrayLike | None = None,
 ) -> pd.DataFrame:
     """Compute the errors of the first estimate and of a refined pose (docs/results.md).
@@ -59,7 +60,7 @@ def evaluate(
         >>> table["mpjpe_mm"].round().gt(0).tolist()
         [True, False]
     """
-    clip.check_pose(pose)
+    clip.check_owns(pose)
     check(flows is not None or true_flows is None, "true_flows", "no flows to compare with them")
     labels = _assemble_labels(clip, truth, truth_2d, skeleton)
     first, refined = (
@@ -67,7 +68,7 @@ def evaluate(
         for item in (clip.pose, pose)
     )
     if flows is not None:
-        fields = [result.flow for result in parse_flows(clip, flows)]
+        fields = parse_flows(clip, flows).array
         true = None if true_flows is None else _add_masks(clip, true_flows)
         of_flow = score_flow(fields, pose, labels, clip.frames, clip, true_flows=true)
         refined = replace(refined, metrics=refined.metrics | of_flow)

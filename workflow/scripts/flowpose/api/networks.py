@@ -12,7 +12,6 @@ from typing import Any
 import pooch
 
 from flowpose.arrays import File, Frames
-from flowpose.errors import check
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import Device, Module, open_estimator
@@ -44,26 +43,6 @@ def load_estimator(
     """
     weights = _choose_weights(flow, network)
     return open_estimator(flow, weights, device, count_threads(), _get_cache(flow, frames))
-
-
-def describe_network(network: Module, flow: FlowSettings) -> FlowSettings:
-    """Give the settings that run a module. They are `flow` if that names a network of its kind.
-
-    Raises:
-        InputError: It is no module of PyTorch.
-    """
-    name = type(network).__name__
-    problem = f"expected a torch.nn.Module, found {name}"
-    check(hasattr(network, "state_dict") and not isinstance(network, type), "network", problem)
-    if flow.is_network and not flow.kind.is_optimised:
-        return flow
-    package = type(network).__module__.partition(".")[0]
-    if package == "torchvision" and name == "RAFT":
-        return flow if flow.is_network else FlowSettings()
-    if package == "ptlflow":
-        return FlowSettings(model=f"ptlflow:{name.lower()}")
-    # A module needs no file, and messages should name its class.
-    return FlowSettings(model="network.py:build").model_copy(update={"model": name})
 
 
 def locate_file(path: str) -> File:

@@ -1,140 +1,117 @@
-"""The arguments of the Python API: the settings of one video and of one method."""
+"""The arguments of the Python API that are keys or parts of a config (config/README.md).
+
+A part is the name of a built-in one, an object of its settings, or a dictionary as in a config.
+"""
 
 from collections.abc import Mapping
-from typing import Any, Literal, Self
+from typing import Any, TypeVar
 
-from pydantic import ValidationInfo, field_validator
-
-from flowpose._utils.validation import Model, make_error
-from flowpose.errors import check
+from flowpose._utils.validation import Model
+from flowpose.errors import InputError, check
+from flowpose.flow.networks.opening import Module
 from flowpose.settings import (
-    Count,
     EstimateSettings,
     FilterSettings,
     FinetuningSettings,
     FlowSettings,
+    FrameSettings,
     PaperSettings,
     PoseSettings,
     VideoSettings,
     fill_in_step,
     merge,
 )
-from flowpose.settings.parts import (
-    ESTIMATORS,
-    FINETUNINGS,
-    FLOWS,
-    NONE,
-    OWN_VIDEO,
-    OWN_VIDEO_METHOD,
-    REFINEMENTS,
-)
+from flowpose.settings.parts import ESTIMATORS, FINETUNINGS, FLOWS, OWN_VIDEO, REFINEMENTS
 
-# Every algorithm has an estimator, and some of these parts.
-PARTS = ("flow", "crop_flow", "finetuning", "refinement", "cycles")
-_DEFAULTS: dict[str, dict[str, Any]] = {
-    "filter": {"refinement": "gaussian"},
-    "paper": {"flow": "raft", "finetuning": "fast", "refinement": "paper", "cycles": 2},
-    "guided": {**OWN_VIDEO_METHOD, "crop_flow": None, "cycles": 1},
+Keys = Mapping[str, Any]
+EstimatorPart = str | EstimateSettings | Keys
+FlowPart = str | FlowSettings | Keys
+FinetuningPart = str | FinetuningSettings | Keys
+
+_BUILT_IN: dict[type[Model], Mapping[str, Keys]] = {
+    EstimateSettings: ESTIMATORS,
+    FlowSettings: FLOWS,
+    FinetuningSettings: FINETUNINGS,
+    FilterSettings: REFINEMENTS["filter"],
+    PaperSettings: REFINEMENTS["paper"],
+    PoseSettings: REFINEMENTS["guided"],
 }
-_REFINEMENT_KEYS: dict[str, type[Model]] = {
-    "filter": FilterSettings,
-    "paper": PaperSettings,
-    "guided": PoseSettings,
-}
-_BUILT_IN: dict[str, Mapping[str, Any]] = {
-    "estimator": ESTIMATORS,
-    "flow": FLOWS,
-    "crop_flow": {**FLOWS, NONE: None},
-    "finetuning": {**FINETUNINGS, NONE: None},
-}
+# The key `model` for any module that is neither torchvision's RAFT nor of ptlflow.
+_OWN_MODULE = "network.py:build"
+_ModelT = TypeVar("_ModelT", bound=Model)
 
 
-class Settings(VideoSettings):
-    """The keys of a video, `device`, and one method (config/README.md).
+def parse_video(frames: FrameSettings | Keys | None, **keys: Any) -> VideoSettings:
+    """Validate the keys of a video. Those of `frames` change the defaults for an own video.
 
-    Each part of the method is the name of a built-in part, or a dictionary that defines a new one,
-    as in a config. The defaults are those of `snakemake --config video=...`.
-
-    Attributes:
-        estimator: Where the first estimate of the pose comes from.
-        flow: The estimator of the first flow. None for `filter`.
-        crop_flow: In `guided`, the estimator for the zoomed crops. By default, it is `flow`. It is
-            None if "none" was given, which keeps the first flow.
-        finetuning: How `paper` trains the network. It is None if "none" was given.
-        refinement: How the pose is refined. Each algorithm has other keys.
-
-    Examples:
-        >>> settings = Settings.parse({"algorithm": "paper", "finetuning": {"epochs": 1}})
-        >>> settings.cycles, settings.flow.iterations, settings.finetuning.epochs
-        (2, 20, 1)
+    Raises:
+        InputError: A key is unknown, or a value is not allowed.
     """
-
-    device: Literal["auto", "cpu", "cuda"] = "auto"
-    algorithm: Literal["guided", "paper", "filter"]
-    estimator: EstimateSettings
-    flow: FlowSettings | None = None
-    crop_flow: FlowSettings | None = None
-    finetuning: FinetuningSettings | None = None
-    refinement: PoseSettings | PaperSettings | FilterSettings
-    cycles: Count = 1
-
-    @classmethod
-    def parse(cls, values: Mapping[str, Any]) -> Self:
-        """Validate settings, and fill in their defaults.
-
-        Args:
-            values: The keys as a user has written them.
-
-        Returns:
-            The complete settings.
-
-        Raises:
-            InputError: A key is unknown, a value is not allowed, or the parts do not fit.
-        """
-        algorithm = str(values.get("algorithm", OWN_VIDEO_METHOD["algorithm"]))
-        problem = f"expected one of {', '.join(_DEFAULTS)}, found {algorithm!r}"
-        check(algorithm in _DEFAULTS, "algorithm", problem)
-        defaults = OWN_VIDEO | {"estimator": "mediapipe"} | _DEFAULTS[algorithm]
-        for part in PARTS:
-            check(part in defaults or part not in values, part, f"{algorithm} has no such part")
-        # As in a config, None takes the default part.
-        given = {key: item for key, item in values.items() if item is not None or key not in PARTS}
-        settings = super().parse(fill_in_step(merge(defaults, given)))
-        settings._check_parts()
-        flow = settings.flow
-        if algorithm == "guided" and "crop_flow" not in given and flow and not flow.folder:
-            return settings.model_copy(update={"crop_flow": flow})
-        return settings
-
-    @field_validator(*_BUILT_IN, mode="before")
-    @classmethod
-    def _look_up_part(cls, value: Any, info: ValidationInfo) -> Any:
-        return _look_up(value, _BUILT_IN[str(info.field_name)])
-
-    @field_validator("refinement", mode="plain")
-    @classmethod
-    def _parse_refinement(cls, value: Any, info: ValidationInfo) -> Model:
-        algorithm = info.data["algorithm"]
-        return _REFINEMENT_KEYS[algorithm].model_validate(_look_up(value, REFINEMENTS[algorithm]))
-
-    def _check_parts(self) -> None:
-        """Raise an InputError if a flow cannot do what the method needs it for."""
-        if self.flow:
-            self.flow.check_keys("flow")
-            problem = f"{self.flow.model} is no network, so it cannot be finetuned"
-            is_possible = self.flow.is_network or not self.finetuning
-            check(is_possible, "flow", problem, 'add finetuning="none"')
-        if self.crop_flow:
-            self.crop_flow.check_keys("crop_flow")
-            problem = "cannot be a folder, as flowpose chooses the crops"
-            check(not self.crop_flow.folder, "crop_flow", problem)
+    if frames is not None:
+        is_object = isinstance(frames, Model)
+        keys["frames"] = frames.model_dump(exclude_unset=True) if is_object else frames
+    return VideoSettings.parse(fill_in_step(merge(OWN_VIDEO, keys)))
 
 
-def _look_up(part: Any, built_in: Mapping[str, Any]) -> Any:
-    """Replace the name of a built-in part by its keys."""
-    if not isinstance(part, str):
+def parse_part(name: str, part: str | Model | Keys, kind: type[_ModelT]) -> _ModelT:
+    """Validate a part, and fill in its defaults.
+
+    Args:
+        name: The name of the argument, for messages.
+        kind: The class of its settings.
+
+    Raises:
+        InputError: The part or one of its keys is unknown, or a value is not allowed.
+    """
+    keys = _list_keys(name, part, kind)
+    try:
+        return kind.parse(keys)
+    except InputError as error:
+        raise InputError("\n".join(f"{name}.{line}" for line in str(error).splitlines())) from None
+
+
+def parse_flow(name: str, part: FlowPart, network: Module | None = None) -> FlowSettings:
+    """Validate a flow. A module replaces its `model` and `weights`, and gets its other keys.
+
+    Args:
+        name: The name of the argument, for messages.
+
+    Raises:
+        InputError: A key is not valid or does not fit the model, or the module is none of PyTorch.
+    """
+    flow = parse_part(name, part, FlowSettings)
+    if network is not None:
+        keys = {**_list_keys(name, part, FlowSettings), "model": _name_model(network, flow)}
+        # The module has its weights, so this name is never opened.
+        flow = parse_part(name, keys | {"weights": "network"}, FlowSettings)
+        if flow.model == _OWN_MODULE:
+            # Messages should name its class, and not a file that does not exist.
+            flow = flow.model_copy(update={"model": type(network).__name__})
+    flow.check_keys(name)
+    return flow
+
+
+def _list_keys(name: str, part: str | Model | Keys, kind: type[Model]) -> Keys:
+    """List the keys that a part sets itself."""
+    if isinstance(part, kind):
+        return part.model_dump(exclude_unset=True)
+    if isinstance(part, Mapping):
         return part
-    if part not in built_in:
-        problem = f"expected a dictionary or one of {', '.join(built_in)}, found {part!r}"
-        raise make_error([((), problem)])
-    return built_in[part]
+    names = _BUILT_IN[kind]
+    problem = f"expected {kind.__name__}, a dictionary or one of {', '.join(names)}"
+    found = repr(part) if isinstance(part, str) else type(part).__name__
+    check(isinstance(part, str) and part in names, name, f"{problem}, found {found}")
+    return names[str(part)]
+
+
+def _name_model(network: Module, flow: FlowSettings) -> str:
+    """Choose the key `model` that runs a module. It stays if it names a network of that kind."""
+    name = type(network).__name__
+    problem = f"expected a torch.nn.Module, found {name}"
+    check(hasattr(network, "state_dict") and not isinstance(network, type), "network", problem)
+    if flow.is_network and not flow.kind.is_optimised:
+        return flow.model
+    package = type(network).__module__.partition(".")[0]
+    if package == "torchvision" and name == "RAFT":
+        return flow.model if flow.is_network else "raft_large"
+    return f"ptlflow:{name.lower()}" if package == "ptlflow" else _OWN_MODULE

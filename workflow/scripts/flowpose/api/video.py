@@ -1,28 +1,29 @@
-"""A whole method in one call: the loop of each algorithm, and its result."""
+"""The guided method for a video in one call, and the angles and exports of any pose."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import cache, cached_property, partial
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Literal
 
-import numpy as np
 import pandas as pd
-from jaxtyping import Float
+from numpy.typing import ArrayLike
 
-from flowpose.api.arrays import ArrayLike
 from flowpose.api.clip import Clip, estimate_pose
-from flowpose.api.steps import adapt_flow, estimate_flow, finetune, refine_pose
+from flowpose.api.flows import OpticalFlow
+from flowpose.api.guided import adapt_flow, estimate_flow, parse_crop_flow, refine_pose
+from flowpose.api.settings import EstimatorPart, FlowPart, Keys, parse_flow, parse_part
 from flowpose.arrays import File, Times
+from flowpose.errors import check
 from flowpose.exports.writers import export_pose
-from flowpose.flow.networks.opening import Module
+from flowpose.flow.networks.opening import Device
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.pose.kinematics.comparison import PoseComparison, compare_poses, to_single_precision
-from flowpose.settings import PoseSettings
-from flowpose.types.flow import FlowResult
+from flowpose.settings import FlowSettings, FrameSettings, PoseSettings
+from flowpose.settings.parts import NONE, OWN_VIDEO_METHOD
 from flowpose.types.pose import Pose
 
-LazyFlows = Callable[[], list[FlowResult]]
+LazyFlows = Callable[[], OpticalFlow]
 
 
 @dataclass(frozen=True)
@@ -79,90 +80,44 @@ class Result:
 
 @dataclass(frozen=True)
 class VideoResult(Result):
-    """The `Result` of all cycles.
-
-    Attributes:
-        network: The network after the last finetuning. None if the method has no finetuning.
-    """
+    """The `Result` of `process_video`, with its flow."""
 
     _get_flows: LazyFlows = field(repr=False)
-    network: Module | None = field(default=None, repr=False)
 
     @property
-    def flows(self) -> list[FlowResult]:
-        """The T-1 flows of the last cycle, in px of the frames. `filter` has none.
-
-        Our algorithm computes them only when they are first read.
-        """
-        return list(self._get_flows())
+    def flows(self) -> OpticalFlow:
+        """The flows of the last cycle. They are computed only when they are first read."""
+        return self._get_flows()
 
 
-class Cycles(NamedTuple):
-    """The result of the paper's cycles. The first item of each list is the first estimate.
+def process_video(
+    video: File | ArrayLike,
+    *,
+    height: float | None = None,
+    person: int | Literal["largest"] = "largest",
+    crop: Sequence[int] | Literal["person"] | None = "person",
+    frames: FrameSettings | Keys | None = None,
+    fps: float | None = None,
+    focal_length: str | None = None,
+    intrinsics: ArrayLike | None = None,
+    estimator: EstimatorPart = "mediapipe",
+    flow: FlowPart = OWN_VIDEO_METHOD["flow"],
+    crop_flow: FlowPart | None = None,
+    refinement: str | PoseSettings | Keys = OWN_VIDEO_METHOD["refinement"],
+    cycles: int = 1,
+    device: Device = "auto",
+) -> VideoResult:
+    """Run the guided method on a video, as `snakemake --config video=...` does.
 
-    Attributes:
-        flows: The T-1 flows after each cycle, in px of the frames, shape (T-1, H, W, 2).
-        poses: The pose after each cycle. The paper ends with a finetuning, so the last of several
-            cycles keeps the pose of the one before.
-        network: The network after the last finetuning. None if the method has no finetuning.
-    """
-
-    flows: list[Float[np.ndarray, "pairs H W 2"]]
-    poses: list[Pose]
-    network: Module | None
-
-
-def bootstrap(clip: Clip, network: Module | None = None, **settings: Any) -> Cycles:
-    """Run the paper's cycles: finetune the network toward the pose, and fit the pose to the flow.
-
-    Args:
-        clip: The result of `estimate_pose` or `Clip.from_arrays`.
-        network: Any `torch.nn.Module` that takes two images and returns their flow
-            (docs/own-network.md). It is not changed. None is the part `flow`, by default RAFT.
-        **settings: `cycles`, `finetuning`, `refinement`, `flow` or `device`; see `Settings`.
-
-    Returns:
-        The flows and the poses of all cycles, and the finetuned network.
-
-    Raises:
-        InputError: A setting is not valid, or the network does not return a flow.
-        FlowposeError: The training has diverged.
-
-    Examples:
-        >>> raft = flowpose.load_raft(weights, "raft_small")
-        >>> short = {"flow": {"iterations": 2}, "finetuning": {"epochs": 1}}
-        >>> flows, poses, finetuned = flowpose.bootstrap(clip, raft, cycles=1, **short)
-        >>> len(flows), len(poses), type(finetuned).__name__
-        (2, 2, 'RAFT')
-    """
-    clip = clip.with_settings(**{**settings, "algorithm": "paper"})
-    n_cycles, finetuning = clip.settings.cycles, clip.settings.finetuning
-    flows, pose = estimate_flow(clip, network), clip.pose
-    all_flows, poses = [_stack(flows)], [pose]
-    for cycle in range(1, n_cycles + 1 if finetuning else 2):
-        if finetuning:
-            network = finetune(clip, pose, network, flows)
-            flows = estimate_flow(clip, network, flows)
-        # The paper ends with a finetuning, but a single cycle should improve the pose, too.
-        if cycle < n_cycles or cycle == 1:
-            pose = refine_pose(clip, flows)
-        all_flows.append(_stack(flows))
-        poses.append(pose)
-    return Cycles(all_flows, poses, network if finetuning else None)
-
-
-def _stack(flows: list[FlowResult]) -> Float[np.ndarray, "pairs H W 2"]:
-    """Join flows to one array, without their forward-backward errors."""
-    return np.array([result.flow for result in flows])
-
-
-def process_video(video: File | ArrayLike, **settings: Any) -> VideoResult:
-    """Run the whole method on a video, as `snakemake --config video=...` does.
+    `estimate_pose` explains the keywords from `height` to `estimator`.
 
     Args:
         video: A video file, a folder of images, or RGB frames with the shape (T, H, W, 3).
-        **settings: The keys of `Settings`, such as `height`, `crop`, `frames`, `algorithm`,
-            `estimator`, `flow` and `refinement`.
+        flow: The first flow, by default "dis"; see `estimate_flow`.
+        crop_flow: The flow on the zoomed crops, if it is not `flow`. "none" keeps the first flow.
+        refinement: By default "guided-sparse", which needs no dense flow; see `refine_pose`.
+        cycles: How often the pose is refined and the flow is adapted.
+        device: Where a flow network runs.
 
     Returns:
         The refined pose with its angles, and the flow.
@@ -178,39 +133,35 @@ def process_video(video: File | ArrayLike, **settings: Any) -> VideoResult:
         >>> len(result.flows)
         5
     """
-    clip = estimate_pose(video, **settings)
-    run = {"guided": _run_guided, "paper": _run_paper, "filter": _run_filter}[
-        clip.settings.algorithm
-    ]
-    return run(clip)
-
-
-def _run_guided(clip: Clip) -> VideoResult:
-    """Refine the pose, and adapt the flow to it. A flow is computed only when it is needed."""
-    settings = clip.settings
-    assert isinstance(settings.refinement, PoseSettings)
-    get_flows: LazyFlows = cache(partial(estimate_flow, clip))
-    for cycle in range(1, settings.cycles + 1):
-        is_sparse = cycle == 1 and settings.refinement.flow == "sparse"
-        pose = refine_pose(clip, None if is_sparse else get_flows())
-        if not settings.crop_flow:
+    # A wrong setting should not wait for the search for the person.
+    check(cycles >= 1, "cycles", f"expected an integer of at least 1, found {cycles}")
+    flow, refinement = parse_flow("flow", flow), parse_part("refinement", refinement, PoseSettings)
+    if crop_flow is None:
+        crop_flow = NONE if flow.folder else flow
+    on_crops = None if crop_flow == NONE else parse_crop_flow(crop_flow)
+    clip = estimate_pose(
+        video,
+        height=height,
+        person=person,
+        crop=crop,
+        frames=frames,
+        fps=fps,
+        focal_length=focal_length,
+        intrinsics=intrinsics,
+        estimator=estimator,
+    )
+    get_flows: LazyFlows = cache(partial(estimate_flow, clip, flow=flow, device=device))
+    for cycle in range(1, cycles + 1):
+        is_sparse = cycle == 1 and refinement.flow == "sparse"
+        pose = refine_pose(clip, None if is_sparse else get_flows(), refinement=refinement)
+        if not on_crops:
             break
-        get_flows = _adapt_later(clip, get_flows, pose)
+        get_flows = _adapt_later(clip, get_flows, pose, on_crops, device)
     return VideoResult(clip, pose, get_flows)
 
 
-def _adapt_later(clip: Clip, get_flows: LazyFlows, pose: Pose) -> LazyFlows:
+def _adapt_later(
+    clip: Clip, get_flows: LazyFlows, pose: Pose, crop_flow: FlowSettings, device: Device
+) -> LazyFlows:
     """Put off `adapt_flow` until its result is asked for."""
-    return cache(lambda: adapt_flow(clip, get_flows(), pose))
-
-
-def _run_paper(clip: Clip) -> VideoResult:
-    """Keep the last of the paper's cycles."""
-    flows, poses, network = bootstrap(clip)
-    last = list(map(FlowResult, flows[-1]))
-    return VideoResult(clip, poses[-1], lambda: last, network)
-
-
-def _run_filter(clip: Clip) -> VideoResult:
-    """Smooth the pose."""
-    return VideoResult(clip, refine_pose(clip), list)
+    return cache(lambda: adapt_flow(clip, get_flows(), pose, crop_flow=crop_flow, device=device))

@@ -163,9 +163,7 @@ def make_labels(points: Arrays, skeleton: Skeleton, sources: dict[str, str]) -> 
         remarks = ("the truth has no joints_2d, so the flow is not scored at the joints",)
     if "joints_3d" in points:
         _check_camera_coordinates(joints_3d, joints_2d, skeleton, sources["joints_3d"])
-    labels = Labels(sources[first], joints_3d, skeleton, joints_2d, skeleton, remarks=remarks)
-    # Nothing says that this camera rests.
-    return replace(labels, moving_camera=True)
+    return Labels(sources[first], joints_3d, skeleton, joints_2d, skeleton, remarks=remarks)
 
 
 def read_no_labels() -> Labels:
@@ -214,5 +212,4 @@ def _project_to_camera(world_mm: Joints3D, calibration: File, camera: str, sourc
     scale = read_finite("video_to_calibration_scale")
     offset = read_finite("video_to_calibration_offset_px", 2)
     video_px = calibration_px / scale - offset
-    # The rendered scenes store the joints of a moving camera in this format.
-    return Labels(source, camera_mm * _M_PER_MM, METRO_14, video_px, METRO_14, moving_camera=True)
+    return Labels(source, camera_mm * _M_PER_MM, METRO_14, video_px, METRO_14)

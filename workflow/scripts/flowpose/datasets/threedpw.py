@@ -106,7 +106,6 @@ def read_labels(file: File, person_id: int) -> Labels:
         skeleton_3d=METRO_14,
         joints_2d=recording.joints_2d[person_id],
         skeleton_2d=METRO_14,
-        moving_camera=True,
     )
 
 

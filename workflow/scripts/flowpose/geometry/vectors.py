@@ -117,3 +117,23 @@ def subtract_mean(values: Float[np.ndarray, "*n"], axis: int) -> Float[np.ndarra
 def measure_person_size(points: Float[np.ndarray, "*n J 2"]) -> Float[np.ndarray, "*n"]:
     """Measure the diagonal of the bounding box of the finite joints, px."""
     return norm(np.nanmax(points, axis=-2) - np.nanmin(points, axis=-2))
+
+
+def fit_similarity(
+    source: Float[np.ndarray, "*batch n 3"], target: Float[np.ndarray, "*batch n 3"]
+) -> Float[np.ndarray, "*batch 3 3"]:
+    """Fit a scaled rotation about the origin by least squares (Umeyama, PAMI 1991).
+
+    Args:
+        source: Finite points, shape (..., n, 3). A point at the origin does not count.
+        target: Where they should be, in the same form.
+
+    Returns:
+        Matrices M of shape (..., 3, 3), so that `source @ M` is near the target.
+    """
+    u, singular_values, vt = np.linalg.svd(source.mT @ target)
+    # Flip the last axis where the best orthogonal matrix would be a reflection.
+    signs = np.where(np.linalg.det(u @ vt)[..., None] < 0, [1, 1, -1], 1)
+    squared_norm = (source**2).sum((-2, -1))
+    scale = (singular_values * signs).sum(-1) / np.where(squared_norm > 0, squared_norm, 1)
+    return np.asarray(scale[..., None, None] * (u * signs[..., None, :]) @ vt)

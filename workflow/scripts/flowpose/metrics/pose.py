@@ -13,6 +13,7 @@ from flowpose.geometry.frames import CropTransform, TrackingCrop, frame_rate
 from flowpose.geometry.joint_angles import angle_differences, joint_angles
 from flowpose.geometry.skeletons import HIPS
 from flowpose.geometry.vectors import (
+    fit_similarity,
     is_finite,
     mask_points,
     norm,
@@ -127,12 +128,7 @@ def pa_mpjpe(predicted: Points3D, true: Points3D) -> Errors:
         np.nan_to_num(subtract_mean(mask_points(joints.astype(float), valid), 1))
         for joints in (predicted, true)
     )
-    u, singular_values, vt = np.linalg.svd(source.mT @ target)
-    # Flip the last axis where the best orthogonal matrix would be a reflection.
-    signs = np.where(np.linalg.det(u @ vt)[:, None] < 0, [1, 1, -1], 1)
-    squared_norm = (source**2).sum((1, 2))
-    scale = (singular_values * signs).sum(1) / np.where(squared_norm > 0, squared_norm, 1)
-    aligned = scale[:, None, None] * source @ (u * signs[:, None]) @ vt
+    aligned = source @ fit_similarity(source, target)
     return _MM_PER_M * norm(mask_points(aligned - target, valid))
 
 
@@ -340,7 +336,7 @@ def score_pose(
     if not is_finite(true_2d).any():
         _check_axes(truth.joints_3d, detected)
 
-    joints_3d = mask_points(truth.align_axes(pose).joints_camera, estimated_3d)
+    joints_3d = mask_points(pose.in_moving_camera().joints_camera, estimated_3d)
     joints_2d = mask_points(pose.joints_2d, estimated_2d)
     joints_2d, true_2d, detected = map(crop.to_video, (joints_2d, true_2d, detected))
     case = PoseCase(joints_3d, truth.joints_3d, joints_2d, true_2d, detected, truth.time)

@@ -28,3 +28,11 @@ REFINEMENTS: dict[str, dict[str, dict[str, Any]]] = {
 OWN_VIDEO = {"crop": "person", "frames": {"first": 0, "rate": 30, "max_side": 320}}
 # This method is fast, and needs no PyTorch.
 OWN_VIDEO_METHOD = {"algorithm": "guided", "flow": "dis", "refinement": "guided-sparse"}
+# The default parts of the paper's method, in the workflow and in Python.
+PAPER_METHOD: dict[str, Any] = {
+    "estimator": "mediapipe",
+    "flow": "raft",
+    "finetuning": "fast",
+    "refinement": "paper",
+    "cycles": 2,
+}

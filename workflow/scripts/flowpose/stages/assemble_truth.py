@@ -64,4 +64,4 @@ def assemble_truth(labels: Labels, header: FramesHeader) -> GroundTruth:
     check_size(joints_3d, labels.source)
     joints_2d = header.crop.to_frame(resample(labels_2d))
     names_2d = labels.skeleton_2d.joints
-    return GroundTruth(joints_3d, joints_2d, names_2d, header.time, labels.moving_camera)
+    return GroundTruth(joints_3d, joints_2d, names_2d, header.time)

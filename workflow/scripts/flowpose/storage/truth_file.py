@@ -15,7 +15,6 @@ def write_truth(path: File, truth: GroundTruth, provenance: Provenance) -> None:
             hdf5.add_joints(h5, name, getattr(truth, name), joints)
             hdf5.add_joints(h5, f"valid_{name}", is_finite(getattr(truth, name)), joints)
         hdf5.add(h5, "time", truth.time, axes="frame", unit="s")
-        h5.attrs["moving_camera"] = truth.moving_camera
 
 
 def read_truth(path: File) -> GroundTruth:
@@ -25,9 +24,4 @@ def read_truth(path: File) -> GroundTruth:
         InputError: The file is missing or damaged, or an array has the wrong shape.
     """
     with hdf5.open_file(path) as h5:
-        return hdf5.read_fields(
-            h5,
-            GroundTruth,
-            names_2d=hdf5.read_joint_names(h5, "joints_2d"),
-            moving_camera=bool(h5.attrs["moving_camera"]),
-        )
+        return hdf5.read_fields(h5, GroundTruth, names_2d=hdf5.read_joint_names(h5, "joints_2d"))

@@ -7,7 +7,6 @@ from jaxtyping import Float
 
 from flowpose.arrays import Flow, Joints2D, Joints3D, Mask, Size, Times, VideoTimes
 from flowpose.geometry.skeletons import METRO_14, Skeleton, convert_joints
-from flowpose.types.pose import Pose
 
 
 @dataclass(frozen=True)
@@ -16,7 +15,7 @@ class Labels:
 
     Attributes:
         source: Where the labels come from, for messages.
-        joints_3d: Camera coordinates in m, shape (F, J, 3).
+        joints_3d: The coordinates of each frame's camera in m, shape (F, J, 3).
         skeleton_3d: The J joints.
         joints_2d: Positions in px of the video, shape (F, K, 2). (0, 0) also means missing.
         skeleton_2d: The K joints.
@@ -25,7 +24,6 @@ class Labels:
         remarks: Messages for the log.
         time: The increasing time of each row, in s after the first frame of the video. None if
             there is one row for every frame.
-        moving_camera: Whether the camera moves. Each row is then in the axes of its own frame.
     """
 
     source: str
@@ -37,7 +35,6 @@ class Labels:
     may_end_early: bool = False
     remarks: tuple[str, ...] = ()
     time: VideoTimes | None = None
-    moving_camera: bool = False
 
 
 @dataclass(frozen=True)
@@ -45,31 +42,20 @@ class GroundTruth:
     """The true joints in the frames that are used. Missing joints are NaN.
 
     Attributes:
-        joints_3d: The METRO_14 joints in camera coordinates, in m, shape (T, 14, 3).
+        joints_3d: The METRO_14 joints in each frame's camera coordinates, m, shape (T, 14, 3).
         joints_2d: The joints of any skeleton in px of the frames, shape (T, K, 2).
         names_2d: The names of these K joints.
         time: The time of each frame, in s after the first frame of the video.
-        moving_camera: Whether `joints_3d` is in the axes of each frame's own camera, which moves.
     """
 
     joints_3d: Joints3D
     joints_2d: Float[np.ndarray, "T K 2"]
     names_2d: tuple[str, ...]
     time: Times
-    moving_camera: bool = False
-
-    def align_axes(self, pose: Pose) -> Pose:
-        """Convert a pose to the axes of each frame's camera, if the camera of this truth moves.
-
-        The pose has the same frames. A refined one is in the axes of the first frame.
-        """
-        return pose.in_moving_camera() if self.moving_camera else pose
 
     def in_first_camera(self, rotation: Float[np.ndarray, "T 3 3"] | None) -> Joints3D:
         """Return the 3D joints in the axes of the first frame, given a pose's camera `rotation`."""
-        if rotation is None or not self.moving_camera:
-            return self.joints_3d
-        return self.joints_3d @ rotation.mT
+        return self.joints_3d if rotation is None else self.joints_3d @ rotation.mT
 
     def metro_joints_2d(self) -> Joints2D:
         """Convert the 2D joints to METRO_14 in px, shape (T, 14, 2). Missing joints are NaN."""

@@ -89,7 +89,7 @@ def read_example(
     t = (len(header.time) - 1) // 2
     scale, estimates, field = header.scales[t + 1], {}, None
     for name, (pose_file, flow_file) in methods.items():
-        pose = true.align_axes(read_pose(pose_file))
+        pose = read_pose(pose_file).in_moving_camera()
         flow = compensate_crop_motion(read_pairs(flow_file, [t])[t], header.crop, t)
         estimates[name] = Estimate(pose.joints_2d[t], pose.joints_3d[t], flow / scale)
     if true_flow:

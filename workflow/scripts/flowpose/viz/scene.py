@@ -42,5 +42,5 @@ def read_scene(poses: Sequence[File], truth: File) -> Scene:
         joints_2d["truth"], joints_3d["truth"] = true.metro_joints_2d(), true.joints_3d
     for series, pose in zip(("before", "after"), map(read_pose, poses), strict=False):
         joints_2d[series] = pose.joints_2d.astype(float)
-        joints_3d[series] = true.align_axes(pose).joints_3d.astype(float)
+        joints_3d[series] = pose.in_moving_camera().joints_3d.astype(float)
     return Scene(read_header(poses[0]), joints_2d, joints_3d, true)

@@ -1,11 +1,10 @@
 """Giving a refined pose back in the skeleton of its estimator."""
 
 import numpy as np
-from jaxtyping import Float
 
 from flowpose.arrays import Joints3D, Points3D
 from flowpose.geometry.skeletons import HIPS, METRO_14, Skeleton, convert_joints
-from flowpose.geometry.vectors import norm, root_relative
+from flowpose.geometry.vectors import fit_similarity, norm, root_relative
 
 # A neighbour's weight falls with this power of its distance. So only the nearest ones count.
 _DISTANCE_POWER = 4
@@ -34,21 +33,10 @@ def retarget_pose(
     has_joint = np.isfinite(main).all((0, 2))
     given, main = given - hips, (main - hips)[:, has_joint]
     estimate, refined = (root_relative(joints)[:, has_joint] for joints in (estimate, refined))
-    refined = refined @ _fit_similarity(estimate.reshape(-1, 3), main.reshape(-1, 3))
+    refined = refined @ fit_similarity(estimate.reshape(-1, 3), main.reshape(-1, 3))
 
-    body = _fit_similarity(main, refined)
+    body = fit_similarity(main, refined)
     distances = np.median(norm(given[:, :, None] - main[:, None]), axis=0)  # (J, 14)
     weights = np.maximum(distances, _MIN_DISTANCE_M) ** -_DISTANCE_POWER
     weights /= weights.sum(1, keepdims=True)
     return np.asarray(hips + given @ body + weights @ (refined - main @ body))
-
-
-def _fit_similarity(
-    source: Float[np.ndarray, "*batch n 3"], target: Float[np.ndarray, "*batch n 3"]
-) -> Float[np.ndarray, "*batch 3 3"]:
-    """Fit a scaled rotation M about the origin, so that `source @ M` is near the target."""
-    u, singular_values, vt = np.linalg.svd(source.mT @ target)
-    signs = np.ones_like(singular_values)
-    signs[..., -1] = np.linalg.det(u @ vt)
-    scale = np.vecdot(signs, singular_values) / (source**2).sum((-2, -1))
-    return np.asarray(scale[..., None, None] * (u * signs[..., None, :]) @ vt)

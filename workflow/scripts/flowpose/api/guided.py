@@ -1,0 +1,179 @@
+"""The steps of the guided method (docs/method.md), and the filter that it is compared with."""
+
+from numpy.typing import ArrayLike
+
+from flowpose.api.clip import Clip
+from flowpose.api.flows import OpticalFlow, parse_flows
+from flowpose.api.networks import load_estimator, load_network
+from flowpose.api.settings import FlowPart, Keys, parse_flow, parse_part
+from flowpose.arrays import Frames
+from flowpose.errors import check
+from flowpose.flow.networks.opening import Device, Module
+from flowpose.settings import FilterSettings, FlowSettings, PoseSettings
+from flowpose.settings.parts import OWN_VIDEO_METHOD
+from flowpose.stages.adapt_flow import adapt_flow as adapt_flow_stage
+from flowpose.stages.estimate_flow import estimate_flow as estimate_flow_stage
+from flowpose.stages.extract_crops import extract_crops
+from flowpose.stages.filter_pose import filter_pose as filter_pose_stage
+from flowpose.stages.import_flow import import_flow
+from flowpose.stages.refine_pose import refine_pose as refine_pose_stage
+from flowpose.types.flow import FlowResult
+from flowpose.types.pose import Pose
+
+
+def estimate_flow(
+    clip: Clip,
+    network: Module | None = None,
+    *,
+    flow: FlowPart = OWN_VIDEO_METHOD["flow"],
+    device: Device = "auto",
+) -> OpticalFlow:
+    """Estimate the optical flow from each frame of a clip to the next.
+
+    Args:
+        clip: The result of `estimate_pose` or `Clip.from_arrays`.
+        network: Any module that takes two images and returns their flow (docs/own-network.md). It
+            replaces the `model` and the `weights` of `flow`. It is copied, and never runs in int8.
+        flow: "dis" (the default), "raft", "raft-int8", "raft-exact", or `FlowSettings`.
+        device: Where a network runs.
+
+    Returns:
+        The T-1 flows in px of the frames.
+
+    Raises:
+        InputError: A setting is not valid, or the weights cannot be loaded.
+
+    Examples:
+        >>> flows = flowpose.estimate_flow(clip)
+        >>> flows.shape == (len(clip.frames) - 1, *clip.frames[0].shape[:2], 2)
+        True
+    """
+    return run_flow(clip, parse_flow("flow", flow, network), network, device)
+
+
+def run_flow(
+    clip: Clip,
+    flow: FlowSettings,
+    network: Module | None,
+    device: Device,
+    kept_frames: Frames | None = None,
+) -> OpticalFlow:
+    """Run `estimate_flow` with validated settings.
+
+    Args:
+        kept_frames: The frames whose encodings RAFT should keep for a finetuning.
+    """
+    if flow.folder:
+        given = import_flow(flow.folder, clip.header, clip.frames)
+        return OpticalFlow.from_pairs(FlowResult(given[t]) for t in range(len(given)))
+    if flow.inference == "exact":
+        with load_network(flow, network, device, clip.frames) as loaded:
+            return OpticalFlow.from_pairs(map(FlowResult, loaded.estimate_exactly(clip.frames)))
+    with load_estimator(flow, network, device, kept_frames) as estimator:
+        return OpticalFlow.from_pairs(estimate_flow_stage(clip.frames, estimator))
+
+
+def refine_pose(
+    clip: Clip,
+    flows: ArrayLike | None = None,
+    *,
+    refinement: str | PoseSettings | Keys = "guided",
+) -> Pose:
+    """Repair a clip's pose, scale it to its `height`, and fit it to the keypoints and the flow.
+
+    Args:
+        clip: The result of `estimate_pose` or `Clip.from_arrays`.
+        flows: The result of `estimate_flow` or `adapt_flow`. Or any flows in px of the video or of
+            the frames, shape (T-1, H, W, 2). None uses the clip's flow at the keypoints, which
+            serves the pose as well.
+        refinement: "guided", "guided-without-flow", or `PoseSettings`.
+
+    Returns:
+        The refined pose.
+
+    Raises:
+        InputError: A setting is not valid, or the flows are of another clip.
+
+    Examples:
+        >>> follow_closely = flowpose.PoseSettings(sigma_flow_m=0.01)
+        >>> flowpose.refine_pose(clip, flows, refinement=follow_closely).joints_3d.shape
+        (5, 14, 3)
+    """
+    settings, height = parse_part("refinement", refinement, PoseSettings), clip.settings.height
+    if flows is None:
+        return refine_pose_stage(clip, settings, height=height).pose
+    dense = parse_flows(clip, flows)
+    return refine_pose_stage(
+        clip, settings, height=height, flows=dense.array, fb_errors=dense.fb_error
+    ).pose
+
+
+def adapt_flow(
+    clip: Clip,
+    flows: ArrayLike,
+    pose: Pose,
+    network: Module | None = None,
+    *,
+    crop_flow: FlowPart = OWN_VIDEO_METHOD["flow"],
+    device: Device = "auto",
+) -> OpticalFlow:
+    """Estimate the flow again on zoomed crops of the person, with the pose as a guide.
+
+    Args:
+        clip: The result of `estimate_pose`. Its video is read again, for the crops.
+        flows: The flows to improve; see `refine_pose`.
+        pose: The result of `refine_pose`.
+        network: Any flow network for the crops; see `estimate_flow`.
+        crop_flow: The estimator for the crops, like `flow` in `estimate_flow`. Its keys
+            `crop_area_px` and `use_pose_motion` apply here.
+        device: Where a network runs.
+
+    Returns:
+        The T-1 adapted flows in px of the frames.
+
+    Raises:
+        InputError: A setting is not valid, or the flows or the pose are of another clip.
+
+    Examples:
+        >>> flowpose.adapt_flow(clip, flows, pose).shape == flows.shape
+        True
+    """
+    flow = parse_crop_flow(crop_flow, network)
+    pairs = parse_flows(clip, flows).to_pairs()
+    clip.check_owns(pose)
+    extraction = extract_crops(
+        clip.video, clip.pose, clip.header, area_px=flow.crop_area_px, fps=clip.settings.fps
+    )
+    crops = [crop.copy() for crop in extraction]
+    with load_estimator(flow, network, device) as estimator:
+        adapted = adapt_flow_stage(
+            pairs, pose, clip.header, crops, extraction.header, estimator, flow.use_pose_motion
+        )
+        return OpticalFlow.from_pairs(adapted)
+
+
+def parse_crop_flow(part: FlowPart, network: Module | None = None) -> FlowSettings:
+    """Validate the estimator for the crops, or raise an InputError."""
+    flow = parse_flow("crop_flow", part, network)
+    check(not flow.folder, "crop_flow", "cannot be a folder, as flowpose chooses the crops")
+    return flow
+
+
+def filter_pose(clip: Clip, *, refinement: str | FilterSettings | Keys = "gaussian") -> Pose:
+    """Only smooth a clip's pose over time. A refinement should be better than this.
+
+    Args:
+        clip: The result of `estimate_pose` or `Clip.from_arrays`.
+        refinement: "gaussian", "savitzky-golay", or `FilterSettings`.
+
+    Returns:
+        The smoothed pose.
+
+    Raises:
+        InputError: A setting is not valid.
+
+    Examples:
+        >>> flowpose.filter_pose(clip).joints_3d.shape
+        (5, 14, 3)
+    """
+    return filter_pose_stage(clip, parse_part("refinement", refinement, FilterSettings)).pose
