@@ -9,7 +9,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow bench scenes docs animation lock
-.PHONY: results-demo results-paper results-clips results-h36m results-good-poses results-scenes results-large-scenes results-long-scenes results-limbs
+.PHONY: results-demo results-paper results-clips results-h36m results-good-poses results-sintel results-scenes results-large-scenes results-long-scenes results-limbs
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
@@ -126,6 +126,10 @@ results-h36m: .venv/workflow
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/h36m_sample.yaml
 	$(SNAKEMAKE) results/table.csv --configfile config/h36m_fast.yaml benchmarks/configs/h36m_sample_fast.yaml
 	$(WRITE_TABLES) h36m
+
+results-sintel: .venv/workflow
+	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/sintel_small.yaml
+	$(WRITE_TABLES) sintel
 
 results-scenes: $(RENDERED)
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/scenes.yaml

@@ -14,6 +14,8 @@ methods:
   # These show what the pose contributes to the flow.
   - {name: paper without training, algorithm: paper, estimator: metro, flow: raft-int8, finetuning: no-steps, compared_with: "paper, 2 cycles"}
   - {name: zoom alone, algorithm: guided, estimator: metro, crop_flow: zoom-alone, compared_with: guided}
+  # This shows how low the EPE at the joints gets without a look at the images.
+  - {name: pose alone, algorithm: drawn, estimator: metro, compared_with: guided}
 
 # The person covers only an eighth of the video, so RAFT sees a crop that follows them.
 crop: person

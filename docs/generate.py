@@ -68,7 +68,7 @@ def make_schema() -> str:
     sequences = schema["properties"]["sequences"]
     schema["properties"]["sequences"] = {"anyOf": [sequences, {"type": "string"}]}
     # It leaves the keys of a refinement to the algorithm.
-    models = filter(None, (item.refinement for item in load_algorithms().values()))
+    models = filter(None, dict.fromkeys(item.refinement for item in load_algorithms().values()))
     refinements = [model.model_json_schema() for model in models]
     for refinement in refinements:
         schema["$defs"] |= refinement.pop("$defs", {})

@@ -1,6 +1,8 @@
 """Write the results of an experiment into the documents: `make results-demo`, and so on.
 
-python docs/result_tables.py demo|paper|clips|h36m|good-poses|scenes|large-scenes|long-scenes
+python docs/result_tables.py EXPERIMENT
+
+`EXPERIMENTS` lists their names.
 """
 
 import sys
@@ -10,8 +12,10 @@ import numpy as np
 import pandas as pd
 from pages import ROOT, make_table, replace_part
 
+from flowpose.geometry.camera import rotate_from_crop_camera
 from flowpose.geometry.joint_angles import angle_differences, joint_angles
 from flowpose.geometry.skeletons import METRO_14
+from flowpose.metrics.pose import mpjpe
 from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.storage.pose_file import read_pose
 from flowpose.storage.truth_file import read_truth
@@ -84,8 +88,6 @@ def describe_scenes() -> Iterator[Part]:
     means = read_means("scenes", titles)
     names = "epe_person_px", "epe_background_px", "epe_px"
     yield "docs/results.md", "errors", tabulate_metrics(means, names)
-    del means["the true flow"]
-    yield "README.md", "errors", tabulate_metrics(means, names[:2])
 
     table = read_table("scenes")
     regions = {"on the person": "epe_person_px", "background": "epe_background_px"}
@@ -104,6 +106,35 @@ def describe_scenes() -> Iterator[Part]:
     heading = ["scene", *(f"{first}, {region}" for first in before_and_after for region in regions)]
     changes = ([scene, *list_changes(scene)] for scene in table.index.unique("sequence"))
     yield "docs/method.md", "flow", make_table(heading, changes)
+
+
+def describe_sintel() -> Iterator[Part]:
+    """The flow in those scenes of MPI-Sintel that are there."""
+    table = read_table("sintel-small").dropna(subset="epe_everywhere_px").drop("mean")
+    scenes = list(table.index.unique("sequence"))
+    titles = {
+        "first estimate": "RAFT-small",
+        "paper": "the paper's method (fast)",
+        "guided": "the guided method",
+        "paper without training": "control: the paper's cycles without training",
+        "zoom alone": "control: zoomed crop, without the pose's motion",
+        "pose alone": "control: the pose's motion, drawn over the first flow",
+    }
+
+    def tabulate(metric: str) -> str:
+        heading = [METRICS_BY_NAME[metric].heading]
+        heading += [
+            f"{scene} ({table.loc[scene].n_frames.max() - 1:.0f} pairs)" for scene in scenes
+        ]
+        rows = (
+            [title, *(format_metrics(table.loc[scene, method], [metric])[0] for scene in scenes)]
+            for method, title in titles.items()
+        )
+        return make_table(heading, rows)
+
+    yield "README.md", "errors", tabulate("epe_person_px")
+    metrics = "epe_person_px", "epe_border_px", "epe_background_px"
+    yield "docs/benchmarks.md", "errors", "\n\n".join(map(tabulate, metrics))
 
 
 def describe_large_scenes() -> Iterator[Part]:
@@ -178,6 +209,7 @@ def describe_h36m() -> Iterator[Part]:
         "paper without training": "control: its 2 cycles without training",
         "guided without flow": "control: the guided method without flow",
         "zoom alone": "control: zoomed crop, without the pose's motion",
+        "pose alone": "control: the pose's motion, drawn over the first flow",
     }
     rows = read_means("h36m-sample-fast", titles)
     yield "README.md", "errors", tabulate_metrics(rows, [*_POSE_METRICS, "epe_px"])
@@ -211,10 +243,23 @@ def describe_clips() -> Iterator[Part]:
     yield "docs/method.md", "clips", make_table(["", *clips], rows)
 
     means = read_means("evidence")
+    # A rotation hardly changes the other errors.
+    turned = pd.Series(np.nan, means["first estimate"].index)
+    turned["mpjpe_mm"] = np.mean([score_in_camera_axes(clip) for clip in clips if clip != "mean"])
+    first = {"first estimate": means.pop("first estimate")}
+    means = first | {"only turned into the camera's axes": turned} | means
     yield "docs/method.md", "ablation", tabulate_metrics(means, [*_POSE_METRICS, "accel_mm"])
 
     angles = [read_angles(clip) for clip in clips if clip != "mean"]
     yield "docs/exports.md", "angles", tabulate_angle_errors(angles)
+
+
+def score_in_camera_axes(clip: str) -> float:
+    """Compute the MPJPE of MediaPipe's pose after it is turned from the axes of its crop, mm."""
+    folder = ROOT / "results/evidence" / clip
+    pose = read_pose(folder / "estimators/mediapipe/pose_0.h5")
+    joints = rotate_from_crop_camera(pose.joints_3d, pose.root_translation)
+    return float(np.nanmean(mpjpe(joints, read_truth(folder / "truth.h5").joints_3d)))
 
 
 def read_angles(clip: str) -> list[dict[str, np.ndarray]]:
@@ -249,6 +294,7 @@ EXPERIMENTS = {
     "clips": describe_clips,
     "h36m": describe_h36m,
     "good-poses": describe_good_poses,
+    "sintel": describe_sintel,
     "scenes": describe_scenes,
     "large-scenes": describe_large_scenes,
     "long-scenes": describe_long_scenes,

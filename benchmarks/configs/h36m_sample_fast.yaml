@@ -25,3 +25,4 @@ methods:
   - {name: guided without flow, algorithm: guided, estimator: c2f, crop_flow: none, refinement: guided-without-flow, compared_with: guided}
   - {name: paper without training, algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: no-steps, compared_with: "paper, 2 cycles"}
   - {name: zoom alone, algorithm: guided, estimator: c2f, crop_flow: zoom-alone, compared_with: guided}
+  - {name: pose alone, algorithm: drawn, estimator: c2f, compared_with: guided}

@@ -53,7 +53,7 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
     repairs = Repairs(*swapped, np.zeros((N, 14), bool))
     poses = [
         RefinedPose(centered_pose(joints + shift, missing)),
-        RefinedPose(centered_pose(joints, missing), repairs),
+        RefinedPose(replace(centered_pose(joints, missing), repairs=repairs)),
     ][: 1 + cycles]
     header = FramesHeader(2 * np.arange(N), TIME, VideoInfo((WIDTH, HEIGHT), 20.0, 2 * N), crop)
     truth = GroundTruth(true, centered_pose(true).joints_2d, METRO_14.joints, TIME)
@@ -70,7 +70,7 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
         flows[..., 0] = np.reshape([-5, 0, -5, -5, -5], (-1, 1, 1)) if k else 5
         write_flows(files["flows"][k], flows, provenance)
         errors = {"epe_px": np.where(has_truth, EPE, np.nan), "pose_flow_px": EPE}
-        scores = score_pose(pose, poses[0].pose, truth, keypoints, crop)
+        scores = score_pose(pose.pose, poses[0].pose, truth, keypoints, crop)
         of_flow = {name: MetricValues(values / (1 + k)) for name, values in errors.items()}
         scores = replace(scores, metrics=scores.metrics | of_flow)
         write_scores(files["scores"][k], scores, truth.names_2d, provenance)

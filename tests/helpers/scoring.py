@@ -25,7 +25,8 @@ def flow_metrics(flows, **known) -> dict[str, MetricValues]:
     n, shape = len(flows), flows[0].shape[:2]
     unknown = dict.fromkeys(["true_joints", "pose_joints"], np.full((n + 1, 14, 2), np.nan))
     unknown["frames"] = np.zeros((n + 1, *shape, 3), np.uint8)
-    case = FlowCase(
-        flows, **unknown | {"persons": np.zeros((n, *shape), bool), "crop": UNSCALED} | known
-    )
+    unknown["persons"] = np.zeros((n, *shape), bool)
+    for t, true in enumerate(known.get("true_flows") or ()):
+        unknown["persons"][t] = False if true.person is None else true.person
+    case = FlowCase(flows, **unknown | {"crop": UNSCALED} | known)
     return {metric.name: MetricValues(metric.compute(case)) for metric in FLOW_METRICS}

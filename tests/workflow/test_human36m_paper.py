@@ -181,6 +181,7 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     first, once, twice = "first estimate", "paper, 1 cycle", "paper, 2 cycles"
     assert list(means["h36m"].index) == [first, once, twice]
     controls = {"guided without flow", "paper without flow", "paper without training", "zoom alone"}
+    controls.add("pose alone")
     assert set(means["h36m-fast"].index) == {first, once, twice, "guided", *controls}
     # Both start from METRO's estimates.
     assert means[:, first].tolist() == pytest.approx([sum(errors) / 2] * 2, abs=0.01)

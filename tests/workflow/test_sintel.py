@@ -14,9 +14,9 @@ from snakemake.utils import update_config
 from torchvision.models.optical_flow import raft_small
 from toy import Project, new_project
 
+from flowpose.flow.adaptation.limbs import draw_person_masks
 from flowpose.storage.flow_file import open_flows
-from flowpose.storage.pose_file import read_pose
-from flowpose.storage.true_flow_file import open_true_flow
+from flowpose.storage.pose_file import read_first_estimate, read_pose
 
 pytestmark = pytest.mark.slow
 
@@ -87,8 +87,10 @@ def test_errors_are_over_all_pixels_of_the_published_files(project):
 
 def test_without_masks_the_person_is_the_body_at_the_keypoints(project):
     """It is drawn narrower than a real one, so that it lies inside."""
-    with open_true_flow(project.folder / RESULTS / "estimators/noisy/true_flow.h5") as fields:
-        drawn = np.stack([fields[t].person for t in range(len(fields))])
+    folder = project.folder / RESULTS / "estimators/noisy"
+    first = read_first_estimate(folder / "pose_0.h5", folder / "keypoints.h5")
+    masks = draw_person_masks(first.pose, first.keypoints, first.header.crop.size[::-1])
+    drawn = np.stack([masks[t] for t in range(len(masks))])
     assert not drawn[-1].any()
     drawn, person = drawn[:-1], read(project, "persons", ".png", cv2.imread).any(-1)[:-1]
     assert (drawn & person).sum() > 0.85 * drawn.sum()

@@ -25,9 +25,9 @@ DATASET = CONFIG.folder
 SEQUENCE = f"{DATASET}/{{sequence}}"
 FRAMES = f"{SEQUENCE}/frames.h5"
 TRUTH = f"{SEQUENCE}/truth.h5"
+TRUE_FLOW = f"{SEQUENCE}/true_flow.h5"
 FIRST_POSE = f"{SEQUENCE}/estimators/{{estimator}}/pose_0.h5"
 KEYPOINTS = f"{SEQUENCE}/estimators/{{estimator}}/keypoints.h5"
-TRUE_FLOW = f"{SEQUENCE}/estimators/{{estimator}}/true_flow.h5"
 FIRST_FLOW = f"{SEQUENCE}/flows/{{flow}}/flow_0.h5"
 # The wildcard is the algorithm with all its parts, such as `filter.mediapipe.gaussian`.
 SCORES = f"{SEQUENCE}/scores/{{method}}.h5"
@@ -289,19 +289,29 @@ def scored_results(w):
     }
     if method.has("flow"):
         files["flow"] = study.locate(method, "flow", w.sequence)
-        files["frames"] = FRAMES.format(**w)
+        files |= {"frames": FRAMES.format(**w), **person_mask(w)}
     return files | true_flow_for(method, w.sequence)
+
+
+def person_mask(w):
+    """The estimate from which the mask of the person is drawn, for all rows of a sequence."""
+    names = {"sequence": w.sequence, "estimator": dataset.choose_mask_estimator(w.sequence)}
+    return {
+        "mask": settings(f"sequences/{w.sequence}/mask"),
+        "mask_pose": FIRST_POSE.format(**names),
+        "mask_keypoints": KEYPOINTS.format(**names),
+    }
 
 
 def true_flow_for(method, sequence):
     if not (method.has("flow") and dataset[sequence].true_flow):
         return {}
-    return {"true_flow": TRUE_FLOW.format(sequence=sequence, **method.parts)}
+    return {"true_flow": TRUE_FLOW.format(sequence=sequence)}
 
 
 def scores_of(sequence):
     methods = list(dict.fromkeys(method.id for method in study.methods))
-    methods += [dataset.true_flow_id] if dataset[sequence].true_flow else []
+    methods += ["truth"] if dataset[sequence].true_flow else []
     return [SCORES.format(sequence=sequence, method=method) for method in methods]
 
 

@@ -70,17 +70,16 @@ rule assemble_truth:
 
 
 rule assemble_true_flow:
-    """The ground truth of the flow, for the same frames. Without masks, it needs the person."""
+    """The ground truth of the flow, for the same frames."""
     input:
         unpack(lambda w: all_given(dataset[w.sequence].true_flow.files)),
         code=code("assemble_true_flow"),
         settings=settings("sequences/{sequence}/true_flow"),
-        estimate=FIRST_POSE,
-        keypoints=KEYPOINTS,
+        frames=FRAMES,
     output:
         TRUE_FLOW,
     log:
-        f"{LOGS}/assemble_true_flow.{{estimator}}.log",
+        f"{LOGS}/assemble_true_flow.log",
     priority: INPUT_PRIORITY
     conda:
         ENVIRONMENT

@@ -10,6 +10,7 @@ include: "first.smk"
 include: "filter.smk"
 include: "paper.smk"
 include: "guided.smk"
+include: "drawn.smk"
 
 
 with exit_on_input_error():

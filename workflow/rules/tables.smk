@@ -24,20 +24,17 @@ rule score:
 rule score_true_flow:
     """The errors that even the true flow has, such as that at the joints."""
     input:
+        unpack(person_mask),
         code=code("score_true_flow"),
         true_flow=TRUE_FLOW,
-        estimate=FIRST_POSE,
-        keypoints=KEYPOINTS,
         frames=FRAMES,
         truth=TRUTH,
     output:
-        f"{SEQUENCE}/scores/truth.{{estimator}}.h5",
+        f"{SEQUENCE}/scores/truth.h5",
     log:
-        f"{LOGS}/score_true_flow.{{estimator}}.log",
+        f"{LOGS}/score_true_flow.log",
     conda:
         ENVIRONMENT
-    params:
-        method="truth.{estimator}",
     script:
         "../scripts/score_true_flow.py"
 

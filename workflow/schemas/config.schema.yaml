@@ -139,6 +139,7 @@ $defs:
                 - enum:
                   - camera
                   - crop
+                  - world
                   type: string
                 - type: 'null'
                 default: null
@@ -207,6 +208,16 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
+              axes:
+                anyOf:
+                - enum:
+                  - camera
+                  - crop
+                  - world
+                  type: string
+                - type: 'null'
+                default: null
+                title: Axes
             required:
             - format
             - file
@@ -222,6 +233,16 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
+              axes:
+                anyOf:
+                - enum:
+                  - camera
+                  - crop
+                  - world
+                  type: string
+                - type: 'null'
+                default: null
+                title: Axes
             required:
             - format
             - file
@@ -237,6 +258,16 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
+              axes:
+                anyOf:
+                - enum:
+                  - camera
+                  - crop
+                  - world
+                  type: string
+                - type: 'null'
+                default: null
+                title: Axes
             required:
             - format
             - file
@@ -804,7 +835,7 @@ $defs:
             type: string
           minItems: 1
           type: array
-        description: '`guided`, `paper`, `filter`, or `first` for the first estimate alone'
+        description: '`guided`, `paper`, the controls `filter` and `drawn`, or `first` for the first estimate'
         title: Algorithm
       estimator:
         anyOf:

@@ -15,7 +15,6 @@ with job(snakemake) as provenance:
         get_video_settings(values | read_settings(inputs.height)),
         video=inputs.get("video"),
         header=read_header(inputs.frames) if inputs.get("frames") else None,
-        fixed_crop=values["fixed_crop"],
         calibrated_size=tuple(size) if size else None,
         progress=progress(snakemake, "frame"),
     )

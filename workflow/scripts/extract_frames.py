@@ -14,7 +14,6 @@ with job(snakemake) as provenance:
         read_sources(*sources),
         get_video_settings(values),
         only_with_person=values["only_with_person"],
-        fixed_crop=values["fixed_crop"],
         threads=snakemake.threads,
         progress=progress(snakemake, "frame"),
     )

@@ -1,5 +1,6 @@
 """The API with arrays and tensors in place of files."""
 
+import re
 import tempfile
 from dataclasses import replace
 from typing import ClassVar
@@ -9,11 +10,13 @@ import numpy as np
 import pandas as pd
 import pytest
 import torch
+from mini_human36m_files import METRO_14 as IN_HUMAN36M
 from scipy.spatial.transform import Rotation
 from textured_man import ALL_JOINTS, FOCAL_PX, JOINTS, SIZE, draw_frames, project
 
 import flowpose
-from flowpose.geometry.skeletons import COCO_17, HUMAN36M_17, METRO_14, convert_joints
+from flowpose.geometry.camera import look_at_rotation
+from flowpose.geometry.skeletons import COCO_17, HIPS, HUMAN36M_17, METRO_14, convert_joints
 from flowpose.geometry.vectors import norm, root_relative
 
 T = 20
@@ -126,9 +129,63 @@ def test_other_joints_follow_a_new_height_and_the_given_axes_stay():
     true = (TRUE - TRUE[:, :1]) @ turn.T
     given = 0.8 * true
     given[7] = np.nan
-    heights = make_clip(joints=given, height=1.7), make_clip(joints=true, height=1.7)
+    heights = (make_clip(joints=joints, height=1.7, axes="world") for joints in (given, true))
     small, right = (clip.to_skeleton(flowpose.refine_pose(clip)) for clip in heights)
     assert norm(small - right).max() < 0.03 and norm(small - true).mean() < 0.03
+
+
+def tilt(joints, degrees):
+    return joints @ Rotation.from_euler("x", degrees, degrees=True).as_matrix().T
+
+
+@pytest.mark.parametrize("degrees", [4, 15, 29, 35, 90])
+def test_an_exact_pose_in_the_axes_of_the_world_gains_nothing(degrees, caplog):
+    given = tilt(TRUE, degrees)
+    clip = make_clip(joints=given, axes="world")
+    pose = flowpose.refine_pose(clip)
+    first, refined = flowpose.evaluate(clip, pose, TRUE)["mpjpe_mm"]
+    assert first < 0.1 and refined < 10 and not caplog.text
+    assert norm(clip.to_skeleton(pose) - given).mean() < 0.01
+
+
+@pytest.mark.parametrize("axes", ["camera", "crop"])
+@pytest.mark.parametrize("degrees", [0, 4, 15, 35])
+def test_a_large_rotation_against_the_stated_axes_gets_a_warning(axes, degrees, caplog):
+    hips = JOINTS[:T, HIPS].mean(1)
+    to_axes = look_at_rotation(hips).mT if axes == "crop" else np.eye(3)
+    given = tilt(TRUE - hips[:, None], degrees) @ to_axes
+    clip = make_clip(joints=given, axes=axes)
+    np.testing.assert_allclose(clip.pose.joints_3d, given[:, MAIN], atol=1e-6)
+    warned = re.search(r"joints_3d: .* by (\d+) degrees .* set axes: world", caplog.text)
+    assert int(warned[1]) == pytest.approx(degrees, abs=1) if degrees > 10 else not caplog.text
+
+
+def test_a_lifted_pose_has_the_axes_of_the_camera():
+    """The principal point is at the right edge, so the camera sees the man far to its left."""
+    keys = {"estimator": {"pose": {"format": "none"}}, "intrinsics": [FOCAL_PX, FOCAL_PX, 399, 120]}
+    clip = make_clip(joints=None, **keys)
+    first, refined = (
+        root_relative(pose.joints_3d).reshape(-1, 3)
+        for pose in (clip.pose, flowpose.refine_pose(clip))
+    )
+    assert np.degrees(Rotation.align_vectors(refined, first)[0].magnitude()) < 8
+    assert (
+        np.degrees(np.arctan2(*-clip.pose.root_translation[:, [0, 2]].T * [[1], [-1]])).min() > 35
+    )
+
+
+def test_other_joints_are_repaired_with_a_mirrored_depth_and_an_impossible_frame():
+    given = ALL_JOINTS[:30] - JOINTS[:30, HIPS].mean(1, keepdims=True)
+    names, rows = [*METRO_14.joints, "r_toe", "l_toe"], [*IN_HUMAN36M, 4, 9]
+    true, keypoints = given[:, rows], project(ALL_JOINTS[:30, rows])
+    wrong = true.copy()
+    wrong[10:20, :, 2] *= -1
+    wrong[25] *= 3
+    clip = make_clip(draw_frames()[:30], wrong, keypoints, skeleton=names)
+    pose = flowpose.refine_pose(clip)
+    assert np.flatnonzero(pose.repairs.depth_mirrored).tolist() == list(range(10, 20))
+    feet = (joints[:, -2:] - joints[:, [0, 5]] for joints in (clip.to_skeleton(pose), true))
+    assert norm(np.subtract(*feet)).max() < 0.02
 
 
 def test_the_table_has_the_errors_of_a_flow(clip, pose, flows):
@@ -183,13 +240,12 @@ def test_the_papers_cycles_take_any_module():
 
 
 class Recorder(Shift):
-    """It notes the size of its images, its iterations, and whether it got an initial flow."""
+    """It notes the area of its images, and its iterations."""
 
     calls: ClassVar[set] = set()
 
-    def forward(self, images, next_images, iterations=32, initial_flow=None):
-        is_moving = initial_flow is not None and bool(initial_flow.any())
-        self.calls.add((images.shape[2] * images.shape[3], iterations, is_moving))
+    def forward(self, images, next_images, iterations=32):
+        self.calls.add((images.shape[2] * images.shape[3], iterations))
         return super().forward(images, next_images)
 
 
@@ -206,11 +262,15 @@ def test_an_own_module_gets_the_keys_of_the_flow():
     short = {"cycles": 1, "finetuning": {"epochs": 1}, "refinement": {"steps": 2}}
     for flow in ({"iterations": 2}, flowpose.FlowSettings(iterations=2)):
         assert record(flowpose.bootstrap, flow=flow, **short)[1] == {2}
-    (area,), _, is_moving = record(flowpose.adapt_flow, still, pose)
-    assert any(is_moving)
-    control = {"use_pose_motion": False, "crop_area_px": area // 2, "iterations": 3}
-    (smaller,), iterations, is_moving = record(flowpose.adapt_flow, still, pose, crop_flow=control)
-    assert smaller == pytest.approx(area / 2, rel=0.1) and iterations == {3} and not any(is_moving)
+    (area,), _ = record(flowpose.adapt_flow, still, pose)
+    keys = {"crop_area_px": area // 2, "iterations": 3}
+    (smaller,), iterations = record(flowpose.adapt_flow, still, pose, crop_flow=keys)
+    assert smaller == pytest.approx(area / 2, rel=0.1) and iterations == {3}
+    method, control = (
+        flowpose.adapt_flow(clip, still, pose, Shift(), crop_flow={"use_pose_motion": use})
+        for use in (True, False)
+    )
+    assert np.abs(method.array - control.array).max() > 1
 
 
 def test_flows_come_out_as_they_go_in(clip, pose):

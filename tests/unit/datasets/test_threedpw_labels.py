@@ -17,7 +17,7 @@ from flowpose.storage.truth_file import read_truth, write_truth
 from flowpose.types.camera import CameraEstimate
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.people import People
-from flowpose.types.pose import Keypoints, Pose, RefinedPose
+from flowpose.types.pose import Keypoints, Pose
 
 PEOPLE = [mini.make_joints(60, 12), mini.make_joints(300, 10)]
 VALID = np.isin(range(mini.N_FRAMES), mini.INVALID, invert=True)
@@ -132,12 +132,7 @@ def test_a_refined_pose_is_scored_in_the_camera_of_each_frame(provenance, tmp_pa
     refined = first.in_first_camera(CameraEstimate(rotation))
     truth = GroundTruth(joints, pixels, METRO_14.joints, np.arange(40) / 30)
     write_truth(tmp_path / "truth.h5", truth, provenance)
-    poses, keypoints = (
-        [RefinedPose(first), RefinedPose(refined)],
-        Keypoints(pixels, np.ones((40, 14))),
-    )
-    scores = score_pose(
-        poses[1], poses[0].pose, read_truth(tmp_path / "truth.h5"), keypoints, UNSCALED
-    ).metrics
+    truth, keypoints = read_truth(tmp_path / "truth.h5"), Keypoints(pixels, np.ones((40, 14)))
+    scores = score_pose(refined, first, truth, keypoints, UNSCALED).metrics
     for name in ("mpjpe_mm", "path_mm"):
         assert scores[name].mean() < 1e-6

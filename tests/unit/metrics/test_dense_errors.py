@@ -119,10 +119,11 @@ def test_rates_of_small_errors_and_of_outliers():
     assert dense_errors([flow - np.float32([50, 0])], [slower])["fl_percent"] == 40
 
 
-def test_without_masks_only_all_pixels_are_measured(person):
+def test_without_a_person_all_pixels_are_background(person):
     errors = dense_errors(np.ones((1, HEIGHT, WIDTH, 2), np.float32), [static_flow(None)])
     assert errors["epe_everywhere_px"] == pytest.approx(np.sqrt(2))
     assert list(errors) == [
+        "epe_background_px",
         "epe_everywhere_px",
         "epe_below_1_percent",
         "epe_below_3_percent",

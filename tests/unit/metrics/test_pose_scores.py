@@ -1,3 +1,5 @@
+from dataclasses import replace
+
 import numpy as np
 import pytest
 from far_poses import UNSCALED, far_pose
@@ -8,7 +10,7 @@ from flowpose.metrics.pose import POSE_METRICS, score_pose
 from flowpose.metrics.sequence import read_scores, write_scores
 from flowpose.storage import hdf5
 from flowpose.types.ground_truth import GroundTruth
-from flowpose.types.pose import Keypoints, RefinedPose, Repairs
+from flowpose.types.pose import Keypoints, Repairs
 
 T, PX_PER_M, MIDDLE = 6, 100, 250
 
@@ -27,7 +29,7 @@ def evaluate(tmp_path, truth, provenance):
         path = tmp_path / "scores.h5"
         keypoints = np.full((T, 14, 2), np.nan) if detections is None else detections
         detected = Keypoints(keypoints, np.isfinite(keypoints).all(-1).astype(float))
-        refined = [RefinedPose(poses[0]), *(RefinedPose(pose, repairs) for pose in poses[1:])]
+        refined = [poses[0], *(replace(pose, repairs=repairs) for pose in poses[1:])]
         stored = []
         for scores in [score_pose(pose, poses[0], truth, detected, UNSCALED) for pose in refined]:
             write_scores(path, scores, truth.names_2d, provenance)
@@ -172,7 +174,7 @@ def test_repairs_are_flagged_per_frame(truth):
     outliers, swapped = np.zeros((T, 14), bool), np.zeros((T, 3), bool)
     outliers[[1, 3], 4] = swapped[2, 1] = True
     pose = far_pose(truth.joints_3d, PX_PER_M, MIDDLE, (5,))
-    poses = [RefinedPose(pose), RefinedPose(pose, Repairs(swapped, swapped & False, outliers))]
+    poses = [pose, replace(pose, repairs=Repairs(swapped, swapped & False, outliers))]
     keypoints = Keypoints(pose.joints_2d, np.zeros((T, 14)))
     flagged = [
         {name: np.flatnonzero(flags[name]).tolist() for name in flags if name != "scored"}

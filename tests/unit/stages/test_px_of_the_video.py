@@ -16,7 +16,7 @@ from flowpose.settings import PaperSettings
 from flowpose.stages.refine_pose_paper import refine_pose_paper
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
-from flowpose.types.pose import Keypoints, PaperVariables, RefinedPose
+from flowpose.types.pose import Keypoints, PaperVariables
 
 T, SIDE = 4, 320
 POSE = make_pose(T, (SIDE, SIDE), (4, 0))
@@ -45,7 +45,7 @@ def score(crop, true_flows=None):
     first, flows = make_first(crop), make_flows(crop, [7, 4])
     true_2d = crop.to_frame(POSE.joints_2d + [6, 8])
     truth = GroundTruth(POSE.joints_camera, true_2d, METRO_14.joints, first.header.time)
-    metrics = score_pose(RefinedPose(first.pose), first.pose, truth, first.keypoints, crop).metrics
+    metrics = score_pose(first.pose, first.pose, truth, first.keypoints, crop).metrics
     frames = np.zeros((T, *crop.size[::-1], 3), np.uint8)
     metrics |= score_flow(flows, first.pose, truth, frames, first, true_flows=true_flows)
     return {name: values.mean() for name, values in metrics.items()}
@@ -59,10 +59,10 @@ def test_the_errors_at_the_joints(crop):
     assert {name: found[name] for name in expected} == pytest.approx(expected, abs=0.1)
 
 
-def test_the_dense_errors_and_their_thresholds():
-    """In px of the frames, the error would be 1.2."""
-    true = [GroundTruthFlow(flow, None, None) for flow in make_flows(FIXED, [5.4, 0.4])]
-    found = score(FIXED, true)
+@pytest.mark.parametrize("crop", [FIXED, TRACKING])
+def test_the_dense_errors_and_their_thresholds(crop):
+    """In px of the fixed frames, the error would be 1.2."""
+    found = score(crop, list(map(GroundTruthFlow, make_flows(crop, [5.4, 0.4]))))
     assert found["epe_everywhere_px"] == pytest.approx(np.hypot(1.6, 3.6))
     assert (found["epe_below_3_percent"], found["fl_percent"]) == (0, 100)
 

@@ -15,7 +15,6 @@ from flowpose.storage.hdf5 import add_joints, append, create, open_file, read, r
 from flowpose.storage.pose_file import (
     read_keypoints,
     read_pose,
-    read_repairs,
     write_keypoints,
     write_pose,
 )
@@ -46,8 +45,8 @@ def refined(walk, rng):
             WeakCamera(rng.uniform(0.5, 1, (6, 3)), crop), rng.uniform(0, 99, (6, 15, 3))
         ),
     )
-    repairs = Repairs(*(rng.uniform(size=(6, n)) < 0.5 for n in (3, 3, 14)))
-    return RefinedPose(pose, repairs, np.arange(9.0))
+    repairs = Repairs(*(rng.uniform(size=(6, n)) < 0.5 for n in (3, 3, 14)), np.arange(6) > 3)
+    return RefinedPose(replace(pose, repairs=repairs), np.arange(9.0))
 
 
 def assert_same(actual, expected):
@@ -63,7 +62,7 @@ def assert_same(actual, expected):
 def test_a_pose_survives_a_round_trip(tmp_path, provenance, refined):
     write_pose(tmp_path / "pose.h5", refined, provenance)
     assert_same(read_pose(tmp_path / "pose.h5"), refined.pose)
-    assert_same(read_repairs(tmp_path / "pose.h5"), refined.repairs)
+    assert_same(read_pose(tmp_path / "pose.h5").repairs, refined.pose.repairs)
     with h5py.File(tmp_path / "pose.h5") as h5:
         np.testing.assert_array_equal(h5["loss"], np.arange(9))
         assert read_text_attribute(h5["joints_3d"], "joints").split() == list(METRO_14.joints)
@@ -75,7 +74,7 @@ def test_optional_fields_of_a_pose_may_be_missing(tmp_path, provenance, refined)
     minimal = Pose(pose.joints_3d, pose.root_translation, pose.joints_2d)
     write_pose(tmp_path / "pose.h5", RefinedPose(minimal), provenance)
     assert_same(read_pose(tmp_path / "pose.h5"), minimal)
-    assert read_repairs(tmp_path / "pose.h5") is None
+    assert read_pose(tmp_path / "pose.h5").repairs is None
 
 
 def test_a_reader_of_the_format_of_hdf5_1_8_reads_all(tmp_path, provenance, refined):

@@ -10,6 +10,8 @@ from pkgutil import resolve_name
 from typing import Any, Literal
 
 Kind = Literal["pose", "keypoints", "truth", "true_flow"]
+# The key `axes` of a pose (docs/own-estimates.md).
+PoseAxes = Literal["camera", "crop", "world"]
 # A `format`, and the arguments of its reader, as in the config.
 Source = Mapping[str, Any]
 
@@ -57,9 +59,9 @@ FORMATS: dict[str, dict[str, Format]] = {
         "people_3dpw": Format(
             "datasets.threedpw:read_labelled_track", ("file", "labels", "person_id")
         ),
-        "phalp": Format("readers.poses:read_phalp_joints", needs_torch=True),
-        "trc": Format("readers.poses:read_trc"),
-        "videopose3d": Format("readers.lifters:read_videopose3d_joints"),
+        "phalp": Format("readers.poses:read_phalp_joints", optional=("axes",), needs_torch=True),
+        "trc": Format("readers.poses:read_trc", optional=("axes",)),
+        "videopose3d": Format("readers.lifters:read_videopose3d_joints", optional=("axes",)),
     },
     "keypoints": {
         "coco": Format("readers.keypoints:read_coco", optional=("idx",)),

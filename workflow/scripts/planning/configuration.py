@@ -207,7 +207,8 @@ class MethodEntry(Model):
     """An algorithm, and the parts that it picks. Lists give a method for each combination."""
 
     algorithm: Names = key(
-        ..., "`guided`, `paper`, `filter`, or `first` for the first estimate alone"
+        ...,
+        "`guided`, `paper`, the controls `filter` and `drawn`, or `first` for the first estimate",
     )
     estimator: Names | None = key(None, "the first estimate of the pose, and the keypoints")
     flow: Names | None = key(None, "the estimator of the first flow, which `paper` finetunes")

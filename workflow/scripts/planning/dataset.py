@@ -110,7 +110,7 @@ class Dataset:
         """List what the tables show apart from the scores; see `flowpose.tables.study`."""
         rows = list(map(self.study.describe, self.study.methods))
         if any(sequence.true_flow for sequence in self.sequences.values()):
-            names = {"id": self.true_flow_id, "name": "true flow", "label": "true flow"}
+            names = {"id": "truth", "name": "true flow", "label": "true flow"}
             rest = {"algorithm": "truth", "parts": {}, "compared_with": None, "settings": {}}
             rows.append(names | rest)
         labels = {
@@ -134,10 +134,14 @@ class Dataset:
         has_truth = any(item.entry.get("truth") or item.true_flow for item in self._all.values())
         return has_truth or "table.csv" in self.config.exports
 
-    @property
-    def true_flow_id(self) -> str:
-        """The name of the true flow's scores. They need an estimator to say where the person is."""
-        return f"truth.{self.study.methods[0].parts['estimator']}"
+    def choose_mask_estimator(self, name: str) -> str:
+        """Choose the estimator from whose keypoints the person is drawn in a sequence.
+
+        It is the one that the frames follow, or else the first in the alphabet. So the order of the
+        methods changes no score.
+        """
+        estimators, followed = self.study.list_names("estimator"), self[name].followed
+        return followed if followed in estimators else min(estimators)
 
     def check_human36m(self) -> None:
         """With Human3.6M, check that all files exist which the workflow cannot download.

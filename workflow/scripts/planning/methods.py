@@ -211,7 +211,10 @@ class Study:
     def _add_refinement(self, method: Method, where: str) -> None:
         """Validate the refinement of a method. Its algorithm says which keys it may have."""
         algorithm, name = self._algorithms[method.algorithm], method.parts["refinement"]
-        built_in = {algorithm.parts["refinement"]: {}} | REFINEMENTS.get(method.algorithm, {})
+        default = algorithm.parts["refinement"]
+        built_in = next(
+            (group for group in REFINEMENTS.values() if default in group), {default: {}}
+        )
         known = merge(built_in, self._config.refinements)
         _check_name(name, known, where)
         try:

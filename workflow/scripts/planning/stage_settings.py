@@ -108,8 +108,6 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
 
 
 def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]) -> Content:
-    # A true flow does not contain the motion of a crop.
-    fixed_crop = sequence.settings.crop == "person" and bool(sequence.true_flow)
     match key:
         case ["people"]:
             return _with_video(sequence, _describe_search(dataset, sequence))
@@ -117,7 +115,6 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
             content = _describe_sources(
                 sequence.followed_sources,
                 **sequence.select(*FRAME_KEYS),
-                fixed_crop=fixed_crop,
                 only_with_person=sequence.follows_tracker,
             )
             return _with_video(sequence, content)
@@ -125,7 +122,6 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
             content = _describe_sources(
                 sequence.locate_estimates(name),
                 **sequence.select(*ESTIMATE_KEYS),
-                fixed_crop=fixed_crop,
                 chooses_frames=sequence.follows_tracker and sequence.followed == name,
                 calibrated_size=sequence.entry.get("calibrated_size"),
             )
@@ -139,6 +135,8 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
             return _describe_sources(sequence.true_flow)
         case ["has_true_flow"]:
             return Content({"has_true_flow": bool(sequence.true_flow)})
+        case ["mask"]:
+            return Content({"estimator": dataset.choose_mask_estimator(sequence.name)})
         case ["height"]:
             return Content(sequence.select("height"))
     raise LookupError(f"A sequence has no settings {'/'.join(key)!r}.")

@@ -473,14 +473,16 @@ def test_joints_in_mm_are_refused_with_and_without_a_camera(which, detections, r
         (lambda x, y, z: (0.6 * x + 0.8 * z, 0.6 * z - 0.8 * x, -y), 102),
     ],
 )
-def test_a_pose_in_other_axes_is_rotated_to_those_of_the_camera(
+def test_a_pose_in_the_axes_of_the_world_is_rotated_to_those_of_the_camera(
     which, axes, degrees, detections, request, caplog
 ):
     estimates = request.getfixturevalue(which)
     rotated = np.stack(axes(*np.moveaxis(estimates.points, -1, 0)), -1)
-    pose, _ = assemble(replace(estimates, points=rotated), detections, header())
+    pose, _ = assemble(replace(estimates, points=rotated, axes="world"), detections, header())
     np.testing.assert_allclose(pose.joints_camera, estimates.points[USED] + TRANSLATION, atol=0.01)
-    assert f"p.npz: the axes differ from the camera's, rotated by {degrees} degrees" in caplog.text
+    assert not caplog.text
+    with pytest.raises(InputError, match=f"p.npz: .* by {degrees} degrees .* set axes: world"):
+        assemble(replace(estimates, points=rotated), detections, header())
 
 
 @pytest.mark.parametrize("source", ["p.npz", "d.json"])
@@ -509,8 +511,8 @@ def test_a_pose_is_refused_only_if_it_fits_the_image_in_few_frames(joints, detec
     )
     points[5:] = 2 * CENTRE - points[5:]
     message = "p.npz and d.json: no position in front of the camera projects the pose .* frame 4 "
-    # Other poses would be turned upside down to fit.
-    joints = replace(joints, in_crop_camera=True)
+    # Other poses would have to be turned upside down to fit.
+    joints = replace(joints, needs_lifting=True)
     with pytest.raises(InputError, match=message):
         assemble(joints, replace(detections, points=points), header())
 

@@ -59,7 +59,7 @@ def test_a_pose_that_fits_everything_stays(body):
     scene = film_joints(body + [-0.3, 0, 4] + time[:, None, None] * [0.8, 0.1, -0.5], time)
     refined = scene.refined(scene.estimate())
     np.testing.assert_allclose(refined.pose.joints_camera, scene.joints, atol=1e-5)
-    assert refined.repairs.summary() == []
+    assert refined.pose.repairs.summary() == []
     assert refined.loss.max() < 1e-3
 
 
@@ -345,11 +345,11 @@ def test_swapped_keypoints_are_swapped_back(walk, noise, noisy_keypoints, groups
     )
     estimate = walk.estimate(lambda joints: joints + noise)
     expected, result = (walk.refined(estimate, keypoints) for keypoints in (noisy_keypoints, wrong))
-    assert result.repairs.repaired.sum() == 3
+    assert result.pose.repairs.repaired.sum() == 3
     np.testing.assert_array_equal(result.pose.joints_camera, expected.pose.joints_camera)
     np.testing.assert_array_equal(result.pose.fused_2d, expected.pose.fused_2d)
     without = walk.refined(estimate, wrong, repair=False)
-    assert without.repairs is None
+    assert without.pose.repairs is None
     assert distance(without.pose, expected.pose) > 0.003
 
 
@@ -374,7 +374,7 @@ def test_errors_of_unreliable_frames_are_reduced_more(walk):
         keypoints.joints_2d[9, WRIST] += outlier_px
         keypoints.confidence[9, WRIST] = confidence
         refined = walk.refined(estimate, keypoints)
-        assert refined.repairs.outliers[9, WRIST] == (outlier_px > 0)
+        assert refined.pose.repairs.outliers[9, WRIST] == (outlier_px > 0)
         return refined.pose.joints_camera[9, WRIST, 2] - walk.joints[9, WRIST, 2]
 
     assert error(missing=(9,)) < 0.6 * error()
@@ -388,7 +388,7 @@ def test_outliers_are_ignored(walk, noise):
     one = walk.refined(estimate, keypoints)
     keypoints.joints_2d[9, WRIST] += [10, 0]
     other = walk.refined(estimate, keypoints)
-    assert np.argwhere(one.repairs.outliers).tolist() == [[9, WRIST]]
+    assert np.argwhere(one.pose.repairs.outliers).tolist() == [[9, WRIST]]
     np.testing.assert_array_equal(one.pose.joints_camera, other.pose.joints_camera)
     np.testing.assert_array_equal(one.pose.fused_2d[9, WRIST], one.pose.joints_2d[9, WRIST])
     np.testing.assert_allclose(one.pose.fused_2d[8], walk.pixels[8], atol=1 / 256)

@@ -81,7 +81,7 @@ def refine(needs_lifting: bool) -> RefinedPose:
 
 @pytest.mark.parametrize("needs_lifting", [False, True])
 def test_all_faults_are_found_and_no_others(needs_lifting):
-    repairs = refine(needs_lifting).repairs
+    repairs = refine(needs_lifting).pose.repairs
     assert np.flatnonzero(repairs.repaired).tolist() == list(SWAPS)
     assert np.argwhere(repairs.outliers).tolist() == [list(OUTLIER)]
 

@@ -1,6 +1,6 @@
 """Faults that were put into estimates of a doll that sways its limbs and turns."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 import pytest
@@ -11,7 +11,7 @@ from flowpose.geometry.vectors import person_height
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers
 from flowpose.storage import hdf5
-from flowpose.storage.pose_file import read_repairs, write_pose
+from flowpose.storage.pose_file import read_pose, write_pose
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
 T, SIDE = 24, 96
@@ -268,7 +268,7 @@ def test_the_log_and_the_file_say_what_was_repaired(body, tmp_path, provenance):
     repairs = scene.detect()
     assert repairs.summary() == ["keypoints: left and right arms swapped in frames [7, 8]"]
     pose = Pose(scene.joints, np.zeros((T, 3)), scene.keypoints)
-    write_pose(tmp_path / "pose_1.h5", RefinedPose(pose, repairs), provenance)
+    write_pose(tmp_path / "pose_1.h5", RefinedPose(replace(pose, repairs=repairs)), provenance)
     with hdf5.open_file(tmp_path / "pose_1.h5") as h5:
         assert np.flatnonzero(h5["repaired"]).tolist() == [7, 8]
         np.testing.assert_array_equal(h5["keypoints_swapped"][:], fault)
@@ -276,5 +276,5 @@ def test_the_log_and_the_file_say_what_was_repaired(body, tmp_path, provenance):
         assert h5["outliers"].shape == (T, 14)
     # By the file, scores compare poses with the keypoints that they were refined toward.
     keypoints = Keypoints(scene.keypoints, np.ones((T, 14)))
-    used = keypoints.apply_repairs(read_repairs(tmp_path / "pose_1.h5")).detected_joints()
+    used = keypoints.apply_repairs(read_pose(tmp_path / "pose_1.h5").repairs).detected_joints()
     np.testing.assert_array_equal(used, original)

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from pathlib import Path
-from typing import Literal
+from typing import Literal, get_args
 
 import numpy as np
 from numpy.typing import ArrayLike
@@ -23,7 +23,7 @@ from flowpose.api.networks import count_threads, locate_file
 from flowpose.api.settings import EstimatorPart, Keys, parse_part, parse_video
 from flowpose.arrays import File, Frames, Points3D, Progress
 from flowpose.errors import check
-from flowpose.geometry.interpolation import fill_gaps
+from flowpose.formats import PoseAxes
 from flowpose.pose.assembly.numbering import index_in_used_frames
 from flowpose.pose.assembly.sources import Sources, read_sources
 from flowpose.pose.kinematics.retargeting import retarget_pose
@@ -70,7 +70,7 @@ class Clip(FirstEstimate):
         *,
         skeleton: SkeletonLike = "metro14",
         keypoint_skeleton: SkeletonLike | None = None,
-        axes: Literal["camera", "crop"] = "camera",
+        axes: PoseAxes = "camera",
         height: float | None = None,
         person: int | Literal["largest"] = "largest",
         crop: Sequence[int] | Literal["person"] | None = None,
@@ -92,7 +92,9 @@ class Clip(FirstEstimate):
             skeleton: "coco17", "h36m17", "smpl24", "metro14" or "mediapipe33", or the names of the
                 J joints, such as "left_hip".
             keypoint_skeleton: The same for the K keypoints, if they have another skeleton.
-            axes: "crop" if the pose's estimator saw only a crop of the person, as METRO does.
+            axes: Those of `joints_3d`. "camera" has x right, y down and z forward. "crop" is the
+                same for an estimator that saw only a crop of the person, as METRO does. "world"
+                is any fixed, right-handed axes.
             max_side: Scale the frames down to this, px, which makes a dense flow faster.
             estimator: It provides the joints or the keypoints that are left out.
 
@@ -108,7 +110,8 @@ class Clip(FirstEstimate):
             >>> own.to_skeleton(flowpose.refine_pose(own)).shape
             (5, 14, 3)
         """
-        check(axes in ("camera", "crop"), "axes", f"expected camera or crop, found {axes!r}")
+        problem = f"expected camera, crop or world, found {axes!r}"
+        check(axes in get_args(PoseAxes), "axes", problem)
         settings = parse_video(
             {"first": 0, "step": 1, "max_side": max_side},
             height=height,
@@ -123,7 +126,7 @@ class Clip(FirstEstimate):
         if joints_3d is not None:
             names = parse_skeleton(skeleton, "skeleton")
             points = to_floats(joints_3d, "joints_3d", n_frames, len(names), 3)
-            joints = replace(make_joints(points, names, "joints_3d"), in_crop_camera=axes == "crop")
+            joints = replace(make_joints(points, names, "joints_3d"), axes=axes)
         if keypoints is not None:
             if keypoint_skeleton is None:
                 names = parse_skeleton(skeleton, "skeleton")
@@ -155,11 +158,7 @@ class Clip(FirstEstimate):
         given = np.full((len(self.frames), len(joints.skeleton), 3), np.nan)
         rows = index_in_used_frames(joints.frames, joints, self.header)
         given[rows[rows >= 0]] = joints.points[rows >= 0]
-        given[~self.pose.estimated] = np.nan
-        refined = pose.in_moving_camera().joints_3d.astype(float)
-        return retarget_pose(
-            fill_gaps(given, self.header.time), joints.skeleton, self.pose.joints_3d, refined
-        )
+        return retarget_pose(given, joints.skeleton, self.pose, pose, self.header.time)
 
     def check_owns(self, pose: Pose) -> None:
         """Check that a pose can be of this clip.

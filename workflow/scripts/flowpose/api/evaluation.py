@@ -1,26 +1,26 @@
 """The errors of a pose and of a flow, as the workflow's table has them."""
 
-from dataclasses import replace
-
+import numpy as np
 import pandas as pd
 from numpy.typing import ArrayLike
 
 from flowpose.api.arrays import SkeletonLike, parse_skeleton, to_floats
 from flowpose.api.clip import Clip
 from flowpose.api.flows import parse_flows
+from flowpose.datasets.flow_files import convert_true_flow
 from flowpose.datasets.joint_labels import make_labels, read_no_labels
 from flowpose.errors import check
-from flowpose.flow.adaptation.limbs import draw_person_masks
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.metrics.flow import score_flow
 from flowpose.metrics.names import METRIC_NAMES
-from flowpose.metrics.pose import score_pose
+from flowpose.metrics.pose import FRAME_FLAGS
 from flowpose.stages.assemble_truth import assemble_truth
+from flowpose.stages.import_flow import check_flow_size
+from flowpose.stages.score import score
 from flowpose.tables.study import average_scores
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
-from flowpose.types.pose import Pose, RefinedPose
+from flowpose.types.pose import Pose
 
-_COLUMNS = ("n_frames", "n_scored", "n_interpolated", *METRIC_NAMES)
+_COLUMNS = ("n_frames", *(f"n_{flag}" for flag in FRAME_FLAGS), *METRIC_NAMES)
 
 
 def evaluate(
@@ -39,11 +39,13 @@ def evaluate(
         clip: The result of `estimate_pose` or `Clip.from_arrays`.
         pose: The result of `refine_pose`.
         truth: The true joints in all F frames of the video, shape (F, J, 3); NaN where unknown.
-            They are in m from the camera's centre, with x right, y down and z forward.
+            They are in m from the camera's centre, with x right, y down and z forward. If the
+            camera moves, they have its axes in each frame.
         truth_2d: The same joints in px of the video, shape (F, J, 2). The EPE needs them.
         skeleton: The J joints; see `Clip.from_arrays`. By default, those that the clip was given.
         flows: The flows that belong to the pose; see `refine_pose`.
-        true_flows: Their ground truth in px of the frames, shape (T-1, H, W, 2); NaN where unknown.
+        true_flows: Their ground truth, in px of the video or of the frames, shape (T-1, H, W, 2);
+            NaN where it is unknown.
 
     Returns:
         The rows "first estimate" and "refined", with the columns of `table.csv` that have a value.
@@ -63,15 +65,15 @@ def evaluate(
     clip.check_owns(pose)
     check(flows is not None or true_flows is None, "true_flows", "no flows to compare with them")
     labels = _assemble_labels(clip, truth, truth_2d, skeleton)
-    first, refined = (
-        score_pose(RefinedPose(item), clip.pose, labels, clip.keypoints, clip.header.crop)
-        for item in (clip.pose, pose)
+    first = score(clip.pose, clip, labels)
+    refined = score(
+        pose,
+        clip,
+        labels,
+        flows=None if flows is None else parse_flows(clip, flows).array,
+        frames=clip.frames,
+        true_flows=None if true_flows is None else _parse_true_flows(clip, true_flows),
     )
-    if flows is not None:
-        fields = parse_flows(clip, flows).array
-        true = None if true_flows is None else _add_masks(clip, true_flows)
-        of_flow = score_flow(fields, pose, labels, clip.frames, clip, true_flows=true)
-        refined = replace(refined, metrics=refined.metrics | of_flow)
     methods = pd.Index(["first estimate", "refined"], name="method")
     return pd.DataFrame(map(average_scores, (first, refined)), methods).filter(_COLUMNS)
 
@@ -93,9 +95,12 @@ def _assemble_labels(
     return assemble_truth(labels, clip.header)
 
 
-def _add_masks(clip: Clip, true_flows: ArrayLike) -> list[GroundTruthFlow]:
-    """Check true flows, and draw the person from the first estimate."""
-    shape = clip.header.crop.size[::-1]
-    fields = to_floats(true_flows, "true_flows", len(clip.frames) - 1, *shape, 2)
-    persons = draw_person_masks(clip.pose, clip.keypoints, shape)
-    return [GroundTruthFlow(flow, persons[t]) for t, flow in enumerate(fields)]
+def _parse_true_flows(clip: Clip, true_flows: ArrayLike) -> list[GroundTruthFlow]:
+    """Check true flows like those of files, and convert them to px of the frames."""
+    name, header = "true_flows", clip.header
+    given = to_floats(true_flows, name, len(clip.frames) - 1, "H", "W", 2).astype(np.float32)
+    check_flow_size(given[0], header, name)
+    flows = list(given)
+    if given[0].shape[1::-1] == header.video.size:
+        flows = [convert_true_flow(flow, header, t, name) for t, flow in enumerate(given)]
+    return list(map(GroundTruthFlow, flows))

@@ -7,10 +7,12 @@ from pathlib import Path
 
 import cv2
 import numpy as np
+from jaxtyping import Float
 
 from flowpose.arrays import File, Flow, Folder, Mask
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.warping import flow_to_frames
 from flowpose.video.file_names import natural_sort_key
 
 # The header of Middlebury's .flo format: magic bytes, width and height.
@@ -56,9 +58,9 @@ class FlowFiles:
         person_paths = _select_first_frame_files(self.persons, header) if self.persons else None
         occlusion_paths = select_pair_files(self.occlusions, header) if self.occlusions else None
         for t, flow_path in enumerate(flow_paths):
-            flow = _load_flow(flow_path, header)
+            flow = _load_flow(flow_path, header, t)
             person, occluded = (
-                None if paths is None else _load_mask(paths[t], flow_path, header)
+                None if paths is None else _load_mask(paths[t], flow_path, header, t)
                 for paths in (person_paths, occlusion_paths)
             )
             yield flow, person, occluded
@@ -165,36 +167,45 @@ def _select_first_frame_files(masks: Sequence[Path], header: FramesHeader) -> Se
     return [masks[frame] for frame in header.index[:-1]]
 
 
-def _load_flow(path: Path | None, header: FramesHeader) -> Flow:
-    """Read a flow and convert it to px of the frames. Without a file, it is NaN."""
-    transform = header.crop.at(0)
+def convert_true_flow(
+    flow: Float[np.ndarray, "h w 2"], header: FramesHeader, t: int, where: File
+) -> Flow:
+    """Convert the true flow of pair t from the size and the px of the video to those of the frames.
+
+    Raises:
+        InputError: It does not have the size of the video.
+    """
+    return flow_to_frames(_crop_and_resize(flow, header, t, where), header.crop, t)
+
+
+def _load_flow(path: Path | None, header: FramesHeader, t: int) -> Flow:
+    """Read the flow of pair t in px of the frames. Without a file, it is NaN."""
     if path is None:
-        return np.full((*transform.size[::-1], 2), np.nan, np.float32)
-    return _crop_and_resize(read_flow(path), header, path) * np.array(transform.scale, np.float32)
+        return np.full((*header.crop.size[::-1], 2), np.nan, np.float32)
+    return convert_true_flow(read_flow(path), header, t, path)
 
 
-def _load_mask(path: Path | None, flow_path: Path | None, header: FramesHeader) -> Mask:
-    """Read a mask at the size of the frames. Only a pair without a flow may lack its mask."""
+def _load_mask(path: Path | None, flow_path: Path | None, header: FramesHeader, t: int) -> Mask:
+    """Read a mask at the size of frame t. Only a pair without a flow may lack its mask."""
     if path is None:
         check(
             flow_path is None, flow_path, "no mask with the same name", "give a mask for every flow"
         )
-        return np.zeros(header.crop.at(0).size[::-1], bool)
-    return _crop_and_resize(_read_image(path, cv2.IMREAD_GRAYSCALE), header, path) > 0
+        return np.zeros(header.crop.size[::-1], bool)
+    return _crop_and_resize(_read_image(path, cv2.IMREAD_GRAYSCALE), header, t, path) > 0
 
 
-def _crop_and_resize(image: np.ndarray, header: FramesHeader, path: Path) -> np.ndarray:
-    """Resample an image of the video's size like the frames, by nearest neighbour."""
+def _crop_and_resize(image: np.ndarray, header: FramesHeader, t: int, where: File) -> np.ndarray:
+    """Resample an image of the video's size like frame t, by nearest neighbour."""
     height, width = image.shape[:2]
     video_width, video_height = header.video.size
     check(
         (width, height) == (video_width, video_height),
-        path,
+        where,
         f"{width} x {height} px, the video has {video_width} x {video_height}",
         "give files of the video's own size; crop and frames.width apply to them, too",
     )
-    # With ground-truth flow, the crop does not follow the person: it is the same in all frames.
-    transform = header.crop.at(0)
+    transform = header.crop.at(t)
     # Interpolation would mix the motions on both sides of a motion boundary.
     columns, rows = (
         start + ((np.arange(length) + 0.5) / scale).astype(int)

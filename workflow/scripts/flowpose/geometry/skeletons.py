@@ -57,7 +57,8 @@ class Skeleton:
         """List for each joint the index of its counterpart on the other side, or else its own."""
         opposite = {"l": "r", "r": "l"}
         names = [joint.split("_") for joint in self.joints]
-        return [names.index([opposite.get(word, word) for word in name]) for name in names]
+        mirrored = ("_".join(opposite.get(word, word) for word in name) for name in names)
+        return [self.index.get(name, own) for own, name in enumerate(mirrored)]
 
     def sides(self, joint: str) -> list[int]:
         """Look up the indices of the right and the left joint of a name such as "knee"."""

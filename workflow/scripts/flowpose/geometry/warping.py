@@ -1,4 +1,4 @@
-"""Backward warping, and the two flow errors that need no ground truth."""
+"""Backward warping, the two flow errors that need no ground truth, and flows in a moving crop."""
 
 from functools import lru_cache
 
@@ -7,6 +7,7 @@ import numpy as np
 from jaxtyping import Float, Shaped
 
 from flowpose.arrays import Flow, Frame
+from flowpose.geometry.frames import CropTransform, TrackingCrop
 
 ErrorMap = Float[np.ndarray, "H W"]
 
@@ -60,3 +61,22 @@ def apply_homography(
     """Map points (..., n, 2) by a homography (..., 3, 3), which acts on columns (x, y, 1)."""
     mapped = points @ homography[..., :2].mT + homography[..., None, :, 2]
     return mapped[..., :2] / mapped[..., 2:]
+
+
+def flow_to_frames(flow: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flow:
+    """Convert the motion at the pixels of frame t from px of the video to px of the frames.
+
+    The result also has the motion of the crop. `flow_to_video` is the inverse.
+    """
+    return np.asarray(flow * np.float32(crop.at(t + 1).scale) + _flow_of_crop(flow, crop, t))
+
+
+def flow_to_video(flow: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flow:
+    """Convert the flow of pair t to the motion in px of the video, at the same pixels."""
+    return np.asarray((flow - _flow_of_crop(flow, crop, t)) / np.array(crop.at(t + 1).scale))
+
+
+def _flow_of_crop(like: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flow:
+    """Compute the flow of pair t if everything in the video rests, in px of the frames."""
+    grid = pixel_grid(like.shape[:2])
+    return np.asarray(crop.to_next_frame(t, grid) - grid, np.float32)

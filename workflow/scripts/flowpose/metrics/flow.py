@@ -17,7 +17,7 @@ from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
-from flowpose.geometry.warping import photometric_error
+from flowpose.geometry.warping import flow_to_video, photometric_error
 from flowpose.metrics.metric import MetricList, MetricValues
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
@@ -48,9 +48,9 @@ class FlowCase:
         true_joints: The ground truth of the joints in px, shape (T, J, 2); NaN where it is missing.
         pose_joints: The projected pose of the same method, shape (T, 14, 2), in the same form.
         frames: The T frames.
-        persons: The pixels for the photometric error in each pair. No method changes them.
-        crop: Where the frames are in the video. With a true flow, it is fixed.
-        true_flows: The dense ground truth of each pair, with its masks; or None.
+        persons: The pixels of the person in each pair. They are the same for all methods.
+        crop: Where the frames are in the video.
+        true_flows: The dense ground truth of each pair, with its occlusions; or None.
     """
 
     flows: Flows
@@ -72,8 +72,14 @@ class FlowCase:
     @cached_property
     def pixel_errors(self) -> dict[str, np.ndarray]:
         """The result of `summarise_pixel_errors` for all pairs."""
-        pairs = ((self.flows[t], true) for t, true in enumerate(iter(self.true_flows or ())))
-        return summarise_pixel_errors(pairs, self.crop.at(0).scale)
+        return summarise_pixel_errors(map(self._read_in_video, range(len(self.true_flows or ()))))
+
+    def _read_in_video(self, t: int) -> tuple[Flow, GroundTruthFlow]:
+        """Read the flow and the true flow of pair t, as motions in px of the video."""
+        assert self.true_flows is not None
+        true = self.true_flows[t]
+        flow, true_flow = (flow_to_video(item, self.crop, t) for item in (self.flows[t], true.flow))
+        return flow, GroundTruthFlow(true_flow, self.persons[t], true.occluded)
 
     def compute_photometric_error(self, t: int) -> float:
         """Compute the mean error on the person in pair t, in grey levels; NaN without a person."""
@@ -90,7 +96,7 @@ class FlowCase:
 def _epe_on_person(case: FlowCase) -> np.ndarray:
     """Mean end-point error (EPE) on the person. This and the next metrics need a true flow.
 
-    Without masks, a narrow body is drawn at the detected joints. (Baker et al., IJCV 2011)
+    All rows have [the same mask](#the-mask-of-the-person). (Baker et al., IJCV 2011)
     """
     return case.pixel_errors["person"]
 
@@ -162,8 +168,8 @@ def _outliers(case: FlowCase) -> np.ndarray:
 def _epe(case: FlowCase) -> np.ndarray:
     """Mean distance of the flow at the true joints from their motion. It needs no true flow.
 
-    The flow is interpolated bilinearly. [Even the true flow has such an
-    error](#the-epe-at-the-joints).
+    The flow is interpolated bilinearly. [This metric alone does not show a better
+    flow](#the-epe-at-the-joints).
     """
     return case.joint_errors[1]
 
@@ -180,8 +186,6 @@ def _relative_epe(case: FlowCase) -> np.ndarray:
 def _photometric_error(case: FlowCase) -> np.ndarray:
     """Mean difference on the person between a frame and the next one, warped back by the flow.
     It needs no ground truth. The adaptation itself looks at this error, so a lower one is no proof.
-
-    The person is a narrow body at the detected joints, which no method changes.
     """
     pairs = range(len(case.flows))
     return np.array([case.compute_photometric_error(t) for t in pairs])
@@ -215,13 +219,14 @@ def score_flow(
     pose: Pose,
     truth: GroundTruth,
     frames: Frames,
-    first: FirstEstimate,
+    person: FirstEstimate,
     *,
     true_flows: Stream[GroundTruthFlow] | None = None,
 ) -> dict[str, MetricValues]:
     """Compute all FLOW_METRICS, by name. `FlowCase` describes the arguments.
 
-    `pose` is that of the same method. `first` has the crop, and locates the person.
+    `pose` is that of the same method. `person` has the crop. The mask of the person is drawn from
+    it, unless the true flows have masks.
 
     Raises:
         InputError: The numbers of frames differ.
@@ -233,10 +238,11 @@ def score_flow(
         if stream is not None:
             check(len(stream) == n_frames - 1, name, f"{len(stream)} flow fields, {expected}")
     check(len(pose_joints) == n_frames, "pose", f"{len(pose_joints)} frames, {expected}")
-    persons = draw_person_masks(first.pose, first.keypoints, frames[0].shape[:2])
-    case = FlowCase(
-        flows, truth.joints_2d, pose_joints, frames, persons, first.header.crop, true_flows
-    )
+    crop = person.header.crop
+    persons = draw_person_masks(person.pose, person.keypoints, crop.size[::-1])
+    if true_flows and true_flows[0].person is not None:
+        persons = LazyStream(lambda t: true_flows[t].person, range(len(true_flows)))
+    case = FlowCase(flows, truth.joints_2d, pose_joints, frames, persons, crop, true_flows)
     return {metric.name: MetricValues(metric.compute(case)) for metric in FLOW_METRICS}
 
 
@@ -293,14 +299,11 @@ def paper_end_point_errors(flows: Flows, joints: Points2D, scale: Scale = (1, 1)
     return MetricValues(error_sums / PAPER_N_JOINTS)
 
 
-def summarise_pixel_errors(
-    pairs: Iterable[tuple[Flow, GroundTruthFlow]], scale: tuple[float, float] = (1, 1)
-) -> dict[str, np.ndarray]:
+def summarise_pixel_errors(pairs: Iterable[tuple[Flow, GroundTruthFlow]]) -> dict[str, np.ndarray]:
     """Compare flows with a dense ground truth, as the benchmarks MPI-Sintel and KITTI do.
 
     Args:
         pairs: For each pair of frames, the flow in px, and the true flow with its masks.
-        scale: Their px per px of the video, in which the errors and their thresholds are.
 
     Returns:
         Means over the pixels of all pairs, each of shape (1,): the end-point error by region, and
@@ -309,7 +312,7 @@ def summarise_pixel_errors(
     """
     totals: dict[str, np.ndarray] = defaultdict(lambda: np.zeros(2))  # sum and count
     for flow, true in pairs:
-        errors, motion = norm((flow - true.flow) / scale), norm(true.flow / scale)
+        errors, motion = norm(flow - true.flow), norm(true.flow)
         valid = is_finite(true.flow)
         values = {region: errors[mask & valid] for region, mask in _region_masks(true).items()}
         for threshold in _ACCURACY_THRESHOLDS_PX:

@@ -23,7 +23,7 @@ from flowpose.geometry.vectors import (
 )
 from flowpose.metrics.metric import MetricList, MetricValues, Scores
 from flowpose.types.ground_truth import GroundTruth
-from flowpose.types.pose import Keypoints, Pose, RefinedPose
+from flowpose.types.pose import Keypoints, Pose
 
 POSE_METRICS = MetricList()
 # The kinds of frames that the scores flag, and that the table counts.
@@ -308,7 +308,7 @@ def _jerk(case: PoseCase) -> np.ndarray:
 
 
 def score_pose(
-    refined: RefinedPose,
+    pose: Pose,
     first: Pose,
     truth: GroundTruth,
     keypoints: Keypoints,
@@ -324,14 +324,13 @@ def score_pose(
         InputError: The pose lacks joints of the first estimate. Or the ground truth has another
             number of frames, or is for images of another size.
     """
-    pose = refined.pose
     _check_joints(pose, first, truth)
     true_2d = truth.metro_joints_2d()
     has_truth = is_finite(truth.joints_3d).any(1) | is_finite(true_2d).any(1)
     counts = (first.estimated | has_truth)[:, None]
     estimated_3d = is_finite(first.joints_3d) & counts
     estimated_2d = is_finite(first.joints_2d) & counts
-    detected = keypoints.apply_repairs(refined.repairs).detected_joints()
+    detected = keypoints.apply_repairs(pose.repairs).detected_joints()
     _check_person_size(true_2d, detected)
     if not is_finite(true_2d).any():
         _check_axes(truth.joints_3d, detected)
@@ -343,7 +342,7 @@ def score_pose(
     scored = np.all((is_finite(truth.joints_3d) & estimated_3d)[:, HIPS], axis=1)
     return Scores(
         metrics={metric.name: MetricValues(metric.compute(case)) for metric in POSE_METRICS},
-        flags={"scored": scored, **_flag_repairs(refined)},
+        flags={"scored": scored, **_flag_repairs(pose)},
         rate_hz=frame_rate(truth.time),
         has_person=bool(first.estimated.any()),
     )
@@ -359,9 +358,9 @@ def _check_joints(pose: Pose, first: Pose, truth: GroundTruth) -> None:
     check(is_complete, "the pose", "it lacks joints that the first estimate has")
 
 
-def _flag_repairs(refined: RefinedPose) -> dict[str, FrameMask]:
+def _flag_repairs(pose: Pose) -> dict[str, FrameMask]:
     """Find the frames that were interpolated, repaired or masked."""
-    estimated, repairs = refined.pose.estimated, refined.repairs
+    estimated, repairs = pose.estimated, pose.repairs
     return {
         "interpolated": ~estimated & estimated.any(),
         "repaired": repairs.repaired if repairs else np.zeros_like(estimated),

@@ -5,6 +5,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import File
 from flowpose.errors import check, wrap_parse_errors
+from flowpose.formats import PoseAxes
 from flowpose.geometry.skeletons import HUMAN36M_17
 from flowpose.readers.keypoints import parse_mmpose
 from flowpose.readers.npz import as_float_array
@@ -59,11 +60,12 @@ def read_motionbert(file: File) -> Joints:
     return Joints(str(file), np.arange(len(points)), HUMAN36M_17, points, in_image=True)
 
 
-def read_videopose3d_joints(file: File) -> Joints:
+def read_videopose3d_joints(file: File, axes: PoseAxes = "camera") -> Joints:
     """Read the `.npy` that VideoPose3D's `run.py` writes with `--viz-export`.
 
     Args:
         file: The 17 joints of Human3.6M in every frame of the video, in m, shape (F, 17, 3).
+        axes: Their axes; see `Joints`.
 
     Returns:
         The joints as they are.
@@ -72,7 +74,8 @@ def read_videopose3d_joints(file: File) -> Joints:
         InputError: The file is malformed, or has another shape.
     """
     points = _read_npy(file)
-    return Joints(str(file), np.arange(len(points)), HUMAN36M_17, points, n_frames=len(points))
+    frames = np.arange(len(points))
+    return Joints(str(file), frames, HUMAN36M_17, points, axes=axes, n_frames=len(points))
 
 
 def _read_npy(file: File) -> Float[np.ndarray, "n 17 3"]:

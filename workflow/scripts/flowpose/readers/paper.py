@@ -125,7 +125,7 @@ def read_metro(file: File) -> Joints:
         skeleton=METRO_14,
         points=np.array([record.joints for record in records], np.float32),
         camera=WeakCamera(np.array([record.camera for record in records], np.float32), crop),
-        in_crop_camera=True,
+        axes="crop",
         numbering="either",
         n_frames=int(frames[-1]) + 1,
     )

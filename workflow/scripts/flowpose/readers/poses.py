@@ -12,6 +12,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import File, Indices
 from flowpose.errors import check, wrap_parse_errors
+from flowpose.formats import PoseAxes
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, find_skeleton
 from flowpose.readers.npz import (
     Arrays,
@@ -74,14 +75,13 @@ def _parse_detections(arrays: Arrays, file: File) -> Detections:
     )
 
 
-def read_npz_joints(file: File, axes: str = "camera") -> Joints:
+def read_npz_joints(file: File, axes: PoseAxes = "camera") -> Joints:
     """Read the 3D joints of any tool from an npz file.
 
     Args:
         file: An npz with the names `joints` (J,) and `joints_3d` (F, J, 3), in m with any origin.
             Missing joints are NaN. It may also have the arrays of `read_npz_detections`.
-        axes: "crop" if the estimator saw only a crop around the person, so that its z points at
-            them. Otherwise "camera", which also accepts the fixed axes of a room.
+        axes: The axes of `joints_3d`; see `Joints`.
 
     Returns:
         The joints. If there are 2D joints, only for the frames that have both.
@@ -98,7 +98,7 @@ def read_npz_joints(file: File, axes: str = "camera") -> Joints:
         skeleton = find_skeleton(get_strings(arrays, file, "joints"), f"{file}: joints")
         points = get_numbers(arrays, file, "joints_3d", "frames", len(skeleton), 3)
         joints = make_joints(points, skeleton, source)
-    return replace(joints, in_crop_camera=axes == "crop")
+    return replace(joints, axes=axes)
 
 
 def read_mediapipe_detections(file: File, camera: str) -> Detections:
@@ -164,7 +164,7 @@ def read_phalp_detections(file: File) -> Detections:
     return detections
 
 
-def read_phalp_joints(file: File) -> Joints:
+def read_phalp_joints(file: File, axes: PoseAxes = "crop") -> Joints:
     """Read the longest track in 4D-Humans' `demo_<video>.pkl`.
 
     Returns:
@@ -182,14 +182,15 @@ def read_phalp_joints(file: File) -> Joints:
     rows = track_ids == longest_id
     source = f"{file}: 3d_joints"
     joints = joints_from_detections(detections.select_rows(rows), joints_3d[rows], source)
-    return replace(joints, in_crop_camera=True)
+    return replace(joints, axes=axes)
 
 
-def read_trc(file: File) -> Joints:
+def read_trc(file: File, axes: PoseAxes = "world") -> Joints:
     """Read the markers of OpenCap, Pose2Sim or OpenSim from a TRC file.
 
     Args:
-        file: Has markers with names such as `LHip`, in m or mm, in any coordinate system.
+        file: Has markers with names such as `LHip`, in m or mm.
+        axes: Their axes; see `Joints`.
 
     Returns:
         The markers in m, for the frames that have any. Missing markers are NaN.
@@ -218,7 +219,7 @@ def read_trc(file: File) -> Joints:
     if is_constant.any() and not is_constant.all():
         _log.warning("%s: the depths of the markers never change. %s", file, FLAT_POSE_REMEDY)
     skeleton = find_skeleton(markers, f"{file}: markers")
-    return Joints(str(file), frames, skeleton, points[frames], n_frames=len(points))
+    return Joints(str(file), frames, skeleton, points[frames], axes=axes, n_frames=len(points))
 
 
 def _read_phalp(file: File) -> tuple[Detections, Indices, Float[np.ndarray, "n 14 3"]]:

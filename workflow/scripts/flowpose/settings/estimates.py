@@ -13,7 +13,7 @@ from pydantic import (
 from pydantic_core import CoreSchema
 
 from flowpose._utils.validation import Model, make_error
-from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS
+from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS, PoseAxes
 from flowpose.settings.fields import (
     File,
     FilePattern,
@@ -30,7 +30,7 @@ _OTHER_TYPES = {
     "idx": Index,
     "person_id": Index,
     "person": Person,
-    "axes": Literal["camera", "crop"],
+    "axes": PoseAxes,
 }
 
 

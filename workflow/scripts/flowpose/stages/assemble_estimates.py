@@ -12,6 +12,7 @@ from flowpose.pose.assembly.first_estimate import assemble_pose, make_empty_esti
 from flowpose.pose.assembly.following import follow_person
 from flowpose.pose.assembly.frame_choice import choose_frames
 from flowpose.pose.assembly.numbering import convert_detections_to_video
+from flowpose.pose.assembly.placement import warn_of_turning_camera
 from flowpose.pose.assembly.sources import (
     Sources,
     match_person,
@@ -35,7 +36,6 @@ def assemble_estimates(
     *,
     video: VideoInput | None = None,
     header: FramesHeader | None = None,
-    fixed_crop: bool = False,
     calibrated_size: Size | None = None,
     progress: Progress = iter,
 ) -> FirstEstimate:
@@ -47,7 +47,6 @@ def assemble_estimates(
         video: The video. Without it, there is a sparse flow only if the sources are tracks.
         header: The frames that were extracted. None if all sources are tracks: then the frames are
             chosen here, and none is decoded.
-        fixed_crop: Whether a crop around the person must not move.
         calibrated_size: The size of the video to which `intrinsics` belong, px, if that is known.
 
     Returns:
@@ -58,7 +57,7 @@ def assemble_estimates(
         InputError: The estimates are of another video or person, or are not plausible.
     """
     assert sources.keypoints is not None
-    header = header or _choose_tracked_frames(video, sources, settings, fixed_crop)
+    header = header or _choose_tracked_frames(video, sources, settings)
     header = _add_intrinsics(header, settings, calibrated_size)
     if sources.has_nobody and not isinstance(sources.pose, Joints):
         _log.warning("nobody was found, so this sequence keeps its first flow")
@@ -79,11 +78,13 @@ def assemble_estimates(
     if flow and detections.is_external:
         check_keypoints(keypoints, flow.joints, header, detections.source)
     joint_flow, background = flow or (None, None)
+    if joints and joints.axes == "world":
+        warn_of_turning_camera(background, header, joints.source)
     return FirstEstimate(header, pose, keypoints, joint_flow, background, track)
 
 
 def _choose_tracked_frames(
-    video: VideoInput | None, sources: Sources, settings: VideoSettings, fixed_crop: bool
+    video: VideoInput | None, sources: Sources, settings: VideoSettings
 ) -> FramesHeader:
     """Choose the frames as `extract_frames` does, from the first to the last with the person."""
     tracks = sources.keypoints
@@ -95,9 +96,7 @@ def _choose_tracked_frames(
 
         whole = probe_video(video, fps=settings.fps)
     name = tracks.source if video is None else video
-    return choose_frames(
-        name, whole, sources, settings, only_with_person=True, fixed_crop=fixed_crop
-    )
+    return choose_frames(name, whole, sources, settings, only_with_person=True)
 
 
 def _describe_track(tracks: Tracks, header: FramesHeader, settings: VideoSettings) -> TrackInfo:

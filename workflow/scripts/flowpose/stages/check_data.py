@@ -15,7 +15,6 @@ from flowpose.stages.assemble_truth import assemble_truth
 from flowpose.stages.extract_frames import extract_frames
 from flowpose.types.estimates import Joints
 from flowpose.types.people import Tracks
-from flowpose.types.pose import RefinedPose
 
 
 @dataclass(frozen=True)
@@ -65,4 +64,4 @@ def _score_first_estimate(files: SequenceFiles, threads: int) -> Scores:
         sources, settings, header=header, calibrated_size=files.calibrated_size
     )
     truth = assemble_truth(read_source("truth", files.truth), header)
-    return score_pose(RefinedPose(first.pose), first.pose, truth, first.keypoints, header.crop)
+    return score_pose(first.pose, first.pose, truth, first.keypoints, header.crop)

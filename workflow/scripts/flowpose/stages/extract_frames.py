@@ -15,7 +15,6 @@ def extract_frames(
     settings: VideoSettings,
     *,
     only_with_person: bool = False,
-    fixed_crop: bool = False,
     threads: int = 1,
     progress: Progress = iter,
 ) -> FrameExtraction:
@@ -26,7 +25,6 @@ def extract_frames(
         sources: The estimates, if the choice needs them; see `choose_frames`.
         settings: Its keys `fps`, `frames`, `crop` and `person` are used.
         only_with_person: Whether to use only the part of the video that has the person.
-        fixed_crop: Whether a crop around the person must not move.
         threads: Number of decoder threads.
 
     Returns:
@@ -36,7 +34,5 @@ def extract_frames(
         InputError: The video is damaged, too short or too small, or the crop does not fit.
     """
     whole = probe_video(video, threads, settings.fps)
-    header = choose_frames(
-        video, whole, sources, settings, only_with_person=only_with_person, fixed_crop=fixed_crop
-    )
+    header = choose_frames(video, whole, sources, settings, only_with_person=only_with_person)
     return FrameExtraction(video, header, settings.fps, settings.frames.jpeg, threads, progress)

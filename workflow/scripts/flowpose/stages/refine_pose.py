@@ -93,7 +93,7 @@ def refine_pose(
     pose = add_feet(pose, keypoints, camera, time)
     pose = pose.with_detections(keypoints.detected_joints(), observations.confidence)
     pose = add_world_frame(pose.in_first_camera(motion))
-    return RefinedPose(pose.round(), repairs, energy_history)
+    return RefinedPose(replace(pose.round(), repairs=repairs), energy_history)
 
 
 class _Start(NamedTuple):

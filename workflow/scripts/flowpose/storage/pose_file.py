@@ -50,7 +50,7 @@ def write_pose(
 
 
 def _add_pose(h5: h5py.File, refined: RefinedPose) -> None:
-    """Store a pose in a file, so that `read_pose` and `read_repairs` can read it."""
+    """Store a pose in a file, so that `read_pose` can read it."""
     pose = refined.pose
     for name in ("joints_3d", "joints_2d", "fused_2d", "feet", "confidence"):
         if (array := getattr(pose, name)) is not None:
@@ -70,8 +70,8 @@ def _add_pose(h5: h5py.File, refined: RefinedPose) -> None:
         h5.attrs["focal_length_px"] = focal_length
     if refined.loss is not None:
         add(h5, "loss", refined.loss, axes="step")
-    if refined.repairs is not None:
-        _add_repairs(h5, refined.repairs)
+    if pose.repairs is not None:
+        _add_repairs(h5, pose.repairs)
 
 
 def read_pose(path: File) -> Pose:
@@ -89,19 +89,10 @@ def read_pose(path: File) -> Pose:
                 read(h5, "camera_rotation") if "camera_rotation" in h5 else None,
                 h5.attrs.get("focal_length_px"),
             ),
+            repairs=read_fields(h5, Repairs) if "repaired" in h5 else None,
             traits=_read_traits(h5),
             paper=_read_paper_variables(h5),
         )
-
-
-def read_repairs(path: File) -> Repairs | None:
-    """Read the left/right swaps and the outliers of pose_k.h5, or None if it stores no repairs.
-
-    Raises:
-        InputError: The file is missing or damaged, or an array has the wrong shape.
-    """
-    with open_file(path) as h5:
-        return read_fields(h5, Repairs) if "repaired" in h5 else None
 
 
 def write_keypoints(
@@ -203,6 +194,8 @@ def _add_repairs(h5: h5py.File, repairs: Repairs) -> None:
     add(h5, "keypoints_swapped", repairs.keypoints_swapped, axes=swap_axes)
     add(h5, "pose_swapped", repairs.pose_swapped, axes=swap_axes)
     add(h5, "outliers", repairs.outliers, axes="frame joint", joints=METRO_14.joints)
+    if repairs.depth_mirrored is not None:
+        add(h5, "depth_mirrored", repairs.depth_mirrored, axes="frame")
 
 
 def _add_traits(h5: h5py.File, traits: EstimateTraits, n_frames: int) -> None:

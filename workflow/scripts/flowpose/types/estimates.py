@@ -10,6 +10,7 @@ from jaxtyping import Bool, Float, Int
 
 from flowpose.arrays import Indices, Pixels, Size
 from flowpose.errors import check
+from flowpose.formats import PoseAxes
 from flowpose.geometry.frames import VideoInfo
 from flowpose.geometry.skeletons import HIPS, METRO_14, Skeleton, convert_joints, find_sources
 from flowpose.geometry.vectors import is_finite, mask_points, norm
@@ -110,8 +111,8 @@ class Joints(Estimates):
         points: The 3D positions, shape (n, J, 3).
         joints_2d: The joints in px of the video, shape (n, J, 2), if there is no `camera`.
         camera: The estimator's weak-perspective camera, if it has one.
-        in_crop_camera: Whether the joints are in the axes of a virtual camera that looks at the
-            person, because the estimator saw only a crop. See `rotate_from_crop_camera`.
+        axes: Those of each frame's "camera"; of a virtual camera that looks at the person, if the
+            estimator saw only a "crop"; or any fixed ones of the "world".
         needs_lifting: Whether the joints are MediaPipe's, whose depth the lifting network corrects.
         in_image: Whether the joints are in image coordinates instead of m. Their rows are then
             those of the keypoints, and not frames. `back_project` converts them.
@@ -122,7 +123,7 @@ class Joints(Estimates):
     points: Float[np.ndarray, "n J 3"]
     joints_2d: Float[np.ndarray, "n J 2"] | None = None
     camera: WeakCamera | None = None
-    in_crop_camera: bool = False
+    axes: PoseAxes = "camera"
     needs_lifting: bool = False
     in_image: bool = False
     in_boxes: bool = False
@@ -259,7 +260,7 @@ def joints_from_detections(
         skeleton,
         points[rows],
         joints_2d=mask_points(detections.points[rows], detected[rows]),
-        in_crop_camera=mediapipe,
+        axes="crop" if mediapipe else "camera",
         needs_lifting=mediapipe,
         n_frames=detections.n_frames,
         image_size=detections.image_size,

@@ -49,6 +49,42 @@ class PaperVariables:
 
 
 @dataclass(frozen=True)
+class Repairs:
+    """The left/right swaps and outliers that the refinement has detected.
+
+    Attributes:
+        keypoints_swapped: In which LIMB_GROUPS the keypoints are swapped, shape (T, 3).
+        pose_swapped: In which LIMB_GROUPS the 3D estimate is swapped, shape (T, 3).
+        outliers: Which keypoints are outliers, shape (T, 14). The joints are in their order after
+            the swaps are undone.
+        depth_mirrored: The frames in which the depth of the 3D estimate is mirrored, shape (T,).
+    """
+
+    keypoints_swapped: Bool[np.ndarray, "T 3"]
+    pose_swapped: Bool[np.ndarray, "T 3"]
+    outliers: Bool[np.ndarray, "T 14"]
+    depth_mirrored: FrameMask | None = None
+
+    @property
+    def repaired(self) -> FrameMask:
+        """The mask of the frames with a left/right swap in the keypoints or in the pose."""
+        return (self.keypoints_swapped | self.pose_swapped).any(1)
+
+    def summary(self) -> list[str]:
+        """Describe each swapped limb group and each joint with outliers in a line of the log."""
+        lines = []
+        swaps = {"keypoints": self.keypoints_swapped, "pose": self.pose_swapped}
+        for source, swapped in swaps.items():
+            for group, mask in zip(LIMB_GROUPS, swapped.T, strict=True):
+                if frames := np.flatnonzero(mask).tolist():
+                    lines.append(f"{source}: left and right {group} swapped in frames {frames}")
+        for joint, mask in zip(METRO_14.joints, self.outliers.T, strict=True):
+            if frames := np.flatnonzero(mask).tolist():
+                lines.append(f"keypoints: {joint} is ignored as an outlier in frames {frames}")
+        return lines
+
+
+@dataclass(frozen=True)
 class Pose:
     """The 3D pose of one person in T frames.
 
@@ -70,6 +106,8 @@ class Pose:
             estimate has no rotation, and is in the axes of each frame's camera.
         residual: How far each refined joint is from its keypoint, in m at the person, shape
             (T, 14). It is NaN without a keypoint. A first estimate has none.
+        repairs: The swaps and outliers that the refinement has found in its inputs. None if it has
+            not searched for any.
         traits: What is still to be mended, if this is an estimate.
         paper: What only the paper's method needs.
     """
@@ -84,6 +122,7 @@ class Pose:
     camera_to_world: Transform | None = None
     camera_estimate: CameraEstimate = field(default_factory=CameraEstimate)
     residual: Weights | None = None
+    repairs: Repairs | None = None
     traits: EstimateTraits = field(default_factory=EstimateTraits)
     paper: PaperVariables = field(default_factory=PaperVariables)
 
@@ -204,40 +243,6 @@ class Pose:
 
 
 @dataclass(frozen=True)
-class Repairs:
-    """The left/right swaps and outliers that the refinement has detected.
-
-    Attributes:
-        keypoints_swapped: In which LIMB_GROUPS the keypoints are swapped, shape (T, 3).
-        pose_swapped: In which LIMB_GROUPS the 3D estimate is swapped, shape (T, 3).
-        outliers: Which keypoints are outliers, shape (T, 14). The joints are in their order after
-            the swaps are undone.
-    """
-
-    keypoints_swapped: Bool[np.ndarray, "T 3"]
-    pose_swapped: Bool[np.ndarray, "T 3"]
-    outliers: Bool[np.ndarray, "T 14"]
-
-    @property
-    def repaired(self) -> FrameMask:
-        """The mask of the frames with a left/right swap in the keypoints or in the pose."""
-        return (self.keypoints_swapped | self.pose_swapped).any(1)
-
-    def summary(self) -> list[str]:
-        """Describe each swapped limb group and each joint with outliers in a line of the log."""
-        lines = []
-        swaps = {"keypoints": self.keypoints_swapped, "pose": self.pose_swapped}
-        for source, swapped in swaps.items():
-            for group, mask in zip(LIMB_GROUPS, swapped.T, strict=True):
-                if frames := np.flatnonzero(mask).tolist():
-                    lines.append(f"{source}: left and right {group} swapped in frames {frames}")
-        for joint, mask in zip(METRO_14.joints, self.outliers.T, strict=True):
-            if frames := np.flatnonzero(mask).tolist():
-                lines.append(f"keypoints: {joint} is ignored as an outlier in frames {frames}")
-        return lines
-
-
-@dataclass(frozen=True)
 class Keypoints:
     """The METRO_14 joints of one person, as a 2D detector has found them in T frames.
 
@@ -302,10 +307,8 @@ class RefinedPose:
     """The result of a refinement, or the initial estimate.
 
     Attributes:
-        repairs: The swaps and outliers in the inputs. None if they were not searched for.
         loss: The energy at the start and after each iteration. None for the initial estimate.
     """
 
     pose: Pose
-    repairs: Repairs | None = None
     loss: Values | None = None

@@ -17,7 +17,7 @@ from flowpose.metrics.metric import Metric, MetricValues, Scores
 from flowpose.metrics.sequence import METRICS_BY_NAME, read_scores, select_series
 from flowpose.pose.kinematics.comparison import PoseComparison
 from flowpose.storage.flow_file import open_flows
-from flowpose.storage.pose_file import read_repairs
+from flowpose.storage.pose_file import read_pose
 from flowpose.storage.truth_file import read_truth
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
@@ -129,4 +129,4 @@ def read_evaluation(
         InputError: A file is missing or damaged.
     """
     results = [read_scores(path) for path in dict.fromkeys(scores)]
-    return Evaluation(read_truth(truth), results, [*dict.fromkeys(flows)], read_repairs(pose))
+    return Evaluation(read_truth(truth), results, [*dict.fromkeys(flows)], read_pose(pose).repairs)

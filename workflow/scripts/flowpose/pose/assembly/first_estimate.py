@@ -12,6 +12,7 @@ import numpy as np
 from flowpose.arrays import (
     FrameMask,
     Joints2D,
+    Joints3D,
 )
 from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera
 from flowpose.geometry.frames import FramesHeader
@@ -24,7 +25,12 @@ from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.pose.assembly.agreement import check_pose_fits_keypoints, check_same_person
 from flowpose.pose.assembly.checks import check_in_frames
 from flowpose.pose.assembly.numbering import check_length, warn_of_unclear_numbering
-from flowpose.pose.assembly.placement import fit_root_translation, rotate_to_camera_axes
+from flowpose.pose.assembly.placement import (
+    check_stated_axes,
+    fit_root_translation,
+    rotate_to_camera_axes,
+    turn_from_crop_camera,
+)
 from flowpose.pose.assembly.plausibility import (
     check_shape,
     check_size,
@@ -145,12 +151,9 @@ def _place_pose(
 ) -> tuple[Pose, FrameMask]:
     """Turn and move joints so that they project to the targets. Also tell where that has failed."""
     joints_3d, pixels = resampled.points, targets.detected_joints()
-    # Estimators that see only a crop always have the camera's axes.
-    if joints.camera is None and not joints.in_crop_camera:
-        joints_3d = rotate_to_camera_axes(joints_3d, pixels, camera, joints.source)
     is_checked = joints.camera is None and joints.is_external
     if is_checked:
-        check_shape(joints_3d, pixels, header, joints.source)
+        joints_3d = _apply_axes(joints, joints_3d, pixels, header, camera)
     translation, failed = fit_root_translation(
         joints_3d,
         pixels,
@@ -163,7 +166,7 @@ def _place_pose(
     # MediaPipe's pose always comes with its own keypoints, and often fits them badly.
     if is_checked and not joints.needs_lifting:
         estimated = mask_points(joints_3d, ~missing[:, None])
-        if joints.in_crop_camera:
+        if joints.axes == "crop":
             estimated = rotate_from_crop_camera(estimated, translation)
         check_pose_fits_keypoints(estimated, targets, camera, sources)
     pose = Pose(
@@ -172,12 +175,36 @@ def _place_pose(
         # The paper refines METRO's own projection, so that one is kept.
         camera.project(joints_3d + translation[:, None]) if joints.camera is None else pixels,
         missing=tuple(np.flatnonzero(missing).tolist()),
-        traits=EstimateTraits(joints.in_crop_camera, joints.needs_lifting),
+        traits=EstimateTraits(joints.axes == "crop", joints.needs_lifting),
         paper=PaperVariables(resampled.camera if header.video.aspect == 1 else None),
     )
     if joints.is_external:
         check_in_frames(pose, header, joints.source)
     return pose, failed
+
+
+def _apply_axes(
+    joints: Joints,
+    joints_3d: Joints3D,
+    pixels: Joints2D,
+    header: FramesHeader,
+    camera: PinholeCamera,
+) -> Joints3D:
+    """Turn a pose in the axes of the world into the camera's. Check any other axes."""
+    # MediaPipe's axes are known.
+    if joints.needs_lifting:
+        check_shape(joints_3d, pixels, header, joints.source)
+        return joints_3d
+    stated = joints_3d
+    if joints.axes == "crop":
+        stated = turn_from_crop_camera(joints_3d, pixels, camera, header.time)
+    rotated, angle_deg = rotate_to_camera_axes(stated, pixels, camera)
+    # A mirrored pose needs a half turn, too. Its message is more useful.
+    check_shape(rotated, pixels, header, joints.source)
+    if joints.axes == "world":
+        return rotated
+    check_stated_axes(angle_deg, joints.axes, joints.source)
+    return joints_3d
 
 
 def _fill_empty_frames(keypoints: Keypoints, pose_2d: Joints2D) -> Keypoints:
@@ -203,7 +230,8 @@ def _assemble_from_2d(
     keypoints = select_keypoints(detections, header, None)
     joints_2d = fill_gaps(keypoints.detected_joints(), header.time)
     weights = is_finite(joints_2d).astype(float)
-    joints_3d = lift_pose(joints_2d, weights, camera, header.time)
+    lifted = lift_pose(joints_2d, weights, camera, header.time)
+    joints_3d = turn_from_crop_camera(lifted, joints_2d, camera, header.time)
     source = detections.source
     translation, _ = fit_root_translation(
         joints_3d, joints_2d, weights, camera, header, where=source, strict=detections.is_external
@@ -213,7 +241,7 @@ def _assemble_from_2d(
         translation,
         joints_2d,
         missing=tuple(np.flatnonzero(~detected.any(1)).tolist()),
-        traits=EstimateTraits(in_crop_camera=True, needs_lifting=True),
+        traits=EstimateTraits(needs_lifting=True),
         paper=PaperVariables(keypoints=with_confidence.astype(np.float32)),
     )
     if detections.is_external:

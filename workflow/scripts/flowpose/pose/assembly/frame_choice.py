@@ -2,7 +2,6 @@
 
 from functools import partial
 
-from flowpose.arrays import Box
 from flowpose.geometry.frames import FramesHeader
 from flowpose.pose.assembly.sources import Sources, select_detections
 from flowpose.settings import VideoSettings
@@ -18,7 +17,6 @@ def choose_frames(
     settings: VideoSettings,
     *,
     only_with_person: bool,
-    fixed_crop: bool,
 ) -> FramesHeader:
     """Choose the frames that are used, and their crop. Nothing is decoded.
 
@@ -29,7 +27,6 @@ def choose_frames(
         settings: Its keys `frames`, `crop` and `person` are used.
         only_with_person: Whether to leave out the frames before the person enters, and after they
             leave. Other tools' estimates have frames of their own, which must stay.
-        fixed_crop: Whether the crop must not move. A true flow does not contain its motion.
 
     Raises:
         InputError: The video is too short or too small, the crop does not fit, or there is no such
@@ -38,15 +35,11 @@ def choose_frames(
     frame_range = None
     if only_with_person and sources.keypoints and not sources.has_nobody:
         frame_range = select_detections(sources.keypoints, settings.person).frame_range
-    crop: Box | CropFinder | None
-    if settings.crop == "person":
-        crop = _follow_person(sources, settings, fixed_crop)
-    else:
-        crop = settings.crop
+    crop = _follow_person(sources, settings) if settings.crop == "person" else settings.crop
     return select_frames(video, whole, settings.frames, crop, frame_range)
 
 
-def _follow_person(sources: Sources, settings: VideoSettings, fixed_crop: bool) -> CropFinder:
+def _follow_person(sources: Sources, settings: VideoSettings) -> CropFinder:
     """Make the function that finds the crop around the person."""
     # Only here, so that frames with a given crop do not wait for this import.
     from flowpose.pose.assembly.person_crop import choose_person_crop
@@ -55,5 +48,5 @@ def _follow_person(sources: Sources, settings: VideoSettings, fixed_crop: bool) 
     detections = select_detections(sources.keypoints, settings.person)
     if isinstance(sources.pose, Tracks) and len(detections.crowded_frames):
         detections = select_detections(sources.pose, settings.person)
-    max_side = None if fixed_crop else settings.frames.max_side
+    max_side = settings.frames.max_side
     return partial(choose_person_crop, detections, max_side=max_side, person=settings.person)

@@ -8,37 +8,84 @@ from flowpose.arrays import (
     FrameMask,
     Joints2D,
     Joints3D,
+    Times,
     Vectors,
     Weights,
 )
 from flowpose.errors import check
-from flowpose.geometry.camera import PinholeCamera, solve_translation
+from flowpose.formats import PoseAxes
+from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera, solve_translation
 from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.interpolation import resample_linear
+from flowpose.geometry.interpolation import fill_gaps, resample_linear
 from flowpose.pose.assembly.plausibility import format_frames
+from flowpose.types.flow import BackgroundFlow
 
 # With at least this many keypoints, a frame is bad if no root translation fits them.
 _MIN_KEYPOINTS_FOR_TRANSLATION = 7
-# Poses in camera coordinates may be rotated by up to 20 degrees against their keypoints. A larger
-# rotation than this means that they have other axes.
-_MAX_CAMERA_ROTATION_DEG = 30
+# The guided method corrects a rotation of the whole pose. From this angle on, that gain is more
+# likely due to wrong axes than to an error of the estimator.
+_DOUBTFUL_ROTATION_DEG = 10
+# No estimator errs by this much throughout a video.
+_MAX_ROTATION_DEG = 45
 
 _log = logging.getLogger(__name__)
 
 
 def rotate_to_camera_axes(
-    joints_3d: Joints3D, joints_2d: Joints2D, camera: PinholeCamera, where: str
-) -> Joints3D:
-    """Rotate joints (m) with other axes, such as z up, so that they project to `joints_2d` (px)."""
+    joints_3d: Joints3D, joints_2d: Joints2D, camera: PinholeCamera
+) -> tuple[Joints3D, float]:
+    """Fit one rotation for all frames, with which a pose (m) projects to `joints_2d` (px).
+
+    Returns:
+        The rotated joints, and the angle of the rotation in degrees.
+    """
     # This import takes longer than all the rest for MediaPipe's poses, which do not need it.
     from flowpose.geometry.orientation import solve_rotation
 
     rotation = solve_rotation(joints_3d, joints_2d, camera)
-    angle = np.degrees(rotation.magnitude())
-    if angle < _MAX_CAMERA_ROTATION_DEG:
-        return joints_3d
-    _log.warning("%s: the axes differ from the camera's, rotated by %.0f degrees", where, angle)
-    return joints_3d @ rotation.as_matrix().T
+    return joints_3d @ rotation.as_matrix().T, float(np.degrees(rotation.magnitude()))
+
+
+def turn_from_crop_camera(
+    joints_3d: Joints3D, joints_2d: Joints2D, camera: PinholeCamera, time: Times
+) -> Joints3D:
+    """Turn a pose (m) from the axes of a camera that looks at `joints_2d` (px) to the real ones."""
+    rays = camera.unproject(fill_gaps(joints_2d, time))
+    centres = np.ma.masked_invalid(rays).mean(1).filled(0)
+    return rotate_from_crop_camera(joints_3d, np.column_stack([centres, np.ones(len(centres))]))
+
+
+def check_stated_axes(angle_deg: float, axes: PoseAxes, where: str) -> None:
+    """Warn if a pose must be rotated by a large angle to fit its keypoints.
+
+    Raises:
+        InputError: The angle is too large for an error of its estimator.
+    """
+    problem = f"with axes: {axes}, the pose is rotated by {angle_deg:.0f} degrees against the image"
+    remedy = "if it has the axes of the room, such as y along gravity, set axes: world"
+    check(angle_deg < _MAX_ROTATION_DEG, where, problem, remedy)
+    if angle_deg > _DOUBTFUL_ROTATION_DEG:
+        message = "%s: %s. This counts as its error, and so as a gain of the refinement (%s)"
+        _log.warning(message, where, problem, remedy)
+
+
+def warn_of_turning_camera(
+    background: BackgroundFlow | None, header: FramesHeader, where: str
+) -> None:
+    """Warn that a pose in the axes of the world needs a camera at rest, if this one turns."""
+    from flowpose.world.camera_motion import estimate_camera
+
+    rotation = estimate_camera(background, header).rotation
+    if rotation is None:
+        return
+    cosines = (np.trace(rotation, axis1=1, axis2=2) - 1) / 2
+    angle_deg = np.degrees(np.arccos(cosines.clip(-1, 1))).max()
+    if angle_deg > _DOUBTFUL_ROTATION_DEG:
+        message = (
+            "%s: axes: world needs a camera at rest, but this one turns by %.0f degrees. That "
+            "counts as an error of the pose (give it in the axes of each frame's camera)"
+        )
+        _log.warning(message, where, angle_deg)
 
 
 def fit_root_translation(

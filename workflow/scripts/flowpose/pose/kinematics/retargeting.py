@@ -1,10 +1,13 @@
 """Giving a refined pose back in the skeleton of its estimator."""
 
 import numpy as np
+from jaxtyping import Float
 
-from flowpose.arrays import Joints3D, Points3D
-from flowpose.geometry.skeletons import HIPS, METRO_14, Skeleton, convert_joints
-from flowpose.geometry.vectors import fit_similarity, norm, root_relative
+from flowpose.arrays import Points3D, Times
+from flowpose.geometry.interpolation import fill_gaps
+from flowpose.geometry.skeletons import HIPS, LIMB_GROUPS, METRO_14, Skeleton, convert_joints
+from flowpose.geometry.vectors import fit_similarity, mask_points, norm, root_relative
+from flowpose.types.pose import Pose, Repairs
 
 # A neighbour's weight falls with this power of its distance. So only the nearest ones count.
 _DISTANCE_POWER = 4
@@ -13,30 +16,61 @@ _MIN_DISTANCE_M = 1e-6
 
 
 def retarget_pose(
-    given: Points3D, skeleton: Skeleton, estimate: Joints3D, refined: Joints3D
+    given: Points3D, skeleton: Skeleton, estimate: Pose, refined: Pose, time: Times
 ) -> Points3D:
     """Move the joints of any skeleton as the refinement has moved its METRO_14 joints.
 
-    Any other joint turns and grows with the whole body, and then follows its nearest neighbours.
+    Any other joint is repaired with its limb. It then turns and grows with the whole body, and
+    follows its nearest neighbours.
 
     Args:
-        given: The estimator's joints without gaps, m, shape (T, J, 3).
-        estimate: Their METRO_14 joints after they were turned into the camera's axes, m.
-        refined: The refined joints in those axes, m.
+        given: The estimator's joints, m, shape (T, J, 3); NaN where they are missing.
+        estimate: The first estimate that was made of them.
+        refined: The result of a refinement.
+        time: The time of each frame, s, shape (T,).
 
     Returns:
         The joints in m, shape (T, J, 3). They have the axes of `given`, and its middle of the hips.
     """
-    main = convert_joints(given, skeleton, METRO_14)
-    hips = main[:, HIPS].mean(1, keepdims=True)
+    is_used = estimate.estimated & refined.estimated
+    given = mask_points(given, is_used[:, None])
+    hips = convert_joints(given, skeleton, METRO_14)[:, HIPS].mean(1, keepdims=True)
+    main = convert_joints(given - hips, skeleton, METRO_14)[is_used]
     # A head that the skeleton lacks was only guessed.
     has_joint = np.isfinite(main).all((0, 2))
-    given, main = given - hips, (main - hips)[:, has_joint]
-    estimate, refined = (root_relative(joints)[:, has_joint] for joints in (estimate, refined))
-    refined = refined @ fit_similarity(estimate.reshape(-1, 3), main.reshape(-1, 3))
+    first = root_relative(estimate.joints_3d.astype(float))[is_used]
+    to_camera = fit_similarity(*(joints[:, has_joint].reshape(-1, 3) for joints in (main, first)))
 
-    body = fit_similarity(main, refined)
-    distances = np.median(norm(given[:, :, None] - main[:, None]), axis=0)  # (J, 14)
-    weights = np.maximum(distances, _MIN_DISTANCE_M) ** -_DISTANCE_POWER
-    weights /= weights.sum(1, keepdims=True)
-    return np.asarray(hips + given @ body + weights @ (refined - main @ body))
+    joints = (given - hips) @ to_camera
+    distances = _measure_distances(joints, skeleton)
+    if refined.repairs:
+        joints = _repair(joints, skeleton, refined.repairs, distances)
+    joints = fill_gaps(joints, time)
+    main = convert_joints(joints, skeleton, METRO_14)[:, has_joint]
+    target = root_relative(refined.in_moving_camera().joints_3d.astype(float))[:, has_joint]
+    body = fit_similarity(main, target)
+    weights = np.maximum(distances[:, has_joint], _MIN_DISTANCE_M) ** -_DISTANCE_POWER
+    # A joint that is never given has no neighbours, and stays NaN.
+    weights /= np.where(weights.any(1), weights.sum(1), 1)[:, None]
+    moved = joints @ body + weights @ (target - main @ body)
+    return np.asarray(fill_gaps(hips, time) + moved @ np.linalg.inv(to_camera))
+
+
+def _measure_distances(joints: Points3D, skeleton: Skeleton) -> Float[np.ndarray, "J 14"]:
+    """Measure the median distance of each joint from each of METRO_14, m; infinite if unknown."""
+    distances = norm(joints[:, :, None] - convert_joints(joints, skeleton, METRO_14)[:, None])
+    return np.asarray(np.ma.median(np.ma.masked_invalid(distances), axis=0).filled(np.inf))
+
+
+def _repair(
+    joints: Points3D, skeleton: Skeleton, repairs: Repairs, distances: Float[np.ndarray, "J 14"]
+) -> Points3D:
+    """Undo left/right swaps and mirrored depths. A joint belongs to the limb of its nearest one."""
+    repaired, mirror, nearest = joints.copy(), skeleton.mirror_permutation(), distances.argmin(1)
+    for members, swapped in zip(LIMB_GROUPS.values(), repairs.pose_swapped.T, strict=True):
+        is_member = np.isin(nearest, members)
+        is_swapped = swapped[:, None] & (is_member | is_member[mirror])
+        repaired[is_swapped] = joints[:, mirror][is_swapped]
+    if repairs.depth_mirrored is not None:
+        repaired[repairs.depth_mirrored, :, 2] *= -1
+    return repaired

@@ -61,7 +61,8 @@ def initialise_pose(
         weights_file = WEIGHTS_FILE if isinstance(network, bool) else network
         rough_joints = None if is_2d_only else joints
         joints = lift_pose(keypoints, confidence, camera, time, rough_joints, weights_file)
-    if traits.in_crop_camera:
+    # The lifting network has the axes of a crop, too.
+    if traits.in_crop_camera or is_2d_only:
         root = fit_root(joints, fallback=root)
         joints = rotate_from_crop_camera(joints, root).astype(joints.dtype)
     if traits.needs_lifting and not is_2d_only:

@@ -84,7 +84,8 @@ def repair_estimate(
         repairs = detect_swaps_and_outliers(joints, pixels, flow.tracks, flow_weights, camera, time)
         _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
         joints = undo_pose_swaps(joints, repairs.pose_swapped)
-        joints = undo_depth_flips(joints, time, estimate.estimated)
+        flipped, joints = joints, undo_depth_flips(joints, time, estimate.estimated)
+        repairs = replace(repairs, depth_mirrored=(np.abs(joints - flipped) > 0).any((1, 2)))
     repaired = replace(estimate, joints_3d=joints, root_translation=root)
     return repaired, _collect_observations(keypoints, flow, flow_weights, repairs, time), repairs
 

@@ -1,0 +1,149 @@
+"""One scene goes through the API and through the workflow. Both must give its known answers."""
+
+import cv2
+import numpy as np
+import pan_and_zoom as scene
+import pandas as pd
+import pytest
+from pan_and_zoom import FLOW_ERROR, JOINTS, NAMES, PIXELS, T, swap_legs
+from toy import new_project
+
+import flowpose
+
+VIDEO = {"focal_length": f"{scene.FOCAL_PX} px", "crop": "person"}
+MAX_SIDE = 96
+
+
+@pytest.fixture(scope="module")
+def frames():
+    return scene.draw_frames()
+
+
+@pytest.fixture(scope="module")
+def true_flows():
+    return scene.make_true_flows()
+
+
+@pytest.fixture(scope="module")
+def clip(frames):
+    joints, keypoints = swap_legs(JOINTS), swap_legs(PIXELS)
+    return flowpose.Clip.from_arrays(
+        frames, scene.FPS, joints, keypoints, skeleton=NAMES, max_side=MAX_SIDE, **VIDEO
+    )
+
+
+@pytest.fixture(scope="module")
+def pose(clip):
+    return flowpose.refine_pose(clip)
+
+
+@pytest.fixture(scope="module")
+def in_python(clip, pose, true_flows):
+    flows = true_flows + FLOW_ERROR
+    return flowpose.evaluate(
+        clip, pose, JOINTS, truth_2d=PIXELS, flows=flows, true_flows=true_flows
+    )
+
+
+@pytest.fixture(scope="module")
+def in_workflow(frames, true_flows, tmp_path_factory):
+    """Its table. The keypoints of the estimator `shifted` are 8 px to the right."""
+    files = {
+        name: {"format": "npz", "file": f"{name}.npz"} for name in ("pose", "exact", "shifted")
+    }
+    guided = {"estimator": "exact", "flow": "given", "refinement": "guided-sparse"}
+    config = VIDEO | {
+        "dataset": "scene",
+        "fps": scene.FPS,
+        "frames": {"first": 0, "step": 1, "max_side": MAX_SIDE},
+        "follow": "exact",
+        "sequences": {
+            "walk": {
+                "video": "images",
+                "truth": {"format": "npz", "file": "truth.npz"},
+                "true_flow": {"folder": "true"},
+            }
+        },
+        "estimators": {
+            name: {"pose": files["pose"], "keypoints": files[name]} for name in ("exact", "shifted")
+        },
+        "flows": {"given": {"model": "folder:given"}},
+        "methods": [
+            {"algorithm": ["guided", "drawn"], **guided},
+            {"algorithm": "first", "name": "DIS", "estimator": ["shifted", "exact"], "flow": "dis"},
+        ],
+    }
+    project = new_project(tmp_path_factory.mktemp("scene") / "project", config)
+    folder = project.folder
+    for name in ("images", "true", "given"):
+        (folder / name).mkdir()
+    for t, frame in enumerate(frames):
+        cv2.imwrite(f"{folder}/images/{t}.png", frame[..., ::-1])
+    for t, flow in enumerate(true_flows):
+        cv2.writeOpticalFlow(f"{folder}/true/{t}.flo", flow)
+        cv2.writeOpticalFlow(f"{folder}/given/{t}.flo", flow + FLOW_ERROR)
+    np.savez(folder / "truth.npz", joints=NAMES, joints_3d=JOINTS, joints_2d=PIXELS)
+    np.savez(folder / "pose.npz", joints=NAMES, joints_3d=swap_legs(JOINTS))
+    np.savez(folder / "exact.npz", joints=NAMES, joints_2d=swap_legs(PIXELS))
+    np.savez(folder / "shifted.npz", joints=NAMES, joints_2d=swap_legs(PIXELS) + [8, 0])
+    run = project.snakemake()
+    assert run.ok, run.text
+    return project.read_table().set_index("method").rename({"guided": "refined"})
+
+
+def test_the_crop_zooms_and_the_camera_turns(clip, pose):
+    scales = clip.header.scales[:, 0]
+    assert scales[0] > 1.15 * scales[-1]
+    np.testing.assert_allclose(pose.camera_estimate.rotation, scene.ROTATION, atol=0.01)
+
+
+@pytest.mark.parametrize("way", ["in_python", pytest.param("in_workflow", marks=pytest.mark.slow)])
+def test_the_table_has_the_known_errors(way, request):
+    table = request.getfixturevalue(way)
+    first, refined = table.loc["first estimate"], table.loc["refined"]
+    swap_mm = 1000 * np.linalg.norm(swap_legs(JOINTS) - JOINTS, axis=-1)[:, :14].mean()
+    swap_px = np.linalg.norm(swap_legs(PIXELS) - PIXELS, axis=-1)[:, :14].mean()
+    assert first["mpjpe_mm"] == pytest.approx(swap_mm, rel=1e-3)
+    assert first["error_2d_px"] == pytest.approx(swap_px, rel=1e-3)
+    assert (first["n_repaired"], refined["n_repaired"]) == (0, 2)
+    assert refined["mpjpe_mm"] < 10
+    # The repaired keypoints are the true joints.
+    assert refined["pose_detections_px"] == pytest.approx(refined["error_2d_px"], rel=0.01)
+
+    for name in ("epe_person_px", "epe_background_px", "epe_everywhere_px"):
+        assert refined[name] == pytest.approx(1, abs=2e-3)
+    flows = [scene.move_with_camera(PIXELS[t], t) + FLOW_ERROR for t in range(T - 1)]
+    at_joints = np.linalg.norm(flows - np.diff(PIXELS, axis=0), axis=-1).mean()
+    assert refined["epe_px"] == pytest.approx(at_joints, rel=5e-4)
+
+
+@pytest.mark.slow
+def test_both_tables_are_the_same(in_python, in_workflow):
+    expected = in_python.loc["refined"]
+    found = in_workflow.loc["refined", expected.index].astype(float)
+    # The percentage below 1 px is a matter of rounding, as the error is just that.
+    pd.testing.assert_series_equal(
+        *(row.drop("epe_below_1_percent") for row in (found, expected)), rtol=2e-3, atol=1e-3
+    )
+
+
+@pytest.mark.slow
+def test_one_flow_has_one_error_whatever_the_estimator(in_workflow):
+    names = ["epe_person_px", "epe_border_px", "epe_background_px", "photometric_error"]
+    rows = in_workflow.loc[["DIS, exact", "DIS, shifted"], names]
+    assert rows.iloc[0].tolist() == rows.iloc[1].tolist() and rows.notna().all(axis=None)
+
+
+@pytest.mark.slow
+def test_the_control_wins_at_the_joints_without_a_look_at_the_images(in_workflow):
+    drawn, refined = in_workflow.loc["drawn"], in_workflow.loc["refined"]
+    assert drawn["mpjpe_mm"] == refined["mpjpe_mm"]
+    assert drawn["epe_px"] < 0.6 * refined["epe_px"]
+    # This true flow does not have the man's motion.
+    assert drawn["epe_person_px"] > 1.5
+    assert drawn["epe_background_px"] == pytest.approx(1, abs=0.02)
+
+
+def test_the_own_skeleton_comes_back_repaired_and_in_the_axes_of_each_frame(clip, pose):
+    errors = np.linalg.norm(clip.to_skeleton(pose) - JOINTS, axis=-1)
+    assert errors.mean() < 0.01 and errors[scene.SWAPPED].max() < 0.04

@@ -1,0 +1,12 @@
+"""Draw the motion of the refined pose over the first flow."""
+
+from flowpose.stages.draw_pose_flow import draw_pose_flow
+from flowpose.storage.flow_file import open_flows, write_flows
+from flowpose.storage.pose_file import read_pose
+from jobs import job
+
+with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows:
+    drawn = draw_pose_flow(flows, read_pose(snakemake.input.pose))
+    write_flows(
+        snakemake.output[0], drawn, provenance, precision=flows.precision, device=flows.device
+    )
