@@ -11,7 +11,7 @@ methods:
   - {algorithm: paper, flow: quick-raft, cycles: [1, 2]}
   - {algorithm: guided, flow: quick-raft}
   # These controls show what the flow contributes to the pose.
-  - {name: paper without flow, algorithm: paper, flow: quick-raft, finetuning: none, refinement: paper-without-flow, compared_with: paper}
+  - {name: paper without flow, algorithm: paper, flow: quick-raft, finetuning: none, refinement: paper-without-flow, compared_with: "paper, 1 cycle"}
   - {name: guided without flow, algorithm: guided, flow: quick-raft, crop_flow: none, refinement: guided-without-flow, compared_with: guided}
 
 # Besides the table and its figure, a run makes a page for each sequence.

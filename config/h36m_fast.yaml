@@ -9,7 +9,7 @@ methods:
   - {algorithm: paper, estimator: metro, flow: raft-int8, finetuning: long, cycles: [1, 2]}
   - {algorithm: guided, estimator: metro}
   # These controls show what the flow contributes to the pose.
-  - {name: paper without flow, algorithm: paper, estimator: metro, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: paper}
+  - {name: paper without flow, algorithm: paper, estimator: metro, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: "paper, 1 cycle"}
   - {name: guided without flow, algorithm: guided, estimator: metro, crop_flow: none, refinement: guided-without-flow, compared_with: guided}
   # These show what the pose contributes to the flow.
   - {name: paper without training, algorithm: paper, estimator: metro, flow: raft-int8, finetuning: no-steps, compared_with: "paper, 2 cycles"}

@@ -21,7 +21,7 @@ methods:
   - {name: Gaussian filter, algorithm: filter, estimator: c2f}
   - {algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: long, cycles: [1, 2]}
   - {algorithm: guided, estimator: c2f}
-  - {name: paper without flow, algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: paper}
+  - {name: paper without flow, algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: "paper, 1 cycle"}
   - {name: guided without flow, algorithm: guided, estimator: c2f, crop_flow: none, refinement: guided-without-flow, compared_with: guided}
   - {name: paper without training, algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: no-steps, compared_with: "paper, 2 cycles"}
   - {name: zoom alone, algorithm: guided, estimator: c2f, crop_flow: zoom-alone, compared_with: guided}

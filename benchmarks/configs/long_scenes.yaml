@@ -48,4 +48,4 @@ finetunings:
 
 methods:
   - {algorithm: paper, cycles: [1, 2]}
-  - {name: without training, algorithm: paper, finetuning: no-steps, compared_with: paper}
+  - {name: without training, algorithm: paper, finetuning: no-steps, compared_with: "paper, 2 cycles"}

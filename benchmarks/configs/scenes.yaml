@@ -10,7 +10,7 @@ methods:
   - {algorithm: guided, flow: [raft, raft-int8]}
   - {name: guided after DIS, algorithm: guided, flow: dis, crop_flow: raft-int8}
   # This control runs RAFT on the same zoomed crops, without the pose's motion.
-  - {name: zoom alone, algorithm: guided, flow: raft, crop_flow: zoom-alone, compared_with: guided}
+  - {name: zoom alone, algorithm: guided, flow: raft, crop_flow: zoom-alone, compared_with: "guided, raft"}
 flows:
   zoom-alone: {use_pose_motion: false}
 

@@ -902,7 +902,7 @@ $defs:
         - type: 'null'
         default: null
         description: the name of the row from which its differences are taken, in place of its first estimate.
-          If it names a grid, the most similar row is taken
+          The name of a grid means its row with the same estimator, if there is exactly one
         title: Compared With
     required:
     - algorithm

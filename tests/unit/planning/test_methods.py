@@ -143,7 +143,7 @@ def test_a_new_name_or_order_changes_no_path():
     assert {row.id for row in one.methods} == {row.id for row in other.methods}
 
 
-def test_a_control_is_compared_with_the_nearest_row_of_a_grid():
+def test_a_control_is_compared_with_the_row_of_a_grid_that_has_its_estimator():
     grid = GUIDED | {"estimator": ["mine", "mediapipe"]}
     control = grid | {"name": "control", "refinement": "close", "compared_with": "guided"}
     baselines = list_baselines(grid, control, FILTER | {"compared_with": "guided, mine"})
@@ -164,6 +164,65 @@ def test_the_rows_of_a_grid_are_not_compared_with_each_other():
 def test_a_grid_can_be_compared_with_one_of_its_rows():
     baselines = list_baselines(GUIDED | {"cycles": [1, 2], "compared_with": "guided, 1 cycle"})
     assert list(baselines.values()) == [None, "first estimate", "guided, 1 cycle"]
+
+
+def test_the_baseline_of_a_grid_is_no_control():
+    grid = GUIDED | {"cycles": [1, 2], "compared_with": "guided, 1 cycle"}
+    assert read(FILTER, grid).study.shown.name == "guided, 1 cycle"
+
+
+def test_the_estimator_decides_however_many_other_parts_are_equal():
+    rows = GUIDED | {"estimator": "mine", "flow": "raft"}, GUIDED | {"flow": "dis"}
+    control = GUIDED | {"name": "control", "estimator": "mine", "flow": "dis"}
+    baselines = list_baselines(*rows, control | {"compared_with": "guided"})
+    assert baselines["control"] == "guided, mine, raft"
+
+
+def test_the_name_of_a_row_wins_over_the_same_label_of_its_grid():
+    grid = GUIDED | {"crop_flow": ["raft-int8", "dis"]}
+    control = GUIDED | {"name": "control", "crop_flow": "dis", "compared_with": "guided"}
+    assert list_baselines(grid, control)["control"] == "guided"
+    assert read(grid, show="guided").study.shown.name == "guided"
+
+
+CYCLES = PAPER | {"cycles": [1, 2]}
+
+
+@pytest.mark.parametrize(
+    ("methods", "message"),
+    [
+        (
+            [CYCLES, GUIDED | {"compared_with": "paper"}],
+            """'paper' stands for several rows .*: "paper, 1 cycle", "paper, 2 cycles".$""",
+        ),
+        (
+            [CYCLES, GUIDED | {"estimator": "mine", "compared_with": "paper"}],
+            """no row of 'paper' has the estimator mine .*: "paper, 1 cycle", "paper, 2 c""",
+        ),
+        (
+            [PAPER, GUIDED | {"compared_with": "first estimate"}],
+            """several rows .*: "first estimate, raft", "first estimate, raft-int8".$""",
+        ),
+        (
+            [PAPER | {"cycles": 1}, PAPER | {"compared_with": "paper, 2 cycles"}],
+            "no other row has the name 'paper, 2 cycles'",
+        ),
+        (
+            [
+                PAPER | {"cycles": 1},
+                PAPER | {"compared_with": "paper"},
+                GUIDED | {"compared_with": "paper"},
+            ],
+            "guided: compared_with: 'paper' stands for several rows",
+        ),
+        ([FILTER, GUIDED, GUIDED | {"compared_with": "filter"}], "different baselines"),
+        ([FILTER, GUIDED | {"compared_with": "filter"}, GUIDED], "different baselines"),
+        ([FILTER | {"name": "true flow"}], "the name 'true flow' .* too similar"),
+    ],
+)
+def test_no_comparison_is_guessed_or_dropped(methods, message):
+    with pytest.raises(InputError, match=message):
+        read(*methods)
 
 
 def test_the_last_method_that_is_no_control_is_shown():
@@ -226,6 +285,11 @@ def test_a_new_algorithm_needs_no_built_in_refinement():
             "guided: compared_with: no other row has the name",
         ),
         ([PAPER | {"cycles": [1, 2]}], {"show": "paper"}, "show: 'paper' stands for several rows"),
+        (
+            [PAPER, PAPER | {"cycles": 1, "compared_with": "paper"}],
+            {"show": "paper"},
+            "show: 'paper' stands for several rows",
+        ),
         ([GUIDED | {"name": "a b"}, PAPER | {"name": "a, b"}], {}, "methods: .* too similar"),
         ([PAPER | {"finetuning": None}], {}, "methods.0.finetuning: .*write none"),
         ([GUIDED], {"flows": {"a.b": {}}}, "flows.a.b: expected a name"),

@@ -232,7 +232,7 @@ class MethodEntry(Model):
     compared_with: Text | None = key(
         None,
         "the name of the row from which its differences are taken, in place of its first estimate. "
-        "If it names a grid, the most similar row is taken",
+        "The name of a grid means its row with the same estimator, if there is exactly one",
     )
 
 

@@ -14,7 +14,7 @@ from flowpose.settings.merging import flatten
 from planning.configuration import SOURCES, Config
 from planning.given_files import suggest_path
 from planning.human36m import find_missing_videos, find_unknown_actions, human36m_sequences
-from planning.methods import Study
+from planning.methods import TRUE_FLOW_ROW, Study
 from planning.networks import CHECKPOINTS, locate_weights
 from planning.placeholders import is_named_by
 from planning.sequence import VideoSequence
@@ -110,7 +110,7 @@ class Dataset:
         """List what the tables show apart from the scores; see `flowpose.tables.study`."""
         rows = list(map(self.study.describe, self.study.methods))
         if any(sequence.true_flow for sequence in self.sequences.values()):
-            names = {"id": self.true_flow_id, "name": "true flow", "label": "true flow"}
+            names = {"id": self.true_flow_id, "name": TRUE_FLOW_ROW, "label": TRUE_FLOW_ROW}
             rest = {"algorithm": "truth", "parts": {}, "compared_with": None, "settings": {}}
             rows.append(names | rest)
         labels = {

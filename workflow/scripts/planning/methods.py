@@ -14,6 +14,8 @@ from planning.configuration import Config, MethodEntry
 
 # The algorithm that changes nothing. Its rows are the first estimates.
 FIRST = "first"
+# The name of the row that the tables add for the ground truth of the flow.
+TRUE_FLOW_ROW = "true flow"
 # A path with wildcards for the parts, or a function that chooses it for the parts of a method.
 Output = str | Callable[[Mapping[str, Any]], Any]
 
@@ -85,7 +87,8 @@ class Study:
         refinements: The settings of each refinement that a method uses, by its name.
 
     Raises:
-        InputError: A method names an unknown algorithm, part or row, or its parts do not fit.
+        InputError: A method names an unknown algorithm, part or row, its parts do not fit, or its
+            baseline is ambiguous.
     """
 
     def __init__(self, config: Config, algorithms: Mapping[str, Algorithm]) -> None:
@@ -96,10 +99,11 @@ class Study:
             for n, entry in enumerate(config.methods)
             for method in self._expand(entry, f"methods.{n}")
         ]
-        self.methods = _name_methods([*_list_first_estimates(listed), *listed])
+        named = _name_methods(_drop_repeats([*_list_first_estimates(listed), *listed]))
+        self.methods = [_free_baseline_of_grid(method, named) for method in named]
         self._by_id = {method.id: method for method in self.methods}
         self._baselines = {method.name: self._find_baseline(method) for method in self.methods}
-        self.shown = self._find_row(config.show, "show") if config.show else self.list_main()[-1]
+        self.shown = self._find_shown(config.show) if config.show else self.list_main()[-1]
         self.by_folder = {"": self.shown} | {f"methods/{row.folder}/": row for row in self.methods}
 
     def __getitem__(self, method_id: str) -> Method:
@@ -116,7 +120,11 @@ class Study:
         return list(dict.fromkeys(names))
 
     def get_first_estimate(self, method: Method) -> Method:
-        """Get the row from which a method starts."""
+        """Get the row from which a method starts.
+
+        For a method without a flow, this is the first row of its estimator. All these rows have
+        the same pose, and so give the same differences.
+        """
         parts = ("estimator", "flow") if method.has("flow") else ("estimator",)
         return next(
             row
@@ -223,25 +231,39 @@ class Study:
         check(is_same, where, f"another algorithm uses {name}, too", "give each its own refinement")
 
     def _find_baseline(self, method: Method) -> Method | None:
-        """Find the row with which a method is compared. A first estimate has none."""
-        # A grid may be compared with one of its own rows.
-        is_own_baseline = method.compared_with == method.name and method.name != method.label
-        if method.compared_with and not is_own_baseline:
-            return self._find_row(method.compared_with, f"{method.name}: compared_with", method)
-        return None if method.algorithm == FIRST else self.get_first_estimate(method)
+        """Find the row with which a method is compared. A first estimate has none by default.
 
-    def _find_row(self, name: str, where: str, near: Method | None = None) -> Method:
-        """Find a row by its name. Of a grid, take the row that shares most parts with `near`."""
-        others = [method for method in self.methods if method is not near]
-        # Rows that are all compared with this label must not be compared with each other.
-        grid = [row for row in others if row.label == name and row.compared_with != name]
-        rows = [row for row in others if row.name == name and row not in grid] + grid
-        names = "; ".join(method.name for method in rows or others)
-        check(rows, where, f"no other row has the name {name!r}", f"the rows are: {names}")
-        n_shared = [len(row.parts.items() & near.parts.items()) if near else 0 for row in rows]
-        is_clear = n_shared.count(max(n_shared)) == 1
-        check(is_clear, where, f"{name!r} stands for several rows", f"name one of them: {names}")
-        return rows[n_shared.index(max(n_shared))]
+        `compared_with` is the name of a row. Or it is the label of a grid, of which exactly one
+        row must have the method's estimator.
+        """
+        name, where = method.compared_with, f"{method.name}: compared_with"
+        if not name:
+            return None if method.algorithm == FIRST else self.get_first_estimate(method)
+        others = [row for row in self.methods if row is not method]
+        if exact := [row for row in others if row.name == name]:
+            return exact[0]
+        grid = [row for row in others if row.label == name]
+        if method.label == name:
+            # Rows that are all compared with their own label are not compared with each other.
+            grid = [row for row in grid if row.compared_with != name]
+        check(grid, where, f"no other row has the name {name!r}", _offer(others))
+        estimator = method.parts["estimator"]
+        rows = [row for row in grid if row.parts["estimator"] == estimator]
+        check(rows, where, f"no row of {name!r} has the estimator {estimator}", _offer(grid))
+        check(len(rows) == 1, where, f"{name!r} stands for several rows", _offer(rows))
+        return rows[0]
+
+    def _find_shown(self, name: str) -> Method:
+        """Find the row that has exactly this name."""
+        rows = {row.name: row for row in self.methods}
+        grid = [row for row in self.methods if row.label == name]
+        problem = f"{name!r} stands for several rows" if grid else f"no row has the name {name!r}"
+        check(name in rows, "show", problem, _offer(grid or self.methods))
+        return rows[name]
+
+
+def _offer(rows: Iterable[Method]) -> str:
+    return "write one of these names: " + ", ".join(f'"{row.name}"' for row in rows)
 
 
 def _check_name(name: str, known: Iterable[str], where: str) -> None:
@@ -262,9 +284,24 @@ def _list_first_estimates(methods: list[Method]) -> list[Method]:
     return [row for row in rows if row.id not in listed]
 
 
+def _drop_repeats(methods: list[Method]) -> list[Method]:
+    """List each row once, or raise an InputError if that would lose one of its baselines."""
+    rows: dict[tuple[str, str], Method] = {}
+    for method in methods:
+        is_same = rows.setdefault((method.label, method.id), method) == method
+        problem = f"two entries give the row {method.label!r} ({method.id}) different baselines"
+        check(is_same, "methods", problem, "for both comparisons, give one entry another name")
+    return list(rows.values())
+
+
+def _free_baseline_of_grid(method: Method, methods: list[Method]) -> Method:
+    """If a grid is compared with one of its rows, remove that row's `compared_with`."""
+    grid = [row for row in methods if (row.label, row.compared_with) == (method.label, method.name)]
+    return replace(method, compared_with=None) if method in grid and len(grid) > 1 else method
+
+
 def _name_methods(methods: list[Method]) -> list[Method]:
-    """Drop repeated methods, and give each of the others a name of its own."""
-    methods = list({(method.label, method.id): method for method in methods}.values())
+    """Give each method a name of its own."""
     by_folder: dict[str, Method] = {}
     for method in methods:
         alike = [_list_words(other) for other in methods if other.label == method.label]
@@ -274,7 +311,7 @@ def _name_methods(methods: list[Method]) -> list[Method]:
             if word and any(other.get(part, word) != word for other in alike)
         ]
         named = replace(method, name=", ".join([method.label, *words]))
-        is_free = named.folder and named.folder not in by_folder
+        is_free = named.folder and named.folder not in by_folder and named.name != TRUE_FLOW_ROW
         problem = f"the name {named.name!r} has no letters, or is too similar to another one"
         check(is_free, "methods", problem, "set another name")
         by_folder[named.folder] = named
