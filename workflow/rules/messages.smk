@@ -14,6 +14,8 @@ if not IS_MODULE:
 onstart:
     for warning in list_warnings(dataset, KEYS_WITH_METHODS or USER_KEYS):
         print(warning, file=sys.stderr)
+    for line in dataset.describe_labels():
+        print(line, file=sys.stderr)
     has_network = any(
         flow.is_network and f"flows/{name}" in needed_settings
         for name, flow in CONFIG.flows.items()

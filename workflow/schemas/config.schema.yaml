@@ -1398,13 +1398,181 @@ properties:
   sequences:
     anyOf:
     - default: {}
-      description: the name and [keys](#keys-of-a-sequence) of each sequence, or the path of a table
+      description: the name and [keys](#keys-of-a-sequence) of each sequence, or the path of a table.
+        Beside `videos`, it adds keys to some videos of the folder
       patternProperties:
         ^\w[\w. +-]*$:
           $ref: '#/$defs/SequenceEntry'
       title: Sequences
       type: object
     - type: string
+  truth:
+    anyOf:
+    - additionalProperties: false
+      properties:
+        format:
+          const: 3dpw
+          title: Format
+          type: string
+        file:
+          pattern: ^([^{}]|\{\w+\})+$
+          title: File
+          type: string
+        person_id:
+          minimum: 0
+          title: Person Id
+          type: integer
+      required:
+      - format
+      - file
+      - person_id
+      title: 3dpw
+      type: object
+    - additionalProperties: false
+      properties:
+        format:
+          const: human36m
+          title: Format
+          type: string
+        file:
+          pattern: ^([^{}]|\{\w+\})+$
+          title: File
+          type: string
+        file_2d:
+          pattern: ^([^{}]|\{\w+\})+$
+          title: File 2D
+          type: string
+        subject:
+          minLength: 1
+          title: Subject
+          type: string
+        action:
+          minLength: 1
+          title: Action
+          type: string
+        camera:
+          minLength: 1
+          title: Camera
+          type: string
+      required:
+      - format
+      - file
+      - file_2d
+      - subject
+      - action
+      - camera
+      title: human36m
+      type: object
+    - additionalProperties: false
+      properties:
+        format:
+          const: multiview
+          default: multiview
+          title: Format
+          type: string
+        file:
+          pattern: ^([^{}]|\{\w+\})+$
+          title: File
+          type: string
+        camera:
+          minLength: 1
+          title: Camera
+          type: string
+      required:
+      - file
+      - camera
+      title: multiview
+      type: object
+    - additionalProperties: false
+      properties:
+        format:
+          const: none
+          title: Format
+          type: string
+      required:
+      - format
+      title: none
+      type: object
+    - additionalProperties: false
+      properties:
+        format:
+          const: npz
+          title: Format
+          type: string
+        file:
+          pattern: ^([^{}]|\{\w+\})+$
+          title: File
+          type: string
+      required:
+      - format
+      - file
+      title: npz
+      type: object
+    - additionalProperties: false
+      properties:
+        format:
+          const: opencap
+          title: Format
+          type: string
+        file:
+          pattern: ^([^{}]|\{\w+\})+$
+          title: File
+          type: string
+        calibration:
+          pattern: ^([^{}]|\{\w+\})+$
+          title: Calibration
+          type: string
+        camera:
+          minLength: 1
+          title: Camera
+          type: string
+      required:
+      - format
+      - file
+      - calibration
+      - camera
+      title: opencap
+      type: object
+    - type: 'null'
+    default: null
+    description: the [ground-truth joints of many sequences](#ground-truth-of-many-sequences), with `{sequence}`
+      in the path
+    title: Truth
+  true_flow:
+    anyOf:
+    - additionalProperties: false
+      properties:
+        format:
+          const: files
+          default: files
+          title: Format
+          type: string
+        folder:
+          pattern: ^([^{}]|\{\w+\})*([^{}/]|\{\w+\})$
+          title: Folder
+          type: string
+        persons:
+          anyOf:
+          - pattern: ^([^{}]|\{\w+\})*([^{}/]|\{\w+\})$
+            type: string
+          - type: 'null'
+          default: null
+          title: Persons
+        occlusions:
+          anyOf:
+          - pattern: ^([^{}]|\{\w+\})*([^{}/]|\{\w+\})$
+            type: string
+          - type: 'null'
+          default: null
+          title: Occlusions
+      required:
+      - folder
+      title: files
+      type: object
+    - type: 'null'
+    default: null
+    description: the same for the ground-truth flow
+    title: True Flow
   exclude:
     default: []
     description: sequences to leave out. The tables name them

@@ -40,6 +40,7 @@ from flowpose.settings.parts import (
 )
 from planning.human36m import locate_paper_estimates, locate_raw_positions
 from planning.named_videos import (
+    add_keys,
     sequence_from_video,
     sequences_from_folder,
     sequences_from_table,
@@ -47,6 +48,8 @@ from planning.named_videos import (
 
 # The keys that name videos. A config has one of them.
 SOURCES = ("video", "videos", "sequences", "human36m", "threedpw")
+# The keys of ground truth. Both the config and each of its sequences may have them.
+TRUTH_KEYS = ("truth", "true_flow")
 _DEMO_FILES = "resources/demo"
 # The defaults of a config with `video` or `videos`, or without `dataset`.
 OWN_VIDEO_CONFIG = OWN_VIDEO | {
@@ -199,7 +202,7 @@ class SequenceEntry(SequenceSettings):
         for pair in ALTERNATIVES:
             if any(getattr(self.frames, name) for name in pair):
                 frames.update(pair)
-        shared = VideoSettings.model_fields.keys() - {"frames"}
+        shared = {*VideoSettings.model_fields, *TRUTH_KEYS} - {"frames"}
         return (self.model_fields_set & shared) | {f"frames.{name}" for name in frames}
 
 
@@ -244,7 +247,17 @@ class Config(SequenceSettings):
     videos: File | None = key(None, "a folder of videos")
     # By now, a table has been replaced by its sequences.
     sequences: dict[SequenceName, SequenceEntry] = key(
-        {}, "the name and [keys](#keys-of-a-sequence) of each sequence, or the path of a table"
+        {},
+        "the name and [keys](#keys-of-a-sequence) of each sequence, or the path of a table. Beside "
+        "`videos`, it adds keys to some videos of the folder",
+    )
+    truth: Annotated[dict[str, Any], SourceOf("truth", "multiview", is_for_all=True)] | None = key(
+        None,
+        "the [ground-truth joints of many sequences](#ground-truth-of-many-sequences), with "
+        "`{sequence}` in the path",
+    )
+    true_flow: Annotated[dict[str, Any], SourceOf("true_flow", "files", is_for_all=True)] | None = (
+        key(None, "the same for the ground-truth flow")
     )
     exclude: list[Text] = key([], "sequences to leave out. The tables name them")
     flows: dict[PartName, FlowSettings] = key({}, "[flow estimators](#flows) by their names")
@@ -329,6 +342,7 @@ class Config(SequenceSettings):
         if self.human36m or self.threedpw:
             names = ["intrinsics", "focal_length"]
             unused |= dict.fromkeys(names, "no effect, as the data set has its own intrinsics")
+            unused |= dict.fromkeys(TRUTH_KEYS, "no effect, as the data set has its own labels")
         if self.threedpw and self.person != "largest":
             unused["person"] = "no effect with threedpw, whose labels select the person"
         if self.human36m:
@@ -381,6 +395,8 @@ def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
     # `human36m: {}` is valid: all its keys have defaults.
     sections = [name for name in ("human36m", "threedpw") if values.get(name) is not None]
     sources = [name for name in SOURCES if values.get(name) or name in sections]
+    adds_keys = "videos" in sources and isinstance(values.get("sequences"), Mapping)
+    sources = [name for name in sources if not (adds_keys and name == "sequences")]
     problem = f"only one of {', '.join(SOURCES)} may be set"
     check(len(sources) < 2, " and ".join(sources), problem)
     defaults = {"estimators": ESTIMATORS, "flows": FLOWS, "finetunings": FINETUNINGS}
@@ -400,6 +416,8 @@ def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
         # The model checks values that are not text.
         if name in readers and isinstance(values[name], str):
             spelled_out["sequences"] = readers[name](str(Path(values[name]).expanduser()))
+    if adds_keys and isinstance(values["videos"], str):
+        spelled_out["sequences"] = add_keys(spelled_out["sequences"], values["sequences"])
     return spelled_out
 
 

@@ -11,14 +11,18 @@ from typing import Any
 from flowpose.errors import InputError, check
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 from flowpose.settings.merging import flatten
-from planning.configuration import SOURCES, Config
+from planning.configuration import SOURCES, TRUTH_KEYS, Config
 from planning.given_files import suggest_path
 from planning.human36m import find_missing_videos, find_unknown_actions, human36m_sequences
+from planning.labels import find_labels
 from planning.methods import TRUE_FLOW_ROW, Study
 from planning.networks import CHECKPOINTS, locate_weights
 from planning.placeholders import is_named_by
 from planning.sequence import VideoSequence
 from planning.threedpw import ABOUT_JOINTS, threedpw_sequences
+
+# A message lists at most this many sequences.
+_MAX_NAMES = 5
 
 
 class Dataset:
@@ -75,6 +79,19 @@ class Dataset:
         if key.startswith("sequences.") and sources[0] not in ("videos", "sequences"):
             key = sources[0]
         return f"{key}: {path}: no such file or folder ({suggest_path(path)})"
+
+    def describe_labels(self) -> list[str]:
+        """Say how many sequences have a ground truth, if that depends on which files exist."""
+        lines = []
+        for kind in TRUTH_KEYS:
+            if not getattr(self.config, kind):
+                continue
+            without = [name for name, item in self.sequences.items() if not item.has_labels(kind)]
+            n_all = len(self.sequences)
+            line = f"{kind}: {n_all - len(without)} of {n_all} sequences have labels"
+            names = ", ".join(without[:_MAX_NAMES]) + ", ..." * (len(without) > _MAX_NAMES)
+            lines.append(f"{line} (none for {names})" if without else line)
+        return lines
 
     def list_former(self) -> list[str]:
         """List the sequences that have a people.h5, but are not in this config."""
@@ -191,15 +208,20 @@ class Dataset:
             return entries
         if threedpw := self.config.threedpw:
             return threedpw_sequences(threedpw.model_dump(), results=self.folder)
-        return {
+        entries = {
             name: entry.model_dump(mode="json", exclude_unset=True)
             for name, entry in self.config.sequences.items()
         }
+        for kind in TRUTH_KEYS:
+            if pattern := getattr(self.config, kind):
+                for name, source in find_labels(kind, pattern, entries).items():
+                    entries[name][kind] = source
+        return entries
 
     def _find_excluded(self) -> dict[str, str]:
         """Say why each sequence is left out that `exclude` or `allow_missing` concerns."""
         for name in self.config.exclude:
-            remedy = f"the first names are {', '.join(list(self._all)[:5])}"
+            remedy = f"the first names are {', '.join(list(self._all)[:_MAX_NAMES])}"
             check(name in self._all, "exclude", f"there is no sequence {name!r}", remedy)
         reasons = dict.fromkeys(self.config.exclude, "excluded in the config")
         for name, sequence in self._all.items():

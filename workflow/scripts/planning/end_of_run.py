@@ -19,7 +19,7 @@ def describe_results(dataset: Dataset, since: float) -> str:
         return path.exists() and path.stat().st_mtime >= since
 
     config, folder = dataset.config, Path(dataset.folder, next(iter(dataset.sequences), ""))
-    lines = [f"Results: {dataset.folder} (see docs/results.md)"]
+    lines = [*dataset.describe_labels(), f"Results: {dataset.folder} (see docs/results.md)"]
     if any(is_new(folder / name) for name in config.exports):
         lines.append(f"The figures and exports are of {dataset.study.shown.name!r} (the key show).")
     table = Path(dataset.folder, "table.md")

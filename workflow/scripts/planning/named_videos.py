@@ -3,6 +3,7 @@
 import csv
 import re
 import unicodedata
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -56,6 +57,21 @@ def sequences_from_folder(folder: str) -> dict[str, dict[str, Any]]:
         check(name not in sequences, where, f"both would have the name {name!r}", "rename one")
         sequences[name] = {"video": str(path)}
     check(bool(sequences), f"videos: {folder}", f"no videos in it ({', '.join(VIDEO_SUFFIXES)})")
+    return sequences
+
+
+def add_keys(videos: Mapping[str, dict[str, Any]], keys: Mapping[str, Any]) -> dict[str, Any]:
+    """Add the keys in the config's `sequences` to the videos of a folder, by their names.
+
+    Raises:
+        InputError: The folder has no video with one of these names.
+    """
+    sequences: dict[str, Any] = dict(videos)
+    for name, own in keys.items():
+        remedy = f"the first names are {', '.join(list(videos)[:5])}; write digits in quotes"
+        check(name in videos, f"sequences.{name}", "the folder videos has no such video", remedy)
+        # The model refuses a value that is no section.
+        sequences[name] = videos[name] | dict(own) if isinstance(own, Mapping) else own
     return sequences
 
 

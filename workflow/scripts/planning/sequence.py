@@ -74,6 +74,10 @@ class VideoSequence:
         source = self.entry.get("true_flow")
         return SourceFiles({"true_flow": source} if source else {})
 
+    def has_labels(self, kind: str) -> bool:
+        """Tell whether it has a "truth" or a "true_flow"."""
+        return bool(getattr(self, kind).files)
+
     def select(self, *keys: str) -> dict[str, Any]:
         """Get some of its settings, as a config has them."""
         return self.settings.model_dump(mode="json", include=set(keys))

@@ -41,10 +41,13 @@ class SourceOf:
     Attributes:
         kind: The kind of input, such as "pose".
         default: The format that is assumed if none is given.
+        is_for_all: Whether it serves all sequences, so that its paths may have placeholders.
+            Those of estimates always may.
     """
 
     kind: str
     default: str | None = None
+    is_for_all: bool = False
 
     def __get_pydantic_core_schema__(self, type_: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
         return AfterValidator(self._validate).__get_pydantic_core_schema__(type_, handler)
@@ -64,7 +67,7 @@ class SourceOf:
 def _build_source(source: SourceOf, name: str) -> type[Model]:
     """Make the model of a format from the parameters of its reader."""
     reader = FORMATS[source.kind][name]
-    has_placeholders = source.kind in EstimateSettings.model_fields
+    has_placeholders = source.is_for_all or source.kind in EstimateSettings.model_fields
     types: dict[str, Any] = {
         **dict.fromkeys(FILE_KEYS, FilePattern if has_placeholders else File),
         **dict.fromkeys(FOLDER_KEYS, FolderPattern if has_placeholders else Folder),
