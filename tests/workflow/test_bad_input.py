@@ -159,7 +159,8 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     table = project.read_table().set_index("sequence")
     assert table.loc["Walking 1", "mpjpe_mm"].notna().all()
     assert table.loc["right", "mpjpe_mm"].isna().all()
-    assert project.read_table("results/toy/summary.csv")["n_sequences"].tolist() == [1, 1]
+    summary = project.read_table("results/toy/summary.csv")
+    assert summary["mpjpe_mm_n_sequences"].tolist() == [1, 1]
     names = ("table.md", "toy/table.md", "toy/table.tex")
     tables = [project.folder / "results" / name for name in names]
     for file in tables:

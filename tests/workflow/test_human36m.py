@@ -203,7 +203,7 @@ def test_actions(project, table):
     assert set(actions.pop("method")) == {"first estimate", "guided"}
     actions = actions.set_index(["metric", "algorithm"])
     means = ["mean over frames", "mean over actions", "low", "high"]
-    assert list(actions.columns) == ["Photo", "Walking", *means]
+    assert list(actions.loc[:, :"high"]) == ["Photo", "Walking", *means]
     for algorithm in ("first", "guided"):
         found = actions.loc[("mpjpe_mm", algorithm)]
         of = table.xs(algorithm, level="algorithm").drop("S11 Directions")

@@ -63,7 +63,8 @@ def test_table(finished):
     table = finished.read_table()
     parts = ["algorithm", "estimator", "flow", "crop_flow", "finetuning", "refinement", "cycles"]
     counts = ["n_frames", "n_scored", "n_interpolated", "n_repaired", "n_masked"]
-    assert list(table) == ["dataset", "method", *parts, "sequence", *counts, *NAMES, "missing"]
+    results = [*counts, *NAMES, "partial", "missing"]
+    assert list(table) == ["dataset", "method", *parts, "sequence", "precision", *results]
     assert list(table["sequence"]) == ["Walking 1", "right"] * 4
     assert table[["method", *parts]][::2].astype(object).fillna("").to_numpy().tolist() == [
         ["first estimate", "first", "toy", "small", "", "", "", ""],
@@ -71,6 +72,11 @@ def test_table(finished):
         ["paper", "paper", "toy", "small", "", "fast", "paper", 2],
         ["guided", "guided", "toy", "small", "small", "", "guided", 1],
     ]
+    with open_flows(finished.folder / "results/toy/right/flows/small/flow_0.h5") as flows:
+        expected = [flows.precision, "", flows.precision, flows.precision]
+    assert (
+        flows.precision and table["precision"][::2].astype(object).fillna("").tolist() == expected
+    )
     assert (table[["n_frames", "n_scored"]] == 5).all(axis=None)
     assert np.isfinite(table.query("method != 'filter'")[NAMES]).all(axis=None)
     summary = pd.read_csv(finished.folder / "results/toy/summary.csv")

@@ -114,8 +114,8 @@ def test_the_comparison_has_a_curve_over_the_sigma_for_each_estimator(study):
     assert (project.folder / "results/toy/comparison.pdf").read_bytes().startswith(b"%PDF")
     texts = re.findall("<!-- (.*) -->", (project.folder / "comparison.svg").read_text())
     assert {"refinement.sigma_flow_m", "0.01", "0.03", "0.1", "filter"} <= set(texts)
-    curves = [f"guided, estimator {name}, minus its first estimate" for name in ESTIMATORS]
-    assert [text for text in texts if text.startswith("guided")] == curves
+    curves = [f"guided, estimator {name}, against its first estimate" for name in ESTIMATORS]
+    assert {text for text in texts if text.startswith("guided")} == set(curves)
 
 
 @pytest.mark.parametrize(("export", "name"), EXPORTS.items())

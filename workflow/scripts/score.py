@@ -27,5 +27,6 @@ with job(snakemake) as provenance:
         ):
             of_flow = score_flow(flows, refined.pose, truth, frames, first, true_flows=true)
             scores = replace(scores, metrics=scores.metrics | of_flow, width_px=frames[0].shape[1])
+            scores = replace(scores, precision=flows.precision)
     scores = replace(scores, method=wildcards.method, sequence=wildcards.sequence)
     write_scores(snakemake.output[0], scores, truth.names_2d, provenance)

@@ -15,6 +15,7 @@ def paths(write_study, tmp_path):
     results = [
         (make_row(FIRST), {"mpjpe_mm": [4, 8, 1, 4], "epe_px": [1, 1, np.nan, 3]}),
         (make_row("filter"), {"mpjpe_mm": [2, 4, 1, 2]}),
+        (make_row("guided"), {"mpjpe_mm": [3, np.nan, 1, 3]}),
     ]
     recordings = {name: ["S9", action] for name, action in ACTIONS.items()}
     study, files = write_study(results, n_frames=[10, 30, 10, 10], recordings=recordings)
@@ -24,7 +25,7 @@ def paths(write_study, tmp_path):
 
 
 def test_means_are_over_frames_and_over_activities(paths):
-    row = pd.read_csv(paths[0]).loc[0, "Eating":]
+    row = pd.read_csv(paths[0]).loc[0, "Eating":"high"]
     walking, over_frames = (10 * 4 + 30 * 8) / 40, (10 * 4 + 30 * 8 + 10 * 1 + 10 * 4) / 60
     half = 4.30265 * 3 / np.sqrt(3)
     assert row.tolist() == pytest.approx([4, 1, walking, over_frames, 4, 4 - half, 4 + half], 1e-5)
@@ -37,3 +38,13 @@ def test_each_main_metric_has_a_table_in_which_cells_may_be_empty(paths):
     assert flow[1:] == [[FIRST, "3.000", "", "1.000", "1.400", "2.000"]]
     assert r"first estimate & 4.0 & \textbf{1.0} & 7.0" in paths[2].read_text()
     assert not any("nan" in path.read_text().lower() for path in paths)
+
+
+def test_each_mean_states_its_sequences_and_a_partial_one_does_not_win(paths):
+    pose, _ = parse_tables(paths[1].read_text())
+    assert pose[-1][1:6] == ["3.0", "1.0", "3.0† (n = 1)", "2.3† (n = 3)", "2.3† (n = 3)"]
+    tex = paths[2].read_text()
+    assert "n = 1 & n = 1 & n = 2 & n = 4 & n = 4" in tex and "mean over 3 actions" in tex
+    assert r"filter & \textbf{2.0} & \textbf{1.0} & 3.5 & 2.8 & 2.2 &" in tex
+    counts = pd.read_csv(paths[0]).loc[:, "partial":].to_numpy().tolist()
+    assert counts[2:] == [[True, 3, 3, 1, 1, 1], [False, 2, 3, 1, 0, 2]]

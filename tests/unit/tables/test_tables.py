@@ -8,11 +8,11 @@ import numpy as np
 import pandas as pd
 import pytest
 from scipy.stats import ttest_1samp, ttest_rel
-from studies import FIRST, SIGMAS, make_row, make_two_factors, parse_tables
+from studies import FIRST, SIGMAS, make_row, make_scores, make_two_factors, parse_tables
 
 from flowpose.errors import InputError
-from flowpose.metrics.sequence import METRICS, WITHOUT_TRUTH, read_scores
-from flowpose.storage.tables import write_csv
+from flowpose.metrics.sequence import METRICS, WITHOUT_TRUTH, read_scores, write_scores
+from flowpose.storage.tables import read_csv, write_csv
 from flowpose.tables.all_runs import join_runs
 from flowpose.tables.csv_tables import COUNTS, PARTS, build_summary, build_table
 from flowpose.tables.study import read_means
@@ -66,7 +66,7 @@ def test_a_file_is_read_once_even_if_two_rows_share_it(write_study, tabulate, mo
         "flowpose.tables.study.read_scores", lambda path: read.append(path) or read_scores(path)
     )
     result = tabulate(replace(study, methods=study.methods | {"twin": twin}), files + files[3:])
-    assert read == files and result.summary["mpjpe_mm"].tolist() == [40, 34, 34]
+    assert sorted(read) == files and result.summary["mpjpe_mm"].tolist() == [40, 34, 34]
 
 
 def test_a_study_of_two_factors_has_the_right_labels(write_study, tabulate):
@@ -88,7 +88,7 @@ def test_a_study_of_two_factors_has_the_right_labels(write_study, tabulate):
     assert "flow dis" in result.prose and result.tex.count(f"\n{FIRST} &") == 2
     assert r"guided & mine & loose & 0.1 & \textbf{60.0} \\" in result.tex
     labels = ["dataset", "method", "algorithm", *PARTS, "refinement.sigma_flow_m", "sequence"]
-    assert list(result.table) == [*labels, *COUNTS, "mpjpe_mm", "missing"]
+    assert list(result.table) == [*labels, "precision", *COUNTS, "mpjpe_mm", "partial", "missing"]
     guided = result.table.query("algorithm == 'guided'")
     assert guided["refinement"].map(SIGMAS).equals(guided["refinement.sigma_flow_m"])
 
@@ -144,6 +144,138 @@ def test_a_control_without_flow_is_compared_with_the_row_that_it_names(write_stu
     assert differences[-1] == ["control", "guided", "+4.0 [+4.0, +4.0]", ""]
 
 
+def test_a_comparison_with_a_row_that_lacks_the_metric_is_not_dropped(write_study, tabulate):
+    results = [
+        (make_row(FIRST), {"epe_px": ERRORS}),
+        (make_row("filter"), {"mpjpe_mm": ERRORS}),
+        (make_row("guided", "filter"), {"epe_px": ERRORS}),
+    ]
+    result = tabulate(*write_study(results, metrics=["epe_px"]))
+    differences = parse_tables(result.md)[1][1:]
+    assert differences == [["filter", "its first estimate", ""], ["guided", "filter", "n/a"]]
+    assert "n/a: the other row has no values" in result.prose
+
+
+def test_a_baseline_of_another_estimator_is_named_with_it(write_study, tabulate):
+    rows = make_row(FIRST, estimator="metro"), make_row("guided", estimator="mine")
+    result = tabulate(*write_study([(row, {"mpjpe_mm": [1]}) for row in rows]))
+    assert parse_tables(result.md)[1][1][:2] == ["guided", "first estimate, metro"]
+
+
+def label_three_of_five():
+    """Only three sequences have an MPJPE. All have the metric that needs no labels."""
+    errors = np.array([10, np.nan, 20, np.nan, 90])
+    return [
+        (make_row(name), {"mpjpe_mm": errors - change, "bone_sd_mm": np.full(5, 9 - change)})
+        for name, change in ((FIRST, 0), ("guided", 2))
+    ]
+
+
+def test_nothing_counts_the_sequences_without_labels(write_study, tabulate, tmp_path):
+    result = tabulate(*write_study(label_three_of_five()))
+    join_runs(result.csv, [], tmp_path / "all.csv", tmp_path / "all.md")
+    for text in (result.prose, result.tex, (tmp_path / "all.md").read_text()):
+        assert set(re.findall(r"(?:over|in) (\d+|n) sequences", text)) == {"3"}
+        assert "n =" not in text and "†" not in text
+    assert "30 frames in total" in result.prose and "no value in 2 other" in result.prose
+    counts = result.summary.filter(like="n_sequences").loc["guided"].to_dict()
+    assert counts == {
+        "mpjpe_mm_n_sequences": 3,
+        "mpjpe_mm_difference_n_sequences": 3,
+        "bone_sd_mm_n_sequences": 5,
+        "bone_sd_mm_difference_n_sequences": 5,
+    }
+
+
+def test_columns_over_different_sequences_state_their_numbers(write_study, tabulate):
+    result = tabulate(*write_study(label_three_of_five(), metrics=["mpjpe_mm", "bone_sd_mm"]))
+    assert len(re.findall(r"n = 3 \| +n = 5 \|", result.md)) == 2
+    assert result.tex.count("n = 3 & n = 5") == 2 and result.prose.count(" n sequences") == 2
+    assert r"guided & \textbf{38.0} & \textbf{7.0}" in result.tex
+
+
+def test_a_row_that_lacks_the_hard_sequence_does_not_win(write_study, tabulate, tmp_path):
+    metrics = ["mpjpe_mm", "epe_px", "epe_reference"]
+    result = tabulate(*write_study(compare([1, 1, np.nan], metrics), metrics=metrics))
+    join_runs(result.csv, [], tmp_path / "all.csv", tmp_path / "all.md")
+    means, pooled, differences = parse_tables(result.md)[:3]
+    (joined,) = parse_tables((tmp_path / "all.md").read_text())
+    assert means[-1][:2] == joined[-1][:2] == ["guided", "16.0† (n = 2)"]
+    assert pooled[-1][1] == "16.00† (n = 2)" and differences[-1][2] == "+1.0"
+    assert "textbf" not in result.tex and r"16.0$^\dagger$ (n = 2)" in result.tex
+    assert "compared with, in 2 sequences" in result.prose and "brackets" not in result.prose
+
+
+def test_as_many_but_other_sequences_are_not_comparable(write_study, tabulate):
+    results = [
+        (make_row(FIRST), {"mpjpe_mm": [np.nan, 20, 90]}),
+        (make_row("guided"), {"mpjpe_mm": [10, 21, np.nan]}),
+    ]
+    result = tabulate(*write_study(results))
+    assert parse_tables(result.md)[0][1:] == [[FIRST, "55.0†"], ["guided", "15.5†"]]
+    assert "textbf" not in result.tex and "compared with, in 1 sequence of" in result.prose
+
+
+@pytest.mark.parametrize("hard", [np.s_[:, -1], np.s_[:5]], ids=["head", "frames"])
+def test_a_row_gains_nothing_by_lacking_joints_or_frames(write_study, tabulate, tmp_path, hard):
+    before = np.full((10, 14), 10.0)
+    before[hard] = 150
+    after = np.where(before > 10, np.nan, 9.0)
+    results = [
+        (make_row(FIRST), {"mpjpe_mm": [before] * 3, "epe_px": ERRORS}),
+        (make_row("guided"), {"mpjpe_mm": [after] * 3, "epe_px": ERRORS - 1}),
+    ]
+    result = tabulate(*write_study(results))
+    join_runs(result.csv, [], tmp_path / "all.csv", tmp_path / "all.md")
+    means, differences = parse_tables(result.md)
+    assert means[-1] == parse_tables((tmp_path / "all.md").read_text())[0][-1]
+    assert means[-1] == ["guided", "9.0†", "39.000"]
+    assert differences[-1][2] == "−1.0† [−1.0, −1.0]"
+    assert re.findall(r"textbf{(.*?)}", result.tex) == ["39.000", "$-$1.000"]
+    assert "lacks sequences, frames or joints" in result.prose and "common ones" in result.prose
+    assert result.table["partial"].fillna("").tolist() == [""] * 3 + ["mpjpe_mm"] * 3
+
+
+def test_scores_of_other_frames_are_refused(write_study, provenance):
+    study, files = write_study(compare(-6))
+    names = {"method": "id of guided", "sequence": "a"}
+    write_scores(files[3], make_scores({"mpjpe_mm": 1}, 7, **names), (), provenance)
+    with pytest.raises(InputError, match=r"a: .* different numbers of frames"):
+        read_means(study, files)
+
+
+@pytest.mark.parametrize(
+    ("asked", "ran", "column", "sentence"),
+    [
+        ("int8", ["int8"] * 4, None, "The flow network ran in int8."),
+        ("auto", ["float32"] * 4, None, "The flow network ran in float32."),
+        ("int8", ["float32"] * 4, None, "quick ran in float32, although its settings ask for int8"),
+        ("int8", ["int8"] * 2 + ["tf32"] * 2, ["int8", "tf32"], "quick partly ran in tf32, alth"),
+        ("auto", ["tf32"] * 3 + ["int8"], ["tf32", "int8 and tf32"], "differs between the sequ"),
+        ("float32", [""] * 4, None, ""),
+    ],
+)
+def test_the_tables_say_which_precision_ran(
+    write_study, tabulate, provenance, asked, ran, column, sentence
+):
+    """The final flow of the guided method is that of its crops."""
+    settings = {"flow.precision": "bfloat16", "crop_flow.precision": asked}
+    rows = [
+        make_row(FIRST, settings={"flow.precision": asked}, flow="quick"),
+        make_row("guided", settings=settings, flow="quick", crop_flow="quick"),
+    ]
+    study, files = write_study([(row, {"mpjpe_mm": [1, 2]}) for row in rows])
+    for file, precision in zip(files, ran, strict=True):
+        write_scores(file, replace(read_scores(file), precision=precision), (), provenance)
+    result = tabulate(study, files)
+    assert read_csv(result.csv, ["precision"])["precision"].tolist() == ran
+    heading, *cells = parse_tables(result.md)[0]
+    assert ([row[1] for row in cells] if "precision" in heading else None) == column
+    assert sentence in result.prose and sentence in result.tex
+    assert ("although" in result.prose) == ("alth" in sentence)
+    assert ("ran in" in result.prose or "differs" in result.prose) == bool(sentence)
+
+
 def test_the_authors_means_are_over_all_frames(write_study, tabulate):
     metrics = ["mpjpe_mm", "epe_px", "epe_reference"]
     result = tabulate(*write_study(compare(-3, metrics), n_frames=ERRORS, metrics=metrics))
@@ -160,7 +292,7 @@ def test_the_csv_has_all_metrics_with_values_and_markdown_fits_a_terminal(write_
     for _, values in results:
         values[names[0]] = np.nan * ERRORS
     result = tabulate(*write_study(results, metrics=names))
-    assert list(result.table.loc[:, "n_masked":])[1:-1] == names[1:]
+    assert list(result.table.loc[:, "n_masked":])[1:-2] == names[1:]
     assert max(map(len, result.md.splitlines())) <= 120
     assert result.md.count("]") == len(names) - 1
 
@@ -169,8 +301,7 @@ def test_the_true_flow_is_a_row_that_does_not_compete(write_study, tabulate):
     true = make_row("true flow"), {"epe_px": [0.5, 0.5], "epe_person_px": [0, 0]}
     results = [*compare(-6, ["mpjpe_mm", "epe_px", "epe_person_px"]), true]
     result = tabulate(*write_study(results))
-    assert parse_tables(result.md)[0][-1] == ["true flow", "0.000", "", "0.500"]
-    assert "true flow is known in only 2 sequences" in result.prose
+    assert parse_tables(result.md)[0][-1] == ["true flow", "0.000† (n = 2)", "", "0.500† (n = 2)"]
     assert r"\textbf{34.000}" in result.tex and r"\textbf{0.500}" not in result.tex
 
 
@@ -203,7 +334,7 @@ def test_frames_are_counted_and_a_sequence_without_a_person_is_named(write_study
     counts = {"scored": 8, "interpolated": 1, "repaired": 3}
     fields = {"flags": {flag: np.arange(10) < n for flag, n in counts.items()}, "has_person": False}
     result = tabulate(*write_study(compare(0, errors=[4.1234567]), fields=fields))
-    assert ',a,10,8,1,3,0,4.12346,4.12346,"nobody was found' in result.csv.read_text()
+    assert ',a,,10,8,1,3,0,4.12346,4.12346,,"nobody was found' in result.csv.read_text()
     assert re.search("scored in 8 .* interpolated in 1 .* Nobody was found in a", result.prose)
 
 
@@ -220,7 +351,7 @@ def test_scores_that_are_missing_are_an_error(write_study, tmp_path):
 
 
 def test_all_runs_joins_the_tables_that_it_can_read(write_study, tabulate, tmp_path, caplog):
-    known = tabulate(*write_study(make_two_factors(), missing={"007": "excluded"}))
+    known = tabulate(*write_study(make_two_factors(), missing={"007": "excluded", "NA": "too"}))
     study, files = write_study(compare(-2, WITHOUT_TRUTH))
     unknown = tabulate(replace(study, dataset="unknown"), files)
     bad, gone, csv, md = (tmp_path / name for name in ("bad.csv", "gone.csv", "all.csv", "all.md"))
@@ -232,4 +363,4 @@ def test_all_runs_joins_the_tables_that_it_can_read(write_study, tabulate, tmp_p
         pd.testing.assert_frame_equal(rows, alone.table, check_dtype=False)
     first, second = parse_tables(md.read_text())
     assert first[-1] == ["filter", "79.0"] and second[-1][:3] == ["guided", "38.00", "38.0"]
-    assert "no scores of 007" in md.read_text()
+    assert "no scores of 007, NA." in md.read_text()

@@ -101,6 +101,7 @@ class Scores:
         flags: The frames that have each of `flowpose.metrics.pose.FRAME_FLAGS`.
         rate_hz: The rate of the frames that are used.
         width_px: The width of the flow, or NaN without one.
+        precision: That of the network which computed the flow, such as "int8". Empty without one.
         method: The id of the method. With `sequence`, it says where a file belongs in the table.
     """
 
@@ -111,6 +112,7 @@ class Scores:
     width_px: float = np.nan
     method: str = ""
     sequence: str = ""
+    precision: str = ""
 
     def has_values(self, name: str) -> bool:
         """Test whether a metric was computed, and has any valid value."""

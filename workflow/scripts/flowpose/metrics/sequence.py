@@ -62,6 +62,7 @@ def write_scores(
     with hdf5.create(path, provenance) as h5:
         hdf5.write_text_attribute(h5, "method", scores.method)
         hdf5.write_text_attribute(h5, "sequence", scores.sequence)
+        hdf5.write_text_attribute(h5, "precision", scores.precision)
         for name in ("rate_hz", "has_person", "width_px"):
             h5.attrs[name] = getattr(scores, name)
         for flag, frames in scores.flags.items():
@@ -86,6 +87,7 @@ def read_scores(path: File) -> Scores:
             width_px=float(h5.attrs["width_px"]),
             method=hdf5.read_text_attribute(h5, "method"),
             sequence=hdf5.read_text_attribute(h5, "sequence"),
+            precision=hdf5.read_text_attribute(h5, "precision"),
         )
 
 

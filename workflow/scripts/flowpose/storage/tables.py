@@ -21,7 +21,9 @@ def read_csv(path: File, texts: Iterable[str]) -> pd.DataFrame:
         InputError: The file is missing or damaged.
     """
     with wrap_read_errors(path):
-        return pd.read_csv(path, converters=dict.fromkeys(texts, str))
+        types = dict.fromkeys(texts, str)
+        table = pd.read_csv(path, dtype=types, keep_default_na=False, na_values=[""])
+    return table.fillna(dict.fromkeys(types, ""))
 
 
 def format_markdown_table(cells: pd.DataFrame, n_names: int) -> str:

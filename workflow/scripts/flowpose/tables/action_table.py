@@ -1,5 +1,8 @@
 """by_action.csv, .md and .tex: the means of each action, as papers on Human3.6M show them."""
 
+from collections.abc import Mapping
+from dataclasses import replace
+
 import pandas as pd
 
 from flowpose.arrays import File
@@ -7,10 +10,18 @@ from flowpose.datasets.h36m_names import ACTIVITIES, get_activity
 from flowpose.metrics.metric import Metric
 from flowpose.metrics.sequence import METRICS_BY_NAME, select_main_metrics
 from flowpose.storage.tables import write_csv
+from flowpose.tables.columns import (
+    ABOUT_PARTIAL_MEANS,
+    Column,
+    explain_partial,
+    format_means,
+    name_sequences,
+)
+from flowpose.tables.csv_tables import summarise
 from flowpose.tables.study import StudyDescription, mean_with_interval, pool
-from flowpose.tables.text_tables import TextTable, format_column, write_tables
+from flowpose.tables.text_tables import TextTable, write_tables
 
-_OVER_ACTIONS = "mean over actions"
+_OVER_FRAMES, _OVER_ACTIONS = "mean over frames", "mean over actions"
 
 
 def write_action_table(
@@ -20,36 +31,58 @@ def write_action_table(
 
     The column of an action is the mean over all its frames. "mean over frames" is what METRO and
     the authors' code report. `low` and `high` bound the 95 % interval of "mean over actions".
+    The last columns count the actions and the sequences behind these means.
     """
-    table = pd.DataFrame(
-        {"method": name, "algorithm": study.methods[name].algorithm, "metric": metric}
-        | _average_actions(study, means.loc[name], metric)
-        for metric in means.filter(METRICS_BY_NAME)
-        for name in means[metric].dropna().index.unique("method")
-    )
-    write_csv(table, csv)
-    metrics = select_main_metrics(list(means), study.metrics)
-    write_tables(study, [_format(study, table, metric) for metric in metrics], markdown, latex)
-
-
-def _average_actions(study: StudyDescription, means: pd.DataFrame, metric: str) -> dict[str, float]:
-    """Average the sequences of one method by action, and over all actions."""
-    groups = means.groupby(lambda sequence: get_activity(study.recordings[sequence][1]))
-    actions = pd.Series({action: pool(rows, metric) for action, rows in groups}).filter(ACTIVITIES)
-    mean, low, high = mean_with_interval(actions)
-    overall = {"mean over frames": pool(means, metric), _OVER_ACTIONS: mean}
-    return {**actions, **overall, "low": low, "high": high}
-
-
-def _format(study: StudyDescription, table: pd.DataFrame, metric: Metric) -> TextTable:
-    """Format the rows of one metric. Only the mean over actions gets its interval."""
-    rows = table[table["metric"] == metric.name]
-    columns = rows.columns.drop(["method", "algorithm", "metric", "low", "high"])
-    numbers: dict[tuple[str, ...], list[str]] = {
-        (column,): format_column(rows, column, metric) for column in columns
+    groups = dict(list(means.groupby(lambda index: get_activity(study.recordings[index[1]][1]))))
+    actions = {action: groups[action] for action in ACTIVITIES if action in groups}
+    tables = {
+        name: _tabulate(study, means, actions, name) for name in means.filter(METRICS_BY_NAME)
     }
-    caption = f"{metric.heading} on {study.dataset}, by action."
-    if rows["low"].count():
-        numbers[("±",)] = list(map(metric.format, rows["high"] - rows[_OVER_ACTIONS]))
-        caption += " ± is half the width of the 95 % interval of the mean over actions."
-    return TextTable(f"by-action-{metric.name}", metric.heading, rows[["method"]], numbers, caption)
+    write_csv(pd.concat(tables.values()), csv)
+    metrics = select_main_metrics(list(means), study.metrics)
+    texts = [_format(study, tables[item.name], means, actions, item) for item in metrics]
+    write_tables(study, texts, markdown, latex)
+
+
+def _tabulate(
+    study: StudyDescription, means: pd.DataFrame, actions: Mapping[str, pd.DataFrame], metric: str
+) -> pd.DataFrame:
+    """Average a metric by action and over all actions, for each method that has it."""
+    overall, rows = summarise(means, metric), []
+    for name in overall[metric].dropna().index:
+        own = {key: item[item.index.isin([name], "method")] for key, item in actions.items()}
+        by_action = pd.Series({action: pool(item, metric) for action, item in own.items()})
+        mean, low, high = mean_with_interval(by_action)
+        rows.append(
+            {"method": name, "algorithm": study.methods[name].algorithm, "metric": metric}
+            | {**by_action, _OVER_FRAMES: pool(means.loc[name], metric), _OVER_ACTIONS: mean}
+            | {"low": low, "high": high, "partial": overall[f"{metric}_partial"][name]}
+            | {"n_actions": by_action.count(), "n_sequences": means.loc[name][metric].count()}
+            | {f"n_sequences {action}": item[metric].count() for action, item in own.items()}
+        )
+    return pd.DataFrame(rows)
+
+
+def _format(
+    study: StudyDescription,
+    table: pd.DataFrame,
+    means: pd.DataFrame,
+    actions: Mapping[str, pd.DataFrame],
+    metric: Metric,
+) -> TextTable:
+    """Format the result of `_tabulate`. Only the mean over actions gets its interval."""
+    numbers: list[Column] = []
+    for column, sequences in {**actions, _OVER_FRAMES: means, _OVER_ACTIONS: means}.items():
+        summary = table.join(summarise(sequences, metric.name), on="method")
+        numbers.append(replace(format_means(summary, metric, column), heading=(column,)))
+    sentences = [f"{metric.heading} on {study.dataset} by action, over {name_sequences(numbers)}."]
+    if table["low"].count():
+        halves = list(map(metric.format, table["high"] - table[_OVER_ACTIONS]))
+        numbers.append(Column(("±",), halves, [0] * len(table)))
+        counts = " or ".join(map(str, sorted(set(table["n_actions"][table["low"].notna()]))))
+        sentences.append(
+            f"± is half the width of the 95 % interval of the mean over {counts} actions."
+        )
+    caption = " ".join([*sentences, *explain_partial(numbers, ABOUT_PARTIAL_MEANS)])
+    kind = f"by-action-{metric.name}"
+    return TextTable(kind, metric.heading, table[["method"]], numbers, caption)

@@ -10,10 +10,26 @@ from flowpose.errors import InputError, check
 from flowpose.metrics.sequence import METRICS_BY_NAME, select_main_metrics
 from flowpose.storage.atomic import write_text
 from flowpose.storage.tables import read_csv, write_csv
-from flowpose.tables.csv_tables import COUNTS, PARTS
-from flowpose.tables.text_tables import TextTable, count_sequences, format_means
+from flowpose.tables.columns import (
+    ABOUT_PARTIAL_MEANS,
+    explain_partial,
+    format_means,
+    name_sequences,
+)
+from flowpose.tables.csv_tables import COUNTS, PARTS, RESULTS, summarise
+from flowpose.tables.study import list_precisions
+from flowpose.tables.text_tables import TextTable
 
-_TEXT_COLUMNS = ("dataset", "method", "algorithm", *PARTS, "sequence", "missing")
+_TEXT_COLUMNS = (
+    "dataset",
+    "method",
+    "algorithm",
+    *PARTS,
+    "sequence",
+    "precision",
+    "partial",
+    "missing",
+)
 _log = logging.getLogger(__name__)
 
 
@@ -33,7 +49,7 @@ def join_runs(table: File, others: Sequence[File], csv: File, markdown: File) ->
             _log.warning("left out of all_runs: %s", error)
     tables.sort(key=lambda rows: rows["dataset"].iloc[0])
     joined = pd.concat(tables, ignore_index=True)
-    results = joined.filter(["sequence", "subject", "action", *COUNTS, *METRICS_BY_NAME, "missing"])
+    results = joined.filter(RESULTS)
     write_csv(joined.drop(columns=results.columns).join(results), csv)
     write_text(markdown, "\n\n".join(map(_format_section, tables)) + "\n")
 
@@ -49,11 +65,21 @@ def _read_table(path: File) -> pd.DataFrame:
 
 def _format_section(table: pd.DataFrame) -> str:
     """Format the means of one data set."""
-    metrics = select_main_metrics(list(table), None)
-    means = table.groupby(["method", "algorithm"], sort=False).mean(numeric_only=True).reset_index()
-    sequences, is_scored = table["sequence"], table["n_frames"].notna()
-    caption = f"Means over {count_sequences(sequences[is_scored].nunique())}."
+    is_scored = table["n_frames"].notna()
+    means = table[is_scored].set_index(["method", "sequence"])
+    algorithms = means["algorithm"].groupby("method", sort=False).first()
+    numbers = []
+    for metric in select_main_metrics(list(table), None):
+        is_partial = [metric.name in names.split() for names in means["partial"]]
+        summary = summarise(means.assign(**{f"{metric.name}_partial": is_partial}), metric.name)
+        numbers.append(format_means(summary.join(algorithms), metric, metric.name))
+    texts = list_precisions(means).reset_index()
+    if (texts["precision"] == "").all():
+        texts = texts[["method"]]
+    sentences = [f"Means over {name_sequences(numbers)}."]
+    sentences += explain_partial(numbers, ABOUT_PARTIAL_MEANS)
     if not is_scored.all():
-        caption += f" There are no scores of {', '.join(sequences[~is_scored].unique())}."
-    title, numbers = f"Main errors of {table['dataset'].iloc[0]}", format_means(means, metrics)
-    return TextTable("means", title, means[["method"]], numbers, caption).to_markdown()
+        absent = ", ".join(table["sequence"][~is_scored].unique())
+        sentences.append(f"There are no scores of {absent}.")
+    title = f"Main errors of {table['dataset'].iloc[0]}"
+    return TextTable("means", title, texts, numbers, " ".join(sentences)).to_markdown()

@@ -1,12 +1,10 @@
 """table.csv and summary.csv, which have all metrics. docs/results.md describes their columns."""
 
-from typing import Any
-
 import pandas as pd
 
 from flowpose.metrics.pose import FRAME_FLAGS
 from flowpose.metrics.sequence import METRICS_BY_NAME
-from flowpose.tables.study import Row, StudyDescription, mean_with_interval, pool, subtract_baseline
+from flowpose.tables.study import StudyDescription, average_sequences, list_precisions, pool
 
 # The columns that count frames, and what they count.
 COUNTS = {
@@ -15,6 +13,17 @@ COUNTS = {
 }
 # Every table has a column for these parts. An algorithm may add others.
 PARTS = ("estimator", "flow", "crop_flow", "finetuning", "refinement", "cycles")
+# The columns of table.csv that differ between the sequences.
+RESULTS = (
+    "sequence",
+    "subject",
+    "action",
+    "precision",
+    *COUNTS,
+    *METRICS_BY_NAME,
+    "partial",
+    "missing",
+)
 _NOBODY = "nobody was found, so the first flow is kept"
 
 
@@ -22,6 +31,9 @@ def build_table(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
     """Tabulate the result of `read_means`. A sequence without scores has rows with the reason."""
     scored = means.reset_index()
     scored["missing"] = scored["has_person"].map({True: "", False: _NOBODY})
+    is_partial = scored.filter([f"{name}_partial" for name in METRICS_BY_NAME]).eq(True)
+    names = is_partial.columns.str.removesuffix("_partial")
+    scored["partial"] = [" ".join(names[row]) for row in is_partial.to_numpy()]
     absent = pd.DataFrame(
         {"method": method, "sequence": sequence, "missing": reason}
         for method in means.index.unique("method")
@@ -31,39 +43,32 @@ def build_table(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
     if study.recordings:
         recordings = [study.recordings.get(name, ("", "")) for name in table["sequence"]]
         table[["subject", "action"]] = recordings
-    columns = ["method", "sequence", "subject", "action", *COUNTS, *METRICS_BY_NAME, "missing"]
-    return _describe_methods(study).merge(table.filter(columns), on="method")
+    return _describe_methods(study).merge(table.filter(["method", *RESULTS]), on="method")
 
 
 def build_summary(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
     """Tabulate the statistics of each method over the sequences of `read_means`.
 
     Returns:
-        A row for each method. Each metric has the columns `<name>` and `<name>_difference`, and
-        for both the bounds of the 95 % interval: `_low` and `_high`. `<name>_pooled` is the mean
-        over all frames, in which a longer sequence counts more.
+        A row for each method. Each metric has the columns of `summarise` for `<name>` and for
+        `<name>_difference`. `<name>_pooled` is the mean over all frames of the same sequences as
+        `<name>`, in which a longer sequence counts more.
     """
-    rows = [_summarise(study.methods[name], means) for name in means.index.unique("method")]
-    return _describe_methods(study).merge(pd.DataFrame(rows), on="method")
+    precisions = list_precisions(means)
+    baselines = {name: study.methods[name].compared_with for name in precisions.index}
+    columns = [precisions, pd.Series(baselines, name="compared_with")]
+    for name in means.filter(METRICS_BY_NAME):
+        pooled = {method: pool(rows, name) for method, rows in means.groupby("method")}
+        columns += [summarise(means, name), summarise(means, f"{name}_difference")]
+        columns.append(pd.Series(pooled, name=f"{name}_pooled"))
+    statistics = pd.concat(columns, axis=1)
+    return _describe_methods(study).join(statistics, on="method", how="inner")
 
 
-def _summarise(row: Row, means: pd.DataFrame) -> dict[str, Any]:
-    own = means.loc[row.name]
-    cells = {
-        "method": row.name,
-        "compared_with": row.compared_with,
-        "n_sequences": len(own),
-        "n_frames": own["n_frames"].sum(),
-    }
-    for name in own.filter(METRICS_BY_NAME):
-        differences = pd.Series(dtype=float)
-        if row.compared_with:
-            differences = subtract_baseline(means, row, name)
-        for column, samples in ((name, own[name]), (f"{name}_difference", differences)):
-            mean, low, high = mean_with_interval(samples)
-            cells |= {column: mean, f"{column}_low": low, f"{column}_high": high}
-        cells[f"{name}_pooled"] = pool(own, name)
-    return cells
+def summarise(means: pd.DataFrame, column: str) -> pd.DataFrame:
+    """Name the result of `average_sequences`: the mean is `<column>`, then `<column>_low`, etc."""
+    statistics = average_sequences(means, column).add_prefix(f"{column}_")
+    return statistics.rename(columns={f"{column}_mean": column})
 
 
 def _describe_methods(study: StudyDescription) -> pd.DataFrame:

@@ -14,7 +14,7 @@ _PAGE_PT, _GAP_PT = 496, 6
 _FONT = FontProperties(family="STIXGeneral", size=8)
 # A longer text is wrapped.
 _MAX_TEXT_PT = 100
-_SYMBOLS = {"±": r"$\pm$", "²": "$^2$", "³": "$^3$", "–": "--", "−": "$-$"}
+_SYMBOLS = {"±": r"$\pm$", "²": "$^2$", "³": "$^3$", "–": "--", "−": "$-$", "†": r"$^\dagger$"}
 _ESCAPES = str.maketrans(LATEX_ESCAPE_RULES | _SYMBOLS)
 
 

@@ -3,7 +3,6 @@
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from itertools import product
 from typing import Any
 
 import numpy as np
@@ -12,9 +11,10 @@ from scipy.special import stdtrit
 
 from flowpose.arrays import File
 from flowpose.errors import check
-from flowpose.metrics.metric import Scores
-from flowpose.metrics.sequence import read_scores
+from flowpose.metrics.metric import MetricValues, Scores
+from flowpose.metrics.sequence import METRICS_BY_NAME, read_scores
 from flowpose.settings.parts import NONE
+from flowpose.storage import hdf5
 
 # The algorithms of the rows that are added to every study.
 FIRST, TRUTH = "first", "truth"
@@ -50,6 +50,11 @@ class Row:
     def has_flow(self) -> bool:
         """Whether it has picked a flow."""
         return self.parts.get("flow", NONE) != NONE
+
+    @property
+    def final_flow_part(self) -> str:
+        """The part that computes its final flow: "crop_flow" or "flow"."""
+        return "flow" if self.parts.get("crop_flow", NONE) == NONE else "crop_flow"
 
     @property
     def choices(self) -> dict[str, Any]:
@@ -96,8 +101,14 @@ class StudyDescription:
         return [row for row in self.methods.values() if row.compared_with]
 
     def name_baseline(self, row: Row) -> str:
-        """Say what a row is compared with. Its own first estimate needs no parts in its name."""
+        """Say what a row is compared with.
+
+        Its own first estimate needs no parts in its name. Another estimator is always named.
+        """
         other = self.methods[str(row.compared_with)]
+        estimator = other.parts.get("estimator")
+        if estimator not in (row.parts.get("estimator"), None, *other.name.split(", ")):
+            return f"{other.name}, {estimator}"
         is_own = all(row.parts.get(key, name) == name for key, name in other.parts.items())
         return "its first estimate" if other.algorithm == FIRST and is_own else other.name
 
@@ -141,31 +152,70 @@ def read_means(study: StudyDescription, files: Sequence[File]) -> pd.DataFrame:
 
     Returns:
         A table whose index is the name of the `method` and the `sequence`, in the study's order.
-        Each metric that has any value has the columns `<name>` and `<name>_count`. The other
-        columns count and describe the frames.
+        Each metric that has any value has the columns `<name>` and `<name>_count`, and
+        `<name>_partial` for a row that lacks frames or joints of another row. `<name>_difference`
+        is the difference from the baseline over the values that both have, and
+        `<name>_difference_partial` says that one of the two has more. The other columns count and
+        describe the frames.
 
     Raises:
-        InputError: There are no sequences or no values, or a file is missing or damaged.
+        InputError: There are no sequences or no values, a file is missing or damaged, or the
+            scores of a sequence are of different frames.
     """
     check(study.sequences, study.dataset, "no sequences", "are the videos where the config says?")
-    scores = map(read_scores, dict.fromkeys(files))
-    found = {(item.method, item.sequence): average_scores(item) for item in scores}
-    rows = []
-    for row, sequence in product(study.methods.values(), study.sequences):
-        if means := found.get((row.id, sequence)):
-            rows.append({"method": row.name, "sequence": sequence, **means})
-        else:
-            problem = f"no file has the scores of {row.id}"
-            check(row.algorithm == TRUTH, sequence, problem, "run again with --forcerun score")
-    table = pd.DataFrame(rows).set_index(["method", "sequence"])
+    # The scores of all sequences might not fit into the memory.
+    by_sequence = defaultdict(list)
+    for file in dict.fromkeys(files):
+        with hdf5.open_file(file) as h5:
+            by_sequence[hdf5.read_text_attribute(h5, "sequence")].append(file)
+    rows = defaultdict(list)
+    for sequence in study.sequences:
+        scores = _match_rows(study, sequence, map(read_scores, by_sequence[sequence]))
+        for name, means in _compare_rows(study, scores).items():
+            rows[name].append({"method": name, "sequence": sequence, **means})
+    table = pd.DataFrame(row for name in study.methods for row in rows[name])
     remedy = "add 2D keypoints or ground truth for the frames that are used"
     check(table.filter(like="_count").size, study.dataset, "no metric has a value", remedy)
-    return table
+    # The copy joins the columns in memory. Without it, pandas warns of a fragmented table.
+    return table.set_index(["method", "sequence"]).copy()
+
+
+def _match_rows(
+    study: StudyDescription, sequence: str, scores: Iterable[Scores]
+) -> dict[str, Scores]:
+    """Find the scores of each row in a sequence, by its name. Only the true flow may lack them."""
+    by_id, remedy = {item.method: item for item in scores}, "run again with --forcerun score"
+    for row in study.methods.values():
+        problem = f"no file has the scores of {row.id}"
+        check(row.id in by_id or row.algorithm == TRUTH, sequence, problem, remedy)
+    found = {name: by_id[row.id] for name, row in study.methods.items() if row.id in by_id}
+    lengths = {len(item.flags["scored"]) for item in found.values()}
+    problem = "its rows have the scores of different numbers of frames"
+    check(len(lengths) == 1, sequence, problem, "delete the folder of its results, and run again")
+    return found
+
+
+def _compare_rows(
+    study: StudyDescription, scores: Mapping[str, Scores]
+) -> dict[str, dict[str, Any]]:
+    """Compute the columns of `read_means` for each row in one sequence."""
+    means = {name: average_scores(item) for name, item in scores.items()}
+    for metric in METRICS_BY_NAME:
+        values = {n: item.metrics[metric] for n, item in scores.items() if item.has_values(metric)}
+        in_any = np.any([item.valid for item in values.values()], axis=0)
+        for name, own in values.items():
+            means[name][f"{metric}_partial"] = (own.valid != in_any).any()
+            if baseline := values.get(study.methods[name].compared_with or ""):
+                difference = MetricValues(own.values - baseline.values)
+                means[name][f"{metric}_difference"] = difference.mean()
+                means[name][f"{metric}_difference_partial"] = (own.valid != baseline.valid).any()
+    return means
 
 
 def average_scores(scores: Scores) -> dict[str, Any]:
     """Reduce the scores of a sequence to single numbers."""
-    row = {name: getattr(scores, name) for name in ("rate_hz", "has_person", "width_px")}
+    facts = "rate_hz", "has_person", "width_px", "precision"
+    row = {name: getattr(scores, name) for name in facts}
     row["n_frames"] = len(scores.flags["scored"])
     row |= {f"n_{flag}": frames.sum() for flag, frames in scores.flags.items()}
     for name, values in scores.metrics.items():
@@ -181,9 +231,34 @@ def pool(means: pd.DataFrame, metric: str) -> float:
     return float((means[metric] * counts).sum() / counts.sum()) if counts.any() else np.nan
 
 
-def subtract_baseline(means: pd.DataFrame, row: Row, metric: str) -> pd.Series:
-    """Compute a row's paired difference in each sequence, from the result of `read_means`."""
-    return means[metric].loc[row.name] - means[metric].loc[row.compared_with]
+def average_sequences(means: pd.DataFrame, column: str) -> pd.DataFrame:
+    """Average a metric, or its `_difference`, over the sequences in which a row has it.
+
+    Args:
+        means: The result of `read_means`, or some of its rows.
+
+    Returns:
+        A row for each method, with the columns `mean`, the bounds `low` and `high` of its 95 %
+        interval, `n_sequences` and `partial`. A mean is partial if it lacks sequences, frames or
+        joints of another row. A difference is partial if its two rows have other frames or joints.
+    """
+    methods = means.index.unique("method")
+    table = means.reindex(columns=[column, f"{column}_partial"])
+    values = table[column].unstack("sequence").loc[methods]
+    rows = [mean_with_interval(samples) for _, samples in values.iterrows()]
+    result = pd.DataFrame(rows, methods, ["mean", "low", "high"])
+    result["n_sequences"] = values.count(axis=1)
+    is_partial = table[f"{column}_partial"].eq(True).groupby("method").any().loc[methods]
+    if column in METRICS_BY_NAME:
+        is_partial |= result["n_sequences"] < values.notna().any().sum()
+    result["partial"] = is_partial & (result["n_sequences"] > 0)
+    return result
+
+
+def list_precisions(means: pd.DataFrame) -> pd.Series:
+    """Name the precisions of each method in its sequences, such as "float32 and int8"."""
+    by_method = means["precision"].groupby("method", sort=False)
+    return by_method.agg(lambda names: " and ".join(sorted(set(names) - {""})))
 
 
 def mean_with_interval(samples: pd.Series) -> tuple[float, float, float]:

@@ -2,7 +2,7 @@
 
 import textwrap
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -14,6 +14,17 @@ from flowpose.metrics.metric import Metric
 from flowpose.metrics.sequence import WITHOUT_TRUTH, select_main_metrics
 from flowpose.storage.atomic import write_text
 from flowpose.storage.tables import format_markdown_table, name_missing
+from flowpose.tables.columns import (
+    ABOUT_PARTIAL_DIFFERENCES,
+    ABOUT_PARTIAL_MEANS,
+    PARTIAL,
+    Column,
+    explain_partial,
+    format_means,
+    list_counts,
+    name_sequences,
+    state_counts,
+)
 from flowpose.tables.csv_tables import PARTS
 from flowpose.tables.latex import format_latex_table
 from flowpose.tables.study import MIN_SEQUENCES, TRUTH, Row, StudyDescription, find_varied
@@ -22,9 +33,10 @@ from flowpose.tables.study import MIN_SEQUENCES, TRUTH, Row, StudyDescription, f
 _MAX_LINE_LENGTH = 120
 _TEXT_WIDTH = 100
 _ABOUT_POOLED = (
-    "Means over all frames, as the authors' code prints them: a longer sequence counts more. The "
-    "authors' protocol divides the EPE by 32 joints, so the standard EPE is about twice as large."
+    "Means over all frames of {}, as the authors' code prints them: a longer sequence counts more. "
+    "Their protocol divides the EPE by 32 joints, so the standard EPE is about twice as large."
 )
+_NO_BASELINE = "n/a"
 
 
 @dataclass(frozen=True)
@@ -35,16 +47,21 @@ class TextTable:
         kind: The end of its label in LaTeX.
         title: Its heading in Markdown.
         texts: The columns that name each row.
-        numbers: The other columns, by the lines of their headings, with `**` around what is bold.
+        numbers: The other columns.
         about_bold: The end of the caption in LaTeX. Markdown has no bold numbers.
     """
 
     kind: str
     title: str
     texts: pd.DataFrame
-    numbers: Mapping[tuple[str, ...], Sequence[str]]
+    numbers: Sequence[Column]
     caption: str
     about_bold: str = "The best result is bold."
+
+    @property
+    def cells(self) -> pd.DataFrame:
+        """The numbers as they are shown. Each line of the headings is a level of the columns."""
+        return pd.DataFrame(state_counts(self.numbers))
 
     def to_markdown(self) -> str:
         """Format a section, with as few blocks of columns as fit a terminal."""
@@ -57,10 +74,10 @@ class TextTable:
 
     def _format_block(self, columns: Sequence[int]) -> str:
         """Format some columns. Their units get a row of their own, which keeps them narrow."""
-        numbers = pd.DataFrame(self.numbers).iloc[:, columns].map(lambda x: x.replace("**", ""))
+        numbers = self.cells.iloc[:, columns].map(lambda x: x.replace("**", ""))
         titles, *units = zip(*numbers.columns, strict=True)
         rows = [[""] * self.texts.shape[1] + list(line) for line in units]
-        rows += np.hstack([self.texts, numbers])[(numbers != "").any(axis=1)].tolist()
+        rows += np.hstack([self.texts, numbers]).tolist()
         cells = pd.DataFrame(rows, columns=[*self.texts, *titles])
         return format_markdown_table(cells, self.texts.shape[1])
 
@@ -71,14 +88,27 @@ def write_text_tables(
     """Write table.md and table.tex, from the results of `read_means` and `build_summary`."""
     metrics = select_main_metrics(list(means), study.metrics)
     texts = _name_rows(study, [study.methods[name] for name in summary["method"]])
-    caption = " ".join([*_describe_frames(study, means), *_describe_errors(study, means, metrics)])
+    if len(set(summary["precision"]) - {""}) > 1:
+        texts["precision"] = list(summary["precision"])
+    numbers = [format_means(summary, metric, metric.name) for metric in metrics]
+    about_partial = explain_partial(numbers, ABOUT_PARTIAL_MEANS)
+    # The caption describes only the sequences that are in the table.
+    has_value = means[[metric.name for metric in metrics]].notna().any(axis=1)
+    shown = means[has_value.groupby("sequence").transform("any")]
+    sentences = [
+        *_describe_frames(study, shown, numbers),
+        *about_partial,
+        *_describe_errors(study, shown, metrics),
+        *_describe_precisions(study, summary),
+    ]
     title = f"Main errors of {study.dataset}"
-    tables = [TextTable("means", title, texts, format_means(summary, metrics), caption)]
+    tables = [TextTable("means", title, texts, numbers, " ".join(sentences))]
     if any(metric.name == "epe_reference" for metric in metrics):
         precise = [replace(metric, digits=max(2, metric.digits)) for metric in metrics]
-        numbers = format_means(summary, precise, "_pooled")
+        numbers = [format_means(summary, metric, f"{metric.name}_pooled") for metric in precise]
+        caption = " ".join([_ABOUT_POOLED.format(name_sequences(numbers)), *about_partial])
         title = "Errors as the authors' code prints them"
-        tables.append(TextTable("pooled", title, texts, numbers, _ABOUT_POOLED))
+        tables.append(TextTable("pooled", title, texts, numbers, caption))
     if study.compared:
         tables.append(_tabulate_differences(study, summary, metrics))
     write_tables(study, tables, markdown, latex)
@@ -99,27 +129,8 @@ def write_tables(
     for table in tables:
         label = f"tab:{study.dataset}-{table.kind}".lower().replace(" ", "-")
         caption = f"{notice}{table.caption} {table.about_bold}".strip()
-        floats.append(format_latex_table(table.texts, pd.DataFrame(table.numbers), caption, label))
+        floats.append(format_latex_table(table.texts, table.cells, caption, label))
     write_text(latex, "\n".join(floats))
-
-
-def format_means(
-    summary: pd.DataFrame, metrics: Sequence[Metric], suffix: str = ""
-) -> dict[tuple[str, ...], list[str]]:
-    """Format the columns `<metric><suffix>` as the `numbers` of a `TextTable`."""
-    return {
-        (metric.title, f"({metric.unit})"): format_column(summary, metric.name + suffix, metric)
-        for metric in metrics
-    }
-
-
-def format_column(table: pd.DataFrame, column: str, metric: Metric) -> list[str]:
-    """Format means. The best of several is bold, but the true flow does not compete."""
-    rivals = table[column][table["algorithm"] != TRUTH]
-    best = metric.format(rivals.min() if metric.better == "lower" else rivals.max())
-    cells = table[column].map(metric.format)
-    is_bold = (cells == best) & (table["algorithm"] != TRUTH) & (rivals.count() > 1)
-    return list(cells.mask(is_bold, f"**{best}**"))
 
 
 def _name_rows(study: StudyDescription, rows: Sequence[Row]) -> pd.DataFrame:
@@ -146,39 +157,60 @@ def _tabulate_differences(
         {"method": row.name, "compared with": study.name_baseline(row)} for row in study.compared
     )
     rows = summary.set_index("method").loc[texts["method"]]
-    numbers: dict[tuple[str, ...], list[str]] = {}
-    for metric in metrics:
-        values = rows[[f"{metric.name}_difference{end}" for end in ("", "_low", "_high")]]
-        cells = [_format_difference(metric, *row) for row in values.to_numpy()]
-        numbers[metric.title, f"({metric.unit})"] = cells
-    caption = f"Each method minus the row that it is compared with, on {study.dataset}. "
-    if len(study.sequences) < MIN_SEQUENCES:
-        caption += f"A 95 % interval needs at least {MIN_SEQUENCES} sequences."
-        about_bold = ""
-    else:
-        caption += "The brackets have the 95 % interval of the mean over the sequences."
+    numbers = [_format_differences(rows, metric) for metric in metrics]
+    sequences, counts = name_sequences(numbers), list_counts(numbers)
+    sentences = [
+        f"Each method minus the row that it is compared with, in {sequences} of {study.dataset}."
+    ]
+    about_bold = ""
+    if max(counts, default=0) >= MIN_SEQUENCES:
+        sentences.append("The brackets have the 95 % interval of the mean over these sequences.")
         about_bold = "A gain is bold if its interval does not contain 0."
+    if min(counts, default=0) < MIN_SEQUENCES:
+        sentences.append(f"A 95 % interval needs at least {MIN_SEQUENCES} sequences.")
+    sentences += explain_partial(numbers, ABOUT_PARTIAL_DIFFERENCES)
+    if any(_NO_BASELINE in column.cells for column in numbers):
+        sentences.append(f"{_NO_BASELINE}: the other row has no values to compare with.")
+    caption = " ".join(sentences)
     return TextTable("differences", "Paired differences", texts, numbers, caption, about_bold)
 
 
-def _format_difference(metric: Metric, mean: float, low: float, high: float) -> str:
+def _format_differences(summary: pd.DataFrame, metric: Metric) -> Column:
+    """Format a column of differences. A cell is only empty if its own row lacks the metric."""
+    ends = "", "_low", "_high", "_partial"
+    rows = summary[[f"{metric.name}_difference{end}" for end in ends]].itertuples(index=False)
+    cells = [
+        _format_difference(metric, *row) or _NO_BASELINE * has_mean
+        for row, has_mean in zip(rows, summary[metric.name].notna(), strict=True)
+    ]
+    counts = summary[f"{metric.name}_difference_n_sequences"]
+    return Column((metric.title, f"({metric.unit})"), cells, list(counts))
+
+
+def _format_difference(
+    metric: Metric, mean: float, low: float, high: float, is_partial: bool
+) -> str:
     """Format a difference with its interval. A gain is bold if the rounded interval excludes 0."""
+    mark = PARTIAL * is_partial
     # Both rows have the same result, such as the pose if only the flow is changed.
     if mean == 0 and not high > low:
-        return "0"
-    text = metric.format(mean, "+")
+        return f"0{mark}"
+    text = metric.format(mean, "+") + mark
     if np.isnan(low):
         return text
-    if round(-high if metric.better == "lower" else low, metric.digits) > 0:
+    if round(-high if metric.better == "lower" else low, metric.digits) > 0 and not is_partial:
         text = f"**{text}**"
     return f"{text} [{metric.format(low, '+')}, {metric.format(high, '+')}]"
 
 
-def _describe_frames(study: StudyDescription, means: pd.DataFrame) -> Iterator[str]:
+def _describe_frames(
+    study: StudyDescription, means: pd.DataFrame, columns: Sequence[Column]
+) -> Iterator[str]:
     """Say what the means are over, and what they leave out."""
-    totals = means.groupby("method").sum()
-    n_frames, sequences = totals["n_frames"].max(), count_sequences(len(study.sequences))
-    yield f"Means over {sequences} of {study.dataset}, with {n_frames} frames in total."
+    totals = means[["n_frames", "n_scored", "n_interpolated"]].groupby("method").sum()
+    n_frames, n_shown = totals["n_frames"].max(), len(means.index.unique("sequence"))
+    frames = f"{n_frames}" if list_counts(columns) == {n_shown} else f"up to {n_frames}"
+    yield f"Means over {name_sequences(columns)} of {study.dataset}, with {frames} frames in total."
     totals = totals[totals["n_frames"] == n_frames]
     if totals["n_scored"].any() and totals["n_scored"].min() < n_frames:
         yield f"The 3D pose is scored in {_format_range(totals['n_scored'])} of them."
@@ -188,9 +220,8 @@ def _describe_frames(study: StudyDescription, means: pd.DataFrame) -> Iterator[s
         yield f"Nobody was found in {', '.join(empty)}."
     if study.left_out:
         yield f"The protocol leaves out {', '.join(study.left_out)}."
-    for name, rows in means.groupby("method"):
-        if len(rows) < len(study.sequences):
-            yield f"The {name} is known in only {count_sequences(len(rows))}."
+    if n_others := len(study.sequences) - n_shown:
+        yield f"These metrics have no value in {n_others} other sequence{'s' * (n_others > 1)}."
 
 
 def _describe_errors(
@@ -217,11 +248,26 @@ def _describe_errors(
         yield study.note
 
 
+def _describe_precisions(study: StudyDescription, summary: pd.DataFrame) -> Iterator[str]:
+    """Say in which precision the networks ran, and where their settings ask for another one."""
+    ran = summary.set_index("method")["precision"]
+    ran = ran[ran != ""]
+    if ran.nunique() == 1:
+        yield f"The flow network ran in {ran.iloc[0]}."
+    if any(" and " in names for names in ran):
+        yield "The precision differs between the sequences of a row; table.csv has that of each."
+    by_flow = defaultdict(set)
+    for name, precision in ran.items():
+        row = study.methods[str(name)]
+        asked = row.settings.get(f"{row.final_flow_part}.precision", "auto")
+        if asked != "auto":
+            by_flow[row.parts[row.final_flow_part], asked].update(precision.split(" and "))
+    for (flow, asked), precisions in by_flow.items():
+        if others := " and ".join(sorted(precisions - {asked})):
+            ran_in = "partly ran in" if asked in precisions else "ran in"
+            yield f"The flow {flow} {ran_in} {others}, although its settings ask for {asked}."
+
+
 def _format_range(values: pd.Series) -> str:
     """Format whole numbers as "10 to 30", or as "10" if all are equal."""
     return " to ".join(dict.fromkeys(f"{value:.0f}" for value in (values.min(), values.max())))
-
-
-def count_sequences(n: int) -> str:
-    """Write "1 sequence" or "2 sequences"."""
-    return f"{n} sequence{'s' * (n != 1)}"

@@ -21,7 +21,8 @@ from flowpose.storage.frames_file import open_frames, read_header
 from flowpose.storage.pose_file import read_pose
 from flowpose.storage.true_flow_file import open_true_flow
 from flowpose.storage.truth_file import read_truth
-from flowpose.tables.study import FIRST, TRUTH, StudyDescription
+from flowpose.tables.columns import ABOUT_PARTIAL_MEANS, PARTIAL, count_sequences, mark_mean
+from flowpose.tables.study import FIRST, TRUTH, StudyDescription, average_sequences
 from flowpose.viz.palette import COLOURS, WHITE
 from flowpose.viz.panels import (
     PANEL_METRICS,
@@ -123,6 +124,8 @@ def draw_methods(
         panels = lower.subplots(1, len(PANEL_METRICS) + bool(losses))
         for panel, candidates in zip(panels, PANEL_METRICS, strict=False):
             _draw_means(panel, candidates, means, kinds)
+        if any(PARTIAL in text.get_text() for panel in panels for text in panel.texts):
+            lower.supxlabel(ABOUT_PARTIAL_MEANS, fontsize=11, color="0.3")
         panels[0].set_yticks(range(len(kinds)), kinds)
         if losses:
             draw_losses(panels[-1], losses)
@@ -182,9 +185,12 @@ def _draw_means(
         axes.set(xticks=[], xlabel="")
         return
     box = {"facecolor": WHITE, "edgecolor": "none", "pad": 1.5}
+    statistics = average_sequences(means, metric.name)
+    most = int(statistics["n_sequences"].max())
+    axes.set_xlabel(f"{metric.unit}, {count_sequences(most)}")
     for y, (method, kind) in enumerate(kinds.items()):
-        values = means.loc[method][metric.name]
-        axes.barh(y, values.mean(), **_BARS[kind])
-        label = metric.format(values.mean())
+        values, row = means.loc[method][metric.name], statistics.loc[method]
+        axes.barh(y, row["mean"], **_BARS[kind])
+        label = metric.format(row["mean"]) + mark_mean(row, most)
         axes.annotate(label, (0, y), (6, 0), textcoords="offset points", va="center", bbox=box)
         axes.plot(values, [y] * len(values), **_DOTS)

@@ -21,6 +21,8 @@ WHITE = "#FFFFFF"
 # A colour has the same meaning everywhere. These are the series that are compared, in drawing
 # order. "pose" is the motion of the estimated pose, which stands in for a missing ground truth.
 COLOURS = {"truth": BLACK, "pose": GREEN, "before": VERMILION, "after": BLUE}
+# In comparison.pdf, each estimator has a colour.
+ESTIMATOR_COLOURS = (BLUE, GREEN, PURPLE, "#E69F00", "#56B4E9")
 LOSS_COLOUR = PURPLE
 # Lines that are drawn first are wider, so that they stay visible below the others.
 LINE_WIDTHS = {"truth": 4.5, "pose": 4.5, "before": 3, "after": 1.8}
