@@ -83,7 +83,7 @@ rule make_tables:
             f"{DATASET}/comparison.pdf",
             caption="../report/comparison.rst",
             category="Data set",
-            labels={"shows": "the differences between methods"},
+            labels={"shows": "the errors of the methods, and their differences"},
         ),
         by_action=multiext(f"{DATASET}/by_action", ".csv", ".md", ".tex") if CONFIG.human36m else [],
     log:

@@ -70,7 +70,8 @@ class TextTable:
             blocks = [self._format_block(columns.tolist()) for columns in parts]
             if max(block.index("\n") for block in blocks) <= _MAX_LINE_LENGTH:
                 break
-        return "\n\n".join([f"# {self.title}", *blocks, textwrap.fill(self.caption, _TEXT_WIDTH)])
+        caption = textwrap.fill(self.caption, _TEXT_WIDTH, break_on_hyphens=False)
+        return "\n\n".join([f"# {self.title}", *blocks, caption])
 
     def _format_block(self, columns: Sequence[int]) -> str:
         """Format some columns. Their units get a row of their own, which keeps them narrow."""
@@ -253,7 +254,7 @@ def _describe_precisions(study: StudyDescription, summary: pd.DataFrame) -> Iter
     ran = summary.set_index("method")["precision"]
     ran = ran[ran != ""]
     if ran.nunique() == 1:
-        yield f"The flow network ran in {ran.iloc[0]}."
+        yield f"The flow was computed in {ran.iloc[0]}."
     if any(" and " in names for names in ran):
         yield "The precision differs between the sequences of a row; table.csv has that of each."
     by_flow = defaultdict(set)
