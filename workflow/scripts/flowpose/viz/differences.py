@@ -89,7 +89,8 @@ def draw_differences(study: StudyDescription, means: pd.DataFrame, *paths: File)
     heights = [line.height_inches for line in lines]
     title = f"{study.dataset}: mean errors and paired differences"
     with create_figure(paths, title, (_WIDTH_INCHES, 1.8 + sum(heights))) as figure:
-        *areas, footer = figure.subfigures(len(lines) + 1, 1, height_ratios=[*heights, 1.2])
+        figure.subfigures(len(lines) + 1, 1, height_ratios=[*heights, 1.2])
+        *areas, footer = figure.subfigs
         for area, line in zip(areas, lines, strict=True):
             area.subplots(1, 1 + line.has_differences)
             if line.key:
