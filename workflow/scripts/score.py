@@ -31,5 +31,6 @@ with (
         true_flows=true_flows,
         person=read_first_estimate(inputs.mask_pose, inputs.mask_keypoints) if has_flow else None,
     )
-    scores = replace(scores, method=wildcards.method, sequence=wildcards.sequence)
+    names = {"method": wildcards.method, "sequence": wildcards.sequence}
+    scores = replace(scores, **names, precision=flows.precision if has_flow else "")
     write_scores(snakemake.output[0], scores, truth.names_2d, provenance)
