@@ -149,7 +149,7 @@ def test_an_exact_pose_in_the_axes_of_the_world_gains_nothing(degrees, caplog):
 
 
 @pytest.mark.parametrize("axes", ["camera", "crop"])
-@pytest.mark.parametrize("degrees", [0, 4, 15, 35])
+@pytest.mark.parametrize("degrees", [0, 5, 11, 35])
 def test_a_large_rotation_against_the_stated_axes_gets_a_warning(axes, degrees, caplog):
     hips = JOINTS[:T, HIPS].mean(1)
     to_axes = look_at_rotation(hips).mT if axes == "crop" else np.eye(3)

@@ -23,8 +23,8 @@ from flowpose.types.flow import BackgroundFlow
 # With at least this many keypoints, a frame is bad if no root translation fits them.
 _MIN_KEYPOINTS_FOR_TRANSLATION = 7
 # The guided method corrects a rotation of the whole pose. From this angle on, that gain is more
-# likely due to wrong axes than to an error of the estimator.
-_DOUBTFUL_ROTATION_DEG = 10
+# likely due to wrong axes. In eight real estimates of three tools, it was at most 6 degrees.
+_DOUBTFUL_ROTATION_DEG = 8
 # No estimator errs by this much throughout a video.
 _MAX_ROTATION_DEG = 45
 
