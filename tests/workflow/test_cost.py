@@ -1,6 +1,5 @@
-"""`check` says what a run costs. An exact finetuning of hours does not start by accident."""
+"""`check` says how much disk a run takes. An exact finetuning of hours does not start by accident."""
 
-import json
 import os
 import re
 from pathlib import Path
@@ -9,10 +8,11 @@ import av
 import numpy as np
 import pytest
 import yaml
+from plans import read_dataset
 from toy import PAPER, ROOT, TABLE, Project, copy_sources, new_project
 
 from flowpose.datasets.h36m_names import ACTIVITIES
-from planning.cost import describe_cost
+from planning.cost import describe_disk, estimate_flow_bytes
 
 # Human3.6M's test set has 59 sequences with 27,100 pairs. The longest has about 1,200.
 N_PAIRS, LONGEST_PAIRS = 27_100, 1_174
@@ -55,50 +55,32 @@ def without_gpu(monkeypatch):
     monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "")
 
 
-def read_cost(text: str, row: str = "all together") -> tuple[float, float]:
-    """The core hours and the bytes that `check` has stated for a row."""
-    found = re.search(rf"^    {row} +(\S+) (\w+) +(\S+) ([MG]B)$", text, re.M)
+def read_disk(text: str) -> float:
+    """The bytes that `check` has stated."""
+    found = re.search(r"their flows take about (\S+) ([MG]B)", text)
     assert found, text
-    units = {"minutes": 1 / 60, "hours": 1, "MB": 1e6, "GB": 1e9}
-    hours, n_bytes = (float(found[n].replace(",", "")) * units[found[n + 1]] for n in (1, 3))
-    return hours, n_bytes
+    return float(found[1].replace(",", "")) * {"MB": 1e6, "GB": 1e9}[found[2]]
 
 
-def test_the_timings_of_one_sequence_are_scaled_to_all(h36m, tmp_path):
+def test_the_disk_grows_with_the_frames_and_counts_shared_flows_once(h36m, tmp_path):
     """The second sequence is as long as the first, but its frames have a quarter of the area."""
-    timings = {
-        "flow": {"pair_s": 40, "pair_bytes": 6.3e6},
-        "finetuning": {"pair_s": 80, "step_s": 120, "weights_bytes": 0},
-    }
-    for part, timing in timings.items():
-        (tmp_path / part).write_text(json.dumps(timing | {"device": "cpu", "frame_px": 1_002_000}))
-    settings = {"flow": {"inference": "exact"}, "finetuning": {"mode": "exact"}}
-    methods = {
-        f"{n} cycles": {
-            "parts": {"flow": "raft-exact", "refinement": "paper", "cycles": n},
-            "settings": settings,
-            "timings": {part: tmp_path / part for part in timings},
-        }
-        for n in (1, 2)
-    }
-    video = {"video": str(h36m.folder / "long.mp4"), "has_true_flow": False}
-    frames = {"step": 5, "jpeg": True}
-    sequences = {n: video | {"settings": {"frames": frames | {"width": n}}} for n in (1000, 500)}
-    text, n_pairs = describe_cost(methods, sequences, str(tmp_path)), 1.25 * LONGEST_PAIRS
-    assert "2,348 pairs of frames" in text
-    # Each cycle has 8 epochs. Its flow is rounded far from the person.
-    for row, seconds, megabytes in (("1 cycles", 1080, 7.38), ("all together", 2120, 8.38)):
-        expected = n_pairs * seconds / 3600, n_pairs * megabytes * 1e6
-        assert read_cost(text, row) == pytest.approx(expected, rel=0.01)
+    video = str(h36m.folder / "long.mp4")
+    methods = [{"algorithm": "paper", "flow": "raft-exact", "cycles": [1, 2]}]
+    dataset = read_dataset({"sequences": {"a": {"video": video}}, "methods": methods})
+    # The first flow is exact. Those of both cycles are rounded far from the person.
+    assert (flow_bytes := estimate_flow_bytes(dataset, "a")) == pytest.approx(6.3 + 1 + 1)
+    shared, frames = {"video": video, "flow_bytes": flow_bytes}, {"step": 5, "jpeg": True}
+    sequences = {n: shared | {"settings": {"frames": frames | {"width": n}}} for n in (1000, 500)}
+    sequences["bad"] = shared | {"video": __file__, "settings": {}}
+    text = describe_disk(sequences, str(tmp_path))
+    assert "2,348 pairs of frames" in text and "cannot be measured: bad." in text
+    assert read_disk(text) == pytest.approx(1.25 * LONGEST_PAIRS * 1_002_000 * 8.38, rel=0.01)
 
 
 @pytest.mark.slow
-def test_check_times_each_network_in_the_first_sequence_and_outdates_nothing(project):
+def test_check_computes_nothing_and_outdates_nothing(project):
     run = project.snakemake(target="check")
-    timed = {"time_flow": 1, "time_finetuning": 1, "time_adaptation": 1}
-    assert run.ok and run.jobs() == timed | {"check": 1}, run.text
-    assert len(list(project.folder.glob("results/toy/Walking 1/timings/*.json"))) == 3
-    assert read_cost(run.text)[0] > read_cost(run.text, "guided")[0] > 0
+    assert run.ok and run.jobs() == {"check": 1} and "8 pairs of frames" in run.text, run.text
     assert project.planned() == {} and project.planned(target="check") == run.jobs()
 
 
@@ -183,5 +165,5 @@ def test_a_real_run_takes_the_disk_that_check_has_stated(tmp_path, downloads):
     }
     run = new_project(tmp_path, config).snakemake(target=["check", TABLE])
     assert run.ok, run.text
-    n_bytes = sum(path.stat().st_size for path in tmp_path.glob("results/real/**/*.h5"))
-    assert 1 / 1.3 < read_cost(run.text)[1] / n_bytes < 1.3
+    files = [*tmp_path.glob("results/real/a/frames.h5"), *tmp_path.glob("results/**/flow_*.h5")]
+    assert 1 / 1.3 < read_disk(run.text) / sum(path.stat().st_size for path in files) < 1.3

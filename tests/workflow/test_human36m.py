@@ -107,8 +107,8 @@ def test_table(project, finished_errors, table):
 def test_the_check_has_the_first_errors_of_the_table(project, table, tmp_path):
     project = project.copy(tmp_path / "project")
     run = project.snakemake(target="check")
-    assert run.ok and run.jobs().keys() == {"check_data", "time_flow", "time_adaptation", "check"}
-    assert "|54.04|36.75|" in run.text.replace(" ", "") and "The cost of 15 pairs" in run.text
+    assert run.ok and run.jobs().keys() == {"check_data", "check"}
+    assert "|54.04|36.75|" in run.text.replace(" ", "") and "15 pairs of frames" in run.text
     checked = project.read_table("results/h36m/check.metro.csv").set_index("sequence")
     first = table.xs("first", level="algorithm").drop("S11 Directions")
     for name in ("mpjpe_mm", "pa_mpjpe_mm", "n_scored"):

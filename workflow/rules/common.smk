@@ -378,17 +378,6 @@ def example_results(w):
 # --- The check ---
 
 
-def timings(method):
-    """The timing of each part of a method that computes flows."""
-    sequence = next(iter(dataset.sequences), None)
-    return {
-        part: path.format(sequence=sequence, **method.parts)
-        for part, path in TIMING_OF.items()
-        if sequence and method.has(part)
-        if not (part == "flow" and CONFIG.flows[method.parts[part]].folder)
-    }
-
-
 def checked_tables(w):
     """Only the first estimates of Human3.6M are scored."""
     with exit_on_input_error():

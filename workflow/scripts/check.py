@@ -1,14 +1,13 @@
-"""Show the cost of the methods and the results of check_data. Fail if a sequence has bad files."""
+"""Show the disk that a run takes, and the results of check_data. Fail if a sequence has bad files."""
 
 from pathlib import Path
 
 from flowpose.tables.check_table import show_check
 from jobs import job
-from planning.cost import describe_cost
+from planning.cost import describe_disk
 
 with job(snakemake):
-    params = snakemake.params
-    cost = describe_cost(params.methods, params.sequences, snakemake.config["folder"])
-    print(f"\n{cost}\n", flush=True)
+    disk = describe_disk(snakemake.params.sequences, snakemake.config["folder"])
+    print(f"\n{disk}\n", flush=True)
     for table in map(Path, snakemake.input.tables):
         show_check(table, table.with_suffix(".md"))

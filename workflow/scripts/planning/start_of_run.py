@@ -15,17 +15,19 @@ NO_GPU_ON_CLUSTER = (
 
 def check_exact_finetunings(dataset: Dataset, finetunings: Collection[str]) -> None:
     """Raise an InputError if the exact ones of these finetunings would take hours on a CPU."""
-    config, study, seconds = dataset.config, dataset.study, {}
-    for method in study.methods:
-        name = method.parts.get("finetuning")
-        if name not in finetunings or config.finetunings[name].mode != "exact":
-            continue
-        for sequence in dataset.sequences.values():
-            extent = measure_frames(sequence.video, sequence.settings)
-            for result in study.locate(method, "losses", sequence.name):
-                if extent and not Path(result).exists():
-                    seconds[result] = guess_exact_finetuning(config.finetunings[name], extent)
-    check_time_without_gpu(sum(seconds.values()))
+    study, seconds = dataset.study, 0.0
+    exact = {name for name in finetunings if dataset.config.finetunings[name].mode == "exact"}
+    for sequence in dataset.sequences.values():
+        pending = {
+            result: dataset.config.finetunings[method.parts["finetuning"]]
+            for method in study.methods
+            if method.parts.get("finetuning") in exact
+            for result in study.locate(method, "losses", sequence.name)
+            if not Path(result).exists()
+        }
+        if pending and (extent := measure_frames(sequence.video, sequence.settings)):
+            seconds += sum(guess_exact_finetuning(item, extent) for item in pending.values())
+    check_time_without_gpu(seconds)
 
 
 def list_warnings(dataset: Dataset, values: Mapping[str, Any]) -> list[str]:
