@@ -6,7 +6,6 @@ dataset: 3dpw
 # As for your own videos: MediaPipe finds the people, and the frames follow the person.
 crop: person
 frames: {first: 0, rate: 30, max_side: 320}
-exports: [table.csv]
 
 threedpw:
   folder: data/3dpw

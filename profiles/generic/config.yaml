@@ -28,7 +28,7 @@ set-threads:
   find_people: 4
   draw_page: 4
 
-# All steps before the flows of a sequence are one cluster job. So are all its scores and figures.
+# All steps before the flows of a sequence are one cluster job. So are all its scores.
 groups:
   find_people: prepare
   extract_frames: prepare
@@ -40,7 +40,6 @@ groups:
   score: measure
   score_true_flow: measure
   gather_scores: measure
-  draw_figures: measure
 
 # Maximum time until other nodes see a new file, s.
 latency-wait: 60

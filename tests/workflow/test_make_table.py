@@ -46,7 +46,7 @@ def test_a_run_has_one_bar_its_table_and_two_paths(project):
     code, text = run_snakemake(arguments, project.folder)
     assert code == 0, text
     report = (project.folder / "report.html").read_text()
-    assert "results/toy/figure.png" in report and "angles.png" not in report
+    assert "results/toy/figure.png" in report and "results/toy/right/page.html" in report
 
 
 def test_a_failed_run_ends_with_the_reason_and_the_log(project):

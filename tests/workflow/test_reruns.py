@@ -90,8 +90,8 @@ def test_two_changes_at_once(project):
 
 @pytest.mark.slow
 def test_edits_of_other_code_repeat_no_job_of_the_papers_method(project):
-    append_to(project.folder / LIBRARY / "viz/figures.py")
-    assert stages(project.planned(target=[TABLE, f"{RIGHT}/figure.png"])) == {"draw_figures": 1}
+    append_to(project.folder / LIBRARY / "viz/methods_figure.py")
+    assert stages(project.planned(target=[TABLE, "results/toy/figure.png"])) == {"draw_methods": 1}
     for folder in ("viz", "exports", "metrics", "tables", "world", "pose/refinement", "api"):
         files = list(project.folder.glob(f"{LIBRARY}/{folder}/*.py"))
         assert files, folder
@@ -167,7 +167,7 @@ def test_edits_that_change_no_result(project):
         ("../planning/configuration.py", "    show: Text", "    new: int = 1\n    show: Text"),
         ("metrics/pose.py", '"""Metrics of', '"""The metrics of'),
         # Code of pictures, on which the table does not depend.
-        ("viz/figures.py", "_MIN_RANGE_DEG = 30", "_MIN_RANGE_DEG = 40"),
+        ("viz/methods_figure.py", "_TITLE_WIDTH = 20", "_TITLE_WIDTH = 30"),
         # Readers of estimates and ground truth that no sequence uses.
         ("readers/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
         ("datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),

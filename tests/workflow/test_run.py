@@ -144,21 +144,18 @@ def test_every_stage_explains_itself(finished):
     assert (settings["flows/small"]["iterations"], settings["finetunings/fast"]["epochs"]) == (2, 1)
 
 
-def test_figures_and_report(finished):
-    picture = finished.folder / "results" / "toy" / "Walking 1" / "figure.png"
-    names = ("figure", "angles")
-    for name in names:
-        assert picture.with_name(f"{name}.png").read_bytes().startswith(b"\x89PNG")
-        assert picture.with_name(f"{name}.pdf").read_bytes().startswith(b"%PDF")
+def test_figure_and_report(finished):
+    picture = finished.folder / "results" / "toy" / "figure.png"
+    assert picture.read_bytes().startswith(b"\x89PNG")
+    assert picture.with_suffix(".pdf").read_bytes().startswith(b"%PDF")
     with zipfile.ZipFile(finished.folder / "report.zip") as archive:
-        inside = archive.namelist()
+        inside = {name.rpartition("/")[2] for name in archive.namelist()}
         page = archive.read("report/report.html").decode()
-    # One more is the figure of all methods.
-    assert sum(name.endswith(".png") for name in inside) == 2 * len(names) + 1
-    for words in ("flowpose on toy", "gaussian", "How to read it", "Walking 1", "joint angles"):
+    assert inside >= {"figure.png", "comparison.pdf", "table.csv", "table.tex"}
+    for words in ("flowpose on toy", "gaussian", "How to read it", "Walking 1"):
         assert words in page
     # The log must not contain messages about the fonts of the PDF.
-    log = picture.parent / "logs" / "draw_figures.log"
+    log = finished.folder / "results/logs/toy/draw_methods.log"
     assert len(log.read_text().splitlines()) == 2
     tex = (finished.folder / "results" / "toy" / "table.tex").read_text()
     assert r"\caption{Means over 2 sequences of toy" in tex

@@ -34,7 +34,7 @@ TOY = ["--configfile", "config/toy.yaml", *ONE_THREAD, "--"]
 SEQUENCE = "Walking 1"
 RESULTS = f"results/toy/{SEQUENCE}"
 # Their wildcard `row` is empty, or has slashes. It must reach the node as it is.
-EXPORTS = [f"{RESULTS}/figure.png", f"{RESULTS}/methods/paper/pose.csv"]
+EXPORTS = [f"{RESULTS}/pose.csv", f"{RESULTS}/methods/paper/pose.csv"]
 GPUS = {"0", "1", "2", "3"}
 
 
@@ -166,7 +166,7 @@ def test_cancelled_run_resumes_to_the_table_of_a_local_one(pipeline, local):
 def test_stages_around_the_flows_share_a_job(pipeline):
     text = "".join(run.text for run in pipeline[1:])
     assert len(re.findall(r"submitted.*/group_prepare_", text)) == 1
-    # The figure and all scores of the sequence.
+    # All scores of the sequence.
     assert len(re.findall(r"submitted.*/group_measure_", text)) == 1
     # The settings and the tables are written on the login node.
     alone = set(re.findall(r"submitted.*/slurm_logs/rule_(\w+)/", text))

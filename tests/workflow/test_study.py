@@ -141,7 +141,6 @@ def test_both_methods_and_a_control_are_in_one_figure(project):
     project.keep_only("right")
     control = GUIDED | {"name": "control", "refinement": "guided-without-flow", "crop_flow": "none"}
     project.set("methods", [PAPER, GUIDED, control | {"compared_with": "guided"}])
-    # The figure of the sequence still shows the guided method.
     run = project.snakemake(target="all")
     jobs = {"refine_pose": 1, "score": 1, "draw_methods": 1, "all": 1, **TABLES}
     assert run.ok and without_settings(run.jobs()) == jobs, run.text

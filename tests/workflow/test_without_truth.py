@@ -37,14 +37,7 @@ def project(finished, tmp_path_factory):
 def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
     run = project.snakemake(target="all")
     assert run.ok, run.text
-    jobs = {
-        "assemble_truth": 1,
-        "score": 2,
-        **TABLES,
-        "draw_figures": 1,
-        "draw_methods": 1,
-        "all": 1,
-    }
+    jobs = {"assemble_truth": 1, "score": 2, **TABLES, "draw_methods": 1, "all": 1}
     assert without_settings(run.jobs()) == jobs
     table = project.read_table()
     assert list_metrics(table) == [*PLAUSIBLE, "photometric_error", *AGREEMENT]
@@ -57,9 +50,7 @@ def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
     assert (table["n_scored"] == 0).all()
     readable = (project.folder / "results" / "table.md").read_text()
     assert "MPJPE" not in readable and "nan" not in readable
-    assert (project.folder / "results" / "toy" / "right" / "figure.png").read_bytes()[
-        :4
-    ] == b"\x89PNG"
+    assert (project.folder / "results/toy/figure.png").read_bytes().startswith(b"\x89PNG")
     assert project.planned(target="all") == {}
 
 

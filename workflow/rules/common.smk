@@ -318,7 +318,7 @@ def has_other_content(path, original):
 
 
 def exported(w):
-    """The method of an export or a figure."""
+    """The method of an export or a page."""
     if w.row not in study.by_folder:
         sys.exit(f"{w.row}: no such method (the folders are{' '.join(study.by_folder)})")
     return study.by_folder[w.row]
@@ -342,16 +342,14 @@ def exported_estimator(w):
 
 
 def evaluation(w):
-    """The scores and the flows before and after a method."""
+    """The scores and the flows before and after a method, if its page shows them."""
+    if not dataset.evaluates_pages:
+        return {}
     method = exported(w)
     rows = study.get_first_estimate(method), method
     scores = [SCORES.format(**w, method=row.id) for row in rows]
     flows = [study.locate(row, "flow", w.sequence) for row in rows if method.has("flow")]
     return {"truth": TRUTH.format(**w), "scores": scores, "flows": flows}
-
-
-def evaluation_on_page(w):
-    return evaluation(w) if dataset.evaluates_pages else {}
 
 
 def example_methods():

@@ -1,46 +1,11 @@
-# The figures and the page of a method in a sequence, and a figure of all methods.
-
-
-rule draw_figures:
-    """What a method did to a sequence, in two figures."""
-    input:
-        unpack(exported_poses),
-        unpack(evaluation),
-        unpack(lambda w: true_flow_for(exported(w), w.sequence)),
-        code=code("draw_figures"),
-        method=settings("{row}method"),
-        frames=FRAMES,
-        losses=lambda w: study.locate(exported(w), "losses", w.sequence),
-    output:
-        figure=report(
-            f"{EXPORTS}figure.png",
-            caption="../report/figure.rst",
-            category="Sequences",
-            labels={"sequence": "{row}{sequence}", "picture": "what changed"},
-        ),
-        angles=report(
-            f"{EXPORTS}angles.png",
-            caption="../report/angles.rst",
-            category="Sequences",
-            labels={"sequence": "{row}{sequence}", "picture": "joint angles over time"},
-        ),
-        figure_pdf=f"{EXPORTS}figure.pdf",
-        angles_pdf=f"{EXPORTS}angles.pdf",
-    log:
-        f"{LOGS}/{{row}}draw_figures.log",
-    conda:
-        ENVIRONMENT
-    params:
-        title=lambda w: f"{w.sequence}: {exported(w).name}",
-    script:
-        "../scripts/draw_figures.py"
+# The page of a method in a sequence, and a figure of all methods.
 
 
 rule draw_page:
     """The video with the poses, and a page with it and with the angles and errors over time."""
     input:
         unpack(exported_poses),
-        unpack(evaluation_on_page),
+        unpack(evaluation),
         code=code("draw_page"),
         method=settings("{row}method"),
         pages=settings("pages"),

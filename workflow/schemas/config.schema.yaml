@@ -1601,8 +1601,8 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: the row whose page, figures and exports are directly in the folder of a sequence. By
-      default, it is the last one without `compared_with`
+    description: the row whose page and exports are directly in the folder of a sequence. By default,
+      it is the last one without `compared_with`
     title: Show
   device:
     default: auto
@@ -1622,12 +1622,10 @@ properties:
   exports:
     default:
     - table.csv
-    - figure.png
     description: the [files](../docs/exports.md) that a run without a target makes
     items:
       enum:
       - table.csv
-      - figure.png
       - page.html
       - overlay.mp4
       - pose.npz

@@ -166,10 +166,10 @@ def choose_value(key, field, dataset):
 
 
 def list_settings_files(values):
-    """List those that the real rules need for a table, figures and exports, except for code."""
+    """List those that the real rules need for a table, a page and exports, except for code."""
     dataset = read_dataset(values)
     folder = next(iter(dataset.sequences.values())).folder
-    jobs = plan(values, ["results/table.csv", f"{folder}/figure.png", f"{folder}/whole_flow/flo"])
+    jobs = plan(values, ["results/table.csv", f"{folder}/page.html", f"{folder}/whole_flow/flo"])
     return re.findall(r"/\.settings/(?!code/)(.*)\.json", "\n".join(jobs))
 
 

@@ -41,7 +41,7 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         "flowpose.flow.networks.raft.openvino_estimator",
         *("flowpose.metrics.pose", "flowpose.metrics.flow"),
         *("flowpose.tables.csv_tables", "flowpose.tables.text_tables"),
-        *("flowpose.viz.previews", "flowpose.viz.evaluation"),
+        "flowpose.viz.evaluation",
     ]
     slow = {"torch", "openvino", "scipy.signal", "scipy.stats"}
     code = f"import sys, {', '.join(modules)}; print({slow} & set(sys.modules))"

@@ -90,7 +90,6 @@ Action = _matching(
 Camera = Literal["54138969", "55011271", "58860488", "60457274"]
 Export = Literal[
     "table.csv",
-    "figure.png",
     "page.html",
     "overlay.mp4",
     *POSE_WRITERS,
@@ -260,7 +259,7 @@ class Config(SequenceSettings):
     )
     show: Text | None = key(
         None,
-        "the row whose page, figures and exports are directly in the folder of a sequence. By "
+        "the row whose page and exports are directly in the folder of a sequence. By "
         "default, it is the last one without `compared_with`",
     )
     device: Literal["auto", "cpu", "cuda"] = key(
@@ -271,7 +270,7 @@ class Config(SequenceSettings):
         "results", "folder for all results"
     )
     exports: list[Export] = key(
-        ["table.csv", "figure.png"],
+        ["table.csv"],
         "the [files](../docs/exports.md) that a run without a target makes",
     )
     allow_missing: bool = key(False, "`true` skips sequences whose files are missing")

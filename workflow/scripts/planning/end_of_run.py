@@ -21,14 +21,14 @@ def describe_results(dataset: Dataset, since: float) -> str:
     config, folder = dataset.config, Path(dataset.folder, next(iter(dataset.sequences), ""))
     lines = [f"Results: {dataset.folder} (see docs/results.md)"]
     if any(is_new(folder / name) for name in config.exports):
-        lines.append(f"The figures and exports are of {dataset.study.shown.name!r} (the key show).")
+        lines.append(f"The pages and exports are of {dataset.study.shown.name!r} (the key show).")
     table = Path(dataset.folder, "table.md")
     if is_new(table):
         lines.insert(0, table.read_text("utf-8"))
     elif "table.csv" not in config.exports:
         targets = {
             shlex.quote(f"{config.results}/table.csv"): "scores of the pose and the flow",
-            shlex.quote(f"{folder}/figure.png"): "figures of both",
+            shlex.quote(f"{dataset.folder}/figure.png"): "a figure of both",
             shlex.quote(f"{folder}/flow/flo"): "the dense flow, adapted to the pose",
         }
         lines.append("For more, add one of these targets to the same command, before --config:")

@@ -28,7 +28,7 @@ class Algorithm:
         pose: Its final pose.
         flow: Its final flow, if it has the part `flow`.
         refinement: The keys of its refinements, if it has that part.
-        losses: The losses of its finetunings, for the figures.
+        losses: The losses of its finetunings, for the figure.
     """
 
     parts: Mapping[str, Any]

@@ -14,16 +14,13 @@ from flowpose.arrays import Flow, Pixels, RgbImage
 
 BLACK = "#000000"
 BLUE = "#0072B2"
-GREEN = "#009E73"
 PURPLE = "#CC79A7"
 VERMILION = "#D55E00"
 WHITE = "#FFFFFF"
 # A colour has the same meaning everywhere. These are the series that are compared, in drawing
-# order. "pose" is the motion of the estimated pose, which stands in for a missing ground truth.
-COLOURS = {"truth": BLACK, "pose": GREEN, "before": VERMILION, "after": BLUE}
+# order.
+COLOURS = {"truth": BLACK, "before": VERMILION, "after": BLUE}
 LOSS_COLOUR = PURPLE
-# Lines that are drawn first are wider, so that they stay visible below the others.
-LINE_WIDTHS = {"truth": 4.5, "pose": 4.5, "before": 3, "after": 1.8}
 
 # The pure hues of the colour wheel, and their positions among its 55 steps.
 _HUES = np.array([(1, 0, 0), (1, 1, 0), (0, 1, 0), (0, 1, 1), (0, 0, 1), (1, 0, 1), (1, 0, 0)])

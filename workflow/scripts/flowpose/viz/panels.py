@@ -18,7 +18,7 @@ from flowpose.geometry.skeletons import FLOW_BONES, HIPS
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.storage.atomic import atomic_write
 from flowpose.viz import palette
-from flowpose.viz.palette import COLOURS, LINE_WIDTHS, LOSS_COLOUR
+from flowpose.viz.palette import COLOURS, LOSS_COLOUR
 
 # A METRO_14 pose in one frame, and a value for each pixel of one frame.
 Joints = Float[np.ndarray, "14 3"]
@@ -82,12 +82,6 @@ def find_person_crop(image: Frame, poses: Sequence[Pixels]) -> tuple[slice, slic
     return slice(top, top + sides[1]), slice(left, left + sides[0])
 
 
-def zoom_to(axes: Axes, crop: tuple[slice, slice]) -> None:
-    """Show only the part of an image that `find_person_crop` has found."""
-    rows, columns = crop
-    axes.axis(np.array([columns.start, columns.stop, rows.stop, rows.start]) - 0.5)
-
-
 def draw_image(axes: Axes, title: str, image: np.ndarray, opacity: float = 1) -> None:
     """Show an image with a thin frame and no ticks. It is RGB, or has one value for each pixel."""
     axes.imshow(image, alpha=opacity)
@@ -101,7 +95,8 @@ def draw_pose(
     """Draw METRO_14 poses in px on a part of an image. The keys are series, such as "truth"."""
     draw_image(axes, title, image, opacity=0.5)
     _draw_skeletons(axes, poses)
-    zoom_to(axes, crop)
+    rows, columns = crop
+    axes.axis(np.array([columns.start, columns.stop, rows.stop, rows.start]) - 0.5)
 
 
 def draw_side_views(panels: Sequence[Axes], poses: Sequence[Mapping[str, Joints]]) -> None:
@@ -128,7 +123,8 @@ def view_from_side(joints: Joints) -> Float[np.ndarray, "14 2"]:
 def _draw_skeletons(axes: Axes, poses: Mapping[str, Pixels]) -> None:
     for series, joints in poses.items():
         x, y = joints[np.array([HIPS, *FLOW_BONES])].T
-        width = LINE_WIDTHS["truth" if series == "truth" else "before"] - 1
+        # The ground truth is drawn first. It is wider, so that it stays visible.
+        width = 3.5 if series == "truth" else 2
         axes.plot(x, y, color=COLOURS[series], linewidth=width, solid_capstyle="round")
 
 
@@ -141,14 +137,9 @@ def draw_flows(panels: Sequence[Axes], titles: Sequence[str], flows: Sequence[Fl
     panels[0].set_xlabel(f"rim of the wheel: {max_magnitude:.1f} px", loc="right")
 
 
-def draw_maps(
-    panels: Sequence[Axes], title: str, maps: Sequence[Map], *, signed: bool = False
-) -> None:
-    """Draw lengths in px for each pixel, with one colour scale. NaN is light grey.
-
-    If they are `signed`, negative values are blue and positive ones red.
-    """
-    values = np.abs(np.array(maps))
+def draw_maps(panels: Sequence[Axes], title: str, maps: Sequence[Map]) -> None:
+    """Draw lengths in px for each pixel, with one colour scale. NaN is light grey."""
+    values = np.array(maps)
     # The 0 keeps the array from being empty.
     values = np.append(values[np.isfinite(values)], 0)
     limit = np.quantile(values, _MAP_QUANTILE) or values.max() or 1
@@ -156,15 +147,9 @@ def draw_maps(
         draw_image(axes, title, lengths)
         axes.set_facecolor("0.85")
         heatmap = axes.images[0]
-        heatmap.set(cmap="RdBu_r" if signed else "Greys", clim=(-limit * signed, limit))
-        bar_axes, extend = axes.inset_axes((0, -0.07, 1, 0.03)), "both" if signed else "max"
-        axes.figure.colorbar(heatmap, bar_axes, location="bottom", label="px", extend=extend)
-
-
-def draw_curve(axes: Axes, x: np.ndarray, y: np.ndarray, colour: str, label: str = "") -> None:
-    """Draw a line of shape (n,) with dots, so that a value between two gaps (NaN) is visible."""
-    line_width, dot_size = (1.8, 3) if len(x) <= 100 else (1, 0.9)
-    axes.plot(x, y, "o-", color=colour, label=label, linewidth=line_width, markersize=dot_size)
+        heatmap.set(cmap="Greys", clim=(0, limit))
+        bar_axes = axes.inset_axes((0, -0.07, 1, 0.03))
+        axes.figure.colorbar(heatmap, bar_axes, location="bottom", label="px", extend="max")
 
 
 def draw_losses(axes: Axes, losses: Sequence[Losses]) -> None:

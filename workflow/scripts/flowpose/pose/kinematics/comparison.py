@@ -236,7 +236,7 @@ def to_single_precision(pose: Pose) -> Pose:
 
 
 def read_pose_comparison(before: File, after: File) -> PoseComparison:
-    """Read the initial and the refined pose of a sequence, for exports and figures.
+    """Read the initial and the refined pose of a sequence, for exports and pages.
 
     Both have single precision, which is exact to a micrometre and halves the memory.
 
