@@ -1,6 +1,10 @@
 """The ways to install what flowpose runs on agree with each other."""
 
+import os
 import re
+import shutil
+import subprocess
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -50,6 +54,22 @@ def test_ptlflow_adds_the_same_packages_with_conda_and_with_make_and_replaces_no
     added = dict(locked("requirements-ptlflow.txt"))
     assert extended == torch | {f"{name}=={version}" for name, version in added.items()}
     assert not added.keys() & dict(locked("requirements-dev.txt")).keys()
+
+
+def test_the_library_declares_the_same_packages_as_the_workflow():
+    project = tomllib.loads((ENVS.parent / "pyproject.toml").read_text())["project"]
+    lines = project["dependencies"] + project["optional-dependencies"]["torch"]
+    assert {Requirement(line).name for line in lines} - {"pip"} == set(REQUIRED) - SNAKEMAKE
+
+
+@pytest.mark.parametrize("status", [0, 3])
+def test_the_post_deploy_script_runs_in_plain_sh(tmp_path, status):
+    (tmp_path / "python").write_text(f'#!/bin/sh\necho "$@"\nexit {status}\n')
+    (tmp_path / "python").chmod(0o755)
+    command = [shutil.which("dash") or "/bin/sh", ENVS / "ptlflow.post-deploy.sh"]
+    environment = os.environ | {"PATH": str(tmp_path)}
+    done = subprocess.run(command, env=environment, capture_output=True, text=True)
+    assert done.returncode == status and "pip install --no-deps ptlflow==" in done.stdout
 
 
 def test_the_small_installation_has_the_same_versions_without_pytorch():
