@@ -2,12 +2,13 @@
 # They override those of --profile, so they must have no default-resources.
 __use_yte__: true
 __definitions__:
-  - import os
   - from pathlib import Path
+  # It comes with Snakemake.
+  - import psutil
   # The memory limit of a container or a cluster job, on Linux.
   - limit = Path("/sys/fs/cgroup/memory.max")
   - limit = limit.read_text().strip() if limit.is_file() else "max"
-  - installed = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+  - installed = psutil.virtual_memory().total
   - memory = min(installed, int(limit)) if limit.isdecimal() else installed
 
 # Settings and code become files, whose dates stand for the other triggers (docs/results.md).

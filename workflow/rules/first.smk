@@ -11,7 +11,8 @@ rule assemble_estimates:
         unpack(images_for_estimates),
         code=code("assemble_estimates"),
         estimator=settings("sequences/{sequence}/estimators/{estimator}"),
-        # It only prevents a warning, so a change repeats nothing.
+        # A given height only silences this job's warning about the person's size. The results are
+        # the same, so a new height does not repeat the job.
         height=lambda w: ancient(settings("sequences/{sequence}/height").format(**w)),
     output:
         pose=FIRST_POSE,

@@ -53,7 +53,7 @@ rule gather_scores:
     conda:
         ENVIRONMENT
     shell:
-        "true"
+        "exit 0"
 
 
 rule make_tables:

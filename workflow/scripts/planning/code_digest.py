@@ -45,7 +45,8 @@ def digest_modules(*modules: str) -> dict[str, str]:
 
 def digest_files(files: Iterable[Path]) -> dict[str, str]:
     """Hash files without their imports, by their paths. Those in workflow/scripts are relative."""
-    return {path.as_posix().removeprefix(f"{SCRIPTS}/"): _digest_module(path) for path in files}
+    folder = f"{SCRIPTS.as_posix()}/"
+    return {path.as_posix().removeprefix(folder): _digest_module(path) for path in files}
 
 
 def digest_value(value: object) -> str:
