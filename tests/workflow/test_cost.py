@@ -1,4 +1,4 @@
-"""`check` says how much disk a run takes. An exact finetuning of hours does not start by accident."""
+"""`check` states the disk. An exact finetuning of hours does not start by accident."""
 
 import os
 import re
@@ -68,7 +68,8 @@ def test_the_disk_grows_with_the_frames_and_counts_shared_flows_once(h36m, tmp_p
     methods = [{"algorithm": "paper", "flow": "raft-exact", "cycles": [1, 2]}]
     dataset = read_dataset({"sequences": {"a": {"video": video}}, "methods": methods})
     # The first flow is exact. Those of both cycles are rounded far from the person.
-    assert (flow_bytes := estimate_flow_bytes(dataset, "a")) == pytest.approx(6.3 + 1 + 1)
+    flow_bytes = estimate_flow_bytes(dataset, "a")
+    assert flow_bytes == pytest.approx(6.3 + 1 + 1)
     shared, frames = {"video": video, "flow_bytes": flow_bytes}, {"step": 5, "jpeg": True}
     sequences = {n: shared | {"settings": {"frames": frames | {"width": n}}} for n in (1000, 500)}
     sequences["bad"] = shared | {"video": __file__, "settings": {}}

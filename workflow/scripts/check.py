@@ -1,4 +1,4 @@
-"""Show the disk that a run takes, and the results of check_data. Fail if a sequence has bad files."""
+"""Show the disk of a run, and the results of check_data. Fail if a sequence has bad files."""
 
 from pathlib import Path
 
