@@ -322,7 +322,10 @@ def test_results_can_be_adopted_after_an_edit(history):
     assert history.run("--until", "write_settings").jobs().keys() == {"write_settings"}
     assert history.planned(WEIGHTS, GUIDED_POSE) == {"finetune": 1, "refine_pose": 1}
     succeed(history, "--touch")
-    assert history.planned() == {} and history.read_results() == before
+    allow = "--config", "allow_outdated=true"
+    assert "The scores were not checked" in succeed(history, *allow)
+    kept = {name: data for name, data in before.items() if not name.endswith((".md", ".tex"))}
+    assert history.planned(*allow) == {} and kept.items() <= history.read_results().items()
 
 
 @pytest.mark.slow

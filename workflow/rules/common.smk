@@ -92,9 +92,12 @@ def settings(key):
     return locate_settings(DATASET, key)
 
 
-def code(script):
-    """The input that changes with a script in workflow/scripts, and with all that it imports."""
-    return settings(f"code/{script}")
+def code(script, *variant):
+    """The input that changes with a script in workflow/scripts, its imports, and the rule itself.
+
+    A second rule with the same script adds a word, so that an edit of one does not repeat the other.
+    """
+    return settings(f"code/{'.'.join([script, *variant])}")
 
 
 @cache
@@ -283,6 +286,7 @@ def scored_results(w):
     """The final pose and flow of a method, and all that they are compared with."""
     method = study[w.method]
     files = {
+        "paths": settings(f"results/{w.method}"),
         "pose": study.locate(method, "pose", w.sequence),
         "estimate": FIRST_POSE.format(**w, **method.parts),
         "keypoints": KEYPOINTS.format(**w, **method.parts),

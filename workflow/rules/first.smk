@@ -13,7 +13,7 @@ rule assemble_estimates:
         estimator=settings("sequences/{sequence}/estimators/{estimator}"),
         # A given height only silences this job's warning about the person's size. The results are
         # the same, so a new height does not repeat the job.
-        height=lambda w: ancient(settings("sequences/{sequence}/height").format(**w)),
+        ancient_height=lambda w: ancient(settings("sequences/{sequence}/height").format(**w)),
     output:
         pose=FIRST_POSE,
         keypoints=KEYPOINTS,

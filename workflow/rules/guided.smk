@@ -100,7 +100,7 @@ rule adapt_flow:
 # The later cycles follow the flow of the cycle before.
 use rule refine_pose as refine_pose_again with:
     input:
-        code=code("refine_pose"),
+        code=code("refine_pose", "again"),
         refinement=settings("refinements/{refinement}"),
         height=settings("sequences/{sequence}/height"),
         lifter=lifter,

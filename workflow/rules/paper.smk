@@ -119,7 +119,7 @@ rule refine_pose_paper:
 
 use rule finetune as finetune_again with:
     input:
-        code=code("finetune"),
+        code=code("finetune", "again"),
         network=settings("flows/{flow}"),
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,
@@ -140,7 +140,7 @@ use rule finetune as finetune_again with:
 
 use rule estimate_finetuned_flow as estimate_finetuned_flow_again with:
     input:
-        code=code("estimate_finetuned_flow"),
+        code=code("estimate_finetuned_flow", "again"),
         network=settings("flows/{flow}"),
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,

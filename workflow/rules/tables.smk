@@ -1,4 +1,6 @@
 # The errors of each frame and joint, and their means in tables.
+from planning.outdated_scores import has_unchecked_settings
+
 GATHERED = f"{SEQUENCE}/scores/.gathered"
 
 
@@ -64,6 +66,7 @@ rule make_tables:
         scores=all_scores,
         gathered=lambda w: expand(GATHERED, sequence=list(dataset.sequences)),
         missing=missing_files,
+        trigger=lambda w: run_if(has_unchecked_settings(DATASET)),
     output:
         csv=report(
             f"{DATASET}/table.csv",

@@ -1647,6 +1647,12 @@ properties:
     description: '`true` skips sequences whose files are missing'
     title: Allow Missing
     type: boolean
+  allow_outdated:
+    default: false
+    description: '`true` writes the tables without [checking their scores](../docs/results.md#the-check-before-a-table).
+      They then say so'
+    title: Allow Outdated
+    type: boolean
   metrics:
     anyOf:
     - items:

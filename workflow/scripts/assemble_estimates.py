@@ -12,7 +12,7 @@ with job(snakemake) as provenance:
     size = values["calibrated_size"]
     estimate = assemble_estimates(
         read_sources(*sources),
-        get_video_settings(values | read_settings(inputs.height)),
+        get_video_settings(values | read_settings(inputs.ancient_height)),
         video=inputs.get("video"),
         header=read_header(inputs.frames) if inputs.get("frames") else None,
         fixed_crop=values["fixed_crop"],

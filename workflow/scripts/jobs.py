@@ -21,8 +21,9 @@ from flowpose.storage.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.storage.provenance import Provenance, get_software_versions
 from planning.code_digest import digest_modules, digest_value, list_edited
 from planning.given_files import digest_file
-from planning.later_results import backdate_later_results, note_inputs
+from planning.later_results import backdate_later_results
 from planning.network_code import delete_bytecode, digest_network
+from planning.records import write_records
 
 # Snakemake has written the job's inputs and parameters into this file. Python may start much later.
 _SCRIPT = Path(sys.argv[0])
@@ -57,8 +58,6 @@ def job(snakemake) -> Iterator[Provenance]:
                 check_folder(path)
         for content in _read_all_settings(snakemake).values():
             delete_bytecode(content["network"])
-        if is_of_sequence := snakemake.wildcards.get("sequence"):
-            note_inputs(log, provenance.inputs, snakemake.output)
         yield provenance
         try:
             _check_unchanged(snakemake, provenance.inputs)
@@ -67,8 +66,10 @@ def job(snakemake) -> Iterator[Provenance]:
             for output in filter(Path.is_file, map(Path, snakemake.output)):
                 output.unlink()
             raise
-        if is_of_sequence:
-            backdate_later_results(log, snakemake.output)
+        dataset, outputs = snakemake.config["folder"], list(map(str, snakemake.output))
+        write_records(dataset, outputs, provenance.inputs)
+        if sequence := snakemake.wildcards.get("sequence"):
+            backdate_later_results(dataset, sequence, outputs)
 
 
 def read_settings(path: str) -> dict[str, Any]:
@@ -232,7 +233,10 @@ def _collect_provenance(snakemake) -> Provenance:
         for path, content in settings.items()
         if content["values"]
     }
-    paths = [str(path) for path in snakemake.input if path != snakemake.input.get("trigger")]
+    # The outputs do not depend on these inputs.
+    names = [name for name, _ in snakemake.input.items() if name.startswith("ancient_")]
+    ignored = [snakemake.input.get(name) for name in ("trigger", *names)]
+    paths = [str(path) for path in snakemake.input if path not in ignored]
     return Provenance(
         stage=snakemake.rule,
         parameters=values | dict(snakemake.params.items()),

@@ -7,8 +7,10 @@ from flowpose.tables.study import StudyDescription, read_means
 from flowpose.tables.text_tables import write_text_tables
 from flowpose.viz.differences import draw_differences
 from jobs import job
+from planning.outdated_scores import check_scores
 
 with job(snakemake):
+    check_scores(snakemake.config, snakemake.input.scores)
     study, output = StudyDescription.from_dict(snakemake.params.contents), snakemake.output
     means = read_means(study, list(snakemake.input.scores))
     summary = build_summary(study, means)

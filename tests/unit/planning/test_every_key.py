@@ -104,6 +104,7 @@ WITHOUT_EFFECT = ("custom", "device", "downloads", "exports", "results")
 # those of the sequences.
 CONCERNS = {
     "action": "",
+    "allow_outdated": "",
     "dataset": "",
     "methods": "method",
     "metrics": "",

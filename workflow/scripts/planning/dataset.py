@@ -117,6 +117,9 @@ class Dataset:
             name: [item.entry.get("subject") or "", item.entry.get("action") or ""]
             for name, item in self._all.items()
         }
+        notes = [ABOUT_JOINTS if self.config.threedpw else self._describe_protocol()]
+        if self.config.allow_outdated:
+            notes.append("The scores were not checked: they may come from other settings or code.")
         return {
             "dataset": self.config.dataset,
             "methods": rows,
@@ -124,7 +127,7 @@ class Dataset:
             "missing": self.missing,
             "left_out": self.left_out,
             "recordings": {name: pair for name, pair in labels.items() if any(pair)},
-            "note": ABOUT_JOINTS if self.config.threedpw else self._describe_protocol(),
+            "note": " ".join(filter(None, notes)),
             "metrics": self.config.metrics,
         }
 

@@ -11,9 +11,11 @@ from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 from planning.code_digest import digest_code, digest_modules, digest_value
 from planning.dataset import Dataset
 from planning.given_files import digest_file
+from planning.methods import Method, Study
 from planning.named_videos import check_same_video
 from planning.network_code import digest_network
 from planning.networks import digest_library_code, locate_weights
+from planning.rule_digest import digest_rules
 from planning.sequence import SourceFiles, VideoSequence
 
 # The settings on which the frames depend, and those of the first estimate.
@@ -29,7 +31,7 @@ class Content:
         values: What the scripts read.
         paths: The files that the config names, by the names of their inputs. Only their content
             counts, so they can be moved.
-        code: The digests of flowpose's modules, by their paths.
+        code: The digests of flowpose's modules, by their paths, and that of the rule.
         network: The digests of the files of a user's network.
     """
 
@@ -73,8 +75,11 @@ def is_current(dataset: Dataset, key: str, text: str) -> bool:
 def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
     config, study = dataset.config, dataset.study
     match key.split("/"):
-        case ["code", script]:
-            return Content(code=digest_code(f"{script}.py"))
+        case ["code", name]:
+            script = f"{name.partition('.')[0]}.py"
+            return Content(code=digest_code(script) | {"the rule": digest_rules(name)})
+        case ["results", method_id]:
+            return Content(_locate_results(study, study[method_id]))
         case ["flows", name]:
             flow = config.flows[name]
             weights = locate_weights(flow)
@@ -99,12 +104,22 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
             return Content({"digest": digest_value(dataset.describe_tables())})
         case [*_, "method"]:
             method = study.by_folder[key.removesuffix("method")]
-            return Content({"method": method.id, "name": method.name})
+            return Content(
+                {"method": method.id, "name": method.name, **_locate_results(study, method)}
+            )
         case ["pages"]:
             return Content({"are_evaluated": dataset.evaluates_pages})
         case ["custom"]:
             return Content(config.custom)
     raise InputError(f"{key}: no such settings (does an entry of methods pick this part?)")
+
+
+def _locate_results(study: Study, method: Method) -> dict[str, str]:
+    """Locate a method's final results within a sequence, as its `Algorithm` names them."""
+    return {
+        result: study.locate(method, result, "{sequence}").rpartition("{sequence}/")[2]
+        for result in (("pose", "flow") if method.has("flow") else ("pose",))
+    }
 
 
 def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]) -> Content:
