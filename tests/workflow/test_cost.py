@@ -69,13 +69,13 @@ def test_the_disk_grows_with_the_frames_and_counts_shared_flows_once(h36m, tmp_p
     dataset = read_dataset({"sequences": {"a": {"video": video}}, "methods": methods})
     # The first flow is exact. Those of both cycles are rounded far from the person.
     flow_bytes = estimate_flow_bytes(dataset, "a")
-    assert flow_bytes == pytest.approx(6.3 + 1 + 1)
+    assert flow_bytes == pytest.approx(6.3 + 1.3 + 1.3)
     shared, frames = {"video": video, "flow_bytes": flow_bytes}, {"step": 5, "jpeg": True}
     sequences = {n: shared | {"settings": {"frames": frames | {"width": n}}} for n in (1000, 500)}
     sequences["bad"] = shared | {"video": __file__, "settings": {}}
     text = describe_disk(sequences, str(tmp_path))
     assert "2,348 pairs of frames" in text and "cannot be measured: bad." in text
-    assert read_disk(text) == pytest.approx(1.25 * LONGEST_PAIRS * 1_002_000 * 8.38, rel=0.01)
+    assert read_disk(text) == pytest.approx(1.25 * LONGEST_PAIRS * 1_002_000 * 8.98, rel=0.01)
 
 
 @pytest.mark.slow

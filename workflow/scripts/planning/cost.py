@@ -14,9 +14,9 @@ from flowpose.flow.training.schedule import count_steps
 from flowpose.settings import FinetuningSettings, VideoSettings
 from planning.dataset import Dataset
 
-# Typical bytes for each pixel of a frame, and of a flow.
-_FRAME_BYTES, _JPEG_BYTES = 1.3, 0.08
-_FLOW_BYTES, _EXACT_FLOW_BYTES = 1.0, 6.3
+# Typical bytes for each pixel. The demo's frames take 1.7 to 2.1, and its flows 1.1 to 1.5.
+_FRAME_BYTES, _JPEG_BYTES = 1.7, 0.08
+_FLOW_BYTES, _EXACT_FLOW_BYTES = 1.3, 6.3
 # A step that trains a whole network on a CPU, for each million pixels.
 _WHOLE_STEP_S = 120
 # With `device: auto`, exact finetunings may take this long without a GPU.
