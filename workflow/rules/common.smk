@@ -92,9 +92,12 @@ def settings(key):
     return locate_settings(DATASET, key)
 
 
-def code(script):
-    """The input that changes with a script in workflow/scripts, and with all that it imports."""
-    return settings(f"code/{script}")
+def code(script, *variant):
+    """The input that changes with a script in workflow/scripts, its imports, and the rule itself.
+
+    A second rule with the same script adds a word, so that an edit of one does not repeat the other.
+    """
+    return settings(f"code/{'.'.join([script, *variant])}")
 
 
 @cache
@@ -283,6 +286,7 @@ def scored_results(w):
     """The final pose and flow of a method, and all that they are compared with."""
     method = study[w.method]
     files = {
+        "paths": settings(f"results/{w.method}"),
         "pose": study.locate(method, "pose", w.sequence),
         "estimate": FIRST_POSE.format(**w, **method.parts),
         "keypoints": KEYPOINTS.format(**w, **method.parts),
@@ -328,7 +332,7 @@ def has_other_content(path, original):
 
 
 def exported(w):
-    """The method of an export or a figure."""
+    """The method of an export or a page."""
     if w.row not in study.by_folder:
         sys.exit(f"{w.row}: no such method (the folders are{' '.join(study.by_folder)})")
     return study.by_folder[w.row]
@@ -352,16 +356,14 @@ def exported_estimator(w):
 
 
 def evaluation(w):
-    """The scores and the flows before and after a method."""
+    """The scores and the flows before and after a method, if its page shows them."""
+    if not dataset.evaluates_pages:
+        return {}
     method = exported(w)
     rows = study.get_first_estimate(method), method
     scores = [SCORES.format(**w, method=row.id) for row in rows]
     flows = [study.locate(row, "flow", w.sequence) for row in rows if method.has("flow")]
     return {"truth": TRUTH.format(**w), "scores": scores, "flows": flows}
-
-
-def evaluation_on_page(w):
-    return evaluation(w) if dataset.evaluates_pages else {}
 
 
 def example_methods():
@@ -386,17 +388,6 @@ def example_results(w):
 
 
 # --- The check ---
-
-
-def timings(method):
-    """The timing of each part of a method that computes flows."""
-    sequence = next(iter(dataset.sequences), None)
-    return {
-        part: path.format(sequence=sequence, **method.parts)
-        for part, path in TIMING_OF.items()
-        if sequence and method.has(part)
-        if not (part == "flow" and CONFIG.flows[method.parts[part]].folder)
-    }
 
 
 def checked_tables(w):

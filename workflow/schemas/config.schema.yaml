@@ -1800,8 +1800,8 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: the row whose page, figures and exports are directly in the folder of a sequence. By
-      default, it is the last one without `compared_with`
+    description: the row whose page and exports are directly in the folder of a sequence. By default,
+      it is the last one without `compared_with`
     title: Show
   device:
     default: auto
@@ -1821,12 +1821,10 @@ properties:
   exports:
     default:
     - table.csv
-    - figure.png
     description: the [files](../docs/exports.md) that a run without a target makes
     items:
       enum:
       - table.csv
-      - figure.png
       - page.html
       - overlay.mp4
       - pose.npz
@@ -1847,6 +1845,12 @@ properties:
     default: false
     description: '`true` skips sequences whose files are missing'
     title: Allow Missing
+    type: boolean
+  allow_outdated:
+    default: false
+    description: '`true` writes the tables without [checking their scores](../docs/results.md#the-check-before-a-table).
+      They then say so'
+    title: Allow Outdated
     type: boolean
   metrics:
     anyOf:

@@ -30,7 +30,7 @@ def test_a_rule_names_its_own_script(rule):
 @pytest.mark.parametrize("rule", sorted(RULES))
 def test_every_rule_that_computes_a_result_depends_on_its_code(rule):
     # These only download or copy files, or they run whenever they are asked for.
-    is_exempt = rule.startswith(("fetch_", "unpack_", "copy_", "check", "time_", "all_runs"))
+    is_exempt = rule.startswith(("fetch_", "unpack_", "copy_", "check", "all_runs"))
     assert (f'code=code("{rule}")' in RULES[rule]) != is_exempt
 
 
@@ -40,7 +40,10 @@ def test_a_rule_that_is_used_again_with_other_inputs_keeps_its_settings():
     copies = re.findall(r"use rule (\w+) as \w+ with:\n    input:\n((?: .*\n)*)", text)
     assert copies
     for rule, inputs in copies:
-        assert settings.findall(inputs) == settings.findall(RULES[rule]), rule
+        assert f'code=code("{rule}", "again")' in inputs, rule
+        assert settings.findall(inputs.replace(', "again"', "")) == settings.findall(RULES[rule]), (
+            rule
+        )
 
 
 def test_the_workflow_neither_reads_nor_patches_the_internals_of_snakemake():
