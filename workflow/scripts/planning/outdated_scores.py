@@ -147,6 +147,6 @@ def _describe(causes: Mapping[str, str], n_outdated: int, listing: Path) -> str:
             f"{listing} lists the {n_outdated} files to repeat. Delete them with this command, "
             "and then run your command again:",
             f"    xargs rm -f < {shlex.quote(str(listing))}",
-            "If you are sure that the changes cannot affect them, set allow_outdated: true instead.",
+            "If the changes cannot have affected them, set allow_outdated: true instead.",
         ]
     )

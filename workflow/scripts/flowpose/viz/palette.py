@@ -14,6 +14,7 @@ from flowpose.arrays import Flow, Pixels, RgbImage
 
 BLACK = "#000000"
 BLUE = "#0072B2"
+GREEN = "#009E73"
 PURPLE = "#CC79A7"
 VERMILION = "#D55E00"
 WHITE = "#FFFFFF"
