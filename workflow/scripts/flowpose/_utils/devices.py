@@ -30,6 +30,8 @@ _MMAP_THRESHOLD_BYTES = 32 * 2**20
 # The heap keeps this much free memory before it returns any to the system.
 _TRIM_THRESHOLD_BYTES = 2**30
 
+_log = logging.getLogger(__name__)
+
 
 @contextmanager
 def compute_device(device: Device) -> Iterator[torch.device]:
@@ -97,12 +99,12 @@ def _reserve_gpu(lock: socket.socket) -> int:
             uuid = torch.cuda.get_device_properties(index).uuid
             try:
                 lock.bind(f"\0flowpose-{os.getuid()}-{uuid}")
-                logging.info("on GPU %s", uuid)
+                _log.info("on GPU %s", uuid)
                 return index
             except OSError as error:
                 if error.errno != errno.EADDRINUSE:
                     raise
-        logging.info("waiting for a free GPU")
+        _log.info("waiting for a free GPU")
         time.sleep(_POLL_INTERVAL_S)
 
 

@@ -30,6 +30,8 @@ _WHEEL_OPTIONS = ("--python-version=3.12", "--platform=manylinux_2_28_x86_64")
 # Pooch would print each download, and its SHA-256.
 pooch.get_logger().setLevel(logging.WARNING)
 
+_log = logging.getLogger(__name__)
+
 
 def fetch_download(manifest: Path, download: Mapping[str, str]) -> None:
     """Download the files of a package, and list them in a manifest.
@@ -57,7 +59,7 @@ def fetch_download(manifest: Path, download: Mapping[str, str]) -> None:
     write_manifest(manifest, fetch(manifest.parent, **download))
     digest = atomic.sha256(manifest)
     if earlier and digest != earlier["manifest"]:
-        logging.warning("its files have changed since the first download")
+        _log.warning("its files have changed since the first download")
     atomic.write_text(source, json.dumps({"download": download, "manifest": digest}))
 
 
@@ -122,14 +124,12 @@ def _fetch_from_archives(
             failures.append(f"{source}: no {path.name} with the SHA-256 {sha256}")
         except FlowposeError as error:
             failures.append(f"{source}: {error.__cause__ or error}")
-        logging.info(failures[-1])
+        _log.info(failures[-1])
     raise FlowposeError(f"{'; '.join(failures)} ({_REMEDY.format(path)})")
 
 
 def _report_second_source(path: Path, address: str | None) -> None:
-    logging.warning(
-        "%s comes from its second source, %s, with the same SHA-256", path.name, address
-    )
+    _log.warning("%s comes from its second source, %s, with the same SHA-256", path.name, address)
 
 
 def _retrieve(path: Path, address: str, sha256: str | None, download: Callable) -> Path:

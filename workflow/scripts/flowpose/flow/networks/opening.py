@@ -20,6 +20,8 @@ from flowpose.settings import FlowSettings
 Module = Any
 Device = Literal["auto", "cpu", "cuda"]
 
+_log = logging.getLogger(__name__)
+
 
 @contextmanager
 def open_estimator(
@@ -53,10 +55,10 @@ def open_estimator(
             from flowpose.flow.networks.raft.openvino_estimator import OpenVinoEstimator
 
             assert settings.iterations is not None
-            logging.info("%s runs in int8", settings.model)
+            _log.info("%s runs in int8", settings.model)
             yield OpenVinoEstimator(int8, settings.iterations, threads, cache)
             return
-        logging.info("int8 is not used: %s", int8.problem)
+        _log.info("int8 is not used: %s", int8.problem)
         settings = settings.model_copy(update={"precision": "exact"})
     elif settings.precision == "int8":
         settings = settings.model_copy(update={"precision": "auto"})
@@ -64,7 +66,7 @@ def open_estimator(
 
     with open_network(settings, weights, device, threads, cache) as network:
         dtype = {"exact": "float32", "tf32": "TF32", "fast": "bfloat16"}[network.precision]
-        logging.info("%s runs in %s", settings.model, dtype)
+        _log.info("%s runs in %s", settings.model, dtype)
         yield network.make_estimator(threads)
 
 

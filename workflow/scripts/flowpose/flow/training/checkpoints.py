@@ -16,6 +16,8 @@ from flowpose.flow.networks.weight_files import load_tensors
 from flowpose.storage.atomic import atomic_write
 from flowpose.storage.locks import exclusive
 
+_log = logging.getLogger(__name__)
+
 
 class DivergenceError(FlowposeError):
     """A loss or a weight of a training is not finite."""
@@ -70,7 +72,7 @@ class CheckpointFile:
         try:
             checkpoint, self.hardware = self._load()
         except InputError as error:
-            logging.warning("ignoring damaged checkpoint %s", error)
+            _log.warning("ignoring damaged checkpoint %s", error)
             return None
         return checkpoint
 
@@ -82,7 +84,7 @@ class CheckpointFile:
                 with atomic_write(self.path) as temporary:
                     torch.save(vars(checkpoint) | {"hardware": self.hardware}, temporary)
         except (FlowposeError, OSError, RuntimeError) as error:
-            logging.warning(
+            _log.warning(
                 "cannot save the checkpoint, so an interruption would lose all progress: %s", error
             )
 
@@ -146,11 +148,11 @@ def resumable_training(file: CheckpointFile, **options: Any) -> Iterator[Trainin
     with exclusive(file.path.with_name(f".{file.path.stem}.lock")):
         checkpoint = file.read()
         if checkpoint and checkpoint.optimizer:
-            logging.warning("resuming interrupted training after step %d", len(checkpoint.losses))
+            _log.warning("resuming interrupted training after step %d", len(checkpoint.losses))
         elif checkpoint:
-            logging.warning("trained before; reusing checkpoint %s", file.path)
+            _log.warning("trained before; reusing checkpoint %s", file.path)
         else:
-            logging.info("training; the checkpoint will be %s", file.path)
+            _log.info("training; the checkpoint will be %s", file.path)
         try:
             yield TrainingOptions(checkpoint, file.write, **options)
         except DivergenceError:

@@ -19,6 +19,8 @@ _GPU_INTERVAL_STEPS = 100
 _MIN_TRAINED_FRACTION = 0.01
 _REMEDY = "lower finetuning.learning_rate"
 
+_log = logging.getLogger(__name__)
+
 
 class LossLog:
     """Writes each loss to the progress bar and to a CSV file.
@@ -119,7 +121,7 @@ def check_gradients(model: nn.Module, adam: torch.optim.Adam) -> None:
     means = [state["exp_avg"] for state in adam.state.values()]
     n_trained = int(sum(mean.numel() * mean.any() for mean in means))
     share = f"only {n_trained:,} of {n_all:,} parameters received a gradient"
-    logging.info("flow.model: %s", share)
+    _log.info("flow.model: %s", share)
     remedy = (
         "look for requires_grad=False, no_grad, detach, rounding or cached weights in the network"
     )

@@ -26,6 +26,8 @@ _ITERATIONS = 4
 # rounding changes the flow much, so the mean would say little.
 _MAX_DEVIATION_PX = 0.5
 
+_log = logging.getLogger(__name__)
+
 
 def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
     """Convert RAFT to int8, and compare it with float32 on one pair of images.
@@ -56,12 +58,12 @@ def _compile_and_test(raft: RaftNetwork) -> Int8Raft:
         _time_flow(estimator, pair)
         flow, seconds = _time_flow(estimator, pair)
     except Exception as error:  # RAFT can run without OpenVINO, whatever is wrong with that
-        logging.info("the conversion has failed", exc_info=True)
+        _log.info("the conversion has failed", exc_info=True)
         remedy = "install the package openvino, and delete results/.cache/int8"
         return _refuse(f"OpenVINO does not work: {error!r:.200} ({remedy})")
 
     deviation_px = np.median(np.linalg.norm(flow - exact_flow, axis=-1))
-    logging.info(
+    _log.info(
         "int8 is %.1f times as fast, and deviates by %.3f px", exact_s / seconds, deviation_px
     )
     if not deviation_px <= _MAX_DEVIATION_PX:
@@ -80,5 +82,5 @@ def _time_flow(estimator: RaftEstimator, pair: tuple[Frame, Frame]) -> tuple[Flo
 
 def _refuse(problem: str) -> Int8Raft:
     """Say in the log why int8 is not used."""
-    logging.warning("on a CPU, RAFT will run in float32: %s", problem)
+    _log.warning("on a CPU, RAFT will run in float32: %s", problem)
     return Int8Raft(problem=problem)

@@ -14,6 +14,8 @@ from flowpose._utils.memory import PROCESS_MB, estimate_training_mb
 # Of a GPU's free memory, the rest is left for cuDNN's workspaces and for fragmentation.
 _USABLE_GPU_FRACTION = 0.8
 
+_log = logging.getLogger(__name__)
+
 
 def should_recompute(
     device: torch.device, image_shape: tuple[int, int], *, iterations: int, memory_mb: float | None
@@ -34,9 +36,7 @@ def should_recompute(
         return False
     needed_mb = estimate_training_mb(*image_shape, iterations=iterations, recompute=False)
     if needed_mb > available_mb:
-        logging.info(
-            "using gradient checkpointing: %.0f of %.0f MB are free", available_mb, needed_mb
-        )
+        _log.info("using gradient checkpointing: %.0f of %.0f MB are free", available_mb, needed_mb)
     return needed_mb > available_mb
 
 
