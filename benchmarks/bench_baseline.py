@@ -9,7 +9,7 @@ working tree includes uncommitted changes, but not untracked files. They compute
 * With STUDY=benchmarks/configs/long_scenes.yaml, the table of this config. Each version reads its
   own copy. STUDY may have several files. BASELINE_STUDY gives the baseline other ones.
 
-PRECISION=exact keeps the flow `raft` in float32 in both, as on a laptop without bfloat16.
+PRECISION=float32 keeps the flow `raft` in float32 in both, as on a laptop without bfloat16.
 The demo has a flow of its own, which this does not change.
 """
 

@@ -33,10 +33,9 @@ LENGTHS = 200, 10
 
 def finetuning_rows() -> Iterator[dict[str, object]]:
     """Yield the rows. Their baseline is the exact finetuning, which takes minutes and runs once."""
-    exact_s = time_cycle("exact", "exact")
-    for precision in sorted({"exact", resolve_precision(torch.device("cpu"), "auto")}):
-        number_type = "float32" if precision == "exact" else "bfloat16"
-        name = f"a cycle of the fast finetuning, {SHAPE[1]}x{SHAPE[0]}, {number_type}"
+    exact_s = time_cycle("exact", "float32")
+    for precision in dict.fromkeys(["float32", resolve_precision(torch.device("cpu"), "auto")]):
+        name = f"a cycle of the fast finetuning, {SHAPE[1]}x{SHAPE[0]}, {precision}"
         yield make_row(name, time_cycle("fast", precision), "processor s", exact_s)
     fast, exact = (audit_finetuning(mode, PAPER_SHAPE, ITERATIONS) for mode in ("fast", "exact"))
     yield make_row("its tensors at 1000 px", fast[0].peak_mb / 1e3, "GB", exact[0].peak_mb / 1e3)

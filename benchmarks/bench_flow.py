@@ -26,8 +26,8 @@ N_PAIRS = 4
 def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
     """Times for a pair of square frames. flowpose's flow includes the backward flow."""
     frames = moving_frames((side, side), N_PAIRS + 1)
-    authors_model = make_model("exact", device)
-    for precision in sorted({"exact", resolve_precision(device, "auto")}):
+    authors_model = make_model("float32", device)
+    for precision in dict.fromkeys(["float32", resolve_precision(device, "auto")]):
         flow_s, authors_flow_s = time_alternately(
             partial(run_inference, make_model(precision, device), frames, precision),
             partial(estimate_pair_by_pair, authors_model, frames[:2]),
@@ -44,7 +44,7 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
         yield make_row(
             f"flow of a pair, {side}x{side}, int8", flow_s / N_PAIRS, "s", authors_flow_s
         )
-    model = make_model("exact", device)
+    model = make_model("float32", device)
     stored_s, recomputed_s, authors_step_s = time_alternately(
         partial(train_step, model, frames, recompute=False),
         partial(train_step, model, frames, recompute=True),
@@ -63,7 +63,7 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
 
 def run_inference(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray:
     """Estimate the flows as the guided method does, px."""
-    with configure_torch(torch.get_num_threads(), tf32=precision != "exact"):
+    with configure_torch(torch.get_num_threads(), tf32=precision != "float32"):
         estimator = TorchEstimator(
             RaftNetwork(model, ITERATIONS, precision), torch.get_num_threads()
         )

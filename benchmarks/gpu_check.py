@@ -70,7 +70,7 @@ def run_finetuning(precision: str, side: int, device: torch.device) -> np.ndarra
     """RAFT's flow after the fast finetuning."""
     model, scene = make_model(precision, device), make_scene(3, (side, side))
     raft, settings = RaftNetwork(model, 6, precision), FinetuningSettings()
-    with configure_torch(torch.get_num_threads(), tf32=precision != "exact"):
+    with configure_torch(torch.get_num_threads(), tf32=precision != "float32"):
         finetune(scene.frames, scene.pose, raft, settings, TrainingOptions(), scene.true_flows)
     return run_inference(model, scene.frames, precision)
 
@@ -78,7 +78,7 @@ def run_finetuning(precision: str, side: int, device: torch.device) -> np.ndarra
 def repeats(device: torch.device) -> Iterator[Check]:
     """Two runs give the same flow: to the last digit, unless RAFT is trained."""
     frames = moving_frames((128, 128), 3)
-    for precision in ("exact", "fast"):
+    for precision in ("float32", "bfloat16"):
         first, second = (
             run_inference(make_model(precision, device), frames, precision) for _ in range(2)
         )
@@ -88,7 +88,7 @@ def repeats(device: torch.device) -> Iterator[Check]:
         yield at_most(description, np.abs(first - second).mean(), 0.05)
     losses = [
         [train_step(model, frames, recompute=recompute) for _ in range(2)]
-        for recompute, model in ((flag, make_model("exact", device)) for flag in (False, True))
+        for recompute, model in ((flag, make_model("float32", device)) for flag in (False, True))
     ]
     difference = abs(losses[0][1] / losses[1][1] - 1)
     yield at_most(
@@ -127,9 +127,11 @@ def memory(device: torch.device) -> Iterator[Check]:
     side = SIDE_PX[device.type]
     frames = moving_frames((side, side), 3)
     runs = {
-        "inference": lambda: run_inference(make_model("exact", device), frames, "exact"),
-        "the fast finetuning": lambda: run_finetuning("exact", side, device),
-        "the paper's step": lambda: train_step(make_model("exact", device), frames, recompute=True),
+        "inference": lambda: run_inference(make_model("float32", device), frames, "float32"),
+        "the fast finetuning": lambda: run_finetuning("float32", side, device),
+        "the paper's step": lambda: train_step(
+            make_model("float32", device), frames, recompute=True
+        ),
     }
     for name, run in runs.items():
         if device.type == "cuda":

@@ -57,7 +57,7 @@ _LEARNING_RATE = 2e-3
 _WARMUP_STEPS = 200
 _STEPS_PER_REPORT = 1000
 # Training is faster in bfloat16, if the CPU supports it.
-_USE_BFLOAT16 = resolve_precision(torch.device("cpu"), "auto") == "fast"
+_USE_BFLOAT16 = resolve_precision(torch.device("cpu"), "auto") == "bfloat16"
 
 _N_OFFSETS = len(TIME_OFFSETS_S)
 # The index of the offset 0, which is the frame whose pose is estimated.

@@ -55,7 +55,7 @@ CONFIG = {
             "model": "raft_small",
             "weights": "inputs/raft.pth",
             "iterations": 2,
-            "precision": "exact",
+            "precision": "float32",
         }
     },
     "finetunings": {"fast": {"epochs": 1}},

@@ -34,7 +34,7 @@ def test_the_exact_parts_have_the_papers_settings():
     weights = {"prior": 400, "temporal": 300, "bones": 10000, "camera": 0.1, "keypoints": 0.01}
     assert settings.refinement.weights.model_dump() == weights | {"flow": 3}
     assert (settings.cycles, settings.finetuning.epochs, settings.flow.iterations) == (2, 8, 20)
-    assert settings.flow.precision == settings.flow.inference == "exact"
+    assert (settings.flow.precision, settings.flow.inference) == ("float32", "exact")
 
 
 def test_the_defaults_are_those_of_an_own_video_and_any_key_replaces_them():

@@ -55,7 +55,7 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
         open_flows(folder / "flows/dis/flow_0.h5") as first,
         open_flows(folder / "guided/toy.dis.guided/small/flow_1.h5") as flows,
     ):
-        assert (first.precision, flows.precision) == ("exact", "fast")
+        assert (first.precision, flows.precision) == ("float32", "int8")
         np.testing.assert_array_equal([item.flow for item in result.flows], list(flows))
         row = pd.read_csv(f"{target}/pixels.csv").iloc[0]
         whole = cv2.readOpticalFlow(f"{target}/{row['file']}")

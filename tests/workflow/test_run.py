@@ -139,7 +139,7 @@ def test_every_stage_explains_itself(finished):
         settings = json.loads(read_text_attribute(h5, "parameters"))
         assert [read_text_attribute(h5, name) for name in ("device", "precision")] == [
             "cpu",
-            "exact",
+            "float32",
         ]
     assert (settings["flows/small"]["iterations"], settings["finetunings/fast"]["epochs"]) == (2, 1)
 

@@ -588,8 +588,9 @@ $defs:
         title: Iterations
       inference:
         default: fast
-        description: with `fast`, RAFT [stops early](../docs/paper.md#the-fast-finetuning) once the flow
-          has settled. `exact` runs the network as the paper's authors do, and stores every digit
+        description: the [mode](../docs/paper.md#the-fast-finetuning) in which the network runs. `exact`
+          runs it as the paper's authors do, and stores every digit. With `fast`, RAFT stops early once
+          the flow has settled
         enum:
         - fast
         - exact
@@ -597,16 +598,16 @@ $defs:
         type: string
       precision:
         default: auto
-        description: '`exact` is float32. `tf32` is the same on a CPU, and [faster on a GPU](../docs/cluster.md#gpus).
-          Only RAFT offers the others. `fast` is mixed precision with bfloat16. `auto` is `fast` where
-          the hardware supports it, except in an exact inference or finetuning. `int8` runs the pretrained
-          network in [int8](../docs/method.md#raft-in-int8) on a CPU, and so the frozen encoders of a
-          fast finetuning. It is `auto` otherwise'
+        description: '`float32`, `tf32`, `bfloat16` or `int8`; only RAFT offers the last two. `tf32` is
+          [faster on a GPU](../docs/cluster.md#gpus), and float32 on a CPU. `auto` is bfloat16 in the
+          fast mode if the hardware supports it, and otherwise float32. `int8` runs the pretrained network,
+          and the frozen encoders of a fast finetuning, in [int8](../docs/method.md#raft-in-int8) on a
+          CPU. Everything else then runs as with `auto`'
         enum:
         - auto
-        - exact
+        - float32
         - tf32
-        - fast
+        - bfloat16
         - int8
         title: Precision
         type: string

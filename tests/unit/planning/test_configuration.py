@@ -71,7 +71,7 @@ def test_the_papers_experiments_have_its_schedule(name, epochs):
     assert (study.shown.algorithm, study.shown.parts["cycles"]) == ("paper", 2)
     assert (flow["model"], flow["iterations"], flow["inference"]) == ("raft_large", 20, "exact")
     assert (finetuning["mode"], finetuning["epochs"]) == ("exact", epochs)
-    assert flow["precision"] == ("tf32" if name == "h36m.yaml" else "exact")
+    assert flow["precision"] == ("tf32" if name == "h36m.yaml" else "float32")
     assert Config.read(load(name)).frames.jpeg == (name == "h36m.yaml")
 
 

@@ -23,7 +23,7 @@ def parse(flow, **method):
 
 def test_only_raft_gets_the_defaults_of_raft():
     own = parse({"model": MODULE})
-    assert (own.weights, own.iterations, own.precision) == (None, None, "exact")
+    assert (own.weights, own.iterations, own.precision) == (None, None, "float32")
     assert parse({"model": "ptlflow:raft", "weights": "things"}).iterations == 20
 
 
@@ -50,7 +50,7 @@ def test_only_ptlflow_has_names_for_checkpoints(model, weights, file):
             "flows.own.weights: must be set .* the name of a checkpoint",
         ),
         (
-            {"model": MODULE, "precision": "fast"},
+            {"model": MODULE, "precision": "bfloat16"},
             {},
             "flows.own.precision: my.py:build offers only",
         ),

@@ -13,7 +13,7 @@ from flowpose.storage.flow_file import open_flows, read_pairs, write_flows
 from flowpose.types.flow import FlowResult
 
 SHAPE = (3, 4, 5)
-DEFAULTS = {"lossless": False, "precision": "exact", "device": "cpu"}
+DEFAULTS = {"lossless": False, "precision": "float32", "device": "cpu"}
 
 
 def round_trip(path, provenance, flows, **options):
@@ -68,10 +68,10 @@ def test_hdf5_itself_unpacks_the_fields(tmp_path, provenance, flows, lossless):
 
 
 def test_the_file_has_its_precision_and_device(tmp_path, provenance, flows):
-    metadata = {"precision": "fast", "device": "NVIDIA H200"}
+    metadata = {"precision": "bfloat16", "device": "NVIDIA H200"}
     loaded, _ = round_trip(tmp_path / "flow.h5", provenance, flows, **metadata)
     with open_flows(tmp_path / "flow.h5") as reader:
-        assert (reader.precision, reader.device) == ("fast", "NVIDIA H200")
+        assert (reader.precision, reader.device) == ("bfloat16", "NVIDIA H200")
     np.testing.assert_array_equal(read_pairs(tmp_path / "flow.h5", [1])[1], loaded[1])
 
 

@@ -117,23 +117,23 @@ def test_tf32_is_allowed_only_on_request_and_the_callers_settings_return(fast):
     assert read_settings() == before
 
 
-@pytest.mark.parametrize(("capability", "expected"), [((7, 5), "exact"), ((8, 0), "fast")])
-def test_auto_precision_is_fast_on_gpus_with_bfloat16(monkeypatch, capability, expected):
+@pytest.mark.parametrize(("capability", "expected"), [((7, 5), "float32"), ((8, 0), "bfloat16")])
+def test_auto_precision_is_bfloat16_on_gpus_that_have_it(monkeypatch, capability, expected):
     monkeypatch.setattr(torch.cuda, "get_device_capability", lambda _: capability)
     assert resolve_precision(torch.device("cuda"), "auto") == expected
     has_tf32 = resolve_precision(torch.device("cuda"), "tf32") == "tf32"
-    assert has_tf32 == (expected == "fast")
-    for requested in ("exact", "fast"):
+    assert has_tf32 == (expected == "bfloat16")
+    for requested in ("float32", "bfloat16"):
         assert resolve_precision(torch.device("cuda"), requested) == requested
 
 
-@pytest.mark.parametrize("requested", ["auto", "exact", "tf32", "fast"])
+@pytest.mark.parametrize("requested", ["auto", "float32", "tf32", "bfloat16"])
 @pytest.mark.parametrize("has_bfloat16", [False, True])
 def test_a_cpu_computes_in_bfloat16_only_if_it_has_the_instructions(
     monkeypatch, requested, has_bfloat16
 ):
     monkeypatch.setattr(torch.cpu, "get_capabilities", lambda: {"avx512_bf16": has_bfloat16})
-    expected = "fast" if has_bfloat16 and requested in ("auto", "fast") else "exact"
+    expected = "bfloat16" if has_bfloat16 and requested in ("auto", "bfloat16") else "float32"
     assert resolve_precision(torch.device("cpu"), requested) == expected
 
 

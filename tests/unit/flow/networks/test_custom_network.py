@@ -185,7 +185,7 @@ def load(tmp_path, monkeypatch):
 
     def load(function="build", weights=None):
         model = f"{tmp_path}/my.py:{function}"
-        settings = FlowSettings(model=model, weights=None, iterations=None, precision="exact")
+        settings = FlowSettings(model=model, weights=None, iterations=None, precision="float32")
         with open_network(settings, weights, "cpu", threads=1) as network:
             return network
 

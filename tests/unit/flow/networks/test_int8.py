@@ -63,11 +63,11 @@ def estimate(frames, weights, int8, settings=SMALL, threads=1):
 @pytest.mark.parametrize("shape", [(136, 250), (70, 131), (480, 560)])
 def test_int8_is_near_float32_for_frames_of_any_size(weights, int8, shape):
     frames = make_scene(2, shape).frames
-    fast_name, fast = estimate(frames, weights, int8)
-    float32 = SMALL.model_copy(update={"precision": "exact"})
-    exact_name, exact = estimate(frames, weights, None, float32)
-    assert (fast_name, exact_name, fast.shape) == ("fast", "exact", (1, *shape, 2))
-    assert 0 < np.abs(fast - exact).mean() < 0.1 * np.abs(exact).mean()
+    name, rounded = estimate(frames, weights, int8)
+    float32 = SMALL.model_copy(update={"precision": "float32"})
+    float_name, floats = estimate(frames, weights, None, float32)
+    assert (name, float_name, rounded.shape) == ("int8", "float32", (1, *shape, 2))
+    assert 0 < np.abs(rounded - floats).mean() < 0.1 * np.abs(floats).mean()
 
 
 def test_a_file_and_two_threads_give_the_same_flows(weights, int8, tmp_path):
@@ -159,7 +159,12 @@ def test_a_finetuned_network_compiles_to_the_same_encoders(weights, int8):
 
 @pytest.mark.parametrize(
     ("precision", "on_gpu", "expected"),
-    [("int8", False, True), ("int8", True, False), ("auto", False, False), ("fast", False, False)],
+    [
+        ("int8", False, True),
+        ("int8", True, False),
+        ("auto", False, False),
+        ("bfloat16", False, False),
+    ],
 )
 def test_int8_runs_only_where_it_is_asked_for_on_a_cpu(
     weights, int8, tmp_path, monkeypatch, precision, on_gpu, expected
@@ -205,7 +210,7 @@ def test_an_int8_that_is_off_or_slower_is_not_used(
         precision, _ = estimate(
             make_scene(2).frames, weights, read_int8_raft(tmp_path / "int8.zip")
         )
-    assert precision == "exact" and problem in caplog.messages[-2]
+    assert precision == "float32" and problem in caplog.messages[-2]
     assert caplog.messages[-1] == "raft_small runs in float32"
 
 
@@ -238,10 +243,10 @@ def test_the_trained_raft_is_as_accurate_in_int8(downloads):
     errors = {}
     for int8 in (compilation.compile_raft(weights, "raft_large"), None):
         # Without int8, `auto` would be bfloat16 on a processor that has it.
-        settings = FlowSettings(iterations=6, precision="int8" if int8 else "exact")
+        settings = FlowSettings(iterations=6, precision="int8" if int8 else "float32")
         precision, flows = estimate(scene.frames, weights, int8, settings)
         errors[precision] = np.linalg.norm(flows - scene.true_flows, axis=-1).mean()
-    assert errors["fast"] < 1.1 * errors["exact"] < 0.3
+    assert errors["int8"] < 1.1 * errors["float32"] < 0.3
 
 
 @pytest.mark.slow

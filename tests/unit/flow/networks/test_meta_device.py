@@ -96,7 +96,7 @@ def test_a_device_keeps_no_encoded_frames(model, tmp_path):
 def test_the_exact_recipe_in_mixed_precision_has_nearly_the_loss_of_float32(memory_mb):
     """Autocast does not support the meta device, so this runs on the CPU."""
     scene, losses, types = make_scene(2), {}, set()
-    for precision in ("exact", "fast"):
+    for precision in ("float32", "bfloat16"):
         torch.manual_seed(0)
         raft = RaftNetwork(raft_small(), 2, precision)
         block = raft.model.update_block
@@ -105,8 +105,10 @@ def test_the_exact_recipe_in_mixed_precision_has_nearly_the_loss_of_float32(memo
         settings = FinetuningSettings(mode="exact", epochs=2)
         options = TrainingOptions(memory_mb=memory_mb)
         losses[precision] = finetune(scene.frames, scene.pose, raft, settings, options)
-    assert types == {torch.float32, torch.bfloat16} and losses["fast"][1] != losses["fast"][0]
-    np.testing.assert_allclose(losses["fast"][0], losses["exact"][0], rtol=0.05)
+    assert (
+        types == {torch.float32, torch.bfloat16} and losses["bfloat16"][1] != losses["bfloat16"][0]
+    )
+    np.testing.assert_allclose(losses["bfloat16"][0], losses["float32"][0], rtol=0.05)
 
 
 def test_the_audit_counts_the_waits_of_torchvision(model):

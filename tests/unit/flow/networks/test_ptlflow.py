@@ -105,7 +105,7 @@ def test_its_raft_gives_the_pose_and_the_flow_of_our_own(downloads, request, met
     settings = {"crop": [20, 290, 1040, 1040], **method}
     settings["estimator"] = {"file": estimates, "camera": "cam01"}
     settings["frames"] = {"first": 0, "step": 6, "count": 3, "width": 120}
-    flow = {"weights": downloads(FlowSettings().weights), "precision": "exact"}
+    flow = {"weights": downloads(FlowSettings().weights), "precision": "float32"}
     if "finetuning" in method:
         flow["inference"] = "exact"
     else:

@@ -140,7 +140,7 @@ def test_weights_that_are_not_finite_are_named(saved):
         load_raft(saved(state), "raft_small")
 
 
-def flow_of_pair(model, frames, iterations, precision="exact", initial_flow=None):
+def flow_of_pair(model, frames, iterations, precision="float32", initial_flow=None):
     estimator = TorchEstimator(RaftNetwork(model, iterations, precision))
     return estimator.run(*map(estimator.encode, frames), iterations, initial_flow)
 
@@ -204,9 +204,11 @@ def test_gradient_is_that_of_torchvision(in_float64, device, size):
 
 
 @pytest.mark.slow
-def test_bfloat16_is_near_exact(frames, device):
+def test_bfloat16_is_near_float32(frames, device):
     model = random_model("raft_large", device)
-    exact, fast = (flow_of_pair(model, frames[:2], 2, precision) for precision in ("exact", "fast"))
+    exact, fast = (
+        flow_of_pair(model, frames[:2], 2, precision) for precision in ("float32", "bfloat16")
+    )
     assert fast.dtype == np.float32
     assert 0 < np.abs(fast - exact).mean() < 0.02 * np.abs(exact).mean()
 
@@ -264,7 +266,7 @@ def test_frames_become_images_from_minus_one_to_one():
     torch.testing.assert_close(image[0, :, 0, 1], torch.tensor([1.0, -1.0, -0.6]))
 
 
-@pytest.mark.parametrize("precision", ["exact", "fast"])
+@pytest.mark.parametrize("precision", ["float32", "bfloat16"])
 def test_flow_is_computed_on_the_device_of_the_model(monkeypatch, precision):
     """Fake tensors know their device, and refuse to be mixed: no GPU is needed to see that."""
     # bfloat16 asks for a real GPU.
@@ -276,7 +278,7 @@ def test_flow_is_computed_on_the_device_of_the_model(monkeypatch, precision):
             model, frame = raft_large().eval(), torch.empty(1, 128, 136, 3, dtype=torch.uint8)
             flow = torch.zeros(1, 2, 16, 17)
         parts = split_raft(model)
-        with torch.autocast("cuda", torch.bfloat16, enabled=precision == "fast"):
+        with torch.autocast("cuda", torch.bfloat16, enabled=precision == "bfloat16"):
             features = parts.encode_features(frame)[0].float()
             hidden_state, *terms = parts.prepare(*parts.encode_context(frame))
             pyramid = [level.float() for level in parts.correlate(features, features)]

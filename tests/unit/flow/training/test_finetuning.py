@@ -93,9 +93,9 @@ def test_a_pose_without_anybody_is_refused():
     [
         ("auto", "fast", "auto"),
         ("int8", "fast", "auto"),
-        ("auto", "exact", "exact"),
-        ("int8", "exact", "exact"),
-        ("fast", "exact", "fast"),
+        ("auto", "exact", "float32"),
+        ("int8", "exact", "float32"),
+        ("bfloat16", "exact", "bfloat16"),
     ],
 )
 def test_auto_is_float32_in_an_exact_inference_or_finetuning(precision, mode, expected):
@@ -207,7 +207,7 @@ def test_the_limit_may_end_an_epoch_early(tmp_path):
 
 
 def test_in_bfloat16_the_correlation_and_the_positions_stay_in_float32(model):
-    types, raft = set(), RaftNetwork(model, 5, "fast")
+    types, raft = set(), RaftNetwork(model, 5, "bfloat16")
     model.update_block.motion_encoder.register_forward_hook(
         lambda _, inputs, __: types.add(tuple(tensor.dtype for tensor in inputs))
     )

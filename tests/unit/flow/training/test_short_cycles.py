@@ -187,12 +187,12 @@ def test_the_folder_changes_nothing_with_threads_or_batch_norm(tmp_path, two_thr
 
 @pytest.mark.parametrize("change", ["weights", "precision", "code"])
 def test_other_encoders_do_not_take_these_frames(model, tmp_path, change):
-    def encode(cache, precision="exact"):
+    def encode(cache, precision="float32"):
         estimator = RaftNetwork(model, 1, precision, cache=cache).make_estimator()
         return estimator.encode(SCENE.frames[0]).features.float()
 
     cache = Cache(tmp_path, "c0de", SCENE.frames)
-    earlier = encode(cache, "fast" if change == "precision" else "exact")
+    earlier = encode(cache, "bfloat16" if change == "precision" else "float32")
     if change == "weights":
         model.feature_encoder.conv.bias.data += 1
     if change == "code":

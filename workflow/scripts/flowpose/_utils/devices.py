@@ -16,8 +16,8 @@ import torch
 from flowpose.errors import FlowposeError
 
 Device = Literal["auto", "cpu", "cuda"]
-# float32, float32 with products in TF32, or mixed precision with bfloat16.
-Precision = Literal["exact", "tf32", "fast"]
+# Those of PyTorch. tf32 is float32 with products in TF32, and bfloat16 is mixed with float32.
+Precision = Literal["float32", "tf32", "bfloat16"]
 
 _OLDER_BUILD_REMEDY = "install PyTorch's build for CUDA 12.6, as docs/cluster.md describes"
 # How often a waiting job asks for a free GPU.
@@ -143,16 +143,16 @@ def configure_torch(threads: int, *, tf32: bool = False) -> Iterator[None]:
 def resolve_precision(device: torch.device, requested: Precision | Literal["auto"]) -> Precision:
     """Choose the precision in which PyTorch runs a network on a device.
 
-    `auto`, and `fast` on a CPU, give `fast` only if the device has instructions for bfloat16.
-    Without them, bfloat16 is slower than float32. `tf32` is `exact` on a device without TF32.
+    `auto`, and `bfloat16` on a CPU, give bfloat16 only if the device has instructions for it.
+    Without them, it is slower than float32. `tf32` gives float32 on a device without TF32.
     """
-    if requested == "exact" or (requested == "fast" and device.type == "cuda"):
+    if requested == "float32" or (requested == "bfloat16" and device.type == "cuda"):
         return requested
     if device.type == "cuda":
         # NVIDIA GPUs support bfloat16 and TF32 since Ampere.
         if torch.cuda.get_device_capability(device) < (8, 0):
-            return "exact"
-        return "fast" if requested == "auto" else requested
+            return "float32"
+        return "bfloat16" if requested == "auto" else requested
     features = torch.cpu.get_capabilities()
     has_bfloat16 = features.get("avx512_bf16") or features.get("amx_bf16")
-    return "fast" if has_bfloat16 and requested != "tf32" else "exact"
+    return "bfloat16" if has_bfloat16 and requested != "tf32" else "float32"

@@ -23,12 +23,12 @@ class Estimator(ABC):
     """An estimator that is ready to run. Its flows are in px, and have the size of the images.
 
     Attributes:
-        precision: "exact" is float32, "tf32" multiplies in TF32, and "fast" is int8 or bfloat16.
+        precision: "float32", "tf32", "bfloat16" or "int8".
         device: The name of the GPU, or "cpu".
     """
 
     threads: int = 1
-    precision: Literal["exact", "tf32", "fast"] = "exact"
+    precision: Literal["float32", "tf32", "bfloat16", "int8"] = "float32"
     device: str = "cpu"
 
     def encode(self, image: Frame) -> Encoded:

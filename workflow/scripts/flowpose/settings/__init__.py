@@ -13,9 +13,9 @@ from flowpose.settings.downloads import DEFAULT_DOWNLOADS, DETECTOR, DOWNLOADS, 
 from flowpose.settings.estimates import EstimateSettings, SourceOf
 from flowpose.settings.fields import Count, File, Folder, Positive, Text, key
 from flowpose.settings.flow import (
-    FinetuningMode,
     FinetuningSettings,
     FlowSettings,
+    Mode,
     is_checkpoint_name,
 )
 from flowpose.settings.merging import fill_in_step, merge
@@ -39,11 +39,11 @@ __all__ = [
     "EstimateSettings",
     "File",
     "FilterSettings",
-    "FinetuningMode",
     "FinetuningSettings",
     "FlowSettings",
     "Folder",
     "FrameSettings",
+    "Mode",
     "Model",
     "PaperSettings",
     "PaperWeights",

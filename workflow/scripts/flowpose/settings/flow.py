@@ -24,7 +24,8 @@ FlowModel = Annotated[
     Field(pattern=f"^({'|'.join(kind.pattern for kind in FLOW_KINDS)})$"),
     expects(FLOW_FORMS),
 ]
-FinetuningMode = Literal["fast", "exact"]
+# A network runs, and is finetuned, either as by the paper's authors ("exact") or with shortcuts.
+Mode = Literal["fast", "exact"]
 
 
 class FlowSettings(Model):
@@ -51,19 +52,19 @@ class FlowSettings(Model):
         "RAFT's iterations for each pair of frames. Other networks use their own default unless "
         "this is set",
     )
-    inference: Literal["fast", "exact"] = key(
+    inference: Mode = key(
         "fast",
-        "with `fast`, RAFT [stops early](../docs/paper.md#the-fast-finetuning) once the flow has "
-        "settled. `exact` runs the network as the paper's authors do, and stores every digit",
+        "the [mode](../docs/paper.md#the-fast-finetuning) in which the network runs. `exact` runs "
+        "it as the paper's authors do, and stores every digit. With `fast`, RAFT stops early once "
+        "the flow has settled",
     )
-    precision: Literal["auto", "exact", "tf32", "fast", "int8"] = key(
+    precision: Literal["auto", "float32", "tf32", "bfloat16", "int8"] = key(
         "auto",
-        "`exact` is float32. `tf32` is the same on a CPU, and [faster on a GPU]"
-        "(../docs/cluster.md#gpus). Only RAFT offers the others. `fast` is mixed precision with "
-        "bfloat16. `auto` is `fast` where the hardware supports it, except in an exact inference "
-        "or finetuning. `int8` runs the pretrained network in [int8]"
-        "(../docs/method.md#raft-in-int8) on a CPU, and so the frozen encoders of a fast "
-        "finetuning. It is `auto` otherwise",
+        "`float32`, `tf32`, `bfloat16` or `int8`; only RAFT offers the last two. `tf32` is "
+        "[faster on a GPU](../docs/cluster.md#gpus), and float32 on a CPU. `auto` is bfloat16 in "
+        "the fast mode if the hardware supports it, and otherwise float32. `int8` runs the "
+        "pretrained network, and the frozen encoders of a fast finetuning, in [int8]"
+        "(../docs/method.md#raft-in-int8) on a CPU. Everything else then runs as with `auto`",
     )
     crop_area_px: Count | None = key(
         None,
@@ -102,8 +103,8 @@ class FlowSettings(Model):
             is_offered = self.precision != "int8" or self.inference == "fast"
             check(is_offered, f"{where}.precision", "int8 needs inference: fast")
         else:
-            problem = f"{model} offers only exact and tf32"
-            check(self.precision in ("exact", "tf32"), f"{where}.precision", problem)
+            problem = f"{model} offers only float32 and tf32"
+            check(self.precision in ("float32", "tf32"), f"{where}.precision", problem)
 
     @property
     def kind(self) -> FlowKind:
@@ -147,7 +148,7 @@ def is_checkpoint_name(weights: object) -> bool:
 class FinetuningSettings(Model):
     """How the network is finetuned. The defaults of the fields are those of the fast mode."""
 
-    mode: FinetuningMode = key(
+    mode: Mode = key(
         "fast",
         "`exact` trains as the paper's authors do. [`fast`](../docs/paper.md#the-fast-finetuning) "
         "freezes BatchNorm and RAFT's encoders, and takes fewer steps",

@@ -30,7 +30,7 @@ class FlowKind:
     has_named_checkpoints: bool = False
 
 
-_NO_NETWORK = {"weights": None, "iterations": None, "inference": "fast", "precision": "exact"}
+_NO_NETWORK = {"weights": None, "iterations": None, "inference": "fast", "precision": "float32"}
 
 DIS = FlowKind("(dis)", defaults=_NO_NETWORK)
 FOLDER = FlowKind(r"folder:((?:[^{}]|\{\w+\})+)", defaults=_NO_NETWORK)
@@ -42,7 +42,7 @@ CUSTOM = FlowKind(
     r"([^{}]+\.py):\w+",
     network_class="custom_network:CustomNetwork",
     environment="torch",
-    defaults={"weights": None, "iterations": None, "precision": "exact"},
+    defaults={"weights": None, "iterations": None, "precision": "float32"},
 )
 PTLFLOW = replace(
     CUSTOM,
@@ -54,7 +54,7 @@ PTLFLOW = replace(
 )
 # It takes as many iterations as our RAFT, and an initial flow.
 PTLFLOW_RAFT = replace(
-    PTLFLOW, pattern="ptlflow:(raft|raft_small)", defaults={"weights": None, "precision": "exact"}
+    PTLFLOW, pattern="ptlflow:(raft|raft_small)", defaults={"weights": None, "precision": "float32"}
 )
 
 # The first one that matches counts.

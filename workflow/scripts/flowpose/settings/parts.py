@@ -9,7 +9,7 @@ ESTIMATORS: dict[str, dict[str, Any]] = {"mediapipe": {}}
 FLOWS: dict[str, dict[str, Any]] = {
     "raft": {},
     "raft-int8": {"iterations": 6, "precision": "int8"},
-    "raft-exact": {"inference": "exact", "precision": "exact"},
+    "raft-exact": {"inference": "exact", "precision": "float32"},
     "dis": {"model": "dis"},
 }
 FINETUNINGS: dict[str, dict[str, Any]] = {"fast": {}, "exact": {"mode": "exact"}}

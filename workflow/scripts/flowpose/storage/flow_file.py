@@ -76,7 +76,7 @@ def write_flows(
     provenance: Provenance,
     *,
     lossless: bool = False,
-    precision: str = "exact",
+    precision: str = "float32",
     device: str = "cpu",
 ) -> None:
     """Write flow_k.h5, one pair of frames at a time.

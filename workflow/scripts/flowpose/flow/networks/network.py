@@ -37,7 +37,7 @@ class Network(ABC):
     Attributes:
         model: The module as its own package defines it, on its device.
         iterations: Its number of recurrent iterations. None leaves that to the module.
-        precision: "exact" is float32, "tf32" multiplies in TF32, and "fast" is bfloat16.
+        precision: The precision in which PyTorch runs its layers.
         device: The name of the GPU, or "cpu".
         name: The key `flow.model`, for messages.
         cache: Where RAFT may keep its encoded frames; see `Encoders`.
@@ -49,7 +49,7 @@ class Network(ABC):
 
     model: nn.Module
     iterations: int | None = None
-    precision: Precision = "exact"
+    precision: Precision = "float32"
     device: str = "cpu"
     name: str = "the network"
     cache: Cache | None = None
@@ -119,7 +119,7 @@ class Network(ABC):
             precision = resolve_precision(torch_device, request_precision(settings))
             is_gpu = torch_device.type == "cuda"
             device_name = torch.cuda.get_device_name(torch_device) if is_gpu else torch_device.type
-            with configure_torch(threads, tf32=precision != "exact"):
+            with configure_torch(threads, tf32=precision != "float32"):
                 if isinstance(weights, nn.Module):
                     model = copy_module(weights).float()
                 else:
@@ -149,8 +149,8 @@ class Network(ABC):
         return {}
 
     def autocast(self) -> AbstractContextManager[Any]:
-        """Let layers run in bfloat16 within a `with`, if the precision is "fast"."""
-        if self.precision != "fast":
+        """Let layers run in bfloat16 within a `with`, if that is the precision."""
+        if self.precision != "bfloat16":
             return nullcontext()
         # Its cache would keep weights that were cast without a gradient, for calls that need one.
         device = next(self.model.parameters()).device
@@ -189,7 +189,7 @@ def open_network(
 def request_precision(settings: FlowSettings) -> Precision | Literal["auto"]:
     """Say which precision PyTorch is asked for, on any hardware. It does not run int8."""
     if settings.precision == "auto" or settings.precision == "int8":
-        return "exact" if settings.inference == "exact" else "auto"
+        return "float32" if settings.inference == "exact" else "auto"
     return settings.precision
 
 
@@ -197,7 +197,7 @@ def move_model(model: nn.Module, device: torch.device, *, precision: Precision) 
     """Move a module in place to a device, in the memory layout that is fastest for a precision.
 
     Args:
-        precision: "fast" (bfloat16) gets channels last, and the others channels first.
+        precision: bfloat16 gets channels last, and the others channels first.
     """
-    layout = torch.channels_last if precision == "fast" else torch.contiguous_format
+    layout = torch.channels_last if precision == "bfloat16" else torch.contiguous_format
     return model.to(device).to(memory_format=layout)

@@ -59,14 +59,13 @@ def open_estimator(
             yield OpenVinoEstimator(int8, settings.iterations, threads, cache)
             return
         _log.info("int8 is not used: %s", int8.problem)
-        settings = settings.model_copy(update={"precision": "exact"})
+        settings = settings.model_copy(update={"precision": "float32"})
     elif settings.precision == "int8":
         settings = settings.model_copy(update={"precision": "auto"})
     from flowpose.flow.networks.network import open_network
 
     with open_network(settings, weights, device, threads, cache) as network:
-        dtype = {"exact": "float32", "tf32": "TF32", "fast": "bfloat16"}[network.precision]
-        _log.info("%s runs in %s", settings.model, dtype)
+        _log.info("%s runs in %s", settings.model, network.precision)
         yield network.make_estimator(threads)
 
 

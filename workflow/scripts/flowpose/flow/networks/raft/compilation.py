@@ -42,7 +42,7 @@ def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
     Raises:
         InputError: The checkpoint cannot be loaded.
     """
-    settings = FlowSettings(model=model, iterations=_ITERATIONS, precision="exact")
+    settings = FlowSettings(model=model, iterations=_ITERATIONS, precision="float32")
     # With one thread, the result is the same for any number of cores.
     with RaftNetwork.open(settings, weights, "cpu", threads=1) as raft:
         return replace(_compile_and_test(raft), encoders=hash_encoders(raft.model))
@@ -51,7 +51,7 @@ def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
 def _compile_and_test(raft: RaftNetwork) -> Int8Raft:
     pair = draw_pair(_TEST_SEED)
     try:
-        exact_flow, exact_s = _time_flow(TorchEstimator(raft), pair)
+        float_flow, float_s = _time_flow(TorchEstimator(raft), pair)
         int8 = Int8Raft(quantize_raft(raft, map(draw_pair, _CALIBRATION_SEEDS)))
         estimator = OpenVinoEstimator(int8, _ITERATIONS)
         # The first call also generates machine code.
@@ -62,13 +62,13 @@ def _compile_and_test(raft: RaftNetwork) -> Int8Raft:
         remedy = "install the package openvino, and delete results/.cache/int8"
         return _refuse(f"OpenVINO does not work: {error!r:.200} ({remedy})")
 
-    deviation_px = np.median(np.linalg.norm(flow - exact_flow, axis=-1))
+    deviation_px = np.median(np.linalg.norm(flow - float_flow, axis=-1))
     _log.info(
-        "int8 is %.1f times as fast, and deviates by %.3f px", exact_s / seconds, deviation_px
+        "int8 is %.1f times as fast, and deviates by %.3f px", float_s / seconds, deviation_px
     )
     if not deviation_px <= _MAX_DEVIATION_PX:
         return _refuse(f"int8 deviates by {deviation_px:.2f} px with these weights on this CPU")
-    if seconds > exact_s:
+    if seconds > float_s:
         return _refuse("int8 is slower on this CPU")
     return int8
 

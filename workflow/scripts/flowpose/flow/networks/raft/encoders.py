@@ -61,7 +61,7 @@ class Encoders:
             encoded = torch.from_numpy(array).permute(0, 3, 1, 2)
         else:
             return self._run(encoder, frame).permute(0, 3, 1, 2)
-        dtype = torch.bfloat16 if self._raft.precision == "fast" else torch.float32
+        dtype = torch.bfloat16 if self._raft.precision == "bfloat16" else torch.float32
         return encoded.to(dtype, memory_format=torch.channels_last)
 
     @torch.no_grad()

@@ -48,7 +48,7 @@ class OpenVinoEstimator(RaftEstimator):
         cache: Where the encoded frames are kept for the finetunings.
     """
 
-    precision = "fast"
+    precision = "int8"
 
     def __init__(
         self, raft: Int8Raft, iterations: int, threads: int = 1, cache: Cache | None = None

@@ -21,7 +21,7 @@ from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.types.int8_raft import OpenVinoModel
 
 # These layers read or write the flow itself, and stay in float32.
-_EXACT_LAYERS = ("motion_encoder.convflow1.0", "flow_head.conv2")
+_FLOAT32_LAYERS = ("motion_encoder.convflow1.0", "flow_head.conv2")
 # Weights get 7 bits. CPUs without VNNI add pairs of products in 16 bits, which 8 would overflow.
 _MAX_WEIGHT = 63
 # A channel that is quiet in the calibration is given this fraction of the largest channel's range.
@@ -75,7 +75,7 @@ def _find_convolutions(module: nn.Module) -> dict[str, nn.Conv2d]:
     return {
         name: layer
         for name, layer in module.named_modules()
-        if isinstance(layer, nn.Conv2d) and name not in _EXACT_LAYERS
+        if isinstance(layer, nn.Conv2d) and name not in _FLOAT32_LAYERS
     }
 
 

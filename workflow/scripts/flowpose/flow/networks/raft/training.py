@@ -34,7 +34,7 @@ class ExactPass(ForwardPass):
     """All of RAFT from the frames, as in the authors' code.
 
     Args:
-        raft: RAFT. With the precision "fast", its layers run in bfloat16.
+        raft: RAFT, whose layers run in its precision.
         frames: The T frames of the sequence, RGB.
         memory_mb: The memory that the process may use on a CPU. None is no limit.
     """
@@ -86,7 +86,7 @@ class FastPass(ForwardPass):
     the weights. So memory and checkpoints do not grow with the video.
 
     Args:
-        raft: RAFT. With the precision "fast", its layers run in bfloat16.
+        raft: RAFT, whose layers run in its precision.
         frames: The T frames of the sequence, RGB.
         flows: Its own T-1 flows before the training, px. A step continues its flow, in a window
             around the pixels whose target is another.
