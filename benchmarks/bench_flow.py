@@ -13,10 +13,10 @@ from reference_flow import ITERATIONS, estimate_pair_by_pair, finetune_step_by_s
 from torchvision.models.optical_flow import RAFT, raft_large
 
 from flowpose._utils.devices import configure_torch, resolve_precision
+from flowpose.flow.networks.int8.compilation import compile_raft
+from flowpose.flow.networks.int8.estimator import OpenVinoEstimator
 from flowpose.flow.networks.network import move_model
-from flowpose.flow.networks.raft.compilation import compile_raft
 from flowpose.flow.networks.raft.network import RaftNetwork
-from flowpose.flow.networks.raft.openvino_estimator import OpenVinoEstimator
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.stages.estimate_flow import estimate_flow
 

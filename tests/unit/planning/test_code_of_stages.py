@@ -21,17 +21,19 @@ def within(package, names):
 NETWORK = "_utils.devices _utils.memory _utils.streams flow.estimator " + within(
     "flow.networks", "disk_cache forward_pass network padding tensors weight_files"
 )
-RAFT = f"{NETWORK} storage.int8_file types.int8_raft " + within(
+RAFT = f"{NETWORK} " + within(
     "flow.networks.raft",
-    """compilation correlation dead_leaves encoders estimator int8_cache network openvino_estimator
-    parts quantization recomputation torch_estimator training weights""",
+    "correlation encoders estimator network parts recomputation torch_estimator training weights",
+)
+INT8 = f"{RAFT} " + within(
+    "flow.networks.int8", "cache compilation compiled dead_leaves estimator quantization"
 )
 POSE = """_utils.batches _utils.rounding geometry.camera geometry.frames geometry.skeletons
     geometry.vectors geometry.weak_perspective types.camera types.pose"""
 POSE_FILE = f"{POSE} storage.background_flow storage.pose_file types.first_estimate"
 FLOW_FILE = """_utils.rounding geometry.frames storage.flow_file storage.frames_file storage.hdf5
     types.flow"""
-FLOW = f"{FLOW_FILE} {RAFT} flow.dis flow.networks.opening geometry.warping"
+FLOW = f"{FLOW_FILE} {INT8} flow.dis flow.networks.opening geometry.warping"
 TRAINING = f"{NETWORK} {POSE} paper.targets stages.finetune " + within(
     "flow.training", "checkpoints finetuning loss_log schedule"
 )
@@ -66,6 +68,7 @@ def test_the_modules_of_a_stage_with_a_network(script):
 def test_the_modules_that_repeat_a_training():
     assert name_modules(digest_modules("flowpose.stages.finetune")) == set(TRAINING.split())
     assert list_modules_of_flow() == set(RAFT.split())
+    assert list_modules_of_flow(precision="int8") == {*INT8.split(), "flow.networks.int8.network"}
 
 
 @pytest.mark.parametrize(

@@ -38,7 +38,7 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
             "flowpose.viz.overlay",
         ),
         # Nor does RAFT in int8 wait for PyTorch.
-        "flowpose.flow.networks.raft.openvino_estimator",
+        *("flowpose.flow.networks.int8.cache", "flowpose.flow.networks.int8.estimator"),
         *("flowpose.metrics.pose", "flowpose.metrics.flow"),
         *("flowpose.tables.csv_tables", "flowpose.tables.text_tables"),
         *("flowpose.viz.previews", "flowpose.viz.evaluation"),

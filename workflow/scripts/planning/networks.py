@@ -64,7 +64,7 @@ def digest_library_code(flow: FlowSettings, uses_conda: bool) -> dict[str, str]:
     """
     if not flow.is_network:
         return {}
-    module = f"flowpose.flow.networks.{flow.kind.network_class.partition(':')[0]}"
+    module = f"flowpose.flow.networks.{flow.network_class.partition(':')[0]}"
     package = flow.kind.package
     versions = {f"the version of {package}": _find_version(package, uses_conda)} if package else {}
     return digest_modules(module) | versions

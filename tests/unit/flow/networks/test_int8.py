@@ -17,19 +17,20 @@ from torchvision.models.optical_flow import raft_small
 
 from flowpose.flow.networks import opening
 from flowpose.flow.networks.disk_cache import Cache
+from flowpose.flow.networks.int8 import cache as int8_cache
+from flowpose.flow.networks.int8 import compilation
+from flowpose.flow.networks.int8.compiled import read_int8_raft, write_int8_raft
+from flowpose.flow.networks.int8.estimator import OpenVinoEstimator
 from flowpose.flow.networks.network import open_network
 from flowpose.flow.networks.opening import open_estimator
-from flowpose.flow.networks.raft import compilation, int8_cache
 from flowpose.flow.networks.raft.encoders import Encoders
 from flowpose.flow.networks.raft.estimator import RaftEstimator
-from flowpose.flow.networks.raft.openvino_estimator import OpenVinoEstimator
 from flowpose.flow.networks.raft.weights import load_raft
 from flowpose.flow.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.stages.finetune import finetune
-from flowpose.storage.int8_file import read_int8_raft, write_int8_raft
 
 SCRIPTS = Path(__file__).parents[4] / "workflow" / "scripts"
 SMALL = FlowSettings(model="raft_small", iterations=3, precision="int8")
@@ -228,7 +229,7 @@ def test_compiling_and_running_loads_no_telemetry_and_opens_no_connection(tmp_pa
         events = []
         sys.addaudithook(lambda name, _: name.startswith(NETWORK) and events.append(name))
         from torchvision.models.optical_flow import raft_small
-        from flowpose.flow.networks.raft.compilation import compile_raft
+        from flowpose.flow.networks.int8.compilation import compile_raft
         compile_raft(raft_small(), "raft_small")
         print("openvino" in sys.modules, [m for m in sys.modules if "vino_telem" in m], events)
     """.replace("NETWORK", "('socket.connect', 'socket.getaddrinfo', 'urllib.', 'os.fork')")
@@ -253,7 +254,7 @@ def test_the_trained_raft_is_as_accurate_in_int8(downloads):
 def test_int8_does_not_overflow_on_a_cpu_without_vnni(downloads):
     """oneDNN, which OpenVINO uses, can be limited to the instructions of an older CPU."""
     code = "import logging, sys; logging.basicConfig(level=20, stream=sys.stdout); "
-    code += "from flowpose.flow.networks.raft.compilation import *; "
+    code += "from flowpose.flow.networks.int8.compilation import *; "
     code += "compile_raft(sys.argv[1], 'raft_large')"
     command = [sys.executable, "-c", code, downloads(FlowSettings().weights)]
     environment = os.environ | {"ONEDNN_MAX_CPU_ISA": "AVX2"}

@@ -37,6 +37,7 @@ def fingerprint(finetuning=None, flow=None, **changes):
         {"flows": OTHER_FLOWS},
         {"flow": {"iterations": 2}},
         {"flow": {"precision": "float32"}},
+        {"flow": {"precision": "int8"}},
         {"flow": {"model": "raft_small"}},
         {"finetuning": {"epochs": 2}},
         {"finetuning": {"max_steps": 5}},
@@ -86,7 +87,7 @@ def test_paths_hardware_and_unused_flows_do_not_count():
     here, there = ({"model": f"{n}/my.py:build", "weights": f"{n}.pt", "files": [n]} for n in "ab")
     assert fingerprint(flow=here) == fingerprint(flow=there)
     on_gpu = replace(make_network(), device="A100", precision="bfloat16")
-    assert fingerprint(network=on_gpu) == fingerprint(flow={"precision": "int8"}) == fingerprint()
+    assert fingerprint(network=on_gpu) == fingerprint()
     assert fingerprint({"mode": "exact"}, flows=OTHER_FLOWS) == fingerprint({"mode": "exact"})
 
 

@@ -132,6 +132,13 @@ class FlowSettings(Model):
         return self.kind.network_class is not None
 
     @property
+    def network_class(self) -> str:
+        """Its subclass of `Network`, as `module:class` in `flowpose.flow.networks`; or empty."""
+        if self.kind.is_optimised and self.precision == "int8":
+            return "int8.network:Int8Network"
+        return self.kind.network_class or ""
+
+    @property
     def weights_file(self) -> str | None:
         """The file of the network's weights, unless it finds them by itself."""
         if not (self.is_network and self.weights):

@@ -44,7 +44,7 @@ def compute_fingerprint(
         "hyperparameters": network.hyperparameters,
         "iterations": flow.iterations,
         "precision": request_precision(flow),
-        "int8 encoders": network.prefers_int8,
+        "int8 encoders": flow.precision == "int8",
         "trained": [name for name, value in model.named_parameters() if value.requires_grad],
         "finetuning": settings.model_dump(exclude=_INDIRECT_KEYS),
         "steps": plan_steps(len(flows), settings, network.fast_learning_rate),

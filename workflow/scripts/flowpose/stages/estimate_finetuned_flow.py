@@ -40,9 +40,9 @@ def estimate_finetuned_flow(
     if flow.inference == "exact":
         flows = network.estimate_exactly(frames)
         return map(FlowResult, flows if keep_digits else round_far_from_person(flows, first))
-    if network.prefers_int8 and (finetuning.mode == "exact" or finetuning.batch_norm == "train"):
-        # The training has changed the encoders.
-        network = replace(network, prefers_int8=False)
+    if finetuning.mode == "exact" or finetuning.batch_norm == "train":
+        # The training has changed the encoders, so no encoded frame and no int8 network fits them.
+        network = replace(network, cache=None)
     estimator = network.make_estimator(threads)
     if finetuning.mode == "exact":
         return estimate_flow(frames, estimator, backward=False)

@@ -41,7 +41,6 @@ class Network(ABC):
         device: The name of the GPU, or "cpu".
         name: The key `flow.model`, for messages.
         cache: Where RAFT may keep its encoded frames; see `Encoders`.
-        prefers_int8: Whether RAFT's frozen encoders run in int8 on a CPU.
         fast_learning_rate: The default for Adam's highest rate in a fast finetuning.
     """
 
@@ -53,7 +52,6 @@ class Network(ABC):
     device: str = "cpu"
     name: str = "the network"
     cache: Cache | None = None
-    prefers_int8: bool = False
 
     @classmethod
     @abstractmethod
@@ -128,15 +126,7 @@ class Network(ABC):
                         torch.default_generator.manual_seed(0)
                         model = cls.load(settings.model, weights or settings.weights)
                 model = move_model(model, torch_device, precision=precision).eval()
-                yield cls(
-                    model,
-                    settings.iterations,
-                    precision,
-                    device_name,
-                    settings.model,
-                    cache,
-                    prefers_int8=settings.precision == "int8",
-                )
+                yield cls(model, settings.iterations, precision, device_name, settings.model, cache)
 
     @property
     def hardware(self) -> dict[str, str]:
@@ -181,8 +171,8 @@ def open_network(
     threads: int,
     cache: Cache | None = None,
 ) -> AbstractContextManager[Network]:
-    """Call `Network.open` of the class that runs `settings.model`. No other class is imported."""
-    network_class = resolve_name(f"flowpose.flow.networks.{settings.kind.network_class}")
+    """Call `Network.open` of the class that runs these settings. No other class is imported."""
+    network_class = resolve_name(f"flowpose.flow.networks.{settings.network_class}")
     return network_class.open(settings, weights, device, threads, cache)
 
 

@@ -48,11 +48,11 @@ def open_estimator(
         yield DenseInverseSearch(threads)
         return
     if settings.precision == "int8" and isinstance(weights, str | Path) and not uses_gpu(device):
-        from flowpose.flow.networks.raft.int8_cache import get_int8_raft
+        from flowpose.flow.networks.int8.cache import get_int8_raft
 
         int8 = get_int8_raft(weights, settings.model, cache)
         if int8.parts:
-            from flowpose.flow.networks.raft.openvino_estimator import OpenVinoEstimator
+            from flowpose.flow.networks.int8.estimator import OpenVinoEstimator
 
             assert settings.iterations is not None
             _log.info("%s runs in int8", settings.model)

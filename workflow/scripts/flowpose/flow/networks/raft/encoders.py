@@ -4,11 +4,8 @@ import torch
 from jaxtyping import Float, UInt8
 from torch import Tensor, nn
 
-from flowpose._utils.memory import count_parallel_pairs
 from flowpose.flow.networks.disk_cache import hash_arrays
 from flowpose.flow.networks.network import Network
-from flowpose.flow.networks.raft.int8_cache import get_int8_encoders
-from flowpose.flow.networks.raft.openvino_estimator import OpenVinoEstimator
 from flowpose.flow.networks.tensors import as_images
 
 PaddedFrame = UInt8[Tensor, "1 h w 3"]
@@ -20,7 +17,7 @@ class Encoders:
     """Encodes each frame once for all flows and finetunings of a sequence.
 
     The results are kept in `raft.cache`, and are the same without it. A GPU encodes faster than a
-    disk is read, so it keeps nothing. If the first flow runs in int8, these encoders do, too.
+    disk is read, so it keeps nothing.
     """
 
     def __init__(self, raft: Network) -> None:
@@ -29,18 +26,10 @@ class Encoders:
             "features": model.get_submodule("feature_encoder"),
             "context": model.get_submodule("context_encoder"),
         }
-        self._folder, self._int8 = None, None
-        # While BatchNorm is trained, each call also changes the encoders.
-        is_frozen = not any(layer.training for layer in model.modules())
-        if not (raft.cache and is_frozen and next(model.parameters()).is_cpu):
-            return
-        digest = hash_encoders(model)
-        self._folder = raft.cache.open_encodings(f"{digest} {torch.__version__} {raft.precision}")
-        if raft.prefers_int8 and raft.cache.frames is not None:
-            int8 = get_int8_encoders(model, digest, raft.name, raft.cache)
-            threads, area_px = torch.get_num_threads(), raft.cache.frames[0][..., 0].size
-            threads = 1 if count_parallel_pairs(threads, area_px) > 1 else threads
-            self._int8 = OpenVinoEstimator(int8, 1, threads, raft.cache) if int8.parts else None
+        self._folder = None
+        if raft.cache and keeps_encodings(raft):
+            name = f"{hash_encoders(model)} {torch.__version__} {raft.precision}"
+            self._folder = raft.cache.open_encodings(name)
 
     def encode_features(self, frame: PaddedFrame) -> Features:
         """Compute what is correlated with another frame."""
@@ -53,14 +42,14 @@ class Encoders:
     def _encode(self, kind: str, frame: PaddedFrame) -> Features:
         """Read the result of an encoder from the folder, or compute it."""
         encoder = self._encoders[kind]
-        if self._int8:
-            encoded = torch.from_numpy(self._int8.encode_once(kind, frame.numpy())[0])
-        elif self._folder:
-            key = hash_arrays(kind, [frame.numpy()])
-            array = self._folder.get(key, lambda: self._run(encoder, frame).float().numpy())
-            encoded = torch.from_numpy(array).permute(0, 3, 1, 2)
-        else:
+        if not self._folder:
             return self._run(encoder, frame).permute(0, 3, 1, 2)
+        key = hash_arrays(kind, [frame.numpy()])
+        array = self._folder.get(key, lambda: self._run(encoder, frame).float().numpy())
+        return self._convert(torch.from_numpy(array).permute(0, 3, 1, 2))
+
+    def _convert(self, encoded: Features) -> Features:
+        """Give a stored result the type and the memory layout of a computed one."""
         dtype = torch.bfloat16 if self._raft.precision == "bfloat16" else torch.float32
         return encoded.to(dtype, memory_format=torch.channels_last)
 
@@ -69,6 +58,14 @@ class Encoders:
         """Run an encoder. The result has channels last, in which convolutions are faster."""
         with self._raft.autocast():
             return encoder(as_images(frame.permute(0, 3, 1, 2))).permute(0, 2, 3, 1).contiguous()
+
+
+def keeps_encodings(raft: Network) -> bool:
+    """Say whether RAFT's encoded frames are kept in its cache."""
+    # While BatchNorm is trained, each call also changes the encoders.
+    is_frozen = not any(layer.training for layer in raft.model.modules())
+    has_folder = raft.cache is not None and raft.cache.frames is not None
+    return has_folder and is_frozen and next(raft.model.parameters()).is_cpu
 
 
 def hash_encoders(model: nn.Module) -> str:

@@ -7,6 +7,7 @@ from torchvision.models.optical_flow import RAFT
 from flowpose.arrays import File, Flows, Frames
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.network import Network
+from flowpose.flow.networks.raft.encoders import Encoders
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.training import ExactPass, FastPass
 from flowpose.flow.networks.raft.weights import load_raft
@@ -25,9 +26,13 @@ class RaftNetwork(Network):
         assert weights is not None
         return load_raft(weights, name)
 
+    def make_encoders(self) -> Encoders:
+        """Prepare the encoders for the estimator and the fast finetuning, which freezes them."""
+        return Encoders(self)
+
     def make_estimator(self, threads: int = 1) -> TorchEstimator:
         """Prepare RAFT for estimating flows, with this number of CPU threads."""
-        return TorchEstimator(self, threads)
+        return TorchEstimator(self, threads, self.make_encoders())
 
     def make_exact_pass(self, frames: Frames, memory_mb: float | None = None) -> ForwardPass:
         """Prepare all of RAFT for a finetuning on these frames."""
@@ -35,4 +40,4 @@ class RaftNetwork(Network):
 
     def make_fast_pass(self, frames: Frames, flows: Flows) -> ForwardPass:
         """Prepare RAFT for a finetuning with frozen encoders."""
-        return FastPass(self, frames, flows)
+        return FastPass(self, frames, flows, self.make_encoders())

@@ -1,6 +1,6 @@
 """RAFT as six networks for inference: faster than torchvision's, and equal up to rounding.
 
-PyTorch runs them as they are, and OpenVINO in int8. estimator.py has the loop that calls them.
+estimator.py has the loop that calls them.
 """
 
 import torch

@@ -18,16 +18,19 @@ from flowpose.flow.networks.tensors import upload
 class TorchEstimator(RaftEstimator):
     """RAFT in PyTorch. The network must be in evaluation mode.
 
+    Args:
+        encoders: None runs RAFT's own.
+
     Attributes:
         modules: The networks that `parts` call.
     """
 
-    def __init__(self, raft: Network, threads: int = 1) -> None:
+    def __init__(self, raft: Network, threads: int = 1, encoders: Encoders | None = None) -> None:
         assert raft.iterations is not None
         self.precision, self.device = raft.precision, raft.device
         self.modules = modules = split_raft(raft.model)
         self._device = next(raft.model.parameters()).device
-        encoders = Encoders(raft)
+        encoders = encoders or Encoders(raft)
         upsample = self._wrap(modules.upsample, raft.autocast)
         parts = RaftParts(
             # bfloat16 is too coarse for the correlation.

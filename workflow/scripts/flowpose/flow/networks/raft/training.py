@@ -90,14 +90,18 @@ class FastPass(ForwardPass):
         frames: The T frames of the sequence, RGB.
         flows: Its own T-1 flows before the training, px. A step continues its flow, in a window
             around the pixels whose target is another.
+        encoders: None runs RAFT's own.
     """
 
     dtype = np.float32
 
-    def __init__(self, raft: Network, frames: Frames, flows: Flows) -> None:
+    def __init__(
+        self, raft: Network, frames: Frames, flows: Flows, encoders: Encoders | None = None
+    ) -> None:
         assert raft.iterations is not None
         self.model: RAFT = raft.model
-        self._raft, self._encoders, self._frames, self._flows = raft, Encoders(raft), frames, flows
+        self._raft, self._frames, self._flows = raft, frames, flows
+        self._encoders = encoders or Encoders(raft)
         self._iterations = min(raft.iterations, CONTINUED_ITERATIONS)
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
 

@@ -14,11 +14,11 @@ from jaxtyping import Float
 from torch import Tensor, nn
 
 from flowpose.arrays import Frame
+from flowpose.flow.networks.int8.compiled import OpenVinoModel
+from flowpose.flow.networks.int8.estimator import import_openvino
 from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.padding import pad
-from flowpose.flow.networks.raft.openvino_estimator import import_openvino
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
-from flowpose.types.int8_raft import OpenVinoModel
 
 # These layers read or write the flow itself, and stay in float32.
 _FLOAT32_LAYERS = ("motion_encoder.convflow1.0", "flow_head.conv2")

@@ -11,10 +11,9 @@ from typing import Any
 from flowpose.arrays import File
 from flowpose.errors import InputError, wrap_parse_errors
 from flowpose.flow.networks.disk_cache import Cache
+from flowpose.flow.networks.int8.compiled import Int8Raft, read_int8_raft, write_int8_raft
 from flowpose.storage.atomic import sha256
-from flowpose.storage.int8_file import read_int8_raft, write_int8_raft
 from flowpose.storage.locks import exclusive
-from flowpose.types.int8_raft import Int8Raft
 
 
 def get_int8_raft(weights: File, model: str, cache: Cache) -> Int8Raft:
@@ -48,7 +47,7 @@ def _read_or_compile(weights: Any, digest: str, model: str, cache: Cache) -> Int
         with suppress(InputError):
             return read_int8_raft(locate(digest))
         # Only the compilation needs PyTorch.
-        from flowpose.flow.networks.raft.compilation import compile_raft
+        from flowpose.flow.networks.int8.compilation import compile_raft
 
         raft = compile_raft(weights, model)
         # Somebody may delete the cache at this moment.

@@ -1,12 +1,35 @@
-"""The files in results/.cache/int8. Each is a zip archive with a checkpoint of RAFT in int8."""
+"""A checkpoint of RAFT that was compiled for OpenVINO, and its zip file in the cache."""
 
 import json
+from dataclasses import dataclass, field
+from typing import NamedTuple
 from zipfile import ZipFile
 
 from flowpose.arrays import File
 from flowpose.errors import wrap_parse_errors
 from flowpose.storage.atomic import atomic_write
-from flowpose.types.int8_raft import Int8Raft, OpenVinoModel
+
+
+class OpenVinoModel(NamedTuple):
+    """A network in OpenVINO's format: its operations as XML, and their constants."""
+
+    graph: bytes
+    weights: bytes
+
+
+@dataclass(frozen=True)
+class Int8Raft:
+    """The result of compiling a checkpoint of RAFT.
+
+    Attributes:
+        parts: The networks of `RaftParts`, by name. It is empty if int8 should not be used.
+        problem: Why int8 should not be used, in that case.
+        encoders: A digest of the weights of its encoders.
+    """
+
+    parts: dict[str, OpenVinoModel] = field(default_factory=dict)
+    problem: str = ""
+    encoders: str = ""
 
 
 def write_int8_raft(path: File, raft: Int8Raft) -> None:

@@ -8,15 +8,15 @@ import numpy as np
 from torchvision.models.optical_flow import RAFT
 
 from flowpose.arrays import File, Flow, Frame
-from flowpose.flow.networks.raft.dead_leaves import draw_pair
+from flowpose.flow.networks.int8.compiled import Int8Raft
+from flowpose.flow.networks.int8.dead_leaves import draw_pair
+from flowpose.flow.networks.int8.estimator import OpenVinoEstimator
+from flowpose.flow.networks.int8.quantization import quantize_raft
 from flowpose.flow.networks.raft.encoders import hash_encoders
 from flowpose.flow.networks.raft.estimator import RaftEstimator
 from flowpose.flow.networks.raft.network import RaftNetwork
-from flowpose.flow.networks.raft.openvino_estimator import OpenVinoEstimator
-from flowpose.flow.networks.raft.quantization import quantize_raft
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.settings import FlowSettings
-from flowpose.types.int8_raft import Int8Raft
 
 # The images are synthetic, so that the result serves all videos.
 _CALIBRATION_SEEDS = (0, 1)

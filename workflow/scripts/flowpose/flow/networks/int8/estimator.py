@@ -11,8 +11,8 @@ from typing import Any
 import numpy as np
 
 from flowpose.flow.networks.disk_cache import Cache, hash_arrays
+from flowpose.flow.networks.int8.compiled import Int8Raft, OpenVinoModel
 from flowpose.flow.networks.raft.estimator import RaftEstimator, RaftParts
-from flowpose.types.int8_raft import Int8Raft, OpenVinoModel
 
 _TELEMETRY = "openvino_telemetry"
 # OpenVINO allocates two more buffers for an input of a fixed shape. That is too much for the

@@ -1,0 +1,46 @@
+"""RAFT in PyTorch, with its frozen encoders in int8. The fast finetuning uses it."""
+
+from dataclasses import dataclass
+
+import torch
+
+from flowpose._utils.memory import count_parallel_pairs
+from flowpose.flow.networks.int8.cache import get_int8_encoders
+from flowpose.flow.networks.int8.estimator import OpenVinoEstimator
+from flowpose.flow.networks.raft.encoders import (
+    Encoders,
+    Features,
+    PaddedFrame,
+    hash_encoders,
+    keeps_encodings,
+)
+from flowpose.flow.networks.raft.network import RaftNetwork
+
+
+@dataclass
+class Int8Network(RaftNetwork):
+    """RAFT with `precision: int8`. It shares the encoded frames with the first flow."""
+
+    def make_encoders(self) -> Encoders:
+        """Prepare the encoders: in int8 if they are frozen and on a CPU, and if int8 works."""
+        if not keeps_encodings(self):
+            return super().make_encoders()
+        assert self.cache and self.cache.frames is not None
+        int8 = get_int8_encoders(self.model, hash_encoders(self.model), self.name, self.cache)
+        if not int8.parts:
+            return super().make_encoders()
+        threads, area_px = torch.get_num_threads(), self.cache.frames[0][..., 0].size
+        threads = 1 if count_parallel_pairs(threads, area_px) > 1 else threads
+        return _Int8Encoders(self, OpenVinoEstimator(int8, 1, threads, self.cache))
+
+
+class _Int8Encoders(Encoders):
+    """Takes the encoded frames from an estimator in OpenVINO."""
+
+    def __init__(self, raft: RaftNetwork, estimator: OpenVinoEstimator) -> None:
+        super().__init__(raft)
+        self._estimator = estimator
+
+    def _encode(self, kind: str, frame: PaddedFrame) -> Features:
+        (encoded,) = self._estimator.encode_once(kind, frame.numpy())
+        return self._convert(torch.from_numpy(encoded))
