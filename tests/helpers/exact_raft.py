@@ -17,4 +17,4 @@ def finetune_toward(model, frames, targets, *, epochs, iterations, memory_mb=Non
     forward = ExactPass(RaftNetwork(model.train(), iterations), frames, memory_mb)
     settings = FinetuningSettings(mode="exact", epochs=epochs)
     plan = plan_steps(len(frames) - 1, settings, RaftNetwork.fast_learning_rate)
-    return train(forward, plan, lambda t: targets[t], settings.loss, TrainingOptions())
+    return train(forward, plan, targets, settings.loss, TrainingOptions())

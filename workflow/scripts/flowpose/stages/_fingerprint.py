@@ -12,8 +12,8 @@ from flowpose.arrays import Flow, Flows, Frames
 from flowpose.flow.networks.network import Network, request_precision
 from flowpose.flow.training.finetuning import plan_steps
 from flowpose.geometry.frames import FramesHeader
-from flowpose.paper.targets import draw_target
 from flowpose.settings import FinetuningSettings, FlowSettings
+from flowpose.stages.finetune import draw_targets
 from flowpose.types.pose import Pose
 
 # These keys count only by their effects, which are the planned steps and the targets.
@@ -63,9 +63,9 @@ def _iter_targets(
     flows: Flows, pose: Pose, settings: FinetuningSettings, header: FramesHeader | None
 ) -> Iterator[Flow]:
     """Yield each flow, and then the target that is drawn from it."""
+    if settings.batch_norm == "train":
+        # Such a training estimates its own flows, so only the drawn limbs count.
+        flows = [np.full_like(flows[0], np.nan)] * len(flows)
+    targets = draw_targets(flows, pose, settings, header)
     for t in range(len(flows)):
-        # A training of BatchNorm estimates its own flows, so only the drawn limbs count.
-        flow = np.full_like(flows[t], np.nan) if settings.batch_norm == "train" else flows[t]
-        yield flow
-        scale = float(header.scales[t].mean()) if header else 1
-        yield draw_target(flow, pose, t, settings.limb_width, scale)
+        yield from (flows[t], targets[t])

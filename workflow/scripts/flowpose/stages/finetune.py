@@ -4,7 +4,7 @@ An edit of this module, or of one that it imports, repeats all finetunings.
 """
 
 import io
-import os
+import threading
 from collections.abc import Iterable
 from pathlib import Path
 from tempfile import TemporaryFile, gettempdir
@@ -73,25 +73,35 @@ def finetune(
             own_flows = _spool((flow for _, flow in estimated), file, options.scratch)
         if settings.mode == "fast":
             forward = network.make_fast_pass(frames, own_flows)
-
-        def make_target(t: int) -> Flow:
-            scale = float(header.scales[t].mean()) if header else 1
-            return draw_target(own_flows[t], pose, t, settings.limb_width, scale)
-
+        targets = draw_targets(own_flows, pose, settings, header)
         plan = plan_steps(len(pairs), settings, network.fast_learning_rate)
-        return train(forward, plan, make_target, settings.loss, options)
+        return train(forward, plan, targets, settings.loss, options)
+
+
+def draw_targets(
+    flows: Flows, pose: Pose, settings: FinetuningSettings, header: FramesHeader | None
+) -> Flows:
+    """Draw the pose's motion over each flow when it is read, px. `finetune` has the arguments."""
+
+    def draw(t: int) -> Flow:
+        scale = float(header.scales[t].mean()) if header else 1
+        return draw_target(flows[t], pose, t, settings.limb_width, scale)
+
+    return LazyStream(draw, range(len(flows)))
 
 
 def _spool(flows: Iterable[Flow], file: io.RawIOBase, folder: File | None) -> Flows:
     """Write flows to a temporary file in a folder, as they may take gigabytes."""
-    ends = [0]
+    starts, lock = [], threading.Lock()
     with wrap_disk_full(Path(folder or gettempdir(), "temporary flows")):
         for flow in flows:
+            starts.append(file.tell())
             np.save(file, flow)
-            ends.append(file.tell())
 
     def load(t: int) -> Flow:
-        # Unlike `seek` and `read`, this is safe in several threads.
-        return np.load(io.BytesIO(os.pread(file.fileno(), ends[t + 1] - ends[t], ends[t])))
+        # Several threads load examples.
+        with lock:
+            file.seek(starts[t])
+            return np.load(file)
 
-    return LazyStream(load, range(len(ends) - 1))
+    return LazyStream(load, range(len(starts)))

@@ -1,7 +1,6 @@
 """The loss and the training loop of every finetuning. An edit here repeats all finetunings."""
 
 import math
-from collections.abc import Callable
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -10,7 +9,7 @@ from torch import Tensor
 from torch.nn.functional import l1_loss, mse_loss, smooth_l1_loss
 
 from flowpose._utils.streams import prefetch_map
-from flowpose.arrays import Flow, Losses
+from flowpose.arrays import Flows, Losses
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.tensors import upload
 from flowpose.flow.training.checkpoints import Checkpoint, TrainingOptions
@@ -42,7 +41,7 @@ class StepPlan(NamedTuple):
 def train(
     forward: ForwardPass,
     plan: StepPlan,
-    make_target: Callable[[int], Flow],
+    targets: Flows,
     loss_name: str,
     options: TrainingOptions,
 ) -> Losses:
@@ -50,7 +49,7 @@ def train(
 
     Args:
         forward: The network, which is changed in place and ends in evaluation mode.
-        make_target: Takes the number of a pair, and returns the flow to learn, px.
+        targets: The flow to learn for each pair, px.
         loss_name: "smooth_l1", "l1" or "l2".
 
     Returns:
@@ -73,7 +72,7 @@ def train(
 
     def load_example(step: int) -> tuple[Any, Tensor]:
         t = order[step]
-        target = make_target(t).astype(forward.dtype, copy=False)
+        target = targets[t].astype(forward.dtype, copy=False)
         inputs, part = forward.load_step(t, target)
         return inputs, upload(part, device).permute(2, 0, 1)[None]
 
