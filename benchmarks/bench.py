@@ -34,6 +34,7 @@ from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera  # no
 from flowpose.paper.refine import refine_joints_3d  # noqa: E402
 from flowpose.settings import PaperSettings  # noqa: E402
 from flowpose.types.pose import Keypoints, PaperVariables, Pose  # noqa: E402
+from jobs import keep_freed_memory  # noqa: E402
 
 SIDE_PX = 256
 # Steps of Adam in a measurement. Those of the authors' code take much longer.
@@ -110,6 +111,7 @@ def main() -> None:
     parser.add_argument("--frames", type=int, nargs="*", default=[50, 1000], help="of the pose")
     parser.add_argument("--sides", type=int, nargs="*", default=[256, 512], help="of the flow, px")
     arguments = parser.parse_args()
+    keep_freed_memory()
     rows = []
     for row in run_benchmarks(arguments):
         print(" ".join(f"{v:.4g}" if isinstance(v, float) else str(v) for v in row.values()))

@@ -7,7 +7,15 @@ from flowpose.stages.adapt_flow import adapt_flow
 from flowpose.storage.flow_file import open_flows, write_flows
 from flowpose.storage.frames_file import open_frames, read_header
 from flowpose.storage.pose_file import read_pose
-from jobs import digest_network_code, get_cache, get_device, job, progress, read_settings
+from jobs import (
+    digest_network_code,
+    get_cache,
+    get_device,
+    job,
+    keep_freed_memory,
+    progress,
+    read_settings,
+)
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
 
@@ -17,6 +25,8 @@ with (
     open_frames(inputs.crops) as crops,
 ):
     flow, weights = FlowSettings(**read_settings(inputs.network)), inputs.get("weights") or None
+    if flow.is_network and flow.precision != "int8":
+        keep_freed_memory()
     pose = read_pose(inputs.pose)
     header, crop_header = read_header(inputs.estimate), read_header(inputs.crops)
     cache = Cache(get_cache(snakemake), digest_network_code(snakemake))

@@ -7,9 +7,18 @@ from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 from flowpose.storage.flow_file import open_flows, write_flows
 from flowpose.storage.frames_file import open_frames
 from flowpose.storage.pose_file import read_first_estimate
-from jobs import digest_network_code, get_cache, get_device, job, progress, read_settings
+from jobs import (
+    digest_network_code,
+    get_cache,
+    get_device,
+    job,
+    keep_freed_memory,
+    progress,
+    read_settings,
+)
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
+keep_freed_memory()
 
 with (
     job(snakemake) as provenance,

@@ -8,12 +8,22 @@ from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.storage.flow_file import write_flows
 from flowpose.storage.frames_file import open_frames
-from jobs import digest_network_code, get_cache, get_device, job, progress, read_settings
+from jobs import (
+    digest_network_code,
+    get_cache,
+    get_device,
+    job,
+    keep_freed_memory,
+    progress,
+    read_settings,
+)
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
 
 with job(snakemake) as provenance, open_frames(inputs.frames) as frames, ExitStack() as stack:
     flow, weights = FlowSettings(**read_settings(inputs.network)), inputs.get("weights") or None
+    if flow.is_network and flow.precision != "int8":
+        keep_freed_memory()
     if flow.inference == "exact":
         # This imports PyTorch, which dense inverse search and int8 do not need.
         from flowpose.flow.networks.network import open_network

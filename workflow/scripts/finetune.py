@@ -21,6 +21,7 @@ from jobs import (
     get_cache,
     get_device,
     job,
+    keep_freed_memory,
     progress,
     read_settings,
 )
@@ -29,6 +30,7 @@ from planning.cost import Extent, check_time_without_gpu, guess_exact_finetuning
 inputs, output = snakemake.input, snakemake.output
 device, threads = get_device(snakemake), snakemake.threads
 checkpoints = Path(snakemake.config["results"], "checkpoints")
+keep_freed_memory()
 
 with (
     job(snakemake) as provenance,
@@ -52,7 +54,7 @@ with (
             scratch=snakemake.resources.tmpdir,
             memory_mb=snakemake.resources.mem_mb,
         ) as options:
-            lacks_gpu = device == "auto" and network.device == "cpu"
+            lacks_gpu = snakemake.config["device"] == "auto" and device == "cpu"
             if settings.mode == "exact" and lacks_gpu and not options.is_finished:
                 extent = Extent(len(flows), frames[0][..., 0].size)
                 check_time_without_gpu(guess_exact_finetuning(settings, extent))

@@ -1,5 +1,6 @@
 """The log, settings, progress bar and error messages of a rule's script."""
 
+import ctypes
 import gc
 import json
 import logging
@@ -34,6 +35,13 @@ _TERMINAL_INTERVAL_S = 0.5
 _LOG_INTERVAL_S = 15
 # On the screen, a longer warning is cut off. The log has all of it.
 _MAX_WARNING_CHARACTERS = 600
+
+# Parameters of mallopt, from malloc.h.
+_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD = -1, -3
+# Smaller blocks come from the heap, where they can be reused. This is glibc's maximum.
+_MMAP_THRESHOLD_BYTES = 32 * 2**20
+# The heap keeps this much free memory before it returns any to the system.
+_TRIM_THRESHOLD_BYTES = 2**30
 
 
 @contextmanager
@@ -129,12 +137,21 @@ def get_cache(snakemake) -> Path:
 
 
 def get_device(snakemake) -> str:
-    """Get "auto", "cpu" or "cuda" from a job's resource `gpu`.
+    """Get "cuda" if a job has reserved a GPU, and otherwise "cpu".
 
-    A job must not hold a GPU while it computes on the CPU.
+    A node may show GPUs that are reserved for other jobs.
     """
-    device = snakemake.config["device"]
-    return "cuda" if device == "auto" and snakemake.resources.gpu else device
+    return "cuda" if snakemake.resources.gpu and snakemake.config["device"] != "cpu" else "cpu"
+
+
+def keep_freed_memory() -> None:
+    """Let glibc keep the memory of freed tensors, for a process that runs a network in PyTorch.
+
+    Otherwise, the system clears every page for the next tensor, which takes a tenth of RAFT's time.
+    """
+    if sys.platform == "linux" and (mallopt := getattr(ctypes.CDLL(None), "mallopt", None)):
+        mallopt(_M_MMAP_THRESHOLD, _MMAP_THRESHOLD_BYTES)
+        mallopt(_M_TRIM_THRESHOLD, _TRIM_THRESHOLD_BYTES)
 
 
 def _describe_job(snakemake) -> str:

@@ -17,8 +17,9 @@ from jobs import get_device
 
 
 @pytest.fixture
-def two_gpus(monkeypatch):
+def two_gpus(monkeypatch, tmp_path):
     """Make PyTorch report two GPUs."""
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
     monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
     monkeypatch.setattr(torch.cuda, "device", lambda index: nullcontext())
@@ -49,7 +50,7 @@ def test_the_cpu_is_used_without_a_gpu(monkeypatch):
         assert device == torch.device("cpu")
 
 
-@pytest.mark.parametrize(("configured", "reserved"), [("cuda", 0), ("auto", 1)])
+@pytest.mark.parametrize(("configured", "reserved"), [("cuda", 1), ("auto", 1)])
 @pytest.mark.parametrize(
     ("cuda", "message"),
     [
@@ -67,8 +68,10 @@ def test_a_gpu_that_is_asked_for_or_reserved_must_work(
         pass
 
 
-def test_the_config_can_choose_the_cpu_although_a_gpu_is_reserved():
-    assert [choose_device("cpu", 1), choose_device("auto", 0)] == ["cpu", "auto"]
+@pytest.mark.parametrize(("configured", "reserved"), [("cpu", 1), ("auto", 0), ("cuda", 0)])
+def test_a_job_uses_a_gpu_only_if_it_is_reserved_and_allowed(two_gpus, configured, reserved):
+    with compute_device(choose_device(configured, reserved)) as device:
+        assert device == torch.device("cpu")
 
 
 @pytest.mark.parametrize(("name", "major"), [("Tesla V100", 7), ("Tesla P100", 6)])

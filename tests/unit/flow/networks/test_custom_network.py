@@ -1,7 +1,5 @@
 """A user's own module estimates the flow, and is finetuned."""
 
-import sys
-
 import numpy as np
 import pytest
 import torch
@@ -177,14 +175,13 @@ def test_the_loss_falls_and_batch_norm_adapts_only_where_asked(keys, adapts):
 
 
 @pytest.fixture
-def load(tmp_path, monkeypatch):
+def load(tmp_path):
     """Opens a function of a file that imports another one beside it."""
-    monkeypatch.setattr("sys.path", sys.path.copy())
     (tmp_path / "my.py").write_text(SOURCE)
     (tmp_path / "my_width.py").write_text("WIDTH = 2")
 
-    def load(function="build", weights=None):
-        model = f"{tmp_path}/my.py:{function}"
+    def load(function="build", weights=None, file="my.py"):
+        model = f"{tmp_path}/{file}:{function}"
         settings = FlowSettings(model=model, weights=None, iterations=None, precision="float32")
         with open_network(settings, weights, "cpu", threads=1) as network:
             return network
@@ -198,7 +195,7 @@ def test_a_file_gets_the_modules_beside_it_and_not_those_of_an_earlier_network(l
     (tmp_path / "other" / "my_width.py").write_text("WIDTH = 5")
     for source in (SOURCE, SOURCE.replace("from my_width", "from .my_width")):
         (tmp_path / "other" / "my.py").write_text(source)
-        assert CustomNetwork.load(f"{tmp_path}/other/my.py:build", None).out_channels == 5
+        assert load(file="other/my.py").model.out_channels == 5
 
 
 def test_a_mask_of_infinity_is_no_divergence(tmp_path):

@@ -1,17 +1,17 @@
 """Choosing a device, and making computations on it reproducible."""
 
-import ctypes
-import errno
 import logging
 import os
 import re
-import socket
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from typing import Literal
+from pathlib import Path
+from tempfile import gettempdir
+from typing import Any, Literal
 
 import torch
+from filelock import FileLock, Timeout
 
 from flowpose.errors import FlowposeError
 
@@ -22,13 +22,6 @@ Precision = Literal["float32", "tf32", "bfloat16"]
 _OLDER_BUILD_REMEDY = "install PyTorch's build for CUDA 12.6, as docs/cluster.md describes"
 # How often a waiting job asks for a free GPU.
 _POLL_INTERVAL_S = 5
-# Parameters of mallopt, from malloc.h.
-_M_TRIM_THRESHOLD = -1
-_M_MMAP_THRESHOLD = -3
-# Smaller blocks come from the heap, where they can be reused. This is glibc's maximum.
-_MMAP_THRESHOLD_BYTES = 32 * 2**20
-# The heap keeps this much free memory before it returns any to the system.
-_TRIM_THRESHOLD_BYTES = 2**30
 
 _log = logging.getLogger(__name__)
 
@@ -53,8 +46,8 @@ def compute_device(device: Device) -> Iterator[torch.device]:
     if device == "cpu" or problem:
         yield torch.device("cpu")
         return
-    with socket.socket(socket.AF_UNIX) as lock:
-        index = _reserve_gpu(lock)
+    with ExitStack() as locks:
+        index = _reserve_gpu(locks)
         try:
             with torch.cuda.device(index):
                 yield torch.device("cuda", index)
@@ -88,56 +81,103 @@ def find_gpu_problem() -> str:
     return ""
 
 
-def _reserve_gpu(lock: socket.socket) -> int:
-    """Return the index of a free GPU after locking it; wait if there is none.
+def _reserve_gpu(locks: ExitStack) -> int:
+    """Return the index of a free GPU, which stays locked until `locks` closes; or wait for one.
 
-    Snakemake counts GPUs, but does not assign them. The lock is a socket name, which only one
-    socket can bind. Linux's abstract names need no file, and are released when the process ends.
+    Snakemake counts GPUs, but does not assign them. The lock of a killed process is released.
     """
+    # Users cannot open each other's files. On Windows, each has a temporary folder of their own.
+    user = os.getuid() if hasattr(os, "getuid") else ""
     while True:
         for index in range(torch.cuda.device_count()):
             uuid = torch.cuda.get_device_properties(index).uuid
-            try:
-                lock.bind(f"\0flowpose-{os.getuid()}-{uuid}")
-                _log.info("on GPU %s", uuid)
-                return index
-            except OSError as error:
-                if error.errno != errno.EADDRINUSE:
-                    raise
+            path = Path(gettempdir(), f"flowpose-{user}-{uuid}.lock")
+            # Some file systems have no locks.
+            with suppress(OSError):
+                try:
+                    locks.enter_context(FileLock(path, timeout=0, fallback_to_soft=False))
+                except Timeout:
+                    continue
+            _log.info("on GPU %s", uuid)
+            return index
         _log.info("waiting for a free GPU")
         time.sleep(_POLL_INTERVAL_S)
 
 
 @contextmanager
-def configure_torch(threads: int, *, tf32: bool = False) -> Iterator[None]:
-    """Set PyTorch's threads and precision, and select deterministic algorithms, within a `with`.
+def default_torch_settings() -> Iterator[None]:
+    """Let PyTorch compute on a CPU as in a new process, within a `with`.
+
+    Evaluation code often runs without gradients, in mixed precision, or with other defaults.
+    Afterwards, the caller has its own settings and its own random numbers again.
+    """
+    backends = torch.backends
+    with ExitStack() as stack:
+        stack.enter_context(torch.inference_mode(False))
+        stack.enter_context(torch.enable_grad())
+        stack.enter_context(torch.random.fork_rng(devices=[]))
+        for device_type in filter(torch.is_autocast_enabled, ("cpu", "cuda")):
+            stack.enter_context(torch.autocast(device_type, enabled=False))
+        # This context slows down every operation.
+        if torch.get_default_device().type != "cpu":
+            stack.enter_context(torch.device("cpu"))
+        stack.callback(torch.set_default_dtype, torch.get_default_dtype())
+        torch.set_default_dtype(torch.float32)
+        # The gradient of RAFT's lookup has no deterministic algorithm on a GPU.
+        stack.callback(torch.set_deterministic_debug_mode, torch.get_deterministic_debug_mode())
+        torch.set_deterministic_debug_mode("default")
+        mkldnn: Any = backends.mkldnn
+        _clear_fp32_precisions(stack, backends, mkldnn.matmul, mkldnn.conv, mkldnn.rnn)
+        yield
+
+
+@contextmanager
+def configure_torch(threads: int, *, tf32: bool = False, gpu: bool = True) -> Iterator[None]:
+    """Set PyTorch's threads and precision within a `with`, on top of `default_torch_settings`.
 
     The same input then gives the same result on the same machine with the same number of threads.
     The exception is the training of RAFT on a GPU, which sums some gradients in any order.
-    Afterwards, PyTorch has the caller's settings again.
 
     Args:
         tf32: Allow a GPU to multiply float32 matrices as TF32, which has a 10-bit mantissa.
+        gpu: False leaves the settings for GPUs alone.
     """
-    # Let glibc keep the memory of freed tensors. Otherwise, the system clears every page for the
-    # next tensor, which takes a tenth of RAFT's time. Other C libraries have no mallopt.
-    with suppress(AttributeError):
-        libc = ctypes.CDLL(None)
-        libc.mallopt(_M_MMAP_THRESHOLD, _MMAP_THRESHOLD_BYTES)
-        libc.mallopt(_M_TRIM_THRESHOLD, _TRIM_THRESHOLD_BYTES)
-    cudnn = torch.backends.cudnn
-    with ExitStack() as restore:
-        restore.callback(torch.set_num_threads, torch.get_num_threads())
+    with default_torch_settings(), ExitStack() as stack:
+        stack.callback(torch.set_num_threads, torch.get_num_threads())
         torch.set_num_threads(threads)
-        for backend, name, value in (
-            (cudnn, "benchmark", False),
-            (cudnn, "deterministic", True),
-            (cudnn, "allow_tf32", tf32),
-            (torch.backends.cuda.matmul, "allow_tf32", tf32),
-        ):
-            restore.callback(setattr, backend, name, getattr(backend, name))
-            setattr(backend, name, value)
+        if gpu:
+            _set(stack, torch.backends.cudnn, "benchmark", False)
+            _set(stack, torch.backends.cudnn, "deterministic", True)
+            _set_tf32(stack, tf32)
         yield
+
+
+def _set_tf32(stack: ExitStack, is_allowed: bool) -> None:
+    """Set TF32 until the stack closes, whether the caller uses `fp32_precision` or `allow_tf32`.
+
+    Setting `allow_tf32` sets both. But reading it fails if `fp32_precision` contradicts it.
+    """
+    cudnn: Any = torch.backends.cudnn
+    _clear_fp32_precisions(stack, cudnn, cudnn.conv, cudnn.rnn, torch.backends.cuda.matmul)
+    try:
+        was_allowed = cudnn.allow_tf32
+    except RuntimeError:
+        was_allowed = True
+    stack.callback(setattr, cudnn, "allow_tf32", was_allowed)
+    stack.callback(torch.set_float32_matmul_precision, torch.get_float32_matmul_precision())
+    cudnn.allow_tf32 = torch.backends.cuda.matmul.allow_tf32 = is_allowed
+
+
+def _clear_fp32_precisions(stack: ExitStack, *backends: object) -> None:
+    """Unset `fp32_precision` until the stack closes. List a backend before those that inherit."""
+    for backend in backends:
+        _set(stack, backend, "fp32_precision", "none")
+
+
+def _set(stack: ExitStack, backend: object, name: str, value: object) -> None:
+    """Change a setting until the stack closes."""
+    stack.callback(setattr, backend, name, getattr(backend, name))
+    setattr(backend, name, value)
 
 
 def resolve_precision(device: torch.device, requested: Precision | Literal["auto"]) -> Precision:

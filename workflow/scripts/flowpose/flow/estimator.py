@@ -2,7 +2,7 @@
 
 import math
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
 from functools import partial
 from itertools import pairwise
@@ -62,11 +62,12 @@ class Estimator(ABC):
 
     def map_pairs(
         self, function: Callable[[int, Encoded, Encoded], Result], images: Frames
-    ) -> Iterator[Result]:
+    ) -> Generator[Result, None, None]:
         """Call a function on each pair of consecutive images.
 
         Each thread gets its own pair. That is faster than sharing the work of one pair, because
-        threads do not wait for each other.
+        threads do not wait for each other. If you stop early, close the result: until then,
+        PyTorch has another number of threads.
 
         Args:
             function: Takes the number t of a pair, and its two encoded images.

@@ -1,6 +1,7 @@
 """The stage that estimates the dense flow, with a network or by dense inverse search."""
 
 from collections.abc import Iterator
+from contextlib import closing
 
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flow, Frames
@@ -31,4 +32,5 @@ def estimate_flow(
         return (add_fb_error(*flows) if len(flows) == 2 else FlowResult(*flows)).round()
 
     # Another thread finishes each pair, so that a GPU need not wait for that.
-    yield from prefetch_map(check_and_round, estimator.map_pairs(estimate_pair, frames), 1)
+    with closing(estimator.map_pairs(estimate_pair, frames)) as estimates:
+        yield from prefetch_map(check_and_round, estimates, 1)

@@ -5,10 +5,12 @@ spaces, and those of Human3.6M have some.
 """
 
 import json
+import logging
 import shutil
 import zipfile
 import zlib
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -120,15 +122,29 @@ def unzip(archive: Path, folder: Path, member: str = ".") -> list[Path]:
         FlowposeError: The archive is damaged, or is not a zip file.
     """
     # All jobs import this module, and few need Pooch.
-    from pooch import Unzip, get_logger
+    from pooch import Unzip
 
-    # It would print each file.
-    get_logger().setLevel("WARNING")
     extract = Unzip(None if member == "." else [member], str(folder.resolve()))
     try:
-        return sorted(map(Path, extract(str(archive), "download", None)))
+        with silence_pooch():
+            return sorted(map(Path, extract(str(archive), "download", None)))
     except (zipfile.BadZipFile, zlib.error) as error:
         raise FlowposeError(
             f"{archive}: damaged, or not a zip archive: {error} "
             f"(delete the folder {archive.parent}, and run the same command again)"
         ) from error
+
+
+@contextmanager
+def silence_pooch() -> Iterator[None]:
+    """Keep Pooch from printing each download and each extracted file, within a `with`."""
+    from pooch import get_logger
+
+    def is_warning(record: logging.LogRecord) -> bool:
+        return record.levelno >= logging.WARNING
+
+    get_logger().addFilter(is_warning)
+    try:
+        yield
+    finally:
+        get_logger().removeFilter(is_warning)

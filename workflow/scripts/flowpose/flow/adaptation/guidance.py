@@ -4,6 +4,7 @@ crops.py explains the px of the video, the frames and the crops.
 """
 
 from collections.abc import Iterator
+from contextlib import closing
 from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
@@ -94,8 +95,8 @@ class PoseGuide:
         Args:
             use_pose_motion: Without it, the pose only says where the person is. That is a control.
 
-        Returns:
-            The adapted flow of each pair, in px of the frames. They are computed while read.
+        Yields:
+            The adapted flow of each pair, in px of the frames.
         """
 
         def estimate(t: int, crop: Encoded, next_crop: Encoded) -> tuple[GuidedPair, Flow]:
@@ -109,8 +110,8 @@ class PoseGuide:
             backward = search_flow(*pair.images[::-1], pair.invert(forward))
             return pair.paste_result(pair.fuse(forward, backward, use_pose_motion))
 
-        estimates = estimator.map_pairs(estimate, self._crops)
-        return prefetch_map(fuse_and_paste, estimates, estimator.threads)
+        with closing(estimator.map_pairs(estimate, self._crops)) as estimates:
+            yield from prefetch_map(fuse_and_paste, estimates, estimator.threads)
 
 
 class GuidedPair:

@@ -2,9 +2,11 @@
 
 import inspect
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from itertools import chain
-from typing import Any
+from pathlib import Path
+from typing import Any, Self
 
 import numpy as np
 import torch
@@ -19,12 +21,14 @@ from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.padding import locate_image, pad
 from flowpose.flow.networks.tensors import as_array, upload
 from flowpose.flow.networks.user_module import (
+    allow_imports,
     build_module,
     check_finite,
     check_iterations,
     check_shape,
 )
 from flowpose.flow.networks.weight_files import read_checkpoint, set_weights
+from flowpose.settings import FlowSettings
 
 Images = Float[Tensor, "1 3 h w"]  # RGB from 0 to 1
 Flows = Float[Tensor, "1 2 h w"]  # x and y, px
@@ -48,6 +52,14 @@ class CustomNetwork(Network):
         if weights:
             set_weights(model, read_checkpoint(weights, name)[0], weights, name)
         return model
+
+    @classmethod
+    @contextmanager
+    def open(cls, settings: FlowSettings, *arguments: Any, **keywords: Any) -> Iterator[Self]:
+        """See `Network.open`. Within the `with`, `forward` may import more of the user's files."""
+        imports = allow_imports(settings.file) if Path(settings.file).is_file() else nullcontext()
+        with imports, super().open(settings, *arguments, **keywords) as network:
+            yield network
 
     def __post_init__(self) -> None:
         check_iterations(self.name, self.iterations, self.takes("iterations"))

@@ -117,11 +117,11 @@ class Network(ABC):
             precision = resolve_precision(torch_device, request_precision(settings))
             is_gpu = torch_device.type == "cuda"
             device_name = torch.cuda.get_device_name(torch_device) if is_gpu else torch_device.type
-            with configure_torch(threads, tf32=precision != "float32"):
+            with configure_torch(threads, tf32=precision != "float32", gpu=is_gpu):
                 if isinstance(weights, nn.Module):
                     model = copy_module(weights).float()
                 else:
-                    # Each job gets the same random weights, and the caller keeps its generator.
+                    # Each job gets the same random weights.
                     with torch.random.fork_rng(devices=[]):
                         torch.default_generator.manual_seed(0)
                         model = cls.load(settings.model, weights or settings.weights)

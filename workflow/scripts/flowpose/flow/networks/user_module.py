@@ -2,6 +2,8 @@
 
 import importlib
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -12,9 +14,14 @@ from torch import Tensor, nn
 from flowpose.arrays import Flow
 from flowpose.errors import check
 
+# The folder of the user's file is imported as a package of this name.
+_PACKAGE = "_user_network"
+
 
 def build_module(name: str) -> nn.Module:
     """Call the function that a `flow.model` such as `my_network.py:build` stands for.
+
+    Call it within `allow_imports`.
 
     Raises:
         InputError: There is no such function, or it returns no module.
@@ -22,7 +29,8 @@ def build_module(name: str) -> nn.Module:
     file, _, function_name = name.rpartition(":")
     where = f"flow.model: {name}"
     check(Path(file).is_file(), where, "no such file")
-    function = getattr(_import_file(Path(file).resolve()), function_name, None)
+    module = importlib.import_module(f"{_PACKAGE}.{Path(file).resolve().stem}")
+    function = getattr(module, function_name, None)
     check(callable(function), where, f"{file} has no function {function_name}")
     model = function()  # type: ignore[misc]
     problem = f"expected it to return a torch.nn.Module, found {type(model).__name__}"
@@ -52,20 +60,26 @@ def check_finite(name: str, flow: Flow) -> Flow:
     return flow
 
 
-def _import_file(file: Path) -> ModuleType:
-    """Import a user's file, which may import those beside it by absolute or by relative names."""
-    package = ModuleType("_user_network")
-    package.__path__ = [str(file.parent)]
-    own_names = {package.__name__, *(path.stem for path in file.parent.iterdir())}
+@contextmanager
+def allow_imports(file: str) -> Iterator[None]:
+    """Let a user's file import those beside it within a `with`, by absolute or relative names.
+
+    Afterwards, they are forgotten. Another network may have modules of the same names.
+    """
+    folder = Path(file).resolve().parent
+    package = ModuleType(_PACKAGE)
+    package.__path__ = [str(folder)]
+    own_names = {_PACKAGE, *(path.stem for path in folder.iterdir())}
     earlier = set(sys.modules)
-    sys.modules[package.__name__] = package
-    # The folder stays in the path, as `forward` may import more.
-    sys.path[:] = [*package.__path__, *(item for item in sys.path if item not in package.__path__)]
+    sys.modules[_PACKAGE] = package
+    sys.path.insert(0, str(folder))
     try:
-        return importlib.import_module(f"{package.__name__}.{file.stem}")
+        yield
     finally:
-        # Another network may have modules of the same names, such as `model`.
+        with suppress(ValueError):
+            sys.path.remove(str(folder))
         for name in sys.modules.keys() - earlier:
-            origin = getattr(sys.modules[name], "__file__", None) or file
-            if name.partition(".")[0] in own_names and Path(origin).is_relative_to(file.parent):
-                del sys.modules[name]
+            if name.partition(".")[0] in own_names:
+                origin = getattr(sys.modules[name], "__file__", None) or folder
+                if Path(origin).is_relative_to(folder):
+                    del sys.modules[name]
