@@ -7,7 +7,7 @@ import cv2
 import numpy as np
 import pandas as pd
 import pytest
-from toy import CONFIG, ESTIMATES, GUIDED
+from toy import CONFIG, ESTIMATES, GUIDED, PAPER
 from toy_jobs import without_settings
 
 import flowpose
@@ -55,7 +55,7 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
         open_flows(folder / "flows/dis/flow_0.h5") as first,
         open_flows(folder / "guided/toy.dis.guided/small/flow_1.h5") as flows,
     ):
-        assert (first.precision, flows.precision) == ("float32", "int8")
+        assert (first.precision, flows.precision) == ("", "int8")
         np.testing.assert_array_equal([item.flow for item in result.flows], list(flows))
         row = pd.read_csv(f"{target}/pixels.csv").iloc[0]
         whole = cv2.readOpticalFlow(f"{target}/{row['file']}")
@@ -71,3 +71,15 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
     with Path("inputs/raft.pth").open("ab") as weights:
         weights.write(b"\0")
     assert "adapt_flow" in project.planned(target=target)
+
+
+def test_later_flows_record_int8_if_it_has_run(project):
+    methods = [PAPER | {"cycles": 1}, GUIDED | {"crop_flow": "dis"}]
+    project.write_config(project.config | {"flows": {"small": INT8}, "methods": methods})
+    folders = "paper/toy.small.fast", "guided/toy.small.guided/dis"
+    files = [f"results/toy/right/{folder}/flow_1.h5" for folder in folders]
+    run = project.snakemake(target=files)
+    assert run.ok, run.text
+    for file in files:
+        with open_flows(project.folder / file) as flows:
+            assert flows.precision == "int8"

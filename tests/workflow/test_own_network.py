@@ -13,7 +13,7 @@ import yaml
 from toy import CONFIG, ESTIMATES, ROOT, SIDE
 from toy_jobs import without_settings
 
-from flowpose.storage.flow_file import read_pairs
+from flowpose.storage.flow_file import open_flows, read_pairs
 
 PAGE = (ROOT / "docs" / "own-network.md").read_text()
 NETWORK, COMPARISON = (
@@ -128,7 +128,8 @@ def test_a_folder_of_flows_is_the_first_flow_of_our_method(demo):
 
     run = demo.snakemake(*arguments)
     assert run.ok and "adapt_flow" not in run.jobs(), run.text
-    assert (read_pairs(demo.folder / FLOW, [3])[3] == MOTION).all()
+    with open_flows(demo.folder / FLOW) as flows:
+        assert (flows[3] == MOTION).all() and flows.precision == ""
     cv2.writeOpticalFlow(str(demo.folder / "flows/right/0.flo"), 2 * flow)
     assert demo.planned(*arguments).keys() >= {"import_flow", "refine_pose"}
 

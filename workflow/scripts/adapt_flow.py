@@ -38,6 +38,7 @@ with (
             snakemake.output[0],
             progress(snakemake, "pair", len(flows))(adapted),
             provenance,
-            precision=estimator.precision,
+            # Without a network on the crops, only that of the first flow has run.
+            precision=estimator.precision or flows.precision,
             device=estimator.device,
         )

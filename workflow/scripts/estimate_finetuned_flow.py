@@ -46,6 +46,5 @@ with (
             progress(snakemake, "pair", len(frames) - 1)(flows),
             provenance,
             lossless=flow.inference == "exact",
-            precision=network.precision,
-            device=network.device,
+            **network.hardware,
         )

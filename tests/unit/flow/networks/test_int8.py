@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 from collections import Counter
+from itertools import chain, repeat
 from pathlib import Path
 from unittest.mock import Mock, patch
 
@@ -15,6 +16,7 @@ import torch
 from guided_scene import make_scene
 from torchvision.models.optical_flow import raft_small
 
+from flowpose.errors import FlowposeError
 from flowpose.flow.networks import opening
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.int8 import cache as int8_cache
@@ -189,36 +191,76 @@ def test_a_thread_is_alone_in_its_first_call_of_each_network(int8):
     assert is_locked == [True, True, False, False]
 
 
-@pytest.mark.parametrize(
-    ("offset_px", "factor", "problem"),
-    [(1, 1, "int8 deviates by"), (np.nan, 1, "int8 deviates by"), (0, 100, "slower")],
-)
-def test_an_int8_that_is_off_or_slower_is_not_used(
-    weights, int8, monkeypatch, caplog, tmp_path, offset_px, factor, problem
-):
-    """This stands for another CPU."""
+@pytest.fixture
+def run_job(weights, int8, monkeypatch, tmp_path):
+    """Opens an estimator with a cache that stays, and returns its precision."""
+    monkeypatch.setattr(compilation, "quantize_raft", lambda *_: int8.parts)
+
+    def run_job():
+        with open_estimator(SMALL, weights, "cpu", 1, Cache(tmp_path, "")) as estimator:
+            return estimator.precision
+
+    return run_job
+
+
+def fake_cpu(monkeypatch, offset_px=0.0, int8_seconds=()):
+    """A CPU on which float32 takes 2 s, and int8 takes these times, and then 1 s."""
+    seconds = chain(int8_seconds, repeat(1))
 
     def time_flow(estimator: RaftEstimator, _):
-        is_int8 = isinstance(estimator, OpenVinoEstimator)
-        return np.full((8, 8, 2), offset_px if is_int8 else 0.0), factor if is_int8 else 2
+        if isinstance(estimator, OpenVinoEstimator):
+            return np.full((8, 8, 2), offset_px), next(seconds)
+        return np.zeros((8, 8, 2)), 2
 
-    monkeypatch.setattr(compilation, "quantize_raft", lambda *_: int8.parts)
     monkeypatch.setattr(compilation, "_time_flow", time_flow)
-    write_int8_raft(tmp_path / "int8.zip", compilation.compile_raft(weights, "raft_small"))
-    (warning,) = (record for record in caplog.records if record.levelno == logging.WARNING)
-    assert "float32" in warning.message and problem in warning.message
-    with caplog.at_level(logging.INFO):
-        precision, _ = estimate(
-            make_scene(2).frames, weights, read_int8_raft(tmp_path / "int8.zip")
-        )
-    assert precision == "float32" and problem in caplog.messages[-2]
-    assert caplog.messages[-1] == "raft_small runs in float32"
 
 
-def test_without_openvino_raft_runs_in_float32(weights, monkeypatch):
-    monkeypatch.setitem(sys.modules, "openvino", None)
-    int8 = compilation.compile_raft(weights, "raft_small")
-    assert not int8.parts and "install the package openvino" in int8.problem
+@pytest.mark.parametrize(
+    ("offset_px", "seconds", "problem"),
+    [(1, 1, "deviates by"), (np.nan, 1, "deviates by"), (0, 100, "slower")],
+)
+def test_an_int8_that_is_off_or_slower_is_not_used_and_each_job_says_so(
+    run_job, monkeypatch, caplog, offset_px, seconds, problem
+):
+    fake_cpu(monkeypatch, offset_px, repeat(seconds))
+    assert run_job() == "float32"
+    fake_cpu(monkeypatch)
+    assert run_job() == "float32"
+    warnings = [record.message for record in caplog.records if record.levelno == logging.WARNING]
+    assert len(warnings) == 2 and all(problem in message for message in warnings)
+
+
+def test_a_disturbed_timing_does_not_refuse_int8(run_job, monkeypatch):
+    fake_cpu(monkeypatch, int8_seconds=[100] * 3)
+    assert run_job() == "int8"
+
+
+def test_an_error_of_the_compilation_is_not_cached(run_job, monkeypatch, caplog):
+    fake_cpu(monkeypatch)
+    with patch.object(compilation, "quantize_raft", side_effect=MemoryError):
+        assert run_job() == "float32" and "MemoryError" in caplog.text
+    with patch.dict(sys.modules, openvino=None):
+        assert run_job() == "float32" and "ModuleNotFoundError" in caplog.text
+    # A job gets this error when it is told to stop.
+    stop = patch.object(compilation, "quantize_raft", side_effect=FlowposeError("terminated"))
+    with stop, pytest.raises(FlowposeError):
+        run_job()
+    assert run_job() == "int8"
+
+
+@pytest.mark.parametrize(
+    ("mode", "works", "is_int8"),
+    [("fast", True, True), ("fast", False, False), ("exact", True, False)],
+)
+def test_a_finetuned_flow_is_int8_only_if_its_encoders_are(
+    weights, int8, tmp_path, monkeypatch, mode, works, is_int8
+):
+    monkeypatch.setattr(compilation, "compile_raft", Mock(side_effect=[int8 if works else OSError]))
+    scene, settings = make_scene(2), FinetuningSettings(mode=mode)
+    with open_network(SMALL, weights, "cpu", 1, Cache(tmp_path, "", scene.frames)) as network:
+        inputs = scene.frames, scene.true_flows, scene.first
+        estimate_finetuned_flow(*inputs, network, SMALL, settings)
+        assert network.hardware["precision"] == ("int8" if is_int8 else network.precision)
 
 
 @pytest.mark.slow

@@ -23,12 +23,12 @@ class Estimator(ABC):
     """An estimator that is ready to run. Its flows are in px, and have the size of the images.
 
     Attributes:
-        precision: "float32", "tf32", "bfloat16" or "int8".
+        precision: That in which its network runs. It is empty without a network.
         device: The name of the GPU, or "cpu".
     """
 
     threads: int = 1
-    precision: Literal["float32", "tf32", "bfloat16", "int8"] = "float32"
+    precision: Literal["", "float32", "tf32", "bfloat16", "int8"] = ""
     device: str = "cpu"
 
     def encode(self, image: Frame) -> Encoded:

@@ -19,7 +19,8 @@ class FlowReader:
     """An open flow_k.h5. `reader[n]` loads the flow from frame n to n+1, shape (H, W, 2), px.
 
     Attributes:
-        precision: The precision in which the flow was computed.
+        precision: "float32", "tf32", "bfloat16" or "int8": the coarsest in which the layers of its
+            network have run. It is empty for dense inverse search, and for flows from a folder.
         device: The name of the device that computed it.
         fb_errors: The maps of the forward-backward error, px; None if not stored.
     """
@@ -76,7 +77,7 @@ def write_flows(
     provenance: Provenance,
     *,
     lossless: bool = False,
-    precision: str = "float32",
+    precision: str = "",
     device: str = "cpu",
 ) -> None:
     """Write flow_k.h5, one pair of frames at a time.
@@ -84,6 +85,7 @@ def write_flows(
     Args:
         flows: The flows, shape (H, W, 2), px; alone or with their forward-backward errors.
         lossless: Store float32 instead of multiples of 1/128 px (coarser above 255 px).
+        precision: See `FlowReader`.
 
     Raises:
         InputError: A flow is not finite.

@@ -58,7 +58,6 @@ def open_estimator(
             _log.info("%s runs in int8", settings.model)
             yield OpenVinoEstimator(int8, settings.iterations, threads, cache)
             return
-        _log.info("int8 is not used: %s", int8.problem)
         settings = settings.model_copy(update={"precision": "float32"})
     elif settings.precision == "int8":
         settings = settings.model_copy(update={"precision": "auto"})

@@ -4,27 +4,32 @@ No rule does that. It would also run for jobs on a GPU, or else another device w
 """
 
 import hashlib
+import logging
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from flowpose.arrays import File
-from flowpose.errors import InputError, wrap_parse_errors
+from flowpose.errors import FlowposeError, InputError, wrap_parse_errors
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.int8.compiled import Int8Raft, read_int8_raft, write_int8_raft
 from flowpose.storage.atomic import sha256
 from flowpose.storage.locks import exclusive
 
+_log = logging.getLogger(__name__)
+
 
 def get_int8_raft(weights: File, model: str, cache: Cache) -> Int8Raft:
     """Read the result of `compile_raft` from the cache. Compile it if it is missing or damaged.
+
+    If int8 cannot be used, the result has no networks, and a warning says why.
 
     Raises:
         FlowposeError: The weights cannot be loaded, or the disk is full.
     """
     with wrap_parse_errors(weights, "a readable checkpoint"):
         digest = sha256(weights)
-    return _read_or_compile(weights, digest, model, cache)
+    return _get_or_warn(weights, digest, model, cache)
 
 
 def get_int8_encoders(module: Any, digest: str, model: str, cache: Cache) -> Int8Raft:
@@ -33,7 +38,24 @@ def get_int8_encoders(module: Any, digest: str, model: str, cache: Cache) -> Int
     Args:
         digest: The result of `hash_encoders` for the module.
     """
-    return _read_or_compile(module, digest, model, cache)
+    return _get_or_warn(module, digest, model, cache)
+
+
+def _get_or_warn(weights: Any, digest: str, model: str, cache: Cache) -> Int8Raft:
+    """An error is not cached. It may pass, as a lack of memory does, so each job tries again."""
+    try:
+        raft = _read_or_compile(weights, digest, model, cache)
+    except FlowposeError:
+        raise
+    except Exception as error:  # RAFT can run without OpenVINO, whatever is wrong with that
+        _log.info("the compilation has failed", exc_info=True)
+        remedy = "check the memory and the package openvino, and then force this job"
+        _log.warning("int8 is not used: its compilation has failed: %.200r (%s)", error, remedy)
+        return Int8Raft()
+    if raft.problem:
+        remedy = f"to test it again, delete {cache.folder / 'int8'}"
+        _log.warning("int8 is not used: %s (%s)", raft.problem, remedy)
+    return raft
 
 
 def _read_or_compile(weights: Any, digest: str, model: str, cache: Cache) -> Int8Raft:

@@ -10,7 +10,7 @@ from torchvision.models.optical_flow import RAFT
 from flowpose.arrays import File, Flow, Frame
 from flowpose.flow.networks.int8.compiled import Int8Raft
 from flowpose.flow.networks.int8.dead_leaves import draw_pair
-from flowpose.flow.networks.int8.estimator import OpenVinoEstimator
+from flowpose.flow.networks.int8.estimator import OpenVinoEstimator, import_openvino
 from flowpose.flow.networks.int8.quantization import quantize_raft
 from flowpose.flow.networks.raft.encoders import hash_encoders
 from flowpose.flow.networks.raft.estimator import RaftEstimator
@@ -25,6 +25,8 @@ _ITERATIONS = 4
 # The limit for the median distance from the flow in float32. Where pixels become occluded, any
 # rounding changes the flow much, so the mean would say little.
 _MAX_DEVIATION_PX = 0.5
+# A refusal is cached, and one timing may be disturbed. So all of these must confirm it.
+_REPEATED_TIMINGS = 4
 
 _log = logging.getLogger(__name__)
 
@@ -37,10 +39,11 @@ def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
         model: The architecture, "raft_large" or "raft_small".
 
     Returns:
-        RAFT in int8; or only the reason, if that fails, is inaccurate or is slower on this CPU.
+        RAFT in int8; or only the reason, if that is inaccurate or slower on this CPU.
 
     Raises:
         InputError: The checkpoint cannot be loaded.
+        ImportError: OpenVINO is not installed.
     """
     settings = FlowSettings(model=model, iterations=_ITERATIONS, precision="float32")
     # With one thread, the result is the same for any number of cores.
@@ -49,27 +52,29 @@ def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
 
 
 def _compile_and_test(raft: RaftNetwork) -> Int8Raft:
-    pair = draw_pair(_TEST_SEED)
-    try:
-        float_flow, float_s = _time_flow(TorchEstimator(raft), pair)
-        int8 = Int8Raft(quantize_raft(raft, map(draw_pair, _CALIBRATION_SEEDS)))
-        estimator = OpenVinoEstimator(int8, _ITERATIONS)
-        # The first call also generates machine code.
-        _time_flow(estimator, pair)
-        flow, seconds = _time_flow(estimator, pair)
-    except Exception as error:  # RAFT can run without OpenVINO, whatever is wrong with that
-        _log.info("the conversion has failed", exc_info=True)
-        remedy = "install the package openvino, and delete results/.cache/int8"
-        return _refuse(f"OpenVINO does not work: {error!r:.200} ({remedy})")
+    # Without OpenVINO, this fails before any work.
+    import_openvino()
+    pair, reference = draw_pair(_TEST_SEED), TorchEstimator(raft)
+    float_flow, float_s = _time_flow(reference, pair)
+    int8 = Int8Raft(quantize_raft(raft, map(draw_pair, _CALIBRATION_SEEDS)))
+    estimator = OpenVinoEstimator(int8, _ITERATIONS)
+    # The first call also generates machine code.
+    _time_flow(estimator, pair)
+    flow, seconds = _time_flow(estimator, pair)
 
     deviation_px = np.median(np.linalg.norm(flow - float_flow, axis=-1))
     _log.info(
         "int8 is %.1f times as fast, and deviates by %.3f px", float_s / seconds, deviation_px
     )
     if not deviation_px <= _MAX_DEVIATION_PX:
-        return _refuse(f"int8 deviates by {deviation_px:.2f} px with these weights on this CPU")
-    if seconds > float_s:
-        return _refuse("int8 is slower on this CPU")
+        problem = f"it deviates by {deviation_px:.2f} px with these weights on this CPU"
+        return Int8Raft(problem=problem)
+    if seconds > float_s and all(
+        _time_flow(estimator, pair)[1] > _time_flow(reference, pair)[1]
+        for _ in range(_REPEATED_TIMINGS)
+    ):
+        problem = "it is slower than float32 on this CPU"
+        return Int8Raft(problem=problem)
     return int8
 
 
@@ -78,9 +83,3 @@ def _time_flow(estimator: RaftEstimator, pair: tuple[Frame, Frame]) -> tuple[Flo
     start = time.process_time()
     flow = estimator.estimate_forward(estimator.encode(pair[0]), estimator.encode(pair[1]))
     return flow, time.process_time() - start
-
-
-def _refuse(problem: str) -> Int8Raft:
-    """Say in the log why int8 is not used."""
-    _log.warning("on a CPU, RAFT will run in float32: %s", problem)
-    return Int8Raft(problem=problem)

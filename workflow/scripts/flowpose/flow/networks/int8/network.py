@@ -1,6 +1,6 @@
 """RAFT in PyTorch, with its frozen encoders in int8. The fast finetuning uses it."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import torch
 
@@ -21,6 +21,13 @@ from flowpose.flow.networks.raft.network import RaftNetwork
 class Int8Network(RaftNetwork):
     """RAFT with `precision: int8`. It shares the encoded frames with the first flow."""
 
+    _has_used_int8: bool = field(default=False, init=False)
+
+    @property
+    def hardware(self) -> dict[str, str]:
+        """The precision is int8 once an estimator or a finetuning has got encoders in int8."""
+        return super().hardware | ({"precision": "int8"} if self._has_used_int8 else {})
+
     def make_encoders(self) -> Encoders:
         """Prepare the encoders: in int8 if they are frozen and on a CPU, and if int8 works."""
         if not keeps_encodings(self):
@@ -31,6 +38,7 @@ class Int8Network(RaftNetwork):
             return super().make_encoders()
         threads, area_px = torch.get_num_threads(), self.cache.frames[0][..., 0].size
         threads = 1 if count_parallel_pairs(threads, area_px) > 1 else threads
+        self._has_used_int8 = True
         return _Int8Encoders(self, OpenVinoEstimator(int8, 1, threads, self.cache))
 
 
