@@ -57,6 +57,8 @@ use rule * from flowpose as flowpose_*
 # The switches that edit flowpose: the stage, its old text, and the new one.
 EDITS = {
     "training code": ("finetune", "return draw_target(", "return 2 * draw_target("),
+    "training message": ("finetune", "the pose has nobody, so", "nobody is in the pose, so"),
+    "harmless training code": ("finetune", "range(len(frames) - 1)", "range(0, len(frames) - 1)"),
     "filter code": ("filter_pose", "first.header.time", "3 * first.header.time"),
 }
 FIRST_FLOW = "results/a/right/flows/own/flow_0.h5"
@@ -234,7 +236,7 @@ class History:
     def check_trainings(self) -> None:
         trainings = self.list_trainings()
         assert len(set(trainings)) == len(trainings), "a finished training was repeated"
-        checkpoints = frozenset(self.folder.glob("results/checkpoints/*.checkpoint"))
+        checkpoints = frozenset(self.folder.glob("results/checkpoints/*/*.checkpoint"))
         assert self.checkpoints <= checkpoints, "a checkpoint is lost"
         self.checkpoints = checkpoints
 

@@ -128,12 +128,12 @@ def test_an_interrupted_finetuning_continues(project, tmp_path):
     target = f"results/toy/right/{PAPER}/weights_1.pt"
     folder = (project.folder / target).parent
     checkpoints = project.folder / "results/checkpoints"
-    earlier = set(checkpoints.glob("*.checkpoint"))
+    earlier = set(checkpoints.glob("*/*.checkpoint"))
     whole = project.copy(tmp_path / "whole")
     run = whole.snakemake(target=target)
     assert run.ok, run.text
     with started(project, target) as run:
-        wait_for(lambda: set(checkpoints.glob("*.checkpoint")) - earlier, run)
+        wait_for(lambda: set(checkpoints.glob("*/*.checkpoint")) - earlier, run)
         kill(*jobs("finetune", project.folder))
         run.wait(timeout=120)
     again = project.snakemake(target=target)

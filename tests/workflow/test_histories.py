@@ -7,7 +7,9 @@ stand-ins: see stand_ins.py.
 
 import os
 import random
+import re
 import shutil
+import subprocess
 from collections import Counter
 from itertools import cycle, islice
 
@@ -314,6 +316,17 @@ def test_results_that_are_copied_with_their_dates_are_current(history):
     assert history.planned() == {}
     history.switch("epochs")
     history.check_table()
+
+
+@pytest.mark.slow
+def test_a_reworded_message_costs_no_training_and_other_code_can_be_accepted(history):
+    history.switch("training message")
+    assert "trained before; reusing checkpoint" in succeed(history, WEIGHTS)
+    history.switch("harmless training code")
+    command = re.search("cp .*", history.fail(Fault("error"), WEIGHTS).text)[0]
+    subprocess.run(command, shell=True, cwd=history.folder, check=True)
+    assert "trained before; reusing checkpoint" in succeed(history, WEIGHTS)
+    assert len(history.list_trainings()) == 1
 
 
 def test_results_can_be_adopted_after_an_edit(history):

@@ -43,10 +43,8 @@ with (
     cache = Cache(get_cache(snakemake), digest_network_code(snakemake), frames)
     with open_network(flow, inputs.get("weights") or None, device, threads, cache) as network:
         code = digest_training_code(snakemake)
-        fingerprint = compute_fingerprint(
-            frames, pose, network, settings, flows, header, flow=flow, code=code
-        )
-        file = CheckpointFile(checkpoints / f"{fingerprint}.checkpoint", network.hardware)
+        data = compute_fingerprint(frames, pose, network, settings, flows, header, flow=flow)
+        file = CheckpointFile(checkpoints / code / f"{data}.checkpoint", network.hardware)
         with resumable_training(
             file,
             progress=progress(snakemake, "step"),

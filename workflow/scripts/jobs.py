@@ -20,10 +20,11 @@ from flowpose.settings import FlowSettings, VideoSettings
 from flowpose.storage.locks import exclusive
 from flowpose.storage.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.storage.provenance import Provenance, get_software_versions
-from planning.code_digest import digest_modules, digest_value, list_edited
+from planning.code_digest import digest_value, list_edited
 from planning.given_files import digest_file
 from planning.later_results import backdate_later_results, note_inputs
 from planning.network_code import delete_bytecode, digest_network
+from planning.training_code import digest_training
 
 # Snakemake has written the job's inputs and parameters into this file. Python may start much later.
 _SCRIPT = Path(sys.argv[0])
@@ -119,14 +120,15 @@ def digest_network_code(snakemake) -> str:
 
 
 def digest_training_code(snakemake) -> str:
-    """Hash the stage of the finetuning and the network, with all that they import.
+    """Hash the code of a training step and of its network, and the files of a user's network.
 
     Call it once the network is loaded.
 
     Raises:
         InputError: Code was edited after the planning. Its digests need not be those of what runs.
     """
-    code = [digest_modules("flowpose.stages.finetune"), digest_network_code(snakemake)]
+    content = _read_json(snakemake.input.network)
+    code = [digest_training(content["code"]), list(content["network"].values())]
     _check_unchanged(snakemake, {})
     return digest_value(code)
 

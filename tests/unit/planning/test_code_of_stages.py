@@ -10,8 +10,9 @@ import sys
 import pytest
 
 from flowpose.settings import FlowSettings
-from planning.code_digest import SCRIPTS, digest_code, digest_modules
+from planning.code_digest import SCRIPTS, digest_code
 from planning.networks import digest_library_code
+from planning.training_code import digest_training
 
 
 def within(package, names):
@@ -66,7 +67,14 @@ def test_the_modules_of_a_stage_with_a_network(script):
 
 
 def test_the_modules_that_repeat_a_training():
-    assert name_modules(digest_modules("flowpose.stages.finetune")) == set(TRAINING.split())
+    code = digest_training(digest_library_code(FlowSettings(), uses_conda=True))
+    step = "_utils.streams stages.finetune flow.training.finetuning"
+    network = within("flow.networks", "forward_pass network padding tensors")
+    raft = {name for name in RAFT.split() if ".raft." in name}
+    assert name_modules(code) == {*step.split(), *network.split(), *raft}
+
+
+def test_the_modules_of_raft():
     assert list_modules_of_flow() == set(RAFT.split())
     assert list_modules_of_flow(precision="int8") == {*INT8.split(), "flow.networks.int8.network"}
 

@@ -24,7 +24,7 @@ OTHER_FLOWS = [flow + 1e-3 for flow in SCENE.true_flows]
 def fingerprint(finetuning=None, flow=None, **changes):
     settings = FinetuningSettings(**finetuning or {})
     flow = configure_for_training(FlowSettings(**flow or {}), settings)
-    given = {"frames": SCENE.frames, "pose": SCENE.pose, "flows": SCENE.true_flows, "code": "c0de"}
+    given = {"frames": SCENE.frames, "pose": SCENE.pose, "flows": SCENE.true_flows}
     given |= {"network": make_network(), "settings": settings, "flow": flow}
     return compute_fingerprint(**given | changes)
 
@@ -32,7 +32,6 @@ def fingerprint(finetuning=None, flow=None, **changes):
 @pytest.mark.parametrize(
     "changes",
     [
-        {"code": "edited"},
         {"frames": SCENE.frames[::-1]},
         {"flows": OTHER_FLOWS},
         {"flow": {"iterations": 2}},
@@ -77,6 +76,12 @@ def test_the_pose_counts_by_what_is_drawn(monkeypatch, keys):
     assert fingerprint(keys) != own
 
 
+def test_the_drawing_counts_outside_the_limbs_even_if_the_flows_do_not(monkeypatch):
+    own, draw = fingerprint({"mode": "exact"}), targets.draw_skeleton_target
+    monkeypatch.setattr(targets, "draw_skeleton_target", lambda flow, *rest: draw(2 * flow, *rest))
+    assert fingerprint({"mode": "exact"}) != own
+
+
 def test_settings_that_plan_the_same_steps_are_the_same_training():
     assert fingerprint({"max_steps": 4}) == fingerprint({"max_steps": 4, "epochs": 8})
     assert fingerprint({"max_steps": 4}) == fingerprint({"max_steps": None, "epochs": 2})
@@ -92,7 +97,7 @@ def test_paths_hardware_and_unused_flows_do_not_count():
 
 
 def test_the_stage_and_the_network_import_all_code_that_a_training_runs(tmp_path):
-    """Only their imports are in the fingerprint. The settings are there with their values."""
+    """Only their imports can count as its code. The settings are there with their values."""
     settings, called = FinetuningSettings(epochs=1), set()
     flow, weights = FlowSettings(model="raft_small"), tmp_path / "raft.pth"
     torch.save(raft_small().state_dict(), weights)

@@ -1,4 +1,4 @@
-"""The fingerprint of a finetuning: a hash of all that decides its weights, except the hardware."""
+"""The fingerprint of a finetuning: a hash of the data and settings that decide its weights."""
 
 import hashlib
 import json
@@ -29,17 +29,14 @@ def compute_fingerprint(
     header: FramesHeader | None = None,
     *,
     flow: FlowSettings,
-    code: object,
 ) -> str:
     """Hash a call of `finetune` before it runs, as 32 hexadecimal digits.
 
     Args:
         flow: The settings with which the network was opened.
-        code: The digests of the stage and the network, with all that they import, as JSON values.
     """
     model = network.model
     description = {
-        "code": code,
         "model": Path(flow.model).name,
         "hyperparameters": network.hyperparameters,
         "iterations": flow.iterations,
@@ -64,8 +61,8 @@ def _iter_targets(
 ) -> Iterator[Flow]:
     """Yield each flow, and then the target that is drawn from it."""
     if settings.batch_norm == "train":
-        # Such a training estimates its own flows, so only the drawn limbs count.
-        flows = [np.full_like(flows[0], np.nan)] * len(flows)
+        # Such a training estimates its own flows. Any other shows what the drawing does to them.
+        flows = [np.random.default_rng(0).standard_normal(flows[0].shape, np.float32)] * len(flows)
     targets = draw_targets(flows, pose, settings, header)
     for t in range(len(flows)):
         yield from (flows[t], targets[t])

@@ -1,6 +1,6 @@
 """The stage that finetunes a network toward a pose's motion (docs/paper.md, 7 and 8).
 
-An edit of this module, or of one that it imports, repeats all finetunings.
+An edit here repeats all finetunings, unless it only rewords a message.
 """
 
 import io

@@ -1,6 +1,7 @@
 """The checkpoints of a finetuning, with which it is resumed, and is never computed twice."""
 
 import logging
+import shlex
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -49,8 +50,8 @@ class CheckpointFile:
     """The latest checkpoint of a finetuning. That of the last epoch is never changed or deleted.
 
     Args:
-        path: It is named by the fingerprint of the finetuning. It is not an output of a rule, which
-            Snakemake would delete.
+        path: It is named by the fingerprint of the finetuning, and its folder by the digest of the
+            code. It is not an output of a rule, which Snakemake would delete.
         hardware: See `Network.hardware`.
 
     Attributes:
@@ -153,8 +154,22 @@ def resumable_training(file: CheckpointFile, **options: Any) -> Iterator[Trainin
             _log.warning("trained before; reusing checkpoint %s", file.path)
         else:
             _log.info("training; the checkpoint will be %s", file.path)
+            _offer_checkpoint_of_other_code(file.path)
         try:
             yield TrainingOptions(checkpoint, file.write, **options)
         except DivergenceError:
             file.discard()
             raise
+
+
+def _offer_checkpoint_of_other_code(path: Path) -> None:
+    """If other code has done the same training, say how to accept its results."""
+    others = set(path.parent.parent.glob(f"*/{path.name}")) - {path}
+    if others:
+        latest = max(others, key=lambda other: other.stat().st_mtime)
+        _log.warning(
+            "training again, because the code has changed. To accept the trainings of the earlier "
+            "code instead, stop this run, and copy them: cp %s/*.checkpoint %s",
+            shlex.quote(str(latest.parent)),
+            shlex.quote(str(path.parent)),
+        )
