@@ -66,16 +66,21 @@ def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
 
 
 @pytest.mark.slow
-def test_a_file_that_only_the_running_network_can_find_counts_if_it_is_listed(demo):
-    (demo.folder / "elsewhere").mkdir()
-    (demo.folder / "elsewhere/blocks.py").touch()
-    (demo.folder / "folder.txt").write_text("elsewhere")
-    imports = "import sys\nsys.path.append(open('folder.txt').read())\nimport blocks\n"
-    demo.edit("my_network.py", "import torch\n", f"{imports}import torch\n")
-    arguments = pick_flow("model: 'my_network.py:build', files: [elsewhere]")
+@pytest.mark.parametrize(("before", "indent"), [("'core'))", 0), ("next_images):", 8)])
+def test_a_file_that_only_the_running_network_can_find_must_be_listed(demo, before, indent):
+    (demo.folder / "RAFT/core").mkdir(parents=True)
+    (demo.folder / "RAFT/core/blocks.py").touch()
+    start = "import os, sys, torch\nsys.path.append(os.path.join('RAFT', 'core'))\n"
+    demo.edit("my_network.py", "import torch\n", start)
+    demo.edit("my_network.py", f"{before}\n", f"{before}\n{' ' * indent}import blocks\n")
+    run = demo.snakemake(*pick_flow("model: 'my_network.py:build'"), target=FLOW)
+    assert "RAFT/core/blocks.py: the network imports it" in run.text and "key files" in run.text
+    assert not run.ok and not (demo.folder / FLOW).exists()
+
+    arguments = pick_flow("model: 'my_network.py:build', files: [RAFT]")
     run = demo.snakemake(*arguments, target=FLOW)
     assert run.ok and demo.planned(*arguments, target=FLOW) == {}, run.text
-    (demo.folder / "elsewhere/blocks.py").write_text("WIDTH = 3")
+    (demo.folder / "RAFT/core/blocks.py").write_text("WIDTH = 3")
     assert without_settings(demo.planned(*arguments, target=FLOW)) == {"estimate_flow": 1}
 
 

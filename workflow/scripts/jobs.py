@@ -23,7 +23,7 @@ from flowpose.storage.provenance import Provenance, get_software_versions
 from planning.code_digest import digest_value, list_edited
 from planning.given_files import digest_file
 from planning.later_results import backdate_later_results, note_inputs
-from planning.network_code import delete_bytecode, digest_network
+from planning.network_code import delete_bytecode, digest_network, refuse_other_imports
 from planning.training_code import digest_training
 
 # Snakemake has written the job's inputs and parameters into this file. Python may start much later.
@@ -64,11 +64,13 @@ def job(snakemake) -> Iterator[Provenance]:
         for path in map(Path, snakemake.input):
             if path.name == FOLDER_MANIFEST:
                 check_folder(path)
-        for content in _read_all_settings(snakemake).values():
-            delete_bytecode(content["network"])
+        settings = _read_all_settings(snakemake).values()
+        network_files = [path for content in settings for path in content["network"]]
+        delete_bytecode(network_files)
         if is_of_sequence := snakemake.wildcards.get("sequence"):
             note_inputs(log, provenance.inputs, snakemake.output)
-        yield provenance
+        with refuse_other_imports(network_files):
+            yield provenance
         try:
             _check_unchanged(snakemake, provenance.inputs)
         except Exception:
