@@ -5,14 +5,17 @@ from dataclasses import replace
 import numpy as np
 import pytest
 from guided_scene import make_pose
+from one_convolution import make_network
 
+from flowpose.flow.training.checkpoints import TrainingOptions
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.warping import pixel_grid
 from flowpose.metrics.flow import score_flow
 from flowpose.metrics.pose import score_pose
 from flowpose.paper.targets import draw_target
-from flowpose.settings import PaperSettings
+from flowpose.settings import FinetuningSettings, PaperSettings
+from flowpose.stages.finetune import finetune
 from flowpose.stages.refine_pose_paper import refine_pose_paper
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
@@ -92,6 +95,19 @@ def test_the_width_of_the_limbs(scale):
     pose = replace(POSE, joints_2d=np.full((T, 14, 2), 50.0) + np.arange(T)[:, None, None])
     target = draw_target(np.zeros((100, 100, 2), np.float32), pose, 0, "30 px", scale)
     assert target.any(-1).sum() == (30 * scale) ** 2
+
+
+def test_a_training_draws_limbs_of_the_same_width_while_the_crop_zooms():
+    """All joints are in one place, so a target is one square. The network's flow is zero."""
+    zoom = TrackingCrop(np.array([[0, 0, side, side] for side in (100, 200, 300, 300)]), (100, 100))
+    header, network = make_first(zoom).header, make_network()
+    for weights in network.model.parameters():
+        weights.data.zero_()
+    pose = replace(POSE, joints_2d=np.full((T, 14, 2), 50.0) + np.arange(T)[:, None, None])
+    frames, flows = np.zeros((T, 100, 100, 3), np.uint8), np.zeros((T - 1, 100, 100, 2), np.float32)
+    settings = FinetuningSettings(epochs=1, learning_rate=1e-12, loss="l1", limb_width="24 px")
+    (losses,) = finetune(frames, pose, network, settings, TrainingOptions(), flows, header)
+    np.testing.assert_allclose(100 * np.sqrt(losses), [24, 12, 8], rtol=1e-4)
 
 
 def test_an_undetected_keypoint_may_be_far_outside_the_crop():
