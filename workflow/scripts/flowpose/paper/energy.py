@@ -16,8 +16,6 @@ from flowpose.paper.sampling import FlowSampler, VideoPixels
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints
 
-_BONE_STARTS, _BONE_ENDS = torch.tensor(LENGTH_BONES).T
-
 JointsTensor = Float[Tensor, "T 14 3"]  # m
 CameraTensor = Float[Tensor, "T 3"]  # scale s and shift (tx, ty) of a weak-perspective camera
 Scalar = Float[Tensor, ""]
@@ -133,9 +131,9 @@ class PaperEnergy2D:
 
 def _compute_bone_lengths(joints: JointsTensor) -> Float[Tensor, "T 15"]:
     """Compute the lengths of LENGTH_BONES, m. PyTorch adds 1e-6 to each component of a bone."""
-    return pairwise_distance(
-        joints.index_select(1, _BONE_STARTS), joints.index_select(1, _BONE_ENDS)
-    )
+    # As a constant of the module, it would break the gradient after an import in inference mode.
+    starts, ends = torch.tensor(LENGTH_BONES).T
+    return pairwise_distance(joints.index_select(1, starts), joints.index_select(1, ends))
 
 
 def _sample_flow(

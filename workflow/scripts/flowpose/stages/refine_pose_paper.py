@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from flowpose._utils.devices import default_torch_settings
 from flowpose.arrays import Flows, Progress
 from flowpose.paper.refine import refine_joints_2d, refine_joints_3d
 from flowpose.settings import PaperSettings
@@ -9,6 +10,7 @@ from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.pose import RefinedPose
 
 
+@default_torch_settings()
 def refine_pose_paper(
     first: FirstEstimate, flows: Flows, settings: PaperSettings, progress: Progress = iter
 ) -> RefinedPose:
