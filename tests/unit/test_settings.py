@@ -58,7 +58,7 @@ def test_the_exact_parts_have_the_papers_settings():
     assert refinement.weights.model_dump() == weights | {"flow": 3}
     flow = parse(flow="raft-exact")
     assert (parse(finetuning="exact").epochs, flow.iterations, flow.inference) == (8, 20, "exact")
-    assert flow.precision == "exact"
+    assert flow.precision == "float32"
 
 
 def test_the_frames_have_the_defaults_of_an_own_video_and_any_key_replaces_them():

@@ -21,6 +21,7 @@ from jobs import (
     get_cache,
     get_device,
     job,
+    keep_freed_memory,
     progress,
     read_settings,
 )
@@ -29,6 +30,7 @@ from planning.cost import Extent, check_time_without_gpu, guess_exact_finetuning
 inputs, output = snakemake.input, snakemake.output
 device, threads = get_device(snakemake), snakemake.threads
 checkpoints = Path(snakemake.config["results"], "checkpoints")
+keep_freed_memory()
 
 with (
     job(snakemake) as provenance,
@@ -41,10 +43,8 @@ with (
     cache = Cache(get_cache(snakemake), digest_network_code(snakemake), frames)
     with open_network(flow, inputs.get("weights") or None, device, threads, cache) as network:
         code = digest_training_code(snakemake)
-        fingerprint = compute_fingerprint(
-            frames, pose, network, settings, flows, header, flow=flow, code=code
-        )
-        file = CheckpointFile(checkpoints / f"{fingerprint}.checkpoint", network.hardware)
+        data = compute_fingerprint(frames, pose, network, settings, flows, header, flow=flow)
+        file = CheckpointFile(checkpoints / code / f"{data}.checkpoint", network.hardware)
         with resumable_training(
             file,
             progress=progress(snakemake, "step"),
@@ -52,7 +52,7 @@ with (
             scratch=snakemake.resources.tmpdir,
             memory_mb=snakemake.resources.mem_mb,
         ) as options:
-            lacks_gpu = device == "auto" and network.device == "cpu"
+            lacks_gpu = snakemake.config["device"] == "auto" and device == "cpu"
             if settings.mode == "exact" and lacks_gpu and not options.is_finished:
                 extent = Extent(len(flows), frames[0][..., 0].size)
                 check_time_without_gpu(guess_exact_finetuning(settings, extent))

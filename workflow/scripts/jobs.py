@@ -1,5 +1,6 @@
 """The log, settings, progress bar and error messages of a rule's script."""
 
+import ctypes
 import gc
 import json
 import logging
@@ -19,11 +20,12 @@ from flowpose.settings import FlowSettings, VideoSettings
 from flowpose.storage.locks import exclusive
 from flowpose.storage.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.storage.provenance import Provenance, get_software_versions
-from planning.code_digest import digest_modules, digest_value, list_edited
+from planning.code_digest import digest_value, list_edited
 from planning.given_files import digest_file
 from planning.later_results import backdate_later_results
-from planning.network_code import delete_bytecode, digest_network
+from planning.network_code import delete_bytecode, digest_network, refuse_other_imports
 from planning.records import write_records
+from planning.training_code import digest_training
 
 # Snakemake has written the job's inputs and parameters into this file. Python may start much later.
 _SCRIPT = Path(sys.argv[0])
@@ -35,6 +37,13 @@ _TERMINAL_INTERVAL_S = 0.5
 _LOG_INTERVAL_S = 15
 # On the screen, a longer warning is cut off. The log has all of it.
 _MAX_WARNING_CHARACTERS = 600
+
+# Parameters of mallopt, from malloc.h.
+_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD = -1, -3
+# Smaller blocks come from the heap, where they can be reused. This is glibc's maximum.
+_MMAP_THRESHOLD_BYTES = 32 * 2**20
+# The heap keeps this much free memory before it returns any to the system.
+_TRIM_THRESHOLD_BYTES = 2**30
 
 
 @contextmanager
@@ -56,9 +65,11 @@ def job(snakemake) -> Iterator[Provenance]:
         for path in map(Path, snakemake.input):
             if path.name == FOLDER_MANIFEST:
                 check_folder(path)
-        for content in _read_all_settings(snakemake).values():
-            delete_bytecode(content["network"])
-        yield provenance
+        settings = _read_all_settings(snakemake).values()
+        network_files = [path for content in settings for path in content["network"]]
+        delete_bytecode(network_files)
+        with refuse_other_imports(network_files):
+            yield provenance
         try:
             _check_unchanged(snakemake, provenance.inputs)
         except Exception:
@@ -112,14 +123,15 @@ def digest_network_code(snakemake) -> str:
 
 
 def digest_training_code(snakemake) -> str:
-    """Hash the stage of the finetuning and the network, with all that they import.
+    """Hash the code of a training step and of its network, and the files of a user's network.
 
     Call it once the network is loaded.
 
     Raises:
         InputError: Code was edited after the planning. Its digests need not be those of what runs.
     """
-    code = [digest_modules("flowpose.stages.finetune"), digest_network_code(snakemake)]
+    content = _read_json(snakemake.input.network)
+    code = [digest_training(content["code"]), list(content["network"].values())]
     _check_unchanged(snakemake, {})
     return digest_value(code)
 
@@ -130,12 +142,21 @@ def get_cache(snakemake) -> Path:
 
 
 def get_device(snakemake) -> str:
-    """Get "auto", "cpu" or "cuda" from a job's resource `gpu`.
+    """Get "cuda" if a job has reserved a GPU, and otherwise "cpu".
 
-    A job must not hold a GPU while it computes on the CPU.
+    A node may show GPUs that are reserved for other jobs.
     """
-    device = snakemake.config["device"]
-    return "cuda" if device == "auto" and snakemake.resources.gpu else device
+    return "cuda" if snakemake.resources.gpu and snakemake.config["device"] != "cpu" else "cpu"
+
+
+def keep_freed_memory() -> None:
+    """Let glibc keep the memory of freed tensors, for a process that runs a network in PyTorch.
+
+    Otherwise, the system clears every page for the next tensor, which takes a tenth of RAFT's time.
+    """
+    if sys.platform == "linux" and (mallopt := getattr(ctypes.CDLL(None), "mallopt", None)):
+        mallopt(_M_MMAP_THRESHOLD, _MMAP_THRESHOLD_BYTES)
+        mallopt(_M_TRIM_THRESHOLD, _TRIM_THRESHOLD_BYTES)
 
 
 def _describe_job(snakemake) -> str:

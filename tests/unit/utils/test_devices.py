@@ -17,8 +17,9 @@ from jobs import get_device
 
 
 @pytest.fixture
-def two_gpus(monkeypatch):
+def two_gpus(monkeypatch, tmp_path):
     """Make PyTorch report two GPUs."""
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
     monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
     monkeypatch.setattr(torch.cuda, "device", lambda index: nullcontext())
@@ -49,7 +50,7 @@ def test_the_cpu_is_used_without_a_gpu(monkeypatch):
         assert device == torch.device("cpu")
 
 
-@pytest.mark.parametrize(("configured", "reserved"), [("cuda", 0), ("auto", 1)])
+@pytest.mark.parametrize(("configured", "reserved"), [("cuda", 1), ("auto", 1)])
 @pytest.mark.parametrize(
     ("cuda", "message"),
     [
@@ -67,8 +68,10 @@ def test_a_gpu_that_is_asked_for_or_reserved_must_work(
         pass
 
 
-def test_the_config_can_choose_the_cpu_although_a_gpu_is_reserved():
-    assert [choose_device("cpu", 1), choose_device("auto", 0)] == ["cpu", "auto"]
+@pytest.mark.parametrize(("configured", "reserved"), [("cpu", 1), ("auto", 0), ("cuda", 0)])
+def test_a_job_uses_a_gpu_only_if_it_is_reserved_and_allowed(two_gpus, configured, reserved):
+    with compute_device(choose_device(configured, reserved)) as device:
+        assert device == torch.device("cpu")
 
 
 @pytest.mark.parametrize(("name", "major"), [("Tesla V100", 7), ("Tesla P100", 6)])
@@ -117,23 +120,23 @@ def test_tf32_is_allowed_only_on_request_and_the_callers_settings_return(fast):
     assert read_settings() == before
 
 
-@pytest.mark.parametrize(("capability", "expected"), [((7, 5), "exact"), ((8, 0), "fast")])
-def test_auto_precision_is_fast_on_gpus_with_bfloat16(monkeypatch, capability, expected):
+@pytest.mark.parametrize(("capability", "expected"), [((7, 5), "float32"), ((8, 0), "bfloat16")])
+def test_auto_precision_is_bfloat16_on_gpus_that_have_it(monkeypatch, capability, expected):
     monkeypatch.setattr(torch.cuda, "get_device_capability", lambda _: capability)
     assert resolve_precision(torch.device("cuda"), "auto") == expected
     has_tf32 = resolve_precision(torch.device("cuda"), "tf32") == "tf32"
-    assert has_tf32 == (expected == "fast")
-    for requested in ("exact", "fast"):
+    assert has_tf32 == (expected == "bfloat16")
+    for requested in ("float32", "bfloat16"):
         assert resolve_precision(torch.device("cuda"), requested) == requested
 
 
-@pytest.mark.parametrize("requested", ["auto", "exact", "tf32", "fast"])
+@pytest.mark.parametrize("requested", ["auto", "float32", "tf32", "bfloat16"])
 @pytest.mark.parametrize("has_bfloat16", [False, True])
 def test_a_cpu_computes_in_bfloat16_only_if_it_has_the_instructions(
     monkeypatch, requested, has_bfloat16
 ):
     monkeypatch.setattr(torch.cpu, "get_capabilities", lambda: {"avx512_bf16": has_bfloat16})
-    expected = "fast" if has_bfloat16 and requested in ("auto", "fast") else "exact"
+    expected = "bfloat16" if has_bfloat16 and requested in ("auto", "bfloat16") else "float32"
     assert resolve_precision(torch.device("cpu"), requested) == expected
 
 

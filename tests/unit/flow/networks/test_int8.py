@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 from collections import Counter
+from itertools import chain, repeat
 from pathlib import Path
 from unittest.mock import Mock, patch
 
@@ -15,21 +16,23 @@ import torch
 from guided_scene import make_scene
 from torchvision.models.optical_flow import raft_small
 
+from flowpose.errors import FlowposeError
 from flowpose.flow.networks import opening
 from flowpose.flow.networks.disk_cache import Cache
+from flowpose.flow.networks.int8 import cache as int8_cache
+from flowpose.flow.networks.int8 import compilation
+from flowpose.flow.networks.int8.compiled import read_int8_raft, write_int8_raft
+from flowpose.flow.networks.int8.estimator import OpenVinoEstimator
 from flowpose.flow.networks.network import open_network
 from flowpose.flow.networks.opening import open_estimator
-from flowpose.flow.networks.raft import compilation, int8_cache
 from flowpose.flow.networks.raft.encoders import Encoders
 from flowpose.flow.networks.raft.estimator import RaftEstimator
-from flowpose.flow.networks.raft.openvino_estimator import OpenVinoEstimator
 from flowpose.flow.networks.raft.weights import load_raft
 from flowpose.flow.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.stages.finetune import finetune
-from flowpose.storage.int8_file import read_int8_raft, write_int8_raft
 
 SCRIPTS = Path(__file__).parents[4] / "workflow" / "scripts"
 SMALL = FlowSettings(model="raft_small", iterations=3, precision="int8")
@@ -63,11 +66,11 @@ def estimate(frames, weights, int8, settings=SMALL, threads=1):
 @pytest.mark.parametrize("shape", [(136, 250), (70, 131), (480, 560)])
 def test_int8_is_near_float32_for_frames_of_any_size(weights, int8, shape):
     frames = make_scene(2, shape).frames
-    fast_name, fast = estimate(frames, weights, int8)
-    float32 = SMALL.model_copy(update={"precision": "exact"})
-    exact_name, exact = estimate(frames, weights, None, float32)
-    assert (fast_name, exact_name, fast.shape) == ("fast", "exact", (1, *shape, 2))
-    assert 0 < np.abs(fast - exact).mean() < 0.1 * np.abs(exact).mean()
+    name, rounded = estimate(frames, weights, int8)
+    float32 = SMALL.model_copy(update={"precision": "float32"})
+    float_name, floats = estimate(frames, weights, None, float32)
+    assert (name, float_name, rounded.shape) == ("int8", "float32", (1, *shape, 2))
+    assert 0 < np.abs(rounded - floats).mean() < 0.1 * np.abs(floats).mean()
 
 
 def test_a_file_and_two_threads_give_the_same_flows(weights, int8, tmp_path):
@@ -159,7 +162,12 @@ def test_a_finetuned_network_compiles_to_the_same_encoders(weights, int8):
 
 @pytest.mark.parametrize(
     ("precision", "on_gpu", "expected"),
-    [("int8", False, True), ("int8", True, False), ("auto", False, False), ("fast", False, False)],
+    [
+        ("int8", False, True),
+        ("int8", True, False),
+        ("auto", False, False),
+        ("bfloat16", False, False),
+    ],
 )
 def test_int8_runs_only_where_it_is_asked_for_on_a_cpu(
     weights, int8, tmp_path, monkeypatch, precision, on_gpu, expected
@@ -183,36 +191,76 @@ def test_a_thread_is_alone_in_its_first_call_of_each_network(int8):
     assert is_locked == [True, True, False, False]
 
 
-@pytest.mark.parametrize(
-    ("offset_px", "factor", "problem"),
-    [(1, 1, "int8 deviates by"), (np.nan, 1, "int8 deviates by"), (0, 100, "slower")],
-)
-def test_an_int8_that_is_off_or_slower_is_not_used(
-    weights, int8, monkeypatch, caplog, tmp_path, offset_px, factor, problem
-):
-    """This stands for another CPU."""
+@pytest.fixture
+def run_job(weights, int8, monkeypatch, tmp_path):
+    """Opens an estimator with a cache that stays, and returns its precision."""
+    monkeypatch.setattr(compilation, "quantize_raft", lambda *_: int8.parts)
+
+    def run_job():
+        with open_estimator(SMALL, weights, "cpu", 1, Cache(tmp_path, "")) as estimator:
+            return estimator.precision
+
+    return run_job
+
+
+def fake_cpu(monkeypatch, offset_px=0.0, int8_seconds=()):
+    """A CPU on which float32 takes 2 s, and int8 takes these times, and then 1 s."""
+    seconds = chain(int8_seconds, repeat(1))
 
     def time_flow(estimator: RaftEstimator, _):
-        is_int8 = isinstance(estimator, OpenVinoEstimator)
-        return np.full((8, 8, 2), offset_px if is_int8 else 0.0), factor if is_int8 else 2
+        if isinstance(estimator, OpenVinoEstimator):
+            return np.full((8, 8, 2), offset_px), next(seconds)
+        return np.zeros((8, 8, 2)), 2
 
-    monkeypatch.setattr(compilation, "quantize_raft", lambda *_: int8.parts)
     monkeypatch.setattr(compilation, "_time_flow", time_flow)
-    write_int8_raft(tmp_path / "int8.zip", compilation.compile_raft(weights, "raft_small"))
-    (warning,) = (record for record in caplog.records if record.levelno == logging.WARNING)
-    assert "float32" in warning.message and problem in warning.message
-    with caplog.at_level(logging.INFO):
-        precision, _ = estimate(
-            make_scene(2).frames, weights, read_int8_raft(tmp_path / "int8.zip")
-        )
-    assert precision == "exact" and problem in caplog.messages[-2]
-    assert caplog.messages[-1] == "raft_small runs in float32"
 
 
-def test_without_openvino_raft_runs_in_float32(weights, monkeypatch):
-    monkeypatch.setitem(sys.modules, "openvino", None)
-    int8 = compilation.compile_raft(weights, "raft_small")
-    assert not int8.parts and "install the package openvino" in int8.problem
+@pytest.mark.parametrize(
+    ("offset_px", "seconds", "problem"),
+    [(1, 1, "deviates by"), (np.nan, 1, "deviates by"), (0, 100, "slower")],
+)
+def test_an_int8_that_is_off_or_slower_is_not_used_and_each_job_says_so(
+    run_job, monkeypatch, caplog, offset_px, seconds, problem
+):
+    fake_cpu(monkeypatch, offset_px, repeat(seconds))
+    assert run_job() == "float32"
+    fake_cpu(monkeypatch)
+    assert run_job() == "float32"
+    warnings = [record.message for record in caplog.records if record.levelno == logging.WARNING]
+    assert len(warnings) == 2 and all(problem in message for message in warnings)
+
+
+def test_a_disturbed_timing_does_not_refuse_int8(run_job, monkeypatch):
+    fake_cpu(monkeypatch, int8_seconds=[100] * 3)
+    assert run_job() == "int8"
+
+
+def test_an_error_of_the_compilation_is_not_cached(run_job, monkeypatch, caplog):
+    fake_cpu(monkeypatch)
+    with patch.object(compilation, "quantize_raft", side_effect=MemoryError):
+        assert run_job() == "float32" and "MemoryError" in caplog.text
+    with patch.dict(sys.modules, openvino=None):
+        assert run_job() == "float32" and "ModuleNotFoundError" in caplog.text
+    # A job gets this error when it is told to stop.
+    stop = patch.object(compilation, "quantize_raft", side_effect=FlowposeError("terminated"))
+    with stop, pytest.raises(FlowposeError):
+        run_job()
+    assert run_job() == "int8"
+
+
+@pytest.mark.parametrize(
+    ("mode", "works", "is_int8"),
+    [("fast", True, True), ("fast", False, False), ("exact", True, False)],
+)
+def test_a_finetuned_flow_is_int8_only_if_its_encoders_are(
+    weights, int8, tmp_path, monkeypatch, mode, works, is_int8
+):
+    monkeypatch.setattr(compilation, "compile_raft", Mock(side_effect=[int8 if works else OSError]))
+    scene, settings = make_scene(2), FinetuningSettings(mode=mode)
+    with open_network(SMALL, weights, "cpu", 1, Cache(tmp_path, "", scene.frames)) as network:
+        inputs = scene.frames, scene.true_flows, scene.first
+        estimate_finetuned_flow(*inputs, network, SMALL, settings)
+        assert network.hardware["precision"] == ("int8" if is_int8 else network.precision)
 
 
 @pytest.mark.slow
@@ -223,7 +271,7 @@ def test_compiling_and_running_loads_no_telemetry_and_opens_no_connection(tmp_pa
         events = []
         sys.addaudithook(lambda name, _: name.startswith(NETWORK) and events.append(name))
         from torchvision.models.optical_flow import raft_small
-        from flowpose.flow.networks.raft.compilation import compile_raft
+        from flowpose.flow.networks.int8.compilation import compile_raft
         compile_raft(raft_small(), "raft_small")
         print("openvino" in sys.modules, [m for m in sys.modules if "vino_telem" in m], events)
     """.replace("NETWORK", "('socket.connect', 'socket.getaddrinfo', 'urllib.', 'os.fork')")
@@ -238,17 +286,17 @@ def test_the_trained_raft_is_as_accurate_in_int8(downloads):
     errors = {}
     for int8 in (compilation.compile_raft(weights, "raft_large"), None):
         # Without int8, `auto` would be bfloat16 on a processor that has it.
-        settings = FlowSettings(iterations=6, precision="int8" if int8 else "exact")
+        settings = FlowSettings(iterations=6, precision="int8" if int8 else "float32")
         precision, flows = estimate(scene.frames, weights, int8, settings)
         errors[precision] = np.linalg.norm(flows - scene.true_flows, axis=-1).mean()
-    assert errors["fast"] < 1.1 * errors["exact"] < 0.3
+    assert errors["int8"] < 1.1 * errors["float32"] < 0.3
 
 
 @pytest.mark.slow
 def test_int8_does_not_overflow_on_a_cpu_without_vnni(downloads):
     """oneDNN, which OpenVINO uses, can be limited to the instructions of an older CPU."""
     code = "import logging, sys; logging.basicConfig(level=20, stream=sys.stdout); "
-    code += "from flowpose.flow.networks.raft.compilation import *; "
+    code += "from flowpose.flow.networks.int8.compilation import *; "
     code += "compile_raft(sys.argv[1], 'raft_large')"
     command = [sys.executable, "-c", code, downloads(FlowSettings().weights)]
     environment = os.environ | {"ONEDNN_MAX_CPU_ISA": "AVX2"}

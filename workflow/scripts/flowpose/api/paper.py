@@ -127,8 +127,6 @@ def finetune(
     settings = parse_part("finetuning", finetuning, FinetuningSettings)
     flow = _parse_network(flow, network)
     clip.check_owns(pose)
-    import torch
-
     from flowpose.flow.training.checkpoints import TrainingOptions
     from flowpose.stages.finetune import configure_for_training
     from flowpose.stages.finetune import finetune as finetune_stage
@@ -138,8 +136,7 @@ def finetune(
     fields = None if flows is None else parse_flows(clip, flows).array
     options = TrainingOptions(progress=make_progress_bar("finetune"))
     flow = configure_for_training(flow, settings)
-    # Evaluation code often runs within `torch.no_grad()`.
-    with torch.enable_grad(), load_network(flow, network, device, clip.frames) as loaded:
+    with load_network(flow, network, device, clip.frames) as loaded:
         finetune_stage(clip.frames, pose, loaded, settings, options, fields, clip.header)
         return loaded.model
 

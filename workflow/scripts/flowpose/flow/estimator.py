@@ -2,7 +2,7 @@
 
 import math
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
 from functools import partial
 from itertools import pairwise
@@ -23,12 +23,12 @@ class Estimator(ABC):
     """An estimator that is ready to run. Its flows are in px, and have the size of the images.
 
     Attributes:
-        precision: "exact" is float32, "tf32" multiplies in TF32, and "fast" is int8 or bfloat16.
+        precision: That in which its network runs. It is empty without a network.
         device: The name of the GPU, or "cpu".
     """
 
     threads: int = 1
-    precision: Literal["exact", "tf32", "fast"] = "exact"
+    precision: Literal["", "float32", "tf32", "bfloat16", "int8"] = ""
     device: str = "cpu"
 
     def encode(self, image: Frame) -> Encoded:
@@ -62,11 +62,12 @@ class Estimator(ABC):
 
     def map_pairs(
         self, function: Callable[[int, Encoded, Encoded], Result], images: Frames
-    ) -> Iterator[Result]:
+    ) -> Generator[Result, None, None]:
         """Call a function on each pair of consecutive images.
 
         Each thread gets its own pair. That is faster than sharing the work of one pair, because
-        threads do not wait for each other.
+        threads do not wait for each other. If you stop early, close the result: until then,
+        PyTorch has another number of threads.
 
         Args:
             function: Takes the number t of a pair, and its two encoded images.

@@ -1,4 +1,4 @@
-"""The fingerprint of a finetuning: a hash of all that decides its weights, except the hardware."""
+"""The fingerprint of a finetuning: a hash of the data and settings that decide its weights."""
 
 import hashlib
 import json
@@ -12,8 +12,8 @@ from flowpose.arrays import Flow, Flows, Frames
 from flowpose.flow.networks.network import Network, request_precision
 from flowpose.flow.training.finetuning import plan_steps
 from flowpose.geometry.frames import FramesHeader
-from flowpose.paper.targets import draw_target
 from flowpose.settings import FinetuningSettings, FlowSettings
+from flowpose.stages.finetune import draw_targets
 from flowpose.types.pose import Pose
 
 # These keys count only by their effects, which are the planned steps and the targets.
@@ -29,22 +29,19 @@ def compute_fingerprint(
     header: FramesHeader | None = None,
     *,
     flow: FlowSettings,
-    code: object,
 ) -> str:
     """Hash a call of `finetune` before it runs, as 32 hexadecimal digits.
 
     Args:
         flow: The settings with which the network was opened.
-        code: The digests of the stage and the network, with all that they import, as JSON values.
     """
     model = network.model
     description = {
-        "code": code,
         "model": Path(flow.model).name,
         "hyperparameters": network.hyperparameters,
         "iterations": flow.iterations,
         "precision": request_precision(flow),
-        "int8 encoders": network.prefers_int8,
+        "int8 encoders": flow.precision == "int8",
         "trained": [name for name, value in model.named_parameters() if value.requires_grad],
         "finetuning": settings.model_dump(exclude=_INDIRECT_KEYS),
         "steps": plan_steps(len(flows), settings, network.fast_learning_rate),
@@ -63,9 +60,9 @@ def _iter_targets(
     flows: Flows, pose: Pose, settings: FinetuningSettings, header: FramesHeader | None
 ) -> Iterator[Flow]:
     """Yield each flow, and then the target that is drawn from it."""
+    if settings.batch_norm == "train":
+        # Such a training estimates its own flows. Any other shows what the drawing does to them.
+        flows = [np.random.default_rng(0).standard_normal(flows[0].shape, np.float32)] * len(flows)
+    targets = draw_targets(flows, pose, settings, header)
     for t in range(len(flows)):
-        # A training of BatchNorm estimates its own flows, so only the drawn limbs count.
-        flow = np.full_like(flows[t], np.nan) if settings.batch_norm == "train" else flows[t]
-        yield flow
-        scale = float(header.scales[t].mean()) if header else 1
-        yield draw_target(flow, pose, t, settings.limb_width, scale)
+        yield from (flows[t], targets[t])

@@ -16,7 +16,13 @@ import pooch
 
 from flowpose.errors import FlowposeError
 from flowpose.storage import atomic
-from flowpose.storage.manifest import has_other_source, locate_source, unzip, write_manifest
+from flowpose.storage.manifest import (
+    has_other_source,
+    locate_source,
+    silence_pooch,
+    unzip,
+    write_manifest,
+)
 
 # A server that is silent for this long has failed.
 _TIMEOUT_S = 60
@@ -27,8 +33,7 @@ _REMEDY = (
 # Packages are downloaded for their data. All machines get the same file, which has a known SHA-256.
 _WHEEL_OPTIONS = ("--python-version=3.12", "--platform=manylinux_2_28_x86_64")
 
-# Pooch would print each download, and its SHA-256.
-pooch.get_logger().setLevel(logging.WARNING)
+_log = logging.getLogger(__name__)
 
 
 def fetch_download(manifest: Path, download: Mapping[str, str]) -> None:
@@ -57,7 +62,7 @@ def fetch_download(manifest: Path, download: Mapping[str, str]) -> None:
     write_manifest(manifest, fetch(manifest.parent, **download))
     digest = atomic.sha256(manifest)
     if earlier and digest != earlier["manifest"]:
-        logging.warning("its files have changed since the first download")
+        _log.warning("its files have changed since the first download")
     atomic.write_text(source, json.dumps({"download": download, "manifest": digest}))
 
 
@@ -122,20 +127,19 @@ def _fetch_from_archives(
             failures.append(f"{source}: no {path.name} with the SHA-256 {sha256}")
         except FlowposeError as error:
             failures.append(f"{source}: {error.__cause__ or error}")
-        logging.info(failures[-1])
+        _log.info(failures[-1])
     raise FlowposeError(f"{'; '.join(failures)} ({_REMEDY.format(path)})")
 
 
 def _report_second_source(path: Path, address: str | None) -> None:
-    logging.warning(
-        "%s comes from its second source, %s, with the same SHA-256", path.name, address
-    )
+    _log.warning("%s comes from its second source, %s, with the same SHA-256", path.name, address)
 
 
 def _retrieve(path: Path, address: str, sha256: str | None, download: Callable) -> Path:
     """Return `path`, after downloading it unless it exists and has the right SHA-256."""
     try:
-        pooch.retrieve(address, sha256, path.name, path.parent, downloader=download)
+        with silence_pooch():
+            pooch.retrieve(address, sha256, path.name, path.parent, downloader=download)
     except (FlowposeError, gdown.exceptions.DownloadError, ValueError, OSError) as error:
         raise FlowposeError(f"{address}: {error} ({_REMEDY.format(path)})") from error
     return path

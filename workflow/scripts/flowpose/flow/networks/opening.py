@@ -20,6 +20,8 @@ from flowpose.settings import FlowSettings
 Module = Any
 Device = Literal["auto", "cpu", "cuda"]
 
+_log = logging.getLogger(__name__)
+
 
 @contextmanager
 def open_estimator(
@@ -46,25 +48,23 @@ def open_estimator(
         yield DenseInverseSearch(threads)
         return
     if settings.precision == "int8" and isinstance(weights, str | Path) and not uses_gpu(device):
-        from flowpose.flow.networks.raft.int8_cache import get_int8_raft
+        from flowpose.flow.networks.int8.cache import get_int8_raft
 
         int8 = get_int8_raft(weights, settings.model, cache)
         if int8.parts:
-            from flowpose.flow.networks.raft.openvino_estimator import OpenVinoEstimator
+            from flowpose.flow.networks.int8.estimator import OpenVinoEstimator
 
             assert settings.iterations is not None
-            logging.info("%s runs in int8", settings.model)
+            _log.info("%s runs in int8", settings.model)
             yield OpenVinoEstimator(int8, settings.iterations, threads, cache)
             return
-        logging.info("int8 is not used: %s", int8.problem)
-        settings = settings.model_copy(update={"precision": "exact"})
+        settings = settings.model_copy(update={"precision": "float32"})
     elif settings.precision == "int8":
         settings = settings.model_copy(update={"precision": "auto"})
     from flowpose.flow.networks.network import open_network
 
     with open_network(settings, weights, device, threads, cache) as network:
-        dtype = {"exact": "float32", "tf32": "TF32", "fast": "bfloat16"}[network.precision]
-        logging.info("%s runs in %s", settings.model, dtype)
+        _log.info("%s runs in %s", settings.model, network.precision)
         yield network.make_estimator(threads)
 
 

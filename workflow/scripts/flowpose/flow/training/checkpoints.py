@@ -1,6 +1,7 @@
 """The checkpoints of a finetuning, with which it is resumed, and is never computed twice."""
 
 import logging
+import shlex
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -15,6 +16,8 @@ from flowpose.errors import FlowposeError, InputError, wrap_parse_errors
 from flowpose.flow.networks.weight_files import load_tensors
 from flowpose.storage.atomic import atomic_write
 from flowpose.storage.locks import exclusive
+
+_log = logging.getLogger(__name__)
 
 
 class DivergenceError(FlowposeError):
@@ -47,8 +50,8 @@ class CheckpointFile:
     """The latest checkpoint of a finetuning. That of the last epoch is never changed or deleted.
 
     Args:
-        path: It is named by the fingerprint of the finetuning. It is not an output of a rule, which
-            Snakemake would delete.
+        path: It is named by the fingerprint of the finetuning, and its folder by the digest of the
+            code. It is not an output of a rule, which Snakemake would delete.
         hardware: See `Network.hardware`.
 
     Attributes:
@@ -70,7 +73,7 @@ class CheckpointFile:
         try:
             checkpoint, self.hardware = self._load()
         except InputError as error:
-            logging.warning("ignoring damaged checkpoint %s", error)
+            _log.warning("ignoring damaged checkpoint %s", error)
             return None
         return checkpoint
 
@@ -82,7 +85,7 @@ class CheckpointFile:
                 with atomic_write(self.path) as temporary:
                     torch.save(vars(checkpoint) | {"hardware": self.hardware}, temporary)
         except (FlowposeError, OSError, RuntimeError) as error:
-            logging.warning(
+            _log.warning(
                 "cannot save the checkpoint, so an interruption would lose all progress: %s", error
             )
 
@@ -146,13 +149,27 @@ def resumable_training(file: CheckpointFile, **options: Any) -> Iterator[Trainin
     with exclusive(file.path.with_name(f".{file.path.stem}.lock")):
         checkpoint = file.read()
         if checkpoint and checkpoint.optimizer:
-            logging.warning("resuming interrupted training after step %d", len(checkpoint.losses))
+            _log.warning("resuming interrupted training after step %d", len(checkpoint.losses))
         elif checkpoint:
-            logging.warning("trained before; reusing checkpoint %s", file.path)
+            _log.warning("trained before; reusing checkpoint %s", file.path)
         else:
-            logging.info("training; the checkpoint will be %s", file.path)
+            _log.info("training; the checkpoint will be %s", file.path)
+            _offer_checkpoint_of_other_code(file.path)
         try:
             yield TrainingOptions(checkpoint, file.write, **options)
         except DivergenceError:
             file.discard()
             raise
+
+
+def _offer_checkpoint_of_other_code(path: Path) -> None:
+    """If other code has done the same training, say how to accept its results."""
+    others = set(path.parent.parent.glob(f"*/{path.name}")) - {path}
+    if others:
+        latest = max(others, key=lambda other: other.stat().st_mtime)
+        _log.warning(
+            "training again, because the code has changed. To accept the trainings of the earlier "
+            "code instead, stop this run, and copy them: cp %s/*.checkpoint %s",
+            shlex.quote(str(latest.parent)),
+            shlex.quote(str(path.parent)),
+        )

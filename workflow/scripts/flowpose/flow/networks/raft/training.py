@@ -34,7 +34,7 @@ class ExactPass(ForwardPass):
     """All of RAFT from the frames, as in the authors' code.
 
     Args:
-        raft: RAFT. With the precision "fast", its layers run in bfloat16.
+        raft: RAFT, whose layers run in its precision.
         frames: The T frames of the sequence, RGB.
         memory_mb: The memory that the process may use on a CPU. None is no limit.
     """
@@ -86,18 +86,22 @@ class FastPass(ForwardPass):
     the weights. So memory and checkpoints do not grow with the video.
 
     Args:
-        raft: RAFT. With the precision "fast", its layers run in bfloat16.
+        raft: RAFT, whose layers run in its precision.
         frames: The T frames of the sequence, RGB.
         flows: Its own T-1 flows before the training, px. A step continues its flow, in a window
             around the pixels whose target is another.
+        encoders: None runs RAFT's own.
     """
 
     dtype = np.float32
 
-    def __init__(self, raft: Network, frames: Frames, flows: Flows) -> None:
+    def __init__(
+        self, raft: Network, frames: Frames, flows: Flows, encoders: Encoders | None = None
+    ) -> None:
         assert raft.iterations is not None
         self.model: RAFT = raft.model
-        self._raft, self._encoders, self._frames, self._flows = raft, Encoders(raft), frames, flows
+        self._raft, self._frames, self._flows = raft, frames, flows
+        self._encoders = encoders or Encoders(raft)
         self._iterations = min(raft.iterations, CONTINUED_ITERATIONS)
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
 
