@@ -5,6 +5,7 @@ import numpy as np
 import pan_and_zoom as scene
 import pandas as pd
 import pytest
+import torch
 from pan_and_zoom import FLOW_ERROR, JOINTS, NAMES, PIXELS, T, swap_legs
 from toy import new_project
 
@@ -147,3 +148,23 @@ def test_the_control_wins_at_the_joints_without_a_look_at_the_images(in_workflow
 def test_the_own_skeleton_comes_back_repaired_and_in_the_axes_of_each_frame(clip, pose):
     errors = np.linalg.norm(clip.to_skeleton(pose) - JOINTS, axis=-1)
     assert errors.mean() < 0.01 and errors[scene.SWAPPED].max() < 0.04
+
+
+class Field(torch.nn.Module):
+    """Its flow is a parameter for each pixel. A step changes only those where a limb is drawn."""
+
+    def __init__(self):
+        super().__init__()
+        # Small frames are padded to this size.
+        self.flow = torch.nn.Parameter(torch.zeros(1, 2, 128, 128))
+
+    def forward(self, images, next_images):
+        return self.flow + 0
+
+
+def test_the_limbs_of_a_finetuning_have_their_width_in_px_of_the_video(clip):
+    first_pair = {"mode": "exact", "max_steps": 1, "limb_width": "20 px"}
+    network = flowpose.finetune(clip, clip.pose, Field(), finetuning=first_pair)
+    _, columns = np.nonzero(network.flow[0].detach().numpy().any(0))
+    width_px = np.ptp(columns) / clip.header.scales[0, 0] - np.ptp(PIXELS[0, :14, 0])
+    assert width_px == pytest.approx(20, abs=3)

@@ -88,6 +88,7 @@ def bootstrap(
         if cycle < cycles or cycle == 1:
             pose = refine_pose_paper(clip, flows[-1], refinement=refinement)
         poses.append(pose)
+    assert network is not None
     return Cycles(flows, poses, network)
 
 

@@ -47,9 +47,9 @@ def parse_video(frames: FrameSettings | Keys | None, **keys: Any) -> VideoSettin
     Raises:
         InputError: A key is unknown, or a value is not allowed.
     """
-    if frames is not None:
-        is_object = isinstance(frames, Model)
-        keys["frames"] = frames.model_dump(exclude_unset=True) if is_object else frames
+    if isinstance(frames, Model):
+        frames = frames.model_dump(exclude_unset=True)
+    keys["frames"] = {} if frames is None else frames
     return VideoSettings.parse(fill_in_step(merge(OWN_VIDEO, keys)))
 
 

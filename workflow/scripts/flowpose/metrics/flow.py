@@ -241,7 +241,7 @@ def score_flow(
     crop = person.header.crop
     persons = draw_person_masks(person.pose, person.keypoints, crop.size[::-1])
     if true_flows and true_flows[0].person is not None:
-        persons = LazyStream(lambda t: true_flows[t].person, range(len(true_flows)))
+        persons = LazyStream(lambda t: np.asarray(true_flows[t].person), range(len(true_flows)))
     case = FlowCase(flows, truth.joints_2d, pose_joints, frames, persons, crop, true_flows)
     return {metric.name: MetricValues(metric.compute(case)) for metric in FLOW_METRICS}
 

@@ -9,15 +9,19 @@ import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from flowpose.arrays import File
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.settings import FlowSettings
 
-# A torch.nn.Module. Naming its class would import PyTorch.
-Module = Any
+# Only type checkers and editors see the class, because naming it would import PyTorch.
+if TYPE_CHECKING:
+    from torch.nn import Module as Module
+else:
+    Module = Any
+
 Device = Literal["auto", "cpu", "cuda"]
 
 _log = logging.getLogger(__name__)
