@@ -230,9 +230,9 @@ def test_people_are_of_the_frames_that_are_used(video, caplog, rate, searched):
 def count_runs(path, **frames):
     """Return the people, and in how many frames the landmark network has followed somebody."""
     networks = FakeMediaPipe()
-    networks.infer_near = Mock(wraps=networks.infer_near)
+    networks.infer_with_flip_test = run = Mock(wraps=networks.infer_with_flip_test)
     people = track_people(path, networks, frames=FrameSettings(**{"first": 0} | frames))
-    return people, networks.infer_near.call_count
+    return people, sum(call.args[1] is not None for call in run.call_args_list)
 
 
 @pytest.mark.parametrize(
@@ -308,7 +308,7 @@ def test_bones_outside_the_image_do_not_make_a_person_a_false_positive(video):
     """As in pull-ups: the network only guesses the legs, and they change by half their length."""
 
     class Guessing(FakeMediaPipe):
-        lengths = cycle([1, 2])
+        lengths = cycle([1, 1, 2, 2])  # The flip test runs twice on each frame.
 
         def infer(self, image):
             if (result := super().infer(image)) is not None:

@@ -8,9 +8,12 @@ import numpy as np
 import pytest
 from ai_edge_litert.interpreter import Interpreter
 from ai_edge_litert.schema_py_generated import Model
+from fake_mediapipe import BODY
+from scipy.spatial.transform import Rotation
 
 from flowpose.errors import InputError
-from flowpose.geometry.skeletons import MEDIAPIPE_33
+from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
+from flowpose.geometry.vectors import bone_lengths
 from flowpose.settings import DETECTOR, LANDMARKS
 from flowpose.tracking.mediapipe_pose import (
     DETECTOR_INPUT_PX,
@@ -109,15 +112,21 @@ def test_the_flip_test_averages_results_that_agree(original, mirrored, x):
     assert (result and result.roi[0, 0]) == x
 
 
-@pytest.mark.parametrize(
-    ("results", "flip", "x"),
-    [((101,), False, 101), ((153,), True, 102), ((108, 149), False, 107), ((130, 154), False, 101)],
-)
-def test_a_second_run_is_made_only_if_the_first_is_not_as_expected(results, flip, x):
-    """The person is expected at 100. In the mirrored image, 153 is 102. Further runs would fail."""
+def test_the_mean_of_the_flip_test_keeps_the_size_of_the_body():
+    """The network sees the body turned by 30 degrees, in the image and in its mirror image."""
+    turned = Rotation.from_euler("y", 30, degrees=True).apply(BODY)
+
+    class Turned(ScriptedMediaPipe):
+        def infer(self, image):
+            result = super().infer(image)
+            result.joints_3d[:] = turned
+            return result
+
     image = np.zeros((LANDMARK_INPUT_PX, LANDMARK_INPUT_PX, 3), np.uint8)
-    result = ScriptedMediaPipe(*results).infer_near(image, np.tile([100.0, 0], (33, 1)), flip)
-    assert result.roi[0, 0] == x
+    mean = Turned(100, 155).infer_with_flip_test(image).joints_3d
+    sizes = bone_lengths(convert_joints(np.array([mean, BODY]), MEDIAPIPE_33, METRO_14)).sum(1)
+    np.testing.assert_allclose(mean[:, 2], 0, atol=1e-9)
+    assert sizes[0] == pytest.approx(sizes[1])
 
 
 def test_other_files_are_refused(files, tmp_path):

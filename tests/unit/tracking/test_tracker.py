@@ -43,6 +43,23 @@ def test_a_person_is_where_the_spot_is_from_the_first_image_on(run_tracker):
         np.testing.assert_allclose(people[0], [200 + 5 * n, 240], atol=1)
 
 
+def test_a_person_who_stands_still_does_not_zigzag():
+    """Like the real network, this one gives another pose for the mirror image."""
+
+    class Lopsided(FakeMediaPipe):
+        def infer(self, image):
+            if (result := super().infer(image)) is not None:
+                result.joints_3d[15, 2] += 0.05  # the left wrist
+            return result
+
+    image = np.zeros((*SIZE, 3), np.uint8)
+    image[232:248, 292:308] = NEAR
+    tracker = Tracker(Lopsided(), rate=30)
+    people = [tracker.update(image)[0] for _ in range(4)]
+    people.append(tracker.observe(image, people[-1]))
+    np.testing.assert_allclose([person.joints_3d[15:17, 2] for person in people], 0.025, atol=1e-3)
+
+
 @pytest.mark.parametrize("offset_px", [0, 30])
 def test_people_who_cross_keep_their_track_ids(run_tracker, offset_px):
     """The one in front hides the other, whose landmarks would switch to the wrong person."""

@@ -127,7 +127,7 @@ class KeyframeTracker:
             observation = replace(observation, joints_2d=joints_2d, main_joints=main_joints)
             if has_failed and frame.number in self._used:
                 image = self._transform.apply(frame.image)
-                observation = self._tracker.observe(image, observation, t) or observation
+                observation = self._tracker.observe(image, observation) or observation
             observations.append(observation)
         return observations
 

@@ -22,8 +22,8 @@ from jaxtyping import Float, UInt8
 from flowpose._utils.stderr import silence_stderr
 from flowpose.arrays import File, Pixels
 from flowpose.errors import check, wrap_parse_errors
-from flowpose.geometry.skeletons import MEDIAPIPE_33
-from flowpose.geometry.vectors import norm
+from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
+from flowpose.geometry.vectors import bone_lengths, norm
 
 # The sides of the networks' square inputs.
 DETECTOR_INPUT_PX = 224
@@ -43,8 +43,6 @@ _LANDMARK_OUTPUT_SIZES = (39 * 5, 1, 64 * 64 * 39, 39 * 3)
 _HEATMAP_RADIUS_CELLS = 3
 # The two results of the flip test are of the same pose if they differ by less on average.
 _MAX_FLIP_DIFFERENCE_PX = 10
-# The network often confuses fast legs. If they are farther from the prediction, it runs twice.
-_MAX_LEG_MOTION_PX = 6
 # Where the table of a graph lists its outputs and its layers, in the schema of TensorFlow Lite.
 _OUTPUTS_SLOT, _LAYERS_SLOT = 8, 10
 _MIRRORED = MEDIAPIPE_33.mirror_permutation()
@@ -134,8 +132,9 @@ class MediaPipe:
     ) -> Landmarks | None:
         """Average the landmarks of an image and its mirror image, which is more accurate.
 
-        The two results may disagree, because one has swapped left and right or is of somebody else.
-        Then only one of them is used.
+        The two results differ by centimetres, so taking them in turns would make the pose zigzag.
+        They may also disagree, because one has swapped left and right or is of somebody else. Then
+        only one of them is used.
 
         Args:
             image: The upright crop of the person's ROI; RGB, 256 x 256 px.
@@ -147,29 +146,6 @@ class MediaPipe:
         """
         original, flipped = self.map(self._infer_flipped, [image, image], [False, True])
         return _combine(original, flipped, expected)
-
-    def infer_near(
-        self, image: UInt8[np.ndarray, "256 256 3"], expected: Pixels, flip: bool
-    ) -> Landmarks | None:
-        """Estimate the landmarks of a tracked person, mostly with one run of the network.
-
-        If `flip` alternates from frame to frame, smoothing over time does what the flip test does.
-        The test is completed only if the result is not the expected pose.
-
-        Args:
-            image: The upright crop of the person's ROI; RGB, 256 x 256 px.
-            expected: The predicted landmarks, px, shape (33, 2).
-            flip: Whether the network gets the mirror image first.
-
-        Returns:
-            The landmarks, or None if there is nobody in the image or in its mirror image.
-        """
-        result = self._infer_flipped(image, flip)
-        if result is not None and _is_same_pose(result.joints_2d, expected):
-            leg_motion = norm(result.joints_2d - expected)[_LEGS].mean()
-            if leg_motion <= _MAX_LEG_MOTION_PX:
-                return result
-        return _combine(result, self._infer_flipped(image, not flip), expected)
 
     def _infer_flipped(self, image: UInt8[np.ndarray, "256 256 3"], flip: bool) -> Landmarks | None:
         """Run the network on an image or on its mirror image. The result is for the image."""
@@ -271,9 +247,20 @@ def _combine(
     if first is None or second is None:
         return second if first is None else first
     if _is_same_pose(first.joints_2d, second.joints_2d):
-        return Landmarks((first.values + second.values) / 2, (first.roi + second.roi) / 2)
+        return _average(first, second)
     target = first.joints_2d if expected is None else expected
     return min(first, second, key=lambda result: norm(result.joints_2d - target).sum())
+
+
+def _average(first: Landmarks, second: Landmarks) -> Landmarks:
+    """Average two results, and keep the size of the body."""
+    mean = Landmarks((first.values + second.values) / 2, (first.roi + second.roi) / 2)
+    # The mean of two bones with different directions is shorter than they are.
+    poses = np.array([first.joints_3d, second.joints_3d, mean.joints_3d])
+    *sizes, mean_size = bone_lengths(convert_joints(poses, MEDIAPIPE_33, METRO_14)).sum(1)
+    if mean_size > 0:
+        mean.joints_3d[:] *= np.mean(sizes) / mean_size
+    return mean
 
 
 def _flip_back(landmarks: Landmarks) -> Landmarks:

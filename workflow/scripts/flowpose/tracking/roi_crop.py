@@ -84,7 +84,6 @@ def observe_person(
     *,
     flip_test: bool = True,
     prediction: Observation | None = None,
-    flip: bool = False,
 ) -> Observation | None:
     """Run the landmark network on an ROI of a whole frame.
 
@@ -92,8 +91,7 @@ def observe_person(
         roi: Where the person is expected, px.
         occluders: The people to mask.
         flip_test: Whether to average with the result for the mirrored crop, at twice the cost.
-        prediction: The expected pose. If the first result is like it, the flip test is left out.
-        flip: Whether that first result is of the mirrored crop.
+        prediction: The expected pose. It decides if the two results of the flip test disagree.
 
     Returns:
         The person in the ROI. None if there is nobody, or if the person is tiny, mostly occluded,
@@ -106,10 +104,9 @@ def observe_person(
         draw_person(mask, crop.from_image(occluder.main_joints), occluder.radius / crop.scale)
     paint_over(crop_image, mask)
 
-    if prediction is not None:
-        result = networks.infer_near(crop_image, crop.from_image(prediction.joints_2d), flip)
-    elif flip_test:
-        result = networks.infer_with_flip_test(crop_image)
+    if flip_test:
+        expected = None if prediction is None else crop.from_image(prediction.joints_2d)
+        result = networks.infer_with_flip_test(crop_image, expected)
     else:
         result = networks.infer(crop_image)
     if result is None:

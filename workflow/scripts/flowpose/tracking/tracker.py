@@ -173,7 +173,6 @@ class Tracker:
         self._tracks: dict[int, _Track] = {}  # by track ID
         self._observations: dict[int, Observation] = {}  # in the current frame, by track ID
         self._frame = -1  # the number of the current frame
-        self._flip = False  # whether the landmark network gets the mirror image first
         self._shot = 0
         self._false_positives: list[_Track] = []
         self._next_track_id = 0
@@ -198,7 +197,6 @@ class Tracker:
             tracks are included.
         """
         self._frame += elapsed_frames
-        self._flip = not self._flip
         thumbnail = _make_thumbnail(image)
         self._resume_earlier_scene(thumbnail)
         self._observations = {}
@@ -236,17 +234,13 @@ class Tracker:
             for track in self._tracks.values()
         )
 
-    def observe(self, image: RgbImage, expected: Observation, number: int) -> Observation | None:
+    def observe(self, image: RgbImage, expected: Observation) -> Observation | None:
         """Look for a person in a skipped RGB frame; None if they are not found. No track changes.
 
         Args:
             expected: Where the person probably is.
-            number: How many frames after the previous update it is.
         """
-        flip = number % 2 == 1
-        return observe_person(
-            self._networks, image, expected.roi, [], prediction=expected, flip=flip
-        )
+        return observe_person(self._networks, image, expected.roi, [], prediction=expected)
 
     def _detect(self, image: RgbImage) -> Iterator[Roi]:
         """Yield the ROIs in which there may be somebody who has not been observed."""
@@ -322,7 +316,7 @@ class Tracker:
         """Look for a person in their predicted ROI, without masking anybody."""
         prediction = predictions[track_id]
         observation = observe_person(
-            self._networks, image, prediction.roi, [], prediction=prediction, flip=self._flip
+            self._networks, image, prediction.roi, [], prediction=prediction
         )
         if observation is None:
             return
