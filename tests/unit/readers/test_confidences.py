@@ -1,21 +1,26 @@
-"""All readers treat confidences outside the range from 0 to 1 alike."""
+"""Confidences are clipped to 0 to 1 within the range of their format, and refused outside it."""
 
 import json
 
 import numpy as np
 import pytest
 
+from flowpose.api.arrays import parse_keypoints
 from flowpose.errors import InputError
 from flowpose.formats import read_source
+from flowpose.geometry.skeletons import COCO_17
 
-FORMATS = ["coco", "dcpose", "mediapipe", "npz", "openpose", "ultralytics"]
+WITH_HEATMAPS = ["array", "coco", "dcpose", "mmpose", "npz", "openpose"]
+WITH_PROBABILITIES = ["mediapipe", "ultralytics"]
 
 
-def read(name, scores, folder):
+def read(name, scores, folder, position=50.0):
     """Write one person whose first joints have these scores, and read their confidences."""
     n_joints = {"mediapipe": 33, "openpose": 25}.get(name, 17)
-    points, padded = np.full((n_joints, 2), 50.0), np.resize(scores, n_joints)
+    points, padded = np.full((n_joints, 2), position), np.resize(scores, n_joints)
     keypoints = np.column_stack([points, padded])
+    if name == "array":
+        return parse_keypoints([keypoints], COCO_17, 1).confidence[0, : len(scores)]
     flat = keypoints.ravel().tolist()
     person = {"keypoints": points.tolist(), "keypoint_scores": padded.tolist()}
     x, y, visible = keypoints.T.tolist()
@@ -40,17 +45,42 @@ def read(name, scores, folder):
     return read_source("keypoints", {"format": name, **keys}).confidence[0, : len(scores)]
 
 
-@pytest.mark.parametrize("name", [*FORMATS, "mmpose"])
+@pytest.mark.parametrize("name", WITH_HEATMAPS)
 def test_the_peaks_of_heatmaps_are_clipped(name, tmp_path):
-    confidence = read(name, [1.017, 0.4, -0.01, 2], tmp_path)
-    np.testing.assert_allclose(confidence, [1, 0.4, 0, 1], atol=1e-6)
+    np.testing.assert_allclose(read(name, [1.017, 0.4, -0.01], tmp_path), [1, 0.4, 0], atol=1e-6)
 
 
-@pytest.mark.parametrize("name", FORMATS)
-def test_a_confidence_far_above_1_is_refused(name, tmp_path):
-    with pytest.raises(InputError, match=rf"{tmp_path}.*confidences from 0 to 1, found 2\.5"):
-        read(name, [0.4, 2.5], tmp_path)
+@pytest.mark.parametrize("score", [-0.5, -4, 87, np.inf, -np.inf])
+@pytest.mark.parametrize("name", WITH_HEATMAPS + WITH_PROBABILITIES)
+def test_logits_percentages_and_infinities_are_refused(name, score, tmp_path):
+    message = rf"({tmp_path}|keypoints).*(confidences from 0 to 1, found {score}|not finite)"
+    with pytest.raises(InputError, match=message):
+        read(name, [0.4, score], tmp_path)
 
 
-def test_the_scores_of_mmpose_have_no_upper_limit(tmp_path):
-    assert read("mmpose", [7.3, 0.4], tmp_path).tolist() == [1, 0.4]
+@pytest.mark.parametrize(
+    ("name", "largest", "too_large"),
+    [
+        *((name, 1, 1.017) for name in WITH_PROBABILITIES),
+        ("array", 1.1, 1.5),
+        ("npz", 1.1, 1.5),
+        ("coco", 2, 2.5),
+        ("mmpose", 7.3, 50),
+    ],
+)
+def test_each_format_has_its_own_limit(name, largest, too_large, tmp_path):
+    assert read(name, [largest, 0.5], tmp_path).tolist() == [1, 0.5]
+    with pytest.raises(InputError, match=f"found {too_large}"):
+        read(name, [too_large, 0.5], tmp_path)
+
+
+@pytest.mark.parametrize("name", ["array", "coco", "mediapipe", "npz"])
+def test_a_missing_keypoint_may_have_any_score(name, tmp_path):
+    assert read(name, [-1], tmp_path, position=-1.0).tolist() == [0]
+
+
+def test_the_confidences_of_ground_truth_are_checked(tmp_path):
+    file = tmp_path / "truth.npz"
+    np.savez(file, joints=["neck"], joints_2d=[[[50, 50]]] * 2, confidence=[[3.1], [-0.7]])
+    with pytest.raises(InputError, match=r"truth\.npz: confidence: expected confidences"):
+        read_source("truth", {"format": "npz", "file": file})

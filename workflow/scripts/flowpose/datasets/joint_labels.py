@@ -21,6 +21,7 @@ from flowpose.readers.npz import (
     read_joints_npz,
     read_npz,
 )
+from flowpose.types.estimates import PEAKS_OR_FLAGS, clip_confidence
 from flowpose.types.ground_truth import Labels
 
 _M_PER_MM = 1e-3
@@ -118,15 +119,14 @@ def read_npz_labels(file: File) -> Labels:
     check(given, file, f"expected an array joints_3d or joints_2d, found {', '.join(arrays)}")
     first = given[0]
     n_frames = len(get_numbers(arrays, file, first, "frames", len(skeleton), _DIMENSIONS[first]))
-    has_label = np.ones((n_frames, len(skeleton)), bool)
+    shape = n_frames, len(skeleton)
+    points = {name: get_numbers(arrays, file, name, *shape, _DIMENSIONS[name]) for name in given}
     if "confidence" in arrays:
-        has_label = get_numbers(arrays, file, "confidence", *has_label.shape) > 0
-    points = {
-        name: mask_points(
-            get_numbers(arrays, file, name, *has_label.shape, _DIMENSIONS[name]), has_label
+        scores = get_numbers(arrays, file, "confidence", *shape)
+        has_label = (
+            clip_confidence(scores, points[first], PEAKS_OR_FLAGS, f"{file}: confidence") > 0
         )
-        for name in given
-    }
+        points = {name: mask_points(values, has_label) for name, values in points.items()}
     return make_labels(points, skeleton, {name: f"{file}: {name}" for name in given})
 
 

@@ -15,7 +15,7 @@ from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.skeletons import COCO_17, Skeleton, find_skeleton
 from flowpose.geometry.vectors import is_finite
 from flowpose.storage.hdf5 import open_unlocked
-from flowpose.types.estimates import Detections, clip_confidence
+from flowpose.types.estimates import PEAKS_OR_FLAGS, PROBABILITIES, Detections, clip_confidence
 
 BODY_25 = Skeleton.from_names(
     "nose neck r_shoulder r_elbow r_wrist l_shoulder l_elbow l_wrist mid_hip r_hip r_knee r_ankle "
@@ -37,6 +37,10 @@ _COCO_SKELETONS = {17: COCO_17, 26: HALPE_26, 68: HALPE_26, 133: COCO_17, 136: H
 # The `info` of our own COCO files. If the first frames are skipped, the names of the images do not
 # tell whether they count from 0 or from 1.
 COCO_INFO = {"description": "Keypoints by flowpose. The frames of the video count from 0."}
+
+# The scores of RTMW, which is MMPose's model `wholebody`, are not normalised. This limit only tells
+# them from percentages.
+_MMPOSE_SCORES = PEAKS_OR_FLAGS[0], 30.0
 
 # A line of a YOLO label file has the class, 4 numbers for the box, and then the keypoints.
 _YOLO_KEYPOINTS_START = 5
@@ -130,11 +134,10 @@ def read_mmpose(file: File) -> Detections:
         "use the model human, body26 or wholebody",
     )
     skeleton = _MMPOSE_SKELETONS[points.shape[1]]
-    # The scores of RTMW, which is the model `wholebody`, have no upper limit.
-    confidence = confidence.clip(max=1)
     with wrap_parse_errors(file, "an MMPose file with a score for each joint"):
         keypoints = np.dstack([points[:, : len(skeleton)], confidence[:, : len(skeleton)]])
-    return replace(_make_detections(file, frames, skeleton, keypoints), n_frames=n_frames)
+    detections = _make_detections(file, frames, skeleton, keypoints, _MMPOSE_SCORES)
+    return replace(detections, n_frames=n_frames)
 
 
 def parse_mmpose(file: File) -> tuple[Indices, np.ndarray, np.ndarray, int]:
@@ -211,7 +214,7 @@ def read_openpose(folder: Folder) -> Detections:
         InputError: Files are missing or malformed, have no people, or have normalized coordinates.
     """
     files = _list_files(folder, ("*_keypoints.json", "*.json"), "made by --write_json?")
-    detections = _read_frame_files(folder, files, _parse_openpose_json)
+    detections = _read_frame_files(folder, files, _parse_openpose_json, PEAKS_OR_FLAGS)
     max_coordinate = np.abs(detections.points[detections.confidence > 0]).max(initial=0)
     check(
         max_coordinate > 1,
@@ -238,19 +241,25 @@ def read_ultralytics(folder: Folder) -> Detections:
     """
     files = _list_files(folder, ("*.txt", "*.json"), "made with save_txt=True?")
     if files[0].suffix == ".json":
-        return _read_frame_files(folder, files, _parse_yolo_json)
-    detections = _read_frame_files(folder, files, _parse_yolo_labels)
+        return _read_frame_files(folder, files, _parse_yolo_json, PROBABILITIES)
+    detections = _read_frame_files(folder, files, _parse_yolo_labels, PROBABILITIES)
     # The files of a video are `<video>_1.txt`, `<video>_2.txt` and so on.
     is_video = all(re.fullmatch(r".*_[1-9]\d*", name) for name in detections.files)
     return replace(detections, normalized=True, first_file=1 if is_video else None)
 
 
 def _make_detections(
-    source: File, frames: Sequence[int] | Indices, skeleton: Skeleton, keypoints: np.ndarray
+    source: File,
+    frames: Sequence[int] | Indices,
+    skeleton: Skeleton,
+    keypoints: np.ndarray,
+    limits: tuple[float, float] = PEAKS_OR_FLAGS,
 ) -> Detections:
     """Split x, y and confidence, shape (n, K, 3). Keypoints with a NaN get the confidence 0."""
-    confidence = clip_confidence(np.where(is_finite(keypoints), keypoints[..., 2], 0), str(source))
-    return Detections(str(source), np.array(frames, int), skeleton, keypoints[..., :2], confidence)
+    points = keypoints[..., :2]
+    confidence = clip_confidence(keypoints[..., 2], points, limits, str(source))
+    confidence = np.where(is_finite(keypoints), confidence, 0)
+    return Detections(str(source), np.array(frames, int), skeleton, points, confidence)
 
 
 def _parse_coco_skeleton(categories: list[dict], where: str) -> Skeleton:
@@ -303,7 +312,10 @@ def _list_files(folder: File, patterns: tuple[str, str], remedy: str) -> list[Pa
 
 
 def _read_frame_files(
-    folder: File, files: list[Path], parse: Callable[[Path], _FramePeople]
+    folder: File,
+    files: list[Path],
+    parse: Callable[[Path], _FramePeople],
+    limits: tuple[float, float],
 ) -> Detections:
     """Parse one file per frame, and collect the people of all of them."""
     instances = [(index, person) for index, path in enumerate(files) for person in parse(path)]
@@ -312,7 +324,8 @@ def _read_frame_files(
     check(len(counts) == 1, folder, f"people with {counts} joints", "made by several models?")
     skeleton = (_OPENPOSE_SKELETONS | _MMPOSE_SKELETONS)[counts[0]]
     keypoints = np.stack([person for _, person in instances])
-    detections = _make_detections(folder, [index for index, _ in instances], skeleton, keypoints)
+    frames = [index for index, _ in instances]
+    detections = _make_detections(folder, frames, skeleton, keypoints, limits)
     return replace(detections, files=tuple(path.stem for path in files))
 
 

@@ -19,7 +19,7 @@ from flowpose.errors import InputError, check, wrap_parse_errors
 from flowpose.geometry.skeletons import METRO_14, Skeleton
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.readers.npz import read_pickled
-from flowpose.types.estimates import Detections, Joints, clip_confidence
+from flowpose.types.estimates import PEAKS_OR_FLAGS, Detections, Joints, clip_confidence
 
 # In PoseTrack's order. Hips, head and neck have other names because METRO defines them differently.
 DCPOSE_17 = Skeleton.from_names(
@@ -69,12 +69,13 @@ def read_dcpose(file: File, numbering: str | None = None) -> Detections:
         keypoints = np.array([entry["keypoints"] for entry in entries], np.float64)
         keypoints = keypoints.reshape(len(frames), len(DCPOSE_17), 3)
     check(np.isfinite(keypoints).all(), file, "keypoints that are not finite")
+    confidence = clip_confidence(keypoints[..., 2], keypoints[..., :2], PEAKS_OR_FLAGS, str(file))
     return Detections(
         source=str(file),
         frames=np.array(frames, int),
         skeleton=DCPOSE_17,
         points=keypoints[..., :2],
-        confidence=clip_confidence(keypoints[..., 2], str(file)).clip(min=_MIN_DCPOSE_CONFIDENCE),
+        confidence=confidence.clip(min=_MIN_DCPOSE_CONFIDENCE),
         numbering=cast(Literal["video", "used", "either"], numbering or "either"),
     )
 

@@ -23,6 +23,7 @@ from flowpose.readers.npz import (
 )
 from flowpose.types.estimates import (
     FLAT_POSE_REMEDY,
+    PROBABILITIES,
     Detections,
     Joints,
     clip_confidence,
@@ -123,7 +124,7 @@ def read_mediapipe_detections(file: File, camera: str) -> Detections:
         frames=np.arange(len(points)),
         skeleton=MEDIAPIPE_33,
         points=points,
-        confidence=clip_confidence(visibility, f"{file}: visibility"),
+        confidence=clip_confidence(visibility, points, PROBABILITIES, f"{file}: visibility"),
         n_frames=len(points),
         image_size=(width, height),
     )

@@ -24,8 +24,12 @@ FLAT_POSE_REMEDY = (
 # A pose is centred on the hips if their middle is this near to the origin. This is half the width
 # of a child's hips.
 _MAX_HIP_OFFSET_M = 0.03
-# The peak of a heatmap may be a little above 1, and COCO's flag for a visible joint is 2.
-_MAX_CONFIDENCE = 2
+# The scores that a format may have. All are clipped to confidences from 0 to 1.
+PROBABILITIES = 0.0, 1.0
+# The peak of a heatmap, such as ViTPose's, may be a little outside that range.
+HEATMAP_PEAKS = -0.1, 1.2
+# COCO's flag for a visible joint is 2. Formats that many detectors write get this wider range.
+PEAKS_OR_FLAGS = -0.1, 2.0
 
 
 @dataclass(frozen=True)
@@ -218,12 +222,12 @@ def make_detections(
         confidence_source: Where the confidence is from, for messages.
 
     Raises:
-        InputError: A confidence is NaN, or far above 1.
+        InputError: A confidence is NaN, or outside the range of HEATMAP_PEAKS.
     """
     detected = is_detected(points)
     scores = np.where(detected, 1.0 if confidence is None else confidence.astype(float), 0)
-    check(np.isfinite(scores).all(), confidence_source, "NaN where joints_2d are known", "use 0")
-    scores = clip_confidence(scores, confidence_source)
+    check(not np.isnan(scores).any(), confidence_source, "NaN where joints_2d are known", "use 0")
+    scores = clip_confidence(scores, points, HEATMAP_PEAKS, confidence_source)
     frames = np.arange(len(points))
     return Detections(source, frames, skeleton, points.astype(float), scores, n_frames=len(frames))
 
@@ -287,17 +291,26 @@ def is_detected(points: Pixels) -> Bool[np.ndarray, "*n"]:
     return np.asarray(is_finite(points) & ~is_placeholder)
 
 
-def clip_confidence(scores: Float[np.ndarray, "*n"], where: str) -> Float[np.ndarray, "*n"]:
+def clip_confidence(
+    scores: Float[np.ndarray, "*n"],
+    points: Float[np.ndarray, "*n d"],
+    limits: tuple[float, float],
+    where: str,
+) -> Float[np.ndarray, "*n"]:
     """Clip a tool's scores to confidences from 0 to 1. NaN stays NaN.
 
-    The scores of heatmaps, such as ViTPose's, may exceed 1.
+    Args:
+        points: The joints. Those that are missing may have any score, such as -1.
+        limits: The lowest and the highest score that the format allows, such as PROBABILITIES.
+        where: The file and the field in it, for the message.
 
     Raises:
-        InputError: A score is far above 1, such as a percentage.
+        InputError: A score is outside the limits, such as a percentage or a logit.
     """
-    largest = np.nanmax(scores, initial=0)
-    problem = f"expected confidences from 0 to 1, found {largest:g}"
-    check(largest <= _MAX_CONFIDENCE, where, problem, "scale them to that range")
+    is_outside = is_detected(points[..., :2]) & ((scores < limits[0]) | (scores > limits[1]))
+    worst = max(scores[is_outside], key=abs, default=0)
+    problem = f"expected confidences from 0 to 1, found {worst:g}"
+    check(not is_outside.any(), where, problem, "convert percentages or logits to that range")
     return scores.clip(0, 1)
 
 
