@@ -208,9 +208,6 @@ def test_wrong_flows_labels_and_networks_get_a_message(clip, pose, flows):
         r"flows: expected numbers of shape \(19, H, W, 2\)": lambda: flowpose.refine_pose(
             clip, flows.transpose(0, 3, 1, 2)
         ),
-        "flows: the flow does not fit the images: it points backward": lambda: flowpose.refine_pose(
-            clip, -flows
-        ),
         "truth: .* in mm instead of m": lambda: flowpose.evaluate(clip, pose, 1000 * TRUE),
         "truth: .* behind the camera": lambda: flowpose.evaluate(clip, pose, NOISY),
         "truth: it does not fit the person": lambda: flowpose.evaluate(

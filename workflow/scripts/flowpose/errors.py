@@ -4,6 +4,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+# These words are in each warning about ground truth or a given flow. Such a fault spoils a whole
+# table, so the workflow finds them in the logs, and repeats them below it.
+DOES_NOT_FIT = "does not fit the video"
+
 
 class FlowposeError(Exception):
     """An error that the user can correct. The message says what is wrong, and what to do."""

@@ -5,7 +5,7 @@ import json
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
-from textured_man import FOCAL_PX, JOINTS, N_FRAMES, SIZE, draw_frames, make_texture, project
+from textured_man import FOCAL_PX, JOINTS, N_FRAMES, draw_frames, project
 from video_files import write_video
 
 from flowpose import estimate_pose, refine_pose
@@ -13,7 +13,6 @@ from flowpose.errors import InputError
 from flowpose.geometry.camera import look_at_rotation
 from flowpose.geometry.skeletons import COCO_17, HIPS, HUMAN36M_17, METRO_14
 from flowpose.geometry.vectors import norm, root_relative
-from flowpose.pose.assembly.agreement import check_flows
 
 
 @pytest.fixture(scope="module")
@@ -126,46 +125,3 @@ def test_markers_whose_depths_never_change_get_a_warning(estimate, tmp_path, cap
     (path := tmp_path / "walk.trc").write_text("\n".join(lines))
     estimate(pose={"format": "trc", "file": str(path)})
     assert ("walk.trc: the depths of the markers never change" in caplog.text) == is_2d
-
-
-@pytest.fixture
-def moving():
-    """Three frames and their flows. The image moves right, and a small part also moves down."""
-    frames = np.array([np.roll(make_texture(0), 4 * t, axis=1) for t in range(3)])
-    flows = np.full((2, *SIZE[::-1], 2), [4, 0], np.float32)
-    for t, frame in enumerate(frames):
-        frame[60 + 2 * t : 140 + 2 * t, 100 + 4 * t : 180 + 4 * t] = make_texture(1, (80, 80))
-    flows[0, 60:140, 100:180, 1] = flows[1, 62:142, 104:184, 1] = 2
-    return frames, flows
-
-
-@pytest.mark.parametrize(
-    ("change", "mistake"),
-    [
-        (lambda flow: -flow, "it points backward"),
-        (lambda flow: flow[..., ::-1], "its x and y are exchanged"),
-        (lambda flow: flow * [1, -1], "its y points up"),
-        (lambda flow: flow / 2, "it has 0.5 times the right length"),
-        (lambda flow: flow / SIZE, "it has 0.0033 times the right length"),
-    ],
-)
-def test_flows_of_another_convention_are_refused(moving, change, mistake):
-    frames, flows = moving
-    with pytest.raises(InputError, match=f"flows: the flow does not fit the images: {mistake} "):
-        check_flows(change(flows).astype(np.float32), frames, "flows")
-
-
-def test_inexact_flows_pass_and_unrelated_ones_get_a_warning(moving, rng, caplog):
-    frames, flows = moving
-    noise = rng.normal(0, 1, flows.shape).astype(np.float32)
-    check_flows(flows + noise, frames, "flows")
-    assert not caplog.text
-    check_flows(4 * noise, frames, "flows")
-    assert "is it of other frames or another video?" in caplog.text
-
-
-def test_the_motion_of_the_crop_is_not_part_of_the_mistake(moving):
-    frames, flows = moving
-    crop_motion = np.full_like(flows, [7, 0])
-    with pytest.raises(InputError, match="it points backward"):
-        check_flows(crop_motion - (flows - crop_motion), frames, "flows", crop_motion)

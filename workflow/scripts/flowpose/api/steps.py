@@ -227,7 +227,7 @@ def parse_flows(clip: Clip, flows: FlowsLike) -> list[FlowResult]:
     """Check the flows of a clip. An array gets the checks of files, and px of the frames.
 
     Raises:
-        InputError: Their number, size, direction or unit does not fit the frames.
+        InputError: Their number or size does not fit the frames.
     """
     n_pairs, header = len(clip.frames) - 1, clip.header
     if isinstance(flows, Sequence) and all(isinstance(result, FlowResult) for result in flows):

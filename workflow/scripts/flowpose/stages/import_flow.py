@@ -10,8 +10,8 @@ from flowpose.arrays import Flow, Flows, Folder, Frames
 from flowpose.datasets.flow_files import list_flows, read_flow, select_pair_files
 from flowpose.errors import check
 from flowpose.flow.adaptation.crops import convert_flow
+from flowpose.flow.photometric_check import check_flows
 from flowpose.geometry.frames import CropTransform, FramesHeader
-from flowpose.pose.assembly.agreement import check_flows
 
 
 def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:
@@ -26,8 +26,8 @@ def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:
         The T-1 flows. Each is read when it is needed.
 
     Raises:
-        InputError: The number or size of the files does not fit, a file is damaged or has invalid
-            pixels, or the flows have another direction or unit.
+        InputError: The number or size of the files does not fit, or a file is damaged or has
+            invalid pixels.
     """
     paths = list(select_pair_files(list_flows(folder), header))
 
@@ -52,10 +52,9 @@ def check_flow_size(flow: Flow, header: FramesHeader, where: str) -> None:
 
 
 def convert_given_flows(flows: Flows, header: FramesHeader, frames: Frames, where: str) -> Flows:
-    """Convert T-1 flows in px of the video or of the frames to the latter, and check them.
+    """Convert T-1 flows in px of the video or of the frames to the latter.
 
-    Raises:
-        InputError: They have another direction or unit than the motion in the frames.
+    They get a warning if they do not fit the motion in the frames.
     """
     video = CropTransform.from_video_size(header.video.size, None, None)
 

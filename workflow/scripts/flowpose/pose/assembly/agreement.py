@@ -1,28 +1,22 @@
-"""Whatever is given must agree with the video.
+"""Another tool's estimates must agree with the video.
 
-A pose is compared with its keypoints. Keypoints and flows are compared with the motion in the
-images. What cannot be right is refused, and what is doubtful gets a warning. The person's size is
-the diagonal of the box around their joints in the image.
+A pose is compared with its keypoints, and keypoints are compared with the motion in the images.
+What cannot be right is refused, and what is doubtful gets a warning. The person's size is the
+diagonal of the box around their joints in the image.
 """
 
 import logging
-from collections.abc import Iterator
 from itertools import compress
 
-import cv2
 import numpy as np
-from jaxtyping import Float
 from numpy.lib.stride_tricks import sliding_window_view
 
-from flowpose._utils.streams import Stream
-from flowpose.arrays import Flow, Flows, Frames, Joints2D, Joints3D, Values, Weights
+from flowpose.arrays import Joints2D, Joints3D, Values, Weights
 from flowpose.errors import check
-from flowpose.flow.dis import search_flow
 from flowpose.geometry.camera import PinholeCamera, solve_translation
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import METRO_14, swap_permutations
 from flowpose.geometry.vectors import is_finite, mask_points, measure_person_size, norm
-from flowpose.geometry.warping import photometric_error
 from flowpose.pose.assembly.plausibility import measure_limb_length
 from flowpose.types.flow import JointFlow
 from flowpose.types.pose import Keypoints
@@ -63,36 +57,6 @@ _MAX_CONTRADICTED_FRACTION = 0.12
 _OPPOSITE_FRACTION, _STILL_FRACTION = -0.25, 0.03
 # Fewer motions show nothing.
 _MIN_MOTIONS = 60
-
-# --- Flows and images ---
-# This many evenly spaced pairs of frames are compared with dense inverse search.
-_N_PAIRS = 8
-# A pixel counts if the search moves it at least this far, px,
-_MIN_FLOW_PX = 1
-# and if that explains its surroundings of this size,
-_PATCH_PX = 5, 5
-# with less than half the error of no motion. That error must be above the noise, in grey levels.
-_MIN_CHANGE = 4
-# One axis of its motion counts if it has this fraction of the length.
-_MIN_AXIS_FRACTION = 0.4
-# Fewer pixels show nothing.
-_MIN_PIXELS = 200
-# Right flows mostly differ from the search by less than the first fraction of its length. Above it,
-# a usual mistake is certain if mending it halves the difference, and leaves less than half of the
-# length. Otherwise, a flow is doubtful above the second fraction.
-_MAX_FLOW_DIFFERENCE, _DOUBTFUL_FLOW_DIFFERENCE = 0.3, 0.7
-# A flow has another unit if it is longer or shorter by this factor.
-_MIN_UNIT_FACTOR = 1.4
-# The usual mistakes, each with the matrix that mends it.
-_FLOW_MISTAKES = {
-    "": np.eye(2),
-    "it points backward": -np.eye(2),
-    "its x and y are exchanged": np.eye(2)[::-1],
-    "its x points left": np.diag([-1, 1]),
-    "its y points up": np.diag([1, -1]),
-}
-
-_Vectors = Float[np.ndarray, "n 2"]
 
 _log = logging.getLogger(__name__)
 
@@ -178,41 +142,6 @@ def check_keypoints(
         return
 
 
-def check_flows(flows: Flows, frames: Frames, where: str, crop_motion: Flows | None = None) -> None:
-    """Check that given flows describe the motion from each frame to the next.
-
-    Args:
-        flows: The T-1 flows, px of the frames.
-        where: Their folder, for the messages.
-        crop_motion: The part of each flow that was not given, but comes from the moving crop.
-
-    Raises:
-        InputError: The flows fit the frames only with another direction, axes or unit.
-    """
-    given, found = map(np.concatenate, zip(*_sample_flows(flows, frames, crop_motion), strict=True))
-    # A wrong y must not hide behind a large motion in x. So each axis is judged where it moves.
-    moves = np.abs(found) > _MIN_AXIS_FRACTION * norm(found)[:, None]
-    moves &= moves.sum(0) >= _MIN_PIXELS
-    if not moves.any():
-        return
-    searched = np.ma.masked_array(found, ~moves)
-    difference = _compare_flows(given, searched)
-    _log.info("%s: the flow differs by %.2f from dense inverse search", where, difference)
-    if difference <= _MAX_FLOW_DIFFERENCE:
-        return
-    mended_difference, mistake = min(_try_mistakes(given, searched), default=(np.inf, ""))
-    check(
-        mended_difference > min(difference, 1) / 2,
-        where,
-        f"the flow does not fit the images: {mistake}",
-        "give the motion from each frame to the next in px of the flow's own image, with x right "
-        "and y down",
-    )
-    if np.median(norm(given - found) / norm(found)) > _DOUBTFUL_FLOW_DIFFERENCE:
-        message = "%s: the flow does not fit the images (is it of other frames or another video?)"
-        _log.warning(message, where)
-
-
 def _measure_misfit(joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera) -> Weights:
     """Move a pose to its keypoints, and measure the distance of each, in heights of the person."""
     placed = joints + solve_translation(joints, keypoints, is_finite(keypoints), camera)[:, None]
@@ -269,39 +198,3 @@ def _measure_following(
     flow_way, keypoint_way = sliding_window_view(lengths, n, axis=1).sum(-1)[:, moves]
     followed, motion = followed[moves], motion[moves]
     return np.vecdot(followed, motion) / np.vecdot(motion, motion), flow_way / keypoint_way
-
-
-def _sample_flows(
-    flows: Stream[Flow], frames: Frames, crop_motion: Flows | None
-) -> Iterator[tuple[_Vectors, _Vectors]]:
-    """Yield the given flow and that of a search, at the pixels whose motion is certain."""
-    for t in np.unique(np.linspace(0, len(flows) - 1, _N_PAIRS).astype(int)).tolist():
-        pair = frames[t], frames[t + 1]
-        still = np.zeros_like(flows[t]) if crop_motion is None else crop_motion[t]
-        found = search_flow(*pair, still)
-        error, change = (
-            cv2.blur(photometric_error(*pair, flow), _PATCH_PX) for flow in (found, still)
-        )
-        moves = (norm(found - still) > _MIN_FLOW_PX) & (change > _MIN_CHANGE) & (error < change / 2)
-        yield (flows[t] - still)[moves], (found - still)[moves]
-
-
-def _compare_flows(given: _Vectors, searched: np.ma.MaskedArray) -> float:
-    """Compute the median of their relative difference, in the axis in which it is larger."""
-    return float(np.ma.median(abs(given / searched - 1), axis=0).max())
-
-
-def _try_mistakes(given: _Vectors, searched: np.ma.MaskedArray) -> Iterator[tuple[float, str]]:
-    """Mend each usual mistake. Yield the difference that remains, and the mistake."""
-    for mistake, matrix in _FLOW_MISTAKES.items():
-        turned = given @ matrix
-        # Fractions of an image have another factor in x than in y.
-        factors = np.ma.median(turned / searched, axis=0)
-        if factors.min() <= 0:
-            continue
-        if abs(np.ma.log(factors)).min() > np.log(_MIN_UNIT_FACTOR):
-            unit = f"it has {factors.mean():.2g} times the right length"
-            mistakes = " and ".join(filter(None, (mistake, unit)))
-            yield _compare_flows(turned / factors.filled(1), searched), mistakes
-        elif mistake:
-            yield _compare_flows(turned, searched), mistake

@@ -1,0 +1,96 @@
+"""Checking a given flow, or a true one, by its photometric error.
+
+The error that a right flow leaves depends on the video. So it is compared with the errors of no
+motion, and of the same flow when it is scaled or taken from a neighbouring pair of frames.
+"""
+
+import logging
+
+import cv2
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import Flow, Flows, Frames
+from flowpose.errors import DOES_NOT_FIT
+from flowpose.flow.dis import search_flow
+from flowpose.geometry.vectors import is_finite, norm
+from flowpose.geometry.warping import photometric_error
+
+# This many evenly spaced pairs of frames are compared.
+_N_PAIRS = 8
+# The images are blurred, because interpolation would otherwise remove noise from some flows only.
+_BLUR_SIGMA_PX = 1
+# Errors are averaged over patches of this size, px. No error is below the rounding of the colours.
+_PATCH_PX, _MIN_ERROR = (5, 5), 0.5
+# A pixel counts if its patch changes by this many grey levels, and if dense inverse search explains
+# half of that by a motion of this length. Noise and changes of the light are then left out.
+_MIN_CHANGE, _MIN_FLOW_PX = 4, 1
+# Fewer pixels show nothing.
+_MIN_PIXELS = 1000
+# Right flows leave less than half of the error of no motion. Wrong directions leave most of it.
+_MAX_REMAINING_FRACTION = 0.6
+# The factors by which the flow is scaled for the comparison.
+_SCALES = 0.8, 1.25
+# Right flows have up to 1.02 times the error of their best variant.
+_MAX_ERROR_RATIO = 1.08
+
+_log = logging.getLogger(__name__)
+
+
+def check_flows(flows: Flows, frames: Frames, where: str, crop_motion: Flows | None = None) -> None:
+    """Warn if flows do not describe the motion from each frame to the next.
+
+    Args:
+        flows: The T-1 flows in px of the frames, each of shape (H, W, 2); NaN where unknown.
+        frames: The T RGB frames, each of shape (H, W, 3).
+        where: The folder or the argument with the flows, for the message.
+        crop_motion: The part of each flow that was not given, but comes from a moving crop.
+    """
+    # The first and the last pair lack a neighbour.
+    margin = int(len(flows) > 2)
+    pairs = np.unique(np.linspace(margin, len(flows) - 1 - margin, _N_PAIRS).astype(int)).tolist()
+    shifts = (-1, 1) if margin else ()
+    errors = np.hstack([_measure_errors(flows, frames, crop_motion, t, shifts) for t in pairs])
+    if errors.shape[1] < _MIN_PIXELS:
+        return
+    # In a geometric mean, the large errors of occluded pixels do not hide the others.
+    given, still, *variants = np.exp(np.log(errors).mean(1, dtype=float))
+    message = (
+        "%s: the photometric error is %.2f of that of no motion, and %.2f of the best variant's"
+    )
+    _log.info(message, where, given / still, given / min(variants))
+    if given > _MAX_REMAINING_FRACTION * still or given > _MAX_ERROR_RATIO * min(variants):
+        message = (
+            "%s: the flow %s: where pixels move, its photometric error is %.1f grey levels, but "
+            "%.1f or less is possible (give the motion from each frame to the next, in px of the "
+            "flow's own image, with x right and y down)"
+        )
+        _log.warning(message, where, DOES_NOT_FIT, given, min(still / 2, *variants))
+
+
+def _measure_errors(
+    flows: Flows, frames: Frames, crop_motion: Flows | None, t: int, shifts: tuple[int, ...]
+) -> Float[np.ndarray, "flows n"]:
+    """Measure the errors of flow t, of no motion, and of its variants at the n pixels that move."""
+
+    def get_motion(pair: int) -> Flow:
+        return flows[pair] if crop_motion is None else flows[pair] - crop_motion[pair]
+
+    images = [cv2.GaussianBlur(frames[n], (0, 0), _BLUR_SIGMA_PX) for n in (t, t + 1)]
+    motion = get_motion(t)
+    still = np.zeros(motion.shape, np.float32) if crop_motion is None else crop_motion[t]
+    found = search_flow(*images, still) - still
+
+    def measure(candidate: Flow) -> Float[np.ndarray, "H W"]:
+        # Unknown pixels must not spoil the patches of their neighbours.
+        flow = still + np.where(np.isfinite(candidate), candidate, found)
+        return cv2.blur(photometric_error(*images, flow), _PATCH_PX)
+
+    change = measure(np.zeros_like(found))
+    moves = (norm(found) > _MIN_FLOW_PX) & (change > _MIN_CHANGE) & (measure(found) < change / 2)
+    moves &= is_finite(motion)
+    variants = [scale * motion for scale in _SCALES]
+    for neighbour in (get_motion(t + shift) for shift in shifts):
+        variants.append(np.where(np.isfinite(neighbour), neighbour, motion))
+    errors = measure(motion), change, *map(measure, variants)
+    return np.maximum([error[moves] for error in errors], _MIN_ERROR)
