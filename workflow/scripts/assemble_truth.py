@@ -1,13 +1,19 @@
 """Resample the true joints of any data set to the frames that are used."""
 
+from dataclasses import replace
+
 from flowpose.formats import read_source
 from flowpose.stages.assemble_truth import assemble_truth
-from flowpose.storage.frames_file import read_header
+from flowpose.storage.frames_file import open_frames, read_header
 from flowpose.storage.truth_file import write_truth
 from jobs import get_source, job, read_settings
 
-with job(snakemake) as provenance:
-    formats = read_settings(snakemake.input.settings)["formats"]
-    labels = read_source("truth", get_source(snakemake.input, "truth", formats))
-    truth = assemble_truth(labels, read_header(snakemake.input.frames))
+with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames:
+    values = read_settings(snakemake.input.settings)
+    labels = read_source("truth", get_source(snakemake.input, "truth", values["formats"]))
+    header = read_header(snakemake.input.frames)
+    # 3D labels without 2D ones are projected, to compare them with the frames.
+    if intrinsics := values["intrinsics"]:
+        header = replace(header, video=replace(header.video, intrinsics=tuple(intrinsics)))
+    truth = assemble_truth(labels, header, frames)
     write_truth(snakemake.output[0], truth, provenance)

@@ -112,7 +112,7 @@ CONCERNS = {
     "height": ".*/height",
     "truth": ".*/truth",
     "focal_length": ".*/estimators/.*",
-    "intrinsics": ".*/estimators/.*",
+    "intrinsics": ".*/(estimators/.*|truth.*)",
 }
 # These sections have parts, whose own keys are tried instead.
 PARTS = ("estimators", "flows", "finetunings", "refinements")

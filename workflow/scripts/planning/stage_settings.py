@@ -134,7 +134,7 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
             folder = sequence.locate_flows(name, dataset.config.flows[name])
             return Content(paths={"folder": folder})
         case ["truth"]:
-            return _describe_sources(sequence.truth)
+            return _describe_sources(sequence.truth, **sequence.select("intrinsics"))
         case ["true_flow"]:
             return _describe_sources(sequence.true_flow)
         case ["has_true_flow"]:

@@ -89,7 +89,7 @@ def _assemble_labels(
         points["joints_2d"] = to_floats(truth_2d, "truth_2d", *shape, 2)
     sources = {"joints_3d": "truth", "joints_2d": "truth_2d"}
     labels = make_labels(points, names, sources) if points else read_no_labels()
-    return assemble_truth(labels, clip.header)
+    return assemble_truth(labels, clip.header, clip.frames)
 
 
 def _add_masks(clip: Clip, true_flows: ArrayLike) -> list[GroundTruthFlow]:

@@ -5,23 +5,28 @@ from functools import partial
 
 import numpy as np
 
+from flowpose.arrays import Frames
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.geometry.vectors import mask_points
 from flowpose.pose.assembly.plausibility import check_size
+from flowpose.pose.assembly.truth_check import check_truth
 from flowpose.types.estimates import check_row_count, is_detected
 from flowpose.types.ground_truth import GroundTruth, Labels
 
 _log = logging.getLogger(__name__)
 
 
-def assemble_truth(labels: Labels, header: FramesHeader) -> GroundTruth:
-    """Resample the labels of a data set to the frames that are used.
+def assemble_truth(
+    labels: Labels, header: FramesHeader, frames: Frames | None = None
+) -> GroundTruth:
+    """Resample the labels of a data set to the frames that are used, and check them.
 
     Args:
         labels: The true joints, for each frame of the video or at their own times.
+        frames: The T RGB frames. Labels that do not move with them get a warning.
 
     Returns:
         The METRO_14 joints in m, and the 2D labels in px of the frames. Both are NaN in frames
@@ -64,4 +69,6 @@ def assemble_truth(labels: Labels, header: FramesHeader) -> GroundTruth:
     check_size(joints_3d, labels.source)
     joints_2d = header.crop.to_frame(resample(labels_2d))
     names_2d = labels.skeleton_2d.joints
-    return GroundTruth(joints_3d, joints_2d, names_2d, header.time, labels.moving_camera)
+    truth = GroundTruth(joints_3d, joints_2d, names_2d, header.time, labels.moving_camera)
+    check_truth(truth, header, frames, labels.source)
+    return truth

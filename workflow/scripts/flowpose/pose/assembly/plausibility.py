@@ -132,7 +132,12 @@ def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, whe
     Raises:
         InputError: The knees flex backward.
     """
-    _check_not_mirrored(joints, where)
+    check(
+        not is_mirrored(joints),
+        where,
+        "the knees bend backward: the pose is mirrored",
+        "use x right, y down and z forward, or other right-handed axes; or swap left and right",
+    )
     _check_not_normalized(joints, joints_2d, header, where)
 
 
@@ -170,8 +175,8 @@ def find_bad_frames(
     is_bad = has_hips & ~np.isin(range(len(has_hips)), rows[segments[0]])
     if is_bad.any():
         message = (
-            "%s: the person's place or size is impossible in these frames: %s. They are still "
-            "scored. The guided method interpolates them"
+            "%s: the person's place or size is impossible in these frames: %s. They count as "
+            "interpolated, and are still scored"
         )
         _log.warning(message, estimates.source, format_frames(header.index, is_bad))
     return is_bad
@@ -227,8 +232,8 @@ def measure_limb_length(joints: Joints3D) -> float:
     return float(np.mean(medians)) if medians else float("nan")
 
 
-def _check_not_mirrored(joints: Joints3D, where: str) -> None:
-    """Raise an InputError if the knees flex backward."""
+def is_mirrored(joints: Joints3D) -> bool:
+    """Tell whether the knees flex backward. The joints are in m, with the shape (T, 14, 3)."""
     spine = root_relative(joints)[:, NECK]
     forward = normalize(np.cross(spine, left_to_right(joints, HIPS)))[:, None]
     leg_axes = normalize(joints[:, ANKLES] - joints[:, HIPS])
@@ -237,12 +242,8 @@ def _check_not_mirrored(joints: Joints3D, where: str) -> None:
     offsets = np.nan_to_num(thighs - np.vecdot(thighs, leg_axes)[..., None] * leg_axes)
     forward_offset_m = np.vecdot(offsets, np.nan_to_num(forward)).mean()
     offset_m = norm(offsets).mean()
-    check(
-        forward_offset_m > -_MAX_BACKWARD_FRACTION * offset_m or offset_m < _MIN_KNEE_OFFSET_M,
-        where,
-        "the knees bend backward: the pose is mirrored",
-        "use x right, y down and z forward, or other right-handed axes; or swap left and right",
-    )
+    is_backward = forward_offset_m <= -_MAX_BACKWARD_FRACTION * offset_m
+    return bool(is_backward and offset_m >= _MIN_KNEE_OFFSET_M)
 
 
 def _check_not_normalized(
