@@ -110,7 +110,7 @@ def test_own_labels_in_3d_score_all_frames_of_an_estimate_with_a_bad_one(project
     run = project.snakemake()
     assert run.ok and f"impossible in these frames: {header.index[2]}." in run.text, run.text
     table = project.read_table().set_index("method")
-    assert (table["n_scored"] == 5).all() and table["n_interpolated"].tolist() == [1, 1, 2]
+    assert (table["n_scored"] == 5).all() and (table["n_interpolated"] == 2).all()
     shrunk_mm = 600 * np.linalg.norm(root_relative(pose.joints_3d)[2], axis=-1).mean()
     errors = table["mpjpe_mm"]
     assert errors["first estimate"] >= shrunk_mm / 5 > 1.5 * errors["guided"]

@@ -24,7 +24,7 @@ FLOWS = JointFlow(SCENE.pixels)
 def first(tmp_path, provenance):
     """The first estimate, as read from its files. In one frame, the keypoints jump away."""
     points, frames = SCENE.pixels.copy(), np.arange(T)
-    points[BAD, :, 0] += SIZE[0] - 2 - points[BAD, :, 0].max()
+    points[BAD, :, 0] += SIZE[0] - 5 - points[BAD, :, 0].max()
     sources = Sources(
         Joints("pose.npz", frames, METRO_14, SCENE.estimate().joints_3d, joints_2d=SCENE.pixels),
         Detections("keypoints.npz", frames, METRO_14, points, np.full((T, 14), 0.75)),

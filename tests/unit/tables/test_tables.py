@@ -204,7 +204,7 @@ def test_frames_are_counted_and_a_sequence_without_a_person_is_named(write_study
     fields = {"flags": {flag: np.arange(10) < n for flag, n in counts.items()}, "has_person": False}
     result = tabulate(*write_study(compare(0, errors=[4.1234567]), fields=fields))
     assert ',a,10,8,1,3,0,4.12346,4.12346,"nobody was found' in result.csv.read_text()
-    assert re.search("scored in 8 .* interpolated in 1 .* Nobody was found in a", result.prose)
+    assert re.search("scored in 8 .* not usable in 1 .* Nobody was found in a", result.prose)
 
 
 def test_scores_that_are_missing_are_an_error(write_study, tmp_path):

@@ -113,7 +113,7 @@ def test_remarks_say_what_was_done(results, walk):
         "left and right keypoints repaired: hips, legs, arms; "
         "left and right of the pose repaired: arms; "
         "keypoints ignored: r_wrist, head",
-        "no estimate: pose interpolated; keypoints ignored: r_ankle",
+        "no usable estimate; keypoints ignored: r_ankle",
     ]
 
 

@@ -58,7 +58,8 @@ def test_an_error_of_one_side_in_some_frames_is_no_offset(scene):
 def test_bad_frames_are_interpolated_and_marked(scene):
     estimate = scene.estimate()
     estimate.joints_3d[20:23] *= 0.3
-    refined = scene.refined(replace(estimate, traits=EstimateTraits(bad_frames=(20, 21, 22)))).pose
+    traits = EstimateTraits(bad_frames=(20, 21, 22))
+    refined = scene.refined(replace(estimate, missing=traits.bad_frames, traits=traits)).pose
     expected = scene.refined(scene.estimate()).pose
     assert np.abs(refined.joints_camera - expected.joints_camera).max() < 0.02
     assert refined.missing == (20, 21, 22) and not refined.traits.bad_frames

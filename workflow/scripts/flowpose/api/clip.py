@@ -26,6 +26,7 @@ from flowpose.geometry.interpolation import fill_gaps
 from flowpose.pose.assembly.numbering import index_in_used_frames
 from flowpose.pose.assembly.sources import Sources, read_sources
 from flowpose.pose.kinematics.retargeting import retarget_pose
+from flowpose.pose.refinement.smoothing import bridge_bad_frames
 from flowpose.settings import DETECTOR, LANDMARKS, VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.extract_frames import extract_frames
@@ -149,9 +150,8 @@ class Clip(FirstEstimate):
         given[rows[rows >= 0]] = joints.points[rows >= 0]
         given[~self.pose.estimated] = np.nan
         refined = pose.in_moving_camera().joints_3d.astype(float)
-        return retarget_pose(
-            fill_gaps(given, self.header.time), joints.skeleton, self.pose.joints_3d, refined
-        )
+        first = bridge_bad_frames(self.pose, self.header.time).joints_3d
+        return retarget_pose(fill_gaps(given, self.header.time), joints.skeleton, first, refined)
 
     def check_pose(self, pose: Pose) -> None:
         """Check that a pose can be of this clip.

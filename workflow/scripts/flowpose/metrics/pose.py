@@ -28,7 +28,7 @@ POSE_METRICS = MetricList()
 # The kinds of frames that the scores flag, and that the table counts.
 FRAME_FLAGS = {
     "scored": "Frames with a score for the 3D pose; the others lack ground truth.",
-    "interpolated": "Frames whose estimate was missing or impossible, and was interpolated.",
+    "interpolated": "Frames whose estimate was missing or impossible.",
     "repaired": "Frames in which left and right were corrected.",
     "masked": "Frames in which a 2D keypoint was ignored.",
 }

@@ -3,7 +3,7 @@
 import numpy as np
 
 from flowpose.errors import check
-from flowpose.pose.refinement.smoothing import smooth_pose
+from flowpose.pose.refinement.smoothing import bridge_bad_frames, smooth_pose
 from flowpose.settings import FilterSettings
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.pose import RefinedPose
@@ -17,4 +17,6 @@ def filter_pose(first: FirstEstimate, settings: FilterSettings) -> RefinedPose:
     """
     pose, time = first.pose.round(), first.header.time
     check((np.diff(time) > 0).all(), "frames", "their timestamps are missing or do not increase")
+    # The guided method does this, too. It must not gain on this baseline by interpolation alone.
+    pose = bridge_bad_frames(pose, time)
     return RefinedPose(smooth_pose(pose, time, first.camera, settings.filter))

@@ -19,10 +19,10 @@ from flowpose.pose.refinement.initialisation import initialise_pose
 from flowpose.pose.refinement.other_tools import remove_keypoint_offsets, weigh_pose_and_keypoints
 from flowpose.pose.refinement.preparation import (
     add_foot_contact,
-    bridge_bad_frames,
     compute_prior_weights,
     repair_estimate,
 )
+from flowpose.pose.refinement.smoothing import bridge_bad_frames
 from flowpose.pose.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.settings import PoseSettings
 from flowpose.types.camera import Rotations

@@ -31,7 +31,7 @@ def refine_pose_paper(
     if first.pose.paper.keypoints is not None:
         return refine_joints_2d(first.pose, flows, first.header, settings, progress)
     keypoints = first.keypoints
-    # The authors' code also uses the keypoints of bad frames.
+    # The authors' code also uses the keypoints of bad frames, and those at the edge.
     if keypoints.raw_confidence is not None:
         keypoints = replace(keypoints, confidence=keypoints.raw_confidence)
     return refine_joints_3d(first.pose, keypoints, flows, first.header, settings, progress)

@@ -26,7 +26,8 @@ class EstimateTraits:
             person, because the estimator saw only a crop. See `rotate_from_crop_camera`.
         needs_lifting: Whether the lifting network must supply the depth. This is so for
             MediaPipe's joints, and for joints that were detected only in 2D.
-        bad_frames: The frames in which another tool's estimate is impossible. They are scored.
+        bad_frames: The frames in which another tool's estimate is impossible. They are among the
+            pose's `missing`, but keep their joints until `bridge_bad_frames` interpolates them.
     """
 
     in_crop_camera: bool = False
@@ -57,7 +58,7 @@ class Pose:
             were never estimated are NaN.
         root_translation: The root, a point near the hips, in camera coordinates, shape (T, 3).
         joints_2d: The projected joints in px of the frames, shape (T, 14, 2).
-        missing: The frames without an estimate. They are interpolated.
+        missing: The frames without a usable estimate. They are interpolated, but see `bad_frames`.
         fused_2d: `joints_2d` blended with the detected keypoints; see `with_detections`.
         feet: The FEET, each relative to its ankle in m, shape (T, 4, 3).
         confidence: The detector's confidence in the joints and feet, from 0 to 1, shape (T, J).
@@ -109,7 +110,7 @@ class Pose:
 
     @property
     def estimated(self) -> FrameMask:
-        """The mask of the frames that have an estimate."""
+        """The mask of the frames that have a usable estimate."""
         return ~np.isin(np.arange(len(self.joints_3d)), self.missing)
 
     @property
@@ -246,7 +247,8 @@ class Keypoints:
             not have are NaN.
         confidence: From 0 to 1, shape (T, 14). It is 0 where nothing was detected.
         feet: x, y and confidence of the FEET, shape (T, 4, 3). None if none were detected.
-        raw_confidence: The confidence before bad frames were removed. None if there are none.
+        raw_confidence: The confidence before bad frames and keypoints at the edge of the video
+            were removed. None if there are none.
     """
 
     joints_2d: Joints2D
@@ -279,7 +281,8 @@ class Keypoints:
             feet = feet.copy()
             feet[frames, :, 2] = 0
         confidence = np.where(frames[:, None], 0, self.confidence)
-        return Keypoints(self.joints_2d, confidence, feet, raw_confidence=self.confidence)
+        raw = self.confidence if self.raw_confidence is None else self.raw_confidence
+        return Keypoints(self.joints_2d, confidence, feet, raw)
 
     def apply_repairs(self, repairs: Repairs | None) -> "Keypoints":
         """Undo left/right swaps, and give outliers the confidence 0. None changes nothing."""

@@ -82,7 +82,7 @@ class Evaluation:
 
     def describe_frames(self, estimated: FrameMask) -> list[str]:
         """Say what was interpolated, repaired or ignored in each frame. Most texts are empty."""
-        remarks = [[] if found else ["no estimate: pose interpolated"] for found in estimated]
+        remarks = [[] if found else ["no usable estimate"] for found in estimated]
         if repairs := self.repairs:
             for repair, names, flags in (
                 ("left and right keypoints repaired", [*LIMB_GROUPS], repairs.keypoints_swapped),

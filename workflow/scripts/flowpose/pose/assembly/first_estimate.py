@@ -32,7 +32,12 @@ from flowpose.pose.assembly.plausibility import (
     warn_of_flat_pose,
     warn_of_small_body,
 )
-from flowpose.pose.assembly.selection import resample_joints, select_keypoints, select_person
+from flowpose.pose.assembly.selection import (
+    drop_joints_at_edge,
+    resample_joints,
+    select_keypoints,
+    select_person,
+)
 from flowpose.pose.lifting.feet import add_feet
 from flowpose.pose.lifting.network import lift_pose
 from flowpose.types.estimates import (
@@ -79,12 +84,15 @@ def assemble_pose(
     if joints is None:
         pose, keypoints = _assemble_from_2d(detections, header, camera)
     else:
+        joints = drop_joints_at_edge(joints, video.size)
         pose, keypoints = _assemble_from_3d(joints, detections, header, camera)
         if joints.is_external and not joints.needs_lifting and height is None:
             warn_of_small_body(pose.joints_3d, joints.source)
     is_bad = find_bad_frames(keypoints.detected_joints(), header, detections)
     if is_bad.any():
         keypoints = keypoints.without_frames(is_bad)
+    if joints is None:
+        pose = _mark_bad_frames(pose, is_bad)
     if keypoints.feet is None:
         return replace(pose, confidence=keypoints.pose_confidence()), keypoints
     return add_feet(pose, keypoints, camera, header.time), keypoints
@@ -130,8 +138,14 @@ def _assemble_from_3d(
     # Our own tracks have keypoints wherever they have a pose.
     if joints.needs_lifting and detections.is_external:
         keypoints = _fill_empty_frames(keypoints, estimated_2d)
-    traits = replace(pose.traits, bad_frames=tuple(np.flatnonzero(is_bad).tolist()))
-    return replace(pose, traits=traits), keypoints
+    return _mark_bad_frames(pose, is_bad), keypoints
+
+
+def _mark_bad_frames(pose: Pose, is_bad: FrameMask) -> Pose:
+    """Count impossible frames as missing. They keep their joints, which are scored as they are."""
+    bad_frames = tuple(np.flatnonzero(is_bad).tolist())
+    missing = tuple(sorted({*pose.missing, *bad_frames}))
+    return replace(pose, missing=missing, traits=replace(pose.traits, bad_frames=bad_frames))
 
 
 def _place_pose(
@@ -186,7 +200,9 @@ def _fill_empty_frames(keypoints: Keypoints, pose_2d: Joints2D) -> Keypoints:
     is_filled = ~is_detected.any(1, keepdims=True) & is_detected.any(0) & is_finite(pose_2d)
     joints_2d, confidence = keypoints.joints_2d.copy(), keypoints.confidence.copy()
     joints_2d[is_filled], confidence[is_filled] = pose_2d[is_filled], _FILLED_CONFIDENCE
-    return replace(keypoints, joints_2d=joints_2d, confidence=confidence)
+    raw = keypoints.raw_confidence
+    raw = None if raw is None else np.where(is_filled, confidence, raw)
+    return replace(keypoints, joints_2d=joints_2d, confidence=confidence, raw_confidence=raw)
 
 
 def _assemble_from_2d(
@@ -212,7 +228,7 @@ def _assemble_from_2d(
         mask_points(joints_3d, weights > 0),
         translation,
         joints_2d,
-        missing=tuple(np.flatnonzero(~detected.any(1)).tolist()),
+        missing=tuple(np.flatnonzero(~keypoints.confidence.any(1)).tolist()),
         traits=EstimateTraits(in_crop_camera=True, needs_lifting=True),
         paper=PaperVariables(keypoints=with_confidence.astype(np.float32)),
     )

@@ -1,15 +1,17 @@
 """Selecting the joints and the keypoints of one person in the frames that are used."""
 
 import logging
+from dataclasses import replace
 from itertools import compress
 
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Bool, Float, Int
 
 from flowpose.arrays import (
     FrameMask,
     Joints2D,
     Points2D,
+    Size,
 )
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
@@ -44,7 +46,31 @@ from flowpose.types.estimates import (
 )
 from flowpose.types.pose import Keypoints
 
+# A keypoint is at the edge of the image within this fraction of the person's size. A heatmap has
+# about 64 cells along the person's box, and the peak of a joint beyond it is in the last two.
+_EDGE_FRACTION = 0.03
+
 _log = logging.getLogger(__name__)
+
+
+def drop_joints_at_edge(joints: Joints, size: Size) -> Joints:
+    """Make the 2D joints of another tool's pose NaN at the edge of a video of this size, px."""
+    if joints.joints_2d is None or not joints.is_external:
+        return joints
+    at_edge = _is_at_edge(joints.joints_2d, size)
+    return replace(joints, joints_2d=mask_points(joints.joints_2d, ~at_edge))
+
+
+def _is_at_edge(points: Float[np.ndarray, "n K 2"], size: Size) -> Bool[np.ndarray, "n K"]:
+    """Tell which points (px) are near an edge of the image, on either side of it.
+
+    A detector with heatmaps cannot put a joint outside the image, so it puts it at the edge.
+    """
+    has_points = is_finite(points).any(1)
+    margin = np.zeros(len(points))
+    margin[has_points] = _EDGE_FRACTION * measure_person_size(points[has_points])
+    distances = np.minimum(np.abs(points), np.abs(points - np.subtract(size, 1)))
+    return np.asarray(distances.min(-1) < margin[:, None])
 
 
 def resample_joints(joints: Joints, header: FramesHeader) -> tuple[Joints, FrameMask]:
@@ -90,12 +116,23 @@ def resample_joints(joints: Joints, header: FramesHeader) -> tuple[Joints, Frame
 def select_keypoints(
     detections: Detections, header: FramesHeader, pose_2d: Joints2D | None
 ) -> Keypoints:
-    """Select the keypoints and feet of the person nearest to a pose (px of the video)."""
-    points, confidence = select_person(detections, header, pose_2d, WITH_FEET)
-    check_coverage(detections, int((confidence > 0).any(1).sum()), len(header.index))
-    n = len(METRO_14)
+    """Select the keypoints and feet of the person nearest to a pose (px of the video).
+
+    Another tool's keypoints at the edge of the video get the confidence 0.
+    """
+    rows = _select_rows(detections, header, pose_2d, WITH_FEET)
+    points, raw = _collect_rows(detections, rows, header, WITH_FEET)
+    check_coverage(detections, int((raw > 0).any(1).sum()), len(header.index))
+    confidence, n = raw, len(METRO_14)
+    if detections.is_external:
+        detected = mask_points(detections.points, detections.detected)
+        scores = np.where(_is_at_edge(detected, header.video.size), 0, detections.confidence)
+        _, confidence = _collect_rows(
+            replace(detections, confidence=scores), rows, header, WITH_FEET
+        )
     feet = np.dstack([points[:, n:], confidence[:, n:]]) if confidence[:, n:].any() else None
-    return Keypoints(points[:, :n], confidence[:, :n], feet)
+    raw_confidence = None if np.array_equal(raw, confidence) else raw[:, :n]
+    return Keypoints(points[:, :n], confidence[:, :n], feet, raw_confidence)
 
 
 def select_person(
@@ -108,10 +145,26 @@ def select_person(
     Returns:
         The joints of `skeleton` in px of the frames, and their confidence.
     """
-    n_frames = len(header.index)
-    points = convert_joints(detections.points, detections.skeleton, skeleton)
+    rows = _select_rows(detections, header, pose_2d, skeleton)
+    return _collect_rows(detections, rows, header, skeleton)
+
+
+def _convert(
+    detections: Detections, skeleton: Skeleton
+) -> tuple[Float[np.ndarray, "n J 2"], Float[np.ndarray, "n J"]]:
+    """Convert the points and the confidences of all rows to a skeleton."""
     confidence = np.where(detections.detected, detections.confidence, 0)
-    confidence = convert_confidence(confidence, detections.skeleton, skeleton)
+    return (
+        convert_joints(detections.points, detections.skeleton, skeleton),
+        convert_confidence(confidence, detections.skeleton, skeleton),
+    )
+
+
+def _select_rows(
+    detections: Detections, header: FramesHeader, pose_2d: Joints2D | None, skeleton: Skeleton
+) -> Int[np.ndarray, "T"]:
+    """Find the row that is nearest to a pose in each used frame; -1 if there is none."""
+    points, confidence = _convert(detections, skeleton)
     detected = confidence > 0
     # The first joints of the skeleton are those that the pose has, too.
     main_joints = mask_points(points, detected)[:, : len(METRO_14)]
@@ -127,8 +180,17 @@ def select_person(
     # The rows are sorted by distance, so the first row of each frame is the nearest person.
     covered, first = np.unique(used_index[rows], return_index=True)
     assert pose_2d is not None or len(covered) == len(rows)
-    selected_points = np.full((n_frames, len(skeleton), 2), np.nan, points.dtype)
-    selected_points[covered] = points[rows[first]]
-    selected_confidence = np.zeros((n_frames, len(skeleton)), confidence.dtype)
-    selected_confidence[covered] = confidence[rows[first]]
-    return header.crop.to_frame(selected_points), selected_confidence
+    selected = np.full(len(header.index), -1)
+    selected[covered] = rows[first]
+    return selected
+
+
+def _collect_rows(
+    detections: Detections, rows: Int[np.ndarray, "T"], header: FramesHeader, skeleton: Skeleton
+) -> tuple[Points2D, Float[np.ndarray, "T J"]]:
+    """Take a row for each used frame, in px of the frames. The row -1 has no joints."""
+    points, confidence = _convert(detections.select_rows(rows[rows >= 0]), skeleton)
+    all_points = np.full((len(rows), len(skeleton), 2), np.nan, points.dtype)
+    all_confidence = np.zeros((len(rows), len(skeleton)), confidence.dtype)
+    all_points[rows >= 0], all_confidence[rows >= 0] = points, confidence
+    return header.crop.to_frame(all_points), all_confidence

@@ -2,7 +2,6 @@
 
 import logging
 from dataclasses import replace
-from typing import Any
 
 import numpy as np
 
@@ -13,7 +12,6 @@ from flowpose.arrays import (
     Weights,
 )
 from flowpose.geometry.camera import PinholeCamera
-from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import HIPS, swap_permutations
 from flowpose.pose.refinement.energy import Observations
 from flowpose.pose.refinement.flips import undo_depth_flips
@@ -34,26 +32,6 @@ _UNRELIABLE_PRIOR_WEIGHT = 0.3
 _MIN_CONFIDENCE = 0.05
 
 _log = logging.getLogger(__name__)
-
-
-def bridge_bad_frames(estimate: Pose, time: Times) -> Pose:
-    """Interpolate the `bad_frames` of an estimate. From then on, they count as missing.
-
-    Args:
-        time: The time of each frame, s, shape (T,).
-    """
-    if not (bad_frames := estimate.traits.bad_frames):
-        return estimate
-    _log.info("pose: interpolated in frames %s", list(bad_frames))
-    missing = tuple(sorted({*estimate.missing, *bad_frames}))
-    good = np.delete(np.arange(len(time)), missing)
-    bridged: dict[str, Any] = {
-        name: resample_linear(getattr(estimate, name)[good], time[good], time)
-        for name in ("joints_3d", "root_translation", "joints_2d")
-    }
-    return replace(
-        estimate, **bridged, missing=missing, traits=replace(estimate.traits, bad_frames=())
-    )
 
 
 def repair_estimate(

@@ -1,5 +1,8 @@
 """Baselines that only smooth the pose over time. Their widths are in s, for any frame rate."""
 
+from dataclasses import replace
+from typing import Any
+
 import numpy as np
 from scipy.ndimage import gaussian_filter1d
 
@@ -44,6 +47,22 @@ def filter_savitzky_golay(values: Series, fps: float) -> Series:
 
 # The keys are the values of `filter` in the config.
 FILTERS = {"gaussian": filter_gaussian, "savitzky_golay": filter_savitzky_golay}
+
+
+def bridge_bad_frames(estimate: Pose, time: Times) -> Pose:
+    """Interpolate the `bad_frames` of an estimate, like its gaps.
+
+    Args:
+        time: The time of each frame, s, shape (T,).
+    """
+    if not estimate.traits.bad_frames:
+        return estimate
+    good = estimate.estimated
+    bridged: dict[str, Any] = {
+        name: resample_linear(getattr(estimate, name)[good], time[good], time)
+        for name in ("joints_3d", "root_translation", "joints_2d")
+    }
+    return replace(estimate, **bridged, traits=replace(estimate.traits, bad_frames=()))
 
 
 def smooth_pose(pose: Pose, time: Times, camera: PinholeCamera, filter_name: str) -> Pose:
