@@ -76,15 +76,15 @@ def _measure_errors(
     def get_motion(pair: int) -> Flow:
         return flows[pair] if crop_motion is None else flows[pair] - crop_motion[pair]
 
-    images = [cv2.GaussianBlur(frames[n], (0, 0), _BLUR_SIGMA_PX) for n in (t, t + 1)]
+    image, later = (cv2.GaussianBlur(frames[n], (0, 0), _BLUR_SIGMA_PX) for n in (t, t + 1))
     motion = get_motion(t)
     still = np.zeros(motion.shape, np.float32) if crop_motion is None else crop_motion[t]
-    found = search_flow(*images, still) - still
+    found = search_flow(image, later, still) - still
 
     def measure(candidate: Flow) -> Float[np.ndarray, "H W"]:
         # Unknown pixels must not spoil the patches of their neighbours.
         flow = still + np.where(np.isfinite(candidate), candidate, found)
-        return cv2.blur(photometric_error(*images, flow), _PATCH_PX)
+        return cv2.blur(photometric_error(image, later, flow), _PATCH_PX)
 
     change = measure(np.zeros_like(found))
     moves = (norm(found) > _MIN_FLOW_PX) & (change > _MIN_CHANGE) & (measure(found) < change / 2)
