@@ -116,8 +116,8 @@ def test_these_are_the_documented_commands():
 
 def test_the_real_recording_runs_the_rows_of_the_whole_data_set():
     whole, sample = (
-        yaml.safe_load((ROOT / f"config/{name}.yaml").read_text())["methods"]
-        for name in ("h36m_fast", "h36m_sample_fast")
+        yaml.safe_load((ROOT / name).read_text())["methods"]
+        for name in ("config/h36m_fast.yaml", "benchmarks/configs/h36m_sample_fast.yaml")
     )
     assert sample == [method | {"estimator": "c2f"} for method in whole]
 

@@ -150,6 +150,14 @@ def test_the_own_skeleton_comes_back_repaired_and_in_the_axes_of_each_frame(clip
     assert errors.mean() < 0.01 and errors[scene.SWAPPED].max() < 0.04
 
 
+def test_the_axes_of_the_world_get_a_warning_as_the_camera_turns(frames, caplog):
+    in_world = JOINTS @ scene.ROTATION.mT
+    flowpose.Clip.from_arrays(
+        frames, scene.FPS, in_world, PIXELS, skeleton=NAMES, axes="world", **VIDEO
+    )
+    assert "axes: world needs a camera at rest, but this one turns by 15 degrees" in caplog.text
+
+
 class Field(torch.nn.Module):
     """Its flow is a parameter for each pixel. A step changes only those where a limb is drawn."""
 

@@ -55,10 +55,13 @@ def study(finished, tmp_path_factory):
 
 
 def test_only_what_is_new_is_computed(study):
-    """The toy has the flow already, and one pose of the grid."""
+    """The toy has the flow already, and one pose of the grid.
+
+    The mask of the person now comes from `metro`, so the toy's first flow is scored again.
+    """
     _, run = study
     poses = {"assemble_estimates": 1, "filter_pose": 1, "refine_pose": 5}
-    assert without_settings(run.jobs()) == poses | {"score": 8, "export_pose": 2, **TABLES}
+    assert without_settings(run.jobs()) == poses | {"score": 9, "export_pose": 2, **TABLES}
 
 
 def test_each_row_has_the_error_of_the_parts_that_it_names(study):

@@ -1,13 +1,17 @@
-"""Read the true flow of a data set, for the frames that are used."""
+"""Read the true flow of a data set for the frames that are used, and compare it with them."""
 
 from flowpose.formats import read_source
-from flowpose.stages.assemble_true_flow import assemble_true_flow
-from flowpose.storage.frames_file import read_header
-from flowpose.storage.true_flow_file import write_true_flow
+from flowpose.stages.assemble_true_flow import assemble_true_flow, check_true_flows
+from flowpose.storage.frames_file import open_frames, read_header
+from flowpose.storage.true_flow_file import open_true_flow, write_true_flow
+from flowpose.types.ground_truth import without_masks
 from jobs import get_source, job, read_settings
 
+inputs = snakemake.input
+
 with job(snakemake) as provenance:
-    formats = read_settings(snakemake.input.settings)["formats"]
-    files = read_source("true_flow", get_source(snakemake.input, "true_flow", formats))
-    header = read_header(snakemake.input.frames)
+    source = get_source(inputs, "true_flow", read_settings(inputs.settings)["formats"])
+    files, header = read_source("true_flow", source), read_header(inputs.frames)
     write_true_flow(snakemake.output[0], assemble_true_flow(files, header), provenance)
+    with open_true_flow(snakemake.output[0]) as true, open_frames(inputs.frames) as frames:
+        check_true_flows(without_masks(true), frames, header, str(source["folder"]))

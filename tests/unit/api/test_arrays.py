@@ -197,6 +197,12 @@ def test_the_table_has_the_errors_of_a_flow(clip, pose, flows):
     assert table["n_frames"].tolist() == [T, T]
 
 
+def test_true_flows_that_point_backward_get_a_warning(clip, pose, flows, caplog):
+    for sign in (1, -1):
+        flowpose.evaluate(clip, pose, flows=flows, true_flows=sign * flows)
+        assert ("true_flows: the flow does not fit" in caplog.text) == (sign < 0)
+
+
 class Shift(torch.nn.Module):
     """It sees the same motion everywhere."""
 
@@ -308,9 +314,6 @@ def test_wrong_flows_labels_and_networks_get_a_message(clip, pose, flows):
     calls = {
         r"flows: expected numbers of shape \(19, H, W, 2\)": lambda: flowpose.refine_pose(
             clip, flows.transpose(0, 3, 1, 2)
-        ),
-        "flows: the flow does not fit the images: it points backward": lambda: flowpose.refine_pose(
-            clip, -flows
         ),
         "truth: .* in mm instead of m": lambda: flowpose.evaluate(clip, pose, 1000 * TRUE),
         "truth: .* behind the camera": lambda: flowpose.evaluate(clip, pose, NOISY),

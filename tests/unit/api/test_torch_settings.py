@@ -61,7 +61,7 @@ def bootstrap(clip, network):
     flow = {} if isinstance(network, OneConvolution) else {"flow": {"iterations": 1}}
     flows, poses, finetuned = flowpose.bootstrap(clip, network, cycles=1, **short, **flow)
     weights = [value.numpy(force=True) for value in finetuned.parameters()]
-    return flows, poses[-1].joints_3d, weights
+    return np.array(flows), poses[-1].joints_3d, weights
 
 
 @pytest.fixture(

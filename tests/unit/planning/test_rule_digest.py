@@ -45,7 +45,7 @@ def changed_by(tmp_path, monkeypatch):
         ("filter.smk", "    script:\n", "    run:\n        if input:\n          ", "filter_pose"),
         ("inputs.smk", "locate_raw()", "locate_raw(1)", "make_labels"),
         # A path and a function that rules use.
-        ("guided.smk", "= CyclePaths(FIRST_POSE", "= CyclePaths(None", "adapt_flow"),
+        ("guided.smk", "= CyclePaths(FIRST_POSE", "= CyclePaths(None", "adapt_flow draw_pose_flow"),
         ("common.smk", 'crop_area_px or "default"', "crop_area_px or 9", "adapt_flow"),
         # A copy that inherits its `code`.
         ("guided.smk", "rule extract_c", f"{COPY}    params: n=1\nrule extract_c", "refine_pose"),

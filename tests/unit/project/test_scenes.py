@@ -112,7 +112,7 @@ def test_the_workflow_reads_the_joints_of_a_moving_camera(tmp_path):
     [("scenes", SCENES), ("large_scenes", LARGE_SCENES), ("long_scenes", LONG_SCENES)],
 )
 def test_the_config_and_the_motion_capture_fit_the_scenes(file, scenes):
-    config = yaml.safe_load((ROOT / "config" / f"{file}.yaml").read_text())
+    config = yaml.safe_load((ROOT / "benchmarks/configs" / f"{file}.yaml").read_text())
     assert list(config["sequences"]) == [scene.name for scene in scenes]
     with np.load(render.MOCAP_FILE) as mocap:
         for scene in scenes:

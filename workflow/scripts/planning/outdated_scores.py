@@ -144,9 +144,9 @@ def _describe(causes: Mapping[str, str], n_outdated: int, listing: Path) -> str:
         [
             "no table is written, because some scores do not come from the present inputs:",
             *lines,
+            "If the changes cannot have affected them, set allow_outdated: true.",
             f"{listing} lists the {n_outdated} files to repeat. Delete them with this command, "
             "and then run your command again:",
             f"    xargs rm -f < {shlex.quote(str(listing))}",
-            "If the changes cannot have affected them, set allow_outdated: true instead.",
         ]
     )

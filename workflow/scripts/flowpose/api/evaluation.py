@@ -13,6 +13,7 @@ from flowpose.errors import check
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.metrics.names import METRIC_NAMES
 from flowpose.metrics.pose import FRAME_FLAGS
+from flowpose.stages.assemble_true_flow import check_true_flows
 from flowpose.stages.assemble_truth import assemble_truth
 from flowpose.stages.import_flow import check_flow_size
 from flowpose.stages.score import score
@@ -92,7 +93,7 @@ def _assemble_labels(
         points["joints_2d"] = to_floats(truth_2d, "truth_2d", *shape, 2)
     sources = {"joints_3d": "truth", "joints_2d": "truth_2d"}
     labels = make_labels(points, names, sources) if points else read_no_labels()
-    return assemble_truth(labels, clip.header)
+    return assemble_truth(labels, clip.header, clip.frames)
 
 
 def _parse_true_flows(clip: Clip, true_flows: ArrayLike) -> list[GroundTruthFlow]:
@@ -103,4 +104,5 @@ def _parse_true_flows(clip: Clip, true_flows: ArrayLike) -> list[GroundTruthFlow
     flows = list(given)
     if given[0].shape[1::-1] == header.video.size:
         flows = [convert_true_flow(flow, header, t, name) for t, flow in enumerate(given)]
+    check_true_flows(flows, clip.frames, header, name)
     return list(map(GroundTruthFlow, flows))

@@ -15,7 +15,7 @@ from flowpose.stages.import_flow import check_flow_size, convert_given_flows
 from flowpose.types.flow import FlowResult
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class OpticalFlow:
     """The flow from each frame of a clip to the next. It reads like an array (T-1, H, W, 2).
 

@@ -246,11 +246,6 @@ def score_flow(
     return {metric.name: MetricValues(metric.compute(case)) for metric in FLOW_METRICS}
 
 
-def without_masks(true_flows: Stream[GroundTruthFlow]) -> Flows:
-    """Select the flows of a ground truth, to score them like estimated ones."""
-    return LazyStream(lambda t: true_flows[t].flow, range(len(true_flows)))
-
-
 def end_point_errors(flows: Flows, joints: Points2D, scale: Scale = (1, 1)) -> MetricValues:
     """Compute the end-point error (EPE): the distance between the flow and a joint's motion.
 

@@ -2,8 +2,14 @@
 
 from collections.abc import Iterator
 
+import numpy as np
+
+from flowpose._utils.streams import LazyStream
+from flowpose.arrays import Flows, Frames
 from flowpose.datasets.flow_files import FlowFiles
+from flowpose.flow.photometric_check import check_flows
 from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.warping import flow_to_frames
 from flowpose.types.ground_truth import GroundTruthFlow
 
 
@@ -18,3 +24,15 @@ def assemble_true_flow(files: FlowFiles, header: FramesHeader) -> Iterator[Groun
     """
     for flow, person, occluded in files.iter_pairs(header):
         yield GroundTruthFlow(flow, person, occluded)
+
+
+def check_true_flows(flows: Flows, frames: Frames, header: FramesHeader, where: str) -> None:
+    """Warn if true flows do not describe the motion in the frames.
+
+    Args:
+        flows: The T-1 true flows in px of the frames; NaN where they are unknown.
+        where: Their folder or argument, for the message.
+    """
+    zero = np.zeros((*header.crop.size[::-1], 2), np.float32)
+    crop_motion = LazyStream(lambda t: flow_to_frames(zero, header.crop, t), range(len(flows)))
+    check_flows(flows, frames, where, crop_motion)

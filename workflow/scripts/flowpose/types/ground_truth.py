@@ -5,7 +5,8 @@ from dataclasses import dataclass
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Flow, Joints2D, Joints3D, Mask, Size, Times, VideoTimes
+from flowpose._utils.streams import LazyStream, Stream
+from flowpose.arrays import Flow, Flows, Joints2D, Joints3D, Mask, Size, Times, VideoTimes
 from flowpose.geometry.skeletons import METRO_14, Skeleton, convert_joints
 
 
@@ -75,3 +76,8 @@ class GroundTruthFlow:
     flow: Flow
     person: Mask | None = None
     occluded: Mask | None = None
+
+
+def without_masks(true_flows: Stream[GroundTruthFlow]) -> Flows:
+    """Select the flows of a ground truth, to treat them like estimated ones."""
+    return LazyStream(lambda t: true_flows[t].flow, range(len(true_flows)))

@@ -14,9 +14,17 @@ from flowpose.arrays import (
 )
 from flowpose.errors import check
 from flowpose.formats import PoseAxes
-from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera, solve_translation
+from flowpose.geometry.camera import (
+    PinholeCamera,
+    get_focal_length,
+    get_principal_point,
+    rotate_from_crop_camera,
+    solve_translation,
+)
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import fill_gaps, resample_linear
+from flowpose.geometry.vectors import norm
+from flowpose.geometry.warping import apply_homography
 from flowpose.pose.assembly.plausibility import format_frames
 from flowpose.types.flow import BackgroundFlow
 
@@ -73,13 +81,13 @@ def warn_of_turning_camera(
     background: BackgroundFlow | None, header: FramesHeader, where: str
 ) -> None:
     """Warn that a pose in the axes of the world needs a camera at rest, if this one turns."""
-    from flowpose.world.camera_motion import estimate_camera
-
-    rotation = estimate_camera(background, header).rotation
-    if rotation is None:
+    if background is None:
         return
-    cosines = (np.trace(rotation, axis1=1, axis2=2) - 1) / 2
-    angle_deg = np.degrees(np.arccos(cosines.clip(-1, 1))).max()
+    centre = get_principal_point(header.video)[None]
+    shifts_px = apply_homography(background.homography[1:], centre) - centre
+    # A shift of the image's centre by one focal length is a turn by one radian.
+    turns = np.nancumsum(shifts_px, axis=0) / get_focal_length(header.video)
+    angle_deg = np.degrees(norm(turns).max())
     if angle_deg > _DOUBTFUL_ROTATION_DEG:
         message = (
             "%s: axes: world needs a camera at rest, but this one turns by %.0f degrees. That "
