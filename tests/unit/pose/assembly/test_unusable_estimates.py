@@ -63,10 +63,10 @@ def shrunk():
     return flowpose.Clip.from_arrays(FRAMES, 25, joints, project(true), **keys), true
 
 
-@pytest.mark.parametrize("algorithm", ["guided", "filter"])
-def test_an_impossible_frame_is_interpolated_and_flagged(shrunk, algorithm, tmp_path):
+@pytest.mark.parametrize("refine", [flowpose.refine_pose, flowpose.filter_pose])
+def test_an_impossible_frame_is_interpolated_and_flagged(shrunk, refine, tmp_path):
     clip, true = shrunk
-    pose = flowpose.refine_pose(clip.with_settings(algorithm=algorithm))
+    pose = refine(clip)
     errors = norm(root_relative(pose.joints_3d) - root_relative(TRUE)).mean(1)
     assert errors[BAD] < 0.035
     assert norm(clip.to_skeleton(pose) - true)[BAD].mean() < 0.035
@@ -89,5 +89,5 @@ def test_a_pose_that_is_lifted_from_keypoints_that_jump_is_interpolated():
     keys = {"estimator": {"pose": {"format": "none"}}, **CAMERA}
     clip = flowpose.Clip.from_arrays(FRAMES, 25, None, keypoints, **keys)
     assert clip.pose.missing == (BAD,)
-    pose = flowpose.refine_pose(clip.with_settings(algorithm="filter"))
+    pose = flowpose.filter_pose(clip)
     assert norm(pose.joints_2d - project(TRUE))[BAD].mean() < 5

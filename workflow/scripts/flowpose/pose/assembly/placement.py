@@ -83,8 +83,9 @@ def warn_of_turning_camera(
     """Warn that a pose in the axes of the world needs a camera at rest, if this one turns."""
     if background is None:
         return
-    centre = get_principal_point(header.video)[None]
-    shifts_px = apply_homography(background.homography[1:], centre) - centre
+    homographies = background.homography[1:]
+    centres = np.tile(get_principal_point(header.video), (len(homographies), 1, 1))
+    shifts_px = apply_homography(homographies, centres) - centres
     # A shift of the image's centre by one focal length is a turn by one radian.
     turns = np.nancumsum(shifts_px, axis=0) / get_focal_length(header.video)
     angle_deg = np.degrees(norm(turns).max())
