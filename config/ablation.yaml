@@ -1,4 +1,4 @@
-# Measures the effect of each part of our refinement; for the paper's method, see ablation_paper.yaml.
+# Measures the effect of each part of the guided refinement; for the paper's method, see ablation_paper.yaml.
 # Add this file to the config of your videos:
 #     snakemake --cores 2 results/table.csv --configfile mine.yaml config/ablation.yaml
 # These rows start from MediaPipe. To use another estimator, add `estimator` to each.

@@ -138,7 +138,7 @@ def describe_sintel() -> Iterator[Part]:
 
 
 def describe_large_scenes() -> Iterator[Part]:
-    """Our flow with two sizes of the crops, in the scenes with large people."""
+    """The guided flow with two sizes of the crops, in the scenes with large people."""
     titles = {
         "first estimate": "RAFT in int8",
         "zoom alone": "crops of 200,000 px, without the pose's motion",

@@ -1,4 +1,4 @@
-# Our flow on people who are as large as those of Human3.6M: four rendered scenes with exact ground truth.
+# The guided flow on people who are as large as those of Human3.6M: four rendered scenes with exact ground truth.
 #     make results-large-scenes
 # benchmarks/scenes/README.md describes the scenes, config/README.md all keys.
 dataset: large-scenes

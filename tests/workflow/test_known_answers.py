@@ -1,5 +1,7 @@
 """One scene goes through the API and through the workflow. Both must give its known answers."""
 
+import re
+
 import cv2
 import numpy as np
 import pan_and_zoom as scene
@@ -7,6 +9,7 @@ import pandas as pd
 import pytest
 import torch
 from pan_and_zoom import FLOW_ERROR, JOINTS, NAMES, PIXELS, T, swap_legs
+from scipy.spatial.transform import Rotation
 from toy import new_project
 
 import flowpose
@@ -47,8 +50,8 @@ def in_python(clip, pose, true_flows):
 
 
 @pytest.fixture(scope="module")
-def in_workflow(frames, true_flows, tmp_path_factory):
-    """Its table. The keypoints of the estimator `shifted` are 8 px to the right."""
+def finished_scene(frames, true_flows, tmp_path_factory):
+    """A project with its table. The keypoints of the estimator `shifted` are 8 px to the right."""
     files = {
         name: {"format": "npz", "file": f"{name}.npz"} for name in ("pose", "exact", "shifted")
     }
@@ -89,7 +92,12 @@ def in_workflow(frames, true_flows, tmp_path_factory):
     np.savez(folder / "shifted.npz", joints=NAMES, joints_2d=swap_legs(PIXELS) + [8, 0])
     run = project.snakemake()
     assert run.ok, run.text
-    return project.read_table().set_index("method").rename({"guided": "refined"})
+    return project
+
+
+@pytest.fixture(scope="module")
+def in_workflow(finished_scene):
+    return finished_scene.read_table().set_index("method").rename({"guided": "refined"})
 
 
 def test_the_crop_zooms_and_the_camera_turns(clip, pose):
@@ -126,6 +134,23 @@ def test_both_tables_are_the_same(in_python, in_workflow):
     pd.testing.assert_series_equal(
         *(row.drop("epe_below_1_percent") for row in (found, expected)), rtol=2e-3, atol=1e-3
     )
+
+
+@pytest.mark.slow
+def test_the_tables_repeat_the_warnings_about_their_present_inputs(finished_scene, tmp_path):
+    """The pose of `tilted` has other axes than its config says."""
+    project = finished_scene.copy(tmp_path / "project")
+    tilt = Rotation.from_euler("x", 20, degrees=True).as_matrix()
+    np.savez(project.folder / "tilted.npz", joints=NAMES, joints_3d=JOINTS @ tilt)
+    config, markdown = project.config, project.folder / "results/table.md"
+    tilted = config["estimators"]["exact"] | {"pose": {"format": "npz", "file": "tilted.npz"}}
+    project.set("estimators.tilted", tilted)
+    project.set("methods", [{"algorithm": "first", "estimator": ["exact", "tilted"]}])
+    assert project.snakemake().ok
+    assert re.search("Warning for walk: tilted.npz.* by 20 degrees", markdown.read_text())
+    assert "WARNING" in (project.folder / "results/scene/table.tex").read_text()
+    project.set("methods", [{"algorithm": "first", "estimator": "exact"}])
+    assert project.snakemake().ok and "tilted.npz" not in markdown.read_text()
 
 
 @pytest.mark.slow

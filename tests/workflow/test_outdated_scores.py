@@ -40,6 +40,7 @@ def refuse_and_cure(history: History, cause: str, *arguments: str) -> dict[str, 
     run = history.run(*arguments)
     assert not run.ok and cause in run.text, run.text
     assert not (history.folder / "results/a/table.csv").exists()
+    assert not (history.folder / TABLE).exists()
     command = re.search(r"run your command again:\n +(.*)", run.text)[1]
     subprocess.run(command, shell=True, cwd=history.folder, check=True)
     jobs = succeed(history, *arguments)
@@ -182,3 +183,12 @@ def test_an_edited_rule_runs_again_without_a_training(history):
 def test_an_algorithm_that_names_another_existing_result_is_scored_again(history):
     with edited_rules(history, 'after(max(1, parts["cycles"] - 1))', "after(0)"):
         assert without_settings(history.planned()) == {"score": 1, **TABLES}
+
+
+@pytest.mark.slow
+def test_a_table_with_other_settings_is_written_again_after_touch(history):
+    path = history.folder / "a.yaml"
+    path.write_text(yaml.safe_dump(yaml.safe_load(path.read_text()) | {"metrics": ["path_mm"]}))
+    adopt(history)
+    succeed(history)
+    assert "Trajectory error" in (history.folder / "results/table.md").read_text()

@@ -15,7 +15,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from flowpose.errors import FlowposeError, check
+from flowpose.errors import DOES_NOT_FIT, FlowposeError, check
 from flowpose.settings import FlowSettings, VideoSettings
 from flowpose.storage.locks import exclusive
 from flowpose.storage.manifest import FOLDER_MANIFEST, check_folder
@@ -78,9 +78,15 @@ def job(snakemake) -> Iterator[Provenance]:
                 output.unlink()
             raise
         dataset, outputs = snakemake.config["folder"], list(map(str, snakemake.output))
-        write_records(dataset, outputs, provenance.inputs)
+        write_records(dataset, outputs, provenance.inputs, _read_misfits(log))
         if sequence := snakemake.wildcards.get("sequence"):
             backdate_later_results(dataset, sequence, outputs)
+
+
+def _read_misfits(log: Path) -> list[str]:
+    """Read the warnings that a table has to repeat, without their date and time."""
+    lines = log.read_text("utf-8", errors="replace").splitlines()
+    return [line.split(maxsplit=2)[2] for line in lines if DOES_NOT_FIT in line]
 
 
 def read_settings(path: str) -> dict[str, Any]:

@@ -10,9 +10,10 @@ from jobs import job
 from planning.outdated_scores import check_scores
 
 with job(snakemake):
-    check_scores(snakemake.config, snakemake.input.scores)
-    study, output = StudyDescription.from_dict(snakemake.params.contents), snakemake.output
-    means = read_means(study, list(snakemake.input.scores))
+    inputs, params, output = snakemake.input, snakemake.params, snakemake.output
+    misfits = check_scores(snakemake.config, inputs.scores, [inputs.settings, inputs.code])
+    study = StudyDescription.from_dict(params.contents | {"misfits": misfits})
+    means = read_means(study, list(inputs.scores))
     summary = build_summary(study, means)
     write_csv(build_table(study, means), output.csv)
     write_csv(summary, output.summary)

@@ -156,7 +156,7 @@ def test_a_large_rotation_against_the_stated_axes_gets_a_warning(axes, degrees, 
     given = tilt(TRUE - hips[:, None], degrees) @ to_axes
     clip = make_clip(joints=given, axes=axes)
     np.testing.assert_allclose(clip.pose.joints_3d, given[:, MAIN], atol=1e-6)
-    warned = re.search(r"joints_3d: .* by (\d+) degrees .* set axes: world", caplog.text)
+    warned = re.search(r"joints_3d: .* by (\d+) degrees.* set axes: world", caplog.text)
     assert int(warned[1]) == pytest.approx(degrees, abs=1) if degrees > 10 else not caplog.text
 
 

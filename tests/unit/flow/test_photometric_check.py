@@ -103,3 +103,14 @@ def test_the_motion_of_the_crop_does_not_hide_a_wrong_flow(sign, caplog):
     )
     check_flows(crop_motion + sign * np.array(flows), frames, "flows", crop_motion)
     assert ("does not fit" in caplog.text) == (sign < 0)
+
+
+def test_flows_that_are_wrong_in_a_part_of_the_video_get_a_warning(scene, caplog):
+    """The squares move forth and back three times. The last third of the flows points backward."""
+    frames = scene[0][[0, 1, 2, 3, 4, 3, 2, 1] * 3]
+    flows = np.array(list(map(search_flow, frames, frames[1:])))
+    check_flows(flows, frames, "flows")
+    assert not caplog.text
+    flows[15:] *= -1
+    check_flows(flows, frames, "flows")
+    assert "does not fit" in caplog.text

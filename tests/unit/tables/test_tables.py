@@ -247,8 +247,8 @@ def test_scores_of_other_frames_are_refused(write_study, provenance):
 @pytest.mark.parametrize(
     ("asked", "ran", "column", "sentence"),
     [
-        ("int8", ["int8"] * 4, None, "The flow was computed in int8."),
-        ("auto", ["float32"] * 4, None, "The flow was computed in float32."),
+        ("int8", ["int8"] * 4, None, "The flow networks ran in int8."),
+        ("auto", ["float32"] * 4, None, "The flow networks ran in float32."),
         ("int8", ["float32"] * 4, None, "quick ran in float32, although its settings ask for int8"),
         ("int8", ["int8"] * 2 + ["tf32"] * 2, ["int8", "tf32"], "quick partly ran in tf32, alth"),
         ("auto", ["tf32"] * 3 + ["int8"], ["tf32", "int8 and tf32"], "differs between the sequ"),
@@ -273,9 +273,7 @@ def test_the_tables_say_which_precision_ran(
     assert ([row[1] for row in cells] if "precision" in heading else None) == column
     assert sentence in result.prose and sentence in result.tex
     assert ("although" in result.prose) == ("alth" in sentence)
-    assert (
-        "computed in" in result.prose or "ran in" in result.prose or "differs" in result.prose
-    ) == bool(sentence)
+    assert ("ran in" in result.prose or "differs" in result.prose) == bool(sentence)
 
 
 def test_the_authors_means_are_over_all_frames(write_study, tabulate):

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-# These words are in each warning about ground truth or a given flow. Such a fault spoils a whole
-# table, so the workflow finds them in the logs, and repeats them below it.
+# These words are in each warning about ground truth, a given flow or the axes of a pose. Such a
+# fault spoils a whole table, so the workflow finds them in a job's log, and repeats them there.
 DOES_NOT_FIT = "does not fit the video"
 
 

@@ -4,7 +4,6 @@ import re
 import shlex
 from pathlib import Path
 
-from flowpose.errors import DOES_NOT_FIT
 from flowpose.settings import DOWNLOADS
 from planning.dataset import Dataset
 
@@ -25,7 +24,7 @@ def describe_results(dataset: Dataset, since: float) -> str:
         lines.append(f"The pages and exports are of {dataset.study.shown.name!r} (the key show).")
     table = Path(dataset.folder, "table.md")
     if is_new(table):
-        lines[:0] = table.read_text("utf-8"), *_list_misfits(dataset)
+        lines.insert(0, table.read_text("utf-8"))
     elif "table.csv" not in config.exports:
         targets = {
             shlex.quote(f"{config.results}/table.csv"): "scores of the pose and the flow",
@@ -40,22 +39,6 @@ def describe_results(dataset: Dataset, since: float) -> str:
     if is_new(page := folder / "page.html"):
         lines.append(f"Open in a browser: {page.resolve().as_uri()}")
     return "\n".join(lines)
-
-
-def _list_misfits(dataset: Dataset) -> list[str]:
-    """Repeat the warnings about ground truth and given flows, also those of earlier runs."""
-    logs = [
-        (name, log)
-        for name, sequence in dataset.sequences.items()
-        for pattern in ("assemble_tru*.log", "import_flow.*.log")
-        for log in sorted(Path(sequence.folder, "logs").glob(pattern))
-    ]
-    return [
-        f"Warning for {name}: {line.split(maxsplit=2)[2]}"
-        for name, log in logs
-        for line in log.read_text(errors="replace").splitlines()
-        if DOES_NOT_FIT in line
-    ]
 
 
 def tidy_openpose_folders(dataset: Dataset) -> None:

@@ -4,9 +4,11 @@ Dates decide what runs, but `--touch`, copies and backups can make them wrong. S
 results are followed from each file of scores down to the settings files.
 """
 
+import csv
 import json
 import shlex
 from collections.abc import Collection, Mapping
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -24,8 +26,16 @@ _MAX_HASHED_BYTES = 10**6
 _MAX_NAMED = 10
 
 
-def check_scores(config: Mapping[str, Any], scores: Collection[str]) -> None:
-    """Check the files of scores for a table, unless the config has `allow_outdated`.
+def check_scores(
+    config: Mapping[str, Any], scores: Collection[str], own_settings: Collection[str] = ()
+) -> list[str]:
+    """Check the files of scores for a table. With `allow_outdated`, any results pass.
+
+    Args:
+        own_settings: The settings files of the table itself. It is written again if they change.
+
+    Returns:
+        The warnings about the inputs of these scores that do not fit their video.
 
     Raises:
         InputError: A result is outdated. The message names it, and says how to repeat it.
@@ -34,18 +44,30 @@ def check_scores(config: Mapping[str, Any], scores: Collection[str]) -> None:
     checked, listing = Path(dataset, _CHECKED), Path(dataset, _OUTDATED)
     checked.unlink(missing_ok=True)
     listing.unlink(missing_ok=True)
-    if config["allow_outdated"]:
-        return
     # No rule can repeat the people.h5 of a sequence that has left the config.
     owners = {find_owner(dataset, path) for path in scores} | {"labels"}
     search = _Search(dataset, owners)
     for path in scores:
         search.visit(path)
+    if config["allow_outdated"]:
+        return search.list_misfits()
     if outdated := search.list_outdated():
         listing.write_text("".join(f"{shlex.quote(path)}\n" for path in outdated), "utf-8")
+        _delete_copy(config)
         raise InputError(_describe(search.causes, len(outdated), listing))
-    settings = {path.removeprefix(f"{dataset}/"): sha for path, sha in search.settings.items()}
+    digests = search.settings | {path: sha256(path) for path in own_settings}
+    settings = {path.removeprefix(f"{dataset}/"): sha for path, sha in digests.items()}
     checked.write_text(json.dumps(settings))
+    return search.list_misfits()
+
+
+def _delete_copy(config: Mapping[str, Any]) -> None:
+    """Delete results/table.csv and table.md, if they are an older table of this dataset."""
+    copy = Path(config["folder"]).with_name("table.csv")
+    with suppress(OSError), copy.open(encoding="utf-8", newline="") as file:
+        is_own = next(csv.DictReader(file), {}).get("dataset") == Path(config["folder"]).name
+        for path in (copy, copy.with_suffix(".md")) if is_own else ():
+            path.unlink(missing_ok=True)
 
 
 def has_unchecked_settings(dataset: str) -> bool:
@@ -100,6 +122,16 @@ class _Search:
                 if not frontier.isdisjoint(record.inputs)
             }
         return sorted(path for path in outdated if Path(path).exists())
+
+    def list_misfits(self) -> list[str]:
+        """List the warnings in the records on the way, each once."""
+        return sorted(
+            {
+                f"Warning for {find_owner(self._dataset, path)}: {misfit}"
+                for path, record in self._visited.items()
+                for misfit in record.misfits
+            }
+        )
 
     def _read_record(self, path: str) -> Record | None:
         if find_owner(self._dataset, path) not in self._owners:

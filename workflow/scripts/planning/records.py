@@ -1,7 +1,7 @@
 """What each result was made from. The record of a result stays if a user deletes the result."""
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -20,11 +20,13 @@ class Record:
         sha256: The digest of its content. It is None for a folder.
         size: Its size in bytes.
         inputs: The SHA-256 of each input of the job, by its path.
+        misfits: The job's warnings about inputs that do not fit the video.
     """
 
     sha256: str | None
     size: int
     inputs: Mapping[str, str]
+    misfits: Sequence[str] = ()
 
 
 def find_owner(dataset: str, path: str) -> str | None:
@@ -33,7 +35,9 @@ def find_owner(dataset: str, path: str) -> str | None:
     return name if path.startswith(f"{dataset}/") and rest else None
 
 
-def write_records(dataset: str, outputs: Iterable[str], inputs: Mapping[str, str]) -> None:
+def write_records(
+    dataset: str, outputs: Iterable[str], inputs: Mapping[str, str], misfits: Sequence[str] = ()
+) -> None:
     """Record the outputs of a job that are in the folder of a sequence.
 
     Args:
@@ -47,7 +51,7 @@ def write_records(dataset: str, outputs: Iterable[str], inputs: Mapping[str, str
         # Snakemake itself reports a missing output.
         if (owner := find_owner(dataset, path)) and Path(path).exists():
             sha256 = digest_file(path) if Path(path).is_file() else None
-            record = Record(sha256, Path(path).stat().st_size, inputs)
+            record = Record(sha256, Path(path).stat().st_size, inputs, misfits)
             file = _locate_record(dataset, path)
             file.parent.mkdir(parents=True, exist_ok=True)
             with wrap_disk_full(file):
@@ -60,7 +64,7 @@ def read_record(dataset: str, path: str) -> Record | None:
     with suppress(OSError, ValueError):
         values = json.loads(_locate_record(dataset, path).read_bytes())
         inputs = _move(values["inputs"], *values["folder"], dataset, find_owner(dataset, path))
-        return Record(values["sha256"], values["size"], inputs)
+        return Record(values["sha256"], values["size"], inputs, values["misfits"])
     return None
 
 

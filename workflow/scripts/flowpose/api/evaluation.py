@@ -21,7 +21,7 @@ from flowpose.tables.study import average_scores
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.pose import Pose
 
-_COLUMNS = ("n_frames", *(f"n_{flag}" for flag in FRAME_FLAGS), *METRIC_NAMES)
+_COLUMNS = ("n_frames", *(f"n_{flag}" for flag in FRAME_FLAGS), "n_joints", *METRIC_NAMES)
 
 
 def evaluate(
@@ -50,7 +50,7 @@ def evaluate(
 
     Returns:
         The rows "first estimate" and "refined", with the columns of `table.csv` that have a value.
-        Only the second row has the errors of the flow.
+        `n_joints` counts the joints in the MPJPE. Only the second row has the errors of the flow.
 
     Raises:
         InputError: A shape or a unit is wrong, or the truth is not in the camera's coordinates.

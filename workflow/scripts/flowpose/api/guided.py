@@ -33,7 +33,8 @@ def estimate_flow(
     Args:
         clip: The result of `estimate_pose` or `Clip.from_arrays`.
         network: Any module that takes two images and returns their flow (docs/own-network.md). It
-            replaces the `model` and the `weights` of `flow`. It is copied, and never runs in int8.
+            replaces the `model` and the `weights` of `flow`. It is copied. Only weights from a
+            file run in int8.
         flow: "dis" (the default), "raft", "raft-int8", "raft-exact", or `FlowSettings`.
         device: Where a network runs.
 

@@ -7,11 +7,12 @@ import tempfile
 from contextlib import AbstractContextManager
 from functools import cache
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args
 
 import pooch
 
 from flowpose.arrays import File, Frames
+from flowpose.errors import check
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import Device, Module, open_estimator
@@ -29,6 +30,7 @@ def load_network(
     """Load a `Network` in PyTorch for these frames, or a copy of the given one."""
     from flowpose.flow.networks.network import open_network
 
+    _check_device(device)
     weights = _choose_weights(flow, network)
     return open_network(flow, weights, device, count_threads(), _get_cache(flow, frames))
 
@@ -41,6 +43,7 @@ def load_estimator(
     Args:
         frames: Those whose encodings RAFT should keep for a finetuning.
     """
+    _check_device(device)
     weights = _choose_weights(flow, network)
     return open_estimator(flow, weights, device, count_threads(), _get_cache(flow, frames))
 
@@ -66,6 +69,11 @@ def count_threads() -> int:
     return (
         int(limit) if limit.isdecimal() and int(limit) else min(os.cpu_count() or 1, _MAX_THREADS)
     )
+
+
+def _check_device(device: str) -> None:
+    problem = f"expected auto, cpu or cuda, found {device!r}"
+    check(device in get_args(Device), "device", problem, "CUDA_VISIBLE_DEVICES selects a GPU")
 
 
 def _choose_weights(flow: FlowSettings, network: Module | None) -> File | Module | None:

@@ -18,6 +18,8 @@ from flowpose.geometry.warping import photometric_error
 
 # This many evenly spaced pairs of frames are compared.
 _N_PAIRS = 8
+# An estimator may fail in a single pair.
+_MIN_WRONG_PAIRS = 2
 # The images are blurred, because interpolation would otherwise remove noise from some flows only.
 _BLUR_SIGMA_PX = 1
 # Errors are averaged over patches of this size, px. No error is below the rounding of the colours.
@@ -50,7 +52,10 @@ def check_flows(flows: Flows, frames: Frames, where: str, crop_motion: Flows | N
     margin = int(len(flows) > 2)
     pairs = np.unique(np.linspace(margin, len(flows) - 1 - margin, _N_PAIRS).astype(int)).tolist()
     shifts = (-1, 1) if margin else ()
-    errors = np.hstack([_measure_errors(flows, frames, crop_motion, t, shifts) for t in pairs])
+    by_pair = [_measure_errors(flows, frames, crop_motion, t, shifts) for t in pairs]
+    # If only a part of the video has wrong flows, the others would hide them.
+    wrong = [errors for errors in by_pair if _is_worse_than_no_motion(errors)]
+    errors = np.hstack(wrong if len(wrong) >= _MIN_WRONG_PAIRS else by_pair)
     if errors.shape[1] < _MIN_PIXELS:
         return
     # In a geometric mean, the large errors of occluded pixels do not hide the others.
@@ -66,6 +71,12 @@ def check_flows(flows: Flows, frames: Frames, where: str, crop_motion: Flows | N
             "flow's own image, with x right and y down)"
         )
         _log.warning(message, where, DOES_NOT_FIT, given, min(still / 2, *variants))
+
+
+def _is_worse_than_no_motion(errors: Float[np.ndarray, "flows n"]) -> bool:
+    """Judge the result of `_measure_errors`, if it has enough pixels."""
+    given, still = np.log(errors[:2]).sum(1)
+    return bool(errors.shape[1] >= _MIN_PIXELS / _MIN_WRONG_PAIRS and given > still)
 
 
 def _measure_errors(

@@ -15,7 +15,7 @@ ABOUT_PARTIAL_MEANS = (
 )
 ABOUT_PARTIAL_DIFFERENCES = (
     f"{PARTIAL} The two rows have different frames or joints. Their difference is over the common "
-    "ones, but an alignment still uses all."
+    "ones."
 )
 
 

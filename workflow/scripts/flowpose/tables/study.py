@@ -53,8 +53,10 @@ class Row:
 
     @property
     def final_flow_part(self) -> str:
-        """The part that computes its final flow: "crop_flow" or "flow"."""
-        return "flow" if self.parts.get("crop_flow", NONE) == NONE else "crop_flow"
+        """The part with the last network that works on its flow: "crop_flow" or "flow"."""
+        has_crop_flow = self.parts.get("crop_flow", NONE) != NONE
+        is_network = self.settings.get("crop_flow.model") != "dis"
+        return "crop_flow" if has_crop_flow and is_network else "flow"
 
     @property
     def choices(self) -> dict[str, Any]:
@@ -76,6 +78,7 @@ class StudyDescription:
         left_out: Why other sequences do not belong to the experiment.
         recordings: The subject and the action of the sequences that have them.
         note: What a reader has to know about the errors.
+        misfits: The warnings about inputs that do not fit their video.
         metrics: The main metrics. None chooses them.
     """
 
@@ -86,6 +89,7 @@ class StudyDescription:
     left_out: Mapping[str, str] = field(default_factory=dict)
     recordings: Mapping[str, Sequence[str]] = field(default_factory=dict)
     note: str = ""
+    misfits: Sequence[str] = ()
     metrics: Sequence[str] | None = None
 
     @classmethod

@@ -37,6 +37,7 @@ _ABOUT_POOLED = (
     "Their protocol divides the EPE by 32 joints, so the standard EPE is about twice as large."
 )
 _NO_BASELINE = "n/a"
+_MAX_MISFITS = 10
 
 
 @dataclass(frozen=True)
@@ -118,13 +119,18 @@ def write_text_tables(
 def write_tables(
     study: StudyDescription, tables: Sequence[TextTable], markdown: File, latex: File
 ) -> None:
-    """Write tables as Markdown and LaTeX. Both files name the sequences that are missing."""
+    """Write tables as Markdown and LaTeX. Both files say if inputs are missing or do not fit."""
     sections = [table.to_markdown() for table in tables]
     sections.append("table.csv has each sequence and all metrics. summary.csv has their means.")
     notice = ""
     if study.missing:
         sections.insert(0, f"**{name_missing(study.missing)}**")
         notice = f"{name_missing(study.missing)}. "
+    if misfits := study.misfits:
+        sections += misfits[:_MAX_MISFITS]
+        if len(misfits) > _MAX_MISFITS:
+            sections.append(f"The logs have {len(misfits) - _MAX_MISFITS} more such warnings.")
+        notice += "WARNING: some inputs do not fit their video; see table.md. "
     write_text(markdown, "\n\n".join(sections) + "\n")
     floats = [f"% {notice}Written by flowpose {__version__}. It needs the package booktabs."]
     for table in tables:
@@ -254,7 +260,7 @@ def _describe_precisions(study: StudyDescription, summary: pd.DataFrame) -> Iter
     ran = summary.set_index("method")["precision"]
     ran = ran[ran != ""]
     if ran.nunique() == 1:
-        yield f"The flow was computed in {ran.iloc[0]}."
+        yield f"The flow networks ran in {ran.iloc[0]}."
     if any(" and " in names for names in ran):
         yield "The precision differs between the sequences of a row; table.csv has that of each."
     by_flow = defaultdict(set)

@@ -311,7 +311,12 @@ def clip_confidence(
     is_outside = is_detected(points[..., :2]) & ((scores < limits[0]) | (scores > limits[1]))
     worst = max(scores[is_outside], key=abs, default=0)
     problem = f"expected confidences from 0 to 1, found {worst:g}"
-    check(not is_outside.any(), where, problem, "convert percentages or logits to that range")
+    check(
+        not is_outside.any(),
+        where,
+        problem,
+        "convert percentages, logits or COCO's flags to that range",
+    )
     return scores.clip(0, 1)
 
 

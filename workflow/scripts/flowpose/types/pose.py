@@ -19,7 +19,7 @@ _LEGS = list(LIMB_GROUPS).index("legs")
 
 @dataclass(frozen=True)
 class EstimateTraits:
-    """What our refinement has to mend in an estimate. The other algorithms leave it as it is.
+    """What the guided method has to mend in an estimate.
 
     Attributes:
         in_crop_camera: Whether the joints are in the axes of a virtual camera that looks at the

@@ -12,7 +12,7 @@ from flowpose.arrays import (
     Vectors,
     Weights,
 )
-from flowpose.errors import check
+from flowpose.errors import DOES_NOT_FIT, check
 from flowpose.formats import PoseAxes
 from flowpose.geometry.camera import (
     PinholeCamera,
@@ -69,11 +69,14 @@ def check_stated_axes(angle_deg: float, axes: PoseAxes, where: str) -> None:
     Raises:
         InputError: The angle is too large for an error of its estimator.
     """
-    problem = f"with axes: {axes}, the pose is rotated by {angle_deg:.0f} degrees against the image"
-    remedy = "if it has the axes of the room, such as y along gravity, set axes: world"
+    problem = f"the pose {DOES_NOT_FIT}: with axes: {axes}, it is off by {angle_deg:.0f} degrees"
+    remedy = (
+        "if it has the axes of the room, such as y along gravity, set axes: world. Otherwise, "
+        "check focal_length"
+    )
     check(angle_deg < _MAX_ROTATION_DEG, where, problem, remedy)
     if angle_deg > _DOUBTFUL_ROTATION_DEG:
-        message = "%s: %s. This counts as its error, and so as a gain of the refinement (%s)"
+        message = "%s: %s. A refinement that turns it may show a gain that is none (%s)"
         _log.warning(message, where, problem, remedy)
 
 
@@ -91,10 +94,10 @@ def warn_of_turning_camera(
     angle_deg = np.degrees(norm(turns).max())
     if angle_deg > _DOUBTFUL_ROTATION_DEG:
         message = (
-            "%s: axes: world needs a camera at rest, but this one turns by %.0f degrees. That "
-            "counts as an error of the pose (give it in the axes of each frame's camera)"
+            "%s: the pose %s: axes: world needs a camera at rest, but this one turns by %.0f "
+            "degrees (give the pose in the axes of each frame's camera)"
         )
-        _log.warning(message, where, angle_deg)
+        _log.warning(message, where, DOES_NOT_FIT, angle_deg)
 
 
 def fit_root_translation(

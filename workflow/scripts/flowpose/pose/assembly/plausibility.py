@@ -174,11 +174,11 @@ def find_bad_frames(
         return np.zeros_like(has_hips)
     is_bad = has_hips & ~np.isin(range(len(has_hips)), rows[segments[0]])
     if is_bad.any():
-        message = (
-            "%s: the person's place or size is impossible in these frames: %s. They count as "
-            "interpolated, and are still scored"
-        )
-        _log.warning(message, estimates.source, format_frames(header.index, is_bad))
+        message = "%s: the person's place or size is impossible in these frames: %s. %s"
+        effect = "They count as interpolated, and are still scored"
+        if px_per_m is None:
+            effect = "The guided method ignores their keypoints"
+        _log.warning(message, estimates.source, format_frames(header.index, is_bad), effect)
     return is_bad
 
 
