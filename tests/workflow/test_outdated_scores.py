@@ -115,7 +115,10 @@ def test_a_sequence_that_is_overwritten_with_another_one_and_its_records(history
 
 @pytest.mark.slow
 def test_without_the_records_the_attributes_of_the_files_decide(history):
-    shutil.rmtree(history.folder / RIGHT / "logs")
+    # Only its record has the warning about the toy's random truth, which the table repeats.
+    for path in (history.folder / RIGHT / "logs/.records").rglob("*.json"):
+        if path.name != "truth.h5.json":
+            path.unlink()
     assert succeed(history, *AGAIN) == TABLES
     history.switch("filter code")
     adopt(history)
