@@ -226,6 +226,9 @@ def test_any_other_key_changes_the_files_that_it_concerns_or_is_refused(files):
             is_accepted[prefix + key] |= changed is not None
             if changed is None:
                 continue
+            # A page shows errors if there is a table or a ground truth.
+            if key in ("exports", "truth", "true_flow"):
+                changed -= {"pages"}
             allowed = "tables|" + CONCERNS.get(key, "sequences/.*|labels")
             is_within = all(re.fullmatch(allowed, file) for file in changed)
             if not is_within or bool(changed) == (key in WITHOUT_EFFECT):
