@@ -110,7 +110,9 @@ def describe_scenes() -> Iterator[Part]:
 
 def describe_sintel() -> Iterator[Part]:
     """The flow in those scenes of MPI-Sintel that are there."""
-    table = read_table("sintel-small").dropna(subset="epe_everywhere_px").drop("mean", level="sequence")
+    table = (
+        read_table("sintel-small").dropna(subset="epe_everywhere_px").drop("mean", level="sequence")
+    )
     scenes = list(table.index.unique("sequence"))
     titles = {
         "first estimate": "RAFT-small",

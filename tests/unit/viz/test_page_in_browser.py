@@ -117,7 +117,7 @@ def test_without_a_truth_nothing_is_made_up(opened, walk):
     ]
     click_on_frame(page, 2)
     assert chart_values(page, 1) == ["–", "–"]
-    assert page.inner_text("#remark").endswith("interpolated")
+    assert page.inner_text("#remark").endswith("no usable estimate")
     assert not any(word in page.inner_text("body") for word in ("NaN", "undefined", "null"))
 
 
