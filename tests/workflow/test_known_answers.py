@@ -128,7 +128,8 @@ def test_the_table_has_the_known_errors(way, request):
 
 @pytest.mark.slow
 def test_both_tables_are_the_same(in_python, in_workflow):
-    expected = in_python.loc["refined"]
+    # The workflow states the number of joints in its caption.
+    expected = in_python.loc["refined"].drop("n_joints")
     found = in_workflow.loc["refined", expected.index].astype(float)
     # The percentage below 1 px is a matter of rounding, as the error is just that.
     pd.testing.assert_series_equal(
