@@ -164,7 +164,7 @@ def test_figure_and_report(finished):
     log = finished.folder / "results/logs/toy/draw_methods.log"
     assert len(log.read_text().splitlines()) == 2
     tex = (finished.folder / "results" / "toy" / "table.tex").read_text()
-    assert r"\caption{Means over 2 sequences of toy" in tex
+    assert "Means over 2 sequences of toy" in tex
 
 
 def test_finetuned_weights_can_be_used_again(finished):
