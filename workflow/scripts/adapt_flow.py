@@ -15,6 +15,7 @@ from jobs import (
     keep_freed_memory,
     progress,
     read_settings,
+    timed,
 )
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
@@ -30,7 +31,7 @@ with (
     pose = read_pose(inputs.pose)
     header, crop_header = read_header(inputs.estimate), read_header(inputs.crops)
     cache = Cache(get_cache(snakemake), digest_network_code(snakemake))
-    with open_estimator(flow, weights, device, threads, cache) as estimator:
+    with open_estimator(flow, weights, device, threads, cache) as estimator, timed():
         adapted = adapt_flow(
             flows.results, pose, header, crops, crop_header, estimator, flow.use_pose_motion
         )

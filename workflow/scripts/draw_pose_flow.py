@@ -3,9 +3,9 @@
 from flowpose.stages.draw_pose_flow import draw_pose_flow
 from flowpose.storage.flow_file import open_flows, write_flows
 from flowpose.storage.pose_file import read_pose
-from jobs import job
+from jobs import job, timed
 
-with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows:
+with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows, timed():
     drawn = draw_pose_flow(flows, read_pose(snakemake.input.pose))
     write_flows(
         snakemake.output[0], drawn, provenance, precision=flows.precision, device=flows.device

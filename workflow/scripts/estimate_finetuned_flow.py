@@ -15,6 +15,7 @@ from jobs import (
     keep_freed_memory,
     progress,
     read_settings,
+    timed,
 )
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
@@ -30,7 +31,7 @@ with (
     has_true_flow = bool(inputs.true_flow and read_settings(inputs.true_flow)["has_true_flow"])
     first = read_first_estimate(inputs.estimate, inputs.keypoints)
     cache = Cache(get_cache(snakemake), digest_network_code(snakemake), frames)
-    with open_network(flow, inputs.weights, device, threads, cache) as network:
+    with open_network(flow, inputs.weights, device, threads, cache) as network, timed():
         flows = estimate_finetuned_flow(
             frames,
             earlier_flows,

@@ -16,6 +16,7 @@ from jobs import (
     keep_freed_memory,
     progress,
     read_settings,
+    timed,
 )
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
@@ -34,6 +35,7 @@ with job(snakemake) as provenance, open_frames(inputs.frames) as frames, ExitSta
         cache = Cache(get_cache(snakemake), digest_network_code(snakemake), frames)
         estimator = stack.enter_context(open_estimator(flow, weights, device, threads, cache))
         flows = estimate_flow(frames, estimator)
+    stack.enter_context(timed())
     write_flows(
         snakemake.output[0],
         progress(snakemake, "pair", len(frames) - 1)(flows),

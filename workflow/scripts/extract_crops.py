@@ -5,9 +5,9 @@ from flowpose.storage.atomic import write_text
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import read_pose
 from flowpose.video.frame_extraction import write_frames
-from jobs import job, progress, read_settings
+from jobs import job, progress, read_settings, timed
 
-with job(snakemake) as provenance:
+with job(snakemake) as provenance, timed():
     inputs, area = snakemake.input, snakemake.wildcards.area
     crops = extract_crops(
         inputs.video,

@@ -24,6 +24,7 @@ from jobs import (
     keep_freed_memory,
     progress,
     read_settings,
+    timed,
 )
 from planning.cost import Extent, check_time_without_gpu, guess_exact_finetuning
 
@@ -56,6 +57,7 @@ with (
             if settings.mode == "exact" and lacks_gpu and not options.is_finished:
                 extent = Extent(len(flows), frames[0][..., 0].size)
                 check_time_without_gpu(guess_exact_finetuning(settings, extent))
-            loss = finetune(frames, pose, network, settings, options, flows, header)
+            with timed():
+                loss = finetune(frames, pose, network, settings, options, flows, header)
         network.save(output.weights)
     write_loss(output.loss, loss, provenance, file.hardware)

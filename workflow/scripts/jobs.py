@@ -198,6 +198,17 @@ def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iter
     return bar
 
 
+@contextmanager
+def timed() -> Iterator[None]:
+    """Log the processor time of the work on the frames, in all threads.
+
+    Snakemake's `benchmark` files also count the start of Python and the loading of a network.
+    """
+    start = time.process_time()
+    yield
+    logging.info("processor time: %.3f s", time.process_time() - start)
+
+
 def _raise_on_sigterm(*_: object) -> None:
     """End a job that was told to stop. If it is killed instead, its log has no end."""
     raise FlowposeError("terminated by a user or by the cluster's time limit")
