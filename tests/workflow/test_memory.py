@@ -6,9 +6,10 @@ import pytest
 from toy import NETWORK_RULES, VIDEOS
 
 from flowpose.settings import FinetuningSettings, FlowSettings
-from planning.memory import finetuning_job_mb, flow_job_mb, read_shape
+from planning.memory import finetuning_job_mb, flow_job_mb, fusion_mb, read_shape
 
 ADAPTED = [f"results/toy/{sequence}/guided/toy.small.guided/small/flow_1.h5" for sequence in VIDEOS]
+FUSION_MB = fusion_mb((128, 128), threads=1)
 
 
 def asked(project, finetuning=None):
@@ -54,7 +55,7 @@ def test_jobs_ask_for_what_they_may_hold(project):
     assert run.ok, run.text
     found = asked_by_rule(run.text)
     # The crops have another size than the frames.
-    assert found.pop("adapt_flow") == pytest.approx(asked(project), abs=10)
+    assert found.pop("adapt_flow") == pytest.approx(asked(project) + FUSION_MB, abs=10)
     assert found == {
         **dict.fromkeys(set(NETWORK_RULES) - {"adapt_flow"}, asked(project)),
         **dict.fromkeys(["finetune", "finetune_again"], training),
@@ -67,7 +68,7 @@ def test_jobs_ask_for_what_they_may_hold(project):
 @pytest.mark.slow
 def test_as_many_jobs_run_as_the_machine_holds(project, machine, jobs_that_fit, side_by_side):
     """This needs no options."""
-    machine(int(jobs_that_fit * (asked(project) + 10)))
+    machine(int(jobs_that_fit * (asked(project) + FUSION_MB + 10)))
     for target in ADAPTED:
         (project.folder / target).unlink()
     run = project.snakemake(target=ADAPTED)
@@ -82,4 +83,6 @@ def test_what_the_user_says_counts_for_more(project, machine):
     (project.folder / ADAPTED[1]).unlink()
     run = project.snakemake("--dry-run", "--resources", "mem_mb=50000", target=ADAPTED[1])
     assert run.ok, run.text
-    assert asked_by_rule(run.text) == {"adapt_flow": pytest.approx(asked(project), abs=10)}
+    assert asked_by_rule(run.text) == {
+        "adapt_flow": pytest.approx(asked(project) + FUSION_MB, abs=10)
+    }

@@ -50,6 +50,7 @@ CHANGES = [
     ("inputs/raft.pth", None, 2 * FROM_FLOW),
     (f"{LIBRARY}/pose/refinement/energy.py", None, 2 * FROM_GUIDED_POSE),
     (f"{LIBRARY}/flow/adaptation/guidance.py", None, 2 * FROM_GUIDED_FLOW),
+    (f"{LIBRARY}/flow/adaptation/fusion.onnx", None, 2 * FROM_GUIDED_FLOW),
     # The photometric error of every flow is measured on the limbs.
     (f"{LIBRARY}/flow/adaptation/limbs.py", None, 2 * ["adapt_flow", *SCORES]),
     (f"{LIBRARY}/paper/targets.py", None, 2 * FROM_WEIGHTS),

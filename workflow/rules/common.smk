@@ -12,6 +12,7 @@ from planning.memory import (
     SMALL_JOB_MB,
     finetuning_job_mb,
     flow_job_mb,
+    fusion_mb,
     has_compiled_raft,
     locate_size,
     read_shape,
@@ -229,6 +230,11 @@ def memory_of_flow(w, input, threads, attempt):
         gpu=bool(gpus_of_flow(flow)),
         is_compiled=has_compiled_raft(CONFIG.results),
     )
+
+
+def memory_of_adaptation(w, input, threads, attempt):
+    fusion = attempt * fusion_mb(read_shape(input.crops), threads)
+    return memory_of_flow(w, input, threads, attempt) + fusion
 
 
 def memory_of_finetuning(w, input, attempt):

@@ -1,5 +1,5 @@
 # The guided method. Each cycle refines the pose against the flow, and then estimates the flow again on
-# zoomed crops, with the pose as a guide. Nothing is trained.
+# zoomed crops, with the pose as a guide. Nothing is trained on the video.
 #
 #     pose_0, flow_0 -> pose_1 -> flow_1
 from flowpose.settings import PoseSettings
@@ -92,7 +92,7 @@ rule adapt_flow:
     threads: lambda w: threads_of_flow(w.crop_flow)
     resources:
         gpu=lambda w: gpus_of_flow(w.crop_flow),
-        mem_mb=memory_of_flow,
+        mem_mb=memory_of_adaptation,
     script:
         "../scripts/adapt_flow.py"
 

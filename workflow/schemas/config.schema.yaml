@@ -653,7 +653,8 @@ $defs:
         title: Crop Area Px
       use_pose_motion:
         default: true
-        description: 'if this is the `crop_flow`: `false` gives a control that only zooms in on the person'
+        description: 'if this is the `crop_flow`: `false` gives a control. The pose then only says where
+          the person is, and not how they move'
         title: Use Pose Motion
         type: boolean
     title: FlowSettings

@@ -19,6 +19,7 @@ from jobs import (
 )
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
+keep_freed_memory()
 
 with (
     job(snakemake) as provenance,
@@ -26,8 +27,6 @@ with (
     open_frames(inputs.crops) as crops,
 ):
     flow, weights = FlowSettings(**read_settings(inputs.network)), inputs.get("weights") or None
-    if flow.is_network and flow.precision != "int8":
-        keep_freed_memory()
     pose = read_pose(inputs.pose)
     header, crop_header = read_header(inputs.estimate), read_header(inputs.crops)
     cache = Cache(get_cache(snakemake), digest_network_code(snakemake))

@@ -156,7 +156,7 @@ def get_device(snakemake) -> str:
 
 
 def keep_freed_memory() -> None:
-    """Let glibc keep the memory of freed tensors, for a process that runs a network in PyTorch.
+    """Let glibc keep the memory of freed tensors, for a process that runs a network.
 
     Otherwise, the system clears every page for the next tensor, which takes a tenth of RAFT's time.
     """

@@ -38,7 +38,7 @@ FLOW = f"{FLOW_FILE} {INT8} flow.dis flow.networks.opening geometry.warping"
 TRAINING = f"{NETWORK} {POSE} paper.targets stages.finetune " + within(
     "flow.training", "checkpoints finetuning loss_log schedule"
 )
-ADAPTATION = within("flow.adaptation", "crops guidance limbs")
+ADAPTATION = within("flow.adaptation", "candidates crops features fusion guidance limbs")
 MODULES = {
     "estimate_flow": f"{FLOW} flow.consistency",
     "adapt_flow": f"{FLOW} {POSE_FILE} {ADAPTATION} geometry.interpolation",

@@ -27,7 +27,7 @@ _IGNORED_FILES = (
     "flowpose/tracking/overview.py",
 )
 # A module's data files, such as a network's weights, have its name, and are in the same folder.
-_DATA_SUFFIXES = (".html", ".js", ".npz")
+_DATA_SUFFIXES = (".html", ".js", ".npz", ".onnx")
 
 
 @cache

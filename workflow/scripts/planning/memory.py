@@ -20,6 +20,8 @@ _TYPICAL_ITERATIONS = 12
 _MAX_STORED_MB = 4000
 # In frames that are so large that it matters, the person's window has about this part of them.
 _WINDOW_FRACTION = 1 / 4
+# Each thread has its own features and buffers of the fusion network.
+_FUSION_MB_PER_PX = 1e-3
 # A guess for jobs whose tensors are on a GPU.
 _GPU_JOB_MB = 4000
 # Height and width of images whose size is not noted, px: those of Human3.6M.
@@ -53,6 +55,11 @@ def flow_job_mb(
     tensors_mb = n_pairs * estimate_inference_mb(*shape, _WINDOW_FRACTION if is_continued else 1)
     is_small = flow.precision == "int8" and is_compiled and not finetuning
     return math.ceil((SMALL_JOB_MB if is_small else PROCESS_MB) + tensors_mb)
+
+
+def fusion_mb(shape: tuple[int, int], threads: int) -> int:
+    """Estimate the memory in MB that the fusion adds to such a job, for crops of this shape."""
+    return math.ceil(threads * _FUSION_MB_PER_PX * math.prod(shape))
 
 
 def finetuning_job_mb(

@@ -2,18 +2,27 @@
 
 from dataclasses import replace
 from itertools import pairwise
+from pathlib import Path
 
 import cv2
 import numpy as np
 import pytest
-from guided_scene import make_pose, make_scene
+from far_poses import far_pose
+from guided_scene import GuidedScene, make_pose, make_scene
+from scipy.ndimage import maximum_filter
 
-from flowpose.flow.adaptation.guidance import FusedFlow, GuidedPair
-from flowpose.flow.adaptation.limbs import RenderedLimbs
+from flowpose.errors import InputError
 from flowpose.flow.dis import DenseInverseSearch, search_flow
-from flowpose.geometry.frames import CropTransform
+from flowpose.flow.networks.raft.network import RaftNetwork
+from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
+from flowpose.flow.networks.raft.weights import load_raft
+from flowpose.geometry.warping import pixel_grid
 from flowpose.pose.assembly.first_estimate import make_empty_estimates
+from flowpose.settings import FlowSettings
+from flowpose.stages.estimate_flow import estimate_flow
 
+DIS = DenseInverseSearch()
+BONES = [*pairwise(range(6)), *pairwise(range(6, 12)), (2, 8), (3, 9), (12, 13)]
 SHAPE = 256, 256
 # Farther than a limb is wide, so that the estimator alone loses the limbs.
 MOTION = 22, -6
@@ -30,8 +39,8 @@ def errors(scene, flows):
     return error[scene.masks[:-1]].mean(), error[~scene.masks[:-1]].mean()
 
 
-def adapted(guide):
-    return [result.flow for result in guide.adapt(DenseInverseSearch())]
+def adapted(guide, estimator=DIS):
+    return [result.flow for result in guide.adapt(estimator)]
 
 
 def test_the_pose_finds_limbs_that_the_estimator_has_lost(scene):
@@ -45,7 +54,7 @@ def test_the_control_does_not_use_the_motion_of_the_pose(scene):
     """The pose of its first frame says where the person is, and the later ones change nothing."""
     first = np.stack([search_flow(*pair) for pair in pairwise(scene.frames)])
     guides = [scene.make_guide(first, pose) for pose in (None, make_pose(3, SHAPE, (-9, 4)))]
-    right, wrong = (next(guide.adapt(DenseInverseSearch(), False)).flow for guide in guides)
+    right, wrong = (next(guide.adapt(DIS, False)).flow for guide in guides)
     np.testing.assert_allclose(right, wrong, atol=1e-4)
     assert (right != first[0]).any()
     assert np.abs(adapted(guides[0])[0] - right).max() > 10
@@ -59,11 +68,12 @@ def test_a_wrong_pose_is_overruled_by_the_images():
     assert errors(scene, flows)[0] < 1
 
 
-def test_the_flow_far_from_the_person_is_unchanged(scene, rng):
+def test_the_flow_outside_the_crop_is_unchanged(scene, rng):
     old = rng.normal(0, 1, scene.true_flows.shape).astype(np.float32)
-    for t, result in enumerate(scene.make_guide(old).adapt(DenseInverseSearch())):
-        distance = cv2.distanceTransform((~scene.masks[t]).astype(np.uint8), cv2.DIST_L2, 5)
-        far = distance > 0.25 * scene.pose.px_per_m[t]
+    for t, result in enumerate(scene.make_guide(old).adapt(DIS)):
+        # The crop reaches 0.3 m beyond the joints, which is 24 px.
+        joints, grid = scene.pose.joints_2d[t], pixel_grid(SHAPE)
+        far = ((grid < joints.min(0) - 26) | (grid > joints.max(0) + 26)).any(-1)
         np.testing.assert_array_equal(result.flow[far], old[t][far])
         assert (result.flow != old[t])[scene.masks[t]].mean() > 0.99
         assert result.fb_error.shape == (32, 32) and result.fb_error[0, 0] == 0
@@ -77,67 +87,98 @@ def test_without_a_pose_the_flow_is_unchanged(scene, rng):
     assert [np.array_equal(*both) for both in zip(gap, old, strict=True)] == [False, True]
 
 
-BAR = np.s_[40:90, 40:60]
-BAR_MOTION = np.float32([30, 0])
+def make_walk(wall_contrast):
+    """Motion capture at 10 Hz moves a doll before a still wall. Also returns the true flows."""
+    with np.load(Path(__file__).parents[4] / "resources/mocap/scenes.npz") as mocap:
+        joints = mocap["walk"][::3, :14] / 1000
+    ahead = (joints[-1] - joints[0]).mean(0) * [1, 0, 1]
+    ahead /= np.linalg.norm(ahead)
+    axes = np.array([ahead, [0, -1, 0], np.cross(ahead, [0, -1, 0])])
+    pose = far_pose((joints - joints.mean((0, 1))) @ axes.T, 100.0, [128, 120])
+    # Positions are complex numbers.
+    points, grid = pose.joints_2d @ [1, 1j], pixel_grid(SHAPE) @ [1, 1j]
+    wall = cv2.GaussianBlur(np.random.default_rng(0).normal(size=SHAPE), (0, 0), 2)
+    frames = np.tile(180 + wall_contrast * wall / wall.std(), (len(points), 1, 1))
+    flows, masks = np.zeros(frames.shape, complex), np.zeros(frames.shape, bool)
+    for t, (now, then) in enumerate(pairwise([*points, points[-1]])):
+        for a, b in sorted(BONES, key=lambda bone: -pose.joints_3d[t, bone, 2].sum()):
+            along = (grid - now[a]) / (now[b] - now[a])
+            on = abs((along - along.real.clip(0, 1)) * (now[b] - now[a])) < 7
+            frames[t][on], masks[t][on] = 70 + 30 * np.sin(15 * along[on].real + a), True
+            flows[t][on] = then[a] + along[on] * (then[b] - then[a]) - grid[on]
+    frames = np.stack([frames.clip(0, 255).astype(np.uint8)] * 3, -1)
+    true_flows = np.stack([flows.real, flows.imag], -1)[:-1]
+    return GuidedScene(frames, masks, pose, np.zeros(2)), true_flows
 
 
-def make_pair(rng, *, pose_motion=BAR_MOTION, occluded=False, old_flow=None):
-    """A bar that moves to the right, as one limb. The crops are the frames, at 100 px a metre."""
-    images = np.tile(rng.integers(0, 255, (128, 128, 3), np.uint8), (2, 1, 1, 1))
-    images[0][BAR] = images[1][40:90, 70:90] = rng.integers(0, 255, (50, 20, 3), np.uint8)
-    mask = np.zeros((128, 128), bool)
-    mask[BAR] = True
-    limbs = RenderedLimbs(mask, mask[..., None] * pose_motion, mask & occluded, 100.0)
-    old_flow = np.zeros((128, 128, 2), np.float32) if old_flow is None else old_flow
-    old, views = (old_flow, np.zeros((16, 16), np.float32)), (CropTransform((0, 0, 128, 128)),) * 2
-    return GuidedPair(tuple(images), limbs, old, transforms=views, crop_transforms=views)
+@pytest.fixture(scope="module", params=["dis", pytest.param("raft", marks=pytest.mark.slow)])
+def estimator(request):
+    if request.param == "dis":
+        return DIS
+    weights = request.getfixturevalue("downloads")(FlowSettings().weights)
+    return TorchEstimator(RaftNetwork(load_raft(weights), 6))
 
 
-@pytest.mark.parametrize(
-    ("options", "backward_px", "is_replaced"),
-    [
-        ({}, 9, True),
-        # Each of the three kinds of evidence is needed.
-        ({}, 0, False),
-        ({"occluded": True}, 9, False),
-        ({"pose_motion": np.float32([20, 0])}, 9, False),
-    ],
-    ids=["failed", "leads back", "occluded", "pose matches no better"],
-)
-def test_the_pose_replaces_a_flow_only_on_evidence(rng, options, backward_px, is_replaced):
-    """The estimator says that nothing moves."""
-    forward = np.zeros((128, 128, 2), np.float32)
-    fused = make_pair(rng, **options).fuse(forward, forward + np.float32([backward_px, 0]))
-    middle = np.s_[50:80, 45:55]
-    assert np.abs(fused.flow[middle] - is_replaced * BAR_MOTION).max() < 1
-    assert np.abs(fused.flow[:, :30]).max() < 0.1
-    np.testing.assert_allclose(fused.fb_error[middle], abs(backward_px), atol=1e-4)
+def compare_with_first_flow(scene, true_flows, estimator=DIS):
+    """The errors before and after the adaptation: on the person, and within 20 cm beside them."""
+    first = np.stack([flow for flow, _ in estimate_flow(scene.frames, estimator, backward=False)])
+    flows = np.array([first, adapted(scene.make_guide(first), estimator)])
+    error = np.linalg.norm(flows - true_flows, axis=-1)
+    person = scene.masks[:-1]
+    beside = maximum_filter(person, (1, 41, 41)) & ~person
+    return error[:, person].mean(1), error[:, beside].mean(1)
 
 
-def test_the_forward_backward_error_is_converted_to_px_of_the_frames(rng):
-    """The crops show the whole frames, twice as large."""
-    pair, crop = make_pair(rng), CropTransform((0, 0, 128, 128))
-    old = np.zeros((64, 64, 2), np.float32), np.zeros((8, 8), np.float32)
-    frame = CropTransform((0, 0, 128, 128), (0.5, 0.5))
-    zoomed = GuidedPair(
-        pair.images, pair._limbs, old, transforms=(frame,) * 2, crop_transforms=(crop,) * 2
-    )
-    fused = FusedFlow(np.zeros((128, 128, 2), np.float32), np.full((128, 128), 6, np.float32))
-    assert zoomed.paste_result(fused).fb_error[4, 3] == pytest.approx(3)
+def test_a_still_plain_wall_gets_no_halo():
+    on_person, beside = compare_with_first_flow(*make_walk(wall_contrast=0))
+    assert beside[0] > 5 and beside[1] < 1
+    assert on_person[1] < 0.6 * on_person[0]
 
 
-def test_the_proposal_reaches_as_far_as_the_old_flow_shows_the_body(rng):
-    """The real bar is 6 px wider on its left. A racket on its right reaches beyond any body."""
-    old = np.zeros((128, 128, 2), np.float32)
-    old[40:90, 34:60] = old[60:64, 60:100] = 5, 0
-    proposal = make_pair(rng, old_flow=old).propose()
-    assert (proposal[40:90, 34:60] == BAR_MOTION).all()
-    np.testing.assert_array_equal(proposal[:, :34], 0)
-    np.testing.assert_array_equal(proposal[:, 76:], old[:, 76:])
+@pytest.mark.parametrize("wall_contrast", [0, 25])
+@pytest.mark.parametrize("fault", ["swapped legs", "20 cm beside", "50 cm beside"])
+def test_a_wrong_pose_does_little_harm(fault, wall_contrast, estimator):
+    scene, true_flows = make_walk(wall_contrast)
+    joints_3d, joints_2d = scene.pose.joints_3d.copy(), scene.pose.joints_2d.copy()
+    if fault == "swapped legs":
+        # In every second frame, so that the legs of each pair move to each other's places.
+        for joints in joints_3d, joints_2d:
+            joints[1::2, :6] = joints[1::2, 5::-1]
+    else:
+        joints_2d[..., 0] += int(fault[:2])
+    scene.pose = replace(scene.pose, joints_3d=joints_3d, joints_2d=joints_2d)
+    # DIS must not get worse at all. RAFT can, by a little: docs/fusion.md lists that limitation.
+    allowed_px = 0 if estimator is DIS else 0.3
+    for before, after in compare_with_first_flow(scene, true_flows, estimator):
+        assert after <= before + allowed_px
 
 
-def test_the_backward_flow_starts_where_the_limb_arrives(rng):
-    pair = make_pair(rng)
-    backward = pair.invert(pair.propose())
-    assert (backward[43:87, 73:87] == -BAR_MOTION).all()
-    np.testing.assert_array_equal(backward[:, 95:], 0)
+@pytest.mark.parametrize("device", ["cpu", "a GPU"])
+def test_the_threads_change_no_bit(scene, device):
+    parallel, guide = DenseInverseSearch(threads=3), scene.make_guide()
+    parallel.device = device
+    np.testing.assert_equal(list(guide.adapt(parallel)), list(guide.adapt(DIS)))
+
+
+def test_the_forward_backward_error_is_large_where_the_person_covers_the_background(scene):
+    """There, the flow back is the person's: 22.8 px of the frames, although the crops zoom."""
+    result = next(scene.make_guide(scene.true_flows).adapt(DIS))
+    regions = scene.masks[0], scene.masks[1] & ~scene.masks[0]
+    person, covered = (mask.reshape(32, 8, 32, 8).all((1, 3)) for mask in regions)
+    assert np.median(result.fb_error[person]) < 1
+    assert np.median(result.fb_error[covered]) == pytest.approx(np.hypot(*MOTION), rel=0.1)
+
+
+@pytest.mark.parametrize("shape", [(16, 16), (24, 400), (400, 24), (90, 70)])
+@pytest.mark.parametrize("grey", [0, 255])
+def test_blank_frames_of_any_shape_stay_at_rest(shape, grey):
+    scene = make_scene(2, shape, (0, 0))
+    scene.frames[:] = grey
+    np.testing.assert_allclose(adapted(scene.make_guide()), 0, atol=0.01)
+
+
+def test_an_estimate_that_is_not_finite_is_refused(scene):
+    broken = DenseInverseSearch()
+    broken.estimate_forward = lambda image, next_image, start: np.nan * start
+    with pytest.raises(InputError, match="crop_flow: it has values that are not finite"):
+        adapted(scene.make_guide(), broken)

@@ -94,36 +94,13 @@ def test_all_that_is_drawn_moves_as_the_pose_does():
         assert limbs.mask[points[inside, 1], points[inside, 0]].all()
 
 
-def crossing_limbs(arm_depth):
-    """A shin whose ankle moves down by 20 px, and a forearm that moves to the right onto it."""
-    joints = np.full((2, 14, 3), np.nan)
-    joints[:, JOINT["r_knee"]], joints[:, JOINT["r_ankle"]] = (
-        (0, 0, 0),
-        [(0.84, 0, 0), (0.84, 0.2, 0)],
-    )
-    for joint, y in (("r_elbow", -0.3), ("r_wrist", 0.3)):
-        joints[:, JOINT[joint]] = [(-0.3, y, arm_depth), (0.21, y, arm_depth)]
-    return Body(far_pose(joints, PX_PER_M, [60, 100])).render(0, SHAPE)
-
-
 def test_a_point_between_two_joints_moves_with_both():
-    flow = crossing_limbs(0).flow
-    np.testing.assert_allclose(flow[100, 60:145:4, 1], np.linspace(0, 20, 22), atol=1e-3)
-
-
-def test_a_limb_is_occluded_where_a_nearer_one_will_cover_it():
-    in_front, behind = crossing_limbs(-0.3).occluded, crossing_limbs(0.3).occluded
-    # The forearm arrives at x = 81, and its radius is 3.5 px.
-    assert np.flatnonzero(in_front.any(0)).tolist() == list(range(78, 85))
-    assert np.flatnonzero(behind.any(0)).tolist() == list(range(27, 34))
-
-
-def test_a_limb_that_leaves_the_image_is_occluded():
+    """The ankle of a shin moves down by 20 px."""
     joints = np.full((2, 14, 3), np.nan)
-    joints[:, JOINT["r_knee"]] = [(0, 0, 0), (0.5, 0, 0)]
-    joints[:, JOINT["r_ankle"]] = [(0.4, 0, 0), (0.9, 0, 0)]
-    limbs = Body(far_pose(joints, PX_PER_M, [170, 100])).render(0, SHAPE)
-    assert np.flatnonzero(limbs.mask[100] & ~limbs.occluded[100]).max() == SHAPE[1] - 1 - 50
+    joints[:, JOINT["r_knee"]] = 0
+    joints[:, JOINT["r_ankle"]] = [(0.84, 0, 0), (0.84, 0.2, 0)]
+    flow = Body(far_pose(joints, PX_PER_M, [60, 100])).render(0, SHAPE).flow
+    np.testing.assert_allclose(flow[100, 60:145:4, 1], np.linspace(0, 20, 22), atol=1e-3)
 
 
 def test_a_body_is_drawn_where_it_was_detected_and_moves_as_the_pose_does():

@@ -73,7 +73,9 @@ class FlowSettings(Model):
         "area of a frame, but at most 200,000",
     )
     use_pose_motion: bool = key(
-        True, "if this is the `crop_flow`: `false` gives a control that only zooms in on the person"
+        True,
+        "if this is the `crop_flow`: `false` gives a control. The pose then only says where the "
+        "person is, and not how they move",
     )
 
     @model_validator(mode="before")

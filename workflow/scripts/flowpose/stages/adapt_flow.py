@@ -20,9 +20,9 @@ def adapt_flow(
     estimator: Estimator,
     use_pose_motion: bool = True,
 ) -> Iterator[FlowResult]:
-    """Estimate the flow again on zoomed crops, starting from the motion of the refined pose.
+    """Estimate the flow again on zoomed crops, and fuse it with the motion of the refined pose.
 
-    Nothing is trained.
+    Nothing is trained on the video.
 
     Args:
         flows: The T-1 flows to improve, in px of the frames.

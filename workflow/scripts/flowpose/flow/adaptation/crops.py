@@ -29,8 +29,8 @@ _MAX_DEFAULT_AREA_PX = 200_000
 _MAX_ZOOM = 3.0
 # The sides of a crop are multiples of this, so that RAFT needs no padding.
 _SIDE_STEP_PX = 8
-# Dense inverse search needs at least this.
-_MIN_SIDE_PX = 16
+# The fusion works at a quarter of the size, and needs some pixels there.
+_MIN_SIDE_PX = 64
 
 TransformPair = tuple[CropTransform, CropTransform]
 
@@ -100,6 +100,12 @@ def convert_flow(
     ends = cv2.transform(starts, _affine_map(target[0], source[0]))
     ends += convert_image(flow, source[0], target[0])
     return cv2.transform(ends, _affine_map(source[1], target[1])) - starts
+
+
+def compute_still_flow(crops: TransformPair) -> Flow:
+    """Compute the flow between two crops if nothing moves in the video, in their px."""
+    grid = pixel_grid(crops[0].size[::-1])
+    return cv2.transform(grid, _affine_map(*crops) - np.eye(2, 3))
 
 
 def _affine_map(source: CropTransform, target: CropTransform) -> Float[np.ndarray, "2 3"]:

@@ -32,8 +32,6 @@ _LIMBS = (
 _N_TORSO_CAPSULES = 5
 _TORSO_RADIUS_M = 0.06
 _RADII_M = np.array([_TORSO_RADIUS_M] * _N_TORSO_CAPSULES + [radius for *_, radius in _LIMBS])
-# A limb occludes another one if it is nearer by at least this. Neighbours differ by less.
-_MIN_DEPTH_GAP_M = 0.1
 
 
 class RenderedLimbs(NamedTuple):
@@ -42,13 +40,11 @@ class RenderedLimbs(NamedTuple):
     Attributes:
         mask: The pixels that show a limb.
         flow: Their motion, px; 0 elsewhere.
-        occluded: Those of them that another limb covers in the second frame, or that leave it.
         px_per_m: The scale of the person.
     """
 
     mask: Mask
     flow: Flow
-    occluded: Mask
     px_per_m: float
 
 
@@ -77,27 +73,12 @@ class Body:
             The limbs whose joints are known in both frames.
         """
         point_motion = _sample_limbs(self._joints[t + 1]) - _sample_limbs(self._joints[t])
-        index_map, next_index_map = self._draw(t, shape), self._draw(t + 1, shape)
-        mask = (index_map >= 0) & is_finite(point_motion)[index_map]
-        points = index_map[mask]
+        px_per_m = float(self._px_per_m[t])
+        points = _rasterize_limbs(self._keypoints[t], self._joints_3d[t, :, 2], shape, px_per_m)
+        mask = (points >= 0) & is_finite(point_motion)[points]
         flow = np.zeros((*shape, 2), np.float32)
-        flow[mask] = point_motion[points]
-
-        # A pixel becomes occluded if the next frame shows a nearer point where it arrives.
-        destinations = np.rint(np.argwhere(mask) + point_motion[points, ::-1]).astype(int)
-        rows, columns = np.clip(destinations, 0, np.array(shape) - 1).T
-        occluders = next_index_map[rows, columns]
-        depth = _sample_limbs(self._joints_3d[t + 1])[:, 2]
-        occluded = np.zeros(shape, bool)
-        is_covered = (occluders >= 0) & (depth[occluders] < depth[points] - _MIN_DEPTH_GAP_M)
-        leaves_image = ((destinations < 0) | (destinations >= shape)).any(1)
-        occluded[mask] = is_covered | leaves_image
-        return RenderedLimbs(mask, flow, occluded, float(self._px_per_m[t]))
-
-    def _draw(self, t: int, shape: tuple[int, int]) -> Int16[np.ndarray, "H W"]:
-        """Rasterise the limbs of frame t."""
-        depth = self._joints_3d[t, :, 2]
-        return _rasterize_limbs(self._keypoints[t], depth, shape, float(self._px_per_m[t]))
+        flow[mask] = point_motion[points[mask]]
+        return RenderedLimbs(mask, flow, px_per_m)
 
 
 def draw_person_masks(pose: Pose, keypoints: Keypoints, shape: tuple[int, int]) -> Stream[Mask]:
@@ -152,8 +133,7 @@ def _rasterize_limbs(
         box = slice(top, bottom), slice(left, right)
 
         # Project each pixel of the box onto the limb's axis.
-        rows, columns = np.ogrid[box]
-        x, y = columns - start[0], rows - start[1]
+        x, y = np.arange(left, right) - start[0], np.arange(top, bottom)[:, None] - start[1]
         axis = (end - start)[:2]
         squared_length = max(axis @ axis, _MIN_SQUARED_LENGTH_PX2)
         fraction = np.clip((x * axis[0] + y * axis[1]) / squared_length, 0, 1)
