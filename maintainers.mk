@@ -8,7 +8,7 @@ RENDER := PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/pyth
 RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
-.PHONY: lint lint-python lint-workflow bench scenes docs animation lock
+.PHONY: lint lint-python lint-workflow bench scenes fusion-pairs train-fusion results-fusion docs animation lock
 .PHONY: results-demo results-paper results-clips results-h36m results-good-poses results-sintel results-scenes results-large-scenes results-long-scenes results-limbs
 
 test: .venv/dev
@@ -75,20 +75,37 @@ faults: .venv/dev
 	FAULTS=20 $(BIN)/python -m pytest tests/workflow/test_faults.py
 
 # Compare the fast finetuning with the exact one, ptlflow in flowpose with a direct call, and other speeds with the authors' code.
+# Also compare the flow of an own video with RAFT. With VIDEO=<file> alone, do only that, on this video.
 # BASELINE=<commit> compares the demo, VIDEO=<file or folder> or STUDY=<config>
 # with that commit: see benchmarks/bench_baseline.py. Each number is the median of REPEATS runs, by default 3.
 PRECISION ?= auto
+BENCH_ADAPTATION := PYTHONPATH=workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python benchmarks/bench_adaptation.py
 bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(findstring scenes,$(STUDY)),$(RENDERED))
 ifdef BASELINE
 	$(BIN)/python benchmarks/bench_baseline.py "$(BASELINE)" --video "$(VIDEO)" --study "$(STUDY)" \
 	  --baseline-study "$(BASELINE_STUDY)" --precision $(PRECISION)
+else ifdef VIDEO
+	$(BENCH_ADAPTATION) "$(VIDEO)"
 else
+	$(SNAKEMAKE) fetch
+	$(BENCH_ADAPTATION) resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4
 	$(BIN)/python benchmarks/bench.py --device $(or $(DEVICE),cpu)
 endif
 
 # Render the scenes of benchmarks/configs/scenes.yaml to data/scenes.
 scenes: .venv/scenes/installed
 	$(RENDER) benchmarks/scenes/render.py
+
+# Render pairs to data/fusion, and train the fusion network on them (docs/fusion.md).
+FUSION := PYTHONPATH=.venv/scenes:workflow/scripts:benchmarks/scenes:docs OMP_NUM_THREADS=1 $(BIN)/python
+fusion-pairs: .venv/scenes/installed
+	$(FUSION) training/fusion/render_pairs.py data/fusion
+
+train-fusion: .venv/dev fusion-pairs
+	$(FUSION) training/fusion/train_fusion.py data/fusion
+
+results-fusion: fusion-pairs
+	$(FUSION) training/fusion/validate_fusion.py data/fusion
 
 # Write what follows from the code: the schema, the tables of keys, formats and metrics, and the pictures of the rules.
 docs: .venv/workflow

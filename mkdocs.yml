@@ -24,6 +24,7 @@ nav:
   - Method:
       - The paper: docs/paper.md
       - The guided method: docs/method.md
+      - The fusion network: docs/fusion.md
       - The lifting network: docs/lifter.md
       - The rendered scenes: benchmarks/scenes/README.md
   - Reference:

@@ -15,7 +15,7 @@ from rasterizer import Camera, rasterize
 from room import draw_room, make_room_texture
 from scipy.interpolate import CubicSpline
 from scipy.spatial.transform import Rotation
-from skinning import MOCAP_JOINTS, compute_normals, load_body, measure_leg_ratio, pose_body
+from skinning import compute_joints, compute_normals, load_body, measure_leg_ratio, pose_body
 
 MOCAP_FILE = Path(__file__).parents[2] / "resources" / "mocap" / "scenes.npz"
 MOCAP_HZ = 30
@@ -55,15 +55,6 @@ class Person:
         shading = AMBIENT_LIGHT + DIFFUSE_LIGHT * np.maximum(normals @ light, -0.2)
         albedo = self.appearance.paint(fragments.interpolate(self.appearance.attributes))
         return fragments.index, albedo * shading[:, None]
-
-    def compute_joints(self, mocap: Float[np.ndarray, "T 18 3"]) -> Float[np.ndarray, "T 14 3"]:
-        """Pose the body like motion capture, and return its METRO_14 joints, m."""
-        body = self.body
-        heads = np.array([pose_body(body, pose)[1] for pose in mocap])
-        limbs = heads[:, [body.find_bone(joint) for joint in MOCAP_JOINTS[:12]]]
-        neck = limbs[:, 8:10].mean(1, keepdims=True)
-        # The head's bone starts between the ears, where flowpose has its joint.
-        return np.concatenate([limbs, neck, heads[:, [body.bone_names.index("head")]]], 1)
 
 
 class Shot:
@@ -162,7 +153,7 @@ def write_scene(scene: Scene, folder: Path) -> None:
             cv2.imwrite(name_file("occlusions", frame), truth.occluded * np.uint8(255))
             cv2.writeOpticalFlow(name_file("flow", frame, ".flo"), truth.flow.astype(np.float32))
 
-    write_joints(folder / "joints.npz", shot.person.compute_joints(mocap), cameras)
+    write_joints(folder / "joints.npz", compute_joints(body, mocap), cameras)
 
 
 def main() -> None:

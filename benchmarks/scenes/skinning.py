@@ -102,6 +102,15 @@ def pose_body(
     return np.einsum("vij,vj->vi", blended, body.vertices) + body.weights @ translations, heads
 
 
+def compute_joints(body: Body, mocap: Float[np.ndarray, "T 18 3"]) -> Float[np.ndarray, "T 14 3"]:
+    """Pose a body like motion capture, and return its METRO_14 joints, m."""
+    heads = np.array([pose_body(body, pose)[1] for pose in mocap])
+    limbs = heads[:, [body.find_bone(joint) for joint in MOCAP_JOINTS[:12]]]
+    neck = limbs[:, 8:10].mean(1, keepdims=True)
+    # The head's bone starts between the ears, where flowpose has its joint.
+    return np.concatenate([limbs, neck, heads[:, [body.bone_names.index("head")]]], 1)
+
+
 def measure_leg_ratio(body: Body, mocap: Float[np.ndarray, "18 3"]) -> float:
     """Return the length of the body's leg divided by that of the motion capture."""
     legs = np.array([[body.locate(joint) for joint in MOCAP_JOINTS[:3]], mocap[:3]])

@@ -1,23 +1,19 @@
 """The ground truth of the rendered scenes, in cases that can be computed by hand."""
 
-import sys
 from pathlib import Path
 
 import numpy as np
 import pytest
+import render
 import yaml
+from catalog import LARGE_SCENES, LONG_SCENES, SCENES
+from ground_truth import compute_ground_truth
+from rasterizer import Camera, rasterize
+from room import WALL_DISTANCE_M
+
+from flowpose.datasets.joint_labels import read_multiview
 
 ROOT = Path(__file__).parents[3]
-sys.path.insert(0, str(ROOT / "benchmarks" / "scenes"))
-
-import render  # noqa: E402
-from catalog import LARGE_SCENES, LONG_SCENES, SCENES  # noqa: E402
-from ground_truth import compute_ground_truth  # noqa: E402
-from rasterizer import Camera, rasterize  # noqa: E402
-from room import WALL_DISTANCE_M  # noqa: E402
-
-from flowpose.datasets.joint_labels import read_multiview  # noqa: E402
-
 FOCAL_PX = 20.0
 WIDTH_PX = 32
 HEIGHT_PX = 24

@@ -1,0 +1,176 @@
+"""Turn a rendered pair into what the fusion gets in a real run: crops, a first flow, and a pose.
+
+The numbers in this module are the ranges of random choices.
+"""
+
+from contextlib import AbstractContextManager
+from pathlib import Path
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+from compositing import SIZE_PX, draw_noise, log_uniform
+from jaxtyping import Float
+from numpy.random import Generator
+
+from flowpose.api.networks import load_estimator
+from flowpose.arrays import Flow, Frame, Mask
+from flowpose.flow.adaptation.crops import compute_still_flow, convert_flow
+from flowpose.flow.adaptation.fusion import Chooser, Fusion
+from flowpose.flow.adaptation.limbs import Body, RenderedLimbs
+from flowpose.flow.dis import DenseInverseSearch
+from flowpose.flow.estimator import Estimator
+from flowpose.geometry.frames import CropTransform, TrackingCrop
+from flowpose.geometry.vectors import norm
+from flowpose.geometry.warping import warp
+from flowpose.settings import FlowSettings
+from flowpose.settings.parts import FLOWS
+from flowpose.types.pose import Pose
+
+CROP_SIZE_PX = 192, 288
+# The METRO_14 joints of each limb, from its end to the trunk.
+LIMBS = [0, 1], [5, 4], [6, 7], [11, 10]
+# What may be wrong with a pose besides its noise, and how often.
+FAULTS = {
+    "none": 0.62,
+    "swapped legs": 0.06,
+    "swapped arms": 0.02,
+    "wrong limbs": 0.14,
+    "missing limbs": 0.04,
+    "wrong motion": 0.05,
+    "beside the person": 0.07,
+}
+
+
+class Example(NamedTuple):
+    """The arguments of `Fusion`, and the ground truth. Flows are in px of the crops."""
+
+    images: tuple[Frame, Frame]
+    limbs: RenderedLimbs
+    first_flow: Flow
+    still_flow: Flow
+    true_flow: Flow
+    person: Mask
+
+    def adapt(self, choose: Chooser, estimator: Estimator, use_pose_motion: bool = True) -> Flow:
+        """Run all rounds, as the workflow does."""
+        if not self.limbs.mask.any():
+            return self.first_flow
+        fusion = Fusion(
+            self.images,
+            self.limbs,
+            self.first_flow,
+            self.still_flow,
+            choose,
+            is_network=bool(estimator.precision),
+            use_pose_motion=use_pose_motion,
+        )
+        estimated = estimator.estimate_forward(*map(estimator.encode, self.images), fusion.start)
+        return fusion.fuse(estimated)
+
+
+class IdealNetwork(DenseInverseSearch):
+    """Stands for networks that are better than RAFT. It returns the true flow, a little spoilt."""
+
+    precision = "float32"
+
+    def __init__(self, rng: Generator, true_flow: Flow) -> None:
+        self.rng, self.true_flow = rng, true_flow
+
+    def estimate_forward(self, *_: np.ndarray) -> Flow:
+        """Shift and blur the outlines, and add a smooth error."""
+        shift, error = (cv2.resize(draw_noise(self.rng, 20, 2), CROP_SIZE_PX) for _ in range(2))
+        flow = cv2.GaussianBlur(warp(self.true_flow, 0.7 * shift), (0, 0), 0.7)
+        return flow + log_uniform(self.rng, 0.05, 0.8) * error
+
+
+def open_raft() -> AbstractContextManager[Estimator]:
+    """Load the guided method's default network. Its weights are downloaded if needed."""
+    return load_estimator(FlowSettings(**FLOWS["raft-int8"]), None, "cpu")
+
+
+def load_example(rng: Generator, file: Path, estimator: Estimator, fault: str) -> Example:
+    """Read a pair, estimate its first flow at a lower resolution, and simulate its pose.
+
+    Args:
+        fault: One of `FAULTS`.
+    """
+    with np.load(file) as content:
+        pair = augment(rng, dict(content))
+    video = (CropTransform((0, 0, *SIZE_PX)),) * 2
+    crop = place_crops(rng, pair["joints_2d"])
+    crops = crop.at(0), crop.at(1)
+    # RAFT needs 128 px. It gets few sizes, because OpenVINO prepares itself for each.
+    width = rng.choice([128, 192] if estimator.precision else [96, 128, 160, 192, 224, 256])
+    frame = CropTransform.from_video_size(SIZE_PX, None, int(width))
+    frames = (estimator.encode(frame.apply(image)) for image in pair["images"])
+
+    # The limbs are drawn at half the size.
+    joints = (crop.to_frame(pair["joints_2d"]) + 0.5) / 2 - 0.5
+    motion = np.diff(pair["joints_2d"], axis=0)[0] / 2
+    pose = simulate_pose(rng, Pose(pair["joints_3d"], np.zeros((2, 3)), joints), motion, fault)
+    shape = CROP_SIZE_PX[1] // 2, CROP_SIZE_PX[0] // 2
+    return Example(
+        tuple(crops[t].apply(pair["images"][t]).copy() for t in range(2)),
+        Body(pose).render(0, shape),
+        convert_flow(estimator.estimate_forward(*frames), (frame, frame), crops),
+        compute_still_flow(crops),
+        convert_flow(pair["flow"], video, crops),
+        crops[0].apply(np.dstack([pair["person"].view(np.uint8)] * 3))[..., 0] > 0,
+    )
+
+
+def augment(rng: Generator, pair: dict[str, np.ndarray]) -> dict[str, np.ndarray]:
+    """Change the hue and the saturation of a pair, and mirror half of the pairs."""
+    saturation = min(rng.uniform(0.1, 1.6), 1)
+    mixing = saturation * rng.permutation(np.eye(3)) + (1 - saturation) / 3
+    pair["images"] = [cv2.transform(image, mixing) for image in pair["images"]]
+    pair["flow"] = pair["flow"].astype(np.float32)
+    if rng.random() < 0.5:
+        return pair
+    return {
+        "images": [cv2.flip(image, 1) for image in pair["images"]],
+        "flow": cv2.transform(cv2.flip(pair["flow"], 1), np.diag([-1.0, 1.0])),
+        "person": pair["person"][:, ::-1],
+        "joints_3d": pair["joints_3d"] * [-1, 1, 1],
+        "joints_2d": pair["joints_2d"] * [-1, 1] + [SIZE_PX[0] - 1, 0],
+    }
+
+
+def place_crops(rng: Generator, joints: Float[np.ndarray, "2 14 2"]) -> TrackingCrop:
+    """Follow the joints with some jitter, as the crops of a real run do."""
+    centres = rng.normal((joints.min(1) + joints.max(1)) / 2, 2)
+    corners = (centres - np.divide(CROP_SIZE_PX, 2)).clip(0, np.subtract(SIZE_PX, CROP_SIZE_PX))
+    return TrackingCrop(np.c_[corners.astype(int), [CROP_SIZE_PX] * 2], CROP_SIZE_PX)
+
+
+def simulate_pose(
+    rng: Generator, true: Pose, motion_px: Float[np.ndarray, "14 2"], fault: str
+) -> Pose:
+    """Add the errors of an estimator to a pose of two frames. Fast joints get larger ones."""
+    errors = np.tile(rng.uniform(0.008, 0.04) * rng.standard_t(6, (14, 3)), (2, 1, 1))  # m
+    errors[..., 2] *= 2.5
+    motion_m, roughness = motion_px / true.px_per_m[0], log_uniform(rng, 0.4, 2.5)
+    # The refinement smooths the pose, so it shortens the motion.
+    errors[1, :, :2] -= roughness * rng.uniform(0, 0.25) * motion_m
+    sigma_m = roughness * (0.003 + 0.14 * norm(motion_m))
+    errors[1] += sigma_m[:, None] * (rng.standard_t(4, (14, 3)) + rng.normal(0, 0.5, 3))
+    limbs, order = rng.choice(LIMBS, rng.integers(1, 3)), np.arange(14)
+    match fault:
+        case "swapped legs":
+            order[:6] = 5, 4, 3, 2, 1, 0
+        case "swapped arms":
+            order[6:12] = 11, 10, 9, 8, 7, 6
+        case "wrong limbs":
+            offsets = rng.normal(0, 0.15, (len(limbs), 2, 3))
+            errors[:, limbs] += rng.normal([offsets, offsets], 0.04)
+        case "missing limbs":
+            errors[:, limbs] = np.nan
+        case "wrong motion":
+            errors[1] += rng.normal(rng.normal(0, 0.06, 3), 0.04 * rng.random(), (14, 3))
+        case "beside the person":
+            errors[..., :2] += rng.choice([-1, 1]) * rng.uniform(0.1, 0.6), rng.normal(0, 0.1)
+    joints_3d = true.joints_3d + errors
+    joints_2d = true.joints_2d + true.px_per_m[0] * errors[..., :2]
+    joints_3d[1], joints_2d[1] = joints_3d[1, order], joints_2d[1, order]
+    return Pose(joints_3d, true.root_translation, joints_2d)

@@ -1,0 +1,224 @@
+"""Render pairs of images with their true flow, for the fusion network (docs/fusion.md).
+
+The numbers in this module are the ranges of random choices.
+"""
+
+import argparse
+from concurrent.futures import ProcessPoolExecutor
+from functools import cache, partial
+from pathlib import Path
+from typing import NamedTuple
+
+import compositing
+import cv2
+import numpy as np
+import pandas as pd
+from clothing import TOP, TROUSERS, Appearance, Outfit
+from compositing import GRID, SIZE_PX, Layer, log_uniform
+from jaxtyping import Float
+from numpy.random import Generator
+from rasterizer import Camera, rasterize
+from scipy.spatial.transform import Rotation
+from skinning import Body, compute_joints, compute_normals, load_body, measure_leg_ratio, pose_body
+from tqdm import tqdm
+
+from flowpose.geometry.vectors import norm
+
+MOCAP = Path(__file__).parents[2] / "resources/mocap/feet"
+# The rendered scenes of the benchmarks have motions of these people.
+BENCHMARK_PEOPLE = {"cmu13", "cmu14", "cmu16", "cmu17", "cmu35", "cmu55", "cmu135", "prmd01"}
+VALIDATION_PEOPLE = {"cmu05", "cmu56", "cmu128", "cmu143", "accadM1", "prmd06"}
+# A group has one body. Each of its motions is filmed in several surroundings.
+N_GROUPS = {"validation": 3, "training": 30}
+MOTIONS_PER_GROUP, PAIRS_PER_MOTION = 20, 4
+SUPERSAMPLING = 2
+
+
+class Person(NamedTuple):
+    """A rendered person, with the METRO_14 joints in camera coordinates in m, and in px."""
+
+    layer: Layer
+    joints_3d: Float[np.ndarray, "2 14 3"]
+    joints_2d: Float[np.ndarray, "2 14 2"]
+
+    def reverse(self) -> "Person":
+        """Play the motion backward."""
+        layer = Layer(self.layer.rgba[::-1], self.layer.flows[::-1])
+        return Person(layer, self.joints_3d[::-1], self.joints_2d[::-1])
+
+
+@cache
+def load_motions(split: str) -> dict[str, Float[np.ndarray, "T 18 3"]]:
+    """Read the clips for "training" or "validation" by their names, in m at 30 Hz."""
+    index = pd.read_csv(MOCAP / "index.tsv", sep="\t")
+    index = index[~index.person.isin(BENCHMARK_PEOPLE)]
+    names = index["clip"][index.person.isin(VALIDATION_PEOPLE) == (split == "validation")]
+    with np.load(MOCAP / "clips.npz") as clips:
+        return {name: clips[name] / 1000 for name in names}
+
+
+def pick_motion(rng: Generator, split: str) -> Float[np.ndarray, "2 18 3"]:
+    """Pick two poses at 10 to 30 Hz, in m. Fast limbs are preferred, because they are rare."""
+    clips, min_speed_m_s = list(load_motions(split).values()), rng.uniform(0, 1.4)
+    while True:
+        clip, step = clips[rng.integers(len(clips))], rng.choice([1, 2, 3])
+        start = rng.integers(len(clip) - step)
+        poses = clip[[start, start + step]]
+        hips = poses[:, 2:4].mean(1, keepdims=True)
+        if 30 / step * norm(np.diff(poses - hips, axis=0)).mean() > min_speed_m_s:
+            # The camera may follow the person.
+            poses -= rng.random() ** 2 * hips
+            return poses - poses.mean((0, 1))
+
+
+def place_camera(rng: Generator) -> Camera:
+    """Look at the origin from any side. Many people are larger than the image."""
+    px_per_m = log_uniform(rng, 95, 300)
+    angles = rng.normal(0, 0.1), np.pi + rng.normal(-0.1, 0.22), rng.uniform(0, 2 * np.pi)
+    rotation, distance_m = Rotation.from_euler("zxy", angles).as_matrix().T, rng.uniform(2.5, 7)
+    position = rng.normal(0, [0.05, px_per_m / 1200, 0.05]) - distance_m * rotation[2]
+    size = SUPERSAMPLING * SIZE_PX[0], SUPERSAMPLING * SIZE_PX[1]
+    return Camera(rotation, position, SUPERSAMPLING * px_per_m * distance_m, size)
+
+
+def choose_clothes(rng: Generator, body: Body) -> Appearance:
+    """Choose patterns and colours. Most real clothes are plain, and many are dark."""
+    patterns = rng.choice(["plain"] * 6 + ["print", "print", "checks", "stripes"], 2).tolist()
+    appearance = Appearance(body, Outfit(*patterns, *(rng.random(2) < 0.4)), rng)
+    appearance.noise *= log_uniform(rng, 0.2, 2.5)
+    for garment in TOP, TROUSERS:
+        colour = log_uniform(rng, 0.06, 0.9) * (1 + rng.random() * rng.normal(0, 0.5, 3))
+        appearance.colours[garment] = colour.clip(0.02, 1)
+    return appearance
+
+
+def render_person(rng: Generator, body: Body, motion: Float[np.ndarray, "2 18 3"]) -> Person:
+    """Dress a body, move it like motion capture in m, and render it."""
+    camera, appearance = place_camera(rng), choose_clothes(rng, body)
+    body, motion = appearance.dress(), motion * measure_leg_ratio(body, motion[0])
+    # Waves on the surface stand for wide clothes and hair that swing.
+    phases = body.vertices @ rng.normal(0, 7, (3, 4)) + rng.uniform(0, 7, 4)
+    amplitude_m, meshes = 0.09 * rng.random() ** 2, []
+    for pose in motion:
+        vertices, _ = pose_body(body, pose)
+        normals = compute_normals(vertices, body.faces)
+        waves = np.sin(phases + rng.normal(0, 0.15, 4)).mean(1, keepdims=True).clip(0)
+        meshes.append((vertices + amplitude_m * waves * normals, normals))
+
+    light, ambient = rng.normal([0, 1, 0] - camera.rotation[2]), rng.uniform(0.2, 0.8)
+    light *= (1.15 - ambient) / norm(light)
+    pixels, images, flows = camera.list_pixels(), [], []
+    for (vertices, normals), (other_vertices, _) in zip(meshes, meshes[::-1], strict=True):
+        fragments = rasterize(vertices, body.faces, camera, pixels)
+        shading = ambient + np.maximum(fragments.interpolate(normals) @ light, -0.1)
+        albedo = appearance.paint(fragments.interpolate(appearance.attributes))
+        flow = camera.project(fragments.interpolate(other_vertices)) - pixels[fragments.index]
+        canvas = np.zeros((*camera.size[::-1], 6), np.float32)
+        values = np.c_[albedo * shading[:, None], np.ones(len(flow)), flow / SUPERSAMPLING]
+        canvas.reshape(-1, 6)[fragments.index] = values
+        images.append(cv2.resize(canvas[..., :4], SIZE_PX, interpolation=cv2.INTER_AREA))
+        samples = canvas[::SUPERSAMPLING, ::SUPERSAMPLING]
+        flows.append(compositing.extend_flow(samples[..., 4:], samples[..., 3] > 0))
+
+    joints = compute_joints(body, motion)
+    return Person(
+        Layer(np.array(images), np.array(flows)),
+        np.array([camera.transform(pose) for pose in joints]),
+        np.array([camera.project(pose) for pose in joints]) / SUPERSAMPLING,
+    )
+
+
+def make_background(rng: Generator, person: Person) -> Layer:
+    """Make a wall. Some are plain. These rest, because no image could show their motion."""
+    is_plain = rng.random() < 0.12
+    contrast = 0.03 * rng.random() if is_plain else rng.uniform(0.3, 1.3)
+    texture = compositing.draw_texture(rng, contrast, person.layer)
+    speed_px = 0 if is_plain or rng.random() < 0.3 else log_uniform(rng, 0.5, 20)
+    flow = compositing.draw_motion(rng, speed_px, np.divide(SIZE_PX, 2))
+    flow += rng.normal(0, speed_px, 2).astype(np.float32)
+    return compositing.move_texture(texture, np.ones(GRID.shape[:2], np.float32), flow)
+
+
+def make_object(rng: Generator, person: Person, background: Layer) -> Layer:
+    """Make an object that the person carries, that stands in the room, or that moves by itself."""
+    centre, speed_px = rng.uniform(0, SIZE_PX), log_uniform(rng, 1, 20)
+    match rng.integers(3):
+        case 0:
+            start, centre = person.joints_2d[:, rng.choice([2, 3, 6, 6, 11, 11, 12, 13])]
+            flow = (
+                centre - start + compositing.draw_motion(rng, min(norm(centre - start), 30), start)
+            )
+        case 1:
+            flow = rng.uniform(0.5, 1.8) * background.flows[0]
+        case _:
+            flow = rng.normal(0, speed_px, 2) + compositing.draw_motion(rng, 2 * speed_px, centre)
+    texture = compositing.draw_texture(rng, rng.uniform(0.1, 1.2), person.layer)
+    return compositing.move_texture(
+        texture, compositing.draw_outline(rng, centre), flow.astype(np.float32)
+    )
+
+
+def make_pair(rng: Generator, person: Person, bystander: Person) -> dict[str, np.ndarray]:
+    """Put a person into random surroundings, and film them.
+
+    Returns:
+        The two `images`, their `flow` in px, the mask `person`, `joints_3d` and `joints_2d`.
+    """
+    background = make_background(rng, person)
+    if rng.random() < 0.4:
+        compositing.cast_shadow(rng, person.layer, background)
+    others = [make_object(rng, person, background) for _ in range(rng.choice([0, 0, 1, 2, 3]))]
+    if rng.random() < 0.25:
+        shift = rng.integers(-40, 40), rng.integers(30, SIZE_PX[0] - 30)
+        others.append(Layer(*(np.roll(part, shift, (1, 2)) for part in bystander.layer)))
+    n_behind = rng.binomial(len(others), 0.65)
+    stack = [background, *others[:n_behind], person.layer, *others[n_behind:]]
+
+    flow, mask = np.zeros_like(GRID), np.zeros(GRID.shape[:2], bool)
+    for layer in stack:
+        covered = layer.rgba[0, ..., 3] >= 0.5
+        np.copyto(flow, layer.flows[0], where=covered[..., None])
+        mask[covered] = layer is person.layer
+    return {
+        "images": compositing.film(rng, stack),
+        "flow": flow.astype(np.float16),
+        "person": mask,
+        "joints_3d": person.joints_3d,
+        "joints_2d": person.joints_2d,
+    }
+
+
+def render_group(folder: Path, split: str, group: int) -> None:
+    """Write the pairs of one body, unless an earlier run has finished them."""
+    finished, unfinished = folder / split / f"{group:03d}", folder / f".{split}{group}"
+    if finished.exists():
+        return
+    for path in finished.parent, unfinished:
+        path.mkdir(parents=True, exist_ok=True)
+    rng = np.random.default_rng([list(N_GROUPS).index(split), group])
+    shape = {name: rng.random() for name in ("gender", "weight", "muscle")}
+    body = load_body(shape | {"age": rng.uniform(0.55, 0.9), "height": rng.uniform(0.3, 0.55)})
+    people = [render_person(rng, body, pick_motion(rng, split)) for _ in range(MOTIONS_PER_GROUP)]
+    for n, person in enumerate(people):
+        for k in range(PAIRS_PER_MOTION):
+            pair = make_pair(rng, person.reverse() if k % 2 else person, people[n - 1 - k])
+            np.savez(unfinished / f"{n:02d}-{k}.npz", **pair)
+    unfinished.rename(finished)
+
+
+def main() -> None:
+    """Render all groups, one per core."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("folder", type=Path, help="where the pairs are written")
+    folder = parser.parse_args().folder
+    cv2.setNumThreads(1)
+    with ProcessPoolExecutor() as pool:
+        # anny writes its cache on first use. Only one process should do that.
+        pool.submit(load_body, {}).result()
+        for split, n_groups in N_GROUPS.items():
+            groups = pool.map(partial(render_group, folder, split), range(n_groups))
+            list(tqdm(groups, f"rendering for the {split}", n_groups, unit="body"))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,165 @@
+"""Train the fusion network on the pairs of render_pairs.py (docs/fusion.md).
+
+Each round starts from the network's own result of the round before. So the examples are made
+during the training, with the latest weights. An interrupted training continues.
+"""
+
+import argparse
+from collections import deque
+from pathlib import Path
+
+import cv2
+import numpy as np
+import torch
+from fusion_examples import FAULTS, Example, IdealNetwork, load_example, open_raft
+from fusion_model import FusionModel
+from muon import Muon
+from numpy.random import Generator
+from torch import Tensor
+from tqdm import trange
+
+from flowpose.flow.adaptation.candidates import resize_flow
+from flowpose.flow.adaptation.fusion import WEIGHTS, Candidates, Features
+from flowpose.flow.dis import DenseInverseSearch
+from flowpose.flow.estimator import Estimator
+from jobs import keep_freed_memory
+
+STEPS, WARM_UP_STEPS, CHECKPOINT_STEPS = 30_000, 150, 1000
+# Muon trains the inner convolutions, and Adam the rest.
+MUON_RATE, ADAM_RATE, WEIGHT_DECAY = 0.012, 3e-3, 0.02
+BATCH_SIZE, PATCH_PX = 10, 40
+# The replay buffer holds this many rounds. It starts with some pairs, and gets more regularly.
+BUFFER_SIZE, N_FIRST_PAIRS, STEPS_PER_PAIR = 1000, 40, 6
+# RAFT is slow, so it runs on few pairs, and each of them enters the buffer several times.
+RAFT_FRACTION, RAFT_COPIES = 0.12, 4
+# These pairs teach it to leave a good flow alone.
+IDEAL_FRACTION = 0.12
+# The control is trained, too. Otherwise, it would exaggerate what the pose's motion adds.
+CONTROL_FRACTION = 0.1
+# Compared with the person, the background counts this much in the loss and as a patch's centre.
+BACKGROUND_WEIGHT, BACKGROUND_CHANCE = 0.3, 0.04
+
+
+class ReplayBuffer:
+    """The inputs of the network's latest rounds, with their ground truth."""
+
+    def __init__(self, rng: Generator, files: list[Path], raft: Estimator) -> None:
+        self.rng, self.files, self.raft = rng, files, raft
+        self.rounds: deque[tuple[list[Tensor], np.ndarray]] = deque(maxlen=BUFFER_SIZE)
+
+    def add_pair(self, model: FusionModel) -> None:
+        """Run the fusion on a random pair, and keep its rounds."""
+        rng, dis, raft = self.rng, DenseInverseSearch(), self.raft
+        first, on_crops, copies = dis, dis, 1
+        if rng.random() < RAFT_FRACTION:
+            choices = (raft, raft), (dis, raft), (raft, dis)
+            (first, on_crops), copies = rng.choice(choices, p=[0.6, 0.2, 0.2]), RAFT_COPIES
+        fault = rng.choice(list(FAULTS), p=list(FAULTS.values()))
+        example = load_example(rng, self.files[rng.integers(len(self.files))], first, fault)
+        if first is on_crops is dis and rng.random() < IDEAL_FRACTION:
+            on_crops = IdealNetwork(rng, example.true_flow)
+            example = example._replace(first_flow=on_crops.estimate_forward())
+
+        def record(candidates: Candidates, features: Features) -> np.ndarray:
+            self.rounds += copies * [self._label(example, candidates, features)]
+            return model.choose(candidates, features)
+
+        example.adapt(record, on_crops, use_pose_motion=rng.random() > CONTROL_FRACTION)
+
+    def draw_batch(self) -> list[Tensor]:
+        """Cut random patches: their candidates, features, true flows and weights in the loss."""
+        patches = []
+        for n in self.rng.integers(len(self.rounds), size=BATCH_SIZE):
+            tensors, corners = self.rounds[n]
+            y, x = self.rng.choice(corners)
+            patches.append([item[..., y : y + PATCH_PX, x : x + PATCH_PX] for item in tensors])
+        return [torch.stack(items).float() for items in zip(*patches, strict=True)]
+
+    def _label(
+        self, example: Example, candidates: Candidates, features: Features
+    ) -> tuple[list[Tensor], np.ndarray]:
+        """Add the ground truth to a round, and choose corners for its patches."""
+        shape = features.shape[1:]
+        truth = resize_flow(example.true_flow, shape).transpose(2, 0, 1).copy()
+        person = cv2.resize(example.person.astype(float), shape[::-1])
+        chance = np.maximum(person, BACKGROUND_CHANCE).ravel()
+        centres = np.unravel_index(self.rng.choice(chance.size, 60, p=chance / chance.sum()), shape)
+        corners = (np.transpose(centres) - PATCH_PX // 2).clip(0, np.subtract(shape, PATCH_PX))
+        arrays = candidates, features, truth, np.maximum(person, BACKGROUND_WEIGHT)
+        return [torch.from_numpy(array).half() for array in arrays], corners
+
+
+def compute_loss(model: FusionModel, batch: list[Tensor], step: int) -> Tensor:
+    """Average the logarithm of each patch's end-point error, so that easy patches count, too."""
+    candidates, features, truth, pixel_weights = batch
+    flow, weights = model.train()(candidates, features)
+    errors = ((flow - truth).square().sum(1) + 1e-3).sqrt()
+    loss = ((pixel_weights * errors).mean((1, 2)) + 0.1).log().mean()
+    # It is also told which candidates are good, mainly at first. Otherwise, the weights of some
+    # fall to 0 early, and never recover.
+    wanted = ((candidates - truth[:, :, None]).square().sum(1) + 0.03) ** -2
+    cross_entropy = -((wanted * (weights + 1e-8).log()).sum(1) / wanted.sum(1)).mean()
+    return loss + 0.3 / (1 + step / WARM_UP_STEPS) * cross_entropy
+
+
+def make_optimizers(model: FusionModel) -> list[torch.optim.Optimizer]:
+    """Share the parameters between Muon and Adam."""
+    inner, others = [], []
+    for weights in model.parameters():
+        is_inner = weights.ndim == 4 and weights is not model.last.weight
+        (inner if is_inner else others).append(weights)
+    return [Muon(inner, MUON_RATE, WEIGHT_DECAY), torch.optim.AdamW(others, ADAM_RATE, fused=True)]
+
+
+def train(files: list[Path], raft: Estimator, steps: int, checkpoint: Path) -> FusionModel:
+    """Train a new network, or continue from the checkpoint if it exists."""
+    torch.manual_seed(0)
+    model, first_step = FusionModel(), 0
+    optimizers = make_optimizers(model)
+    stateful = [model, *optimizers]
+    if checkpoint.exists():
+        first_step, states = torch.load(checkpoint, weights_only=True)
+        for item, state in zip(stateful, states, strict=True):
+            item.load_state_dict(state)
+    buffer = ReplayBuffer(np.random.default_rng(first_step), files, raft)
+    for _ in range(N_FIRST_PAIRS):
+        buffer.add_pair(model)
+
+    for step in trange(first_step, steps, desc="training", unit="step", mininterval=5):
+        if step % STEPS_PER_PAIR == 0:
+            buffer.add_pair(model)
+        model.zero_grad()
+        compute_loss(model, buffer.draw_batch(), step).backward()
+        torch.nn.utils.clip_grad_norm_(model.parameters(), 1, error_if_nonfinite=True)
+        factor = min((step + 1) / WARM_UP_STEPS, 1 - step / steps)
+        for optimizer in optimizers:
+            optimizer.param_groups[0]["lr"] = factor * optimizer.defaults["lr"]
+            optimizer.step()
+        if (step + 1) % CHECKPOINT_STEPS == 0:
+            unfinished = checkpoint.with_suffix(".tmp")
+            torch.save((step + 1, [item.state_dict() for item in stateful]), unfinished)
+            unfinished.replace(checkpoint)
+    return model
+
+
+def main() -> None:
+    """Train, and replace the weights in the package."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("folder", type=Path, help="the output of render_pairs.py")
+    parser.add_argument("--steps", type=int, default=STEPS)
+    parser.add_argument("--output", type=Path, default=WEIGHTS, help="an ONNX file")
+    arguments = parser.parse_args()
+    if not (files := sorted(arguments.folder.glob("training/*/*.npz"))):
+        parser.error(f"{arguments.folder} has no pairs (run make train-fusion)")
+    keep_freed_memory()
+    cv2.setNumThreads(1)
+    # The weights of bad candidates underflow, which is slow.
+    torch.set_flush_denormal(True)
+    checkpoint = arguments.folder / f"{arguments.output.stem}.checkpoint"
+    with open_raft() as raft:
+        train(files, raft, arguments.steps, checkpoint).export(arguments.output)
+    checkpoint.unlink(missing_ok=True)
+
+
+if __name__ == "__main__":
+    main()

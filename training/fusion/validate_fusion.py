@@ -1,0 +1,66 @@
+"""Score the fusion network on the validation pairs, and write the tables of docs/fusion.md."""
+
+import argparse
+from pathlib import Path
+
+import cv2
+import numpy as np
+from fusion_examples import load_example, open_raft
+from pages import ROOT, make_table, replace_part
+from tqdm import tqdm
+
+from flowpose.flow.adaptation.fusion import FusionNetwork
+from flowpose.flow.dis import DenseInverseSearch
+from flowpose.flow.estimator import Estimator
+from flowpose.geometry.vectors import norm
+
+COMMAND = "make results-fusion"
+COLUMNS = "EPE on the person (px)", "EPE elsewhere (px)", "pairs that get worse on the person"
+# The fault of the pose in each row, and whether its motion is used.
+ROWS = {
+    "fused": ("none", True),
+    "control: without the pose's motion": ("none", False),
+    "with swapped legs": ("swapped legs", True),
+    "with the pose beside the person": ("beside the person", True),
+}
+
+
+def score(files: list[Path], estimator: Estimator, title: str) -> np.ndarray:
+    """Compute a row's EPE in px by pair, before and after, on the person and elsewhere."""
+    (fault, use_pose_motion), network, errors = ROWS[title], FusionNetwork(), []
+    for seed, file in enumerate(tqdm(files, title, unit="pair")):
+        example = load_example(np.random.default_rng(seed), file, estimator, fault)
+        if (person := example.person).any():
+            flows = example.first_flow, example.adapt(network, estimator, use_pose_motion)
+            maps = (norm(flow - example.true_flow) for flow in flows)
+            errors.append([(error[person].mean(), error[~person].mean()) for error in maps])
+    return np.array(errors)
+
+
+def tabulate(files: list[Path], estimator: Estimator, name: str) -> str:
+    """Make the table of an estimator, which computes the first flow and that of the crops."""
+    rows = []
+    for title in ROWS:
+        before, after = score(files, estimator, title).swapaxes(0, 1)
+        worse = 100 * np.mean(after[:, 0] > before[:, 0])
+        rows.append([title, *(f"{mean:.2f}" for mean in after.mean(0)), f"{worse:.0f} %"])
+    first = ["first flow", *(f"{mean:.2f}" for mean in before.mean(0)), ""]
+    return make_table([f"{name} ({len(before)} pairs)", *COLUMNS], [first, *rows])
+
+
+def main() -> None:
+    """Score the fusion after DIS, and on every fourth pair after RAFT."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("folder", type=Path, help="the output of render_pairs.py")
+    files = sorted(parser.parse_args().folder.glob("validation/*/*.npz"))
+    cv2.setNumThreads(1)
+    with open_raft() as raft:
+        tables = tabulate(files, DenseInverseSearch(), "DIS"), tabulate(files[::4], raft, "RAFT")
+    text = "\n\n".join([*tables, f"`{COMMAND}` writes these tables."])
+    print(text)
+    page = ROOT / "docs/fusion.md"
+    page.write_text(replace_part(page.read_text(), f"{COMMAND}: errors", text))
+
+
+if __name__ == "__main__":
+    main()
