@@ -13,9 +13,12 @@ methods:
   - {name: guided without flow, algorithm: guided, estimator: metro, crop_flow: none, refinement: guided-without-flow, compared_with: guided}
   # These show what the pose contributes to the flow.
   - {name: paper without training, algorithm: paper, estimator: metro, flow: raft-int8, finetuning: no-steps, compared_with: "paper, 2 cycles"}
-  - {name: zoom alone, algorithm: guided, estimator: metro, crop_flow: zoom-alone, compared_with: guided}
+  - {name: without pose motion, algorithm: guided, estimator: metro, crop_flow: raft-control, compared_with: guided}
   # This shows how low the EPE at the joints gets without a look at the images.
   - {name: pose alone, algorithm: drawn, estimator: metro, compared_with: guided}
+  # The guided method without a flow network, and its control.
+  - {name: guided with DIS, algorithm: guided, estimator: metro, flow: dis}
+  - {name: DIS without pose motion, algorithm: guided, estimator: metro, flow: dis, crop_flow: dis-control, compared_with: guided with DIS}
 
 # The person covers only an eighth of the video, so RAFT sees a crop that follows them.
 crop: person
@@ -26,7 +29,8 @@ finetunings:
   long: {max_steps: 640, limb_width: 30 px}
   no-steps: {max_steps: 0}
 flows:
-  zoom-alone: {iterations: 6, precision: int8, use_pose_motion: false}
+  raft-control: {iterations: 6, precision: int8, use_pose_motion: false}
+  dis-control: {model: dis, use_pose_motion: false}
 
 # The files are the same as in h36m.yaml.
 human36m:

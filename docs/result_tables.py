@@ -2,11 +2,14 @@
 
 python docs/result_tables.py EXPERIMENT
 
-`EXPERIMENTS` lists their names.
+`EXPERIMENTS` lists their names. Run it in the root of the repository. The times are right only if
+the experiment has begun without results/.cache/encodings and results/checkpoints.
 """
 
+import re
 import sys
 from collections.abc import Iterator, Sequence
+from pathlib import Path
 
 import numpy as np
 import pandas as pd
@@ -19,18 +22,64 @@ from flowpose.metrics.pose import mpjpe
 from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.storage.pose_file import read_pose
 from flowpose.storage.truth_file import read_truth
+from planning.records import read_record
 
 # The page, the name of the part in it, and its table.
 Part = tuple[str, str, str]
 
 _POSE_METRICS = ("mpjpe_mm", "pa_mpjpe_mm")
+_FLOW_METRICS = ("epe_person_px", "epe_background_px", "epe_px")
+# These name the file with a method's scores, in this order.
+_ID_COLUMNS = ["algorithm", "estimator", "flow", "finetuning", "refinement", "crop_flow", "cycles"]
+_TIME_HEADING = "CPU time per pair (s)"
+# The rows of the guided method's flow, by their names in the configs.
+_GUIDED_TITLES = {
+    "guided": "guided, with RAFT",
+    "first estimate, dis": "DIS",
+    "guided with DIS": "guided, with DIS",
+}
+_CONTROL_TITLES = {
+    "without pose motion": "control: guided with RAFT, without the pose's motion",
+    "DIS without pose motion": "control: guided with DIS, without the pose's motion",
+}
 
 
 def read_table(dataset: str) -> pd.DataFrame:
     """Read table.csv by sequence and method, and add the means as the sequence "mean"."""
     table = pd.read_csv(ROOT / "results" / dataset / "table.csv")
+    table["seconds"] = [sum_flow_time(row) / (row.n_frames - 1) for _, row in table.iterrows()]
     means = table.groupby("method", as_index=False, sort=False).mean(numeric_only=True)
+    # A mean over only some of the scored sequences could not be compared with the others.
+    is_untimed = table.n_frames.notna() & table.seconds.isna()
+    means.loc[means.method.isin(table.method[is_untimed]), "seconds"] = np.nan
     return pd.concat([table, means.assign(sequence="mean")]).set_index(["sequence", "method"])
+
+
+def sum_flow_time(row: pd.Series) -> float:
+    """Add the processor time of all flows, crops and finetunings that a row of table.csv needs, s.
+
+    It is NaN without a flow, and if a finetuning has taken its steps from a checkpoint.
+    """
+    if pd.isna(row.n_frames):
+        return np.nan
+    dataset = f"results/{row.dataset}"
+    sequence = Path(dataset, row.sequence)
+    method = ".".join(str(part).removesuffix(".0") for part in row[_ID_COLUMNS].dropna())
+    needed = list_ancestors(dataset, f"{sequence}/scores/{method}.h5")
+    seconds = []
+    for log in map(Path.read_text, sequence.glob("logs/*.log")):
+        # The first line of a log names the job's outputs.
+        is_needed = any(path in log.partition("\n")[0] for path in needed)
+        if is_needed and (time := re.search(r"processor time: (\S+) s", log)):
+            is_partial = "reusing checkpoint" in log or "resuming" in log
+            seconds.append(np.nan if is_partial else float(time[1]))
+    return sum(seconds) if seconds else np.nan
+
+
+def list_ancestors(dataset: str, path: str) -> set[str]:
+    """List all files from which a result was made, directly or not."""
+    inputs = record.inputs if (record := read_record(dataset, path)) else ()
+    return set(inputs).union(*(list_ancestors(dataset, name) for name in inputs))
 
 
 def read_means(dataset: str, titles: dict[str, str] | None = None) -> dict[str, pd.Series]:
@@ -49,12 +98,31 @@ def format_errors(row: pd.Series) -> str:
     return " / ".join(format_metrics(row, _POSE_METRICS))
 
 
-def tabulate_metrics(rows: dict[str, pd.Series], names: Sequence[str]) -> str:
-    """Make a table with a column for each metric."""
+def format_time(row: pd.Series) -> str:
+    """Write the seconds that a row's flow takes for a pair of frames."""
+    return "" if np.isnan(row.seconds) else f"{row.seconds:.2f}"
+
+
+def tabulate_metrics(rows: dict[str, pd.Series], names: Sequence[str], timed: bool = False) -> str:
+    """Make a table with a column for each metric, and with one for the time if it is `timed`."""
     heading = ["", *(METRICS_BY_NAME[name].heading for name in names)]
-    return make_table(
-        heading, ([title, *format_metrics(row, names)] for title, row in rows.items())
+    cells = [[title, *format_metrics(row, names)] for title, row in rows.items()]
+    if timed:
+        heading.append(_TIME_HEADING)
+        for line, row in zip(cells, rows.values(), strict=True):
+            line.append(format_time(row))
+    return make_table(heading, cells)
+
+
+def tabulate_scenes(dataset: str) -> str:
+    """Make a table of the error on the person in each rendered scene."""
+    errors = read_table(dataset).epe_person_px.drop("mean", level="sequence")
+    titles = {"first estimate, raft-int8": "RAFT", **_GUIDED_TITLES}
+    rows = (
+        [scene, *(f"{errors[scene, method]:.3f}" for method in titles)]
+        for scene in errors.index.unique("sequence")
     )
+    return make_table([METRICS_BY_NAME["epe_person_px"].heading, *titles.values()], rows)
 
 
 def describe_demo() -> Iterator[Part]:
@@ -79,77 +147,58 @@ def describe_paper() -> Iterator[Part]:
 def describe_scenes() -> Iterator[Part]:
     """The flow in the rendered scenes."""
     titles = {
-        "first estimate, raft": "RAFT",
+        "first estimate, raft-int8": "RAFT",
         "paper": "the paper's method (fast)",
-        "zoom alone": "zoomed crop, without the pose's motion",
-        "guided, raft": "the guided method",
+        **_GUIDED_TITLES,
+        "RAFT on the crops": "guided, with DIS and then RAFT",
+        **_CONTROL_TITLES,
         "true flow": "the true flow",
     }
-    means = read_means("scenes", titles)
-    names = "epe_person_px", "epe_background_px", "epe_px"
-    yield "docs/results.md", "errors", tabulate_metrics(means, names)
-
-    table = read_table("scenes")
-    regions = {"on the person": "epe_person_px", "background": "epe_background_px"}
-    before_and_after = {
-        "RAFT": ["first estimate, raft-int8", "guided, raft-int8"],
-        "DIS": ["first estimate, dis", "guided after DIS"],
-    }
-
-    def list_changes(scene: str) -> list[str]:
-        return [
-            " → ".join(f"{error:.3f}" for error in table.loc[scene].loc[methods, metric])
-            for methods in before_and_after.values()
-            for metric in regions.values()
-        ]
-
-    heading = ["scene", *(f"{first}, {region}" for first in before_and_after for region in regions)]
-    changes = ([scene, *list_changes(scene)] for scene in table.index.unique("sequence"))
-    yield "docs/method.md", "flow", make_table(heading, changes)
+    means = tabulate_metrics(read_means("scenes", titles), _FLOW_METRICS, timed=True)
+    yield "docs/method.md", "flow", f"{means}\n\n{tabulate_scenes('scenes')}"
 
 
 def describe_sintel() -> Iterator[Part]:
     """The flow in those scenes of MPI-Sintel that are there."""
-    table = (
-        read_table("sintel-small").dropna(subset="epe_everywhere_px").drop("mean", level="sequence")
-    )
-    scenes = list(table.index.unique("sequence"))
+    table = read_table("sintel-small").dropna(subset="epe_everywhere_px")
+    scenes = list(table.index.unique("sequence").drop("mean"))
     titles = {
-        "first estimate": "RAFT-small",
+        "first estimate, raft-small": "RAFT-small",
         "paper": "the paper's method (fast)",
-        "guided": "the guided method",
+        **_GUIDED_TITLES,
         "paper without training": "control: the paper's cycles without training",
-        "zoom alone": "control: zoomed crop, without the pose's motion",
-        "pose alone": "control: the pose's motion, drawn over the first flow",
+        **_CONTROL_TITLES,
+        "pose alone": "control: the pose's motion, drawn over RAFT's flow",
     }
 
-    def tabulate(metric: str) -> str:
-        heading = [METRICS_BY_NAME[metric].heading]
-        heading += [
-            f"{scene} ({table.loc[scene].n_frames.max() - 1:.0f} pairs)" for scene in scenes
-        ]
-        rows = (
-            [title, *(format_metrics(table.loc[scene, method], [metric])[0] for scene in scenes)]
-            for method, title in titles.items()
-        )
-        return make_table(heading, rows)
+    def tabulate(title: str, names: Sequence[str]) -> str:
+        def list_errors(method: str) -> list[str]:
+            return [" / ".join(format_metrics(table.loc[name, method], names)) for name in scenes]
 
-    yield "README.md", "errors", tabulate("epe_person_px")
-    metrics = "epe_person_px", "epe_border_px", "epe_background_px"
-    yield "docs/benchmarks.md", "errors", "\n\n".join(map(tabulate, metrics))
+        columns = [f"{scene} ({table.loc[scene].n_frames.max() - 1:.0f} pairs)" for scene in scenes]
+        rows = (
+            [label, *list_errors(method), format_time(table.loc["mean", method])]
+            for method, label in titles.items()
+        )
+        return make_table([title, *columns, _TIME_HEADING], rows)
+
+    names = "epe_person_px", "epe_background_px"
+    yield "README.md", "errors", tabulate("EPE on the person / background (px)", names)
+    names = "epe_person_px", "epe_border_px", "epe_background_px"
+    title = "EPE on the person / boundary / background (px)"
+    yield "docs/benchmarks.md", "errors", tabulate(title, names)
 
 
 def describe_large_scenes() -> Iterator[Part]:
-    """The guided flow with two sizes of the crops, in the scenes with large people."""
+    """The guided flow in the scenes with large people."""
     titles = {
-        "first estimate": "RAFT in int8",
-        "zoom alone": "crops of 200,000 px, without the pose's motion",
-        "guided": "crops of 200,000 px",
-        "large zoom alone": "crops of 500,000 px, without the pose's motion",
-        "large crops": "crops of 500,000 px",
+        "first estimate, raft-int8": "RAFT",
+        **_GUIDED_TITLES,
+        "large crops": "guided, with DIS on crops of 500,000 px",
+        **_CONTROL_TITLES,
     }
-    names = "epe_person_px", "epe_background_px", "epe_px"
-    yield "docs/method.md", "errors", tabulate_metrics(read_means("large-scenes", titles), names)
+    means = tabulate_metrics(read_means("large-scenes", titles), _FLOW_METRICS, timed=True)
+    yield "docs/method.md", "errors", f"{means}\n\n{tabulate_scenes('large-scenes')}"
 
 
 def tabulate_cycles(dataset: str, names: Sequence[str]) -> str:
@@ -202,19 +251,20 @@ def describe_h36m() -> Iterator[Part]:
     yield "docs/benchmarks.md", "errors", tabulate(titles, list(columns))
 
     titles = {
-        "first estimate": "first estimate",
+        "first estimate, raft-int8": "first estimate, with RAFT",
         "Gaussian filter": "Gaussian filter",
         "paper, 1 cycle": "the paper's method (fast), 1 cycle",
         "paper, 2 cycles": "the paper's method (fast), 2 cycles",
-        "guided": "the guided method",
+        **_GUIDED_TITLES,
+        "first estimate, dis": "first estimate, with DIS",
         "paper without flow": "control: the paper's method without flow",
         "paper without training": "control: its 2 cycles without training",
         "guided without flow": "control: the guided method without flow",
-        "zoom alone": "control: zoomed crop, without the pose's motion",
-        "pose alone": "control: the pose's motion, drawn over the first flow",
+        **_CONTROL_TITLES,
+        "pose alone": "control: the pose's motion, drawn over RAFT's flow",
     }
     rows = read_means("h36m-sample-fast", titles)
-    yield "README.md", "errors", tabulate_metrics(rows, [*_POSE_METRICS, "epe_px"])
+    yield "README.md", "errors", tabulate_metrics(rows, [*_POSE_METRICS, "epe_px"], timed=True)
 
 
 def describe_good_poses() -> Iterator[Part]:

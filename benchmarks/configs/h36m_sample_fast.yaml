@@ -24,5 +24,7 @@ methods:
   - {name: paper without flow, algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: "paper, 1 cycle"}
   - {name: guided without flow, algorithm: guided, estimator: c2f, crop_flow: none, refinement: guided-without-flow, compared_with: guided}
   - {name: paper without training, algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: no-steps, compared_with: "paper, 2 cycles"}
-  - {name: zoom alone, algorithm: guided, estimator: c2f, crop_flow: zoom-alone, compared_with: guided}
+  - {name: without pose motion, algorithm: guided, estimator: c2f, crop_flow: raft-control, compared_with: guided}
   - {name: pose alone, algorithm: drawn, estimator: c2f, compared_with: guided}
+  - {name: guided with DIS, algorithm: guided, estimator: c2f, flow: dis}
+  - {name: DIS without pose motion, algorithm: guided, estimator: c2f, flow: dis, crop_flow: dis-control, compared_with: guided with DIS}

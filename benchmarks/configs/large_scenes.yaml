@@ -3,16 +3,18 @@
 # benchmarks/scenes/README.md describes the scenes, config/README.md all keys.
 dataset: large-scenes
 
-# The controls run RAFT on the same zoomed crops, without the pose's motion.
 methods:
   - {algorithm: guided}
-  - {name: zoom alone, algorithm: guided, crop_flow: zoom-alone, compared_with: guided}
-  - {name: large crops, algorithm: guided, crop_flow: large}
-  - {name: large zoom alone, algorithm: guided, crop_flow: large-zoom-alone, compared_with: large crops}
+  - {name: large crops, algorithm: guided, flow: dis, crop_flow: dis-large}
+  # This control has the same crops and the same fusion, but not the pose's motion.
+  - {name: without pose motion, algorithm: guided, crop_flow: raft-control, compared_with: guided}
+  # The guided method without a flow network, and its control.
+  - {name: guided with DIS, algorithm: guided, flow: dis}
+  - {name: DIS without pose motion, algorithm: guided, flow: dis, crop_flow: dis-control, compared_with: guided with DIS}
 flows:
-  zoom-alone: {iterations: 6, precision: int8, use_pose_motion: false}
-  large: &large {iterations: 6, precision: int8, crop_area_px: 500000}
-  large-zoom-alone: {<<: *large, use_pose_motion: false}
+  raft-control: {iterations: 6, precision: int8, use_pose_motion: false}
+  dis-control: {model: dis, use_pose_motion: false}
+  dis-large: {model: dis, crop_area_px: 500000}
 
 # The pose comes from MediaPipe.
 follow: mediapipe

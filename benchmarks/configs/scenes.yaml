@@ -6,13 +6,17 @@ dataset: scenes
 
 # The paper's row takes most of the time.
 methods:
-  - {algorithm: paper}
-  - {algorithm: guided, flow: [raft, raft-int8]}
-  - {name: guided after DIS, algorithm: guided, flow: dis, crop_flow: raft-int8}
-  # This control runs RAFT on the same zoomed crops, without the pose's motion.
-  - {name: zoom alone, algorithm: guided, flow: raft, crop_flow: zoom-alone, compared_with: "guided, raft"}
+  - {algorithm: paper, flow: raft-int8}
+  - {algorithm: guided}
+  - {name: RAFT on the crops, algorithm: guided, flow: dis, crop_flow: raft-int8}
+  # This control has the same crops and the same fusion, but not the pose's motion.
+  - {name: without pose motion, algorithm: guided, crop_flow: raft-control, compared_with: guided}
+  # The guided method without a flow network, and its control.
+  - {name: guided with DIS, algorithm: guided, flow: dis}
+  - {name: DIS without pose motion, algorithm: guided, flow: dis, crop_flow: dis-control, compared_with: guided with DIS}
 flows:
-  zoom-alone: {use_pose_motion: false}
+  raft-control: {iterations: 6, precision: int8, use_pose_motion: false}
+  dis-control: {model: dis, use_pose_motion: false}
 
 # The pose comes from MediaPipe.
 follow: mediapipe

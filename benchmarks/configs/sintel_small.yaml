@@ -9,8 +9,11 @@ methods:
   - {algorithm: paper, flow: raft-small}
   - {algorithm: guided, flow: raft-small}
   - {name: paper without training, algorithm: paper, flow: raft-small, finetuning: no-steps, compared_with: paper}
-  - {name: zoom alone, algorithm: guided, flow: raft-small, crop_flow: zoom-alone, compared_with: guided}
+  - {name: without pose motion, algorithm: guided, flow: raft-small, crop_flow: raft-control, compared_with: guided}
   - {name: pose alone, algorithm: drawn, flow: raft-small, compared_with: guided}
+  # The guided method without a flow network, and its control.
+  - {name: guided with DIS, algorithm: guided, flow: dis}
+  - {name: DIS without pose motion, algorithm: guided, flow: dis, crop_flow: dis-control, compared_with: guided with DIS}
 
 flows:
   # Its authors trained it on FlyingChairs and FlyingThings3D. It has never seen Sintel.
@@ -18,7 +21,8 @@ flows:
     model: raft_small
     weights: resources/downloads/raft-small/raft-small.pth
     precision: float32
-  zoom-alone: {<<: *small, use_pose_motion: false}
+  raft-control: {<<: *small, use_pose_motion: false}
+  dis-control: {model: dis, use_pose_motion: false}
 finetunings:
   # The paper draws limbs of this width on Sintel.
   fast: {limb_width: 6 px}

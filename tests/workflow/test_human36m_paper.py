@@ -168,7 +168,7 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     assert "protocol. It has scaled frames." in " ".join(paper.text.split())
 
     weights = downloads("resources/downloads/raft-sintel/raft-sintel.pth")
-    flows = {name: {"weights": str(weights)} for name in ("raft-int8", "zoom-alone")}
+    flows = {name: {"weights": str(weights)} for name in ("raft-int8", "raft-control")}
     keys = ["frames={max_side: 160}", f"flows={flows}"]
     fast = run(folder, f"all_runs {FAST}", "--config", *keys, fork_jobs=True)
     assert fast.ok and "fetch_download" not in fast.jobs(), fast.text
@@ -176,13 +176,15 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     # The target `all_runs` keeps the paper's table.
     assert set(pd.read_csv(folder / TABLE)["dataset"]) == {"h36m"}
     table = pd.read_csv(folder / "results" / "all_runs.csv")
+    table["method"] = table["method"].str.removesuffix(", raft-int8")
     rows = table.query("algorithm != 'filter'").groupby(["dataset", "method"])
     means, jitter = rows["mpjpe_mm"].mean(), rows["accel_mm"].mean()
     first, once, twice = "first estimate", "paper, 1 cycle", "paper, 2 cycles"
     assert list(means["h36m"].index) == [first, once, twice]
-    controls = {"guided without flow", "paper without flow", "paper without training", "zoom alone"}
-    controls.add("pose alone")
-    assert set(means["h36m-fast"].index) == {first, once, twice, "guided", *controls}
+    controls = {"guided without flow", "paper without flow", "paper without training"}
+    controls |= {"without pose motion", "pose alone"}
+    with_dis = {"first estimate, dis", "guided with DIS", "DIS without pose motion"}
+    assert set(means["h36m-fast"].index) == {first, once, twice, "guided", *controls, *with_dis}
     # Both start from METRO's estimates.
     assert means[:, first].tolist() == pytest.approx([sum(errors) / 2] * 2, abs=0.01)
     # METRO's errors are independent in each frame, so both methods must reduce the jitter.
@@ -194,7 +196,7 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     logs = [
         log
         for rule in ("estimate_flow", "adapt_flow")
-        for log in folder.glob(f"results/h36m-fast/*/logs/{rule}.*.log")
+        for log in folder.glob(f"results/h36m-fast/*/logs/{rule}*.raft-int8*.log")
     ]
     assert len(logs) == 6
     assert all(re.search("runs in int8|not used: int8 ", log.read_text()) for log in logs)
