@@ -17,9 +17,10 @@ from torchvision.models.optical_flow import raft_small
 from toy import N_FRAMES, ROOT, Project, copy_sources, new_project, write_inputs
 
 import flowpose
+from flowpose.datasets.joint_labels import read_multiview
 from flowpose.geometry.joint_angles import ANGLES, name_angles
 from flowpose.geometry.sampling import sample_flow_at_joints
-from flowpose.geometry.warping import photometric_error
+from flowpose.metrics.flow import end_point_errors
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_pose
@@ -209,14 +210,15 @@ def test_the_uncertain_angles_are_those_of_the_exported_file(demo, tmp_path):
     assert left_out.equals(result.angles.isna() | result.uncertain)
 
 
-def test_the_adapted_flow_explains_the_images_better(demo):
+def test_the_adapted_flow_follows_the_true_joints_better(demo):
     clip, flows = demo["clip"], demo["flows"]
-
-    def mean_error(results):
-        pairs = zip(clip.frames, clip.frames[1:], results.array, strict=False)
-        return np.mean([photometric_error(*pair) for pair in pairs])
-
-    assert mean_error(flowpose.adapt_flow(clip, flows, demo["pose"])) < mean_error(flows)
+    truth = read_multiview(ROOT / "resources/demo/multiview.npz", "cam01")
+    joints = clip.header.crop.to_frame(truth.joints_2d[clip.header.index])
+    before, after = (
+        np.nanmean(end_point_errors(item.array, joints).values)
+        for item in (flows, flowpose.adapt_flow(clip, flows, demo["pose"]))
+    )
+    assert after < 0.7 * before
 
 
 @pytest.mark.slow
