@@ -150,7 +150,6 @@ def describe_scenes() -> Iterator[Part]:
         "first estimate, raft-int8": "RAFT",
         "paper": "the paper's method (fast)",
         **_GUIDED_TITLES,
-        "RAFT on the crops": "guided, with DIS and then RAFT",
         **_CONTROL_TITLES,
         "true flow": "the true flow",
     }

@@ -8,7 +8,6 @@ dataset: scenes
 methods:
   - {algorithm: paper, flow: raft-int8}
   - {algorithm: guided}
-  - {name: RAFT on the crops, algorithm: guided, flow: dis, crop_flow: raft-int8}
   # This control has the same crops and the same fusion, but not the pose's motion.
   - {name: without pose motion, algorithm: guided, crop_flow: raft-control, compared_with: guided}
   # The guided method without a flow network, and its control.
