@@ -12,7 +12,8 @@ from flowpose.geometry.frames import CropTransform, TrackingCrop
 ErrorMap = Float[np.ndarray, "H W"]
 
 
-@lru_cache(maxsize=4)
+# The adaptation of one pair needs about eight shapes.
+@lru_cache(maxsize=12)
 def pixel_grid(shape: tuple[int, int]) -> Float[np.ndarray, "H W 2"]:
     """Return x and y in px of every pixel, for a height and a width. The array is read-only."""
     rows, columns = np.indices(shape, np.float32)
