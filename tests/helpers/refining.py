@@ -31,13 +31,23 @@ def _make_estimate(pose, keypoints, camera, time, joint_flow=None) -> FirstEstim
 
 
 def refine_pose(
-    pose, keypoints, flow, camera, time, *, fb_errors=None, height=None, progress=iter, **settings
+    pose,
+    keypoints,
+    flow,
+    camera,
+    time,
+    *,
+    fb_errors=None,
+    height=None,
+    error_mm=None,
+    progress=iter,
+    **settings,
 ):
     """Our refinement against a dense flow, or against a `JointFlow`."""
     sparse, dense = (flow, None) if isinstance(flow, JointFlow) else (None, flow)
     first = _make_estimate(pose, keypoints, camera, time, sparse)
     options = {"height": height, "flows": dense, "fb_errors": fb_errors, "progress": progress}
-    return stage.refine_pose(first, PoseSettings.parse(settings), **options)
+    return stage.refine_pose(first, PoseSettings.parse(settings), error_mm=error_mm, **options)
 
 
 def refine_as_authors(pose, keypoints, flow, camera, time, **settings):

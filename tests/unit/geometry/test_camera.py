@@ -122,7 +122,8 @@ def test_the_intrinsics_of_human36m_remove_the_errors_of_a_guessed_camera():
             traits=EstimateTraits(in_crop_camera=True),
         )
         flow = JointFlow(pixels, view.size[::-1])
-        pose = refine_pose(estimate, Keypoints(pixels, confidence), flow, camera, scene.time).pose
+        keypoints = Keypoints(pixels, confidence)
+        pose = refine_pose(estimate, keypoints, flow, camera, scene.time, network=False).pose
         errors = root_relative(pose.joints_3d) - relative, pose.root_translation - root
         return [1000 * np.linalg.norm(error, axis=-1).mean() for error in errors]
 

@@ -88,7 +88,8 @@ def test_gradient_is_the_derivative_of_every_term(energy, perturbed):
         (np.abs(term) > 1).any() for name, term in state.residuals.items() if name != "rotation"
     )
     # The rotation's own residual is linearised at the identity.
-    derivative["rotation"][:, -3:] = np.eye(3) / np.radians(CONFIG.sigma_rotation_deg)
+    sigma = np.radians(CONFIG.sigma_rotation_deg)
+    derivative["rotation"][:, -3:] = np.tile(np.eye(3), (len(perturbed), 1)) / sigma
     rows = np.concatenate([derivative[name] for name in TERMS])
     sizes = np.abs(np.concatenate([state.residuals[name].ravel() for name in TERMS]))
     expected = rows.T / np.maximum(sizes, 1) @ rows
@@ -181,7 +182,7 @@ def test_residuals_of_single_frames(body):
     assert np.count_nonzero(terms["prior"]) == np.count_nonzero(terms["keypoints"]) == 2
     rotated = energy.evaluate(energy.initial_variables, Rotation.from_rotvec([0, 0.1, 0])).residuals
     np.testing.assert_allclose(
-        rotated["rotation"], [0, 0.1 / np.radians(CONFIG.sigma_rotation_deg), 0]
+        rotated["rotation"][-1], [0, 0.1 / np.radians(CONFIG.sigma_rotation_deg), 0]
     )
     assert np.abs(rotated["prior"]).max() > 0.5
 

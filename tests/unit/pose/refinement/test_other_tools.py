@@ -6,10 +6,10 @@ import numpy as np
 import pytest
 from scipy.ndimage import gaussian_filter1d
 from scipy.spatial.transform import Rotation
-from walker import film_joints
+from walker import captured, film_joints
 
 from flowpose.geometry.skeletons import HEAD, HIPS, METRO_14, NECK
-from flowpose.geometry.vectors import norm
+from flowpose.geometry.vectors import norm, root_relative
 from flowpose.types.pose import EstimateTraits, Keypoints
 
 T = 60
@@ -81,3 +81,36 @@ def test_keypoints_that_are_worse_than_the_pose_hardly_spoil_it(scene, rng):
     keypoints = Keypoints(scene.camera.project(joints), np.ones((T, 14)))
     error, _ = scene.errors(scene.refined(scene.estimate(), keypoints).pose)
     assert error < 0.02
+
+
+def test_the_smaller_the_stated_error_the_less_wrong_keypoints_move_a_pose(scene, rng):
+    joints = scene.joints + 0.1 * gaussian_filter1d(rng.normal(0, 1, (T, 14, 3)), 5, axis=0)
+    keypoints = Keypoints(scene.camera.project(joints), np.ones((T, 14)))
+    poses = (
+        scene.refined(scene.estimate(), keypoints, error_mm=error_mm, network=False).pose
+        for error_mm in (15, None, 60, 120)
+    )
+    small, default, usual, large = (scene.errors(pose)[0] for pose in poses)
+    assert 3 * small < default == usual < large / 1.2
+
+
+@pytest.mark.parametrize("n_frames", [20, 500])
+def test_tilted_keypoints_do_not_tilt_a_good_pose_however_long_the_video_is(body, n_frames):
+    scene = film_joints(np.tile(body + [0, 0, 4], (n_frames, 1, 1)), np.arange(n_frames) / 10)
+    tilted = np.tile(Rotation.from_euler("z", 3, degrees=True).apply(body), (n_frames, 1, 1))
+    keypoints = Keypoints(scene.camera.project(tilted + [0, 0, 4]), np.ones((n_frames, 14)))
+    pose = scene.refined(scene.estimate(), keypoints, error_mm=15).pose
+    assert scene.errors(pose)[0] < 0.3 * norm(tilted - body).mean()
+
+
+def test_the_network_corrects_a_lasting_error_of_the_depths_far_from_the_axis(rng):
+    """Neither keypoints nor smoothing can see it, as the joints move along their rays."""
+    joints, time = captured("07_01")
+    scene = film_joints((joints - joints.mean((0, 1))) * [1, -1, -1] + [3, 0, 6], time)
+    moved = root_relative(scene.joints * rng.normal(1, 0.015, (14, 1)))
+    estimate = scene.estimate(lambda _: moved)
+    lifted, plain = (
+        scene.errors(scene.refined(estimate, error_mm=90, network=network).pose)[0]
+        for network in (True, False)
+    )
+    assert lifted < 0.8 * plain

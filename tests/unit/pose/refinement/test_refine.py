@@ -20,6 +20,8 @@ from flowpose.settings import EnergySettings
 from flowpose.types.pose import EstimateTraits, Keypoints
 
 T = 20
+# The stated error of a pose whose shape is exact. The lifting network leaves it alone.
+GOOD_MM = 30
 WRIST, HEAD = METRO_14.index["r_wrist"], METRO_14.index["head"]
 FEET, KNEES = ([METRO_14.index[f"{side}_{joint}"] for side in "rl"] for joint in ("ankle", "knee"))
 
@@ -57,7 +59,7 @@ def test_a_pose_that_fits_everything_stays(body):
     """A statue that is carried past at a constant speed."""
     time = np.arange(8) / 10
     scene = film_joints(body + [-0.3, 0, 4] + time[:, None, None] * [0.8, 0.1, -0.5], time)
-    refined = scene.refined(scene.estimate())
+    refined = scene.refined(scene.estimate(), error_mm=GOOD_MM)
     np.testing.assert_allclose(refined.pose.joints_camera, scene.joints, atol=1e-5)
     assert refined.pose.repairs.summary() == []
     assert refined.loss.max() < 1e-3
@@ -97,16 +99,16 @@ def test_the_root_and_the_translation_of_the_estimate_do_not_matter(walk, noise,
 def test_an_estimate_that_is_only_rotated_is_rotated_back(walk, axis):
     estimate = walk.estimate(make_rotation(8, axis))
     assert walk.errors(estimate)[0] > 0.025
-    joints, hips = walk.errors(walk.refined(estimate).pose)
+    joints, hips = walk.errors(walk.refined(estimate, error_mm=70, network=False).pose)
     assert joints < 0.003
-    assert hips < 0.015
+    assert hips < 0.01
 
 
-def test_noise_in_depth_falls_by_a_quarter(walk, rng):
+def test_noise_in_depth_falls_by_two_fifths(walk, rng):
     """Only there, keypoints do not correct it."""
     estimate = walk.estimate(lambda joints: joints + rng.normal(0, [0, 0, 0.05], joints.shape))
     joints, hips = walk.errors(walk.refined(estimate).pose)
-    assert joints < 0.75 * walk.errors(estimate)[0]
+    assert joints < 0.6 * walk.errors(estimate)[0]
     assert hips < 0.03
 
 
@@ -115,10 +117,10 @@ def test_an_estimate_of_the_wrong_size_gets_the_persons(walk, size):
     """Without a height, the person stays too small, and is seen nearer to the camera."""
     estimate = walk.estimate(lambda joints: size * joints)
     height = 1 / compute_height_scale(walk.joints, 1.0)
-    joints, hips = walk.errors(walk.refined(estimate, height=height).pose)
+    joints, hips = walk.errors(walk.refined(estimate, height=height, error_mm=GOOD_MM).pose)
     assert joints < 0.003
     assert hips < 0.01
-    small = walk.refined(estimate).pose.root_translation[:, 2].mean()
+    small = walk.refined(estimate, error_mm=GOOD_MM).pose.root_translation[:, 2].mean()
     assert small == pytest.approx(size * walk.joints[:, HIPS, 2].mean(), rel=0.005)
 
 
@@ -177,7 +179,7 @@ def test_frames_that_follow_the_person_give_the_same_pose(walk, noise, rng, grow
         ).pose
         for scene in (walk, scaled(walk, 1, rng.uniform(-15, 15, (T, 2)), (200, 160)))
     )
-    assert distance(one, other) < (0.02 if grows else 1e-6)
+    assert distance(one, other) < (0.015 if grows else 1e-6)
 
 
 def drifting(scene, noise):
@@ -256,7 +258,7 @@ def test_flow_is_ignored_at_joints_that_were_not_detected(walk, noise):
 def test_flow_outside_the_image_is_not_known(walk):
     """The man's legs are below the frames. If they stood still there, he would, too."""
     scene = replace(walk, size=(160, 70))
-    joints, hips = scene.errors(scene.refined(scene.estimate()).pose)
+    joints, hips = scene.errors(scene.refined(scene.estimate(), error_mm=GOOD_MM).pose)
     assert joints < 0.003
     assert hips < 0.01
 
@@ -420,7 +422,9 @@ def test_poses_of_crops_are_rotated(walk):
 
     errors = [
         scene.errors(
-            scene.refined(scene.estimate(as_in_crops, in_crop_camera=in_crop_camera)).pose
+            scene.refined(
+                scene.estimate(as_in_crops, in_crop_camera=in_crop_camera), error_mm=GOOD_MM
+            ).pose
         )[0]
         for in_crop_camera in (True, False)
     ]
@@ -451,8 +455,10 @@ def test_a_person_who_is_not_detected_for_a_while_moves_on(walk, noise):
     assert refined.missing == (8, 9, 10, 11)
 
 
-@pytest.mark.parametrize(("noise", "min_gain"), [(MEDIAPIPE_LIKE, 0.04), (METRO_LIKE, 0.08)])
-def test_estimates_with_faults_become_as_good_as_those_without(noise, min_gain):
+@pytest.mark.parametrize(
+    ("noise", "error_mm", "min_gain"), [(MEDIAPIPE_LIKE, 90, 0.08), (METRO_LIKE, 50, 0.14)]
+)
+def test_estimates_with_faults_become_as_good_as_those_without(noise, error_mm, min_gain):
     """Means over people who move in various ways, see tests/helpers/estimate_noise.py."""
 
     def errors(rates):
@@ -462,7 +468,8 @@ def test_estimates_with_faults_become_as_good_as_those_without(noise, min_gain):
             one = noisy_sequence(seed, noise, rates)
             time = np.arange(len(one.truth)) / 10
             scene = Scene(one.truth, time, one.camera)
-            refined = refine_pose(one.pose, one.keypoints, one.flow, one.camera, time).pose
+            inputs = one.pose, one.keypoints, one.flow, one.camera, time
+            refined = refine_pose(*inputs, error_mm=error_mm).pose
             result.append([scene.errors(pose)[0] for pose in (one.pose, refined)])
         return np.mean(result, axis=0)
 
@@ -518,7 +525,9 @@ def test_exact_steps_keep_the_range_of_the_knees(clip, lost):
     joints, time = captured(clip)
     # Toward the camera, where only the estimate shows how the knees bend.
     scene = film_joints((joints - joints.mean((0, 1))) * [1, -1, -1] + [0, 0, 6], time)
-    refined = scene.refined(scene.estimate(), follow_flow=False).pose.joints_camera
+    refined = scene.refined(
+        scene.estimate(), follow_flow=False, error_mm=GOOD_MM
+    ).pose.joints_camera
     result, true = (joint_angles(pose)["flexion"][:, KNEES] for pose in (refined, scene.joints))
     np.testing.assert_allclose(result.max(0), true.max(0), rtol=0.04)
     np.testing.assert_allclose(np.ptp(result, 0), np.ptp(true, 0), atol=lost)
@@ -528,7 +537,9 @@ def test_jumps_toward_the_camera_are_not_smoothed_away():
     """If the distance were smoothed alike everywhere, the hips would be more than 80 mm off."""
     joints, time = (values[:200] for values in captured("01_01"))
     scene = film_joints((joints - joints.mean((0, 1))) * [1, -1, -1] + [0, 0, 5], time)
-    refined = scene.refined(scene.estimate(), follow_flow=False, repair=False).pose
+    refined = scene.refined(
+        scene.estimate(), follow_flow=False, repair=False, error_mm=GOOD_MM
+    ).pose
     assert scene.errors(refined)[1] < 0.055
 
 
@@ -539,12 +550,17 @@ def test_the_network_and_the_regressor_can_be_left_out_or_stay_near_a_right_pose
         assert 0.01 < np.linalg.norm(regress_joint_centres(joints) - joints, axis=-1).mean() < 0.05
     unlifted = walk.estimate(needs_lifting=True)
     # The regressed joints must not count as those of another tool.
-    monkeypatch.setattr("flowpose.stages.refine_pose.remove_keypoint_offsets", lambda x, *_: x)
+    monkeypatch.setattr(
+        "flowpose.stages.refine_pose.remove_keypoint_offsets",
+        lambda x, *_: (x, Rotation.identity()),
+    )
     monkeypatch.setattr("flowpose.stages.refine_pose.weigh_pose_and_keypoints", lambda *x: x[:2])
+    monkeypatch.setattr("flowpose.stages.refine_pose._scale_sigmas", lambda x, *_: x)
     regressed = walk.refined(
         walk.estimate(
             lambda joints: equalise_bone_lengths(regress_joint_centres(joints), np.ones(T, bool))
-        )
+        ),
+        network=False,
     ).pose
     assert distance(walk.refined(unlifted, network=False).pose, regressed) < 0.002
     assert distance(walk.refined(unlifted).pose, regressed) > 0.01

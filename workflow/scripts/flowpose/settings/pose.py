@@ -20,7 +20,8 @@ class EnergySettings(Model):
 
     sigma_prior_m: Positive = key(
         0.05,
-        "expected distance of a joint from the first estimate. A smaller sigma makes its term of "
+        "expected distance of a joint from the first estimate, at the default `error_mm`. "
+        "A smaller sigma makes its term of "
         "[the energy](../docs/method.md#refining-the-pose) stronger. Speeds are in m per 0.1 s",
     )
     sigma_keypoint_m: Positive = key(0.03, "distance of a projected joint from its keypoint")
@@ -50,7 +51,7 @@ class EnergySettings(Model):
         "look like motion. In a jump, it rises up to `sigma_root_xy_m`",
     )
     sigma_rotation_deg: Positive = key(
-        12.0, "global rotation of the estimate relative to the true pose"
+        24.0, "global rotation of the estimate relative to the true pose, at an `error_mm` of 60"
     )
 
 
@@ -64,7 +65,7 @@ class PoseSettings(EnergySettings):
     )
     network: Annotated[bool | File, expects("true, false, or the path of weights")] = key(
         True,
-        "whether [our network](../docs/lifter.md) corrects MediaPipe's depth, or a file with other "
+        "whether [our network](../docs/lifter.md) corrects the pose's depth, or a file with other "
         "weights",
     )
     repair: bool = key(True, "whether left/right swaps and outliers are repaired")

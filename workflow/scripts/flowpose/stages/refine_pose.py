@@ -16,7 +16,10 @@ from flowpose.pose.lifting.foreshortening import straighten_limbs
 from flowpose.pose.refinement.energy import Observations
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.initialisation import initialise_pose
-from flowpose.pose.refinement.other_tools import remove_keypoint_offsets, weigh_pose_and_keypoints
+from flowpose.pose.refinement.other_tools import (
+    remove_keypoint_offsets,
+    weigh_pose_and_keypoints,
+)
 from flowpose.pose.refinement.preparation import (
     add_foot_contact,
     compute_prior_weights,
@@ -32,12 +35,19 @@ from flowpose.types.pose import EstimateTraits, Pose, RefinedPose
 from flowpose.world.camera_motion import estimate_camera
 from flowpose.world.ground import add_world_frame
 
+# The default MPJPE of an estimator, and that of MediaPipe.
+_DEFAULT_ERROR_MM, _MEDIAPIPE_ERROR_MM = 60.0, 110.0
+# The expected tilt grows with this power of the error. A usual pose turns almost freely, but one
+# with half of its error is less tilted than the keypoints can show.
+_TILT_EXPONENT = 3
+
 
 def refine_pose(
     first: FirstEstimate,
     settings: PoseSettings,
     *,
     height: float | None = None,
+    error_mm: float | None = None,
     flows: Flows | None = None,
     fb_errors: Stream[FbErrorMap] | None = None,
     progress: Progress = iter,
@@ -47,6 +57,8 @@ def refine_pose(
     Args:
         height: The height of the person, m. It scales the joints and the root trajectory. If None,
             the estimate keeps its size.
+        error_mm: The usual MPJPE of the estimator. The smaller it is, the less the pose changes.
+            None is 60, or 110 for MediaPipe's pose and for one that is lifted from keypoints.
         flows: The T-1 dense flows, px, each of shape (H, W, 2). None uses the sparse flow.
         fb_errors: T-1 maps of their forward-backward error, px, at any resolution. The flow counts
             less where it is large. If None, it has its full weight everywhere.
@@ -80,8 +92,10 @@ def refine_pose(
     )
 
     # 3. Lift the pose to the person's size, and minimise the energy from there.
+    error_mm = error_mm or _get_default_error(estimate)
+    settings = _scale_sigmas(settings, estimate, error_mm)
     joints, root = initialise_pose(
-        repaired, observations, camera, height=height, network=settings.network
+        repaired, observations, camera, height=height, network=settings.network, error_mm=error_mm
     )
     start = _Start(joints, root, compute_prior_weights(estimate, repairs))
     pose, energy_history = _fit_pose(
@@ -94,6 +108,17 @@ def refine_pose(
     pose = pose.with_detections(keypoints.detected_joints(), observations.confidence)
     pose = add_world_frame(pose.in_first_camera(motion))
     return RefinedPose(replace(pose.round(), repairs=repairs), energy_history)
+
+
+def _get_default_error(estimate: Pose) -> float:
+    return _MEDIAPIPE_ERROR_MM if estimate.traits.needs_lifting else _DEFAULT_ERROR_MM
+
+
+def _scale_sigmas(settings: PoseSettings, estimate: Pose, error_mm: float) -> PoseSettings:
+    """Let a worse estimate change more, and turn farther."""
+    prior = settings.sigma_prior_m * error_mm / _get_default_error(estimate)
+    rotation = settings.sigma_rotation_deg * (error_mm / _DEFAULT_ERROR_MM) ** _TILT_EXPONENT
+    return settings.model_copy(update={"sigma_prior_m": prior, "sigma_rotation_deg": rotation})
 
 
 class _Start(NamedTuple):
@@ -117,9 +142,12 @@ def _fit_pose(
     joints, root, weights = start
     # A pose that is lifted from the keypoints has their definition of the joints already.
     if not estimate.traits.needs_lifting:
-        observations = remove_keypoint_offsets(observations, joints, root, camera, settings)
+        observations, tilt = remove_keypoint_offsets(observations, joints, root, camera, settings)
+        # A tilt of the whole pose makes none of its joints less reliable.
+        centre = joints.mean(1, keepdims=True)
+        turned = centre + (joints - centre) @ tilt.as_matrix().T
         observations, weights = weigh_pose_and_keypoints(
-            observations, weights, joints, root, camera
+            observations, weights, turned, root, camera
         )
     observations = add_foot_contact(observations, joints, root, camera, rotation)
     if not settings.follow_flow:

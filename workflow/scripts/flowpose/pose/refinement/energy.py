@@ -25,7 +25,10 @@ The energy is the sum of huber(e) over every component e of these residuals:
     bones         D |X[a] - X[b]| / sigma_bone, for each bone (a, b)         bones keep their length
     contact       foot_contact * D P[ankle] / sigma_contact                  feet do not slide
     acceleration  (DD [X, r] - expected_acceleration) / sigma_acceleration   the motion is smooth
-    rotation      rotation_vector(R) / sigma_rotation                        R is small
+    rotation      rotation_vector(R) / sigma_rotation, in each frame         R is small
+
+The rotation counts in each frame, because the keypoints have the same bias in all of them. A long
+video must not make that bias certain.
 
 huber(e) is e² / 2 for |e| <= 1, and |e| - 1/2 beyond, so large errors count only linearly.
 The sigmas come from `EnergySettings`. Three of them adapt to the motion: see
@@ -245,7 +248,7 @@ class PoseEnergy:
             "bones": inv_dt / bone_sigma,
             "contact": (observations.foot_contact * inv_dt / contact_sigma)[..., None],
             "acceleration": 1 / acceleration_sigma,
-            "rotation": np.array(1 / np.radians(config.sigma_rotation_deg)),
+            "rotation": np.full((len(time), 1), 1 / np.radians(config.sigma_rotation_deg)),
         }
 
     def evaluate(self, variables: Variables, rotation: Rotation) -> State:
@@ -292,10 +295,10 @@ class PoseEnergy:
         coupling[..., _JOINTS] = weighted.reshape(3, len(gradient), -1)
         return NormalEquations(
             gradient=gradient.ravel(),
-            rotation_gradient=d_prior @ slopes["prior"].ravel() + slopes["rotation"],
+            rotation_gradient=d_prior @ slopes["prior"].ravel() + slopes["rotation"].sum(0),
             bands=_build_bands(jacobian, couplings),
             coupling=coupling.reshape(3, -1),
-            rotation_hessian=weighted @ d_prior.T + np.diag(curvatures["rotation"]),
+            rotation_hessian=weighted @ d_prior.T + np.diag(curvatures["rotation"].sum(0)),
         )
 
     def _differentiate_by_features(

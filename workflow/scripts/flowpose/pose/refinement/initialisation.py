@@ -6,10 +6,16 @@ from flowpose.arrays import (
     File,
     FrameMask,
     Joints3D,
+    Times,
     Vectors,
 )
-from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera, solve_translation
-from flowpose.geometry.skeletons import LIMBS, SHOULDERS
+from flowpose.geometry.camera import (
+    PinholeCamera,
+    look_at_rotation,
+    rotate_from_crop_camera,
+    solve_translation,
+)
+from flowpose.geometry.skeletons import HEAD, LIMBS, NECK, SHOULDERS
 from flowpose.geometry.vectors import norm, root_relative
 from flowpose.pose.lifting.joint_regressor import regress_joint_centres
 from flowpose.pose.lifting.network import WEIGHTS_FILE, lift_pose
@@ -19,6 +25,9 @@ from flowpose.types.pose import Pose
 # Thigh, shin and trunk (from the middle of the hips to the neck) as a fraction of the body height.
 # This is the mean of men and women (de Leva, J. Biomech. 1996).
 _LEG_AND_TRUNK_PER_HEIGHT = 0.768
+# The weight of the lifting network's correction rises with the error of another tool's pose. The
+# network has errors of its own, which would harm a better pose, and which limit the weight.
+_ERRORS_MM, _CORRECTION_WEIGHTS = (30, 90), (0, 0.6)
 # Avoids a division by 0 for bones without length.
 _MIN_BONE_LENGTH_M = 1e-9
 
@@ -30,17 +39,19 @@ def initialise_pose(
     *,
     height: float | None,
     network: bool | File,
+    error_mm: float,
 ) -> tuple[Joints3D, Vectors]:
     """Compute the pose at which the solver starts.
 
-    The estimate is corrected if it is MediaPipe's, rotated into the camera's axes if its estimator
-    has seen only a crop, and scaled to the person's height.
+    The estimate is corrected by the lifting network, rotated into the camera's axes if its
+    estimator has seen only a crop, and scaled to the person's height.
 
     Args:
         estimate: The repaired estimate, with its root in the middle of the hips.
         observations: The repaired keypoints, and the times of the frames.
         height: The height of the person, m. If None, the estimate keeps its size.
         network: Whether the lifting network corrects the depth, or a file with other weights.
+        error_mm: The usual MPJPE of the estimator.
 
     Returns:
         The joints relative to the root, and the root translation, m.
@@ -51,6 +62,7 @@ def initialise_pose(
     keypoints, confidence, time = observations.keypoints, observations.confidence, observations.time
     joints, root, traits = estimate.joints_3d, estimate.root_translation, estimate.traits
     is_2d_only = estimate.paper.keypoints is not None
+    weights_file = WEIGHTS_FILE if isinstance(network, bool) else network
 
     def fit_root(joints: Joints3D, fallback: Vectors) -> Vectors:
         translation = solve_translation(joints, keypoints, confidence, camera)
@@ -58,7 +70,6 @@ def initialise_pose(
 
     # From keypoints alone, there is no 3D pose without the network.
     if traits.needs_lifting and (network or is_2d_only):
-        weights_file = WEIGHTS_FILE if isinstance(network, bool) else network
         rough_joints = None if is_2d_only else joints
         joints = lift_pose(keypoints, confidence, camera, time, rough_joints, weights_file)
     # The lifting network has the axes of a crop, too.
@@ -70,9 +81,28 @@ def initialise_pose(
     # In a long gap, the interpolated bones shrink. So only the other frames tell their lengths.
     if traits.needs_lifting:
         joints = equalise_bone_lengths(joints, estimate.estimated)
+    elif network and (weight := np.interp(error_mm, _ERRORS_MM, _CORRECTION_WEIGHTS)):
+        root = fit_root(joints, fallback=root)
+        joints = joints + weight * _compute_correction(joints, root, camera, time, weights_file)
     if height is not None:
         joints = joints * compute_height_scale(joints[estimate.estimated], height)
     return joints, fit_root(joints, fallback=root)
+
+
+def _compute_correction(
+    joints: Joints3D, root: Vectors, camera: PinholeCamera, time: Times, weights_file: File
+) -> Joints3D:
+    """Compute how the lifting network moves the joints of another tool, m.
+
+    It sees the pose's own projection. The keypoints may define the joints differently.
+    """
+    to_virtual = look_at_rotation(root + joints.mean(1))
+    pixels, confidence = camera.project(joints + root[:, None]), np.ones(joints.shape[:2])
+    lifted = lift_pose(pixels, confidence, camera, time, joints @ to_virtual.mT, weights_file)
+    correction = lifted @ to_virtual - joints
+    # The network would put the neck between the shoulders, where few tools have it.
+    correction[:, [NECK, HEAD]] = correction[:, SHOULDERS].mean(1, keepdims=True)
+    return np.asarray(correction)
 
 
 def compute_height_scale(joints: Joints3D, height: float) -> float:

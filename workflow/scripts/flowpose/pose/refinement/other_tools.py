@@ -4,9 +4,6 @@ One tool puts the hips or the head several centimetres from where another does. 
 pull a good pose away. Unlike an error, such an offset is constant, turns with the body, and is the
 same on both sides. A constant difference can also be a tilt of the whole estimate, which the
 keypoints should correct. So the offsets are fitted together with one rotation.
-
-The sigmas of the energy suit MediaPipe's pose, which is much less exact than its keypoints. Other
-poses are about as exact as keypoints, so they get more weight.
 """
 
 import logging
@@ -14,6 +11,7 @@ from dataclasses import replace
 
 import numpy as np
 from jaxtyping import Float
+from scipy.spatial.transform import Rotation
 
 from flowpose.arrays import Joints2D, Joints3D, Vectors, Weights
 from flowpose.geometry.camera import MIN_DEPTH_M, PinholeCamera
@@ -28,7 +26,7 @@ _TRUNK_OFFSET_M, _LIMB_OFFSET_M = 0.1, 0.015
 _TRUNK_KEYPOINT_WEIGHT, _LIMB_KEYPOINT_WEIGHT = 0.45, 0.7
 # The weight of a joint of the pose falls as its distance from the keypoint rises. Up to the first
 # distance, the keypoint is as likely to be wrong. A confident keypoint is rarely farther off.
-_DISTANCES_M, _PRIOR_WEIGHTS = (0.05, 0.1), (1.7, 0.5)
+_DISTANCES_M, _PRIOR_WEIGHTS = (0.05, 0.1), (1.5, 0.3)
 # This many evenly spaced frames are enough for the fit, and limit its memory.
 _MAX_FRAMES = 500
 # The rounds of iteratively reweighted least squares.
@@ -45,7 +43,7 @@ def remove_keypoint_offsets(
     root: Vectors,
     camera: PinholeCamera,
     config: EnergySettings,
-) -> Observations:
+) -> tuple[Observations, Rotation]:
     """Move the keypoints to where the pose's tool would put the same joints.
 
     They hardly move if they come from that tool.
@@ -57,7 +55,8 @@ def remove_keypoint_offsets(
         config: Its sigmas of the keypoints and of the rotation are used.
 
     Returns:
-        The observations with the moved keypoints, px. The flow stays as it was measured.
+        The observations with the moved keypoints, px. The flow stays as it was measured. And the
+        rotation that turns the whole pose toward the keypoints.
     """
     keypoints = observations.keypoints
     differences = _subtract_pose(keypoints, joints, root, camera)
@@ -65,9 +64,9 @@ def remove_keypoint_offsets(
     axes = np.nan_to_num(_compute_trunk_axes(joints))
     frames = np.flatnonzero(weights.any(1))
     if not len(frames):
-        return observations
+        return observations, Rotation.identity()
     frames = frames[:: len(frames) // _MAX_FRAMES + 1]
-    offsets = _fit_offsets(
+    offsets, tilt = _fit_offsets(
         np.nan_to_num(differences[frames]), weights[frames], joints[frames], axes[frames], config
     )
     # A Wiener gain: an offset below the keypoints' own error is more likely an error of the pose.
@@ -77,7 +76,8 @@ def remove_keypoint_offsets(
         if length > _MIN_LOGGED_M:
             _log.info("keypoints: %s is defined %.0f mm from the pose's", joint, 1000 * length)
     in_image = _remove_root_motion((offsets @ axes)[None, ..., :2], joints, weights)[0]
-    return replace(observations, keypoints=keypoints - _compute_px_per_m(root, camera) * in_image)
+    moved = keypoints - _compute_px_per_m(root, camera) * in_image
+    return replace(observations, keypoints=moved), tilt
 
 
 def weigh_pose_and_keypoints(
@@ -158,11 +158,11 @@ def _fit_offsets(
     joints: Float[np.ndarray, "n 14 3"],
     axes: Float[np.ndarray, "n 3 3"],
     config: EnergySettings,
-) -> Float[np.ndarray, "14 3"]:
+) -> tuple[Float[np.ndarray, "14 3"], Rotation]:
     """Explain the differences (m) by offsets and a small rotation, with the Huber loss.
 
     Returns:
-        The offsets in the trunk's axes, m.
+        The offsets in the trunk's axes, m, and the rotation.
     """
     basis = _list_symmetric_offsets()
     by_offsets = basis[:, None] @ axes
@@ -179,4 +179,4 @@ def _fit_offsets(
         # All frames together count as one, because their errors are not independent.
         weighted = jacobian / np.maximum(np.abs(unknowns @ jacobian - targets), 1) / len(joints)
         unknowns = np.linalg.solve(weighted @ jacobian.T + np.diag(sigmas**-2), weighted @ targets)
-    return np.tensordot(unknowns[: len(basis)], basis, 1)
+    return np.tensordot(unknowns[: len(basis)], basis, 1), Rotation.from_rotvec(unknowns[-3:])
