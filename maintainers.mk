@@ -9,7 +9,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow bench scenes fusion-pairs train-fusion results-fusion docs animation lock
-.PHONY: results-demo results-paper results-clips results-h36m results-good-poses results-sintel results-scenes results-large-scenes results-long-scenes results-limbs
+.PHONY: results-demo results-paper results-clips results-h36m results-good-poses results-actions results-sintel results-scenes results-large-scenes results-long-scenes results-limbs
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
@@ -44,7 +44,7 @@ test-browser: .venv/dev
 test-pythons: .venv/dev
 	FLOWPOSE_PYTHONS=1 $(BIN)/python -m pytest tests/workflow/test_pythons.py
 
-# `snakemake --sdm conda` from a Snakemake without other packages. micromamba installs conda.
+# `snakemake --sdm conda` from a Snakemake without other packages, also with MediaPipe's own package. micromamba installs conda.
 test-conda: .venv/dev
 	FLOWPOSE_CONDA=1 $(BIN)/python -m pytest tests/workflow/test_conda.py
 
@@ -143,6 +143,12 @@ results-h36m: .venv/workflow
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/h36m_sample.yaml
 	$(SNAKEMAKE) results/table.csv --configfile config/h36m_fast.yaml benchmarks/configs/h36m_sample_fast.yaml
 	$(WRITE_TABLES) h36m
+
+# SA_GCN and CAMERAS are clones of the repositories that docs/benchmarks.md names.
+results-actions: .venv/workflow
+	PYTHONPATH=workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python benchmarks/h36m_actions.py \
+	  "$(SA_GCN)" "$(CAMERAS)" results/h36m-actions.csv
+	$(WRITE_TABLES) actions
 
 results-sintel: .venv/workflow
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/sintel_small.yaml

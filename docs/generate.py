@@ -23,7 +23,7 @@ from snakemake.settings.types import ConfigSettings, OutputSettings, ResourceSet
 
 from flowpose.formats import FORMATS
 from flowpose.metrics.sequence import METRICS
-from flowpose.settings import EstimateSettings, FinetuningSettings, FlowSettings
+from flowpose.settings import EstimateSettings, FinetuningSettings, FlowSettings, PoseModelSettings
 from flowpose.settings.merging import flatten
 from flowpose.settings.parts import FINETUNINGS, FLOWS, REFINEMENTS
 from flowpose.tables.csv_tables import COUNTS
@@ -220,6 +220,7 @@ def make_files() -> dict[Path, str]:
     parts = {
         "config/README.md": describe_config(),
         "docs/own-estimates.md": {"formats": describe_formats()},
+        "docs/own-model.md": {"keys": make_table(_KEY_HEADING, list_keys(PoseModelSettings))},
         "docs/results.md": {"metrics": describe_metrics()},
     }
     files = {ROOT / "workflow/schemas/config.schema.yaml": make_schema()}

@@ -275,12 +275,30 @@ def describe_good_poses() -> Iterator[Part]:
         "Gaussian filter": "Gaussian filter",
         "guided": "the guided method",
         "guided without flow": "the guided method without flow",
+        "guided without network": "the guided method without the lifting network",
     }
     rows = (
-        [title, *(f"{means[f'{label}, {name}'].mpjpe_mm:.1f}" for name in estimators)]
+        [title, *(format_errors(means[f"{label}, {name}"]) for name in estimators)]
         for label, title in titles.items()
     )
-    yield "docs/benchmarks.md", "errors", make_table(["MPJPE (mm)", *estimators.values()], rows)
+    heading = ["MPJPE / PA-MPJPE (mm)", *estimators.values()]
+    yield "docs/benchmarks.md", "errors", make_table(heading, rows)
+
+
+def describe_actions() -> Iterator[Part]:
+    """The pose of a perceptron in all actions of Human3.6M."""
+    table = pd.read_csv(
+        ROOT / "results/h36m-actions.csv", index_col=["method", "subject", "action"]
+    )
+    filtered, subjects = table.loc["Gaussian filter"].mpjpe_mm, ("S9", "S11")
+    rows = []
+    for method in table.index.unique("method"):
+        errors = table.loc[method]
+        means = (format_errors(errors.loc[subject].mean()) for subject in subjects)
+        rows.append([method, *means, f"{(errors.mpjpe_mm > filtered).sum()} of {len(errors)}"])
+    columns = (f"{subject} ({len(filtered[subject])} recordings)" for subject in subjects)
+    heading = ["MPJPE / PA-MPJPE (mm)", *columns, "MPJPE above the filter's"]
+    yield "docs/benchmarks.md", "errors", make_table(heading, rows)
 
 
 def describe_clips() -> Iterator[Part]:
@@ -345,6 +363,7 @@ EXPERIMENTS = {
     "clips": describe_clips,
     "h36m": describe_h36m,
     "good-poses": describe_good_poses,
+    "actions": describe_actions,
     "sintel": describe_sintel,
     "scenes": describe_scenes,
     "large-scenes": describe_large_scenes,

@@ -10,17 +10,21 @@ sequences:
 
 # The keypoints are MediaPipe's.
 estimators:
-  c2f: {pose: {format: npz, file: data/h36m-sample/c2f.npz}}
-  c2f-75: {pose: {format: npz, file: data/h36m-sample/c2f-75.npz}}
-  c2f-50: {pose: {format: npz, file: data/h36m-sample/c2f-50.npz}}
-  c2f-25: {pose: {format: npz, file: data/h36m-sample/c2f-25.npz}}
+  c2f: {pose: {format: npz, file: data/h36m-sample/c2f.npz}, error_mm: 70}
+  c2f-75: {pose: {format: npz, file: data/h36m-sample/c2f-75.npz}, error_mm: 52}
+  c2f-50: {pose: {format: npz, file: data/h36m-sample/c2f-50.npz}, error_mm: 35}
+  c2f-25: {pose: {format: npz, file: data/h36m-sample/c2f-25.npz}, error_mm: 17}
 
 fps: 10
 intrinsics: [1149.68, 1147.59, 508.85, 508.06]
 crop: person
 frames: {first: 0, step: 1, max_side: 320}
 
+refinements:
+  no-network: {network: false}
+
 methods:
   - {name: Gaussian filter, algorithm: filter, estimator: &all [c2f, c2f-75, c2f-50, c2f-25]}
   - &guided {algorithm: guided, estimator: *all, flow: dis, crop_flow: none}
   - {<<: *guided, name: guided without flow, refinement: guided-without-flow, compared_with: guided}
+  - {<<: *guided, name: guided without network, refinement: no-network, compared_with: guided}

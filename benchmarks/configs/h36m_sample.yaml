@@ -10,8 +10,8 @@ sequences:
 
 estimators:
   # With MediaPipe's keypoints, and with its own.
-  c2f: {pose: &c2f {format: npz, file: data/h36m-sample/c2f.npz}}
-  c2f-alone: {pose: *c2f, keypoints: *c2f}
+  c2f: {pose: &c2f {format: npz, file: data/h36m-sample/c2f.npz}, error_mm: 70}
+  c2f-alone: {pose: *c2f, keypoints: *c2f, error_mm: 70}
 
 fps: 10
 intrinsics: [1149.68, 1147.59, 508.85, 508.06]

@@ -13,7 +13,7 @@ frames: {first: 0, step: 1}
 
 # C2F's pose and keypoints take the place of METRO's and DCPose's.
 estimators:
-  c2f: {pose: &c2f {format: npz, file: data/h36m-sample/c2f.npz}, keypoints: *c2f}
+  c2f: {pose: &c2f {format: npz, file: data/h36m-sample/c2f.npz}, keypoints: *c2f, error_mm: 70}
 follow: c2f
 
 # The same rows as in config/h36m_fast.yaml.

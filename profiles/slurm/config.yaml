@@ -7,29 +7,21 @@ slurm-partition-config: partitions.yaml
 jobs: 100
 cores: 4
 
-# Memory (MB) and time (minutes) grow with every attempt. The rules that need more memory say so
+# Memory (MB) and time (minutes) grow with every attempt. The rules that need more say so
 # themselves, and `device: cuda` makes those with a network ask for a GPU.
 retries: 2
 default-resources:
   mem_mb: 600 * attempt
   runtime: 30 * attempt
-set-resources:
-  estimate_flow: &flow
-    runtime: 120 * attempt
-  estimate_finetuned_flow: *flow
-  estimate_finetuned_flow_again: *flow
-  adapt_flow: *flow
-  finetune: &finetune
-    runtime: 480 * attempt
-  finetune_again: *finetune
 # On one machine, these share its cores among the videos.
 set-threads:
   find_people: 4
+  run_pose_model: 4
   draw_page: 4
 
-# All steps before the flows of a sequence are one cluster job. So are all its scores.
+# The short steps before the flows of a sequence are one cluster job. So are all its scores.
+# find_people must stay outside, because a pose model may run between it and the others.
 groups:
-  find_people: prepare
   extract_frames: prepare
   assemble_estimates: prepare
   extract_crops: prepare

@@ -20,6 +20,7 @@ import flowpose
 from flowpose.datasets.joint_labels import read_multiview
 from flowpose.geometry.joint_angles import ANGLES, name_angles
 from flowpose.geometry.sampling import sample_flow_at_joints
+from flowpose.geometry.skeletons import MEDIAPIPE_33
 from flowpose.metrics.flow import end_point_errors
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 from flowpose.storage.flow_file import open_flows
@@ -67,7 +68,7 @@ def test_the_page_of_examples_runs(demo):
     exec("".join(blocks), names := {})
     # The page states these numbers.
     errors = names["table"][["mpjpe_mm", "pa_mpjpe_mm"]]
-    np.testing.assert_allclose(errors, [[99, 72], [102, 69]], atol=1.5)
+    np.testing.assert_allclose(errors, [[99, 72], [69, 42]], atol=1.5)
     assert names["joints"].shape == names["joints_3d"].shape
 
 
@@ -297,3 +298,26 @@ def test_the_reference_has_every_name():
     page = (ROOT / "docs" / "api" / "index.md").read_text()
     for name in flowpose.__all__:
         assert (f"`{name}`" if name.endswith("Settings") else f"::: flowpose.{name}\n") in page
+
+
+@pytest.mark.slow
+def test_mediapipes_landmarks_give_the_same_as_arrays_as_files_and_from_a_model(demo, tmp_path):
+    recording = np.load(file := ROOT / "resources/demo/mediapipe.npz")
+    joints, points, scores = (recording[name][0] for name in ("world_m", "image_px", "visibility"))
+    keypoints = np.dstack([points, scores])
+    arrays = {"joints_3d": joints, "joints_2d": points, "confidence": scores}
+    np.savez(tmp_path / "named.npz", joints=MEDIAPIPE_33.joints, **arrays)
+    estimators = [
+        {"file": file, "camera": "cam01"},
+        {"format": "npz", "file": tmp_path / "named.npz"},
+        {"model": lambda _: zip(joints, keypoints, strict=True), "skeleton": "mediapipe33"},
+    ]
+    keys = {"crop": None, "frames": {"step": 1, "count": 20, "max_side": None}}
+    clips = [flowpose.estimate_pose(demo["video"], estimator=item, **keys) for item in estimators]
+    inputs = list(clips[0].frames), clips[0].header.video.fps, joints[:20], keypoints[:20]
+    clips.append(flowpose.Clip.from_arrays(*inputs, skeleton="mediapipe33"))
+    expected, *others = (flowpose.refine_pose(clip).joints_3d for clip in clips)
+    for refined in others:
+        np.testing.assert_allclose(refined, expected, atol=1e-3)
+    in_camera = flowpose.Clip.from_arrays(*inputs, skeleton="mediapipe33", axes="camera")
+    assert not in_camera.pose.traits.needs_lifting

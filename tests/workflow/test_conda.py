@@ -8,7 +8,18 @@ from importlib.metadata import version
 
 import pandas as pd
 import pytest
-from toy import CONFIG, ONE_THREAD, TABLE, Run, new_project, write_inputs
+import yaml
+from toy import (
+    CONFIG,
+    ONE_THREAD,
+    ROOT,
+    TABLE,
+    Project,
+    Run,
+    copy_sources,
+    new_project,
+    write_inputs,
+)
 
 pytestmark = pytest.mark.skipif(
     "FLOWPOSE_CONDA" not in os.environ,
@@ -61,3 +72,30 @@ def test_a_bare_snakemake_makes_the_same_table_and_explains_failures(folder, fin
         "right/logs/extract_frames.log: extract_frames right: inputs/right.avi: not a video that"
         in run.text
     )
+
+
+def test_mediapipes_package_runs_in_its_own_environment(folder, downloads):
+    """The demo's estimates were recorded with the same version, but not by flowpose."""
+    demo = yaml.safe_load((ROOT / "config/config.yaml").read_text())
+    sequence = demo["sequences"]["cam01"]
+    sequence["video"] = str(downloads(sequence["video"]))
+    example = ROOT / "docs/estimators/with_mediapipe"
+    model = {"model": f"{example}.py:build", "skeleton": "mediapipe33", "conda": f"{example}.yaml"}
+    method = {"algorithm": "guided", "flow": "dis", "crop_flow": "none"}
+    project = Project(folder / "project")
+    if not project.folder.exists():
+        copy_sources(project.folder)
+    project.write_config(
+        {
+            "dataset": "package",
+            "sequences": {"cam01": sequence},
+            "frames": demo["frames"],
+            "estimators": {"package": model},
+            "methods": [method | {"estimator": ["mediapipe", "package"]}],
+        }
+    )
+    run = run_bare(folder, TABLE)
+    assert run.ok and run.jobs()["run_pose_model"] == 1, run.text
+    errors = project.read_table().pivot(index="algorithm", columns="estimator", values="mpjpe_mm")
+    assert errors["package"].tolist() == pytest.approx(errors["mediapipe"].tolist(), abs=8)
+    assert errors["package"]["guided"] < 0.8 * errors["package"]["first"]

@@ -1,5 +1,6 @@
 """The workflow runs as a module of another workflow, and in any working directory."""
 
+import re
 import shutil
 import subprocess
 import sys
@@ -132,3 +133,18 @@ def test_the_demo_is_found_from_any_folder(tmp_path):
     run = elsewhere(tmp_path, "--", "results/table.csv")
     assert run.ok and f"{ROOT}/resources/demo/mediapipe.npz" in run.text, run.text
     assert list(tmp_path.glob("[!.]*")) == []
+
+
+@pytest.mark.slow
+def test_rules_with_a_prefix_keep_their_time_limits_and_can_be_grouped(finished, tmp_path):
+    folder = without_sources(finished, tmp_path / "user", "profiles")
+    project = deploy(folder, repr(str(SNAKEFILE)), CONFIG)
+    run = project.snakemake("--dry-run", "--forceall", "--profile", "profiles/generic")
+    limits = dict(re.findall(r"rule flowpose_(\w+):\n(?: .*\n)*? .*runtime=(\d+)", run.text))
+    expected = {"finetune": "480", "finetune_again": "480", "adapt_flow": "120", "score": "30"}
+    assert expected.items() <= limits.items(), run.text
+    assert "Group job" not in run.text
+    for rule in ("score", "gather_scores"):
+        project.edit("profiles/generic/config.yaml", f"  {rule}:", f"  flowpose_{rule}:")
+    run = project.snakemake("--dry-run", "--forceall", "--profile", "profiles/generic")
+    assert "Group job measure" in run.text, run.text

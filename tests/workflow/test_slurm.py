@@ -218,9 +218,7 @@ def test_second_attempt_has_more_memory_and_time(hungry, pipeline):
     assert run.ok, run.text
     assert run.text.count("Trying to restart job") == 2
     assert "SLURM status is: 'TIMEOUT'" in run.text
-    profile = profile_for_clusters()
-    default, flow = profile["default-resources"], profile["set-resources"]["finetune"]
-    # The rule with this name in tests/slurm/Snakefile sets no memory.
-    for file, resources in (("memory", default), ("time", default | flow)):
-        asked = [eval(resources[key], {"attempt": 2}) for key in ("mem_mb", "runtime")]
+    default = profile_for_clusters()["default-resources"]
+    asked = [eval(default[key], {"attempt": 2}) for key in ("mem_mb", "runtime")]
+    for file in ("memory", "time"):
         assert [int(n) for n in (hungry.folder / file).read_text().split()] == asked

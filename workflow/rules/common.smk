@@ -170,6 +170,10 @@ def estimates(w):
     return dataset[w.sequence].locate_estimates(w.estimator)
 
 
+def pose_model(w):
+    return dataset[w.sequence].models[w.model]
+
+
 def images_for_estimates(w):
     """If the frames follow this estimator's people.h5, that has all that is needed of them."""
     sequence = dataset[w.sequence]
@@ -207,6 +211,16 @@ def lifter(w):
 
 def environment_of_flow(flow):
     return f"../../envs/{CONFIG.flows[flow].kind.environment}.yaml"
+
+
+def environment_of_pose_model(w):
+    file = pose_model(w).conda
+    return str(Path(file).resolve()) if file else TORCH_ENVIRONMENT
+
+
+def minutes(limit):
+    """The time limit on a cluster. A profile would lose it if a module renames the rule."""
+    return lambda w, attempt: attempt * limit
 
 
 def environment_of_readers(sources):

@@ -4,6 +4,33 @@ ALGORITHMS[FIRST] = Algorithm(
 )
 
 
+rule run_pose_model:
+    """The pose or the keypoints of a user's model, in every frame of the video."""
+    input:
+        unpack(lambda w: all_given(dataset[w.sequence].locate_boxes(w.model).files)),
+        code=code("run_pose_model"),
+        settings=settings("sequences/{sequence}/models/{model}"),
+        weights=lambda w: given(pose_model(w).weights),
+        video=video,
+    output:
+        f"{SEQUENCE}/models/{{model}}.h5",
+    log:
+        f"{LOGS}/run_pose_model.{{model}}.log",
+    benchmark:
+        f"{LOGS}/run_pose_model.{{model}}.tsv"
+    priority: INPUT_PRIORITY
+    conda:
+        environment_of_pose_model
+    threads: threads_of_video
+    resources:
+        gpu=lambda w: int(has_gpu(CONFIG.device, uses_conda=USES_CONDA)),
+        # Nothing is known about the model, so this is a guess.
+        mem_mb=lambda w, attempt: attempt * 3000,
+        runtime=minutes(120),
+    script:
+        "../scripts/run_pose_model.py"
+
+
 rule assemble_estimates:
     """An estimator's pose and keypoints in the frames that are used, and the flow at the keypoints."""
     input:
@@ -49,6 +76,7 @@ rule estimate_flow:
     resources:
         gpu=lambda w: gpus_of_flow(w.flow),
         mem_mb=memory_of_flow,
+        runtime=minutes(120),
     script:
         "../scripts/estimate_flow.py"
 

@@ -32,6 +32,7 @@ rule refine_pose:
         code=code("refine_pose"),
         refinement=settings("refinements/{refinement}"),
         height=settings("sequences/{sequence}/height"),
+        error=settings("sequences/{sequence}/errors/{estimator}"),
         lifter=lifter,
         estimate=FIRST_POSE,
         keypoints=KEYPOINTS,
@@ -93,6 +94,7 @@ rule adapt_flow:
     resources:
         gpu=lambda w: gpus_of_flow(w.crop_flow),
         mem_mb=memory_of_adaptation,
+        runtime=minutes(120),
     script:
         "../scripts/adapt_flow.py"
 
@@ -103,6 +105,7 @@ use rule refine_pose as refine_pose_again with:
         code=code("refine_pose", "again"),
         refinement=settings("refinements/{refinement}"),
         height=settings("sequences/{sequence}/height"),
+        error=settings("sequences/{sequence}/errors/{estimator}"),
         lifter=lifter,
         estimate=FIRST_POSE,
         keypoints=KEYPOINTS,

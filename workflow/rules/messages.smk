@@ -14,12 +14,16 @@ if not IS_MODULE:
 onstart:
     for warning in list_warnings(dataset, KEYS_WITH_METHODS or USER_KEYS):
         print(warning, file=sys.stderr)
+    models = [run for item in dataset.sequences.values() for run in item.models.values()]
+    for file in sorted({run.conda for run in models if run.conda and not USES_CONDA}):
+        print(f"conda: {file}: no effect without --sdm conda", file=sys.stderr)
     for line in dataset.describe_labels():
         print(line, file=sys.stderr)
     has_network = any(
         flow.is_network and f"flows/{name}" in needed_settings
         for name, flow in CONFIG.flows.items()
     )
+    has_network |= "code/run_pose_model" in needed_settings
     if has_network and CONFIG.device == "auto" and not has_gpu("auto", uses_conda=USES_CONDA):
         if not workflow.local_exec:
             print(NO_GPU_ON_CLUSTER, file=sys.stderr)

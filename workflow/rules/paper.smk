@@ -54,6 +54,7 @@ rule finetune:
     resources:
         gpu=lambda w: gpus_of_flow(w.flow),
         mem_mb=memory_of_finetuning,
+        runtime=minutes(480),
     script:
         "../scripts/finetune.py"
 
@@ -84,6 +85,7 @@ rule estimate_finetuned_flow:
     resources:
         gpu=lambda w: gpus_of_flow(w.flow),
         mem_mb=memory_of_flow,
+        runtime=minutes(120),
     script:
         "../scripts/estimate_finetuned_flow.py"
 

@@ -45,7 +45,7 @@ $defs:
   EstimateSettings:
     anyOf:
     - additionalProperties: false
-      description: The files of other tools' estimates. What is left out comes from MediaPipe.
+      description: Other tools' models or files. What is left out comes from MediaPipe.
       properties:
         pose:
           anyOf:
@@ -98,6 +98,31 @@ $defs:
             - format
             - file
             title: mmpose_3d
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: model
+                title: Format
+                type: string
+              file:
+                pattern: ^([^{}]|\{\w+\})+$
+                title: File
+                type: string
+              axes:
+                anyOf:
+                - enum:
+                  - camera
+                  - crop
+                  - world
+                  type: string
+                - type: 'null'
+                default: null
+                title: Axes
+            required:
+            - format
+            - file
+            title: model
             type: object
           - additionalProperties: false
             properties:
@@ -273,10 +298,79 @@ $defs:
             - file
             title: videopose3d
             type: object
+          - additionalProperties: false
+            description: A function that estimates a pose, keypoints or both (docs/own-model.md).
+            properties:
+              model:
+                description: the function that builds the model, such as `my_model.py:build`
+                pattern: ^[^{}]+\.py:\w+$
+                title: Model
+                type: string
+              skeleton:
+                anyOf:
+                - enum:
+                  - coco17
+                  - h36m17
+                  - smpl24
+                  - metro14
+                  - mediapipe33
+                  type: string
+                - items:
+                    minLength: 1
+                    type: string
+                  minItems: 1
+                  type: array
+                description: the name of a skeleton, or [of each joint](own-estimates.md#from-any-other-tool)
+                title: Skeleton
+              axes:
+                anyOf:
+                - enum:
+                  - camera
+                  - crop
+                  - world
+                  type: string
+                - type: 'null'
+                default: null
+                description: the [axes](own-estimates.md#axes) of a pose
+                title: Axes
+              boxes:
+                default: false
+                description: '`true` also gives the model [the person''s box](#boxes) in each frame'
+                title: Boxes
+                type: boolean
+              weights:
+                anyOf:
+                - pattern: ^[^{}]+$
+                  type: string
+                - type: 'null'
+                default: null
+                description: a file or a folder. It is passed as `build(device, weights)`
+                title: Weights
+              files:
+                default: []
+                description: further files or folders that the model reads
+                items:
+                  pattern: ^[^{}]+$
+                  type: string
+                title: Files
+                type: array
+              conda:
+                anyOf:
+                - pattern: ^[^{}]+$
+                  type: string
+                - type: 'null'
+                default: null
+                description: the file of [its own environment](#an-environment-of-its-own)
+                title: Conda
+            required:
+            - model
+            - skeleton
+            title: PoseModelSettings
+            type: object
           - type: 'null'
           default: null
-          description: the 3D pose, in one of [these formats](../docs/own-estimates.md#formats). Paths
-            may have [placeholders](#estimates-of-many-sequences), such as `{sequence}`
+          description: 'the 3D pose: [a model](../docs/own-model.md), or a file in one of [these formats](../docs/own-estimates.md#formats).
+            Paths may have [placeholders](#estimates-of-many-sequences), such as `{sequence}`'
           title: Pose
         keypoints:
           anyOf:
@@ -358,6 +452,21 @@ $defs:
             - format
             - file
             title: mmpose
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: model
+                title: Format
+                type: string
+              file:
+                pattern: ^([^{}]|\{\w+\})+$
+                title: File
+                type: string
+            required:
+            - format
+            - file
+            title: model
             type: object
           - additionalProperties: false
             properties:
@@ -505,14 +614,97 @@ $defs:
             - file
             title: videopose3d
             type: object
+          - additionalProperties: false
+            description: A function that estimates a pose, keypoints or both (docs/own-model.md).
+            properties:
+              model:
+                description: the function that builds the model, such as `my_model.py:build`
+                pattern: ^[^{}]+\.py:\w+$
+                title: Model
+                type: string
+              skeleton:
+                anyOf:
+                - enum:
+                  - coco17
+                  - h36m17
+                  - smpl24
+                  - metro14
+                  - mediapipe33
+                  type: string
+                - items:
+                    minLength: 1
+                    type: string
+                  minItems: 1
+                  type: array
+                description: the name of a skeleton, or [of each joint](own-estimates.md#from-any-other-tool)
+                title: Skeleton
+              axes:
+                anyOf:
+                - enum:
+                  - camera
+                  - crop
+                  - world
+                  type: string
+                - type: 'null'
+                default: null
+                description: the [axes](own-estimates.md#axes) of a pose
+                title: Axes
+              boxes:
+                default: false
+                description: '`true` also gives the model [the person''s box](#boxes) in each frame'
+                title: Boxes
+                type: boolean
+              weights:
+                anyOf:
+                - pattern: ^[^{}]+$
+                  type: string
+                - type: 'null'
+                default: null
+                description: a file or a folder. It is passed as `build(device, weights)`
+                title: Weights
+              files:
+                default: []
+                description: further files or folders that the model reads
+                items:
+                  pattern: ^[^{}]+$
+                  type: string
+                title: Files
+                type: array
+              conda:
+                anyOf:
+                - pattern: ^[^{}]+$
+                  type: string
+                - type: 'null'
+                default: null
+                description: the file of [its own environment](#an-environment-of-its-own)
+                title: Conda
+            required:
+            - model
+            - skeleton
+            title: PoseModelSettings
+            type: object
           - type: 'null'
           default: null
           description: the 2D keypoints. MediaPipe provides whichever of the two is `null`
           title: Keypoints
+        error_mm:
+          anyOf:
+          - maximum: 500
+            minimum: 1
+            type: number
+          - type: 'null'
+          default: null
+          description: the [usual MPJPE](../docs/own-estimates.md#the-error-of-your-pose) of the pose.
+            The smaller it is, the less the guided method changes the pose. By default, it is 60, and
+            110 for MediaPipe's pose and for one from keypoints alone
+          title: Error Mm
       title: EstimateSettings
       type: object
     - required:
       - file
+      type: object
+    - required:
+      - model
       type: object
   FinetuningSettings:
     additionalProperties: false
@@ -1673,9 +1865,9 @@ properties:
           properties:
             sigma_prior_m:
               default: 0.05
-              description: expected distance of a joint from the first estimate. A smaller sigma makes
-                its term of [the energy](../docs/method.md#refining-the-pose) stronger. Speeds are in
-                m per 0.1 s
+              description: expected distance of a joint from the first estimate, at the default `error_mm`.
+                A smaller sigma makes its term of [the energy](../docs/method.md#refining-the-pose) stronger.
+                Speeds are in m per 0.1 s
               exclusiveMinimum: 0
               title: Sigma Prior M
               type: number
@@ -1750,8 +1942,9 @@ properties:
               title: Sigma Root Z M
               type: number
             sigma_rotation_deg:
-              default: 12.0
-              description: global rotation of the estimate relative to the true pose
+              default: 24.0
+              description: global rotation of the estimate relative to the true pose, at an `error_mm`
+                of 60
               exclusiveMinimum: 0
               title: Sigma Rotation Deg
               type: number
@@ -1770,7 +1963,7 @@ properties:
               - pattern: ^[^{}]+$
                 type: string
               default: true
-              description: whether [our network](../docs/lifter.md) corrects MediaPipe's depth, or a file
+              description: whether [our network](../docs/lifter.md) corrects the pose's depth, or a file
                 with other weights
               title: Network
             repair:

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.errors import DOES_NOT_FIT, FlowposeError, check
-from flowpose.settings import FlowSettings, VideoSettings
+from flowpose.settings import VideoSettings
 from flowpose.storage.locks import exclusive
 from flowpose.storage.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.storage.provenance import Provenance, get_software_versions
@@ -305,7 +305,7 @@ def _list_changed_files(snakemake, content: Mapping[str, Any]) -> list[str]:
     """List the code and the user's files that differ from their digests in a settings file."""
     changed = list_edited(content["code"])
     if content["network"]:
-        network = digest_network(FlowSettings(**content["values"]))
+        network = digest_network(content["values"]["model"], content["values"]["files"])
         changed += dict(network.items() ^ content["network"].items())
     for name, file in content["files"].items():
         path = snakemake.input.get(name)

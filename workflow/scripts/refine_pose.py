@@ -18,6 +18,7 @@ with (
         read_first_estimate(inputs.estimate, inputs.keypoints),
         PoseSettings(**read_settings(inputs.refinement)),
         height=read_settings(inputs.height)["height"],
+        error_mm=read_settings(inputs.error)["error_mm"],
         flows=flows,
         fb_errors=flows and flows.fb_errors,
         progress=progress(snakemake, "step"),

@@ -141,7 +141,7 @@ def tilt(joints, degrees):
 @pytest.mark.parametrize("degrees", [4, 15, 29, 35, 90])
 def test_an_exact_pose_in_the_axes_of_the_world_gains_nothing(degrees, caplog):
     given = tilt(TRUE, degrees)
-    clip = make_clip(joints=given, axes="world")
+    clip = make_clip(joints=given, axes="world", error_mm=20)
     pose = flowpose.refine_pose(clip)
     first, refined = flowpose.evaluate(clip, pose, TRUE)["mpjpe_mm"]
     assert first < 0.1 and refined < 10 and not caplog.text

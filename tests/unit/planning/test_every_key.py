@@ -54,6 +54,7 @@ VALUES = {
     "custom": {"threshold": 1},
     "dataset": "other",
     "downloads": {"other": {"url": "https://example.org/other.zip"}},
+    "error_mm": 40,
     "exports": ["pose.bvh"],
     "files": ["my.yaml"],
     "focal_length": "26 mm",
@@ -212,7 +213,8 @@ def test_a_key_of_a_part_changes_only_the_file_of_that_part(files):
     for prefix, key, changed in try_keys(STUDY | DATA_SETS["sequences"], places):
         assert changed, prefix + key
         names = [file.removeprefix("sequences/walk/") for file in changed - {"tables"}]
-        assert names == [prefix.rstrip(".").replace(".", "/")], key
+        own = "errors/mediapipe" if key == "error_mm" else prefix.rstrip(".").replace(".", "/")
+        assert names == [own], key
 
 
 @pytest.mark.slow

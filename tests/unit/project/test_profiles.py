@@ -20,11 +20,10 @@ for path in (ROOT / "workflow" / "rules").glob("*.smk"):
         RULES[name] = RULES[rule]
 
 
-def test_the_profiles_name_only_rules_that_exist_and_leave_gpus_and_memory_to_these():
-    assert SLURM["set-resources"].keys() | SLURM["groups"].keys() <= RULES.keys()
-    assert {key for resources in SLURM["set-resources"].values() for key in resources} == {
-        "runtime"
-    }
+def test_the_profiles_name_only_rules_that_exist_and_leave_the_resources_to_these():
+    assert SLURM["set-threads"].keys() | SLURM["groups"].keys() <= RULES.keys()
+    assert "set-resources" not in SLURM
+    assert all("runtime=" in text for text in RULES.values() if "gpu=" in text)
 
 
 def test_the_profiles_differ_only_in_how_they_submit():

@@ -1,6 +1,3 @@
-from pathlib import Path
-
-import cv2
 import numpy as np
 import pytest
 
@@ -134,24 +131,3 @@ def test_a_joint_that_is_never_estimated_is_not_the_origin(write, arrays, origin
 def test_errors_name_the_invalid_array(write, changes, message):
     with pytest.raises(InputError, match=f"own.npz: {message}"):
         read_npz_joints(write(**changes))
-
-
-def test_the_recipe_for_any_model_gives_a_file_that_is_read(body, tmp_path, monkeypatch):
-    """The model of this test finds nobody in dark frames, and else a pose that shows the frame."""
-    page = (Path(__file__).parents[3] / "docs" / "own-estimates.md").read_text()
-    code = page.partition("### Example: any model")[2].split("```")[1].removeprefix("python")
-    monkeypatch.chdir(tmp_path)
-    video = cv2.VideoWriter("walk.mp4", cv2.VideoWriter_fourcc(*"mp4v"), 30, (64, 48))
-    for grey in (200, 0, 120):
-        video.write(np.full((48, 64, 3), grey, np.uint8))
-    video.release()
-
-    def my_model(image):
-        return (body, 20 * body[:, :2] + image.mean()) if image.mean() > 50 else None
-
-    exec(code, {"my_model": my_model})
-    joints = read_npz_joints(tmp_path / "walk.npz")
-    assert joints.frames.tolist() == [0, 2] and joints.n_frames == 3
-    assert joints.skeleton.joints == METRO_14.joints
-    np.testing.assert_array_equal(joints.points, [body, body])
-    np.testing.assert_allclose(joints.joints_2d[1], 20 * body[:, :2] + 120, atol=5)

@@ -12,6 +12,8 @@ from typing import Any, Literal
 Kind = Literal["pose", "keypoints", "truth", "true_flow"]
 # The key `axes` of a pose (docs/own-estimates.md).
 PoseAxes = Literal["camera", "crop", "world"]
+# The names of `geometry.skeletons.SKELETONS`.
+SkeletonName = Literal["coco17", "h36m17", "smpl24", "metro14", "mediapipe33"]
 # A `format`, and the arguments of its reader, as in the config.
 Source = Mapping[str, Any]
 
@@ -52,6 +54,7 @@ FORMATS: dict[str, dict[str, Format]] = {
         "mediapipe": Format("readers.poses:read_mediapipe_joints", ("file", "camera")),
         "metro": Format("readers.paper:read_metro", needs_torch=True),
         "mmpose_3d": Format("readers.lifters:read_mmpose_3d"),
+        "model": Format("readers.models:read_model_joints", optional=("axes",)),
         "motionbert": Format("readers.lifters:read_motionbert"),
         "none": Format("readers.poses:read_no_pose", ()),
         "npz": Format("readers.poses:read_npz_joints", optional=("axes",)),
@@ -68,6 +71,7 @@ FORMATS: dict[str, dict[str, Format]] = {
         "dcpose": Format("readers.paper:read_dcpose", optional=("numbering",)),
         "mediapipe": Format("readers.poses:read_mediapipe_detections", ("file", "camera")),
         "mmpose": Format("readers.keypoints:read_mmpose"),
+        "model": Format("readers.models:read_model_detections"),
         "movement": Format("readers.keypoints:read_movement"),
         "npz": Format("readers.poses:read_npz_detections"),
         "openpose": Format("readers.keypoints:read_openpose", ("folder",)),

@@ -2,7 +2,7 @@
 
 import os
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cached_property
 from itertools import product
 from pathlib import Path
@@ -18,6 +18,7 @@ from planning.labels import find_labels
 from planning.methods import TRUE_FLOW_ROW, Study
 from planning.networks import CHECKPOINTS, locate_weights
 from planning.placeholders import is_named_by
+from planning.pose_models import check_models
 from planning.sequence import VideoSequence
 from planning.threedpw import ABOUT_JOINTS, threedpw_sequences
 
@@ -36,6 +37,7 @@ class Dataset:
         sequences: Those that are used, by their names.
         left_out: Those that the data set's protocol leaves out, with the reason.
         missing: Those that `exclude` and `allow_missing` leave out, with the reason.
+        has_rule: Tells whether a path is an output of a rule that the user has added.
 
     Raises:
         InputError: The parts of a method do not fit the sequences.
@@ -44,6 +46,7 @@ class Dataset:
     def __init__(self, config: Config, study: Study, is_module: bool = False) -> None:
         self.config, self.study, self.is_module = config, study, is_module
         self.folder = config.folder
+        self.has_rule: Callable[[str], bool] = lambda path: False
         self.left_out: dict[str, str] = {}
         self._all = {
             name: VideoSequence(name, f"{self.folder}/{name}", entry, config.settings_for(entry))
@@ -63,6 +66,8 @@ class Dataset:
 
     def is_made(self, path: str) -> bool:
         """Tell whether a rule may make a file that the config names."""
+        if self.has_rule(path):
+            return True
         if path.startswith(f"{self.folder}/"):
             name = path.removeprefix(f"{self.folder}/").partition("/")[0]
             return name in self._all or name == "labels"
@@ -238,11 +243,16 @@ class Dataset:
         return reasons
 
     def _check_estimators(self) -> None:
-        """Refuse unknown placeholders, and one file of estimates for different recordings."""
+        """Refuse missing models, unknown placeholders, and one file for different recordings."""
         estimators = self.study.list_names("estimator")
         for sequence in self.sequences.values():
-            used = list(map(sequence.get_estimator, filter(None, [*estimators, sequence.followed])))
-            has_choice = any(estimator.may_have_several_people for estimator in used)
+            names = filter(None, [*estimators, sequence.followed])
+            used = {name: sequence.get_estimator(name) for name in names}
+            for name, estimator in used.items():
+                check_models(name, estimator)
+                # This refuses a model with two skeletons.
+                sequence.list_model_inputs(name)
+            has_choice = any(estimator.may_have_several_people for estimator in used.values())
             problem = f"no effect in {sequence.name}, whose estimates are of one person"
             check(has_choice or sequence.settings.person == "largest", "person", problem)
         for estimator, kind in product(estimators, ("pose", "keypoints")):
@@ -286,10 +296,13 @@ class Dataset:
 
     def _list_files(self, sequence: VideoSequence) -> list[str]:
         """List the files and folders that the methods need of a sequence."""
-        estimates = map(sequence.locate_estimates, self.study.list_names("estimator"))
+        estimators = self.study.list_names("estimator")
+        estimates = map(sequence.locate_estimates, estimators)
         sources = [*estimates, sequence.followed_sources, sequence.truth, sequence.true_flow]
         folders = [sequence.locate_flows(n, flow) for n, flow in self.flows.items() if flow.folder]
-        return [sequence.video, *(p for item in sources for p in item.files.values()), *folders]
+        files = [path for item in sources for path in item.files.values()]
+        files += [path for name in estimators for path in sequence.list_model_inputs(name)]
+        return [sequence.video, *files, *folders]
 
     def _is_missing(self, path: str) -> bool:
         return not (self.is_made(path) or Path(path).exists())

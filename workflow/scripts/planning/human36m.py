@@ -106,9 +106,10 @@ def compare_with_test_set(
     return ""
 
 
-def locate_paper_estimates(downloads: Collection[str]) -> dict[str, dict[str, str]]:
+def locate_paper_estimates(downloads: Collection[str]) -> dict[str, Any]:
     """Make the estimator `metro`. Without the user's folders, it takes the config's downloads."""
-    estimator = {}
+    # As published by Lin et al. (CVPR 2021).
+    estimator: dict[str, Any] = {"error_mm": 54}
     for kind, source in PAPER_ESTIMATES.items():
         name, (folder, _, file) = source["format"], source["file"].partition("/")
         is_downloaded = name in downloads and not Path(folder).exists()

@@ -1,4 +1,4 @@
-"""The Python files of a user's network.
+"""The Python files of a user's flow network or pose model.
 
 The plan cannot run the network: that would need PyTorch, and take seconds. So it follows the
 `import` statements. The user lists any other files in the key `files`. A job checks that its
@@ -8,7 +8,6 @@ network imports nothing else.
 import ast
 import hashlib
 import os
-import re
 import sys
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
@@ -16,21 +15,40 @@ from functools import cache
 from importlib.util import cache_from_source
 from pathlib import Path
 
-from flowpose.errors import check
-from flowpose.settings import FlowSettings
-from planning.code_digest import SCRIPTS, digest_tree, find_module
-from planning.given_files import digest_file
-
-# The folders of installed packages, and of the code that they download or generate.
-_PACKAGE_FOLDERS = re.compile(r"(site|dist)-packages|torchinductor_.*|\.triton|\.cache")
+from flowpose._utils.user_code import is_users_file
+from flowpose.errors import InputError, check
+from planning.code_digest import digest_tree, find_module
+from planning.given_files import digest_file, suggest_path
 
 
-def digest_network(flow: FlowSettings) -> dict[str, str]:
-    """Hash each file of a user's network, by its path. Comments and docstrings do not count."""
-    if not flow.file:
-        return {}
-    digests = _follow_imports(Path(flow.file).resolve())
-    for listed in flow.files:
+def check_user_code(where: str, model: str, files: Iterable[str]) -> None:
+    """Check the keys `model`, such as `my_model.py:build`, and `files` of the part `where`.
+
+    Raises:
+        InputError: A file is missing, or the model's is not valid Python.
+    """
+    for path in files:
+        if not Path(path).exists():
+            problem = f"no such file or folder ({suggest_path(path)})"
+            raise InputError(f"{where}.files: {path}: {problem}")
+    file, where = model.rpartition(":")[0], f"{where}.model: {model}"
+    if not Path(file).is_file():
+        raise InputError(f"{where}: no such file ({suggest_path(file)})")
+    try:
+        ast.parse(Path(file).read_bytes(), file)
+    except SyntaxError as error:
+        raise InputError(f"{where}: {error.filename}, line {error.lineno}: {error.msg}") from error
+
+
+def digest_network(model: str, files: Iterable[str]) -> dict[str, str]:
+    """Hash each file of a user's model, by its path. Comments and docstrings do not count.
+
+    Args:
+        model: Its function, such as `my_model.py:build`.
+        files: Further files and folders.
+    """
+    digests = _follow_imports(Path(model.rpartition(":")[0]).resolve())
+    for listed in files:
         for path in _list_files(Path(listed).resolve()):
             is_code = path.suffix == ".py"
             digests[path] = _parse(path.read_bytes())[0] if is_code else str(digest_file(path))
@@ -59,7 +77,7 @@ def refuse_other_imports(digested: Iterable[str]) -> Iterator[None]:
 
     def check_imports() -> None:
         problem = "the network imports it, but an edit of it would go unnoticed"
-        remedy = "add it, or its folder, to the key files of this flow"
+        remedy = "add it, or its folder, to the key files"
         check(not refused, ", ".join(dict.fromkeys(refused)), problem, remedy)
 
     # Unlike sys.modules, these events also show files that are run by importlib.util or runpy.
@@ -67,7 +85,7 @@ def refuse_other_imports(digested: Iterable[str]) -> Iterator[None]:
         if is_active and event in ("exec", "import"):
             # An import has a file name only if it loads a compiled extension.
             name = getattr(arguments[0], "co_filename", "") if event == "exec" else arguments[1]
-            if name and _is_users_file(name) and (path := Path(name).resolve()) not in allowed:
+            if name and is_users_file(name) and (path := Path(name).resolve()) not in allowed:
                 refused.append(os.path.relpath(path))
                 check_imports()
 
@@ -78,15 +96,6 @@ def refuse_other_imports(digested: Iterable[str]) -> Iterator[None]:
     finally:
         is_active = False
     check_imports()
-
-
-def _is_users_file(name: str) -> bool:
-    """Say whether code is in a file, and is not part of Python, a package or flowpose."""
-    # Some installers fill site-packages with links, so these are not resolved.
-    if any(map(_PACKAGE_FOLDERS.fullmatch, Path(name).parts)) or not Path(name).is_file():
-        return False
-    folders = SCRIPTS, Path(os.__file__).resolve().parent
-    return not any(map(Path(name).resolve().is_relative_to, folders))
 
 
 def _list_files(path: Path) -> list[Path]:

@@ -1,17 +1,15 @@
 """The flow networks of a config: whether they can run, and what a job needs for each kind."""
 
-import ast
 import re
 from collections.abc import Mapping
 from functools import cache
 from importlib.metadata import version
 from importlib.util import find_spec
-from pathlib import Path
 
-from flowpose.errors import InputError, check
+from flowpose.errors import check
 from flowpose.settings import DOWNLOADS, FlowSettings
 from planning.code_digest import SCRIPTS, digest_modules
-from planning.given_files import suggest_path
+from planning.network_code import check_user_code
 
 # The downloads of ptlflow's named checkpoints. No download of a config can have this name.
 CHECKPOINTS = f"{DOWNLOADS}/ptlflow.checkpoints"
@@ -30,24 +28,14 @@ def check_networks(flows: Mapping[str, FlowSettings], uses_conda: bool) -> None:
     for name, network in flows.items():
         if not network.is_network:
             continue
-        for path in network.files:
-            if not Path(path).exists():
-                problem = f"no such file or folder ({suggest_path(path)})"
-                raise InputError(f"flows.{name}.files: {path}: {problem}")
         where = f"flows.{name}.model: {network.model}"
         if package := network.kind.package:
             is_there = uses_conda or find_spec(package)
             check(is_there, where, f"needs {package}", f"run make {package}")
         remedy = "run make .venv/workflow; the guided method also runs with flow: dis"
         check(uses_conda or find_spec("torch"), where, "needs PyTorch", remedy)
-        if file := network.file:
-            if not Path(file).is_file():
-                raise InputError(f"{where}: no such file ({suggest_path(file)})")
-            try:
-                ast.parse(Path(file).read_bytes(), file)
-            except SyntaxError as error:
-                place = f"{error.filename}, line {error.lineno}"
-                raise InputError(f"{where}: {place}: {error.msg}") from error
+        if network.file:
+            check_user_code(f"flows.{name}", network.model, network.files)
 
 
 def locate_weights(flow: FlowSettings) -> str | None:

@@ -7,10 +7,11 @@ from typing import Any
 
 from flowpose.errors import check
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS, Format, Source
-from flowpose.settings import DOWNLOADS, EstimateSettings, FlowSettings
+from flowpose.settings import DOWNLOADS, ESTIMATE_KINDS, EstimateSettings, FlowSettings
 from flowpose.storage.manifest import FOLDER_MANIFEST
 from planning.configuration import SequenceSettings
 from planning.placeholders import fill_placeholders
+from planning.pose_models import ModelRun, list_runs, name_run
 
 
 class SourceFiles(dict[str, Source]):
@@ -95,15 +96,40 @@ class VideoSequence:
         Raises:
             InputError: There is no such estimator, or no value for one of its placeholders.
         """
-        own_tracks = {"format": "people", "file": f"{self.folder}/people.h5"}
-        sources = SourceFiles()
-        for kind, source in self.get_estimator(estimator):
-            filled = {
-                key: self._fill(value, f"estimators.{estimator}.{kind}.{key}")
-                for key, value in (source or {}).items()
-            }
-            sources[kind] = filled or self.entry.get("tracks", own_tracks)
+        settings, sources = self.get_estimator(estimator), SourceFiles()
+        for kind in ESTIMATE_KINDS:
+            if model := settings.models.get(kind):
+                file = f"{self.folder}/models/{name_run(model)}.h5"
+                axes = {"axes": model.axes} if kind == "pose" else {}
+                sources[kind] = {"format": "model", "file": file, **axes}
+            elif source := getattr(settings, kind):
+                sources[kind] = {
+                    key: self._fill(value, f"estimators.{estimator}.{kind}.{key}")
+                    for key, value in source.items()
+                }
+            else:
+                sources[kind] = self._tracks
         return sources
+
+    @cached_property
+    def models(self) -> dict[str, ModelRun]:
+        """The pose models of its estimators, by the names of their results."""
+        return list_runs(self.settings.estimators)
+
+    def locate_boxes(self, model: str) -> SourceFiles:
+        """Locate the tracks from which one of the `models` gets its boxes, if it asks for any."""
+        return SourceFiles(keypoints=self._tracks) if self.models[model].boxes else SourceFiles()
+
+    def list_model_inputs(self, estimator: str) -> list[str]:
+        """List the weights and the tracks that an estimator's models need."""
+        paths = []
+        for model in self.get_estimator(estimator).models.values():
+            paths += [model.weights, *self.locate_boxes(name_run(model)).files.values()]
+        return list(filter(None, paths))
+
+    @property
+    def _tracks(self) -> Source:
+        return self.entry.get("tracks", {"format": "people", "file": f"{self.folder}/people.h5"})
 
     def locate_flows(self, name: str, flow: FlowSettings) -> str:
         """Locate its files in a flow whose `model` is a folder."""

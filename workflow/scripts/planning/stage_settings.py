@@ -32,7 +32,7 @@ class Content:
         paths: The files that the config names, by the names of their inputs. Only their content
             counts, so they can be moved.
         code: The digests of flowpose's modules, by their paths, and that of the rule.
-        network: The digests of the files of a user's network.
+        network: The digests of the files of a user's flow network or pose model.
     """
 
     values: Mapping[str, Any] = field(default_factory=dict)
@@ -87,7 +87,7 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
                 flow.model_dump(mode="json") | {"weights": None},
                 paths={"weights": weights} if weights else {},
                 code=digest_library_code(flow, uses_conda),
-                network=digest_network(flow),
+                network=digest_network(flow.model, flow.files) if flow.file else {},
             )
         case ["finetunings", name]:
             return Content(config.finetunings[name].model_dump(mode="json"))
@@ -141,6 +141,10 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
                 calibrated_size=sequence.entry.get("calibrated_size"),
             )
             return _with_video(sequence, content)
+        case ["errors", name]:
+            return Content({"error_mm": sequence.get_estimator(name).error_mm})
+        case ["models", name]:
+            return _with_video(sequence, _describe_model(sequence, name))
         case ["flows", name]:
             folder = sequence.locate_flows(name, dataset.config.flows[name])
             return Content(paths={"folder": folder})
@@ -155,6 +159,21 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
         case ["height"]:
             return Content(sequence.select("height"))
     raise LookupError(f"A sequence has no settings {'/'.join(key)!r}.")
+
+
+def _describe_model(sequence: VideoSequence, name: str) -> Content:
+    """A model sees all frames, so the choice of the frames does not repeat it."""
+    run = sequence.models[name]
+    content = _describe_sources(
+        sequence.locate_boxes(name),
+        model=run.model,
+        files=sorted(run.files),
+        skeletons=run.skeletons,
+        fps=sequence.settings.fps,
+        person=sequence.settings.person if run.boxes else None,
+    )
+    paths = {**content.paths, "weights": run.weights} if run.weights else content.paths
+    return replace(content, paths=paths, network=digest_network(run.model, run.files))
 
 
 def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:

@@ -30,6 +30,7 @@ def estimate(video, tmp_path):
         np.savez(tmp_path / "pose.npz", joints=METRO_14.joints, joints_3d=joints_3d, **own_2d)
         np.savez(tmp_path / "exact.npz", joints=METRO_14.joints, joints_2d=project(JOINTS))
         estimator = {
+            "error_mm": 30,
             "pose": pose or {"format": "npz", "file": str(tmp_path / "pose.npz"), "axes": axes},
             "keypoints": keypoints or {"format": "npz", "file": str(tmp_path / "exact.npz")},
         }

@@ -416,9 +416,12 @@ def test_keypoints_in_few_frames_give_a_warning(metro_joints, detections, caplog
         assemble(metro_joints, detections.select_rows(np.array([0])), header())
 
 
-def test_mediapipes_own_joints_stand_in_where_a_frame_has_no_keypoints(joints, detections):
+def test_mediapipes_own_joints_stand_in_where_a_frame_has_no_keypoints(
+    joints, detections, monkeypatch
+):
     """Otherwise the lifting network would hold the last pose that has keypoints."""
-    mediapipe = replace(joints, joints_2d=detections.points + 1, needs_lifting=True)
+    monkeypatch.setattr(Joints, "needs_lifting", True)
+    mediapipe = replace(joints, joints_2d=detections.points + 1)
     detections.confidence[:, L_WRIST] = 0
     _, keypoints = assemble(mediapipe, detections.select_rows(USED[:2]), header())
     expected = in_frames(detections.points + (np.arange(F) > USED[1])[:, None, None])
@@ -501,7 +504,7 @@ def test_estimates_that_change_to_another_person_are_refused(metro_joints, detec
         assemble(metro_joints, detections, used)
 
 
-def test_a_pose_is_refused_only_if_it_fits_the_image_in_few_frames(joints, detections):
+def test_a_pose_is_refused_only_if_it_fits_the_image_in_few_frames(monkeypatch, joints, detections):
     points = detections.points.copy()
     points[4] = 2 * CENTRE - points[4]
     pose, _ = assemble(joints, replace(detections, points=points), header())
@@ -512,7 +515,7 @@ def test_a_pose_is_refused_only_if_it_fits_the_image_in_few_frames(joints, detec
     points[5:] = 2 * CENTRE - points[5:]
     message = "p.npz and d.json: no position in front of the camera projects the pose .* frame 4 "
     # Other poses would have to be turned upside down to fit.
-    joints = replace(joints, needs_lifting=True)
+    monkeypatch.setattr(Joints, "needs_lifting", True)
     with pytest.raises(InputError, match=message):
         assemble(joints, replace(detections, points=points), header())
 

@@ -1,12 +1,12 @@
 """Checking the arrays and tensors that users give. Their content gets the checks of files."""
 
 from collections.abc import Sequence
-from typing import Any
 
 import numpy as np
 from numpy.typing import ArrayLike
 
-from flowpose.errors import InputError, check
+from flowpose._utils.tensors import to_numpy
+from flowpose.errors import check
 from flowpose.geometry.skeletons import Skeleton, find_skeleton
 from flowpose.readers.npz import as_float_array
 from flowpose.types.estimates import Detections, make_detections
@@ -14,24 +14,6 @@ from flowpose.video.image_array import ImageArray
 
 # The name of a known skeleton, or the names of the joints.
 SkeletonLike = str | Sequence[str]
-
-
-def to_numpy(value: Any, name: str) -> np.ndarray:
-    """Convert an array, a tensor on any device, or a list of them. An array is not copied.
-
-    Raises:
-        InputError: The items of a list have different shapes.
-    """
-    if hasattr(value, "detach"):
-        tensor = value.detach().cpu()
-        # NumPy has no bfloat16.
-        return np.asarray(tensor.float() if "bfloat" in str(tensor.dtype) else tensor)
-    if isinstance(value, list | tuple):
-        value = [to_numpy(item, name) for item in value]
-        if len(shapes := {item.shape for item in value}) > 1:
-            found = " and ".join(map(str, sorted(shapes)[:2]))
-            raise InputError(f"{name}: expected items of one shape, found {found}")
-    return np.asarray(value)
 
 
 def to_floats(value: ArrayLike, name: str, *shape: int | str) -> np.ndarray:

@@ -1,8 +1,8 @@
 """The first step: finding the person in a video, and the first estimate of their pose."""
 
 from collections import deque
-from collections.abc import Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
 from functools import cache, partial
 from pathlib import Path
 from typing import Literal, get_args
@@ -19,21 +19,24 @@ from flowpose.api.arrays import (
     parse_skeleton,
     to_floats,
 )
-from flowpose.api.networks import count_threads, locate_file
+from flowpose.api.networks import check_device, count_threads, locate_file
 from flowpose.api.settings import EstimatorPart, Keys, parse_part, parse_video
 from flowpose.arrays import File, Frames, Points3D, Progress
 from flowpose.errors import check
+from flowpose.flow.networks.opening import Device
 from flowpose.formats import PoseAxes
 from flowpose.pose.assembly.numbering import index_in_used_frames
-from flowpose.pose.assembly.sources import Sources, read_sources
+from flowpose.pose.assembly.sources import Sources, read_sources, select_track
 from flowpose.pose.kinematics.retargeting import retarget_pose
 from flowpose.settings import DETECTOR, LANDMARKS, EstimateSettings, FrameSettings, VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.extract_frames import extract_frames
 from flowpose.stages.find_people import find_people
+from flowpose.stages.run_pose_model import run_pose_model
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.types.estimates import Joints, make_joints
 from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.model_output import ModelOutput
 from flowpose.types.people import Tracks
 from flowpose.types.pose import Pose
 from flowpose.video.frame_extraction import FrameExtraction
@@ -53,6 +56,7 @@ class Clip(FirstEstimate):
         frames: T images (H, W, 3) in RGB. They are decoded when they are first needed.
         tracks: Everybody whom MediaPipe has found. None if `estimator` has another source.
         joints: The 3D joints as another tool has given them. None if they are MediaPipe's.
+        error_mm: The usual MPJPE of the estimator, if it was stated.
     """
 
     video: VideoInput
@@ -60,6 +64,7 @@ class Clip(FirstEstimate):
     frames: Frames
     tracks: Tracks | None = None
     joints: Joints | None = field(default=None, repr=False)
+    error_mm: float | None = None
 
     @staticmethod
     def from_arrays(
@@ -70,7 +75,8 @@ class Clip(FirstEstimate):
         *,
         skeleton: SkeletonLike = "metro14",
         keypoint_skeleton: SkeletonLike | None = None,
-        axes: PoseAxes = "camera",
+        axes: PoseAxes | None = None,
+        error_mm: float | None = None,
         height: float | None = None,
         person: int | Literal["largest"] = "largest",
         crop: Sequence[int] | Literal["person"] | None = None,
@@ -94,7 +100,9 @@ class Clip(FirstEstimate):
             keypoint_skeleton: The same for the K keypoints, if they have another skeleton.
             axes: Those of `joints_3d`. "camera" has x right, y down and z forward. "crop" is the
                 same for an estimator that saw only a crop of the person, as METRO does. "world"
-                is any fixed, right-handed axes.
+                is any fixed, right-handed axes. The default is "camera", and "crop" for MediaPipe.
+            error_mm: The usual MPJPE of their estimator. The smaller it is, the less `refine_pose`
+                changes them. The default is 60, and 110 for MediaPipe.
             max_side: Scale the frames down to this, px, which makes a dense flow faster.
             estimator: It provides the joints or the keypoints that are left out.
 
@@ -111,7 +119,10 @@ class Clip(FirstEstimate):
             (5, 14, 3)
         """
         problem = f"expected camera, crop or world, found {axes!r}"
-        check(axes in get_args(PoseAxes), "axes", problem)
+        check(axes in (None, *get_args(PoseAxes)), "axes", problem)
+        part = parse_part("estimator", estimator, EstimateSettings)
+        if error_mm is not None:
+            part = EstimateSettings.parse(dict(part) | {"error_mm": error_mm})
         settings = parse_video(
             {"first": 0, "step": 1, "max_side": max_side},
             height=height,
@@ -126,14 +137,14 @@ class Clip(FirstEstimate):
         if joints_3d is not None:
             names = parse_skeleton(skeleton, "skeleton")
             points = to_floats(joints_3d, "joints_3d", n_frames, len(names), 3)
-            joints = replace(make_joints(points, names, "joints_3d"), axes=axes)
+            joints = make_joints(points, names, "joints_3d").with_axes(axes)
         if keypoints is not None:
             if keypoint_skeleton is None:
                 names = parse_skeleton(skeleton, "skeleton")
             else:
                 names = parse_skeleton(keypoint_skeleton, "keypoint_skeleton")
             detections = parse_keypoints(keypoints, names, n_frames)
-        return _make_clip(video, Sources(joints, detections), estimator, settings)
+        return _make_clip(video, Sources(joints, detections), part, settings, "auto")
 
     def to_skeleton(self, pose: Pose) -> Points3D:
         """Convert a refined pose to the skeleton and the order in which the joints were given.
@@ -182,8 +193,9 @@ def estimate_pose(
     focal_length: str | None = None,
     intrinsics: ArrayLike | None = None,
     estimator: EstimatorPart = "mediapipe",
+    device: Device = "auto",
 ) -> Clip:
-    """Make the first estimate: with MediaPipe, or from the files that `estimator` names.
+    """Make the first estimate: with MediaPipe, or with the model or the files of `estimator`.
 
     The first call with MediaPipe downloads its networks.
 
@@ -198,7 +210,9 @@ def estimate_pose(
         fps: The frame rate of images or of a slow motion, Hz.
         focal_length: With its unit: "1500 px" of the video, or "26 mm" as on 35 mm film.
         intrinsics: fx, fy, cx and cy of a calibrated camera, in px of the video.
-        estimator: "mediapipe", or `EstimateSettings` with the files of other tools.
+        estimator: "mediapipe", or `EstimateSettings` with the models or the files of other tools.
+            The key `model` may also be the callable that `build` returns (docs/own-model.md).
+        device: Where a model is built that is given as `my_model.py:build`.
 
     Returns:
         The frames around the person, with the 3D pose, the 2D keypoints and the flow at these.
@@ -222,22 +236,31 @@ def estimate_pose(
         intrinsics=intrinsics,
     )
     source = video if isinstance(video, str | Path) else parse_frames(video, settings.fps)
-    return _make_clip(source, Sources(), estimator, settings)
+    part = parse_part("estimator", estimator, EstimateSettings)
+    return _make_clip(source, Sources(), part, settings, device)
 
 
 def _make_clip(
-    video: VideoInput, arrays: Sources, part: EstimatorPart, settings: VideoSettings
+    video: VideoInput,
+    arrays: Sources,
+    estimator: EstimateSettings,
+    settings: VideoSettings,
+    device: Device,
 ) -> Clip:
-    """Make the first estimate from arrays, or else from an estimator's files, or else MediaPipe."""
-    estimator = parse_part("estimator", part, EstimateSettings)
-    files = read_sources(estimator.pose, estimator.keypoints)
-    pose, keypoints = arrays.pose or files.pose, arrays.keypoints or files.keypoints
-    # The format `none` gives no pose, but MediaPipe's must not take its place.
-    needs_pose, tracks = not (pose or estimator.pose), None
-    if needs_pose or not keypoints:
+    """Make the first estimate from arrays, or else with an estimator, or else with MediaPipe."""
+
+    @cache
+    def find_tracks() -> Tracks:
         networks = MediaPipe(locate_file(DETECTOR), locate_file(LANDMARKS), count_threads())
         people = find_people(video, networks, settings, progress=make_progress_bar("find_people"))
-        tracks = Tracks(people, str(video))
+        return Tracks(people, str(video))
+
+    check_device(device)
+    given = _collect_estimates(video, estimator, settings, find_tracks, device)
+    pose, keypoints = arrays.pose or given.pose, arrays.keypoints or given.keypoints
+    # The format `none` gives no pose, but MediaPipe's must not take its place.
+    needs_pose = not (pose or estimator.pose)
+    tracks = find_tracks() if needs_pose or not keypoints else None
     sources = Sources(tracks if needs_pose else pose, keypoints or tracks)
     are_tracked = estimator.are_tracked and not (arrays.pose or arrays.keypoints)
 
@@ -263,6 +286,38 @@ def _make_clip(
         frames=LazyStream(lambda t: decode()[t], range(len(first.header.index))),
         tracks=tracks if needs_pose and not keypoints else None,
         joints=pose if isinstance(pose, Joints) and pose.is_in_metres else None,
+        error_mm=estimator.error_mm,
+    )
+
+
+def _collect_estimates(
+    video: VideoInput,
+    estimator: EstimateSettings,
+    settings: VideoSettings,
+    find_tracks: Callable[[], Tracks],
+    device: Device,
+) -> Sources:
+    """Read an estimator's files, and run its models. One that gives both outputs runs once."""
+    models, outputs = estimator.models, dict[str, ModelOutput]()
+    files = read_sources(
+        None if "pose" in models else estimator.pose,
+        None if "keypoints" in models else estimator.keypoints,
+    )
+    for kind, keys in models.items():
+        if kind not in outputs:
+            outputs |= run_pose_model(
+                video,
+                keys.model,
+                {name: other.skeleton for name, other in models.items() if other.call == keys.call},
+                weights=keys.weights,
+                track=select_track(find_tracks(), settings.person) if keys.boxes else None,
+                fps=settings.fps,
+                device=device,
+                progress=make_progress_bar("run_pose_model"),
+            )
+    return Sources(
+        outputs["pose"].as_joints(models["pose"].axes) if "pose" in models else files.pose,
+        outputs["keypoints"].as_detections() if "keypoints" in models else files.keypoints,
     )
 
 

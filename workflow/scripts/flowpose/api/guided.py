@@ -100,12 +100,14 @@ def refine_pose(
         >>> flowpose.refine_pose(clip, flows, refinement=follow_closely).joints_3d.shape
         (5, 14, 3)
     """
-    settings, height = parse_part("refinement", refinement, PoseSettings), clip.settings.height
-    if flows is None:
-        return refine_pose_stage(clip, settings, height=height).pose
-    dense = parse_flows(clip, flows)
+    dense = None if flows is None else parse_flows(clip, flows)
     return refine_pose_stage(
-        clip, settings, height=height, flows=dense.array, fb_errors=dense.fb_error
+        clip,
+        parse_part("refinement", refinement, PoseSettings),
+        height=clip.settings.height,
+        error_mm=clip.error_mm,
+        flows=None if dense is None else dense.array,
+        fb_errors=None if dense is None else dense.fb_error,
     ).pose
 
 

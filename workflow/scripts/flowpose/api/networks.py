@@ -30,7 +30,7 @@ def load_network(
     """Load a `Network` in PyTorch for these frames, or a copy of the given one."""
     from flowpose.flow.networks.network import open_network
 
-    _check_device(device)
+    check_device(device)
     weights = _choose_weights(flow, network)
     return open_network(flow, weights, device, count_threads(), _get_cache(flow, frames))
 
@@ -43,7 +43,7 @@ def load_estimator(
     Args:
         frames: Those whose encodings RAFT should keep for a finetuning.
     """
-    _check_device(device)
+    check_device(device)
     weights = _choose_weights(flow, network)
     return open_estimator(flow, weights, device, count_threads(), _get_cache(flow, frames))
 
@@ -71,7 +71,8 @@ def count_threads() -> int:
     )
 
 
-def _check_device(device: str) -> None:
+def check_device(device: str) -> None:
+    """Raise an InputError unless this is "auto", "cpu" or "cuda"."""
     problem = f"expected auto, cpu or cuda, found {device!r}"
     check(device in get_args(Device), "device", problem, "CUDA_VISIBLE_DEVICES selects a GPU")
 

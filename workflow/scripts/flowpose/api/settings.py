@@ -94,7 +94,7 @@ def parse_flow(name: str, part: FlowPart, network: Module | None = None) -> Flow
 def _list_keys(name: str, part: str | Model | Keys, kind: type[Model]) -> Keys:
     """List the keys that a part sets itself."""
     if isinstance(part, kind):
-        return part.model_dump(exclude_unset=True)
+        return {key: getattr(part, key) for key in part.model_fields_set}
     if isinstance(part, Mapping):
         return part
     names = _BUILT_IN[kind]

@@ -117,7 +117,7 @@ def process_video(
         crop_flow: The flow on the zoomed crops, if it is not `flow`. "none" keeps the first flow.
         refinement: By default "guided-sparse", which needs no dense flow; see `refine_pose`.
         cycles: How often the pose is refined and the flow is adapted.
-        device: Where a flow network runs.
+        device: Where a flow network or a pose model runs.
 
     Returns:
         The refined pose with its angles, and the flow.
@@ -149,6 +149,7 @@ def process_video(
         focal_length=focal_length,
         intrinsics=intrinsics,
         estimator=estimator,
+        device=device,
     )
     get_flows: LazyFlows = cache(partial(estimate_flow, clip, flow=flow, device=device))
     for cycle in range(1, cycles + 1):

@@ -195,6 +195,12 @@ def find_skeleton(names: Sequence[str], where: str) -> Skeleton:
     return skeleton
 
 
+def is_mediapipe(skeleton: Skeleton) -> bool:
+    """Tell whether these are MediaPipe's 33 landmarks, in any order."""
+    names = set(map(_normalize_name, skeleton.joints))
+    return names == set(map(_normalize_name, MEDIAPIPE_33.joints))
+
+
 def _normalize_name(name: str) -> str:
     """Return a joint name with its side first: "l_hip" for "left_hip", "LHip" or "hip-left"."""
     words = [word.lower() for word in _WORD_PATTERN.findall(name)]

@@ -76,13 +76,13 @@ def _parse_detections(arrays: Arrays, file: File) -> Detections:
     )
 
 
-def read_npz_joints(file: File, axes: PoseAxes = "camera") -> Joints:
+def read_npz_joints(file: File, axes: PoseAxes | None = None) -> Joints:
     """Read the 3D joints of any tool from an npz file.
 
     Args:
         file: An npz with the names `joints` (J,) and `joints_3d` (F, J, 3), in m with any origin.
             Missing joints are NaN. It may also have the arrays of `read_npz_detections`.
-        axes: The axes of `joints_3d`; see `Joints`.
+        axes: The axes of `joints_3d`; see `Joints.with_axes`.
 
     Returns:
         The joints. If there are 2D joints, only for the frames that have both.
@@ -99,7 +99,7 @@ def read_npz_joints(file: File, axes: PoseAxes = "camera") -> Joints:
         skeleton = find_skeleton(get_strings(arrays, file, "joints"), f"{file}: joints")
         points = get_numbers(arrays, file, "joints_3d", "frames", len(skeleton), 3)
         joints = make_joints(points, skeleton, source)
-    return replace(joints, axes=axes)
+    return joints.with_axes(axes)
 
 
 def read_mediapipe_detections(file: File, camera: str) -> Detections:
@@ -146,7 +146,7 @@ def read_mediapipe_joints(file: File, camera: str) -> Joints:
     detections = read_mediapipe_detections(file, camera)
     read_array = make_camera_reader(file, camera)
     points = read_array("world_m", detections.length, len(MEDIAPIPE_33), 3)
-    return joints_from_detections(detections, points, f"{file}: world_m", mediapipe=True)
+    return joints_from_detections(detections, points, f"{file}: world_m").with_axes("crop")
 
 
 def read_phalp_detections(file: File) -> Detections:

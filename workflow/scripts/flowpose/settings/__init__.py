@@ -10,7 +10,12 @@ nothing. So keep all computations out of it.
 
 from flowpose._utils.validation import Model
 from flowpose.settings.downloads import DEFAULT_DOWNLOADS, DETECTOR, DOWNLOADS, LANDMARKS
-from flowpose.settings.estimates import EstimateSettings, SourceOf
+from flowpose.settings.estimates import (
+    ESTIMATE_KINDS,
+    EstimateSettings,
+    PoseModelSettings,
+    SourceOf,
+)
 from flowpose.settings.fields import Count, File, Folder, Positive, Text, key
 from flowpose.settings.flow import (
     FinetuningSettings,
@@ -33,6 +38,7 @@ __all__ = [
     "DEFAULT_DOWNLOADS",
     "DETECTOR",
     "DOWNLOADS",
+    "ESTIMATE_KINDS",
     "LANDMARKS",
     "Count",
     "EnergySettings",
@@ -47,6 +53,7 @@ __all__ = [
     "Model",
     "PaperSettings",
     "PaperWeights",
+    "PoseModelSettings",
     "PoseSettings",
     "Positive",
     "SourceOf",

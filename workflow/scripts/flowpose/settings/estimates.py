@@ -1,19 +1,22 @@
-"""The parts in `estimators`: the files of other tools. Their keys come from their readers."""
+"""The parts in `estimators`: the models of other tools, or their files."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache
-from typing import Annotated, Any, Literal, Self
+from typing import Annotated, Any, Literal, Self, get_args
 
 from pydantic import (
     AfterValidator,
+    Field,
     GetCoreSchemaHandler,
     create_model,
     model_validator,
 )
+from pydantic.json_schema import SkipJsonSchema
 from pydantic_core import CoreSchema
 
-from flowpose._utils.validation import Model, make_error
-from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS, PoseAxes
+from flowpose._utils.validation import Model, expects, make_error
+from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS, PoseAxes, SkeletonName
 from flowpose.settings.fields import (
     File,
     FilePattern,
@@ -21,10 +24,12 @@ from flowpose.settings.fields import (
     FolderPattern,
     Index,
     Person,
+    PoseError,
     Text,
     key,
 )
 
+ESTIMATE_KINDS = ("pose", "keypoints")
 # The keys of formats that are neither paths nor any text.
 _OTHER_TYPES = {
     "idx": Index,
@@ -34,9 +39,34 @@ _OTHER_TYPES = {
 }
 
 
+class PoseModelSettings(Model):
+    """A function that estimates a pose, keypoints or both (docs/own-model.md)."""
+
+    model: Annotated[
+        Annotated[str, Field(pattern=r"^[^{}]+\.py:\w+$")] | SkipJsonSchema[Callable[..., Any]],
+        expects("FILE.py:FUNCTION, such as my_model.py:build"),
+    ] = key(..., "the function that builds the model, such as `my_model.py:build`")
+    skeleton: Annotated[
+        SkeletonName | Annotated[list[Text], Field(min_length=1)],
+        expects(f"one of {', '.join(get_args(SkeletonName))}, or a list of names of joints"),
+    ] = key(..., "the name of a skeleton, or [of each joint](own-estimates.md#from-any-other-tool)")
+    axes: PoseAxes | None = key(None, "the [axes](own-estimates.md#axes) of a pose")
+    boxes: bool = key(False, "`true` also gives the model [the person's box](#boxes) in each frame")
+    weights: File | None = key(None, "a file or a folder. It is passed as `build(device, weights)`")
+    files: list[File] = key([], "further files or folders that the model reads")
+    conda: File | None = key(None, "the file of [its own environment](#an-environment-of-its-own)")
+
+    @property
+    def call(self) -> tuple[object, ...]:
+        """What decides the model's output. Sources that agree in this share one run."""
+        return self.model, self.weights, self.boxes
+
+
 @dataclass(frozen=True)
 class SourceOf:
     """Annotates the source of an input: a `format`, with the keys that its reader takes.
+
+    An estimate may have the keys of `PoseModelSettings` instead.
 
     Attributes:
         kind: The kind of input, such as "pose".
@@ -53,10 +83,15 @@ class SourceOf:
         return AfterValidator(self._validate).__get_pydantic_core_schema__(type_, handler)
 
     def __get_pydantic_json_schema__(self, *_: Any) -> dict[str, Any]:
-        names = FORMATS[self.kind]
-        return {"anyOf": [_build_source(self, name).model_json_schema() for name in names]}
+        forms = [_build_source(self, name) for name in FORMATS[self.kind]]
+        if self.kind in ESTIMATE_KINDS:
+            forms.append(PoseModelSettings)
+        return {"anyOf": [form.model_json_schema() for form in forms]}
 
     def _validate(self, source: dict[str, Any]) -> dict[str, Any]:
+        if "model" in source and self.kind in ESTIMATE_KINDS:
+            # Unlike `model_dump`, this passes on a callable as it is.
+            return dict(PoseModelSettings.model_validate(source))
         name, names = source.get("format", self.default), list(FORMATS[self.kind])
         if name not in names:
             raise make_error([(("format",), f"expected one of {', '.join(names)}, found {name!r}")])
@@ -67,7 +102,7 @@ class SourceOf:
 def _build_source(source: SourceOf, name: str) -> type[Model]:
     """Make the model of a format from the parameters of its reader."""
     reader = FORMATS[source.kind][name]
-    has_placeholders = source.is_for_all or source.kind in EstimateSettings.model_fields
+    has_placeholders = source.is_for_all or source.kind in ESTIMATE_KINDS
     types: dict[str, Any] = {
         **dict.fromkeys(FILE_KEYS, FilePattern if has_placeholders else File),
         **dict.fromkeys(FOLDER_KEYS, FolderPattern if has_placeholders else Folder),
@@ -82,57 +117,71 @@ def _build_source(source: SourceOf, name: str) -> type[Model]:
 
 
 class EstimateSettings(Model):
-    """The files of other tools' estimates. What is left out comes from MediaPipe."""
+    """Other tools' models or files. What is left out comes from MediaPipe."""
 
     pose: Annotated[dict[str, Any], SourceOf("pose")] | None = key(
         None,
-        "the 3D pose, in one of [these formats](../docs/own-estimates.md#formats). Paths may have "
+        "the 3D pose: [a model](../docs/own-model.md), or a file in one of "
+        "[these formats](../docs/own-estimates.md#formats). Paths may have "
         "[placeholders](#estimates-of-many-sequences), such as `{sequence}`",
     )
     keypoints: Annotated[dict[str, Any], SourceOf("keypoints")] | None = key(
         None,
         "the 2D keypoints. MediaPipe provides whichever of the two is `null`",
     )
+    error_mm: PoseError | None = key(
+        None,
+        "the [usual MPJPE](../docs/own-estimates.md#the-error-of-your-pose) of the pose. The "
+        "smaller it is, the less the guided method changes the pose. By default, it is 60, and 110 "
+        "for MediaPipe's pose and for one from keypoints alone",
+    )
 
     @model_validator(mode="before")
     @classmethod
     def _spell_out(cls, values: Any) -> Any:
-        """Expand the short forms for one tool: MediaPipe, people.h5, or METRO with DCPose."""
-        if not isinstance(values, dict) or "file" not in values:
+        """Expand the short forms for one tool: a model, a file, or METRO with DCPose."""
+        if not isinstance(values, dict) or not {"file", "model"} & values.keys():
             return values
-        source = {"format": "mediapipe"} | values
-        if source["format"] == "metro":
+        source = dict(values) if "model" in values else {"format": "mediapipe"} | values
+        estimator = {"error_mm": source.pop("error_mm", None), "pose": source, "keypoints": source}
+        if source.get("format") == "metro":
             file = {"file": source.pop("keypoints")} if "keypoints" in source else {}
-            return {"pose": source, "keypoints": {"format": "dcpose"} | file}
-        return {"pose": source, "keypoints": source}
+            estimator["keypoints"] = {"format": "dcpose"} | file
+        return estimator
 
     @classmethod
     def __get_pydantic_json_schema__(cls, schema: CoreSchema, handler: Any) -> dict[str, Any]:
-        return {"anyOf": [handler(schema), {"type": "object", "required": ["file"]}]}
+        short_forms = [{"type": "object", "required": [name]} for name in ("file", "model")]
+        return {"anyOf": [handler(schema), *short_forms]}
 
     @model_validator(mode="after")
     def _check_keypoints(self) -> Self:
-        if self.pose and self.pose["format"] == "motionbert" and not self.keypoints:
+        if self.pose and self.pose.get("format") == "motionbert" and not self.keypoints:
             example = "{format: coco, file: alphapose-results.json}"
             problem = f"motionbert needs the keypoints that it has lifted, such as {example}"
             raise make_error([(("keypoints",), problem)])
         return self
 
     @property
-    def run_tracker(self) -> bool:
-        """Whether MediaPipe has to run, because a part is left out."""
-        return not (self.pose and self.keypoints)
+    def models(self) -> dict[str, PoseModelSettings]:
+        """The model of "pose" and that of "keypoints", where these are not files."""
+        sources = {kind: getattr(self, kind) or {} for kind in ESTIMATE_KINDS}
+        return {
+            kind: PoseModelSettings(**keys) for kind, keys in sources.items() if "model" in keys
+        }
 
     @property
     def may_have_several_people(self) -> bool:
         """Whether flowpose's own tracks or the keypoints may have people to choose from."""
-        if not self.pose or not self.keypoints or self.pose["format"] == "people":
+        if not self.pose or not self.keypoints or self.pose.get("format") == "people":
             return True
-        of_one_person = ("dcpose", "mediapipe", "npz", "people_3dpw", "videopose3d")
-        return self.keypoints["format"] not in of_one_person
+        if any(model.boxes for model in self.models.values()):
+            return True
+        of_one_person = ("dcpose", "mediapipe", "model", "npz", "people_3dpw", "videopose3d")
+        return self.keypoints.get("format", "model") not in of_one_person
 
     @property
     def are_tracked(self) -> bool:
         """Whether all estimates come from flowpose's own tracker, in this run or an earlier one."""
         sources = filter(None, (self.pose, self.keypoints))
-        return all(source["format"] in ("people", "people_3dpw", "none") for source in sources)
+        return all(source.get("format") in ("people", "people_3dpw", "none") for source in sources)

@@ -33,6 +33,7 @@ FolderPattern = Annotated[
 Person = Annotated[Count | Literal["largest"], expects("largest, or a number of at least 1")]
 Side = Annotated[int, Field(ge=16), expects("an integer of at least 16")]
 Height = Annotated[float, Field(ge=0.4, le=2.6), expects("a height in m, from 0.4 to 2.6")]
+PoseError = Annotated[float, Field(ge=1, le=500), expects("an error in mm, from 1 to 500")]
 _ABOVE_0 = r"(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*)"
 FocalLength = Annotated[
     str,

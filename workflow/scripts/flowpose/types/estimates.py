@@ -12,7 +12,14 @@ from flowpose.arrays import Indices, Pixels, Size
 from flowpose.errors import check
 from flowpose.formats import PoseAxes
 from flowpose.geometry.frames import VideoInfo
-from flowpose.geometry.skeletons import HIPS, METRO_14, Skeleton, convert_joints, find_sources
+from flowpose.geometry.skeletons import (
+    HIPS,
+    METRO_14,
+    Skeleton,
+    convert_joints,
+    find_sources,
+    is_mediapipe,
+)
 from flowpose.geometry.vectors import is_finite, mask_points, norm
 from flowpose.geometry.weak_perspective import WeakCamera
 
@@ -117,7 +124,6 @@ class Joints(Estimates):
         camera: The estimator's weak-perspective camera, if it has one.
         axes: Those of each frame's "camera"; of a virtual camera that looks at the person, if the
             estimator saw only a "crop"; or any fixed ones of the "world".
-        needs_lifting: Whether the joints are MediaPipe's, whose depth the lifting network corrects.
         in_image: Whether the joints are in image coordinates instead of m. Their rows are then
             those of the keypoints, and not frames. `back_project` converts them.
         in_boxes: Whether the joints are in the coordinates of each person's box instead of m. A
@@ -128,9 +134,17 @@ class Joints(Estimates):
     joints_2d: Float[np.ndarray, "n J 2"] | None = None
     camera: WeakCamera | None = None
     axes: PoseAxes = "camera"
-    needs_lifting: bool = False
     in_image: bool = False
     in_boxes: bool = False
+
+    @property
+    def needs_lifting(self) -> bool:
+        """Whether the joints are as MediaPipe gives them. They are then lifted anew."""
+        return self.axes == "crop" and is_mediapipe(self.skeleton)
+
+    def with_axes(self, axes: PoseAxes | None) -> "Joints":
+        """State the axes. None is "crop" for MediaPipe's landmarks, and otherwise "camera"."""
+        return replace(self, axes=axes or ("crop" if is_mediapipe(self.skeleton) else "camera"))
 
     @property
     def is_in_metres(self) -> bool:
@@ -240,14 +254,13 @@ def make_joints(points: Float[np.ndarray, "F J 3"], skeleton: Skeleton, source: 
 
 
 def joints_from_detections(
-    detections: Detections, points: Float[np.ndarray, "n J 3"], source: str, mediapipe: bool = False
+    detections: Detections, points: Float[np.ndarray, "n J 3"], source: str
 ) -> Joints:
     """Combine the 2D and 3D output of an estimator.
 
     Args:
         points: The 3D joints of the same rows and skeleton, shape (n, J, 3). Missing joints are
             NaN or (0, 0, 0).
-        mediapipe: Whether the joints are MediaPipe's, which need lifting and are in a crop camera.
 
     Returns:
         The rows that have a joint of METRO_14 both in 2D and in 3D. Missing joints are NaN.
@@ -264,8 +277,6 @@ def joints_from_detections(
         skeleton,
         points[rows],
         joints_2d=mask_points(detections.points[rows], detected[rows]),
-        axes="crop" if mediapipe else "camera",
-        needs_lifting=mediapipe,
         n_frames=detections.n_frames,
         image_size=detections.image_size,
         is_external=detections.is_external,

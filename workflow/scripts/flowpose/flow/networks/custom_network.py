@@ -13,6 +13,7 @@ import torch
 from jaxtyping import Float, UInt8
 from torch import Tensor, nn
 
+from flowpose._utils.user_code import allow_imports
 from flowpose.arrays import File, Flow, Frame, Frames
 from flowpose.flow.dis import search_flow
 from flowpose.flow.estimator import BACKWARD_ITERATIONS, Estimator, count_iterations_from_start
@@ -21,7 +22,6 @@ from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.padding import locate_image, pad
 from flowpose.flow.networks.tensors import as_array, upload
 from flowpose.flow.networks.user_module import (
-    allow_imports,
     build_module,
     check_finite,
     check_iterations,

@@ -1,21 +1,13 @@
 """Importing a user's network, and checking what it returns (docs/own-network.md)."""
 
-import importlib
-import sys
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
-from pathlib import Path
-from types import ModuleType
 from typing import Any
 
 import numpy as np
 from torch import Tensor, nn
 
+from flowpose._utils.user_code import explain_errors, load_function
 from flowpose.arrays import Flow
 from flowpose.errors import check
-
-# The folder of the user's file is imported as a package of this name.
-_PACKAGE = "_user_network"
 
 
 def build_module(name: str) -> nn.Module:
@@ -24,15 +16,11 @@ def build_module(name: str) -> nn.Module:
     Call it within `allow_imports`.
 
     Raises:
-        InputError: There is no such function, or it returns no module.
+        InputError: There is no such function, or it fails or returns no module.
     """
-    file, _, function_name = name.rpartition(":")
     where = f"flow.model: {name}"
-    check(Path(file).is_file(), where, "no such file")
-    module = importlib.import_module(f"{_PACKAGE}.{Path(file).resolve().stem}")
-    function = getattr(module, function_name, None)
-    check(callable(function), where, f"{file} has no function {function_name}")
-    model = function()  # type: ignore[misc]
+    with explain_errors(where):
+        model = load_function(name, where)()
     problem = f"expected it to return a torch.nn.Module, found {type(model).__name__}"
     check(isinstance(model, nn.Module), where, problem)
     return model
@@ -58,28 +46,3 @@ def check_finite(name: str, flow: Flow) -> Flow:
     remedy = "check its weights, and whether it needs larger images"
     check(np.isfinite(flow).all(), f"flow.model: {name}", problem, remedy)
     return flow
-
-
-@contextmanager
-def allow_imports(file: str) -> Iterator[None]:
-    """Let a user's file import those beside it within a `with`, by absolute or relative names.
-
-    Afterwards, they are forgotten. Another network may have modules of the same names.
-    """
-    folder = Path(file).resolve().parent
-    package = ModuleType(_PACKAGE)
-    package.__path__ = [str(folder)]
-    own_names = {_PACKAGE, *(path.stem for path in folder.iterdir())}
-    earlier = set(sys.modules)
-    sys.modules[_PACKAGE] = package
-    sys.path.insert(0, str(folder))
-    try:
-        yield
-    finally:
-        with suppress(ValueError):
-            sys.path.remove(str(folder))
-        for name in sys.modules.keys() - earlier:
-            if name.partition(".")[0] in own_names:
-                origin = getattr(sys.modules[name], "__file__", None) or folder
-                if Path(origin).is_relative_to(folder):
-                    del sys.modules[name]

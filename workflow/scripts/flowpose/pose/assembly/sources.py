@@ -96,7 +96,7 @@ def select_joints(tracks: Tracks, person: Person) -> Joints:
     track = select_track(tracks, person)
     detections = select_detections(tracks, person)
     source = f"{tracks.source}: joints_3d"
-    return joints_from_detections(detections, track.joints_3d, source, mediapipe=True)
+    return joints_from_detections(detections, track.joints_3d, source).with_axes("crop")
 
 
 def match_person(tracks: Tracks, detections: Detections) -> int:

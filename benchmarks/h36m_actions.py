@@ -1,0 +1,162 @@
+"""Refine the poses of a simple estimator in all actions of Human3.6M: `make results-actions`.
+
+    python benchmarks/h36m_actions.py SA_GCN CAMERAS TABLE
+
+SA_GCN is a clone of github.com/PingYu-iris/SA-GCN, which has the labels and the keypoints of a
+Stacked Hourglass network. CAMERAS is a clone of github.com/karfly/human36m-camera-parameters. The
+licence of Human3.6M applies to both. They have no videos, so there is no flow.
+
+The estimator is a perceptron like that of Martinez et al. (ICCV 2017). It is trained here, on the
+five training subjects, and is not kept. TABLE gets a row for each recording of S9 and S11.
+"""
+
+import io
+import json
+import logging
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import h5py
+import numpy as np
+import pandas as pd
+import torch
+from torch import nn
+from tqdm import tqdm
+
+import flowpose
+from flowpose.arrays import Joints2D, Joints3D
+from flowpose.geometry.skeletons import HEAD, NECK
+from flowpose.geometry.vectors import root_relative
+
+SA_GCN_COMMIT, CAMERAS_COMMIT = "c71fdca6ccaa", "ca763788470c"
+TEST_SUBJECTS, TEST_CAMERA = ("S9", "S11"), "60457274"
+# Where the joints of METRO_14 are among the 32 labels, and among the keypoints of MPII.
+OF_LABELS = [3, 2, 1, 6, 7, 8, 27, 26, 25, 17, 18, 19, 13, 15]
+OF_MPII = [0, 1, 2, 3, 4, 5, 10, 11, 12, 13, 14, 15, 8, 9]
+STEP, FPS = 5, 10
+N_STEPS, BATCH_SIZE, WIDTH = 8000, 192, 384
+# The perceptron's output has this unit, so that it is about 1.
+UNIT_M = 0.25
+# Grey frames, this much smaller than the videos of 1000 px, take their place.
+SHRINK = 10
+# The perceptron's usual error, and that error wrong by a factor of 1.5.
+ERRORS_MM = (80, 53, 120)
+
+
+@dataclass
+class Recording:
+    """One camera's view of an action: the true joints (m), the keypoints and the camera (px)."""
+
+    subject: str
+    action: str
+    truth: Joints3D
+    keypoints: Joints2D
+    intrinsics: np.ndarray
+
+    @property
+    def features(self) -> torch.Tensor:
+        """The rays around their centre, and that centre, both scaled to about 1."""
+        rays = (self.keypoints - self.intrinsics[2:]) / self.intrinsics[:2]
+        centre = rays.mean(1, keepdims=True)
+        return torch.tensor(np.hstack([15 * (rays - centre), 5 * centre])).flatten(1).float()
+
+
+def git(clone: str, *arguments: str) -> bytes:
+    """Run git, so that the files are those of a fixed commit. A missing file gives no output."""
+    return subprocess.run(["git", "-C", clone, *arguments], capture_output=True).stdout
+
+
+def read_recordings(data: str, cameras: str) -> Iterator[Recording]:
+    """Read all views of the training subjects, and one of the test subjects."""
+
+    def read(path: str, name: str) -> np.ndarray | None:
+        content = git(data, "cat-file", "blob", f"{SA_GCN_COMMIT}:data/h36m/{path}")
+        return h5py.File(io.BytesIO(content))[name][()] if content else None
+
+    files = git(data, "ls-tree", "-r", "--name-only", SA_GCN_COMMIT).decode()
+    parameters = git(cameras, "show", f"{CAMERAS_COMMIT}:camera-parameters.json")
+    if not (files and parameters):
+        sys.exit(f"{cameras if files else data}: not the clone that docs/benchmarks.md names")
+    calibration = json.loads(parameters)
+    for subject, action in re.findall(r"data/h36m/(S\d+)/MyPoses/3D_positions/(.*)\.h5", files):
+        labels = read(f"{subject}/MyPoses/3D_positions/{action}.h5", "3D_positions")
+        for camera in [TEST_CAMERA] if subject in TEST_SUBJECTS else calibration["intrinsics"]:
+            name = f"{action.replace(' ', '_')}.{camera}"
+            keypoints = read(f"{subject}/StackedHourglass/{name}.h5", "poses")
+            if labels is None or keypoints is None:
+                continue
+            extrinsics = calibration["extrinsics"][subject][camera]
+            (fx, _, cx), (_, fy, cy), _ = calibration["intrinsics"][camera]["calibration_matrix"]
+            world_mm = labels.T.reshape(-1, 32, 3)[::STEP, OF_LABELS]
+            truth = (world_mm @ np.transpose(extrinsics["R"]) + np.ravel(extrinsics["t"])) / 1000
+            intrinsics = np.array([fx, fy, cx, cy])
+            yield Recording(subject, action, truth, keypoints[::STEP, OF_MPII], intrinsics)
+
+
+def train_perceptron(recordings: list[Recording]) -> nn.Module:
+    """Learn the joints around the hips from the keypoints of single frames."""
+    torch.manual_seed(0)
+    features = torch.cat([item.features for item in recordings])
+    targets = torch.cat([torch.tensor(root_relative(item.truth)).float() for item in recordings])
+    network = nn.Sequential()
+    for n_inputs in (features.shape[1], WIDTH, WIDTH, WIDTH):
+        network.extend([nn.Linear(n_inputs, WIDTH), nn.BatchNorm1d(WIDTH), nn.ReLU()])
+    network.extend([nn.Linear(WIDTH, 14 * 3), nn.Unflatten(1, (14, 3))])
+    optimiser = torch.optim.AdamW(network.parameters(), weight_decay=0.1, fused=True)
+    schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, 3e-3, N_STEPS, pct_start=0.05)
+    for rows in tqdm(torch.randint(len(features), (N_STEPS, BATCH_SIZE)), "training", disable=None):
+        noisy = features[rows] + 0.03 * torch.randn_like(features[rows])
+        optimiser.zero_grad()
+        (UNIT_M * network(noisy) - targets[rows]).norm(dim=-1).mean().backward()
+        optimiser.step()
+        schedule.step()
+    return network.eval()
+
+
+def score(recording: Recording, network: nn.Module) -> Iterator[dict[str, object]]:
+    """Yield the errors of the 12 joints of the limbs, mm, for each method."""
+    side = 1000 // SHRINK
+    clip = flowpose.Clip.from_arrays(
+        np.full((len(recording.truth), side, side, 3), 128, np.uint8),
+        FPS,
+        UNIT_M * network(recording.features),
+        recording.keypoints / SHRINK,
+        intrinsics=recording.intrinsics / SHRINK,
+    )
+    poses = {"first estimate": clip.pose, "Gaussian filter": flowpose.filter_pose(clip)}
+    for error_mm in ERRORS_MM:
+        name = f"guided, `error_mm: {error_mm}`"
+        poses[name] = flowpose.refine_pose(replace(clip, error_mm=error_mm))
+    poses[f"guided, `error_mm: {ERRORS_MM[0]}`, without the lifting network"] = (
+        flowpose.refine_pose(replace(clip, error_mm=ERRORS_MM[0]), refinement={"network": False})
+    )
+    limbs = recording.truth.copy()
+    limbs[:, [NECK, HEAD]] = np.nan
+    for method, pose in poses.items():
+        yield {
+            "subject": recording.subject,
+            "action": recording.action,
+            "method": method,
+            "mpjpe_mm": flowpose.mpjpe(pose.joints_3d, limbs).mean(),
+            "pa_mpjpe_mm": flowpose.pa_mpjpe(pose.joints_3d, limbs).mean(),
+        }
+
+
+def main(data: str, cameras: str, table: str) -> None:
+    """Train the perceptron, and write the errors of all methods."""
+    # Many recordings have a few bad frames. They are scored like all others.
+    logging.getLogger("flowpose").setLevel(logging.ERROR)
+    recordings = list(read_recordings(data, cameras))
+    network = train_perceptron([item for item in recordings if item.subject not in TEST_SUBJECTS])
+    tests = [item for item in recordings if item.subject in TEST_SUBJECTS]
+    rows = [row for item in tqdm(tests, "refining", disable=None) for row in score(item, network)]
+    Path(table).parent.mkdir(parents=True, exist_ok=True)
+    pd.DataFrame(rows).to_csv(table, index=False)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

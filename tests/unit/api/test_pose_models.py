@@ -1,0 +1,127 @@
+"""A user's pose model: what it gets, what it may yield, and how its mistakes are reported."""
+
+import sys
+from typing import get_args
+
+import numpy as np
+import pytest
+import torch
+from textured_man import FOCAL_PX, JOINTS, draw_frames, project
+
+import flowpose
+from flowpose.formats import SkeletonName
+from flowpose.geometry.skeletons import COCO_17, METRO_14, SKELETONS, convert_joints
+from flowpose.stages.run_pose_model import run_pose_model
+from flowpose.video.image_array import ImageArray
+
+T = 12
+FRAMES = draw_frames()[:T]
+POSES = JOINTS[:T] + np.random.default_rng(0).normal(0, 0.02, (T, 14, 3))
+KEYPOINTS = project(JOINTS[:T])
+BOTH = {"pose": "metro14", "keypoints": "metro14"}
+
+
+def run(model, skeletons=BOTH, **keys):
+    return run_pose_model(ImageArray(list(FRAMES), 25.0), model, skeletons, **keys)
+
+
+def test_the_config_knows_all_skeletons():
+    assert get_args(SkeletonName) == tuple(SKELETONS)
+
+
+def test_a_model_of_both_runs_once_and_gives_the_same_as_arrays():
+    in_coco, seen = convert_joints(KEYPOINTS, METRO_14, COCO_17), []
+
+    def model(frames):
+        seen.extend(frames)
+        return zip(torch.tensor(POSES, requires_grad=True), in_coco, strict=True)
+
+    estimator = flowpose.EstimateSettings(
+        pose={"model": model, "skeleton": "metro14", "axes": "crop"},
+        keypoints={"model": model, "skeleton": "coco17"},
+        error_mm=35,
+    )
+    keys = {"fps": 25, "crop": None, "focal_length": f"{FOCAL_PX} px"}
+    result = flowpose.process_video(FRAMES, estimator=estimator, frames={"max_side": None}, **keys)
+    np.testing.assert_array_equal(seen, FRAMES)
+    keys |= {"joints_3d": POSES, "keypoints": in_coco, "keypoint_skeleton": "coco17"}
+    same, other = (
+        flowpose.refine_pose(flowpose.Clip.from_arrays(FRAMES, axes="crop", error_mm=error, **keys))
+        for error in (35, None)
+    )
+    np.testing.assert_array_equal(result.pose.joints_camera, same.joints_camera)
+    assert np.abs(other.joints_camera - same.joints_camera).max() > 0.01
+
+
+def test_a_model_may_leave_gaps_reuse_its_buffer_and_draw_on_the_frames():
+    def model(frames):
+        buffer = np.empty((14, 3))
+        for t, frame in enumerate(frames):
+            frame[:], buffer[:] = 0, POSES[t]
+            yield {3: None, 5: (None, KEYPOINTS[t])}.get(t, (buffer, KEYPOINTS[t].tolist()))
+        assert len(frames) == sum(frame.any() for frame in frames) == T
+
+    outputs, expected = run(model), POSES.copy()
+    expected[[3, 5]] = np.nan
+    np.testing.assert_array_equal(outputs["pose"].values, expected)
+    assert outputs["keypoints"].as_detections().confidence[:5, 0].tolist() == [1, 1, 1, 0, 1]
+
+
+@pytest.mark.parametrize(
+    ("result", "message"),
+    [
+        ((POSES[:1], None), r"pose: expected numbers of shape \(14, 3\), found .* \(1, 14, 3\)"),
+        ((1000 * POSES[0], None), r"pose: the person is 1\d\d\d m in size \(convert"),
+        ((POSES[0] / 1000, None), "pose: the person is 0.001"),
+        (({"joints": POSES[0]}, None), "pose: expected an array of numbers, found dict"),
+        ((None, KEYPOINTS[0, :13]), r"keypoints: expected numbers of shape \(14, 2\)"),
+        ((None, KEYPOINTS[0] / 500), "keypoints: all coordinates are below 2"),
+        ((None, np.insert(KEYPOINTS[0], 2, 90, 1)), "keypoints: expected confidences .* found 90"),
+        (POSES[0], r"expected the tuple \(joints, keypoints\), found ndarray"),
+    ],
+)
+def test_a_wrong_result_stops_the_model_at_its_frame(result, message):
+    def mine(frames):
+        yield from (None, None, result)
+        pytest.fail("the model should have been stopped")
+
+    with pytest.raises(flowpose.InputError, match=f"^mine, frame 2: {message}"):
+        run(mine)
+
+
+@pytest.mark.parametrize(
+    ("results", "message"),
+    [
+        (POSES[:-1], ", frame 11: no result, but the video has 12 frames"),
+        (iter(POSES[0].tolist, None), ", frame 12: a result, but the video has only 12 frames"),
+        ([None] * T, ": no pose in any of the 12 frames"),
+        (None, r": it returns NoneType \(yield one"),
+        (print, ": it returns a function"),
+    ],
+)
+def test_each_frame_needs_one_result(results, message):
+    with pytest.raises(flowpose.InputError, match=f"^<lambda>{message}"):
+        run(lambda frames: results, {"pose": "metro14"})
+
+
+@pytest.mark.parametrize(
+    ("code", "message"),
+    [
+        ("import nothing", ": ModuleNotFoundError: .*\n    mine.py, line 1: import nothing$"),
+        ("raise SystemExit(2)", ": SystemExit: 2\n    mine.py, line 1"),
+        ("built = 1", ": mine.py has no function build"),
+        ("def build(): pass", r": TypeError: build\(\) takes 0 positional arguments [^\n]*$"),
+        ("def build(device): pass", ": expected it to return a function .* NoneType"),
+        (
+            "import numpy\ndef run(frames):\n yield\n numpy.stack([])\nbuild = lambda _: run",
+            r", frame 1: ValueError: .*\n    mine.py, line 4: numpy.stack\(\[\]\)$",
+        ),
+    ],
+)
+def test_an_exception_shows_the_users_own_line(code, message, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "mine.py").write_text(code)
+    path = list(sys.path)
+    with pytest.raises(flowpose.InputError, match=f"^mine.py:build{message}"):
+        run("mine.py:build")
+    assert sys.path == path

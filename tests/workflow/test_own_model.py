@@ -1,0 +1,196 @@
+"""docs/own-model.md: a user's pose model as a job, its examples, and a rule that makes a file."""
+
+import re
+import subprocess
+import sys
+
+import numpy as np
+import pytest
+from toy import CONFIG, ROOT, new_project, use_spots
+from toy_jobs import without_settings
+from video_files import write_video
+
+from flowpose.storage.model_file import read_model_output
+from flowpose.storage.people_file import read_people
+from flowpose.storage.pose_file import read_pose
+
+# It replays the toy's estimates.
+MODEL = """
+import numpy as np
+from camera import RIGHT
+
+def build(device, weights):
+    assert device == "cpu"
+    arrays = np.load(weights)
+
+    def estimate(frames):
+        for t, frame in enumerate(frames):
+            yield arrays["world_m"][RIGHT, t], arrays["image_px"][RIGHT, t]
+
+    return estimate
+"""
+# Its keypoints are the corners of the box.
+WITH_BOXES = """
+def build(device):
+    return lambda frames, boxes: (box if box is None else box.reshape(2, 2) for box in boxes)
+"""
+KEYS = {"model": "mine.py:build", "skeleton": "mediapipe33", "weights": "weights.npz"}
+METHOD = {"algorithm": "guided", "flow": "dis", "crop_flow": "none", "refinement": "guided-sparse"}
+
+
+def locate_pose(estimator):
+    return f"results/toy/right/guided/{estimator}.dis.guided-sparse/pose_1.h5"
+
+
+@pytest.fixture
+def study(project):
+    """Two estimators with one model, beside the toy's file of the same estimates."""
+    for name, text in {"mine.py": MODEL, "camera.py": "RIGHT = 1", "mine.txt": ""}.items():
+        (project.folder / name).write_text(text)
+    np.savez(project.folder / "weights.npz", **np.load(project.folder / "inputs/estimates.npz"))
+    project.keep_only("right")
+    project.set(
+        "estimators", {"mine": KEYS, "good": KEYS | {"error_mm": 20, "files": ["mine.txt"]}}
+    )
+    project.set("methods", [METHOD | {"estimator": ["toy", "mine", "good"]}])
+    return project
+
+
+def test_a_model_runs_once_and_a_new_error_repeats_only_the_refinement(study):
+    poses = list(map(locate_pose, ("toy", "mine", "good")))
+    run = study.snakemake(target=poses)
+    assert run.ok and run.jobs()["run_pose_model"] == 1, run.text
+    toy, mine, good = (read_pose(study.folder / path).joints_3d for path in poses)
+    np.testing.assert_allclose(mine, toy, atol=1e-3)
+    assert np.abs(good - toy).max() > 0.01
+    study.edit("mine.py", "def build", "# A remark.\ndef build")
+    study.set("estimators.good.error_mm", 30)
+    assert without_settings(study.planned(target=poses)) == {"refine_pose": 1}
+
+
+@pytest.mark.slow
+def test_its_code_weights_and_files_repeat_a_model_but_other_frames_do_not(study):
+    assert study.snakemake().ok
+    for name in ("mine.py", "camera.py", "weights.npz", "mine.txt"):
+        content = (path := study.folder / name).read_bytes()
+        path.write_bytes(content + b"\nx = 1")
+        assert study.planned()["run_pose_model"] == 1, name
+        path.write_bytes(content)
+    assert study.planned() == {}
+    study.set("frames.step", 1)
+    assert "run_pose_model" not in study.planned()
+
+    study.edit("camera.py", "1", "2")
+    run = study.snakemake()
+    reason = r"mine.py:build, frame 0: IndexError: .*\n    mine.py, line 11: yield arrays"
+    assert not run.ok and re.search(rf"\.log: run_pose_model right \S+: {reason}", run.text)
+    (study.folder / "weights.npz").unlink()
+    assert "weights: weights.npz: no such file" in study.snakemake().text
+    (study.folder / "mine.py").unlink()
+    assert "estimators.mine.pose.model: mine.py:build: no such file" in study.snakemake().text
+
+
+@pytest.fixture(scope="module")
+def boxed(tmp_path_factory):
+    """A spot enters a video of 60 Hz in frame 24. A model has got its boxes."""
+    keys = {"model": "mine.py:build", "skeleton": ["l_hip", "r_hip"], "boxes": True}
+    config = {"video": "spot.mkv", "estimators": {"mine": {"keypoints": keys}}}
+    config["methods"] = [METHOD | {"estimator": "mine"}]
+    project = new_project(tmp_path_factory.mktemp("boxed") / "project", config)
+    use_spots(project)
+    (project.folder / "mine.py").write_text(WITH_BOXES)
+    images = np.zeros((80, 480, 640, 3), np.uint8)
+    for t in range(24, 80):
+        images[t, 232:248, 200 + 2 * t : 216 + 2 * t] = 255
+    write_video(project.folder / "spot.mkv", images, "ffv1", pixels="yuv444p", fps=60)
+    run = project.snakemake("--until", "run_pose_model")
+    assert run.ok, run.text
+    return project
+
+
+@pytest.mark.slow
+def test_a_model_gets_the_tracked_persons_box_in_every_frame(boxed):
+    (file,) = boxed.folder.glob("results/video/spot/models/mine-*.h5")
+    corners = read_model_output(file, "keypoints").values[..., :2]
+    people = read_people(file.parents[1] / "people.h5")
+    assert np.isnan(corners[:24]).all() and people.frames.tolist() == list(range(24, 80, 2))
+    low, high = corners[people.frames, :1], corners[people.frames, 1:]
+    assert ((low < people.joints_2d) & (people.joints_2d < high)).all()
+    np.testing.assert_allclose(np.diff(corners[24:79].mean(1)[:, 0]), 2, atol=1)
+
+
+@pytest.mark.slow
+def test_on_a_cluster_it_gets_a_gpu_between_the_tracker_and_the_short_jobs(boxed):
+    options = "--profile", "profiles/generic", "--config", "device=cuda"
+    run = boxed.snakemake("--dry-run", "--forceall", *options)
+    assert run.ok and re.search(r"rule run_pose_model:\n( .*\n)* .*gpu=1", run.text), run.text
+
+
+@pytest.fixture(scope="module")
+def packages(tmp_path_factory):
+    """A folder with the packages of the examples."""
+    folder = tmp_path_factory.mktemp("examples") / "site-packages"
+    install = [sys.executable, "-m", "uv", "pip", "install", "--quiet", "--target", folder]
+    subprocess.run([*install, "transformers==5.27.1", "onnxruntime==1.32.0"], check=True)
+    subprocess.run([*install, "--no-deps", "rtmlib==0.0.16"], check=True)
+    return folder
+
+
+RANDOM_WEIGHTS = {
+    "vitpose": """
+import transformers as t
+backbone = t.VitPoseBackboneConfig(hidden_size=24, num_hidden_layers=1, out_indices=[1])
+config = t.VitPoseConfig(backbone_config=backbone, num_labels=17)
+t.VitPoseForPoseEstimation(config).save_pretrained("weights")
+t.VitPoseImageProcessor().save_pretrained("weights")
+""",
+    "rtmlib": """
+import torch
+class Network(torch.nn.Linear):
+    def forward(self, images):
+        return super().forward(images.mean((2, 3))).sigmoid().view(1, 17, -1).split([384, 512], -1)
+torch.onnx.export(Network(3, 17 * 896), torch.ones(1, 3, 256, 192), "weights", dynamo=False)
+""",
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("tool", RANDOM_WEIGHTS)
+def test_an_example_finds_keypoints_in_the_box_with_random_weights(boxed, packages, tool, tmp_path):
+    project = boxed.copy(tmp_path / "project")
+    # The packages must not get into this process, or replace those that are installed.
+    start = f"import site, torch; site.addsitedir({str(packages)!r}); torch.manual_seed(0)\n"
+    subprocess.run(
+        [sys.executable, "-c", start + RANDOM_WEIGHTS[tool]], cwd=project.folder, check=True
+    )
+    example = (ROOT / f"docs/estimators/with_{tool}.py").read_text()
+    (project.folder / "example.py").write_text(start + example)
+    keys = {"model": "example.py:build", "skeleton": "coco17", "boxes": True, "weights": "weights"}
+    project.set("estimators.mine.keypoints", keys)
+    run = project.snakemake("--until", "run_pose_model")
+    assert run.ok, run.text
+    files = sorted(project.folder.glob("results/video/spot/models/*.h5"))
+    points, corners = (read_model_output(file, "keypoints").values[..., :2] for file in files)
+    assert np.isnan(points[:24]).all()
+    # Both tools enlarge the box by a quarter.
+    offsets = (points - corners.mean(1, keepdims=True))[24:] / np.ptp(corners[24:], 1).max()
+    assert np.mean(np.abs(offsets) < 0.85) > 0.9 and offsets.std() > 0.1
+
+
+@pytest.mark.slow
+def test_a_rule_of_the_users_may_make_an_estimate_and_make_it_again(project):
+    project.keep_only("right")
+    project.set("sequences.right.estimators.toy.file", "made/{sequence}.npz")
+    project.set("methods", CONFIG["methods"][:1])
+    rule = "rule mine:\n  input: 'inputs/estimates.npz'\n  output: 'made/{sequence}.npz'\n"
+    (project.folder / "mine.smk").write_text(rule + "  shell: 'cp {input} {output}'\n")
+    assert "made/right.npz: no such file or folder" in project.snakemake().text
+    project.edit("Snakefile", "rule all:", 'include: "mine.smk"\n\nrule all:')
+    run = project.snakemake()
+    assert run.ok and project.planned() == {}, run.text
+    before = project.read_table()["mpjpe_mm"]
+
+    arrays = dict(np.load(file := project.folder / "inputs/estimates.npz"))
+    np.savez(file, **arrays | {"world_m": 0.9 * arrays["world_m"]})
+    run = project.snakemake()
+    assert run.ok and (project.read_table()["mpjpe_mm"] != before).all(), run.text

@@ -1,0 +1,25 @@
+"""Converting a user's tensors without importing PyTorch."""
+
+from typing import Any
+
+import numpy as np
+
+from flowpose.errors import InputError
+
+
+def to_numpy(value: Any, name: str) -> np.ndarray:
+    """Convert an array, a tensor on any device, or a list of them. An array is not copied.
+
+    Raises:
+        InputError: The items of a list have different shapes.
+    """
+    if hasattr(value, "detach"):
+        tensor = value.detach().cpu()
+        # NumPy has no bfloat16.
+        return np.asarray(tensor.float() if "bfloat" in str(tensor.dtype) else tensor)
+    if isinstance(value, list | tuple):
+        value = [to_numpy(item, name) for item in value]
+        if len(shapes := {item.shape for item in value}) > 1:
+            found = " and ".join(map(str, sorted(shapes)[:2]))
+            raise InputError(f"{name}: expected items of one shape, found {found}")
+    return np.asarray(value)

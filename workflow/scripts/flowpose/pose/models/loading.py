@@ -1,0 +1,51 @@
+"""Building a user's pose model on a device."""
+
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from importlib.util import find_spec
+from typing import Any
+
+from flowpose._utils.user_code import allow_imports, explain_errors, load_function
+from flowpose.errors import check
+
+
+def name_model(model: str | Callable[..., Any]) -> str:
+    """Name a model for messages: as in the config, or by its function or class."""
+    return model if isinstance(model, str) else getattr(model, "__name__", type(model).__name__)
+
+
+@contextmanager
+def open_model(
+    model: str | Callable[..., Any], weights: str | None, device: str
+) -> Iterator[Callable[..., Any]]:
+    """Build a model, which can be used within a `with`. A callable is the model itself.
+
+    Args:
+        model: The function that builds it, such as `my_model.py:build`.
+        weights: A path that this function gets after the device.
+        device: "cpu", "cuda", or "auto" for a GPU if PyTorch can use one.
+
+    Raises:
+        InputError: The function is missing, fails, or returns no callable.
+    """
+    if not isinstance(model, str):
+        yield model
+        return
+    with allow_imports(model.rpartition(":")[0]), ExitStack() as stack:
+        device = _reserve_device(device, stack)
+        with explain_errors(model):
+            build = load_function(model, model)
+            built = build(device, str(weights)) if weights else build(device)
+        problem = f"expected it to return a function of the frames, found {type(built).__name__}"
+        check(callable(built), model, problem)
+        yield built
+
+
+def _reserve_device(device: Any, stack: ExitStack) -> str:
+    """Reserve a GPU until the stack closes. Only PyTorch can tell us which one is free."""
+    if device == "cpu" or not find_spec("torch"):
+        return "cuda" if device == "cuda" else "cpu"
+    from flowpose._utils.devices import compute_device
+
+    # Within the stack, "cuda" means the reserved GPU.
+    return stack.enter_context(compute_device(device)).type

@@ -1,0 +1,74 @@
+"""Checking what a user's pose model yields for one frame, so that a mistake stops it at once."""
+
+from collections.abc import Mapping
+from typing import Any
+
+import numpy as np
+from jaxtyping import Float
+
+from flowpose._utils.tensors import to_numpy
+from flowpose.errors import check
+from flowpose.geometry.skeletons import Skeleton
+from flowpose.geometry.vectors import is_finite
+from flowpose.readers.npz import as_float_array
+from flowpose.types.estimates import HEATMAP_PEAKS, clip_confidence, is_detected
+
+# A pose outside this range has another unit. A single bad frame is still within it.
+_MIN_EXTENT_M, _MAX_EXTENT_M = 0.005, 20
+# Keypoints that are all this near to 0 are fractions of the image.
+_MAX_FRACTION = 2
+
+
+def parse_result(
+    result: Any, skeletons: Mapping[str, Skeleton], where: str
+) -> dict[str, Float[np.ndarray, "_ 3"]]:
+    """Convert what a model has yielded for one frame.
+
+    Args:
+        result: None, an array or a tensor, or the tuple of a pose and keypoints.
+        skeletons: That of the "pose", of the "keypoints", or of both. Only these are returned.
+        where: The function and the frame, for messages.
+
+    Returns:
+        The rows of `ModelOutput.values` that the result has.
+
+    Raises:
+        InputError: A shape or a unit is wrong.
+    """
+    if isinstance(result, tuple) and len(result) == 2:
+        parts = {"pose": result[0], "keypoints": result[1]}
+    else:
+        problem = f"expected the tuple (joints, keypoints), found {type(result).__name__}"
+        check(result is None or len(skeletons) == 1, where, problem)
+        parts = dict.fromkeys(skeletons, result)
+    rows = {}
+    for kind, skeleton in skeletons.items():
+        if (part := parts[kind]) is not None:
+            parse, name = _parse_pose if kind == "pose" else _parse_keypoints, f"{where}: {kind}"
+            values = to_numpy(part, name)
+            problem = f"expected an array of numbers, found {type(part).__name__}"
+            check(values.dtype != object, name, problem)
+            rows[kind] = parse(values, len(skeleton), name)
+    return rows
+
+
+def _parse_pose(values: np.ndarray, n_joints: int, where: str) -> Float[np.ndarray, "J 3"]:
+    joints = as_float_array(values, where, n_joints, 3)
+    known = joints[is_finite(joints)]
+    # Some tools put all joints on one point where they have found nobody.
+    if len(known) and (extent := np.ptp(known, axis=0).max()):
+        problem = f"the person is {extent:.4g} m in size"
+        check(_MIN_EXTENT_M < extent < _MAX_EXTENT_M, where, problem, "convert the joints to m")
+    return joints
+
+
+def _parse_keypoints(values: np.ndarray, n_joints: int, where: str) -> Float[np.ndarray, "K 3"]:
+    has_confidence = values.shape[-1:] == (3,)
+    values = as_float_array(values, where, n_joints, 3 if has_confidence else 2)
+    points, scores = values[:, :2], values[:, 2] if has_confidence else np.ones(n_joints)
+    seen = points[is_detected(points) & (scores > 0)]
+    are_fractions = len(np.unique(seen, axis=0)) > 1 and np.abs(seen).max() < _MAX_FRACTION
+    problem = f"all coordinates are below {_MAX_FRACTION}"
+    check(not are_fractions, where, problem, "convert them to px of the whole frame")
+    confidence = clip_confidence(scores, points, HEATMAP_PEAKS, where)
+    return np.column_stack([points, np.nan_to_num(confidence)])

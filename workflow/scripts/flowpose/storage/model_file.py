@@ -1,0 +1,37 @@
+"""Reading and writing the output of a user's pose model."""
+
+from collections.abc import Mapping
+
+from flowpose.arrays import File
+from flowpose.errors import check
+from flowpose.geometry.skeletons import Skeleton
+from flowpose.storage import hdf5
+from flowpose.storage.provenance import Provenance
+from flowpose.types.model_output import ModelOutput
+
+# The last axis of each dataset, and its unit.
+_COLUMNS = {"pose": ("xyz", "m"), "keypoints": ("x_y_confidence", "px, px, 1")}
+
+
+def write_model_outputs(
+    path: File, outputs: Mapping[str, ModelOutput], provenance: Provenance
+) -> None:
+    """Write a dataset for the "pose", for the "keypoints", or for both."""
+    with hdf5.create(path, provenance) as h5:
+        for kind, output in outputs.items():
+            axis, unit = _COLUMNS[kind]
+            hdf5.add(h5, kind, output.values, f"frame joint {axis}", unit, output.skeleton.joints)
+            hdf5.write_text_attribute(h5[kind], "model", output.model)
+
+
+def read_model_output(path: File, kind: str) -> ModelOutput:
+    """Read the "pose" or the "keypoints".
+
+    Raises:
+        InputError: The file is missing or damaged, or does not have them.
+    """
+    with hdf5.open_file(path) as h5:
+        check(kind in h5, path, f"it has no {kind} of a model")
+        skeleton = Skeleton.with_midpoints(hdf5.read_joint_names(h5, kind))
+        model = hdf5.read_text_attribute(h5[kind], "model")
+        return ModelOutput(model, skeleton, hdf5.read(h5, kind))

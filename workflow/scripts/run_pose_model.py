@@ -1,0 +1,24 @@
+"""Run a user's pose model on every frame of the video."""
+
+from flowpose.formats import read_source
+from flowpose.pose.assembly.sources import select_track
+from flowpose.stages.run_pose_model import run_pose_model
+from flowpose.storage.model_file import write_model_outputs
+from jobs import get_device, get_source, job, progress, read_settings
+
+with job(snakemake) as provenance:
+    inputs, values = snakemake.input, read_settings(snakemake.input.settings)
+    track = None
+    if source := get_source(inputs, "keypoints", values["formats"]):
+        track = select_track(read_source("keypoints", source), values["person"])
+    outputs = run_pose_model(
+        inputs.video,
+        values["model"],
+        values["skeletons"],
+        weights=inputs.weights or None,
+        track=track,
+        fps=values["fps"],
+        device=get_device(snakemake),
+        progress=progress(snakemake, "frame"),
+    )
+    write_model_outputs(snakemake.output[0], outputs, provenance)
