@@ -5,20 +5,33 @@ CORES ?= $(shell getconf _NPROCESSORS_ONLN)
 BIN := .venv/bin
 # flowpose lists the errors of failed jobs itself.
 SNAKEMAKE = $(BIN)/snakemake --quiet rules host --cores $(CORES)
-CONFIG = $(if $(DEVICE),--config device=$(DEVICE))
+CALM = $(BIN)/snakemake --logger progress --cores $(CORES)
+ALL_KEYS = $(if $(DEVICE),device=$(DEVICE)) $(KEYS)
+SET_KEYS = $(if $(strip $(ALL_KEYS)),--config $(ALL_KEYS))
 
-.PHONY: table paper h36m pose ptlflow gpu-check site help
+.PHONY: table video paper h36m pose ptlflow gpu-check site help
 .DELETE_ON_ERROR:
 
-table: .venv/workflow ## Install flowpose and run the demo (default).
-	@PYTHONPATH=workflow/scripts TQDM_DISABLE=1 $(BIN)/snakemake --logger progress --cores $(CORES) $(CONFIG)
+table: .venv/workflow ## Install flowpose and run the demo, or CONFIG=study.yaml.
+	@$(CALM) all table $(if $(CONFIG),--configfile $(CONFIG)) $(SET_KEYS)
+
+# The first call finds the people. If some videos or people fail, the workflow writes a config that
+# excludes them to FLOWPOSE_FAILED, and the others are finished.
+video: .venv/pose ## Show the flow and the poses in VIDEO=my.mp4, or in a folder.
+	$(if $(VIDEO),,$(error name a video or a folder: make video VIDEO=my.mp4))
+	@export FLOWPOSE_FAILED="$$(mktemp)"; trap 'rm "$$FLOWPOSE_FAILED"' EXIT; echo {} > "$$FLOWPOSE_FAILED"; \
+	run() { $(CALM) $$1 --configfile $(CONFIG) "$$FLOWPOSE_FAILED" --config "video=$$VIDEO" people=5 $(ALL_KEYS); }; \
+	some_failed() { grep -q exclude "$$FLOWPOSE_FAILED"; }; \
+	run people || some_failed || exit; \
+	run everybody || { some_failed && run everybody; } || exit; \
+	! some_failed
 
 paper: .venv/workflow ## Compare the paper's exact finetuning with the fast one.
-	$(SNAKEMAKE) results/table.csv --configfile config/demo_paper.yaml $(CONFIG)
+	$(SNAKEMAKE) results/table.csv --configfile config/demo_paper.yaml $(SET_KEYS)
 
 h36m: .venv/workflow ## Run Human3.6M without a GPU. It needs licensed files.
-	$(SNAKEMAKE) check --configfile config/h36m_fast.yaml $(CONFIG)
-	$(SNAKEMAKE) results/table.csv --configfile config/h36m_fast.yaml $(CONFIG)
+	$(SNAKEMAKE) check --configfile config/h36m_fast.yaml $(SET_KEYS)
+	$(SNAKEMAKE) results/table.csv --configfile config/h36m_fast.yaml $(SET_KEYS)
 
 pose: .venv/pose ## Install only what your own videos need, without PyTorch.
 
@@ -37,6 +50,7 @@ help: ## Show this list.
 	@awk -F ':.* ## ' '/^[a-z.].* ## / { printf "make %-16s%s\n", $$1, $$2 }' Makefile
 	@echo
 	@echo "Options: CORES=4, PYTHON=python3.12, DEVICE=cpu or DEVICE=cuda."
+	@echo "KEYS='height=1.8 people=2' changes keys of the config."
 	@echo "maintainers.mk has the targets for tests, linters, benchmarks and docs."
 
 include envs/install.mk maintainers.mk

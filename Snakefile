@@ -13,6 +13,7 @@ include: "workflow/rules/check.smk"
 include: "workflow/rules/tables.smk"
 include: "workflow/rules/figures.smk"
 include: "workflow/rules/exports.smk"
+include: "workflow/rules/video.smk"
 include: "workflow/rules/messages.smk"
 
 
@@ -22,3 +23,9 @@ rule all:
     input:
         list_targets(),
         missing_files,
+
+
+rule table:
+    """The table, wherever the config's `results` are."""
+    input:
+        f"{CONFIG.results}/table.csv",

@@ -15,9 +15,14 @@ ANNOUNCE = $(if $(ANNOUNCED),,$(eval ANNOUNCED := yes)echo "Installing packages 
 	  f"Python 3.11 to 3.14 is needed, {sys.executable} is {v[0]}.{v[1]}: make PYTHON=python3.12 ...")'
 	@$(PYTHON) -m venv .venv
 
+# Snakemake finds a plugin among the installed packages.
+.venv/logger: | .venv/bin/python
+	@ln -sf ../../../../workflow/scripts/snakemake_logger_plugin_progress .venv/lib/python3*/site-packages/
+	@touch $@
+
 # The package immutables has no wheel for Python 3.14, and not everybody has a C compiler. The wheel for 3.13 works
 # there, too: it also contains the same in Python. Its tag has to say so, or uv would replace it.
-.venv/pose: envs/requirements-pose.txt | .venv/bin/python
+.venv/pose: envs/requirements-pose.txt | .venv/bin/python .venv/logger
 	@$(ANNOUNCE)
 	@$(PIP) --require-hashes --constraint $< --no-deps --upgrade \
 	  --only-binary=:all: --python-version=3.13 --target .venv/lib/python3*/site-packages \

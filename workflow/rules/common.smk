@@ -47,6 +47,8 @@ wildcard_constraints:
     refinement=r"[\w-]+",
     cycle=r"[1-9]\d*",
     row=r"(?:methods/[^/]+/)?",
+    # With it, an export has everybody in the sequence's video.
+    scene=r"(?:scene/)?",
 
 
 ENVIRONMENT = "../../envs/base.yaml"
@@ -76,6 +78,11 @@ class CyclePaths:
     def previous(self, w):
         """The input from the cycle before."""
         return self.after(int(w.cycle) - 1).format(**w)
+
+
+def intermediate(path):
+    """Frames and crops take most of the disk, and are quick to make. `make video` keeps none."""
+    return temp(path) if CONFIG.people else path
 
 
 # --- Settings and code as inputs; see settings.smk ---
@@ -150,7 +157,7 @@ def given(path):
 
 def missing_files(w):
     """If no rule can make one, Snakemake silently keeps old results, unless the target needs it."""
-    return dataset.list_missing() if IS_MODULE else []
+    return dataset.list_missing()
 
 
 def sequences_but(names):
@@ -294,12 +301,15 @@ def threads_of_flow(flow):
 
 def list_targets():
     """The files of a run without a target."""
-    exports = [name for name in CONFIG.exports if name != "table.csv"]
-    targets = expand(f"{SEQUENCE}/{{export}}", sequence=list(dataset.sequences), export=exports)
+    targets = dataset.list_exports()
     if "table.csv" not in CONFIG.exports:
         return targets
     has_flow = any(method.has("flow") for method in study.list_main())
     return [f"{CONFIG.results}/table.csv", *targets, *[f"{DATASET}/figure.png"] * has_flow]
+
+
+def only_finds_people():
+    return CONFIG.people and "code/assemble_estimates" not in needed_settings
 
 
 def scored_results(w):
@@ -358,16 +368,28 @@ def exported(w):
     return study.by_folder[w.row]
 
 
+def shown_sequences(w):
+    """The job's sequence, or all of its scene."""
+    if not w.get("scene"):
+        return [w.sequence]
+    if w.sequence not in dataset.scenes:
+        sys.exit(f"{w.sequence}/scene: a scene is in the folder of its video's first sequence")
+    return dataset.scenes[w.sequence]
+
+
 def exported_poses(w):
-    method = exported(w)
-    before = FIRST_POSE.format(**w, **method.parts)
-    return {"before": before, "after": study.locate(method, "pose", w.sequence)}
+    method, names = exported(w), shown_sequences(w)
+    return {
+        "before": [FIRST_POSE.format(sequence=name, **method.parts) for name in names],
+        "after": [study.locate(method, "pose", name) for name in names],
+        "scene": settings(f"sequences/{w.sequence}/scene") if w.get("scene") else [],
+    }
 
 
-def exported_flow(w):
+def exported_flows(w):
     if not exported(w).has("flow"):
         sys.exit(f"{exported(w).name}: this method has no flow to export (set show to another row)")
-    return study.locate(exported(w), "flow", w.sequence)
+    return [study.locate(exported(w), "flow", name) for name in shown_sequences(w)]
 
 
 def exported_estimator(w):
@@ -375,15 +397,24 @@ def exported_estimator(w):
     return settings(f"sequences/{w.sequence}/estimators/{exported(w).parts['estimator']}")
 
 
-def evaluation(w):
-    """The scores and the flows before and after a method, if its page shows them."""
-    if not dataset.evaluates_pages:
+def flows_of_page(w):
+    """The flows before and after a method, if its page shows them."""
+    if not (exported(w).has("flow") and (w.scene or dataset.evaluates_pages)):
         return {}
-    method = exported(w)
-    rows = study.get_first_estimate(method), method
-    scores = [SCORES.format(**w, method=row.id) for row in rows]
-    flows = [study.locate(row, "flow", w.sequence) for row in rows if method.has("flow")]
-    return {"truth": TRUTH.format(**w), "scores": scores, "flows": flows}
+    first = study.get_first_estimate(exported(w))
+    before = [study.locate(first, "flow", name) for name in shown_sequences(w)]
+    return {"first_flows": before, "flows": exported_flows(w)}
+
+
+def evaluation(w):
+    """The scores before and after a method, if its page shows them."""
+    if w.scene or not dataset.evaluates_pages:
+        return {}
+    rows = study.get_first_estimate(exported(w)), exported(w)
+    return {
+        "truth": TRUTH.format(**w),
+        "scores": [SCORES.format(**w, method=row.id) for row in rows],
+    }
 
 
 def example_methods():

@@ -2,9 +2,10 @@
 
 
 rule draw_page:
-    """The video with the poses, and a page with it and with the angles and errors over time."""
+    """The video with the poses and the flows, and a page with these, a 3D view and the curves."""
     input:
         unpack(exported_poses),
+        unpack(flows_of_page),
         unpack(evaluation),
         code=code("draw_page"),
         method=settings("{row}method"),
@@ -13,14 +14,14 @@ rule draw_page:
         video=video,
     output:
         report(
-            f"{EXPORTS}page.html",
+            f"{EXPORTS}{{scene}}page.html",
             caption="../report/page.rst",
             category="Pages",
-            labels={"sequence": "{row}{sequence}"},
+            labels={"sequence": "{row}{scene}{sequence}"},
         ),
-        f"{EXPORTS}overlay.mp4",
+        f"{EXPORTS}{{scene}}overlay.mp4",
     log:
-        f"{LOGS}/{{row}}draw_page.log",
+        f"{LOGS}/{{row}}{{scene}}draw_page.log",
     conda:
         ENVIRONMENT
     threads: threads_of_video

@@ -59,7 +59,7 @@ rule extract_crops:
         video=video,
         estimate=FIRST_POSE,
     output:
-        CROPS,
+        intermediate(CROPS),
     log:
         f"{LOGS}/extract_crops.{{estimator}}.{{area}}.log",
         size_px=locate_size(CROPS),

@@ -35,12 +35,13 @@ rule extract_frames:
         settings=settings("sequences/{sequence}/frames"),
         video=video,
     output:
-        FRAMES,
+        intermediate(FRAMES),
     log:
         f"{LOGS}/extract_frames.log",
         # The memory that flow jobs reserve depends on it.
         size_px=locate_size(FRAMES),
-    priority: INPUT_PRIORITY
+    # The pose of an own video needs no frames, and comes first.
+    priority: INPUT_PRIORITY - 1
     conda:
         lambda w: environment_of_readers(dataset[w.sequence].followed_sources)
     resources:

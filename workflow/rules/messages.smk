@@ -1,6 +1,7 @@
 # What a run says before its first job and after its last one. A module leaves that to its user.
 import atexit
 
+from planning.cost import describe_disk_of_scenes
 from planning.end_of_run import describe_results, report_failures, tidy_openpose_folders
 from planning.start_of_run import NO_GPU_ON_CLUSTER, check_exact_finetunings, list_warnings
 
@@ -12,6 +13,10 @@ if not IS_MODULE:
 
 
 onstart:
+    # `make video` says this in its first call, and the rest in its second.
+    if only_finds_people():
+        print(describe_disk_of_scenes(dataset), end="", file=sys.stderr)
+        return
     for warning in list_warnings(dataset, KEYS_WITH_METHODS or USER_KEYS):
         print(warning, file=sys.stderr)
     models = [run for item in dataset.sequences.values() for run in item.models.values()]
@@ -38,11 +43,12 @@ onstart:
 
 onsuccess:
     tidy_openpose_folders(dataset)
-    if needed_settings:
+    if needed_settings and not only_finds_people():
         # At the exit, so that it comes after Snakemake's own last lines.
         atexit.register(print, f"\n{describe_results(dataset, STARTED)}")
 
 
 onerror:
     tidy_openpose_folders(dataset)
-    atexit.register(print, report_failures(dataset, STARTED), file=sys.stderr)
+    if failures := report_failures(dataset, STARTED):
+        atexit.register(print, failures, file=sys.stderr)

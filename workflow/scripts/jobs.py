@@ -1,6 +1,7 @@
 """The log, settings, progress bar and error messages of a rule's script."""
 
 import ctypes
+import faulthandler
 import gc
 import json
 import logging
@@ -181,7 +182,9 @@ def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iter
     from tqdm import tqdm
 
     in_terminal = sys.stderr.isatty()
-    interval = _TERMINAL_INTERVAL_S if in_terminal else _LOG_INTERVAL_S
+    # The logger plugin `progress` reads these bars, and shows them in its own.
+    is_watched = in_terminal or "FLOWPOSE_PROGRESS" in os.environ
+    interval = _TERMINAL_INTERVAL_S if is_watched else _LOG_INTERVAL_S
 
     def bar(iterable: Iterable) -> Iterable:
         return tqdm(
@@ -238,11 +241,14 @@ def _start_log(snakemake, log: Path) -> None:
     logging.basicConfig(
         level=logging.INFO, format="%(asctime)s %(message)s", filename=log, filemode="w"
     )
+    faulthandler.enable(log.open("a"))
     # Warnings are also for the screen. An error is shown when the job ends.
     screen = logging.StreamHandler()
     screen.addFilter(lambda record: record.levelno == logging.WARNING)
     name = _describe_job(snakemake).replace("%", "%%")
-    screen.setFormatter(logging.Formatter(f"\n{name}: %(message).{_MAX_WARNING_CHARACTERS}s\n"))
+    screen.setFormatter(
+        logging.Formatter(f"\nWarning: {name}: %(message).{_MAX_WARNING_CHARACTERS}s\n")
+    )
     logging.getLogger().addHandler(screen)
     # It logs every font that it embeds in a PDF.
     logging.getLogger("fontTools").setLevel(logging.WARNING)

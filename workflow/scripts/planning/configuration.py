@@ -41,6 +41,7 @@ from flowpose.settings.parts import (
 from planning.human36m import locate_paper_estimates, locate_raw_positions
 from planning.named_videos import (
     add_keys,
+    is_folder_of_videos,
     sequence_from_video,
     sequences_from_folder,
     sequences_from_table,
@@ -243,7 +244,9 @@ class Config(SequenceSettings):
     """A config of flowpose. config/README.md explains its keys."""
 
     dataset: DatasetName = key(..., "name of the data set; results are in `results/<dataset>/`")
-    video: File | None = key(None, "one video, or a folder of images")
+    video: File | None = key(
+        None, "one video, or a folder of images. A folder of videos counts as `videos`"
+    )
     videos: File | None = key(None, "a folder of videos")
     # By now, a table has been replaced by its sequences.
     sequences: dict[SequenceName, SequenceEntry] = key(
@@ -258,6 +261,11 @@ class Config(SequenceSettings):
     )
     true_flow: Annotated[dict[str, Any], SourceOf("true_flow", "files", is_for_all=True)] | None = (
         key(None, "the same for the ground-truth flow")
+    )
+    people: Count | None = key(
+        None,
+        "take [up to this many people](../docs/own-video.md#several-people) of each video, and "
+        "show them in one scene. `make video` sets it to 5",
     )
     exclude: list[Text] = key([], "sequences to leave out. The tables name them")
     flows: dict[PartName, FlowSettings] = key({}, "[flow estimators](#flows) by their names")
@@ -348,6 +356,7 @@ class Config(SequenceSettings):
             names = ["intrinsics", "focal_length"]
             unused |= dict.fromkeys(names, "no effect, as the data set has its own intrinsics")
             unused |= dict.fromkeys(TRUTH_KEYS, "no effect, as the data set has its own labels")
+            unused["people"] = "no effect, as the data set says who is in it"
         if self.threedpw and self.person != "largest":
             unused["person"] = "no effect with threedpw, whose labels select the person"
         if self.human36m:
@@ -397,6 +406,8 @@ def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
     Raises:
         InputError: Several of SOURCES are set, or the videos cannot be listed.
     """
+    if is_folder_of_videos(values.get("video")) and not values.get("videos"):
+        values = {**values, "video": None, "videos": values["video"]}
     # `human36m: {}` is valid: all its keys have defaults.
     sections = [name for name in ("human36m", "threedpw") if values.get(name) is not None]
     sources = [name for name in SOURCES if values.get(name) or name in sections]

@@ -67,17 +67,35 @@ def describe_disk(sequences: Mapping[str, Mapping[str, Any]], folder: str) -> st
             n_bytes += extent.n_pairs * extent.frame_px * (frame_bytes + sequence["flow_bytes"])
         else:
             unknown.append(name)
-    path = Path(folder).resolve()
-    free = shutil.disk_usage(next(filter(Path.exists, [path, *path.parents]))).free
     lines = [
         f"{n_pairs:,} pairs of frames and their flows take about {_format_size(n_bytes)}.",
         "The zoomed crops and the finetuned weights take more, "
         f"and RAFT's cache up to {_format_size(MAX_CACHE_BYTES)}.",
-        f"The disk has {_format_size(free)} free.",
+        f"The disk has {_format_size(_measure_free(folder))} free.",
     ]
     if unknown:
         lines.append(f"Left out, as their videos cannot be measured: {', '.join(unknown)}.")
     return "\n".join(lines)
+
+
+def describe_disk_of_scenes(dataset: Dataset) -> str:
+    """Say how much disk the flows of `make video` take, in lines. It is empty without flows."""
+    if not any(Path(path).suffix in ("", ".html", ".mp4") for path in dataset.list_exports()):
+        return ""
+    kept = temporary = 0.0
+    for name in dataset.scenes:
+        if extent := measure_frames(dataset[name].video, dataset[name].settings):
+            n_pixels = extent.n_pairs * extent.frame_px
+            kept += n_pixels * estimate_flow_bytes(dataset, name)
+            # The frames and the crops.
+            temporary += n_pixels * 2 * _FRAME_BYTES
+    if not kept:
+        return ""
+    return (
+        f"For each person, the flow takes about {_format_size(kept + temporary)} of disk, of which "
+        f"{_format_size(kept)} remain. {_format_size(_measure_free(dataset.folder))} are free.\n"
+        "The poses are written first. For the poses alone, add KEYS='exports=[pose.npz]'.\n"
+    )
 
 
 def guess_exact_finetuning(finetuning: FinetuningSettings, extent: Extent) -> float:
@@ -118,6 +136,12 @@ def measure_frames(video: str, settings: VideoSettings) -> Extent | None:
         return Extent(len(used.time) - 1, math.prod(used.crop.size), is_jpeg)
     # The job that reads the video will say what is wrong with it.
     return None
+
+
+def _measure_free(folder: str) -> int:
+    """Measure the free bytes of the disk on which a folder is, or will be."""
+    path = Path(folder).resolve()
+    return shutil.disk_usage(next(filter(Path.exists, [path, *path.parents]))).free
 
 
 def _format_size(n_bytes: float) -> str:

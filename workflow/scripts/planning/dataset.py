@@ -17,6 +17,7 @@ from planning.human36m import find_missing_videos, find_unknown_actions, human36
 from planning.labels import find_labels
 from planning.methods import TRUE_FLOW_ROW, Study
 from planning.networks import CHECKPOINTS, locate_weights
+from planning.people import add_people
 from planning.placeholders import is_named_by
 from planning.pose_models import check_models
 from planning.sequence import VideoSequence
@@ -24,6 +25,15 @@ from planning.threedpw import ABOUT_JOINTS, threedpw_sequences
 
 # A message lists at most this many sequences.
 _MAX_NAMES = 5
+# A scene has one of each of these exports, and one for each person of those with a world frame.
+_SHARED_EXPORTS = (
+    "page.html",
+    "overlay.mp4",
+    "pose.coco.json",
+    "whole_flow/flo",
+    "whole_flow/kitti",
+)
+_PLACED_EXPORTS = ("pose.npz", "pose.csv", "pose.trc", "pose.c3d", "pose.bvh")
 
 
 class Dataset:
@@ -35,7 +45,7 @@ class Dataset:
 
     Attributes:
         sequences: Those that are used, by their names.
-        left_out: Those that the data set's protocol leaves out, with the reason.
+        left_out: Those that a benchmark or the key `people` leaves out, with the reason.
         missing: Those that `exclude` and `allow_missing` leave out, with the reason.
         has_rule: Tells whether a path is an output of a rule that the user has added.
 
@@ -48,14 +58,16 @@ class Dataset:
         self.folder = config.folder
         self.has_rule: Callable[[str], bool] = lambda path: False
         self.left_out: dict[str, str] = {}
+        picked = study.list_names("estimator")
         self._all = {
-            name: VideoSequence(name, f"{self.folder}/{name}", entry, config.settings_for(entry))
+            name: VideoSequence(name, f"{self.folder}/{name}", entry, config.settings_for(entry), picked)
             for name, entry in self._list_entries().items()
         }
         self.flows = {name: config.flows[name] for name in study.list_names("flow", "crop_flow")}
         self._downloads = (CHECKPOINTS, *(f"{DOWNLOADS}/{n}" for n in config.list_downloads()))
         self.missing = self._find_excluded()
-        self.sequences = {n: item for n, item in self._all.items() if n not in self.missing}
+        unused = self.missing | self.left_out
+        self.sequences = {name: item for name, item in self._all.items() if name not in unused}
         self._check_estimators()
         self._check_flows()
 
@@ -104,10 +116,13 @@ class Dataset:
         return sorted(names - self._all.keys())
 
     def list_missing(self) -> list[str]:
-        """List the user's files that the methods need, but that do not exist."""
+        """List the missing files that the methods need, and that a user's rule has to make."""
         weights = filter(None, map(locate_weights, self.flows.values()))
         files = (path for item in self.sequences.values() for path in self._list_files(item))
-        return list(filter(self._is_missing, dict.fromkeys([*weights, *files])))
+        paths = dict.fromkeys([*weights, *files])
+        if self.is_module:
+            return list(filter(self._is_missing, paths))
+        return [path for path in paths if self.has_rule(path) and not Path(path).exists()]
 
     def list_downloads(self) -> list[str]:
         """List the downloaded files that the config uses."""
@@ -158,6 +173,40 @@ class Dataset:
         """Whether pages wait for the dense flow and the scores. That needs a table or a truth."""
         has_truth = any(item.entry.get("truth") or item.true_flow for item in self._all.values())
         return has_truth or "table.csv" in self.config.exports
+
+    @cached_property
+    def scenes(self) -> dict[str, list[str]]:
+        """The sequences of each video. The key is its first one, even if that is left out."""
+        firsts, scenes = dict[str, str](), dict[str, list[str]]()
+        for name, item in self._all.items():
+            first = firsts.setdefault(item.video, name)
+            if name in self.sequences:
+                scenes.setdefault(first, []).append(name)
+        return scenes
+
+    def list_exports(self) -> list[str]:
+        """List the paths of the config's `exports`, apart from the table.
+
+        Different people of one video share their page, their COCO file and their whole flow. So do
+        all with the key `people`.
+        """
+        paths = []
+        for first, names in self.scenes.items():
+            has_several = len({self[name].settings.person for name in names}) > 1
+            scene = f"{self[first].folder}/scene"
+            for export in (name for name in self.config.exports if name != "table.csv"):
+                own = [f"{self[name].folder}/{export}" for name in names]
+                if export in _SHARED_EXPORTS and (has_several or self.config.people):
+                    paths.append(f"{scene}/{export}")
+                    # Only a sequence's own page has its errors.
+                    paths += own if export == "page.html" and self.evaluates_pages else []
+                elif export in _PLACED_EXPORTS and has_several:
+                    paths += [f"{scene}/{name}{Path(export).suffix}" for name in names]
+                    # This file does not wait for the other people.
+                    paths += own if export == "pose.npz" else []
+                else:
+                    paths += own
+        return paths
 
     def choose_mask_estimator(self, name: str) -> str:
         """Choose the estimator from whose keypoints the person is drawn in a sequence.
@@ -228,6 +277,8 @@ class Dataset:
             if pattern := getattr(self.config, kind):
                 for name, source in find_labels(kind, pattern, entries).items():
                     entries[name][kind] = source
+        if self.config.people:
+            entries, self.left_out = add_people(entries, self.config)
         return entries
 
     def _find_excluded(self) -> dict[str, str]:

@@ -1,7 +1,10 @@
 """The last lines of a run: where the results are, or why jobs failed."""
 
+import json
+import os
 import re
 import shlex
+from collections import defaultdict
 from pathlib import Path
 
 from flowpose.settings import DOWNLOADS
@@ -10,6 +13,9 @@ from planning.dataset import Dataset
 # The last lines of the log of a job that was not killed; see `jobs.job`.
 _LOG_END = re.compile(r"^\S+ \S+ (failed: (.*)|interrupted|finished)\s*\Z", re.M | re.S)
 _KILLED = "killed, probably because the machine ran out of memory (try a smaller frames.max_side)"
+# This is how `faulthandler` logs an illegal instruction, a segmentation fault and the like.
+_CRASH = re.compile(r"^Fatal Python error: (.*)", re.M)
+_MAX_PAGES = 5
 
 
 def describe_results(dataset: Dataset, since: float) -> str:
@@ -20,25 +26,40 @@ def describe_results(dataset: Dataset, since: float) -> str:
 
     config, folder = dataset.config, Path(dataset.folder, next(iter(dataset.sequences), ""))
     lines = [*dataset.describe_labels(), f"Results: {dataset.folder} (see docs/results.md)"]
-    if any(is_new(folder / name) for name in config.exports):
-        lines.append(f"The pages and exports are of {dataset.study.shown.name!r} (the key show).")
-    table = Path(dataset.folder, "table.md")
-    if is_new(table):
+    exports = list(map(Path, dataset.list_exports()))
+    if len(dataset.study.list_main()) > 2 and any(map(is_new, exports)):
+        name = dataset.study.shown.name
+        lines.append(f"The pages and exports show the row {name!r}. The key show picks another.")
+    if config.people:
+        lines += _describe_people(dataset)
+    if is_new(table := Path(dataset.folder, "table.md")):
         lines.insert(0, table.read_text("utf-8"))
-    elif "table.csv" not in config.exports:
-        targets = {
-            shlex.quote(f"{config.results}/table.csv"): "scores of the pose and the flow",
-            shlex.quote(f"{dataset.folder}/figure.png"): "a figure of both",
-            shlex.quote(f"{folder}/flow/flo"): "the dense flow, adapted to the pose",
-        }
-        lines.append("For more, add one of these targets to the same command, before --config:")
-        width = max(map(len, targets))
-        lines += [f"    {path:{width}}  {meaning}" for path, meaning in targets.items()]
+    elif (video := config.video or config.videos) and not config.people:
+        lines.append(f"For the flow, and for everybody: make video VIDEO={shlex.quote(video)}")
     if is_new(figure := Path(dataset.folder, "figure.png")):
         lines.append(f"Figure: {figure}")
-    if is_new(page := folder / "page.html"):
-        lines.append(f"Open in a browser: {page.resolve().as_uri()}")
+    pages = [path for path in exports if path.name == "page.html" and path.exists()]
+    if not config.people:
+        pages = list(filter(is_new, pages or [folder / "page.html"]))[:1]
+    if len(pages) > _MAX_PAGES:
+        lines.append(f"These are the first {_MAX_PAGES} of {len(pages)} pages.")
+    lines += [f"Open in a browser: {page.resolve().as_uri()}" for page in pages[:_MAX_PAGES]]
     return "\n".join(lines)
+
+
+def _describe_people(dataset: Dataset) -> list[str]:
+    """Say who is left out of the scenes, and why."""
+    by_reason = defaultdict(list)
+    for name, reason in dataset.left_out.items():
+        video, _, number = name.partition("+")
+        by_reason[reason].append(f"person {number or 1} of {video}")
+    lines = [f"Left out ({reason}): {', '.join(names)}." for reason, names in by_reason.items()]
+    for name, reason in dataset.missing.items():
+        errors = (_read_error(log, since=0) for log in Path(dataset[name].folder).glob("logs/*.log"))
+        lines.append(f"Left out {name}: {next(filter(None, errors), reason)}")
+    if any(len(names) > 1 for names in dataset.scenes.values()):
+        lines.append("The distances between people depend on their heights (docs/own-video.md).")
+    return lines
 
 
 def tidy_openpose_folders(dataset: Dataset) -> None:
@@ -63,17 +84,26 @@ def report_failures(dataset: Dataset, since: float) -> str:
     ]
     errors = {log: error for log in sorted(logs) if (error := _read_error(log, since))}
     lines = [f"{log}: {error}" for log, error in errors.items()]
-    folders = {folder for log in errors for folder in log.parents}
+    # The failure of a scene is not that of one person.
+    folders = {folder for log in errors if log.parent.name != "scene" for folder in log.parents}
     failed = [name for name, item in dataset.sequences.items() if Path(item.folder) in folders]
     if 0 < len(failed) < len(dataset.sequences):
-        option = shlex.quote(f"exclude=[{', '.join([*dataset.config.exclude, *failed])}]")
-        lines.append(f"For tables without these sequences, add {option} to --config.")
-    return "\n".join(lines) or "No job has logged an error. The log in .snakemake/log says more."
+        excluded = [*dataset.config.exclude, *failed]
+        # `make video` goes on with this file as a config.
+        if file := os.environ.get("FLOWPOSE_FAILED"):
+            Path(file).write_text(json.dumps({"exclude": excluded}))
+            lines.append(f"The run goes on without {', '.join(failed)}.")
+        else:
+            option = shlex.quote(f"exclude=[{', '.join(excluded)}]")
+            lines.append(f"For tables without these sequences, add {option} to --config.")
+    return "\n".join(lines)
 
 
 def _read_error(log: Path, since: float) -> str:
     """Read the error of a job, if it has one. A log without an end is that of a killed job."""
     if log.stat().st_mtime < since or not (text := log.read_text(errors="replace")):
         return ""
+    if crash := _CRASH.search(text):
+        return f"crashed: {crash[1]} (this log shows where)"
     end = _LOG_END.search(text)
     return (end[2] or "").strip() if end else _KILLED

@@ -35,11 +35,18 @@ def check_same_video(video: str, earlier: str, results: str) -> None:
         raise InputError(f"{video}: {problem}: both videos have the same name ({remedy})")
 
 
+def is_folder_of_videos(path: object) -> bool:
+    """Tell whether the key `video` names a folder that has videos, and not mostly images."""
+    if not (isinstance(path, str) and path and (folder := Path(path).expanduser()).is_dir()):
+        return False
+    n_videos = sum(file.suffix.lower() in VIDEO_SUFFIXES for file in folder.iterdir())
+    return n_videos > 0 and n_videos >= sum(map(is_image_file, folder.iterdir()))
+
+
 def sequence_from_video(video: str) -> dict[str, dict[str, Any]]:
     """The sequence of a video, or of a folder of images."""
     is_video = not Path(video).is_dir() or any(map(is_image_file, Path(video).iterdir()))
-    remedy = f"for all videos in it: --config videos={video}"
-    check(is_video, f"video: {video}", "a folder without images", remedy)
+    check(is_video, f"video: {video}", "a folder without images or videos")
     return {sequence_name(video): {"video": video}}
 
 
@@ -78,7 +85,8 @@ def add_keys(videos: Mapping[str, dict[str, Any]], keys: Mapping[str, Any]) -> d
 def sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
     """Read the sequences of a table, whose columns are keys of a sequence, separated by tabs.
 
-    Nested keys have dots: `truth.file`. Lists are written as in YAML. Empty cells are ignored.
+    Nested keys have dots: `truth.file`. Lists are written as in YAML. Empty cells and the
+    column `note` are ignored.
 
     Raises:
         InputError: The table is not valid.
@@ -94,6 +102,7 @@ def sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
             where = f"{table}, line {rows.line_num}"
             check(None not in row, where, "more cells than the header has columns")
             cells = {column: cell.strip() for column, cell in row.items() if cell and cell.strip()}
+            cells.pop("note", None)
             if not cells:
                 continue
             name = cells.pop("sequence", "") or sequence_name(cells.get("video", ""))

@@ -29,7 +29,7 @@ class OwnRules:
 
     def make(self, path: str) -> bool:
         """Tell whether a path matches an output. The constraints of wildcards are not checked."""
-        return bool(self._pattern.fullmatch(path))
+        return bool(self._pattern.fullmatch(path.removeprefix("./")))
 
     @cached_property
     def _pattern(self) -> re.Pattern[str]:

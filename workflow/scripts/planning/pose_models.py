@@ -38,13 +38,16 @@ def list_runs(estimators: Mapping[str, EstimateSettings]) -> dict[str, ModelRun]
     """Collect the models of some estimators, by the names of their results.
 
     Raises:
-        InputError: One output of a model has two skeletons.
+        InputError: A model has two environments, or one of its outputs has two skeletons.
     """
     runs: dict[str, ModelRun] = {}
     for name, estimator in estimators.items():
         for kind, keys in estimator.models.items():
             run = runs.setdefault(name_run(keys), ModelRun(keys.model, keys.weights, keys.boxes))
             run.conda = run.conda or keys.conda
+            problem = f"another estimator runs {keys.model} in {run.conda}"
+            remedy = "to compare environments, give each its own function"
+            check(keys.conda in (None, run.conda), f"estimators.{name}.{kind}.conda", problem, remedy)
             run.files.update(filter(None, [*keys.files, keys.conda]))
             skeleton = run.skeletons.setdefault(kind, keys.skeleton)
             problem = f"another estimator says that {keys.model} has {skeleton}"

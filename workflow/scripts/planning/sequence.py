@@ -1,5 +1,6 @@
 """The settings of one sequence, and the files that the config names for it."""
 
+from collections.abc import Collection
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
@@ -52,12 +53,14 @@ class VideoSequence:
         folder: The folder of its results.
         entry: The keys that it sets in the config's `sequences`. A benchmark adds some facts.
         settings: The config's settings, with the changes of this sequence.
+        picked: The names of the estimators that the methods use.
     """
 
     name: str
     folder: str
     entry: dict[str, Any]
     settings: SequenceSettings
+    picked: Collection[str] = ()
 
     @property
     def video(self) -> str:
@@ -113,8 +116,9 @@ class VideoSequence:
 
     @cached_property
     def models(self) -> dict[str, ModelRun]:
-        """The pose models of its estimators, by the names of their results."""
-        return list_runs(self.settings.estimators)
+        """The pose models that are used, by the names of their results."""
+        names = filter(None, [*self.picked, self.followed])
+        return list_runs({name: self.get_estimator(name) for name in names})
 
     def locate_boxes(self, model: str) -> SourceFiles:
         """Locate the tracks from which one of the `models` gets its boxes, if it asks for any."""

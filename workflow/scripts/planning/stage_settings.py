@@ -156,6 +156,8 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
             return Content({"has_true_flow": bool(sequence.true_flow)})
         case ["mask"]:
             return Content({"estimator": dataset.choose_mask_estimator(sequence.name)})
+        case ["scene"]:
+            return Content({"sequences": dataset.scenes[sequence.name]})
         case ["height"]:
             return Content(sequence.select("height"))
     raise LookupError(f"A sequence has no settings {'/'.join(key)!r}.")

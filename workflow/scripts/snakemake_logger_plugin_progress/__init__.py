@@ -1,23 +1,40 @@
-"""A logger plugin of Snakemake that shows one progress bar with the running rules.
+"""A logger plugin of Snakemake that shows one progress bar, and the reasons of failures below it.
 
-`make table` uses it. For another command, put `workflow/scripts` on the PYTHONPATH, and add
-`--logger progress`. All of Snakemake's messages are still in `.snakemake/log/`.
+`make` links it into .venv, for `snakemake --logger progress`. All of Snakemake's messages are still
+in `.snakemake/log/`.
 """
 
 import logging
+import re
+import signal
 import sys
+import threading
 from collections import Counter
+from pathlib import Path
 
+import yaml
 from snakemake_interface_logger_plugins.base import LogHandlerBase
 from snakemake_interface_logger_plugins.common import LogEvent
 from tqdm import tqdm
 
-# The time between two updates if the output is a file, which cannot erase a line.
-_FILE_INTERVAL_S = 20
+from snakemake_logger_plugin_progress.job_output import JobOutput
+
+# The time between two updates in a terminal, and in a file, which cannot erase a line.
+_TERMINAL_INTERVAL_S, _FILE_INTERVAL_S = 0.5, 20
+_INTERRUPTED = "Interrupted. Run the same command again to continue; finished steps are kept."
+# These errors of Snakemake only repeat that a job has failed.
+_REPETITIONS = (
+    "At least one job did not",
+    "Exiting because a job",
+    "Error in rule",
+    "Error in group",
+)
+# A shell reports a signal as this exit status plus its number.
+_SIGNAL_STATUS = 128
 
 
 class LogHandler(LogHandlerBase):
-    """Shows the bar, and the problems that prevent a run from starting."""
+    """Shows the bar. The workflow itself reports the jobs that have logged their error."""
 
     writes_to_stream = True
     writes_to_file = False
@@ -27,57 +44,118 @@ class LogHandler(LogHandlerBase):
 
     def __post_init__(self) -> None:
         self.bar: tqdm | None = None
+        # The number of jobs of each rule, and their "total".
+        self.planned: dict[str, int] = {}
         # The rule of each running job, by the job's id.
         self.running: dict[int, str] = {}
+        self.reasons: list[str] = []
+        self.last_exit = ""
+        self.is_interrupted = False
+        self.has_ended = threading.Event()
+        sys.excepthook = _show_exception
 
     def emit(self, record: logging.LogRecord) -> None:
         """Follow one of Snakemake's events."""
-        fields = vars(record)
+        fields, message = vars(record), record.getMessage()
         match fields.get("event"):
-            case _ if self.common_settings.dryrun:
-                print(record.getMessage(), file=sys.stderr)
+            case _ if self.common_settings.dryrun or message.startswith("Nothing to be done"):
+                print(message, file=sys.stderr)
             case LogEvent.RUN_INFO:
-                self._start(fields["stats"]["total"])
+                self.planned = fields["stats"]
             case LogEvent.JOB_INFO:
+                # Only now, so that the workflow's first messages come before the bar.
+                if self.bar is None:
+                    self._start()
                 self.running[fields["jobid"]] = fields["rule_name"]
+            case LogEvent.JOB_FINISHED if self.bar is not None:
                 self._show()
-            case LogEvent.JOB_FINISHED:
-                self.running.pop(fields["job_id"], None)
-                self._show(n_finished=1)
+                self.output.progress.pop(self.running.pop(fields["job_id"], ""), None)
+                self.bar.n += 1
             case LogEvent.JOB_ERROR:
-                # The workflow names the reason and the log at its end.
-                self.running.pop(fields["jobid"], None)
-            case _ if self.bar is None and _is_important(record):
-                print(record.getMessage(), file=sys.stderr)
+                if rule := self.running.pop(fields["jobid"], None):
+                    self._explain_job(rule, fields.get("log") or [])
+            case _ if message.startswith("Terminating processes on user request"):
+                self.is_interrupted = True
+            case _ if "CalledProcessError" in message:
+                self.last_exit = _describe_exit(message)
+            case _ if record.levelno >= logging.ERROR:
+                if not any(text in message for text in _REPETITIONS):
+                    self.reasons.append(_describe_yaml_error() or message.strip())
 
     def close(self) -> None:
-        """End the line of the bar."""
-        if self.bar is not None:
-            self.bar.close()
+        """End the line of the bar, and print each reason once."""
+        if not self.has_ended.is_set():
+            self.has_ended.set()
+            if self.bar is not None:
+                self._show()
+                self.bar.close()
+            for reason in [_INTERRUPTED] if self.is_interrupted else dict.fromkeys(self.reasons):
+                print(reason, file=sys.stderr)
         super().close()
 
-    def _start(self, n_jobs: int) -> None:
-        if self.bar is None:
-            self.bar = tqdm(
-                total=n_jobs,
-                # Jobs differ too much for an estimate of the remaining time.
-                bar_format="|{bar:20}| {n}/{total} steps, {elapsed}  {desc}",
-                mininterval=0 if sys.stderr.isatty() else _FILE_INTERVAL_S,
-                miniters=0,
-                # TQDM_DISABLE only hides the bars of the jobs.
-                disable=False,
-            )
+    def _start(self) -> None:
+        self.output = JobOutput()
+        self.bar = tqdm(
+            total=self.planned["total"],
+            # Jobs differ too much for an estimate of the remaining time.
+            bar_format="|{bar:20}| {n}/{total} steps, {elapsed}  {desc}",
+            mininterval=0 if sys.stderr.isatty() else _FILE_INTERVAL_S,
+            miniters=0,
+            dynamic_ncols=sys.stderr.isatty(),
+            # The second call of `make video` goes on in the same line.
+            leave="people" not in self.planned,
+        )
+        threading.Thread(target=self._keep_showing, daemon=True).start()
 
-    def _show(self, n_finished: int = 0) -> None:
-        if self.bar is not None:
-            counts = Counter(self.running.values()).items()
-            rules = (rule if count == 1 else f"{count} x {rule}" for rule, count in counts)
-            self.bar.set_description_str(", ".join(rules), refresh=False)
-            self.bar.n += n_finished
-            # The next job starts at once, and a file should name it.
-            if self.running:
-                self.bar.update(0)
+    def _keep_showing(self) -> None:
+        while not self.has_ended.wait(_TERMINAL_INTERVAL_S):
+            with self.lock:
+                if self.running:
+                    self._show()
+
+    def _show(self) -> None:
+        for warning in self.output.read_warnings():
+            self.bar.write(warning, sys.stderr)
+        steps = [
+            f"{count} x {rule}" if count > 1 else f"{rule} {self.output.progress.get(rule, '')}"
+            for rule, count in Counter(self.running.values()).items()
+        ]
+        self.bar.set_description_str(", ".join(map(str.strip, steps)), refresh=False)
+        self.bar.update(0)
+
+    def _explain_job(self, rule: str, logs: list[str]) -> None:
+        """Note why a job has failed, unless `jobs.job` has begun its log."""
+        self._show()
+        texts = [Path(log).read_text(errors="replace") for log in logs[:1] if Path(log).is_file()]
+        if self.last_exit and not any(" threads: " in text for text in texts):
+            details = "".join(texts)[-500:].strip() or self.output.explain_failure()
+            self.reasons.append(f"{rule}: {self.last_exit}. {details}".strip())
 
 
-def _is_important(record: logging.LogRecord) -> bool:
-    return record.levelno >= logging.ERROR or record.getMessage().startswith("Nothing to be done")
+def _describe_exit(message: str) -> str:
+    """Shorten the message of a failed command to its exit status or its signal."""
+    found = re.search(r"exit status (\d+)|died with <Signals\.\w+: (\d+)>", message)
+    number = int(found[2] or int(found[1]) - _SIGNAL_STATUS) if found else 0
+    if number in signal.valid_signals():
+        return f"ended by a signal ({signal.strsignal(number)})"
+    return "failed"
+
+
+def _describe_yaml_error() -> str:
+    """Name the file and the line of a YAML error that Snakemake is handling. It names neither."""
+    error = sys.exception()
+    while error and not isinstance(error, yaml.MarkedYAMLError):
+        error = error.__context__
+    if not error:
+        return ""
+    mark, start = error.problem_mark, error.context_mark
+    within = f" ({error.context} from line {start.line + 1})" if start else ""
+    return f"{mark.name}, line {mark.line + 1}: not valid YAML: {error.problem}{within}"
+
+
+def _show_exception(kind: type[BaseException], *details: object) -> None:
+    """Replace the traceback of a Ctrl-C while the jobs are planned."""
+    if issubclass(kind, KeyboardInterrupt):
+        print(_INTERRUPTED, file=sys.stderr)
+    else:
+        sys.__excepthook__(kind, *details)

@@ -144,24 +144,31 @@ def _write_openpose_frames(folder: Path, joints_2d: Points2D, skeleton: Skeleton
         (folder / f"pose_{frame:012}_keypoints.json").write_text(text)
 
 
-def write_coco(path: File, pose: PoseComparison) -> None:
+def write_coco(path: File, *poses: PoseComparison) -> None:
     """Write the refined 2D joints as COCO keypoint annotations, in px of the video.
 
     It lists only the frames that were used, because an image without an annotation counts as
     empty. Image ids are frame numbers. Keypoints that are not visible are not labelled.
+
+    Args:
+        *poses: The people of one video. `track_id` is their number in people.png, or else counts
+            them from 1.
     """
-    points = mask_points(pose.after.joints_2d.astype(float), pose.visible)
-    points = convert_joints(points, METRO_14, COCO_17)
-    video = pose.header.video
+    video = poses[0].header.video
     width, height = video.size
     images = []
-    annotations = []
-    for t, frame in enumerate(pose.header.index.tolist()):
+    for frame in sorted({frame for pose in poses for frame in pose.header.index.tolist()}):
         name = video.filenames[frame] if video.filenames else f"{frame:06}"
         images.append({"id": frame, "file_name": f"{name}.png", "width": width, "height": height})
-        if is_finite(points[t]).any():
-            # COCO's evaluation treats the id 0 as no annotation.
-            annotations.append(_make_coco_annotation(points[t], t + 1, frame))
+    annotations: list[dict[str, Any]] = []
+    for number, pose in enumerate(poses, 1):
+        points = mask_points(pose.after.joints_2d.astype(float), pose.visible)
+        points = convert_joints(points, METRO_14, COCO_17)
+        for t, frame in enumerate(pose.header.index.tolist()):
+            if is_finite(points[t]).any():
+                # COCO's evaluation treats the id 0 as no annotation.
+                annotation = _make_coco_annotation(points[t], len(annotations) + 1, frame)
+                annotations.append(annotation | {"track_id": pose.track.person or number})
     names = [joint.replace("l_", "left_").replace("r_", "right_") for joint in COCO_17.joints]
     content = {
         "info": COCO_INFO,

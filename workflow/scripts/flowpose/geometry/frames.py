@@ -3,6 +3,7 @@
 Pixel centres are at integer coordinates, both in the video and in the frames.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import cv2
@@ -10,6 +11,7 @@ import numpy as np
 from jaxtyping import Bool, Float, Int
 
 from flowpose.arrays import Box, Frame, Pixels, RgbImage, Size, Times, VideoTimes
+from flowpose.errors import check
 
 
 @dataclass(frozen=True)
@@ -182,6 +184,24 @@ class FramesHeader:
     def for_all_frames(cls, video: VideoInfo, times: VideoTimes) -> "FramesHeader":
         """Create the header of a whole video, uncropped and unscaled, from its times in s (F,)."""
         return cls(np.arange(len(times)), times, video, CropTransform((0, 0, *video.size)))
+
+
+def join_headers(headers: Sequence[FramesHeader]) -> FramesHeader:
+    """Make the header that spans several sequences of one video. It has no crop.
+
+    Raises:
+        InputError: Their frames are not parts of one evenly spaced range.
+    """
+    known, rows = np.unique(np.concatenate([item.index for item in headers]), return_index=True)
+    steps = {item.frame_range.step for item in headers}
+    index = np.arange(known[0], known[-1] + 1, min(steps))
+    problem = "the sequences of a scene use different frames"
+    remedy = "give them the same step, and first frames that are a whole number of steps apart"
+    check(len(steps) == 1 and np.isin(known, index).all(), "frames", problem, remedy)
+    time = np.interp(index, known, np.concatenate([item.time for item in headers])[rows])
+    return FramesHeader(
+        index, time, headers[0].video, CropTransform((0, 0, *headers[0].video.size))
+    )
 
 
 def frame_rate(times: Times) -> float:

@@ -132,8 +132,8 @@ class EstimateSettings(Model):
     error_mm: PoseError | None = key(
         None,
         "the [usual MPJPE](../docs/own-estimates.md#the-error-of-your-pose) of the pose. The "
-        "smaller it is, the less the guided method changes the pose. By default, it is 60, and 110 "
-        "for MediaPipe's pose and for one from keypoints alone",
+        "smaller it is, the less the guided method changes another tool's pose. By default, it is "
+        "60, and 110 for MediaPipe's pose and for one from keypoints alone",
     )
 
     @model_validator(mode="before")

@@ -1,6 +1,7 @@
 """The stage that runs a user's pose model on a video (docs/own-model.md)."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -55,6 +56,8 @@ def run_pose_model(
         for kind, names in skeletons.items()
     }
     values = {kind: np.full((n_frames, len(joints[kind]), 3), np.nan) for kind in joints}
+    # The model may change the working directory.
+    video = Path(video).absolute() if isinstance(video, str | Path) else video
     arguments: list[Any] = [VideoFrames(video, n_frames, fps, progress)]
     if track is not None:
         arguments.append(compute_boxes(track, n_frames))
@@ -77,6 +80,8 @@ def _call_model(
     problem = "it returns a function instead of results"
     check(not callable(results), name, problem, 'in Python, pass build("cpu"), and not build')
     check(isinstance(results, Iterable), name, f"it returns {type(results).__name__}", remedy)
+    is_pair = isinstance(results, tuple) and len(results) == 2 != n_frames
+    check(not is_pair, name, "it returns a tuple for the whole video", "return zip(joints, keypoints)")
     results = iter(results)
     for frame in range(n_frames + 1):
         where = f"{name}, frame {frame}"

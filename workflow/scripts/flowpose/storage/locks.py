@@ -21,7 +21,8 @@ def exclusive(path: Path, *, quiet: bool = False) -> Iterator[None]:
             lock.acquire(blocking=False)
         except Timeout:
             if not quiet:
-                print(f"{path}: waiting for another job that does the same", file=sys.stderr)
+                message = f"Warning: {path}: waiting for another job that does the same"
+                print(message, file=sys.stderr)
             lock.acquire(poll_interval=0.5)
     try:
         yield

@@ -40,16 +40,15 @@ def write_people_table(
         temporary.open("w", newline="", encoding="utf-8") as stream,
     ):
         table = csv.writer(stream, "excel-tab", lineterminator="\n")
-        table.writerow(columns)
+        table.writerow([*columns, "note"])
         for number in np.unique(people.numbers).tolist():
             first, last = people.select_person(number).frames[[0, -1]]
             # The times are rounded outward, so that both frames lie between them.
             start = max(0, math.floor(1000 * people.header.time[first]) - 1) / 1000
             end = (math.ceil(1000 * people.header.time[last]) + 1) / 1000
             name = f"{Path(path).parent.name} {number}"
-            table.writerow(
-                [name, video, "people", file, number, 0, step, start, end, crop and list(crop), fps]
-            )
+            row = [name, video, "people", file, number, 0, step, start, end, crop and list(crop)]
+            table.writerow([*row, fps, "doubtful" if number in people.doubtful else ""])
 
 
 def draw_people(path: File, people: People) -> None:

@@ -99,7 +99,7 @@ def track_people(
     tracked, used = (range(r.start, min(r.stop, len(header.time)), r.step) for r in (tracked, used))
     backward = BackwardTracker(video, fps, networks, header, transform, tracked, used)
     tracks = backward.extend_tracks(tracks)
-    people, doubts = select_people(tracks, header.time, used)
+    people, doubts, doubtful = select_people(tracks, header.time, used)
     problem = f"MediaPipe finds nobody in {len(used)} frames"
     check(people or allow_nobody, video, problem, _REMEDY_FOR_NOBODY)
     _log_people(people, tracks, used.step, doubts)
@@ -114,6 +114,7 @@ def track_people(
         estimator=networks.name,
         ending_at_crossing=tuple(n for n, p in enumerate(people, 1) if p.ends_at_crossing),
         doubts=doubts,
+        doubtful=doubtful,
         thumbnails=thumbnails,
     )
 

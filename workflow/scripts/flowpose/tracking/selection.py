@@ -47,7 +47,7 @@ def is_brief(track: Track, times: VideoTimes, used: range) -> bool:
 
 def select_people(
     tracks: dict[int, Track], times: VideoTimes, used: range
-) -> tuple[list[Identity], str]:
+) -> tuple[list[Identity], str, tuple[int, ...]]:
     """Drop the false positives, group the tracks by person, and sort these by their prominence.
 
     Args:
@@ -56,11 +56,12 @@ def select_people(
         used: The numbers of the frames that have results.
 
     Returns:
-        The people, the main one first, and sentences that say why that one may be no person.
+        The people, the main one first; sentences that say why that one may be no person; and the
+        numbers of those who have only doubtful tracks, counted from 1.
     """
     tracks = {i: track for i, track in tracks.items() if len(track.frames) >= _MIN_FRAMES}
     if not tracks:
-        return [], ""
+        return [], "", ()
     doubts = {i: _find_doubt(track, times, used) for i, track in tracks.items()}
     for i, track in tracks.items():
         message = "track %d lasts from %.2f to %.2f s, and its bones change by %.1f %%"
@@ -79,7 +80,9 @@ def select_people(
         people.append(Identity([tracklets[main]], ends_at_crossing=False))
         doubts[main] = _SWITCHES
     people.sort(key=lambda person: -person.prominence.sum())
-    return people, " ".join(sorted({doubts[p.track_id] for p in people[0].tracklets} - {""}))
+    reasons = [{doubts[piece.track_id] for piece in person.tracklets} for person in people]
+    doubtful = tuple(number for number, own in enumerate(reasons, 1) if all(own))
+    return people, " ".join(sorted(reasons[0] - {""})), doubtful
 
 
 def _find_doubt(track: Track, times: VideoTimes, used: range) -> str:

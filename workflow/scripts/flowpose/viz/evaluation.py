@@ -1,27 +1,21 @@
-"""What the page and the overlay show of the ground truth, the errors and the flow."""
+"""What the page and the overlay show of the ground truth and the errors."""
 
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack
 from dataclasses import dataclass
 
-import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Angle, File, FrameMask, RgbImage
-from flowpose.geometry.frames import FramesHeader
+from flowpose.arrays import Angle, File, FrameMask
 from flowpose.geometry.joint_angles import joint_angles, name_angles, unwrap_degrees
-from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.geometry.skeletons import LIMB_GROUPS, METRO_14, Skeleton, convert_joints
 from flowpose.metrics.metric import Metric, MetricValues, Scores
 from flowpose.metrics.sequence import METRICS_BY_NAME, read_scores, select_series
 from flowpose.pose.kinematics.comparison import PoseComparison
-from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_pose
 from flowpose.storage.truth_file import read_truth
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
-from flowpose.viz.palette import estimate_max_magnitude, flow_to_rgb
 
 # The metrics that get a chart if they have values. The last three need no ground truth.
 _CHART_METRICS = (
@@ -34,8 +28,6 @@ _CHART_METRICS = (
     "pose_detections_px",
     "pose_accel_m_s2",
 )
-# The scale of the flow's colours is chosen from about this many pairs of frames.
-_N_SAMPLE_PAIRS = 50
 
 # The values of METRO_14's joints in each frame. The last row has their mean.
 JointCurves = Float[np.ndarray, "15 T"]
@@ -43,18 +35,16 @@ JointCurves = Float[np.ndarray, "15 T"]
 
 @dataclass(frozen=True)
 class Evaluation:
-    """The ground truth, the scores and the flows of a sequence.
+    """The ground truth and the scores of a sequence.
 
     Attributes:
         truth: The true joints; NaN where they are not known.
         scores: Those of the first estimate, and those of the method if it is another one.
-        flows: The first flow_k.h5, and the last if it is another one. Empty without a flow.
         repairs: What the last refinement has repaired or ignored.
     """
 
     truth: GroundTruth
     scores: Sequence[Scores]
-    flows: Sequence[File]
     repairs: Repairs | None
 
     def compute_true_angles(self, pose: PoseComparison) -> dict[str, Angle]:
@@ -93,40 +83,14 @@ class Evaluation:
                     remarks[t].append(f"{repair}: {', '.join(np.array(names)[flags[t]])}")
         return ["; ".join(frame_remarks) for frame_remarks in remarks]
 
-    def colour_flows(
-        self, header: FramesHeader, pairs: Sequence[int], side: int
-    ) -> Iterator[tuple[list[RgbImage], float]]:
-        """Colour the flows of some pairs of frames, without the motion of the crop.
 
-        Yields:
-            For each pair, an image of each of `flows`, and the magnitude that has the full
-            saturation in all images, in px of the video. An image's longer side has `side` px.
-        """
-        size = [max(1, length * side // max(header.crop.size)) for length in header.crop.size]
-        with ExitStack() as files:
-            streams = [files.enter_context(open_flows(path)) for path in self.flows]
-
-            def read(t: int) -> list[np.ndarray]:
-                flows = (compensate_crop_motion(stream[t], header.crop, t) for stream in streams)
-                # Colouring is slow, so the flow is scaled first.
-                return [cv2.resize(flow, size) / header.scales[t + 1] for flow in flows]
-
-            samples = pairs[:: 1 + len(pairs) // _N_SAMPLE_PAIRS]
-            magnitude = estimate_max_magnitude(flow for t in samples for flow in read(t))
-            for t in pairs:
-                yield [flow_to_rgb(flow / magnitude) for flow in read(t)], magnitude
-
-
-def read_evaluation(
-    pose: File, truth: File, scores: Sequence[File], flows: Sequence[File]
-) -> Evaluation:
+def read_evaluation(pose: File, truth: File, scores: Sequence[File]) -> Evaluation:
     """Read the evaluation of a method's pose.
 
-    Each list has the file of the first estimate and that of the method, which may be the same.
-    `flows` is empty if the method has no flow.
+    `scores` has the file of the first estimate and that of the method, which may be the same.
 
     Raises:
         InputError: A file is missing or damaged.
     """
     results = [read_scores(path) for path in dict.fromkeys(scores)]
-    return Evaluation(read_truth(truth), results, [*dict.fromkeys(flows)], read_pose(pose).repairs)
+    return Evaluation(read_truth(truth), results, read_pose(pose).repairs)

@@ -1,19 +1,20 @@
-"""The video of a sequence with its pose before and after, and with an evaluation also its flow."""
+"""The video with the poses before and after a method, and perhaps with the flows beside it."""
 
 from collections.abc import Iterator
-from itertools import chain, combinations
+from itertools import combinations, repeat, tee
 from typing import TYPE_CHECKING
 
 import cv2
 import numpy as np
 from jaxtyping import Bool, Float
 
-from flowpose.arrays import File, JointMask, Pixels, Points2D, RgbImage
+from flowpose.arrays import Box, File, Pixels, Points2D, RgbImage, Size
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, is_in_image
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import FLOW_BONES, HIPS, METRO_14, WITH_FEET
 from flowpose.geometry.vectors import mask_points
 from flowpose.pose.kinematics.comparison import PoseComparison
+from flowpose.pose.kinematics.scene import Scene
 from flowpose.video.encoding import compute_slowdown, create_video
 from flowpose.video.source import VideoSource
 from flowpose.viz import palette
@@ -21,11 +22,14 @@ from flowpose.viz.palette import COLOURS, WHITE, draw_lines, shade, to_rgb
 
 if TYPE_CHECKING:
     from flowpose.viz.evaluation import Evaluation
+    from flowpose.viz.flow_panels import FlowPanels
 
 # The longer side of the video: about as large as the page shows it. More takes longer to encode.
 _MAX_SIDE_PX = 720
 # OpenCV's face and scale for labels.
-_FONT = cv2.FONT_HERSHEY_SIMPLEX, 0.6
+_FONT = cv2.FONT_HERSHEY_SIMPLEX, 0.5
+_LINE_PX = 20
+_LEGEND = {"truth": "ground truth", "before": "first estimate", "after": "refined"}
 # Frames are skipped as long as the playback keeps this rate, which looks fluid.
 _MIN_PLAYBACK_HZ = 24
 # The width of the lines, relative to the size of the person.
@@ -33,7 +37,7 @@ _LINE_WIDTH_FRACTION = 1 / 120
 
 # Each foot is a triangle.
 _FEET = zip(*map(WITH_FEET.sides, ("ankle", "heel", "toe")), strict=True)
-_BONES = np.array([HIPS, *FLOW_BONES, *(bone for foot in _FEET for bone in combinations(foot, 2))])
+BONES = np.array([HIPS, *FLOW_BONES, *(bone for foot in _FEET for bone in combinations(foot, 2))])
 # The joints of each side, by its colour. Their names begin with "r_" or "l_".
 _SIDES = {
     shade(COLOURS["after"], side): np.char.startswith(WITH_FEET.joints, f"{side[0]}_")
@@ -44,43 +48,106 @@ _SIDES = {
 def write_overlay(
     path: File,
     video: VideoSource,
-    pose: PoseComparison,
+    scene: Scene,
     *,
     title: str,
+    flows: "FlowPanels | None" = None,
     evaluation: "Evaluation | None" = None,
-) -> None:
-    """Write overlay.mp4: the video with the first estimate, and the visible refined joints.
+) -> list[Box]:
+    """Write overlay.mp4: the video with the first estimates, and the visible refined joints.
 
-    A video with a high frame rate is played in slow motion. An evaluation adds the ground truth
-    and the flows.
+    A video with a high frame rate is played in slow motion. An evaluation adds the ground truth.
+
+    Returns:
+        Where the video and each of the flows are in the overlay, px.
 
     Raises:
-        InputError: The video is missing, or is not the one that the pose was estimated from.
+        InputError: The video is missing, or is not the one that the poses were estimated from.
     """
-    header = pose.header
+    header = scene.header
     info = header.video
     slowdown = compute_slowdown(info.fps)
     step = max(1, int(info.fps / slowdown / _MIN_PLAYBACK_HZ))
+    if flows and flows.has_background:
+        step = header.frame_range.step
     frames = range(int(header.index[0]), int(header.index[-1]) + 1, step)
     time = np.interp(frames, header.index, header.time)
     # When each frame begins, and when the last one ends.
     playback_time = slowdown * (np.append(time, time[-1] + step / info.fps) - time[0])
     rate = len(time) / playback_time[-1]
 
-    joints = _resample_joints(pose.after.joints_2d, header, frames)
-    visible = resample_linear(pose.visible.astype(float), header.time, time) >= 0.5
-    images = _read_frames(video, info, frames)
-    images = _add_refined_pose(images, info, joints, visible & is_in_image(joints, info.size))
-    images = _add_compared_poses(images, pose, evaluation, frames)
-    if evaluation and evaluation.flows:
-        images = _add_flows(images, evaluation, header, frames, _MAX_SIDE_PX // 2)
+    size = _choose_size(info)
+    images, boxes = video.read_images(info, frames, size), [(0, 0, *size)]
+    panels: Iterator[list[RgbImage]] = repeat([])
+    if flows:
+        boxes += flows.arrange(size)
+        images, originals = tee(images)
+        panels = flows.colour(frames, originals, boxes[1][2:])
+    people = [_Person(pose, frames, size, evaluation) for pose in scene.poses.values()]
+    legend = dict.fromkeys(series for person in people for series in person.series)
+    left, top, width, height = boxes[-1]
+    total = max(size[0], left + width), max(size[1], top + height)
+    total = total[0] + total[0] % 2, total[1] + total[1] % 2
+    canvas, fast = np.full((*total[::-1], 3), 255, np.uint8), evaluation is None
+    views = [canvas[y : y + height, x : x + width] for x, y, width, height in boxes]
+    with create_video(
+        path, total, rate, title=title, threads=video.threads, fast=fast
+    ) as add_frame:
+        for t, (image, coloured) in enumerate(zip(images, panels, strict=False)):
+            for view, content in zip(views, [image, *coloured], strict=True):
+                view[:] = content
+            for person, label in zip(people, scene.labels, strict=True):
+                person.draw(views[0], t, label if len(people) > 1 else "")
+            for line, series in enumerate(legend, 1):
+                corner = 0, max(0, size[1] - line * _LINE_PX)
+                _draw_label(views[0], _LEGEND[series], COLOURS[series], corner)
+            for view, name in zip(views[1:], flows.titles if flows else [], strict=True):
+                _draw_label(view, name)
+            add_frame(canvas, playback_time[t], playback_time[t + 1])
+    return boxes
 
-    first = next(images)
-    size = first.shape[1], first.shape[0]
-    fast = evaluation is None
-    with create_video(path, size, rate, title=title, threads=video.threads, fast=fast) as add_frame:
-        for t, image in enumerate(chain([first], images)):
-            add_frame(image, playback_time[t], playback_time[t + 1])
+
+class _Person:
+    """One person's joints in some frames of the video, in px of an image with this size.
+
+    Attributes:
+        series: Those of "truth", "before" and "after" that need a legend.
+    """
+
+    def __init__(
+        self, pose: PoseComparison, frames: range, size: Size, evaluation: "Evaluation | None"
+    ) -> None:
+        header = pose.header
+        is_present = (header.index[0] <= np.array(frames)) & (np.array(frames) <= header.index[-1])
+
+        def convert(joints: Points2D) -> np.ndarray:
+            resampled = mask_points(_resample_joints(joints, header, frames), is_present[:, None])
+            return np.asarray((resampled + 0.5) * np.divide(size, header.video.size) - 0.5)
+
+        thin = {}
+        if evaluation:
+            thin["truth"] = header.crop.to_video(evaluation.truth.metro_joints_2d())
+        if pose.is_refined:
+            is_shown = pose.estimated[:, None] & pose.visible.any(0)
+            thin["before"] = mask_points(pose.before.joints_2d, is_shown)[:, : len(METRO_14)]
+        self._thin = {name: convert(item) for name, item in thin.items() if np.isfinite(item).any()}
+        self.series = [*self._thin, "after"] if pose.is_refined else list(self._thin)
+        self._joints = convert(pose.after.joints_2d)
+        time = np.interp(frames, header.index, header.time)
+        visible = resample_linear(pose.visible.astype(float), header.time, time) >= 0.5
+        self._visible = visible & is_in_image(self._joints, size)
+
+    def draw(self, image: RgbImage, t: int, label: str) -> None:
+        """Draw the refined pose, the others as thin lines, and any label above them."""
+        joints, visible = self._joints[t], self._visible[t]
+        if visible.any():
+            _draw_skeleton(image, joints, visible)
+        for series, points in self._thin.items():
+            draw_lines(image, points[t, [HIPS, *FLOW_BONES]], COLOURS[series], 1)
+            draw_lines(image, points[t, :, None], COLOURS[series], 4)
+        if label and visible.any():
+            x, y = joints[visible][joints[visible, 1].argmin()].astype(int).tolist()
+            _draw_label(image, label, COLOURS["after"], (x, max(0, y - 2 * _LINE_PX)))
 
 
 def _resample_joints(
@@ -92,95 +159,31 @@ def _resample_joints(
     return resample_cubic(joints, header.time, np.interp(frames, header.index, header.time))
 
 
-def _read_frames(video: VideoSource, info: VideoInfo, frames: range) -> Iterator[RgbImage]:
-    """Yield frames of a video in the size of the overlay."""
+def _choose_size(info: VideoInfo) -> Size:
+    """Choose the width and the height of the video in the overlay, px."""
     scaled = CropTransform.from_video_size(info.size, None, None, _MAX_SIDE_PX, info.aspect)
     width, height = scaled.size
     # H.264 needs even sides.
-    yield from video.read_images(info, frames, (width - width % 2, height - height % 2))
+    return width - width % 2, height - height % 2
 
 
-def _add_refined_pose(
-    images: Iterator[RgbImage], info: VideoInfo, joints: Points2D, visible: JointMask
-) -> Iterator[RgbImage]:
-    """Draw the visible joints, which are in px of the video."""
-    for t, image in enumerate(images):
-        scale = np.divide(image.shape[1::-1], info.size)
-        if visible[t].any():
-            _draw_skeleton(image, (joints[t] + 0.5) * scale - 0.5, visible[t])
-        yield image
-
-
-def _draw_label(image: RgbImage, text: str, colour: str = palette.BLACK, line: int = 0) -> None:
-    """Write a text on white into one of the lines at the top left of an image."""
-    (width, height), _ = cv2.getTextSize(text, *_FONT, 1)
-    top = line * (height + 12)
-    image[top : top + height + 12, : width + 12] = 255
-    cv2.putText(image, text, (6, top + height + 4), *_FONT, to_rgb(colour))
+def _draw_label(
+    image: RgbImage, text: str, colour: str = palette.BLACK, corner: tuple[int, int] = (0, 0)
+) -> None:
+    """Write a text on white, with this upper left corner in px."""
+    (x, y), ((width, _), _) = corner, cv2.getTextSize(text, *_FONT, 1)
+    image[y : y + _LINE_PX, x : x + width + 10] = 255
+    cv2.putText(image, text, (x + 5, y + _LINE_PX - 6), *_FONT, to_rgb(colour))
 
 
 def _draw_skeleton(image: RgbImage, joints: Pixels, visible: Bool[np.ndarray, "J"]) -> None:
     """Draw the visible joints, and the bones between them in the colour of their side."""
     width = max(2, round(_LINE_WIDTH_FRACTION * np.ptp(joints[visible], axis=0).max()))
     # Not every pose has feet.
-    bones = _BONES[_BONES.max(1) < len(visible)]
+    bones = BONES[BONES.max(1) < len(visible)]
     bones = bones[visible[bones].all(1)]
     # Without an outline, blue is hard to see on dark clothes. Bones between the sides stay white.
     draw_lines(image, joints[bones], WHITE, width + 2)
     for colour, is_of_side in _SIDES.items():
         draw_lines(image, joints[bones[is_of_side[bones].all(1)]], colour, width)
     draw_lines(image, joints[visible, None], WHITE, 2 * width)
-
-
-def _add_compared_poses(
-    images: Iterator[RgbImage], pose: PoseComparison, evaluation: "Evaluation | None", frames: range
-) -> Iterator[RgbImage]:
-    """Draw the ground truth and the first estimate as thin lines, with a legend."""
-    bones = np.array([HIPS, *FLOW_BONES])
-    # Each has a label and a colour.
-    poses = {}
-    if evaluation:
-        true = pose.header.crop.to_video(evaluation.truth.metro_joints_2d())
-        poses["ground truth", COLOURS["truth"]] = true
-    if pose.is_refined:
-        first = mask_points(pose.before.joints_2d, pose.estimated[:, None] & pose.visible.any(0))
-        poses["first estimate", COLOURS["before"]] = first[:, : len(METRO_14)]
-    poses = {
-        style: _resample_joints(joints, pose.header, frames)
-        for style, joints in poses.items()
-        if np.isfinite(joints).any()
-    }
-    for t, image in enumerate(images):
-        scale = np.divide(image.shape[1::-1], pose.header.video.size)
-        for line, ((label, colour), joints) in enumerate(poses.items()):
-            points = (joints[t] + 0.5) * scale - 0.5
-            draw_lines(image, points[bones], colour, 1)
-            draw_lines(image, points[:, None], colour, 4)
-            _draw_label(image, label, colour, line)
-        yield image
-
-
-def _add_flows(
-    images: Iterator[RgbImage],
-    evaluation: "Evaluation",
-    header: FramesHeader,
-    frames: range,
-    side: int,
-) -> Iterator[RgbImage]:
-    """Put the flows in squares of `side` px below a wide image, or beside a tall one."""
-    pairs = np.searchsorted(header.index[1:-1], frames, "right").tolist()
-    titles = ["flow before", "flow after"] if len(evaluation.flows) > 1 else ["flow"]
-    wheel = palette.render_colour_wheel(side // 6)
-    coloured = evaluation.colour_flows(header, pairs, side)
-    for image, (flows, magnitude) in zip(images, coloured, strict=False):
-        height, width, _ = image.shape
-        corners = [(height, n * side) if width > height else (n * side, width) for n in range(2)]
-        size = np.maximum((height, width), np.add(corners[-1], side))
-        canvas = np.full((*(size + size % 2), 3), 255, np.uint8)
-        canvas[:height, :width] = image
-        for (top, left), title, flow in zip(corners, titles, flows, strict=False):
-            square = canvas[top : top + side, left : left + side]
-            square[: flow.shape[0], : flow.shape[1]] = flow
-            square[-len(wheel) :, -len(wheel) :] = wheel
-            _draw_label(square, f"{title} (wheel: {magnitude:.3g} px)")
-        yield canvas

@@ -1,4 +1,4 @@
-"""A page for the browser: the overlay, and the angles and errors under the same time cursor."""
+"""A page for the browser: the video, the flows, the 3D poses and the curves, on one timeline."""
 
 import base64
 import html
@@ -9,47 +9,65 @@ from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import cv2
 import numpy as np
 
 from flowpose import __version__
 from flowpose.arrays import Angle, File, FrameMask
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import METRO_14
+from flowpose.geometry.vectors import mask_points
 from flowpose.pose.kinematics.comparison import PoseComparison
+from flowpose.pose.kinematics.scene import Scene
 from flowpose.storage.atomic import write_text
 from flowpose.video.encoding import compute_slowdown
 from flowpose.video.source import VideoSource
-from flowpose.viz.overlay import write_overlay
-from flowpose.viz.palette import COLOURS, format_joint, shade
-from flowpose.viz.summary import summarise
+from flowpose.viz.overlay import BONES, write_overlay
+from flowpose.viz.palette import COLOURS, format_joint, render_colour_wheel, shade
+from flowpose.viz.summary import summarise, summarise_scene
 
 if TYPE_CHECKING:
     from flowpose.viz.evaluation import Evaluation
+    from flowpose.viz.flow_panels import FlowPanels
 
 # A larger video is not copied into the page, and has to stay beside it. This is about two minutes.
 _MAX_EMBEDDED_BYTES = 20_000_000
+_WHEEL_PX = 72
 
 
 def draw_page(
     page: File,
     overlay: File,
-    pose: PoseComparison,
+    scene: Scene,
     video: VideoSource,
     *,
     title: str,
     method: str = "",
+    flows: "FlowPanels | None" = None,
     evaluation: "Evaluation | None" = None,
 ) -> None:
     """Write overlay.mp4, and then page.html, which needs no network.
 
-    Both must be in the same folder. An evaluation adds the ground truth, the flows and the errors.
+    Both must be in the same folder. An evaluation adds one person's ground truth and errors.
     `method` is a sentence that says how the pose was computed.
 
     Raises:
         InputError: The video is missing, or is not the one that the pose was estimated from.
     """
-    write_overlay(overlay, video, pose, title=title, evaluation=evaluation)
-    data = _collect_data(pose, evaluation)
+    panels = write_overlay(overlay, video, scene, title=title, flows=flows, evaluation=evaluation)
+    poses = list(scene.poses.values())
+    data = {
+        "time": scene.header.time.round(4).tolist(),
+        "slowdown": compute_slowdown(scene.header.video.fps),
+        "panels": panels,
+        "people": [
+            {"label": label, **_collect_person(pose, scene, evaluation)}
+            for label, pose in zip(scene.labels, poses, strict=True)
+        ],
+        "camera": (100 * poses[0].camera_to_world[:3, 3]).round().tolist(),
+        "evaluation": _collect_errors(poses[0], evaluation) if evaluation else None,
+    }
+    wheel = cv2.imencode(".png", render_colour_wheel(_WHEEL_PX)[..., ::-1])[1].tobytes()
     fragments = COLOURS | {
         "title": html.escape(title),
         "version": __version__,
@@ -58,7 +76,9 @@ def draw_page(
         # `</` in a text would end the script element.
         "data": json.dumps(data, allow_nan=False, separators=(",", ":")).replace("<", "\\u003c"),
         "video": _link_video(Path(overlay)),
-        "summary": html.escape(" ".join(summarise(pose))),
+        "summary": html.escape(" ".join(summarise_scene(scene))),
+        "wheel": "data:image/png;base64," + base64.b64encode(wheel).decode(),
+        "magnitude": f"{flows.magnitude_px:.3g}" if flows else "",
     }
     template = Path(__file__).with_suffix(".html").read_text("utf-8")
     write_text(page, re.sub(r"{{(\w+)}}", lambda match: fragments[match[1]], template))
@@ -71,17 +91,22 @@ def _link_video(path: Path) -> str:
     return "data:video/mp4;base64," + base64.b64encode(path.read_bytes()).decode()
 
 
-def _collect_data(pose: PoseComparison, evaluation: "Evaluation | None") -> dict:
-    """Collect what the script of the page gets as the variable `page`."""
+def _collect_person(pose: PoseComparison, scene: Scene, evaluation: "Evaluation | None") -> dict:
+    """Collect the joints and the angles in a person's own frames. They begin at `first`."""
     angles = {"truth": evaluation.compute_true_angles(pose)} if evaluation else {}
     if pose.is_refined:
         angles["before"] = name_angles(pose.angles(pose.before))
     angles["after"] = name_angles(pose.angles(pose.after))
+    names, bones = pose.skeleton.joints, BONES[BONES.max(1) < len(pose.skeleton)].tolist()
+    # Whole centimetres would make a resting person tremble.
+    joints_cm = 100 * mask_points(pose.joints_world, pose.estimated[:, None])
     return {
-        "time": pose.header.time.round(4).tolist(),
-        "slowdown": compute_slowdown(pose.header.video.fps),
+        "first": int(np.searchsorted(scene.header.index, pose.header.index[0])),
+        "summary": " ".join(summarise(pose)[1:]),
+        "joints": _to_list(joints_cm, 1),
+        "hidden": [np.flatnonzero(~row).tolist() for row in pose.visible],
+        "bones": [[a, b, names[a][:2] == names[b][:2] == "l_"] for a, b in bones],
         "angles": _group_angles(angles, name_angles(pose.uncertain)),
-        "evaluation": _collect_errors(pose, evaluation) if evaluation else None,
     }
 
 

@@ -6,11 +6,24 @@ from flowpose.arrays import FrameMask, Values
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import LIMBS
 from flowpose.pose.kinematics.comparison import PoseComparison
+from flowpose.pose.kinematics.scene import Scene
 
 # A shorter gap is not worth mentioning.
 _MIN_GAP_S = 0.25
 # More gaps than this are only counted, so that the sentence stays short.
 _MAX_LISTED_GAPS = 2
+
+
+def summarise_scene(scene: Scene) -> list[str]:
+    """Say who is shown. A single person gets the sentences of `summarise`."""
+    first, *others = scene.poses.values()
+    if not others:
+        return summarise(first)
+    *labels, last = scene.labels
+    sentences = [f"This page shows the people {', '.join(labels)} and {last}."]
+    if (n_left_out := first.track.n_other_people - len(others)) > 0:
+        sentences.append(f"people.png has {n_left_out} more.")
+    return [*sentences, "The distances between them are right only if their heights are."]
 
 
 def summarise(pose: PoseComparison) -> list[str]:

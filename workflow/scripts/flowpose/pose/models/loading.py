@@ -1,8 +1,9 @@
 """Building a user's pose model on a device."""
 
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, chdir, contextmanager
 from importlib.util import find_spec
+from pathlib import Path
 from typing import Any
 
 from flowpose._utils.user_code import allow_imports, explain_errors, load_function
@@ -29,13 +30,16 @@ def open_model(
         InputError: The function is missing, fails, or returns no callable.
     """
     if not isinstance(model, str):
+        check(not weights, "weights", "no effect, as the model is built already")
         yield model
         return
     with allow_imports(model.rpartition(":")[0]), ExitStack() as stack:
+        # Research code often changes the working directory. This changes it back at the end.
+        stack.enter_context(chdir("."))
+        paths = [str(Path(weights).absolute())] if weights else []
         device = _reserve_device(device, stack)
         with explain_errors(model):
-            build = load_function(model, model)
-            built = build(device, str(weights)) if weights else build(device)
+            built = load_function(model, model)(device, *paths)
         problem = f"expected it to return a function of the frames, found {type(built).__name__}"
         check(callable(built), model, problem)
         yield built

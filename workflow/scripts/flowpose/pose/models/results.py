@@ -9,7 +9,7 @@ from jaxtyping import Float
 from flowpose._utils.tensors import to_numpy
 from flowpose.errors import check
 from flowpose.geometry.skeletons import Skeleton
-from flowpose.geometry.vectors import is_finite
+from flowpose.geometry.vectors import is_finite, norm
 from flowpose.readers.npz import as_float_array
 from flowpose.types.estimates import HEATMAP_PEAKS, clip_confidence, is_detected
 
@@ -37,6 +37,8 @@ def parse_result(
     """
     if isinstance(result, tuple) and len(result) == 2:
         parts = {"pose": result[0], "keypoints": result[1]}
+        are_scores = to_numpy(result[1], where).ndim == 1
+        check(not are_scores, where, "a tuple means (joints, keypoints)", "put the scores in a third column")
     else:
         problem = f"expected the tuple (joints, keypoints), found {type(result).__name__}"
         check(result is None or len(skeletons) == 1, where, problem)
@@ -56,10 +58,15 @@ def _parse_pose(values: np.ndarray, n_joints: int, where: str) -> Float[np.ndarr
     joints = as_float_array(values, where, n_joints, 3)
     known = joints[is_finite(joints)]
     # Some tools put all joints on one point where they have found nobody.
-    if len(known) and (extent := np.ptp(known, axis=0).max()):
-        problem = f"the person is {extent:.4g} m in size"
+    if len(known) and (extent := _measure_size(known)):
+        problem = f"the person is about {extent:.4g} m in size"
         check(_MIN_EXTENT_M < extent < _MAX_EXTENT_M, where, problem, "convert the joints to m")
     return joints
+
+
+def _measure_size(joints: Float[np.ndarray, "n 3"]) -> float:
+    """Roughly measure a person's height, whatever a few outliers do."""
+    return 4 * float(np.median(norm(joints - np.median(joints, axis=0))))
 
 
 def _parse_keypoints(values: np.ndarray, n_joints: int, where: str) -> Float[np.ndarray, "K 3"]:

@@ -1,0 +1,43 @@
+"""The key `people`: a sequence for each person whom an earlier run has found in a video."""
+
+import csv
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from planning.configuration import TRUTH_KEYS, Config
+
+Entries = dict[str, dict[str, Any]]
+
+
+def add_people(
+    entries: Mapping[str, dict[str, Any]], config: Config
+) -> tuple[Entries, dict[str, str]]:
+    """Add the other people of each video. If person 1 is the sequence `my`, person 2 is `my+2`.
+
+    A sequence that chooses its `person`, or that has no people.tsv yet, stays alone.
+
+    Returns:
+        The keys of all sequences, and the reason for each one that is left out.
+    """
+    sequences, left_out = Entries(), {}
+    for name, entry in entries.items():
+        sequences[name] = entry
+        table = Path(config.folder, name, "people.tsv")
+        if not table.exists() or config.settings_for(entry).person != "largest":
+            continue
+        with table.open(encoding="utf-8", newline="") as file:
+            rows = list(csv.DictReader(file, dialect="excel-tab"))
+        numbers = [int(row["person"]) for row in rows]
+        # A doubtful person is better than an empty page.
+        certain = [int(row["person"]) for row in rows if row.get("note") != "doubtful"] or [1]
+        shared = {key: value for key, value in entry.items() if key not in TRUTH_KEYS}
+        for number in numbers:
+            own_name = name if number == 1 else f"{name}+{number}"
+            tracks = {"format": "people", "file": str(table.with_suffix(".h5")), "person": number}
+            sequences.setdefault(own_name, shared | {"person": number, "tracks": tracks})
+            if number not in certain:
+                left_out[own_name] = "may be no person"
+            elif number not in certain[: config.people]:
+                left_out[own_name] = f"beyond the limit people={config.people}"
+    return sequences, left_out

@@ -1,0 +1,53 @@
+"""What the jobs write to stderr. It would break the progress bar, so it goes to a file."""
+
+import os
+import re
+import sys
+import tempfile
+from collections import deque
+from pathlib import Path
+
+# A line of tqdm, after the name of its job: a percentage, or a count if the total is unknown.
+_BAR = re.compile(r"(\w+)[^:]*: +(?:(\d+%)\||(\d+)[a-z]+ \[)")
+# The last call of a traceback, and its exception.
+_EXCEPTION = re.compile(r'^  File "(.*)", line \d+.*\n    (.*)\n(?:    .*\n)*(\w.*)', re.MULTILINE)
+_MAX_KEPT_LINES, _MAX_SHOWN_LINES = 200, 5
+
+
+class JobOutput:
+    """Redirects the stderr of all later child processes. `sys.stderr` stays on the terminal.
+
+    Attributes:
+        progress: How far the latest job of each rule is, such as "40%".
+    """
+
+    def __init__(self) -> None:
+        self.progress: dict[str, str] = {}
+        self._other_lines: deque[str] = deque(maxlen=_MAX_KEPT_LINES)
+        descriptor, name = tempfile.mkstemp(prefix="flowpose-")
+        self._reader = Path(name).open(errors="replace")  # noqa: SIM115
+        Path(name).unlink()
+        sys.stderr = os.fdopen(os.dup(2), "w", buffering=1, errors="backslashreplace")
+        os.dup2(descriptor, 2)
+        os.environ["FLOWPOSE_PROGRESS"] = "1"
+
+    def read_warnings(self) -> list[str]:
+        """Read all new lines, and return those that are flowpose's warnings."""
+        warnings = []
+        for line in filter(str.strip, self._reader.read().splitlines()):
+            if line.startswith("Warning: "):
+                warnings.append(line)
+            elif bar := _BAR.match(line):
+                self.progress[bar[1]] = bar[2] or bar[3]
+            else:
+                self._other_lines.append(line)
+        return warnings
+
+    def explain_failure(self) -> str:
+        """Return the last exception with its line of code, or else the last lines."""
+        if exceptions := _EXCEPTION.findall("\n".join(self._other_lines)):
+            file, code, message = exceptions[-1]
+            # Snakemake runs a copy of a script, which has a prefix and other line numbers.
+            name = re.sub(r"^tmp\w+\.", "", Path(file).name)
+            return f"{message}\n    {name}: {code}"
+        return "\n".join(list(self._other_lines)[-_MAX_SHOWN_LINES:])
