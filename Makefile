@@ -17,7 +17,7 @@ table: .venv/workflow ## Install flowpose and run the demo, or CONFIG=study.yaml
 
 # The first call finds the people. If some videos or people fail, the workflow writes a config that
 # excludes them to FLOWPOSE_FAILED, and the others are finished.
-video: .venv/pose ## Show the flow and the poses in VIDEO=my.mp4, or in a folder.
+video: .venv/pose ## Show the flow and the poses in VIDEO=my.mp4 or a folder.
 	$(if $(VIDEO),,$(error name a video or a folder: make video VIDEO=my.mp4))
 	@export FLOWPOSE_FAILED="$$(mktemp)"; trap 'rm "$$FLOWPOSE_FAILED"' EXIT; echo {} > "$$FLOWPOSE_FAILED"; \
 	run() { $(CALM) $$1 --configfile $(CONFIG) "$$FLOWPOSE_FAILED" --config "video=$$VIDEO" people=5 $(ALL_KEYS); }; \

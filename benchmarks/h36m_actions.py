@@ -141,8 +141,8 @@ def score(recording: Recording, network: nn.Module) -> Iterator[dict[str, object
             "subject": recording.subject,
             "action": recording.action,
             "method": method,
-            "mpjpe_mm": flowpose.mpjpe(pose.joints_3d, limbs).mean(),
-            "pa_mpjpe_mm": flowpose.pa_mpjpe(pose.joints_3d, limbs).mean(),
+            "mpjpe_mm": np.nanmean(flowpose.mpjpe(pose.joints_3d, limbs)),
+            "pa_mpjpe_mm": np.nanmean(flowpose.pa_mpjpe(pose.joints_3d, limbs)),
         }
 
 

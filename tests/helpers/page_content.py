@@ -6,12 +6,14 @@ import numpy as np
 from far_poses import far_pose
 from video_files import write_video
 
+from flowpose.flow.adaptation.whole_image import open_person_flows
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.metrics.metric import MetricValues
 from flowpose.metrics.pose import score_pose
 from flowpose.metrics.sequence import write_scores
 from flowpose.pose.kinematics.comparison import read_pose_comparison
+from flowpose.pose.kinematics.scene import make_scene
 from flowpose.storage.flow_file import write_flows
 from flowpose.storage.pose_file import write_pose
 from flowpose.storage.truth_file import write_truth
@@ -19,6 +21,7 @@ from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, RefinedPose, Repairs
 from flowpose.video.source import VideoSource
 from flowpose.viz.evaluation import read_evaluation
+from flowpose.viz.flow_panels import FlowPanels
 from flowpose.viz.page import draw_page
 
 N, WIDTH, HEIGHT = 6, 320, 240
@@ -79,8 +82,7 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
 
 def evaluate(files):
     """Read the evaluation of these files."""
-    others = {name: path for name, path in files.items() if name != "poses"}
-    return read_evaluation(files["poses"][-1], **others)
+    return read_evaluation(files["poses"][-1], files["truth"], files["scores"])
 
 
 def write_grey_video(folder):
@@ -92,7 +94,9 @@ def draw_results(folder, files):
     """Write overlay.mp4 and page.html for these files and a grey video. Return the page's path."""
     pose = read_pose_comparison(files["poses"][0], files["poses"][-1])
     page, overlay = folder / "page.html", folder / "overlay.mp4"
-    draw_page(
-        page, overlay, pose, write_grey_video(folder), title=TITLE, evaluation=evaluate(files)
-    )
+    scene, video = make_scene({"a": pose}), write_grey_video(folder)
+    versions = ([file] for file in files["flows"])
+    with open_person_flows(files["poses"][:1], files["poses"][-1:], *versions) as people:
+        flows = FlowPanels(people, has_background=False) if files["flows"] else None
+        draw_page(page, overlay, scene, video, title=TITLE, flows=flows, evaluation=evaluate(files))
     return page

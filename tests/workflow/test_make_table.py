@@ -1,29 +1,43 @@
-"""`make table` is calm, and a report works after it."""
+"""`make table` and `make video` are calm, and each failure ends with its reason."""
 
+import json
+import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
+import time
 from pathlib import Path
 
+import cv2
+import numpy as np
 import pytest
 from forked_snakemake import run_snakemake
-from toy import ONE_THREAD, ROOT
+from toy import ROOT, use_spots
+from video_files import write_video
 
 pytestmark = pytest.mark.slow
 
 
-def make_table(project):
-    """Run `make table` with the packages of the tests. Return its exit code and its lines."""
+def start_make(project, *arguments):
+    """Start make with the packages of the tests."""
     for name in ("Makefile", "maintainers.mk"):
         shutil.copy(ROOT / name, project.folder)
-    options = " ".join(["--configfile", project.configfile, *ONE_THREAD])
-    variables = [f"BIN={Path(sys.executable).parent}", f"CONFIG={options}", "CORES=2"]
-    command = ["make", "--no-print-directory", "--old-file=.venv/workflow", "table", *variables]
-    done = subprocess.run(
-        command, cwd=project.folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False
-    )
-    return done.returncode, done.stdout.decode().strip().split("\n")
+    command = ["make", "--no-print-directory", "--old-file=.venv/workflow", "--old-file=.venv/pose"]
+    command += [f"BIN={Path(sys.executable).parent}", "CORES=2", *arguments]
+    pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+    return subprocess.Popen(command, cwd=project.folder, start_new_session=True, **pipes)
+
+
+def finish(process):
+    """Return the exit code of make, and its lines."""
+    lines = process.communicate(timeout=600)[0].decode().strip().split("\n")
+    return process.returncode, lines
+
+
+def make_table(project):
+    return finish(start_make(project, "table", f"CONFIG={project.configfile}"))
 
 
 def test_a_run_has_one_bar_its_table_and_two_paths(project):
@@ -65,3 +79,83 @@ def test_a_run_that_cannot_start_says_why(project):
     (project.folder / "results/table.csv").unlink()
     code, lines = make_table(project)
     assert code != 0 and "--unlock" in " ".join(lines), lines
+
+
+def test_an_error_of_yaml_has_its_file_and_line(project):
+    (project.folder / "config/config.yaml").write_text("dataset: a\nframes: {step: 2\nfps: 3\n")
+    for config in ("", "config/config.yaml"):
+        code, lines = finish(start_make(project, "table", f"CONFIG={config}"))
+        assert code and len(lines) < 5, lines
+        assert re.search("config/config.yaml, line 3: not valid YAML: .* from line 2", lines[-2])
+
+
+@pytest.mark.parametrize(
+    ("before", "within", "reason"),
+    [
+        ("import nmpy", "pass", "No module named 'nmpy'\n    filter_pose.py: import nmpy"),
+        ("os.kill(os.getpid(), 9)", "pass", r"filter_pose: ended by a signal \(Killed"),
+        ("", "os.kill(os.getpid(), 9)", "killed, probably because the machine ran out of memory"),
+        ("", "os.kill(os.getpid(), 4)", "crashed: Illegal instruction"),
+        ("exit()", "pass", "MissingOutputException in rule filter_pose"),
+    ],
+)
+def test_a_job_without_an_error_in_its_log_has_a_reason_below_the_bar(
+    project, before, within, reason
+):
+    project.keep_only("right")
+    script = f"import os, jobs\n{before}\nwith jobs.job(snakemake):\n    {within}\n"
+    (project.folder / "workflow/scripts/filter_pose.py").write_text(script)
+    code, lines = make_table(project)
+    assert code and len(lines) < 10, lines
+    assert re.search(reason, "\n".join(lines).rpartition(" steps, ")[2]), lines
+
+
+def test_ctrl_c_while_a_job_starts_prints_one_line(project):
+    script = "import time\nopen('started', 'w')\ntime.sleep(100)\n"
+    (project.folder / "workflow/scripts/filter_pose.py").write_text(script)
+    process = start_make(project, "table", f"CONFIG={project.configfile}")
+    while not (project.folder / "started").exists() and process.poll() is None:
+        time.sleep(0.1)
+    os.killpg(process.pid, signal.SIGINT)
+    code, lines = finish(process)
+    assert code and len(lines) <= 4 and lines[-2].startswith("Interrupted. Run the same"), lines
+
+
+def test_everybody_is_in_the_scene_of_a_video_and_one_failure_spares_the_others(project):
+    """One spot rests. A second one enters 2.6 m to its right, in frame 12."""
+    use_spots(project)
+    images = np.zeros((36, 240, 320, 3), np.uint8)
+    images[:, 100:112, 80:92] = images[12:, 100:112, 236:248] = 255
+    (project.folder / "my clips").mkdir()
+    write_video(project.folder / "my clips/two.mkv", images, "ffv1", fps=30)
+    keys = "KEYS='exports=[page.html, pose.coco.json, pose.bvh, pose.trc, whole_flow/flo]'"
+    scene = project.folder / "results/video/two/scene"
+    link = f"Open in a browser: {(scene / 'page.html').resolve().as_uri()}"
+
+    code, lines = finish(start_make(project, "video", "VIDEO=my clips", keys))
+    assert code == 0 and len(lines) <= 15 and lines[-1] == link, lines
+    assert "MB of disk" in lines[1] and "exports=[pose.npz]" in lines[2]
+    assert "shows the people 1 and 2" in (scene / "page.html").read_text()
+    annotations = json.loads((scene / "pose.coco.json").read_text())["annotations"]
+    assert [item["track_id"] for item in annotations] == [1] * 36 + [2] * 24
+    for suffix, columns in (("bvh", slice(0, 3)), ("trc", slice(8, 11))):
+        texts = [(scene / f"{name}.{suffix}").read_text() for name in ("two", "two+2")]
+        hips = np.array([text.splitlines()[-1].split()[columns] for text in texts], float)
+        assert np.linalg.norm(hips[0] - hips[1]) == pytest.approx(2.6, abs=0.3)
+    assert "Frames: 36" in (scene / "two+2.bvh").read_text()
+    flows = sorted(scene.glob("whole_flow/flo/*.flo"))
+    assert len(flows) == 35 and cv2.readOpticalFlow(str(flows[0])).shape == (240, 320, 2)
+    kept = {path.stem: path.stat().st_mtime for path in scene.parent.rglob("*.h5")}
+    assert kept.keys() == {"people", "keypoints", "pose_0", "pose_1", "flow_0", "flow_1"}
+    assert kept["pose_1"] < kept["flow_1"]
+
+    code, lines = finish(start_make(project, "video", "VIDEO=my clips", keys))
+    assert code == 0 and lines[-1] == link and " 1/1 steps" in "".join(lines), lines
+
+    (project.folder / "my clips/bad.mp4").write_text("no video")
+    fault = "    assert snakemake.wildcards.sequence != 'two', 'a fault'\n    refined ="
+    project.edit("workflow/scripts/refine_pose.py", "    refined =", fault)
+    code, lines = finish(start_make(project, "video", "VIDEO=my clips"))
+    assert code and lines[-2] == link, lines
+    assert "not a video" in lines[-4] and "a fault" in lines[-3], lines
+    assert "This page shows person 2" in (scene / "page.html").read_text()

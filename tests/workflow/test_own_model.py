@@ -16,11 +16,12 @@ from flowpose.storage.pose_file import read_pose
 
 # It replays the toy's estimates.
 MODEL = """
-import numpy as np
+import os, numpy as np
 from camera import RIGHT
 
 def build(device, weights):
     assert device == "cpu"
+    os.chdir("config")
     arrays = np.load(weights)
 
     def estimate(frames):
@@ -82,7 +83,7 @@ def test_its_code_weights_and_files_repeat_a_model_but_other_frames_do_not(study
 
     study.edit("camera.py", "1", "2")
     run = study.snakemake()
-    reason = r"mine.py:build, frame 0: IndexError: .*\n    mine.py, line 11: yield arrays"
+    reason = r"mine.py:build, frame 0: IndexError: .*\n    mine.py, line 12: yield arrays"
     assert not run.ok and re.search(rf"\.log: run_pose_model right \S+: {reason}", run.text)
     (study.folder / "weights.npz").unlink()
     assert "weights: weights.npz: no such file" in study.snakemake().text
@@ -194,3 +195,7 @@ def test_a_rule_of_the_users_may_make_an_estimate_and_make_it_again(project):
     np.savez(file, **arrays | {"world_m": 0.9 * arrays["world_m"]})
     run = project.snakemake()
     assert run.ok and (project.read_table()["mpjpe_mm"] != before).all(), run.text
+
+    for path in (file, project.folder / "made/right.npz"):
+        path.unlink()
+    assert not project.snakemake().ok

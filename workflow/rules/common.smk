@@ -157,7 +157,7 @@ def given(path):
 
 def missing_files(w):
     """If no rule can make one, Snakemake silently keeps old results, unless the target needs it."""
-    return dataset.list_missing()
+    return [path for path in dataset.list_missing() if IS_MODULE or dataset.has_rule(path)]
 
 
 def sequences_but(names):

@@ -695,8 +695,8 @@ $defs:
           - type: 'null'
           default: null
           description: the [usual MPJPE](../docs/own-estimates.md#the-error-of-your-pose) of the pose.
-            The smaller it is, the less the guided method changes the pose. By default, it is 60, and
-            110 for MediaPipe's pose and for one from keypoints alone
+            The smaller it is, the less the guided method changes another tool's pose. By default, it
+            is 60, and 110 for MediaPipe's pose and for one from keypoints alone
           title: Error Mm
       title: EstimateSettings
       type: object
@@ -1610,7 +1610,7 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: one video, or a folder of images
+    description: one video, or a folder of images. A folder of videos counts as `videos`
     title: Video
   videos:
     anyOf:
@@ -1798,6 +1798,15 @@ properties:
     default: null
     description: the same for the ground-truth flow
     title: True Flow
+  people:
+    anyOf:
+    - minimum: 1
+      type: integer
+    - type: 'null'
+    default: null
+    description: take [up to this many people](../docs/own-video.md#several-people) of each video, and
+      show them in one scene. `make video` sets it to 5
+    title: People
   exclude:
     default: []
     description: sequences to leave out. The tables name them

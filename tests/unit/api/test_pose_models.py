@@ -71,12 +71,13 @@ def test_a_model_may_leave_gaps_reuse_its_buffer_and_draw_on_the_frames():
     ("result", "message"),
     [
         ((POSES[:1], None), r"pose: expected numbers of shape \(14, 3\), found .* \(1, 14, 3\)"),
-        ((1000 * POSES[0], None), r"pose: the person is 1\d\d\d m in size \(convert"),
-        ((POSES[0] / 1000, None), "pose: the person is 0.001"),
+        ((1000 * POSES[0], None), r"pose: the person is about [12]\d\d\d m in size \(convert"),
+        ((POSES[0] / 1000, None), "pose: the person is about 0.00"),
         (({"joints": POSES[0]}, None), "pose: expected an array of numbers, found dict"),
         ((None, KEYPOINTS[0, :13]), r"keypoints: expected numbers of shape \(14, 2\)"),
         ((None, KEYPOINTS[0] / 500), "keypoints: all coordinates are below 2"),
         ((None, np.insert(KEYPOINTS[0], 2, 90, 1)), "keypoints: expected confidences .* found 90"),
+        ((KEYPOINTS[0], np.ones(14)), "a tuple means"),
         (POSES[0], r"expected the tuple \(joints, keypoints\), found ndarray"),
     ],
 )
@@ -96,6 +97,7 @@ def test_a_wrong_result_stops_the_model_at_its_frame(result, message):
         (iter(POSES[0].tolist, None), ", frame 12: a result, but the video has only 12 frames"),
         ([None] * T, ": no pose in any of the 12 frames"),
         (None, r": it returns NoneType \(yield one"),
+        ((POSES, KEYPOINTS), ": it returns a tuple for the whole video"),
         (print, ": it returns a function"),
     ],
 )

@@ -1,6 +1,7 @@
 """A config that does not fit its files ends the planning. The message names the key."""
 
 import re
+from pathlib import Path
 
 import plans
 import pytest
@@ -56,10 +57,10 @@ def test_an_export_that_no_method_has_is_refused(target, message):
         plan(CONFIG, f"results/toy/right/{target}")
 
 
-def test_a_folder_of_videos_is_not_a_video():
-    message = "video: inputs: a folder without images (for all videos in it: --config videos="
-    with pytest.raises(SystemExit, match=re.escape(message)):
-        plan({"video": "inputs"})
+def test_a_folder_needs_images_or_videos():
+    Path("empty").mkdir()
+    with pytest.raises(SystemExit, match="video: empty: a folder without images or videos"):
+        plan({"video": "empty"})
 
 
 def test_weights_among_the_results_are_refused():

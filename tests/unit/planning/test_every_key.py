@@ -188,8 +188,8 @@ def try_keys(values, places):
     before = {file: describe(dataset, file) for file in list_settings_files(values)}
     for prefix, model in places.items():
         for key, field in list_keys(model):
-            # What `allow_missing` changes depends on the files.
-            if key in (*PARTS, "allow_missing"):
+            # What the last two change depends on the files.
+            if key in (*PARTS, "allow_missing", "people"):
                 continue
             change = nested(prefix + key, choose_value(key, field, dataset))
             try:

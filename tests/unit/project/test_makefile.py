@@ -15,7 +15,7 @@ def make(*arguments):
 
 def list_commands(*targets):
     """What make would run in a new clone."""
-    return make("--dry-run", "--always-make", *targets)
+    return make("--dry-run", "--always-make", "VIDEO=my.mp4", *targets)
 
 
 def test_the_help_fits_on_one_screen():
@@ -35,11 +35,16 @@ def test_make_without_a_target_makes_the_table():
     assert list_commands() == list_commands("table")
 
 
+def test_a_video_needs_only_the_small_environment():
+    assert set(re.findall(r"envs/\S+", list_commands("video"))) == {"envs/requirements-pose.txt"}
+
+
 def test_an_installation_prints_one_line_unless_it_fails(tmp_path):
     for name in ("Makefile", "maintainers.mk"):
         shutil.copy(ROOT / name, tmp_path)
     shutil.copytree(ROOT / "envs", tmp_path / "envs")
     (tmp_path / ".venv/bin").mkdir(parents=True)
+    (tmp_path / ".venv/lib/python3.12/site-packages").mkdir(parents=True)
     (tmp_path / ".venv/bin/python").touch()
 
     def install(target, installer):

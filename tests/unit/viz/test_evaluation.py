@@ -31,6 +31,7 @@ from flowpose.errors import InputError
 from flowpose.geometry.frames import TrackingCrop
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.pose.kinematics.comparison import read_pose_comparison
+from flowpose.pose.kinematics.scene import make_scene
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
 from flowpose.video.source import VideoSource
@@ -119,7 +120,7 @@ def test_remarks_say_what_was_done(results, walk):
 
 def test_the_angle_charts_have_the_truth_and_the_first_estimate(results, walk, tmp_path):
     page = draw_results(tmp_path, results(walk))
-    truth, before, after = read_data(page)["angles"]["Trunk lean right"]
+    truth, before, after = read_data(page)["people"][0]["angles"]["Trunk lean right"]
     assert [line["series"] for line in (truth, before, after)] == ["truth", "before", "after"]
     np.testing.assert_allclose(truth["values"], after["values"], atol=0.11)
     # In the first estimate, the neck is 9.5 cm further from the hips, sideways.
@@ -130,8 +131,8 @@ def test_the_angle_charts_have_the_truth_and_the_first_estimate(results, walk, t
 def test_the_first_estimate_is_shown_without_an_evaluation(results, walk, tmp_path):
     pose = read_pose_comparison(*results(walk)["poses"])
     page, overlay = tmp_path / "page.html", tmp_path / "overlay.mp4"
-    draw_page(page, overlay, pose, write_grey_video(tmp_path), title="")
-    lines = read_data(page)["angles"]["Trunk lean right"]
+    draw_page(page, overlay, make_scene({"a": pose}), write_grey_video(tmp_path), title="")
+    lines = read_data(page)["people"][0]["angles"]["Trunk lean right"]
     assert [line["series"] for line in lines] == ["before", "after"]
     x, y = pose.before.joints_2d[0, METRO_14.index["r_wrist"]].round().astype(int)
     np.testing.assert_allclose(
@@ -155,10 +156,13 @@ def test_without_cycles_and_truth_nothing_is_made_up(results, walk, tmp_path):
     charts = data["evaluation"]["charts"]
     assert [chart["title"].split(" (")[0] for chart in charts] == WITHOUT_TRUTH
     assert all(list(chart["curves"]) == ["before"] for chart in charts)
-    assert {line["series"] for lines in data["angles"].values() for line in lines} == {"after"}
+    assert {line["series"] for lines in data["people"][0]["angles"].values() for line in lines} == {
+        "after"
+    }
     image = decode(tmp_path / "overlay.mp4", range(1))[1][0]
     # There is no legend, and no second flow.
-    np.testing.assert_allclose(image[[10, HEIGHT + 100], [10, 460]], [[GREY] * 3, WHITE], atol=6)
+    np.testing.assert_allclose(image[HEIGHT - 10, 10], GREY, atol=6)
+    assert image.shape == (2 * HEIGHT, WIDTH, 3)
 
 
 def test_a_method_without_flow_shows_none(results, walk, tmp_path):
@@ -177,7 +181,7 @@ def test_the_overlay_has_the_poses_and_the_flows_of_a_crop_that_moves(results, w
     true[4] = np.nan
     draw_results(tmp_path, results(true, crop=crop))
     _, images = decode(tmp_path / "overlay.mp4", range(99))
-    assert images.shape == (2 * N - 1, HEIGHT + 360, 720, 3)
+    assert images.shape == (2 * N - 1, 3 * HEIGHT, WIDTH, 3)
 
     def colour(frame, point):
         x, y = np.round(point).astype(int)
@@ -195,7 +199,7 @@ def test_the_overlay_has_the_poses_and_the_flows_of_a_crop_that_moves(results, w
     np.testing.assert_allclose(images[:, HEIGHT + 100, 100], [RED] * 11, atol=12)
     # Pair 1 lasts for frames 2 and 3. Its 5 px are half of the wheel's 10 px.
     after = [WHITE] * 2 + [(255, 128, 128)] * 2 + [WHITE] * 7
-    np.testing.assert_allclose(images[:, HEIGHT + 100, 460], after, atol=12)
+    np.testing.assert_allclose(images[:, 2 * HEIGHT + 100, 100], after, atol=12)
 
 
 @pytest.mark.parametrize(
@@ -206,7 +210,9 @@ def test_another_video_is_refused(results, walk, tmp_path, shape, message):
     pose = read_pose_comparison(*results(walk)["poses"])
     video = write_video(tmp_path / "other.avi", np.zeros((*shape, 3), np.uint8), "ffv1")
     with pytest.raises(InputError, match=message):
-        write_overlay(tmp_path / "overlay.mp4", VideoSource(video), pose, title="")
+        write_overlay(
+            tmp_path / "overlay.mp4", VideoSource(video), make_scene({"a": pose}), title=""
+        )
     assert not list(tmp_path.glob("*overlay*"))
 
 

@@ -3,13 +3,16 @@
 import os
 import shutil
 import subprocess
+from dataclasses import replace
 
+import cv2
 import numpy as np
 import pytest
-from page_content import EPE, TITLE, draw_results, write_results
+from page_content import EPE, GREY, TITLE, draw_results, write_results
 from puppet import black_video, filmed, squats
 
 from flowpose.geometry.skeletons import METRO_14
+from flowpose.pose.kinematics.scene import make_scene
 from flowpose.video.source import VideoSource
 from flowpose.viz.page import draw_page
 
@@ -126,7 +129,7 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
     """Also on a phone, and in slow motion. The first squat is deepest after 1 s."""
     pose, overlay, path = filmed(*squats(2, fps)), tmp_path / "overlay.mp4", tmp_path / "page.html"
     video = VideoSource(black_video(tmp_path, pose))
-    draw_page(path, overlay, pose, video, title="<b>")
+    draw_page(path, overlay, make_scene({"a": pose}), video, title="<b>")
     overlay.unlink()
     page, errors = browser.new_page(viewport={"width": width, "height": 800}, offline=True), []
     page.on("pageerror", lambda error: errors.append(error))
@@ -136,7 +139,7 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
     assert "It covers 0.0 to 4.0 s" in page.inner_text("#summary") and page.is_visible("#hint")
     assert "Errors" not in page.inner_text("body")
     assert page.evaluate("document.documentElement.scrollWidth") <= width
-    knee = page.locator("canvas").first
+    knee = page.locator("#curves canvas").first
     knee.click(position={"x": 38 + (knee.bounding_box()["width"] - 52) / 4, "y": 50})
     page.wait_for_function(
         "Math.abs(parseFloat(document.querySelector('output').value) - 1) < 0.02"
@@ -148,22 +151,77 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
     assert not errors
 
 
-def test_an_uncertain_angle_has_a_fainter_line_and_a_question_mark(browser, tmp_path):
+def test_an_uncertain_angle_has_a_grey_line_and_a_question_mark(browser, tmp_path):
     """The ankles are hidden in the first of two squats."""
     joints, time = squats(2)
     confidence = np.ones(joints.shape[:2])
     confidence[:60, [0, 5]] = 0.3
     pose, path = filmed(joints, time, confidence), tmp_path / "page.html"
-    draw_page(path, tmp_path / "a.mp4", pose, VideoSource(black_video(tmp_path, pose)), title="")
+    draw_page(
+        path,
+        tmp_path / "a.mp4",
+        make_scene({"a": pose}),
+        VideoSource(black_video(tmp_path, pose)),
+        title="",
+    )
     page = browser.new_page(offline=True)
     page.goto(path.as_uri())
     page.wait_for_function("document.querySelector('#curves span').textContent.endsWith('°?')")
-    opacities = page.evaluate("""() => [0.25, 0.75].map((share) => {
+    uncertain, certain = page.evaluate("""() => [0.25, 0.75].map((share) => {
         const { canvas } = angleCharts[0];
         const x = 38 + share * (canvas.width - 52);
         const { data } = canvas.getContext("2d").getImageData(x, 0, 1, canvas.height);
-        // The alpha of the pixels that are not grey.
-        const isOfLine = (_, i) => i % 4 === 3 && Math.abs(data[i - 1] - data[i - 3]) > 5;
-        return Math.max(...data.filter(isOfLine));
+        // How much bluer than red each visible pixel is.
+        const blue = (alpha, i) => (i % 4 === 3 && alpha > 50 ? data[i - 1] - data[i - 3] : 0);
+        return Math.max(...Array.from(data, blue));
     })""")
-    assert 0 < opacities[0] < 0.6 * opacities[1]
+    assert uncertain < 10 < 80 < certain
+
+
+def slide_to(page, frame):
+    page.fill("#slider", str(frame))
+    page.wait_for_function("!video.seeking")
+    page.wait_for_timeout(200)
+
+
+def test_the_flows_follow_the_timeline(opened, walk):
+    """The last flow is 0 in pair 1, and goes to the left in the others."""
+    page = opened(walk, walk)
+    read = "panels.map(({canvas}) => canvas.getContext('2d').getImageData(300, 200, 1, 1).data[0])"
+    for frame, red in ((1, 255), (2, 0)):
+        slide_to(page, frame)
+        assert page.evaluate(read) == pytest.approx([GREY, 255, red], abs=25)
+
+
+def count_people(page):
+    """Count the separate groups of blue columns in the 3D view."""
+    image = cv2.imdecode(np.frombuffer(page.locator("#world").screenshot(), np.uint8), 1)
+    columns = np.flatnonzero((image[..., 0] > image[..., 2] + 60.0).any(0))
+    return 1 + int((np.diff(columns) > 20).sum())
+
+
+@pytest.mark.parametrize("width", [1400, 360])
+def test_the_3d_view_has_everybody_and_can_be_turned(browser, tmp_path, width):
+    """The second person stands 2 m beside the first, from frame 30 on."""
+    joints, time = squats(2)
+    first, second = filmed(joints - [1, 0, 0], time), filmed(joints[30:] + [1, 0, 0], time[:-30])
+    later = replace(first.header, index=first.header.index[30:], time=time[30:])
+    scene, path = make_scene({"a": first, "b": replace(second, header=later)}), tmp_path / "a.html"
+    draw_page(path, tmp_path / "a.mp4", scene, VideoSource(black_video(tmp_path, first)), title="")
+    page = browser.new_page(viewport={"width": width, "height": 900}, offline=True)
+    page.goto(path.as_uri())
+    page.wait_for_function("video.readyState >= 2")
+    page.select_option("#person", "b")
+    assert count_people(page) == 1
+    assert page.locator("#curves span").first.inner_text() == "not seen"
+    slide_to(page, 90)
+    assert count_people(page) == 2
+    assert page.locator("#curves span").first.inner_text() == "90°"
+    assert page.evaluate("document.documentElement.scrollWidth") <= width
+
+    # After a quarter turn, one is behind the other.
+    box = page.locator("#world").bounding_box()
+    page.mouse.move(box["x"] + 10, box["y"] + 50)
+    page.mouse.down()
+    page.mouse.move(box["x"] + 167, box["y"] + 50)
+    assert count_people(page) == 1

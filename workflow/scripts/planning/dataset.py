@@ -60,7 +60,9 @@ class Dataset:
         self.left_out: dict[str, str] = {}
         picked = study.list_names("estimator")
         self._all = {
-            name: VideoSequence(name, f"{self.folder}/{name}", entry, config.settings_for(entry), picked)
+            name: VideoSequence(
+                name, f"{self.folder}/{name}", entry, config.settings_for(entry), picked
+            )
             for name, entry in self._list_entries().items()
         }
         self.flows = {name: config.flows[name] for name in study.list_names("flow", "crop_flow")}
@@ -116,13 +118,12 @@ class Dataset:
         return sorted(names - self._all.keys())
 
     def list_missing(self) -> list[str]:
-        """List the missing files that the methods need, and that a user's rule has to make."""
+        """List the user's files that the methods need, but that do not exist."""
         weights = filter(None, map(locate_weights, self.flows.values()))
         files = (path for item in self.sequences.values() for path in self._list_files(item))
         paths = dict.fromkeys([*weights, *files])
-        if self.is_module:
-            return list(filter(self._is_missing, paths))
-        return [path for path in paths if self.has_rule(path) and not Path(path).exists()]
+        own = (path for path in paths if self.has_rule(path) or not self.is_made(path))
+        return [path for path in own if not Path(path).exists()]
 
     def list_downloads(self) -> list[str]:
         """List the downloaded files that the config uses."""

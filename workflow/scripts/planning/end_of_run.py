@@ -55,7 +55,9 @@ def _describe_people(dataset: Dataset) -> list[str]:
         by_reason[reason].append(f"person {number or 1} of {video}")
     lines = [f"Left out ({reason}): {', '.join(names)}." for reason, names in by_reason.items()]
     for name, reason in dataset.missing.items():
-        errors = (_read_error(log, since=0) for log in Path(dataset[name].folder).glob("logs/*.log"))
+        errors = (
+            _read_error(log, since=0) for log in Path(dataset[name].folder).glob("logs/*.log")
+        )
         lines.append(f"Left out {name}: {next(filter(None, errors), reason)}")
     if any(len(names) > 1 for names in dataset.scenes.values()):
         lines.append("The distances between people depend on their heights (docs/own-video.md).")

@@ -52,6 +52,7 @@ class LogHandler(LogHandlerBase):
         self.last_exit = ""
         self.is_interrupted = False
         self.has_ended = threading.Event()
+        self.output = JobOutput()
         sys.excepthook = _show_exception
 
     def emit(self, record: logging.LogRecord) -> None:
@@ -80,7 +81,7 @@ class LogHandler(LogHandlerBase):
                 self.last_exit = _describe_exit(message)
             case _ if record.levelno >= logging.ERROR:
                 if not any(text in message for text in _REPETITIONS):
-                    self.reasons.append(_describe_yaml_error() or message.strip())
+                    self.reasons.append(_shorten_error(message.strip()))
 
     def close(self) -> None:
         """End the line of the bar, and print each reason once."""
@@ -94,7 +95,6 @@ class LogHandler(LogHandlerBase):
         super().close()
 
     def _start(self) -> None:
-        self.output = JobOutput()
         self.bar = tqdm(
             total=self.planned["total"],
             # Jobs differ too much for an estimate of the remaining time.
@@ -141,16 +141,26 @@ def _describe_exit(message: str) -> str:
     return "failed"
 
 
-def _describe_yaml_error() -> str:
-    """Name the file and the line of a YAML error that Snakemake is handling. It names neither."""
-    error = sys.exception()
-    while error and not isinstance(error, yaml.MarkedYAMLError):
-        error = error.__context__
-    if not error:
-        return ""
-    mark, start = error.problem_mark, error.context_mark
-    within = f" ({error.context} from line {start.line + 1})" if start else ""
-    return f"{mark.name}, line {mark.line + 1}: not valid YAML: {error.problem}{within}"
+def _shorten_error(message: str) -> str:
+    """Reduce an error of Snakemake to its reason. For bad YAML, it names no file and no line."""
+    if "not valid JSON or YAML" in message:
+        paths = (Path(word.rpartition("=")[2]) for word in [*sys.argv, "config/config.yaml"])
+        configs = (path for path in paths if path.suffix in (".yaml", ".yml") and path.is_file())
+        return next(filter(None, map(_find_yaml_error, configs)), message)
+    return message.splitlines()[-1] if message.startswith("Traceback") else message
+
+
+def _find_yaml_error(path: Path) -> str:
+    """Say where a file is not valid YAML. It is empty for a valid one."""
+    try:
+        yaml.safe_load(path.read_bytes())
+    except yaml.MarkedYAMLError as error:
+        mark, start = error.problem_mark, error.context_mark
+        within = f" ({error.context} from line {start.line + 1})" if start else ""
+        return f"{path}, line {mark.line + 1}: not valid YAML: {error.problem}{within}"
+    except yaml.YAMLError as error:
+        return f"{path}: not valid YAML: {error}"
+    return ""
 
 
 def _show_exception(kind: type[BaseException], *details: object) -> None:

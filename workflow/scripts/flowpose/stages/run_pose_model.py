@@ -81,7 +81,9 @@ def _call_model(
     check(not callable(results), name, problem, 'in Python, pass build("cpu"), and not build')
     check(isinstance(results, Iterable), name, f"it returns {type(results).__name__}", remedy)
     is_pair = isinstance(results, tuple) and len(results) == 2 != n_frames
-    check(not is_pair, name, "it returns a tuple for the whole video", "return zip(joints, keypoints)")
+    check(
+        not is_pair, name, "it returns a tuple for the whole video", "return zip(joints, keypoints)"
+    )
     results = iter(results)
     for frame in range(n_frames + 1):
         where = f"{name}, frame {frame}"

@@ -38,7 +38,12 @@ def parse_result(
     if isinstance(result, tuple) and len(result) == 2:
         parts = {"pose": result[0], "keypoints": result[1]}
         are_scores = to_numpy(result[1], where).ndim == 1
-        check(not are_scores, where, "a tuple means (joints, keypoints)", "put the scores in a third column")
+        check(
+            not are_scores,
+            where,
+            "a tuple means (joints, keypoints)",
+            "put the scores in a third column",
+        )
     else:
         problem = f"expected the tuple (joints, keypoints), found {type(result).__name__}"
         check(result is None or len(skeletons) == 1, where, problem)
