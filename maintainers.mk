@@ -8,7 +8,7 @@ RENDER := PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/pyth
 RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
-.PHONY: lint lint-python lint-workflow bench scenes fusion-pairs train-fusion results-fusion docs animation lock
+.PHONY: lint lint-python lint-workflow wheel bench scenes fusion-pairs train-fusion results-fusion docs animation lock
 .PHONY: results-demo results-paper results-clips results-h36m results-good-poses results-actions results-sintel results-scenes results-large-scenes results-long-scenes results-limbs
 
 test: .venv/dev
@@ -63,6 +63,15 @@ lint-python: .venv/dev
 lint-workflow: .venv/dev
 	$(BIN)/snakefmt --check Snakefile workflow
 	$(BIN)/snakemake --lint
+
+# Build the wheel in dist/, and import its API in an empty environment.
+wheel: .venv/dev
+	rm -rf dist
+	$(BIN)/uv build --quiet --wheel
+	$(BIN)/uv venv --quiet --python $(BIN)/python dist/venv
+	$(BIN)/uv pip install --quiet --python dist/venv dist/*.whl
+	dist/venv/bin/python -I -c "from flowpose import process_video"
+	rm -r dist/venv
 
 # Compare the paper's method with results of the authors' code in tests/golden.
 # The random weights of RAFT are not stored there, but generated from their seed.

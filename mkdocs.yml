@@ -6,6 +6,7 @@ theme: {name: readthedocs, navigation_depth: 2}
 use_directory_urls: false
 validation: {anchors: warn, nav: {omitted_files: ignore}}
 markdown_extensions: [pymdownx.superfences]
+extra_css: [docs/site.css]
 # With this hook, paths are those in the repository.
 hooks: [docs/site_files.py]
 

@@ -48,10 +48,9 @@ def main() -> None:
     clip = flowpose.estimate_pose(
         view["video"], crop=view["crop"], frames=FRAMES, estimator=estimator
     )
-    raft = flowpose.FlowSettings(precision="int8")
-    first = flowpose.estimate_flow(clip, flow=raft)
+    first = flowpose.estimate_flow(clip, flow="dis")
     pose = flowpose.refine_pose(clip, first)
-    flows = first, flowpose.adapt_flow(clip, first, pose, crop_flow=raft)
+    flows = first, flowpose.adapt_flow(clip, first, pose, crop_flow="dis")
     truth = read_multiview(view["truth"]["file"], CAMERA).joints_3d[clip.header.index]
 
     magnitude = estimate_max_magnitude(first.array)

@@ -1,7 +1,8 @@
 """Write the parts of the documents that follow from the code: `make docs`.
 
-These are the JSON schema, the tables of keys, formats and metrics, and the pictures of the rules.
-A test fails if one of them is out of date. Graphviz is needed only if the rules have changed.
+These are the JSON schema, the tables of keys, formats and metrics, the notebook, and the pictures
+of the rules. A test fails if one of them is out of date.
+Graphviz is needed only if the rules have changed.
 """
 
 import json
@@ -16,6 +17,7 @@ from pathlib import Path
 from typing import Any, get_args
 
 import yaml
+from nbformat import v4 as notebook
 from pages import ROOT, make_table, replace_part
 from pydantic import BaseModel
 from snakemake.api import SnakemakeApi
@@ -215,6 +217,22 @@ def draw_jobs(algorithm: str) -> str:
     return f"// `make docs` generates this file from the rules.\ndigraph {{\n{body}}}\n"
 
 
+def make_notebook(page: str) -> str:
+    """Turn a page into a notebook, whose code cells are the page's blocks of Python."""
+    # The notebook draws its own pictures, and Jupyter starts it in its folder.
+    parts = re.split(r"```python\n(.*?)```", re.sub(r"!\[.*\n", "", page), flags=re.DOTALL)
+    parts[1] = f'import os\n\nif os.path.exists("example.ipynb"):\n    os.chdir("..")\n\n{parts[1]}'
+    cells = [
+        (notebook.new_code_cell if n % 2 else notebook.new_markdown_cell)(text.strip(), id=str(n))
+        for n, text in enumerate(parts)
+        if text.strip()
+    ]
+    kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
+    return (
+        notebook.writes(notebook.new_notebook(cells=cells, metadata={"kernelspec": kernel})) + "\n"
+    )
+
+
 def make_files() -> dict[Path, str]:
     """Make the text of all files that follow from the code, except the pictures."""
     parts = {
@@ -224,6 +242,7 @@ def make_files() -> dict[Path, str]:
         "docs/results.md": {"metrics": describe_metrics()},
     }
     files = {ROOT / "workflow/schemas/config.schema.yaml": make_schema()}
+    files[ROOT / "docs/example.ipynb"] = make_notebook((ROOT / "docs/example.md").read_text())
     for name, texts in parts.items():
         page = (ROOT / name).read_text()
         for part, text in texts.items():

@@ -32,6 +32,7 @@ _FLOW_METRICS = ("epe_person_px", "epe_background_px", "epe_px")
 # These name the file with a method's scores, in this order.
 _ID_COLUMNS = ["algorithm", "estimator", "flow", "finetuning", "refinement", "crop_flow", "cycles"]
 _TIME_HEADING = "CPU time per pair (s)"
+_POSE_LOG = re.compile("(refine|filter)_pose")
 # The rows of the guided method's flow, by their names in the configs.
 _GUIDED_TITLES = {
     "guided": "guided, with RAFT",
@@ -44,10 +45,10 @@ _CONTROL_TITLES = {
 }
 
 
-def read_table(dataset: str) -> pd.DataFrame:
+def read_table(dataset: str, time_poses: bool = False) -> pd.DataFrame:
     """Read table.csv by sequence and method, and add the means as the sequence "mean"."""
     table = pd.read_csv(ROOT / "results" / dataset / "table.csv")
-    table["seconds"] = [sum_flow_time(row) / (row.n_frames - 1) for _, row in table.iterrows()]
+    table["seconds"] = table.apply(sum_time, axis=1, time_poses=time_poses) / (table.n_frames - 1)
     means = table.groupby("method", as_index=False, sort=False).mean(numeric_only=True)
     # A mean over only some of the scored sequences could not be compared with the others.
     is_untimed = table.n_frames.notna() & table.seconds.isna()
@@ -55,10 +56,11 @@ def read_table(dataset: str) -> pd.DataFrame:
     return pd.concat([table, means.assign(sequence="mean")]).set_index(["sequence", "method"])
 
 
-def sum_flow_time(row: pd.Series) -> float:
+def sum_time(row: pd.Series, time_poses: bool) -> float:
     """Add the processor time of all flows, crops and finetunings that a row of table.csv needs, s.
 
-    It is NaN without a flow, and if a finetuning has taken its steps from a checkpoint.
+    `time_poses` adds the refinements.
+    It is NaN without any such job, and if a finetuning has taken its steps from a checkpoint.
     """
     if pd.isna(row.n_frames):
         return np.nan
@@ -67,7 +69,8 @@ def sum_flow_time(row: pd.Series) -> float:
     method = ".".join(str(part).removesuffix(".0") for part in row[_ID_COLUMNS].dropna())
     needed = list_ancestors(dataset, f"{sequence}/scores/{method}.h5")
     seconds = []
-    for log in map(Path.read_text, sequence.glob("logs/*.log")):
+    logs = sequence.glob("logs/*.log")
+    for log in (path.read_text() for path in logs if time_poses or not _POSE_LOG.match(path.name)):
         # The first line of a log names the job's outputs.
         is_needed = any(path in log.partition("\n")[0] for path in needed)
         if is_needed and (time := re.search(r"processor time: (\S+) s", log)):
@@ -170,7 +173,7 @@ def describe_sintel() -> Iterator[Part]:
         "pose alone": "control: the pose's motion, drawn over RAFT's flow",
     }
 
-    def tabulate(title: str, names: Sequence[str]) -> str:
+    def tabulate(title: str, names: Sequence[str], titles: dict[str, str]) -> str:
         def list_errors(method: str) -> list[str]:
             return [" / ".join(format_metrics(table.loc[name, method], names)) for name in scenes]
 
@@ -181,11 +184,11 @@ def describe_sintel() -> Iterator[Part]:
         )
         return make_table([title, *columns, _TIME_HEADING], rows)
 
-    names = "epe_person_px", "epe_background_px"
-    yield "README.md", "errors", tabulate("EPE on the person / background (px)", names)
+    methods = {name: title for name, title in titles.items() if not title.startswith("control")}
+    yield "README.md", "errors", tabulate("EPE on the person (px)", ["epe_person_px"], methods)
     names = "epe_person_px", "epe_border_px", "epe_background_px"
     title = "EPE on the person / boundary / background (px)"
-    yield "docs/benchmarks.md", "errors", tabulate(title, names)
+    yield "docs/benchmarks.md", "errors", tabulate(title, names, titles)
 
 
 def describe_large_scenes() -> Iterator[Part]:
@@ -249,6 +252,14 @@ def describe_h36m() -> Iterator[Part]:
     }
     yield "docs/benchmarks.md", "errors", tabulate(titles, list(columns))
 
+    timed, rows = read_table("h36m-sample", time_poses=True).loc["mean"], []
+    for label in ("first estimate", "Gaussian filter", "paper", "guided"):
+        own = [timed.loc[f"{label}, {name}"] for name in ("c2f", "mediapipe")]
+        time = "" if label == "first estimate" else f"{1000 * own[0].seconds:.1f}"
+        rows.append([titles[label], *map(format_errors, own), time])
+    heading = ["MPJPE / PA-MPJPE (mm)", "C2F", "MediaPipe", "CPU time per frame (ms)"]
+    yield "README.md", "errors", make_table(heading, rows)
+
     titles = {
         "first estimate, raft-int8": "first estimate, with RAFT",
         "Gaussian filter": "Gaussian filter",
@@ -263,7 +274,8 @@ def describe_h36m() -> Iterator[Part]:
         "pose alone": "control: the pose's motion, drawn over RAFT's flow",
     }
     rows = read_means("h36m-sample-fast", titles)
-    yield "README.md", "errors", tabulate_metrics(rows, [*_POSE_METRICS, "epe_px"], timed=True)
+    names = *_POSE_METRICS, "epe_px"
+    yield "docs/benchmarks.md", "cycles", tabulate_metrics(rows, names, timed=True)
 
 
 def describe_good_poses() -> Iterator[Part]:

@@ -32,14 +32,27 @@ ANNOUNCE = $(if $(ANNOUNCED),,$(eval ANNOUNCED := yes)echo "Installing packages 
 	@$(INSTALL) -r $< $(LOGGED)
 	@touch $@
 
+# With DEVICE=cpu, PyTorch's build for CPUs takes the place of the usual one, which comes with CUDA.
+# The file .venv/cpu tells later installations to leave it alone.
+CPU_INDEX ?= https://download.pytorch.org/whl/cpu
+CPU_BUILDS = $(shell sed -nE 's/^(torch(vision)?==[^ ]+).*/\1+cpu/p' envs/requirements.txt)
+INSTALL_CPU_BUILDS = $(PIP) --no-deps --retries 1 --index-url $(CPU_INDEX) $(CPU_BUILDS) >> $(LOG) 2>&1 \
+  && touch .venv/cpu \
+  || echo "PyTorch's build for CPUs cannot be fetched, so the usual one is installed."
+WITHOUT_TORCH = awk '/^[a-z]/ { skip = /^(torch==|torchvision==|triton|nvidia-|cuda-)/ } !skip'
+# A lock file lists all dependencies.
+INSTALL_LOCKED = if [ -f .venv/cpu ]; then $(WITHOUT_TORCH) $<; else cat $<; fi > $@.txt \
+  && $(INSTALL) --no-deps -r $@.txt $(LOGGED)
+
 .venv/workflow: envs/requirements.txt .venv/pose
 	@$(ANNOUNCE)
-	@$(INSTALL) -r $< $(LOGGED)
+	@if [ "$(DEVICE) $$(uname)" = "cpu Linux" ] || [ -f .venv/cpu ]; then rm -f .venv/cpu; $(INSTALL_CPU_BUILDS); fi
+	@$(INSTALL_LOCKED)
 	@touch $@
 
 .venv/dev: envs/requirements-dev.txt .venv/workflow
 	@$(ANNOUNCE)
-	@$(INSTALL) -r $< $(LOGGED)
+	@$(INSTALL_LOCKED)
 	@touch $@
 
 # Without its dependencies, which would replace our pandas, SciPy and OpenCV. The file lists what it needs.

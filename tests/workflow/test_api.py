@@ -1,14 +1,16 @@
 """The public API: its examples on the demo's clip, and its agreement with the workflow."""
 
 import doctest
-import re
+import shutil
 import subprocess
 import sys
+from contextlib import chdir
 from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
 
 import cv2
+import nbformat
 import numpy as np
 import pandas as pd
 import pytest
@@ -61,11 +63,15 @@ def test_the_examples_run(demo, name):
 
 
 @pytest.mark.slow
-def test_the_page_of_examples_runs(demo):
+def test_the_notebook_of_examples_runs(demo):
     """`make test-pythons` also runs it after `pip install .`."""
-    blocks = re.findall(r"```python\n(.*?)```", (ROOT / "docs/example.md").read_text(), re.DOTALL)
+    notebook = nbformat.read(ROOT / "docs/example.ipynb", as_version=4)
+    nbformat.validate(notebook)
     Path("docs").mkdir(exist_ok=True)
-    exec("".join(blocks), names := {})
+    shutil.copy(ROOT / "docs/example.ipynb", "docs")
+    code = "\n".join(cell.source for cell in notebook.cells if cell.cell_type == "code")
+    with chdir("docs"):
+        exec(code, names := {})
     # The page states these numbers.
     errors = names["table"][["mpjpe_mm", "pa_mpjpe_mm"]]
     np.testing.assert_allclose(errors, [[99, 72], [69, 42]], atol=1.5)

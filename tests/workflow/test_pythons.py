@@ -25,18 +25,17 @@ def run(folder, *command):
 
 @pytest.fixture(scope="module", params=["3.11", "3.14"])
 def clone(request, tmp_path_factory):
-    """A copy of the repository after `make pose` and the run of an own video."""
+    """A copy of the repository after `make video`."""
     folder = tmp_path_factory.mktemp("python") / "flowpose"
     for name in run(ROOT, "git", "ls-files").splitlines():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, folder / name, follow_symlinks=False)
     options = ["--yes", "--quiet", "--prefix", folder.parent / "python", "--channel", "conda-forge"]
     run(folder, "micromamba", "create", *options, f"python={request.param}")
-    run(folder, "make", "pose", "PYTHON=../python/bin/python")
-    assert not list(folder.glob(".venv/lib/*/site-packages/torch"))
     run(folder, sys.executable, "-m", "snakemake", "--cores", "1", CLIP)
     shutil.copy(folder / CLIP, folder / "my.mp4")
-    run(folder, ".venv/bin/snakemake", "--cores", "2", "--config", "video=my.mp4", "height=1.7")
+    run(folder, "make", "video", "VIDEO=my.mp4", "KEYS=height=1.7", "PYTHON=../python/bin/python")
+    assert not list(folder.glob(".venv/lib/*/site-packages/torch"))
     yield folder
     # PyTorch takes several GB.
     shutil.rmtree(folder.parent)

@@ -6,13 +6,14 @@ from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_first_estimate, write_pose
-from jobs import job, progress, read_settings
+from jobs import job, progress, read_settings, timed
 
 inputs = snakemake.input
 
 with (
     job(snakemake) as provenance,
     open_flows(inputs.flow) if inputs.flow else nullcontext() as flows,
+    timed(),
 ):
     refined = refine_pose(
         read_first_estimate(inputs.estimate, inputs.keypoints),

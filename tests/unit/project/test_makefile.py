@@ -1,9 +1,14 @@
 """`make help` fits on one screen, and the targets that it lists exist."""
 
+import os
 import re
 import shutil
 import subprocess
+import sys
+import zipfile
 from pathlib import Path
+
+import pytest
 
 ROOT = Path(__file__).parents[3]
 
@@ -39,7 +44,8 @@ def test_a_video_needs_only_the_small_environment():
     assert set(re.findall(r"envs/\S+", list_commands("video"))) == {"envs/requirements-pose.txt"}
 
 
-def test_an_installation_prints_one_line_unless_it_fails(tmp_path):
+@pytest.fixture
+def empty_environment(tmp_path):
     for name in ("Makefile", "maintainers.mk"):
         shutil.copy(ROOT / name, tmp_path)
     shutil.copytree(ROOT / "envs", tmp_path / "envs")
@@ -47,6 +53,8 @@ def test_an_installation_prints_one_line_unless_it_fails(tmp_path):
     (tmp_path / ".venv/lib/python3.12/site-packages").mkdir(parents=True)
     (tmp_path / ".venv/bin/python").touch()
 
+
+def test_an_installation_prints_one_line_unless_it_fails(tmp_path, empty_environment):
     def install(target, installer):
         command = ["make", "--no-print-directory", target, "PIP=echo", f"INSTALL={installer}"]
         return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
@@ -56,3 +64,44 @@ def test_an_installation_prints_one_line_unless_it_fails(tmp_path):
     failed = install(".venv/dev", "sh -c 'echo no space; exit 1'")
     assert failed.returncode and "no space\nThe installation failed" in failed.stdout
     assert not (tmp_path / ".venv/dev").exists()
+
+
+def write_index(folder):
+    """A stand-in for PyTorch's index, with empty packages in the locked versions."""
+    lock = (ROOT / "envs/requirements.txt").read_text()
+    for name, version in re.findall(r"^(torch|torchvision)==(\S+)", lock, re.MULTILINE):
+        (folder / name).mkdir(parents=True)
+        stem = f"{name}-{version}+cpu"
+        (folder / name / "index.html").write_text(f'<a href="{stem}-py3-none-any.whl">wheel</a>')
+        files = {
+            "METADATA": f"Metadata-Version: 2.1\nName: {name}\nVersion: {version}+cpu\n",
+            "WHEEL": "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
+            "RECORD": "",
+        }
+        with zipfile.ZipFile(folder / name / f"{stem}-py3-none-any.whl", "w") as wheel:
+            for file, text in files.items():
+                wheel.writestr(f"{stem}.dist-info/{file}", text)
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has a build with CUDA")
+@pytest.mark.parametrize("is_reachable", [True, False])
+def test_device_cpu_installs_the_build_for_cpus_if_it_can(
+    tmp_path, empty_environment, is_reachable
+):
+    write_index(tmp_path / "index")
+    index = (tmp_path / "index").as_uri() if is_reachable else "http://127.0.0.1:9"
+    command = ["make", "--no-print-directory", "--old-file=.venv/pose", "INSTALL=echo"]
+    command += [
+        f"PIP={sys.executable} -m pip install --isolated --target got",
+        f"CPU_INDEX={index}",
+    ]
+    options = {"cwd": tmp_path, "text": True, "env": os.environ | {"PIP_CONFIG_FILE": os.devnull}}
+    text = subprocess.check_output([*command, ".venv/workflow", "DEVICE=cpu"], **options)
+    assert ("the usual one is installed" in text) != is_reachable
+    assert len(list(tmp_path.glob("got/torch*+cpu.dist-info"))) == 2 * is_reachable
+    # A later `make test` must not bring CUDA back.
+    subprocess.check_output([*command, ".venv/dev"], **options)
+    for name in ("workflow", "dev"):
+        wanted = (tmp_path / f".venv/{name}.txt").read_text()
+        assert "\nsympy==" in wanted
+        assert bool(re.search("torch==|nvidia|triton|cuda", wanted)) != is_reachable
