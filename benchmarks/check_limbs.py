@@ -142,7 +142,7 @@ def list_motions(recordings: list[Recording], n: int, seed: int) -> Iterator[tup
 def film(
     rng: np.random.Generator, joints: Joints3D, view: str, source: str, step: int = FRAME_STEP
 ) -> tuple[FirstEstimate, Joints3D]:
-    """Return the first estimate of one of the `SOURCES`, and the true joints in the camera."""
+    """Return the initial estimate of one of the `SOURCES`, and the true joints in the camera."""
     joints = joints[::step] - joints[:, HIPS].mean((0, 1))
     angles = rng.uniform(-1, 1) * VIEWS_DEG[view], rng.uniform(*PITCH_DEG)
     joints = joints @ Rotation.from_euler("yx", angles, degrees=True).as_matrix().T * [1, -1, -1]

@@ -103,7 +103,7 @@ def workflow(device: torch.device) -> Iterator[Check]:
     percent = 100 * (toy_errors(device.type) / toy_errors("cpu") - 1).abs()
     for method, difference in percent.dropna().iterrows():
         # Finetuning amplifies rounding.
-        limit = 0.05 if method == "first estimate" else 1
+        limit = 0.05 if method == "initial estimate" else 1
         yield at_most(f"EPE of {method}, difference in %", difference["epe_px"], limit)
         yield at_most(f"MPJPE of {method}, difference in %", difference["mpjpe_mm"], 0.5)
 

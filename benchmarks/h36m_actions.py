@@ -127,7 +127,7 @@ def score(recording: Recording, network: nn.Module) -> Iterator[dict[str, object
         recording.keypoints / SHRINK,
         intrinsics=recording.intrinsics / SHRINK,
     )
-    poses = {"first estimate": clip.pose, "Gaussian filter": flowpose.filter_pose(clip)}
+    poses = {"initial estimate": clip.pose, "Gaussian filter": flowpose.filter_pose(clip)}
     for error_mm in ERRORS_MM:
         name = f"guided, `error_mm: {error_mm}`"
         poses[name] = flowpose.refine_pose(replace(clip, error_mm=error_mm))

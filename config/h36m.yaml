@@ -1,6 +1,6 @@
 # The paper's experiment: Human3.6M, S9 and S11, camera 60457274. docs/benchmarks.md lists the licensed files that it needs.
 #     snakemake --cores 2 results/table.csv --configfile config/h36m.yaml
-# With the target `check`, it only scores the first estimates and states the disk.
+# With the target `check`, it only scores the initial estimates and states the disk.
 # config/README.md explains all keys.
 # It needs a GPU. h36m_fast.yaml runs both methods without one.
 dataset: h36m

@@ -2,7 +2,7 @@
 # 2D joints. Train it, then add this file to h36m.yaml:
 #     python training/train_lifter.py --human36m data/h36m/data_3d_h36m.npz --output data/h36m/lifter.npz
 #     snakemake --cores 2 --configfile config/h36m.yaml config/h36m_lifter.yaml
-# The first estimate of the table is the pose of the network that comes with flowpose.
+# The initial estimate of the table is the pose of the network that comes with flowpose.
 dataset: h36m-lifter
 frames: {jpeg: false}
 

@@ -21,7 +21,7 @@ sequences:
     video: data/sintel/training/final/cave_4
     true_flow: {folder: data/sintel/training/flow/cave_4, occlusions: data/sintel/training/occlusions/cave_4}
 
-# The Multi-Human Optical Flow data set (https://humanflow.is.tue.mpg.de) has the same formats. Each of its
+# The Multi-Human Optical Flow dataset (https://humanflow.is.tue.mpg.de) has the same formats. Each of its
 # folders has several scenes of ten frames. This is the third scene of a folder:
 #   mhof_1_3:
 #     video: data/mhof/test/1/composition

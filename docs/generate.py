@@ -53,7 +53,7 @@ _KEY_HEADING = ["key", "default", "meaning"]
 
 @cache
 def load_algorithms() -> dict[str, Algorithm]:
-    """Read the algorithms from the rules. Their paths are those of the data set `video`."""
+    """Read the algorithms from the rules. Their paths are those of the dataset `video`."""
     config, output = (
         ConfigSettings(config={"video": "a.mp4"}),
         OutputSettings(enable_file_logging=False),

@@ -36,7 +36,7 @@ _POSE_LOG = re.compile("(refine|filter)_pose")
 # The rows of the guided method's flow, by their names in the configs.
 _GUIDED_TITLES = {
     "guided": "guided, with RAFT",
-    "first estimate, dis": "DIS",
+    "initial estimate, dis": "DIS",
     "guided with DIS": "guided, with DIS",
 }
 _CONTROL_TITLES = {
@@ -120,7 +120,7 @@ def tabulate_metrics(rows: dict[str, pd.Series], names: Sequence[str], timed: bo
 def tabulate_scenes(dataset: str) -> str:
     """Make a table of the error on the person in each rendered scene."""
     errors = read_table(dataset).epe_person_px.drop("mean", level="sequence")
-    titles = {"first estimate, raft-int8": "RAFT", **_GUIDED_TITLES}
+    titles = {"initial estimate, raft-int8": "RAFT", **_GUIDED_TITLES}
     rows = (
         [scene, *(f"{errors[scene, method]:.3f}" for method in titles)]
         for scene in errors.index.unique("sequence")
@@ -137,7 +137,7 @@ def describe_demo() -> Iterator[Part]:
 def describe_paper() -> Iterator[Part]:
     """The fast and the exact finetuning on the demo."""
     titles = {
-        "first estimate, raft": "first estimate",
+        "initial estimate, raft": "initial estimate",
         "fast": "fast",
         "BatchNorm trained": "fast, with `batch_norm: train`",
         "exact": "exact",
@@ -150,7 +150,7 @@ def describe_paper() -> Iterator[Part]:
 def describe_scenes() -> Iterator[Part]:
     """The flow in the rendered scenes."""
     titles = {
-        "first estimate, raft-int8": "RAFT",
+        "initial estimate, raft-int8": "RAFT",
         "paper": "the paper's method (fast)",
         **_GUIDED_TITLES,
         **_CONTROL_TITLES,
@@ -165,7 +165,7 @@ def describe_sintel() -> Iterator[Part]:
     table = read_table("sintel-small").dropna(subset="epe_everywhere_px")
     scenes = list(table.index.unique("sequence").drop("mean"))
     titles = {
-        "first estimate, raft-small": "RAFT-small",
+        "initial estimate, raft-small": "RAFT-small",
         "paper": "the paper's method (fast)",
         **_GUIDED_TITLES,
         "paper without training": "control: the paper's cycles without training",
@@ -194,7 +194,7 @@ def describe_sintel() -> Iterator[Part]:
 def describe_large_scenes() -> Iterator[Part]:
     """The guided flow in the scenes with large people."""
     titles = {
-        "first estimate, raft-int8": "RAFT",
+        "initial estimate, raft-int8": "RAFT",
         **_GUIDED_TITLES,
         "large crops": "guided, with DIS on crops of 500,000 px",
         **_CONTROL_TITLES,
@@ -206,7 +206,7 @@ def describe_large_scenes() -> Iterator[Part]:
 def tabulate_cycles(dataset: str, names: Sequence[str]) -> str:
     """Make the table of the paper's two cycles, and of their control without training."""
     titles = {
-        "first estimate": "first flow",
+        "initial estimate": "first flow",
         "paper, 1 cycle": "cycle 1",
         "paper, 2 cycles": "cycle 2",
         "without training": "cycle 2 without training",
@@ -220,7 +220,7 @@ def describe_long_scenes() -> Iterator[Part]:
     table = read_table("long-scenes")
 
     def list_changes(scene: str) -> list[str]:
-        before, after = table.loc[scene, "first estimate"], table.loc[scene, "paper, 2 cycles"]
+        before, after = table.loc[scene, "initial estimate"], table.loc[scene, "paper, 2 cycles"]
         ratios = (after[name] / before[name] for name in names)
         return [f"{100 * (ratio - 1):+.0f} %" for ratio in ratios]
 
@@ -243,7 +243,7 @@ def describe_h36m() -> Iterator[Part]:
         return make_table(["MPJPE / PA-MPJPE (mm)", *map(columns.get, estimators)], cells)
 
     titles = {
-        "first estimate": "first estimate",
+        "initial estimate": "initial estimate",
         "Gaussian filter": "Gaussian filter",
         "paper": "the paper's refinement",
         "paper without flow": "the same without flow",
@@ -253,20 +253,20 @@ def describe_h36m() -> Iterator[Part]:
     yield "docs/benchmarks.md", "errors", tabulate(titles, list(columns))
 
     timed, rows = read_table("h36m-sample", time_poses=True).loc["mean"], []
-    for label in ("first estimate", "Gaussian filter", "paper", "guided"):
+    for label in ("initial estimate", "Gaussian filter", "paper", "guided"):
         own = [timed.loc[f"{label}, {name}"] for name in ("c2f", "mediapipe")]
-        time = "" if label == "first estimate" else f"{1000 * own[0].seconds:.1f}"
+        time = "" if label == "initial estimate" else f"{1000 * own[0].seconds:.1f}"
         rows.append([titles[label], *map(format_errors, own), time])
     heading = ["MPJPE / PA-MPJPE (mm)", "C2F", "MediaPipe", "CPU time per frame (ms)"]
     yield "README.md", "errors", make_table(heading, rows)
 
     titles = {
-        "first estimate, raft-int8": "first estimate, with RAFT",
+        "initial estimate, raft-int8": "initial estimate, with RAFT",
         "Gaussian filter": "Gaussian filter",
         "paper, 1 cycle": "the paper's method (fast), 1 cycle",
         "paper, 2 cycles": "the paper's method (fast), 2 cycles",
         **_GUIDED_TITLES,
-        "first estimate, dis": "first estimate, with DIS",
+        "initial estimate, dis": "initial estimate, with DIS",
         "paper without flow": "control: the paper's method without flow",
         "paper without training": "control: its 2 cycles without training",
         "guided without flow": "control: the guided method without flow",
@@ -283,7 +283,7 @@ def describe_good_poses() -> Iterator[Part]:
     means = read_means("good-poses")
     estimators = {"c2f": "C2F", "c2f-75": "75 % of its error", "c2f-50": "50 %", "c2f-25": "25 %"}
     titles = {
-        "first estimate": "first estimate",
+        "initial estimate": "initial estimate",
         "Gaussian filter": "Gaussian filter",
         "guided": "the guided method",
         "guided without flow": "the guided method without flow",
@@ -319,15 +319,15 @@ def describe_clips() -> Iterator[Part]:
     clips = list(table.index.unique("sequence"))
     rows = (
         [title, *(format_errors(table.loc[clip, method]) for clip in clips)]
-        for method, title in (("first estimate", "as estimated"), ("guided", "refined"))
+        for method, title in (("initial estimate", "as estimated"), ("guided", "refined"))
     )
     yield "docs/method.md", "clips", make_table(["", *clips], rows)
 
     means = read_means("evidence")
     # A rotation hardly changes the other errors.
-    turned = pd.Series(np.nan, means["first estimate"].index)
+    turned = pd.Series(np.nan, means["initial estimate"].index)
     turned["mpjpe_mm"] = np.mean([score_in_camera_axes(clip) for clip in clips if clip != "mean"])
-    first = {"first estimate": means.pop("first estimate")}
+    first = {"initial estimate": means.pop("initial estimate")}
     means = first | {"only turned into the camera's axes": turned} | means
     yield "docs/method.md", "ablation", tabulate_metrics(means, [*_POSE_METRICS, "accel_mm"])
 

@@ -2,7 +2,7 @@
 
     python training/learn_joint_centres.py FOLDER... [--person FOLDER...]
 
-Each FOLDER has the results of a sequence with ground truth, whose first estimate is MediaPipe's.
+Each FOLDER has the results of a sequence with ground truth, whose initial estimate is MediaPipe's.
 Several views of the same person follow one `--person`, so that each person counts once.
 
 This writes pose/lifting/joint_regressor.npz in the library. It also prints the errors of the

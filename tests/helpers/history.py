@@ -82,7 +82,7 @@ def make_methods(on: Callable[[str], bool]) -> list[dict]:
 
 
 def make_config(on: Callable[[str], bool]) -> dict:
-    """Make the config of the data set `a`. `on` says whether a switch is on."""
+    """Make the config of the dataset `a`. `on` says whether a switch is on."""
     sequences = {
         name: {
             "video": f"inputs/{name}.avi",
@@ -115,7 +115,7 @@ def make_config(on: Callable[[str], bool]) -> dict:
 
 
 def make_second_config(first: dict) -> dict:
-    """Make the config of the data set `b`, which uses finetuned weights of `a`."""
+    """Make the config of the dataset `b`, which uses finetuned weights of `a`."""
     return {
         "dataset": "b",
         "device": "cpu",
@@ -158,7 +158,7 @@ class Installation:
 
 @dataclass
 class History:
-    """A project with two data sets. Each thing that can change is a switch with two positions.
+    """A project with two datasets. Each thing that can change is a switch with two positions.
 
     Attributes:
         folder: The working directory.
@@ -286,7 +286,7 @@ class History:
             os.utime(path, (now - age, now - age))
 
     def run_clean(self, dataset: str = "a") -> Path:
-        """Return a folder in which a data set has run once with these switches, from nothing."""
+        """Return a folder in which a dataset has run once with these switches, from nothing."""
         store = self.installation.store
         weights = (self.folder / WEIGHTS).read_bytes() if dataset == "b" else b""
         name = hashlib.sha256(str(sorted(self.switches)).encode() + weights).hexdigest()

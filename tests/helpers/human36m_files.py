@@ -19,7 +19,7 @@ POSITIONS = {
 
 
 def raw(subject: str, action: str) -> np.ndarray:
-    """The content of a label file of the data set, (F, 96), mm."""
+    """The content of a label file of the dataset, (F, 96), mm."""
     return GOLDEN[f"raw_mm/{subject}/{action}"].reshape(-1, 96)
 
 
@@ -62,7 +62,7 @@ def write_subject(folder: Path, kind: str, subject: str = "S9") -> Path:
 
 
 def write_tgz(path: Path, folder: Path, subject: str = "S9") -> Path:
-    """Pack the folder of a subject into an archive, like the data set."""
+    """Pack the folder of a subject into an archive, like the dataset."""
     with tarfile.open(path, "w:gz") as archive:
         archive.add(folder, subject)
     return path

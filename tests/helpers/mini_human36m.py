@@ -1,4 +1,4 @@
-"""A small synthetic data set in the formats of Human3.6M, to test and to measure.
+"""A small synthetic dataset in the formats of Human3.6M, to test and to measure.
 
     PYTHONPATH=workflow/scripts python tests/helpers/mini_human36m.py
     snakemake --cores 2 results/table.csv --configfile data/mini-human36m/config.yaml
@@ -124,7 +124,7 @@ RECORDINGS = (
 def write_data_set(
     folder: Path | str, n_frames: int = 30, recordings: Sequence[Recording] = RECORDINGS
 ) -> dict[Recording, float]:
-    """Write a data set.
+    """Write a dataset.
 
     Args:
         folder: an empty folder.
@@ -250,7 +250,7 @@ def locate_estimates(folder: Path | str) -> dict[str, Any]:
 
 
 def mini_config(folder: Path) -> dict[str, Any]:
-    """A config of the data set in a folder, with the flow and the size of frames of own videos."""
+    """A config of the dataset in a folder, with the flow and the size of frames of own videos."""
     return {
         "dataset": folder.name,
         "crop": "person",

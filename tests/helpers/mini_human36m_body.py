@@ -1,4 +1,4 @@
-"""The person and the cameras of the synthetic Human3.6M data set."""
+"""The person and the cameras of the synthetic Human3.6M dataset."""
 
 from dataclasses import dataclass
 

@@ -1,4 +1,4 @@
-"""Writers of labels, estimates and true flow for the synthetic Human3.6M data set.
+"""Writers of labels, estimates and true flow for the synthetic Human3.6M dataset.
 
 docs/paper.md, 2, 3 and 11, describes their formats. Flow has KITTI's format.
 """

@@ -1,4 +1,4 @@
-"""Renders the videos of the synthetic Human3.6M data set: a doll in front of a wall.
+"""Renders the videos of the synthetic Human3.6M dataset: a doll in front of a wall.
 
 Every bone is a flat strip between two joints, and every joint is a ball. All have textures, so that
 the image around a joint moves like the joint. The true flow is known for every pixel.

@@ -1,4 +1,4 @@
-"""A mini MPI-Sintel data set with the folders, names and sizes of the real one.
+"""A mini MPI-Sintel dataset with the folders, names and sizes of the real one.
 
     python tests/helpers/mini_sintel.py
     snakemake --cores 2 results/table.csv --configfile data/mini-sintel/config.yaml
@@ -11,7 +11,7 @@ The folder data/mini-sintel gets, for each scene,
 
 and what MPI-Sintel lacks: estimates/<scene>.npz, an estimate of the pose in 3D and in 2D, and
 persons/<scene>/frame_0001.png, masks of the person. The person is the doll of the mini Human3.6M
-data set, so that the motion of every pixel is known exactly.
+dataset, so that the motion of every pixel is known exactly.
 """
 
 from collections.abc import Sequence
@@ -40,7 +40,7 @@ _NOISE_PX = 2.0
 
 
 class _Camera(body.Camera):
-    """The camera of the mini Human3.6M data set, with images of Sintel's size."""
+    """The camera of the mini Human3.6M dataset, with images of Sintel's size."""
 
     size = (1024, 436)
     focal_px = np.array([800.0, 800.0])
@@ -53,7 +53,7 @@ def mini_config(scenes: Sequence[str] = SCENES) -> dict[str, Any]:
     RAFT is the demo's, which was not trained on these scenes.
     """
     text = (Path(__file__).parents[2] / "config" / "sintel.yaml").read_text()
-    # Not where the real data set may be.
+    # Not where the real dataset may be.
     given = yaml.safe_load(text.replace("data/sintel", str(FOLDER)))
     estimate = {"format": "npz", "file": f"{FOLDER}/estimates/{{sequence}}.npz"}
     return given | {

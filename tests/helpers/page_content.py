@@ -45,7 +45,7 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
     is 5 px to the right. The last is 5 px to the left, except in pair 1, where it is 0.
 
     Args:
-        joints: the refined pose, (N, 14, 3), m. In the first estimate, the joints are 1, 2, 3, ...
+        joints: the refined pose, (N, 14, 3), m. The initial joints are 1, 2, 3, ...
             cm further to the right.
         true: ground truth, (N, 14, 3), m; NaN where it is not known.
         missing: frames without an estimate.

@@ -9,7 +9,7 @@ from flowpose.metrics.pose import FRAME_FLAGS
 from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.tables.study import Row
 
-FIRST = "first estimate"
+FIRST = "initial estimate"
 SIGMAS = {"usual": 0.03, "close": 0.01, "loose": 0.1}
 
 

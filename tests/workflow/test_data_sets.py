@@ -1,4 +1,4 @@
-"""Several data sets can share a folder of results. Runs of one do not damage the others."""
+"""Several datasets can share a folder of results. Runs of one do not damage the others."""
 
 import pandas as pd
 import pytest
@@ -13,7 +13,7 @@ ALL_RUNS = "results/all_runs.csv"
 
 @pytest.fixture(scope="module")
 def two(finished, tmp_path_factory):
-    """Two finished data sets. Copy the project before you change it."""
+    """Two finished datasets. Copy the project before you change it."""
     project = finished.copy(tmp_path_factory.mktemp("two") / "project")
     add_another(project)
     run = run_another(project, target=[TABLE, ALL_RUNS])
@@ -22,14 +22,14 @@ def two(finished, tmp_path_factory):
 
 
 def add_another(project):
-    """Add the config of another data set, with one of the sequences and one method."""
+    """Add the config of another dataset, with one of the sequences and one method."""
     config = project.config | {"dataset": "another", "methods": project.config["methods"][:1]}
     del config["sequences"]["Walking 1"]
     (project.folder / "config" / "another.yaml").write_text(yaml.safe_dump(config))
 
 
 def run_another(project, *arguments, target=TABLE):
-    """Run the workflow with the config of the other data set."""
+    """Run the workflow with the config of the other dataset."""
     return Project(project.folder, "config/another.yaml").snakemake(*arguments, target=target)
 
 
@@ -49,7 +49,7 @@ def test_a_data_set_that_fails_leaves_the_tables_of_others(project):
 
 
 def test_the_table_follows_from_the_config_alone(two, tmp_path):
-    """The table of the first data set is older than results/table.csv, and replaces it."""
+    """The table of the first dataset is older than results/table.csv, and replaces it."""
     project = two.copy(tmp_path / "project")
     results = project.folder / "results"
     assert (project.folder / TABLE).read_text() == (results / "another/table.csv").read_text()

@@ -58,7 +58,7 @@ def test_demo_gets_better(tmp_path):
     table = demo.read_table()
     errors = table.set_index("method")[IMPROVED]
     assert set(table["sequence"]) == {"cam04"}
-    assert (errors.loc["guided"] < errors.loc["first estimate"]).all(), errors
+    assert (errors.loc["guided"] < errors.loc["initial estimate"]).all(), errors
     with_flow, without = distances_from_flow(demo.folder / "results" / "demo" / "cam04")
     assert with_flow < 0.9 * without
     assert "Nothing to be done" in demo.snakemake(*ONE_THREAD).text

@@ -32,7 +32,7 @@ TRIALS = (*(name for name in SWITCHES if name != "gain"), "device")
 TRIALS += ("removed method", "exclude") * 4
 FAULTS = ("refused", "error", "job", "run", "survivor", "survivor", "late survivor")
 RUNS = ("fault", "fault", "forced", "one target")
-EVENTS = (*RUNS, "only settings", "second data set")
+EVENTS = (*RUNS, "only settings", "second dataset")
 LOSSES = ("no .snakemake", "no .snakemake", "no result", "no flows", "no settings file")
 LAST_FLOW = WEIGHTS.replace("weights_1.pt", "flow_1.h5")
 TARGETS = (FIRST_FLOW, WEIGHTS, LAST_FLOW, "results/a/right/pose.npz")
@@ -76,7 +76,7 @@ def take_step(history: History, step: str, rng: random.Random) -> str:
             succeed(history, rng.choice(TARGETS).replace("right", sequence))
         case "only settings":
             succeed(history, "--until", "write_settings")
-        case "second data set":
+        case "second dataset":
             run = history.run(dataset="b")
             assert run.ok or not (folder / WEIGHTS).exists(), run.text
         case "no .snakemake":
@@ -242,7 +242,7 @@ def test_a_deleted_flow_that_is_only_made_again_takes_nothing_with_it(history):
 
 @pytest.mark.slow
 def test_an_edit_that_keeps_the_date_and_the_size_does_not_run_old_bytecode(history):
-    """The second data set gets its weights from the first."""
+    """The second dataset gets its weights from the first."""
     history.check_table("b")
     history.switch("network code")
     history.check_table()

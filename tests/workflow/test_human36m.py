@@ -1,4 +1,4 @@
-"""The guided method runs on a small synthetic data set in the formats of Human3.6M."""
+"""The guided method runs on a small synthetic dataset in the formats of Human3.6M."""
 
 import shutil
 import subprocess
@@ -47,7 +47,7 @@ def project(tmp_path_factory) -> Project:
 
 @pytest.fixture(scope="module")
 def finished_errors(project) -> dict[str, float]:
-    """Create the data set and run the project. Returns the MPJPE of METRO by sequence, mm."""
+    """Create the dataset and run the project. Returns the MPJPE of METRO by sequence, mm."""
     errors = mini.write_data_set(project.folder, recordings=RECORDINGS)
     run = project.snakemake()
     assert run.ok, run.text
@@ -138,7 +138,7 @@ def test_own_poses_are_checked_and_compared_with_metros(project, finished_errors
     assert run.ok and " 10.00 |" in run.text and "54.04" not in run.text, run.text
 
     first = GUIDED | {"algorithm": "first"}
-    own = first | {"estimator": "mine", "name": "mine", "compared_with": "first estimate"}
+    own = first | {"estimator": "mine", "name": "mine", "compared_with": "initial estimate"}
     project.set("methods", [first, own, refined])
     run = project.snakemake()
     assert run.ok and not run.jobs().keys() & {"extract_frames", "estimate_flow"}, run.text
@@ -200,7 +200,7 @@ def test_the_check_fails_if_no_sequence_can_be_scored(project, finished_errors, 
 
 def test_actions(project, table):
     actions = pd.read_csv(project.folder / "results" / "h36m" / "by_action.csv")
-    assert set(actions.pop("method")) == {"first estimate", "guided"}
+    assert set(actions.pop("method")) == {"initial estimate", "guided"}
     actions = actions.set_index(["metric", "algorithm"])
     means = ["mean over frames", "mean over actions", "low", "high"]
     assert list(actions.loc[:, :"high"]) == ["Photo", "Walking", *means]

@@ -1,4 +1,4 @@
-"""The README's commands for Human3.6M, with the configs as they are, on a synthetic data set.
+"""The README's commands for Human3.6M, with the configs as they are, on a synthetic dataset.
 
 A local server plays Dropbox and Google Drive. It does not have RAFT's real weights, and the whole
 training takes too long on a CPU. So after the weights are refused, the last test changes their
@@ -179,11 +179,11 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     table["method"] = table["method"].str.removesuffix(", raft-int8")
     rows = table.query("algorithm != 'filter'").groupby(["dataset", "method"])
     means, jitter = rows["mpjpe_mm"].mean(), rows["accel_mm"].mean()
-    first, once, twice = "first estimate", "paper, 1 cycle", "paper, 2 cycles"
+    first, once, twice = "initial estimate", "paper, 1 cycle", "paper, 2 cycles"
     assert list(means["h36m"].index) == [first, once, twice]
     controls = {"guided without flow", "paper without flow", "paper without training"}
     controls |= {"without pose motion", "pose alone"}
-    with_dis = {"first estimate, dis", "guided with DIS", "DIS without pose motion"}
+    with_dis = {"initial estimate, dis", "guided with DIS", "DIS without pose motion"}
     assert set(means["h36m-fast"].index) == {first, once, twice, "guided", *controls, *with_dis}
     # Both start from METRO's estimates.
     assert means[:, first].tolist() == pytest.approx([sum(errors) / 2] * 2, abs=0.01)

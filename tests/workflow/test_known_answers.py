@@ -109,7 +109,7 @@ def test_the_crop_zooms_and_the_camera_turns(clip, pose):
 @pytest.mark.parametrize("way", ["in_python", pytest.param("in_workflow", marks=pytest.mark.slow)])
 def test_the_table_has_the_known_errors(way, request):
     table = request.getfixturevalue(way)
-    first, refined = table.loc["first estimate"], table.loc["refined"]
+    first, refined = table.loc["initial estimate"], table.loc["refined"]
     swap_mm = 1000 * np.linalg.norm(swap_legs(JOINTS) - JOINTS, axis=-1)[:, :14].mean()
     swap_px = np.linalg.norm(swap_legs(PIXELS) - PIXELS, axis=-1)[:, :14].mean()
     assert first["mpjpe_mm"] == pytest.approx(swap_mm, rel=1e-3)

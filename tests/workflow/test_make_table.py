@@ -49,7 +49,7 @@ def test_a_run_has_one_bar_its_table_and_two_paths(project):
     (bar,) = (line for line in lines if " steps, " in line)
     assert re.search(r" (\d+)/\1 steps", bar)
     assert lines[-2] == "Figure: results/toy/figure.png" and lines[-1].endswith("/page.html")
-    assert any(line.startswith("| first estimate") for line in lines)
+    assert any(line.startswith("| initial estimate") for line in lines)
     assert (
         "Method: algorithm guided" in (project.folder / "results/toy/right/page.html").read_text()
     )

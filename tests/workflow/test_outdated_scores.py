@@ -138,7 +138,7 @@ def test_a_module_notices_another_video(history):
 def test_what_is_documented_to_work_raises_no_alarm(history, tmp_path):
     history.switch("height", "exclude")
     succeed(history)
-    # The first estimate keeps the old height.
+    # The initial estimate keeps the old height.
     history.switch("height")
     assert "assemble_estimates" not in succeed(history)
     delete_large_files(history)

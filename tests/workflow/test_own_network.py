@@ -46,7 +46,7 @@ def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
     target, *arguments = shlex.split(COMMANDS[0])
     run = demo.snakemake(*arguments, target=target)
     assert run.ok, run.text
-    assert demo.read_table()["method"].tolist() == ["first estimate", "paper"]
+    assert demo.read_table()["method"].tolist() == ["initial estimate", "paper"]
     results = demo.folder / "results/mine/right"
     flow = read_pairs(results / "flows/matcher/flow_0.h5", [0])[0]
     np.testing.assert_allclose(np.median(flow, (0, 1)), MOTION, atol=1)

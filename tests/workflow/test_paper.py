@@ -30,7 +30,7 @@ CONFIG = {
     "finetunings": {"exact": {"epochs": 2, "limb_width": "30 px"}},
     "methods": yaml.safe_load((ROOT / "config/h36m.yaml").read_text())["methods"],
 }
-ROWS = ("first estimate", "paper, 1 cycle", "paper, 2 cycles")
+ROWS = ("initial estimate", "paper, 1 cycle", "paper, 2 cycles")
 PAPER = "paper/metro.raft-exact.exact"
 
 

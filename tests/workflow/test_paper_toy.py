@@ -16,7 +16,7 @@ from flowpose.storage.pose_file import read_pose
 LIBRARY = "workflow/scripts/flowpose"
 SEQUENCE = "Walking 1"
 RESULTS = f"results/toy/{SEQUENCE}/paper/toy.small.fast"
-ROWS = ["first estimate", "paper, 1 cycle", "paper, 2 cycles"]
+ROWS = ["initial estimate", "paper, 1 cycle", "paper, 2 cycles"]
 
 
 @pytest.fixture(scope="module")
@@ -110,7 +110,7 @@ def test_the_table_has_the_means_over_all_frames_that_the_authors_print(tmp_path
     expected = np.column_stack([mpjpe, epe])
     summary = project.read_table("results/toy/summary.csv")
     np.testing.assert_allclose(summary[["mpjpe_mm_pooled", "epe_reference_pooled"]], expected, 1e-5)
-    assert abs(mpjpe["first estimate"] - summary.loc[0, "mpjpe_mm"]) > 0.05
+    assert abs(mpjpe["initial estimate"] - summary.loc[0, "mpjpe_mm"]) > 0.05
     text = (project.folder / "results/table.md").read_text()
     printed = text.partition("# Errors as the authors' code prints them")[2].partition("#")[0]
     numbers = list(map(float, re.findall(r"\d+\.\d+", printed)))

@@ -98,7 +98,7 @@ def test_everybody_in_a_video_can_be_computed(project, two_people):
     assert run.ok, run.text
     assert project.planned(target="results/toy/both/frames.h5") == {}
 
-    # Another data set may have a sequence of the same name, whose people are not known yet.
+    # Another dataset may have a sequence of the same name, whose people are not known yet.
     config["sequences"] = {"two": sequence, "both": sequence | {"estimators": found}}
     project.write_config(config | {"dataset": "other"})
     assert without_settings(project.planned(target="results/other/two/people.h5")) == {

@@ -67,7 +67,7 @@ def test_table(finished):
     assert list(table) == ["dataset", "method", *parts, "sequence", "precision", *results]
     assert list(table["sequence"]) == ["Walking 1", "right"] * 4
     assert table[["method", *parts]][::2].astype(object).fillna("").to_numpy().tolist() == [
-        ["first estimate", "first", "toy", "small", "", "", "", ""],
+        ["initial estimate", "first", "toy", "small", "", "", "", ""],
         ["filter", "filter", "toy", "", "", "", "gaussian", ""],
         ["paper", "paper", "toy", "small", "", "fast", "paper", 2],
         ["guided", "guided", "toy", "small", "small", "", "guided", 1],
@@ -87,7 +87,7 @@ def test_table(finished):
 @pytest.mark.parametrize(
     ("method", "pose", "flow"),
     [
-        ("first estimate", "estimators/toy/pose_0", "flows/small/flow_0"),
+        ("initial estimate", "estimators/toy/pose_0", "flows/small/flow_0"),
         ("paper", f"{PAPER}/paper/pose_1", f"{PAPER}/paper/flow_2"),
         ("guided", "guided/toy.small.guided/pose_1", "guided/toy.small.guided/small/flow_1"),
     ],

@@ -1,4 +1,4 @@
-"""The configs of MPI-Sintel on a mini data set with its folders, names and sizes."""
+"""The configs of MPI-Sintel on a mini dataset with its folders, names and sizes."""
 
 from itertools import product
 from pathlib import Path

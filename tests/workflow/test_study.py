@@ -31,7 +31,7 @@ STUDY = {
 }
 # The pose of each row, in the order of the table.
 POSES = {
-    **{f"first estimate, {name}": f"estimators/{name}/pose_0.h5" for name in ESTIMATORS},
+    **{f"initial estimate, {name}": f"estimators/{name}/pose_0.h5" for name in ESTIMATORS},
     "filter": "filter/metro.gaussian/pose.h5",
     **{f"guided, {a}, {b}": f"guided/{a}.small.{b}/pose_1.h5" for a, b in GRID},
 }
@@ -85,7 +85,7 @@ def test_each_row_is_compared_with_its_own_first_estimate(study):
     summary = project.read_table("results/toy/summary.csv").set_index("method")
     assert summary["compared_with"][:2].isna().all()
     for row in summary[2:].itertuples():
-        assert row.compared_with == f"first estimate, {row.estimator}"
+        assert row.compared_with == f"initial estimate, {row.estimator}"
         difference = row.mpjpe_mm - summary.loc[row.compared_with, "mpjpe_mm"]
         assert row.mpjpe_mm_difference == pytest.approx(difference, abs=2e-3)
 
@@ -95,8 +95,8 @@ def test_the_tables_show_the_parts_that_differ_and_each_first_estimate_once(stud
     project, _ = study
     lines = (project.folder / "results/toy" / file).read_text().splitlines()
     rows = [[cell.strip() for cell in line.strip("|").split(separator)[:4]] for line in lines]
-    assert [row for row in rows if row[0] in ("first estimate", "filter", "guided")][:9] == [
-        *(["first estimate", estimator, "", ""] for estimator in ESTIMATORS),
+    assert [row for row in rows if row[0] in ("initial estimate", "filter", "guided")][:9] == [
+        *(["initial estimate", estimator, "", ""] for estimator in ESTIMATORS),
         ["filter", "metro", "gaussian", ""],
         *(["guided", estimator, name, str(SIGMAS_M[name])] for estimator, name in GRID),
     ]
@@ -117,14 +117,14 @@ def test_the_comparison_has_a_curve_over_the_sigma_for_each_estimator(study):
     assert (project.folder / "results/toy/comparison.pdf").read_bytes().startswith(b"%PDF")
     texts = re.findall("<!-- (.*) -->", (project.folder / "comparison.svg").read_text())
     assert {"refinement.sigma_flow_m", "0.01", "0.03", "0.1", "filter"} <= set(texts)
-    curves = [f"guided, estimator {name}, against its first estimate" for name in ESTIMATORS]
+    curves = [f"guided, estimator {name}, against its initial estimate" for name in ESTIMATORS]
     assert {text for text in texts if text.startswith("guided")} == set(curves)
 
 
 @pytest.mark.parametrize(("export", "name"), EXPORTS.items())
 def test_an_export_has_the_pose_of_its_row(study, export, name):
     project, _ = study
-    rows = {"before": f"first estimate, {name.split(', ')[1]}", "after": name}
+    rows = {"before": f"initial estimate, {name.split(', ')[1]}", "after": name}
     with np.load(project.folder / export) as exported:
         joints = [exported["joints"].tolist().index(joint) for joint in METRO_14.joints]
         for stage, row in rows.items():

@@ -29,7 +29,7 @@ def couple(tmp_path_factory):
     mini.write_video(data, "flat_guitar_01", COUPLE[:1], [])
     labels = data / "sequenceFiles" / "test" / "flat_guitar_01.pkl"
     labels.write_bytes(labels.read_bytes()[:5000])
-    # The real data set also has images without labels.
+    # The real dataset also has images without labels.
     (data / "imageFiles" / "downtown_cafe_01").mkdir()
     project.write_config(WITHOUT_RAFT)
     run = project.snakemake()
@@ -49,7 +49,7 @@ def test_each_labelled_person_is_a_sequence_and_a_video_is_searched_once(couple)
     assert run.jobs()["find_people"] == 2 and run.jobs()["refine_pose"] == 2, run.text
     table = project.read_table().set_index(["sequence", "method"]).sort_index()
     for name in ("downtown_arguing_00_0", "downtown_arguing_00_1"):
-        first = table.loc[name, "first estimate"]
+        first = table.loc[name, "initial estimate"]
         assert (first["n_frames"], first["n_scored"]) == (40, 40 - len(mini.INVALID))
         # Another person would be hundreds of px away.
         assert first["error_2d_px"] < 2

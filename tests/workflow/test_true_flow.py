@@ -1,4 +1,4 @@
-"""A data set in which the true flow of one sequence is known, and that of the other is not."""
+"""A dataset in which the true flow of one sequence is known, and that of the other is not."""
 
 import cv2
 import numpy as np

@@ -1,4 +1,4 @@
-"""A data set without ground truth, or with 2D ground truth only."""
+"""A dataset without ground truth, or with 2D ground truth only."""
 
 import h5py
 import numpy as np
@@ -45,7 +45,7 @@ def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
     # The refinement makes the pose smoother, its bones more constant, and its motion like the flow.
     rows = table.set_index("method")
     for name in ("bone_sd_mm", "pose_accel_m_s2", "pose_jerk_m_s3", "pose_flow_px"):
-        assert rows.loc["guided", name] < rows.loc["first estimate", name], name
+        assert rows.loc["guided", name] < rows.loc["initial estimate", name], name
     assert list(table["n_frames"]) == [5, 5]
     assert (table["n_scored"] == 0).all()
     readable = (project.folder / "results" / "table.md").read_text()
@@ -104,4 +104,4 @@ def test_own_labels_in_3d_score_all_frames_of_an_estimate_with_a_bad_one(project
     assert (table["n_scored"] == 5).all() and (table["n_interpolated"] == 2).all()
     shrunk_mm = 600 * np.linalg.norm(root_relative(pose.joints_3d)[2], axis=-1).mean()
     errors = table["mpjpe_mm"]
-    assert errors["first estimate"] >= shrunk_mm / 5 > 1.5 * errors["guided"]
+    assert errors["initial estimate"] >= shrunk_mm / 5 > 1.5 * errors["guided"]

@@ -1,4 +1,4 @@
-# What to know before a long run: its disk, and for Human3.6M the errors of the first estimates.
+# What to know before a long run: its disk, and for Human3.6M the errors of the initial estimates.
 from planning.cost import estimate_flow_bytes
 
 

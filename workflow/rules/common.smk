@@ -418,7 +418,7 @@ def evaluation(w):
 
 
 def example_methods():
-    """The last main method of each algorithm that has a flow, after their first estimate."""
+    """The last main method of each algorithm that has a flow, after their initial estimate."""
     with_flow = [method for method in study.list_main() if method.has("flow")]
     if not with_flow:
         sys.exit(f"{DATASET}/figure.png: no method has a flow (comparison.pdf shows their errors)")
@@ -442,7 +442,7 @@ def example_results(w):
 
 
 def checked_tables(w):
-    """Only the first estimates of Human3.6M are scored."""
+    """Only the initial estimates of Human3.6M are scored."""
     with exit_on_input_error():
         dataset.check_human36m()
     estimators = study.list_names("estimator") if CONFIG.human36m else []

@@ -33,7 +33,7 @@ rule draw_page:
 
 
 rule draw_methods:
-    """The first estimate and the methods in one figure."""
+    """The initial estimate and the methods in one figure."""
     input:
         unpack(example_results),
         code=code("draw_methods"),
@@ -45,8 +45,8 @@ rule draw_methods:
         report(
             f"{DATASET}/figure.png",
             caption="../report/methods.rst",
-            category="Data set",
-            labels={"shows": "the first estimate and the methods"},
+            category="Dataset",
+            labels={"shows": "the initial estimate and the methods"},
         ),
         f"{DATASET}/figure.pdf",
     log:

@@ -1,4 +1,4 @@
-# The baseline: it only smooths the first estimate, and needs no flow.
+# The baseline: it only smooths the initial estimate, and needs no flow.
 from flowpose.settings import FilterSettings
 
 FILTERED_POSE = f"{SEQUENCE}/filter/{{estimator}}.{{refinement}}/pose.h5"

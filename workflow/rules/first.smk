@@ -1,4 +1,4 @@
-# The first estimates of the pose and the flow. All other algorithms start from these.
+# The initial estimates of the pose and the flow. All other algorithms start from these.
 ALGORITHMS[FIRST] = Algorithm(
     parts={"estimator": "mediapipe", "flow": NONE}, pose=FIRST_POSE, flow=FIRST_FLOW
 )

@@ -27,7 +27,7 @@ ALGORITHMS["guided"] = Algorithm(
 
 
 rule refine_pose:
-    """Repair the first estimate, and refine it against the keypoints and the flow."""
+    """Repair the initial estimate, and refine it against the keypoints and the flow."""
     input:
         code=code("refine_pose"),
         refinement=settings("refinements/{refinement}"),

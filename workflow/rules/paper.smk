@@ -91,7 +91,7 @@ rule estimate_finetuned_flow:
 
 
 rule refine_pose_paper:
-    """Minimise the paper's energy against the cycle's flow, starting from the first estimate."""
+    """Minimise the paper's energy against the cycle's flow, starting from the initial estimate."""
     input:
         code=code("refine_pose_paper"),
         refinement=settings("refinements/{refinement}"),

@@ -75,14 +75,14 @@ rule make_tables:
         tex=report(
             f"{DATASET}/table.tex",
             caption="../report/summary.rst",
-            category="Data set",
+            category="Dataset",
             labels={"shows": "means and intervals, for LaTeX"},
         ),
         summary=f"{DATASET}/summary.csv",
         comparison=report(
             f"{DATASET}/comparison.pdf",
             caption="../report/comparison.rst",
-            category="Data set",
+            category="Dataset",
             labels={"shows": "the errors of the methods, and their differences"},
         ),
         by_action=multiext(f"{DATASET}/by_action", ".csv", ".md", ".tex") if CONFIG.human36m else [],
@@ -103,7 +103,7 @@ rule copy_table:
     input:
         tables=multiext(f"{DATASET}/table", ".csv", ".md"),
         missing=missing_files,
-        # The copy may be that of another data set.
+        # The copy may be that of another dataset.
         trigger=lambda w: run_if(
             has_other_content(f"{CONFIG.results}/table.csv", f"{DATASET}/table.csv")
         ),
@@ -119,7 +119,7 @@ rule copy_table:
 
 
 rule all_runs:
-    """One table of all data sets. The others are no inputs, because Snakemake would lock them."""
+    """One table of all datasets. The others are no inputs, because Snakemake would lock them."""
     input:
         table=f"{DATASET}/table.csv",
         trigger=lambda w: run_if(True),

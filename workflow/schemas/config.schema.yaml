@@ -1029,7 +1029,8 @@ $defs:
             type: string
           minItems: 1
           type: array
-        description: '`guided`, `paper`, the controls `filter` and `drawn`, or `first` for the first estimate'
+        description: '`guided`, `paper`, the controls `filter` and `drawn`, or `first` for the initial
+          estimate'
         title: Algorithm
       estimator:
         anyOf:
@@ -1042,7 +1043,7 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: the first estimate of the pose, and the keypoints
+        description: the initial estimate of the pose, and the keypoints
         title: Estimator
       flow:
         anyOf:
@@ -1126,8 +1127,8 @@ $defs:
           type: string
         - type: 'null'
         default: null
-        description: the name of the row from which its differences are taken, in place of its first estimate.
-          The name of a grid means its row with the same estimator, if there is exactly one
+        description: the name of the row from which its differences are taken, instead of its initial
+          estimate. The name of a grid means its row with the same estimator, if there is exactly one
         title: Compared With
     required:
     - algorithm
@@ -1600,7 +1601,7 @@ properties:
       the frames also begin and end with its person'
     title: Follow
   dataset:
-    description: name of the data set; results are in `results/<dataset>/`
+    description: name of the dataset; results are in `results/<dataset>/`
     pattern: ^[A-Za-z0-9_][A-Za-z0-9_ -]*$
     title: Dataset
     type: string
@@ -1874,7 +1875,7 @@ properties:
           properties:
             sigma_prior_m:
               default: 0.05
-              description: expected distance of a joint from the first estimate, at the default `error_mm`.
+              description: expected distance of a joint from the initial estimate, at the default `error_mm`.
                 A smaller sigma makes its term of [the energy](../docs/method.md#refining-the-pose) stronger.
                 Speeds are in m per 0.1 s
               exclusiveMinimum: 0

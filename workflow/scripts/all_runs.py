@@ -1,4 +1,4 @@
-"""Join the table of this config with those of the other data sets in the results."""
+"""Join the table of this config with those of the other datasets in the results."""
 
 from flowpose.tables.all_runs import join_runs
 from jobs import job

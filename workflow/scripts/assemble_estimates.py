@@ -1,4 +1,4 @@
-"""Make the first estimate of the pose, with its keypoints and the flow at these."""
+"""Make the initial estimate of the pose, with its keypoints and the flow at these."""
 
 from flowpose.pose.assembly.sources import read_sources
 from flowpose.stages.assemble_estimates import assemble_estimates

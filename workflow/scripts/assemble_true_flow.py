@@ -1,4 +1,4 @@
-"""Read the true flow of a data set for the frames that are used, and compare it with them."""
+"""Read the true flow of a dataset for the frames that are used, and compare it with them."""
 
 from flowpose.formats import read_source
 from flowpose.stages.assemble_true_flow import assemble_true_flow, check_true_flows

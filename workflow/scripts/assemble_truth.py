@@ -1,4 +1,4 @@
-"""Resample the true joints of any data set to the frames that are used."""
+"""Resample the true joints of any dataset to the frames that are used."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""Score the first estimates of all sequences. Compare METRO's with its published result."""
+"""Score the initial estimates of all sequences. Compare METRO's with its published result."""
 
 from flowpose.settings import VideoSettings
 from flowpose.stages.check_data import SequenceFiles, check_data

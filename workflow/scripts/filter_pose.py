@@ -1,4 +1,4 @@
-"""Smooth the first estimate over time."""
+"""Smooth the initial estimate over time."""
 
 from flowpose.settings import FilterSettings
 from flowpose.stages.filter_pose import filter_pose

@@ -1,4 +1,4 @@
-"""Write the tables of a data set, and plot the errors of its methods and their differences."""
+"""Write the tables of a dataset, and plot the errors of its methods and their differences."""
 
 from flowpose.storage.tables import write_csv
 from flowpose.tables.action_table import write_action_table

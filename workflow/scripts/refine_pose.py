@@ -1,4 +1,4 @@
-"""Repair the first estimate, and refine it against the keypoints and the flow."""
+"""Repair the initial estimate, and refine it against the keypoints and the flow."""
 
 from contextlib import nullcontext
 

@@ -56,8 +56,8 @@ def test_three_calls_give_a_better_pose_and_its_errors_without_any_file(tmp_path
     pose = flowpose.refine_pose(clip, flowpose.estimate_flow(clip))
     errors = flowpose.evaluate(clip, pose, truth=TRUE)["mpjpe_mm"]
     expected = norm(root_relative(NOISY[:, MAIN]) - root_relative(JOINTS[:T])).mean()
-    assert errors["first estimate"] == pytest.approx(1000 * expected)
-    assert errors["refined"] < 0.7 * errors["first estimate"]
+    assert errors["initial estimate"] == pytest.approx(1000 * expected)
+    assert errors["refined"] < 0.7 * errors["initial estimate"]
     assert not list(tmp_path.iterdir())
 
 

@@ -129,7 +129,7 @@ def constant_flows(n, value):
 
 @pytest.mark.parametrize("n_flows", [N_VIDEO - 1, N_VIDEO])
 def test_files_may_cover_the_whole_video_if_no_frame_is_skipped(folder, n_flows):
-    """The last frame may have a file, too, as in the Multi-Human Optical Flow data set."""
+    """The last frame may have a file, too, as in the Multi-Human Optical Flow dataset."""
     flows, masks = (
         constant_flows(n_flows, float),
         [np.full((HEIGHT, WIDTH), t % 2) for t in range(9)],

@@ -65,7 +65,7 @@ def test_a_folder_needs_images_or_videos():
 
 def test_weights_among_the_results_are_refused():
     """Snakemake would find a cycle, and silently leave out the finetuning that makes them."""
-    with pytest.raises(SystemExit, match="is among the results of this data set"):
+    with pytest.raises(SystemExit, match="is among the results of this dataset"):
         plan(merge(CONFIG, nested("flows.small.weights", "./results/toy/right/weights_1.pt")))
 
 

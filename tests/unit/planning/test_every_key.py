@@ -1,4 +1,4 @@
-"""With any data set, a key of the config reaches the settings files that it concerns, and no
+"""With any dataset, a key of the config reaches the settings files that it concerns, and no
 others. If it would change nothing, it is refused."""
 
 import re
@@ -46,7 +46,7 @@ STUDY = {
     "flows": {"own": {"model": "my.py:build"}},
     "estimators": {"earlier": {"keypoints": {"format": "people", "file": "{sequence}.h5"}}},
 }
-# For each key whose type does not suggest a value. It differs from that of every data set above.
+# For each key whose type does not suggest a value. It differs from that of every dataset above.
 VALUES = {
     "action": "Walking",
     "crop": [0, 0, 64, 64],
@@ -122,7 +122,7 @@ PARTS = ("estimators", "flows", "finetunings", "refinements")
 
 @pytest.fixture
 def files(tmp_path, monkeypatch):
-    """The files by which the data sets find their sequences."""
+    """The files by which the datasets find their sequences."""
     monkeypatch.chdir(tmp_path)
     videos = ["videos/a.mp4", "other/b.mp4"]
     for recording in ("S9/Videos/Walking", "S9/Videos/Greeting"):

@@ -48,15 +48,15 @@ def list_baselines(*methods):
 
 def test_each_row_is_compared_with_its_first_estimate():
     assert list(list_baselines(*EXAMPLE["methods"]).items()) == [
-        ("first estimate, mine, gma", None),
-        ("first estimate, mine, dis", None),
-        ("first estimate, mediapipe, dis", None),
-        ("filter", "first estimate, mine, gma"),
-        ("paper", "first estimate, mine, gma"),
-        ("guided, mine, guided", "first estimate, mine, dis"),
-        ("guided, mine, close", "first estimate, mine, dis"),
-        ("guided, mediapipe, guided", "first estimate, mediapipe, dis"),
-        ("guided, mediapipe, close", "first estimate, mediapipe, dis"),
+        ("initial estimate, mine, gma", None),
+        ("initial estimate, mine, dis", None),
+        ("initial estimate, mediapipe, dis", None),
+        ("filter", "initial estimate, mine, gma"),
+        ("paper", "initial estimate, mine, gma"),
+        ("guided, mine, guided", "initial estimate, mine, dis"),
+        ("guided, mine, close", "initial estimate, mine, dis"),
+        ("guided, mediapipe, guided", "initial estimate, mediapipe, dis"),
+        ("guided, mediapipe, close", "initial estimate, mediapipe, dis"),
     ]
 
 
@@ -163,7 +163,7 @@ def test_the_rows_of_a_grid_are_not_compared_with_each_other():
 
 def test_a_grid_can_be_compared_with_one_of_its_rows():
     baselines = list_baselines(GUIDED | {"cycles": [1, 2], "compared_with": "guided, 1 cycle"})
-    assert list(baselines.values()) == [None, "first estimate", "guided, 1 cycle"]
+    assert list(baselines.values()) == [None, "initial estimate", "guided, 1 cycle"]
 
 
 def test_the_baseline_of_a_grid_is_no_control():
@@ -200,8 +200,8 @@ CYCLES = PAPER | {"cycles": [1, 2]}
             """no row of 'paper' has the estimator mine .*: "paper, 1 cycle", "paper, 2 c""",
         ),
         (
-            [PAPER, GUIDED | {"compared_with": "first estimate"}],
-            """several rows .*: "first estimate, raft", "first estimate, raft-int8".$""",
+            [PAPER, GUIDED | {"compared_with": "initial estimate"}],
+            """several rows .*: "initial estimate, raft", "initial estimate, raft-int8".$""",
         ),
         (
             [PAPER | {"cycles": 1}, PAPER | {"compared_with": "paper, 2 cycles"}],

@@ -22,7 +22,7 @@ FLOWS = JointFlow(SCENE.pixels)
 
 @pytest.fixture
 def first(tmp_path, provenance):
-    """The first estimate, as read from its files. In one frame, the keypoints jump away."""
+    """The initial estimate, as read from its files. In one frame, the keypoints jump away."""
     points, frames = SCENE.pixels.copy(), np.arange(T)
     points[BAD, :, 0] += SIZE[0] - 5 - points[BAD, :, 0].max()
     sources = Sources(

@@ -1,4 +1,4 @@
-"""The stages from a video and its estimates to the frames and the first estimate."""
+"""The stages from a video and its estimates to the frames and the initial estimate."""
 
 import json
 

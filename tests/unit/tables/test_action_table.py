@@ -36,7 +36,7 @@ def test_each_main_metric_has_a_table_in_which_cells_may_be_empty(paths):
     assert pose[0][:4] == ["method", "Eating", "Sitting", "Walking"]
     assert pose[1] == [FIRST, "4.0", "1.0", "7.0", "5.5", "4.0", "7.5"]
     assert flow[1:] == [[FIRST, "3.000", "", "1.000", "1.400", "2.000"]]
-    assert r"first estimate & 4.0 & \textbf{1.0} & 7.0" in paths[2].read_text()
+    assert r"initial estimate & 4.0 & \textbf{1.0} & 7.0" in paths[2].read_text()
     assert not any("nan" in path.read_text().lower() for path in paths)
 
 

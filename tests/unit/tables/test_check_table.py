@@ -1,4 +1,4 @@
-"""The first estimates beside METRO's published result, and tables that lack sequences."""
+"""The initial estimates beside METRO's published result, and tables that lack sequences."""
 
 import numpy as np
 import pandas as pd

@@ -44,7 +44,7 @@ def tabulate(tmp_path):
 
 
 def compare(change, metrics=("mpjpe_mm", "epe_px"), errors=ERRORS):
-    """A first estimate, and a method that adds something to its errors."""
+    """An initial estimate, and a method that adds something to its errors."""
     return [
         (make_row(FIRST), dict.fromkeys(metrics, errors)),
         (make_row("guided", cycles=2), dict.fromkeys(metrics, np.add(errors, change))),
@@ -84,7 +84,7 @@ def test_a_study_of_two_factors_has_the_right_labels(write_study, tabulate):
         ["guided", "lifter", "loose", "0.1", "70.0"],
         ["filter", "mine", "gaussian", "", "79.0"],
     ]
-    assert differences[5] == ["guided, lifter, close", "its first estimate", "−4.0 [−9.0, +1.0]"]
+    assert differences[5] == ["guided, lifter, close", "its initial estimate", "−4.0 [−9.0, +1.0]"]
     assert "flow dis" in result.prose and result.tex.count(f"\n{FIRST} &") == 2
     assert r"guided & mine & loose & 0.1 & \textbf{60.0} \\" in result.tex
     labels = ["dataset", "method", "algorithm", *PARTS, "refinement.sigma_flow_m", "sequence"]
@@ -127,7 +127,7 @@ def test_the_intervals_are_scipys_over_the_sequences_with_values(write_study, ta
 )
 def test_a_gain_is_bold_if_its_interval_excludes_0(write_study, tabulate, metric, change, cell):
     tex = tabulate(*write_study(compare(change, [metric]))).tex
-    assert rf"guided & its first estimate & {cell} \\" in tex.replace("$-$", "-")
+    assert rf"guided & its initial estimate & {cell} \\" in tex.replace("$-$", "-")
 
 
 def test_the_best_mean_is_bold_even_if_it_is_the_first_estimate(write_study, tabulate):
@@ -152,14 +152,14 @@ def test_a_comparison_with_a_row_that_lacks_the_metric_is_not_dropped(write_stud
     ]
     result = tabulate(*write_study(results, metrics=["epe_px"]))
     differences = parse_tables(result.md)[1][1:]
-    assert differences == [["filter", "its first estimate", ""], ["guided", "filter", "n/a"]]
+    assert differences == [["filter", "its initial estimate", ""], ["guided", "filter", "n/a"]]
     assert "n/a: the other row has no values" in result.prose
 
 
 def test_a_baseline_of_another_estimator_is_named_with_it(write_study, tabulate):
     rows = make_row(FIRST, estimator="metro"), make_row("guided", estimator="mine")
     result = tabulate(*write_study([(row, {"mpjpe_mm": [1]}) for row in rows]))
-    assert parse_tables(result.md)[1][1][:2] == ["guided", "first estimate, metro"]
+    assert parse_tables(result.md)[1][1][:2] == ["guided", "initial estimate, metro"]
 
 
 def label_three_of_five():

@@ -36,7 +36,7 @@ def read_titles(area):
 def test_a_grid_has_a_curve_for_each_estimator_and_other_rows_are_listed(draw):
     grid, others, _ = draw(make_two_factors())
     assert [text.get_text() for text in grid.legends[0].get_texts()] == [
-        *(f"guided, estimator {name}, against its first estimate" for name in ("mine", "lifter")),
+        *(f"guided, estimator {name}, against its initial estimate" for name in ("mine", "lifter")),
         "baseline",
     ]
     errors, differences = grid.axes
@@ -52,8 +52,8 @@ def test_a_grid_has_a_curve_for_each_estimator_and_other_rows_are_listed(draw):
     assert [line.get_xdata()[0] for line, *_ in errors.containers] == [80, 79]
     _, _, (bars,) = differences.containers[1]
     np.testing.assert_allclose(bars.get_segments()[0][:, 0], INTERVAL - 1, 1e-5)
-    assert read_labels(errors) == ["first estimate, mine", "filter"]
-    assert read_labels(differences) == ["", "minus its first estimate"]
+    assert read_labels(errors) == ["initial estimate, mine", "filter"]
+    assert read_labels(differences) == ["", "minus its initial estimate"]
     assert "lower is better" in errors.get_xlabel() and "better" not in differences.get_xlabel()
 
 

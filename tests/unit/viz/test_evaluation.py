@@ -123,7 +123,7 @@ def test_the_angle_charts_have_the_truth_and_the_first_estimate(results, walk, t
     truth, before, after = read_data(page)["people"][0]["angles"]["Trunk lean right"]
     assert [line["series"] for line in (truth, before, after)] == ["truth", "before", "after"]
     np.testing.assert_allclose(truth["values"], after["values"], atol=0.11)
-    # In the first estimate, the neck is 9.5 cm further from the hips, sideways.
+    # In the initial estimate, the neck is 9.5 cm further from the hips, sideways.
     assert np.abs(np.subtract(before["values"], after["values"])).min() > 5
     assert not re.search("https?:", page.read_text())
 

@@ -1,4 +1,4 @@
-"""The bars of the data set's figure.png say over how many sequences they are."""
+"""The bars of the dataset's figure.png say over how many sequences they are."""
 
 import numpy as np
 from matplotlib.figure import Figure
@@ -13,7 +13,7 @@ def test_a_bar_over_fewer_sequences_is_marked(write_study):
         (make_row(FIRST), {"mpjpe_mm": [1, 2, 9, np.nan]}),
         (make_row("guided"), {"mpjpe_mm": [2, 3, np.nan, np.nan]}),
     ]
-    axes, kinds = Figure().subplots(), {FIRST: "first estimate", "guided": "method"}
+    axes, kinds = Figure().subplots(), {FIRST: "initial estimate", "guided": "method"}
     _draw_means(axes, ["mpjpe_mm"], read_means(*write_study(results)), kinds)
     assert axes.get_xlabel() == "mm, 3 sequences"
     assert [text.get_text() for text in axes.texts] == ["4.0", "2.5† (n = 2)"]

@@ -211,9 +211,9 @@ class MethodEntry(Model):
 
     algorithm: Names = key(
         ...,
-        "`guided`, `paper`, the controls `filter` and `drawn`, or `first` for the first estimate",
+        "`guided`, `paper`, the controls `filter` and `drawn`, or `first` for the initial estimate",
     )
-    estimator: Names | None = key(None, "the first estimate of the pose, and the keypoints")
+    estimator: Names | None = key(None, "the initial estimate of the pose, and the keypoints")
     flow: Names | None = key(None, "the estimator of the first flow, which `paper` finetunes")
     crop_flow: Names | None = key(
         None,
@@ -235,7 +235,7 @@ class MethodEntry(Model):
     )
     compared_with: Text | None = key(
         None,
-        "the name of the row from which its differences are taken, in place of its first estimate. "
+        "the name of the row from which its differences are taken, instead of its initial estimate. "
         "The name of a grid means its row with the same estimator, if there is exactly one",
     )
 
@@ -243,7 +243,7 @@ class MethodEntry(Model):
 class Config(SequenceSettings):
     """A config of flowpose. config/README.md explains its keys."""
 
-    dataset: DatasetName = key(..., "name of the data set; results are in `results/<dataset>/`")
+    dataset: DatasetName = key(..., "name of the dataset; results are in `results/<dataset>/`")
     video: File | None = key(
         None, "one video, or a folder of images. A folder of videos counts as `videos`"
     )
@@ -346,7 +346,7 @@ class Config(SequenceSettings):
 
     @property
     def folder(self) -> str:
-        """The folder of the data set's results."""
+        """The folder of the dataset's results."""
         return os.path.normpath(f"{self.results}/{self.dataset}")
 
     def _find_unused_in_benchmark(self) -> dict[str, str]:
@@ -354,9 +354,9 @@ class Config(SequenceSettings):
         unused = {}
         if self.human36m or self.threedpw:
             names = ["intrinsics", "focal_length"]
-            unused |= dict.fromkeys(names, "no effect, as the data set has its own intrinsics")
-            unused |= dict.fromkeys(TRUTH_KEYS, "no effect, as the data set has its own labels")
-            unused["people"] = "no effect, as the data set says who is in it"
+            unused |= dict.fromkeys(names, "no effect, as the dataset has its own intrinsics")
+            unused |= dict.fromkeys(TRUTH_KEYS, "no effect, as the dataset has its own labels")
+            unused["people"] = "no effect, as the dataset says who is in it"
         if self.threedpw and self.person != "largest":
             unused["person"] = "no effect with threedpw, whose labels select the person"
         if self.human36m:

@@ -1,4 +1,4 @@
-"""The data set of a config: its sequences, and the files that it names."""
+"""The dataset of a config: its sequences, and the files that it names."""
 
 import os
 import re
@@ -236,7 +236,7 @@ class Dataset:
             listing = "".join(f"    {path}\n" for path in missing)
             raise InputError(
                 f"human36m: these files are missing in {Path.cwd()}:\n{listing}"
-                "docs/benchmarks.md says how to get them. To use only a part of the data set, "
+                "docs/benchmarks.md says how to get them. To use only a part of the dataset, "
                 "set human36m.subjects, human36m.actions, human36m.cameras or allow_missing."
             )
         found = [sequence.entry["action"] for sequence in self._all.values()]
@@ -336,7 +336,7 @@ class Dataset:
         for name, flow in self.flows.items():
             if weights := flow.weights_file:
                 inside = os.path.relpath(Path(weights).resolve(), Path(self.folder).resolve())
-                problem = f"{weights} is among the results of this data set, in {self.folder}"
+                problem = f"{weights} is among the results of this dataset, in {self.folder}"
                 remedy = "copy it to another folder, or set another dataset"
                 is_result = inside.partition("/")[0] in self._all
                 check(not is_result, f"flows.{name}.weights", problem, remedy)

@@ -12,7 +12,7 @@ from flowpose.settings.merging import flatten, merge
 from flowpose.settings.parts import NONE, REFINEMENTS
 from planning.configuration import Config, MethodEntry
 
-# The algorithm that changes nothing. Its rows are the first estimates.
+# The algorithm that changes nothing. Its rows are the initial estimates.
 FIRST = "first"
 # The name of the row that the tables add for the ground truth of the flow.
 TRUE_FLOW_ROW = "true flow"
@@ -80,7 +80,7 @@ class Study:
     """The methods of a config, with their grids spelled out.
 
     Attributes:
-        methods: The first estimates, and then the methods in the order of the config.
+        methods: The initial estimates, and then the methods in the order of the config.
         shown: The method whose page and exports are directly in the folder of a sequence.
         by_folder: Each method by the folder of its exports, such as `methods/guided/`. For the
             method that is shown, that is also the empty text.
@@ -179,7 +179,7 @@ class Study:
             for part in picked:
                 remedy = f"it has {', '.join(defaults)}"
                 check(part in defaults, f"{where}.{part}", f"{algorithm} has no such part", remedy)
-            label = entry.name or ("first estimate" if algorithm == FIRST else algorithm)
+            label = entry.name or ("initial estimate" if algorithm == FIRST else algorithm)
             parts = self._complete({**defaults, **picked})
             method = Method(algorithm, parts, label, compared_with=entry.compared_with)
             self._check_parts(method, where)
@@ -234,7 +234,7 @@ class Study:
         check(is_same, where, f"another algorithm uses {name}, too", "give each its own refinement")
 
     def _find_baseline(self, method: Method) -> Method | None:
-        """Find the row with which a method is compared. A first estimate has none by default.
+        """Find the row with which a method is compared. An initial estimate has none by default.
 
         `compared_with` is the name of a row. Or it is the label of a grid, of which exactly one
         row must have the method's estimator.
@@ -278,7 +278,7 @@ def _list_first_estimates(methods: list[Method]) -> list[Method]:
     starts = [(method.parts["estimator"], method.parts.get("flow", NONE)) for method in methods]
     with_flow = {estimator for estimator, flow in starts if flow != NONE}
     rows = [
-        Method(FIRST, {"estimator": estimator, "flow": flow}, "first estimate")
+        Method(FIRST, {"estimator": estimator, "flow": flow}, "initial estimate")
         for estimator, flow in starts
         # A method without a flow can be compared with any row of its estimator.
         if flow != NONE or estimator not in with_flow

@@ -18,7 +18,7 @@ from planning.networks import digest_library_code, locate_weights
 from planning.rule_digest import digest_rules
 from planning.sequence import SourceFiles, VideoSequence
 
-# The settings on which the frames depend, and those of the first estimate.
+# The settings on which the frames depend, and those of the initial estimate.
 FRAME_KEYS = ("fps", "frames", "crop", "person")
 ESTIMATE_KEYS = (*FRAME_KEYS, "focal_length", "intrinsics")
 
@@ -42,7 +42,7 @@ class Content:
 
 
 def locate_settings(folder: str, key: str) -> str:
-    """Locate a settings file in the folder of a data set."""
+    """Locate a settings file in the folder of a dataset."""
     return f"{folder}/.settings/{key}.json"
 
 

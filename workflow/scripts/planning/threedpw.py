@@ -17,7 +17,7 @@ def threedpw_sequences(threedpw: Mapping[str, Any], *, results: str) -> dict[str
     """Make a sequence for each person of 3DPW, named `<video>_<person>` as in VIBE.
 
     Args:
-        results: The folder of the data set's results.
+        results: The folder of the dataset's results.
 
     Returns:
         The entry of each sequence, by its name. Its `tracks` give the estimates that are left out.

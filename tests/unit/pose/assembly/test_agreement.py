@@ -23,7 +23,7 @@ def video(tmp_path_factory):
 
 @pytest.fixture
 def estimate(video, tmp_path):
-    """Make the first estimate. A source is a dictionary, or else an array of the format `npz`."""
+    """Make the initial estimate. A source is a dictionary, or else an array of the format `npz`."""
 
     def run(joints_3d=JOINTS, joints_2d=None, *, pose=None, keypoints=None, axes="camera", **keys):
         own_2d = {} if joints_2d is None else {"joints_2d": joints_2d}

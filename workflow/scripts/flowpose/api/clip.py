@@ -1,4 +1,4 @@
-"""The first step: finding the person in a video, and the first estimate of their pose."""
+"""The first step: finding the person in a video, and the initial estimate of their pose."""
 
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -45,7 +45,7 @@ from flowpose.video.image_array import VideoInput
 
 @dataclass(frozen=True, kw_only=True)
 class Clip(FirstEstimate):
-    """One person in a video, with the first estimate of their pose.
+    """One person in a video, with the initial estimate of their pose.
 
     Attributes:
         header: The numbers and times of the T frames that are used, and where they are.
@@ -85,7 +85,7 @@ class Clip(FirstEstimate):
         intrinsics: ArrayLike | None = None,
         estimator: EstimatorPart = "mediapipe",
     ) -> "Clip":
-        """Make the first estimate from NumPy arrays or tensors. Nothing is written to disk.
+        """Make the initial estimate from NumPy arrays or tensors. Nothing is written to disk.
 
         They pass the same checks as files. `estimate_pose` explains the keywords that it has, too.
 
@@ -195,7 +195,7 @@ def estimate_pose(
     estimator: EstimatorPart = "mediapipe",
     device: Device = "auto",
 ) -> Clip:
-    """Make the first estimate: with MediaPipe, or with the model or the files of `estimator`.
+    """Make the initial estimate: with MediaPipe, or with the model or the files of `estimator`.
 
     The first call with MediaPipe downloads its networks.
 
@@ -247,7 +247,7 @@ def _make_clip(
     settings: VideoSettings,
     device: Device,
 ) -> Clip:
-    """Make the first estimate from arrays, or else with an estimator, or else with MediaPipe."""
+    """Make the initial estimate from arrays, or else with an estimator, or else with MediaPipe."""
 
     @cache
     def find_tracks() -> Tracks:

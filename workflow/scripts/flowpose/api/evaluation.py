@@ -34,7 +34,7 @@ def evaluate(
     flows: ArrayLike | None = None,
     true_flows: ArrayLike | None = None,
 ) -> pd.DataFrame:
-    """Compute the errors of the first estimate and of a refined pose (docs/results.md).
+    """Compute the errors of the initial estimate and of a refined pose (docs/results.md).
 
     Args:
         clip: The result of `estimate_pose` or `Clip.from_arrays`.
@@ -49,7 +49,7 @@ def evaluate(
             NaN where it is unknown.
 
     Returns:
-        The rows "first estimate" and "refined", with the columns of `table.csv` that have a value.
+        The rows "initial estimate" and "refined", with the columns of `table.csv` that have values.
         `n_joints` counts the joints in the MPJPE. Only the second row has the errors of the flow.
 
     Raises:
@@ -75,7 +75,7 @@ def evaluate(
         frames=clip.frames,
         true_flows=None if true_flows is None else _parse_true_flows(clip, true_flows),
     )
-    methods = pd.Index(["first estimate", "refined"], name="method")
+    methods = pd.Index(["initial estimate", "refined"], name="method")
     return pd.DataFrame(map(average_scores, (first, refined)), methods).filter(_COLUMNS)
 
 

@@ -17,7 +17,7 @@ from flowpose.types.pose import Pose
 
 
 class Cycles(NamedTuple):
-    """The result of the paper's cycles. The first item of each list is the first estimate.
+    """The result of the paper's cycles. The first item of each list is the initial estimate.
 
     Attributes:
         flows: The flows after each cycle.

@@ -31,7 +31,7 @@ class Result:
     """A pose of a clip, with its joint angles and its exports.
 
     Attributes:
-        clip: The frames and the first estimate; see `estimate_pose`.
+        clip: The frames and the initial estimate; see `estimate_pose`.
         pose: The result of `refine_pose`. `pose.joints_camera` has the shape (T, 14, 3), in m.
 
     Examples:
@@ -45,7 +45,7 @@ class Result:
 
     @cached_property
     def comparison(self) -> PoseComparison:
-        """The first estimate and this pose, in px of the video and with feet."""
+        """The initial estimate and this pose, in px of the video and with feet."""
         poses = to_single_precision(self.clip.pose), to_single_precision(self.pose)
         return compare_poses(*poses, self.clip.header, self.clip.track)
 

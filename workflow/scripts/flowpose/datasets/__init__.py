@@ -1,1 +1,1 @@
-"""Readers of ground truth: the joints and the optical flow of data sets."""
+"""Readers of ground truth: the joints and the optical flow of datasets."""

@@ -139,7 +139,7 @@ def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[P
         return files
     n_video_pairs = header.video.n_frames - 1
     check(
-        # Some data sets also have a file for the last frame.
+        # Some datasets also have a file for the last frame.
         _is_consecutive(header) and len(files) in (n_video_pairs, n_video_pairs + 1),
         files[0].parent,
         f"{len(files)} files for {n_pairs} pairs of frames that are used",

@@ -36,7 +36,7 @@ _ACTIVITY_ALIASES = {"TakingPhoto": "Photo", "WalkingDog": "WalkDog"}
 UNLABELLED_RECORDINGS = {
     ("S11", "Directions"): "its labels are left out, as one of its videos is damaged"
 }
-# The shifted labels of S9 are well known among users of the data set.
+# The shifted labels of S9 are well known among users of the dataset.
 _SHIFT_WARNING = (
     "the labels are known to be some 200 mm off along the world's x axis: root-relative errors "
     "are unaffected, but the projected joints are displaced"
@@ -45,7 +45,7 @@ SHIFTED_RECORDINGS = {
     ("S9", action): _SHIFT_WARNING for action in ("Greeting", "SittingDown 1", "Waiting 1")
 }
 
-# Where a subject's 3D positions are: in the original data set, in the archive of Martinez et al.,
+# Where a subject's 3D positions are: in the original dataset, in the archive of Martinez et al.,
 # or directly in the given folder.
 RAW_FOLDERS = ("MyPoseFeatures/D3_Positions", "MyPoses/3D_positions", ".")
 # The original files, VideoPose3D's conversion, and that of Martinez et al., in order of preference.

@@ -188,7 +188,7 @@ def _iter_archive(path: Path, subject: str) -> Iterator[_RawFile]:
         n_files > 0,
         path,
         f"expected {subject}/MyPoseFeatures/D3_Positions/*.cdf in it, found none",
-        f"the data set's archive is called Poses_D3_Positions_{subject}.tgz",
+        f"the dataset's archive is called Poses_D3_Positions_{subject}.tgz",
     )
 
 
@@ -199,7 +199,7 @@ def _check_member(member: tarfile.TarInfo, where: str) -> None:
         member.isfile() and not name.is_absolute() and ".." not in name.parts,
         where,
         "refused: a link, or a path that leads out of the archive",
-        "download the archive from the data set's site",
+        "download the archive from the dataset's site",
     )
     check(member.size <= _MAX_MEMBER_BYTES, where, f"refused: {member.size} bytes, too large")
 

@@ -2,7 +2,7 @@
 
 `sequenceFiles/<split>/<name>.pkl` is a dictionary that Python 2 has pickled. Its lists have an item
 for each of one or two people, and their arrays a row for each image. No real file was at hand: the
-format is that which the data set's README and public loaders describe.
+format is that which the dataset's README and public loaders describe.
 """
 
 from dataclasses import dataclass, replace
@@ -42,7 +42,7 @@ class Recording:
         joints_3d: In the axes of each image's camera, m, shape (P, F, 14, 3). They are missing
             where `campose_valid` is 0.
         joints_2d: Their projections, px, shape (P, F, 14, 2).
-        keypoints: The data set's detections of the same people, px, shape (P, F, 14, 2).
+        keypoints: The dataset's detections of the same people, px, shape (P, F, 14, 2).
         intrinsics: fx, fy, cx, cy in px.
     """
 

@@ -321,7 +321,7 @@ def score_pose(
     The 2D joints are converted by the `crop` of the frames, so all errors are in px of the video.
 
     Raises:
-        InputError: The pose lacks joints of the first estimate. Or the ground truth has another
+        InputError: The pose lacks joints of the initial estimate. Or the ground truth has another
             number of frames, or is for images of another size.
     """
     _check_joints(pose, first, truth)
@@ -349,13 +349,13 @@ def score_pose(
 
 
 def _check_joints(pose: Pose, first: Pose, truth: GroundTruth) -> None:
-    """Raise an InputError unless a pose has the truth's frames and the first estimate's joints."""
+    """Raise an InputError unless a pose has the truth's frames and the estimate's joints."""
     shape, true_shape = pose.joints_3d.shape, truth.joints_3d.shape
     problem = f"its shape is {shape}, but the ground truth's is {true_shape}"
     check(shape == true_shape, "the pose", problem)
     is_complete = is_finite(pose.joints_2d[is_finite(first.joints_2d)]).all()
     is_complete &= is_finite(pose.joints_camera[is_finite(first.joints_3d)]).all()
-    check(is_complete, "the pose", "it lacks joints that the first estimate has")
+    check(is_complete, "the pose", "it lacks joints that the initial estimate has")
 
 
 def _flag_repairs(pose: Pose) -> dict[str, FrameMask]:

@@ -28,7 +28,7 @@ class PaperEnergy:
     defines them. As in the authors' code, the keypoint term is in float64 and the rest in float32.
 
     Args:
-        initial_joints: The first estimate of the joints, which is the prior, m.
+        initial_joints: The initial estimate of the joints, which is the prior, m.
         crop: The crops of the person that the cameras refer to.
         keypoints: The detections, px of the frames.
         flows: The T-1 flows, px of the frames.

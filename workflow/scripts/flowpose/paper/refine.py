@@ -37,7 +37,7 @@ def refine_joints_3d(
     """Refine a pose and its weak-perspective camera against the flow.
 
     Args:
-        estimate: The first estimate of the pose in T frames.
+        estimate: The initial estimate of the pose in T frames.
         keypoints: The detections in these frames, px.
         flows: The T-1 flows, px.
         header: Where the frames are in the video, and their camera.

@@ -20,7 +20,7 @@ class EnergySettings(Model):
 
     sigma_prior_m: Positive = key(
         0.05,
-        "expected distance of a joint from the first estimate, at the default `error_mm`. "
+        "expected distance of a joint from the initial estimate, at the default `error_mm`. "
         "A smaller sigma makes its term of "
         "[the energy](../docs/method.md#refining-the-pose) stronger. Speeds are in m per 0.1 s",
     )

@@ -1,4 +1,4 @@
-"""The stage that makes the first estimate from any tool's results, or from our own tracks."""
+"""The stage that makes the initial estimate from any tool's results, or from our own tracks."""
 
 import logging
 from dataclasses import replace

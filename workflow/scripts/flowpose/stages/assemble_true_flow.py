@@ -1,4 +1,4 @@
-"""The stage that takes the true flow of a sequence from the files of a data set."""
+"""The stage that takes the true flow of a sequence from the files of a dataset."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""The stage that takes the ground truth of a sequence from the labels of a data set."""
+"""The stage that takes the ground truth of a sequence from the labels of a dataset."""
 
 import logging
 from functools import partial
@@ -22,7 +22,7 @@ _log = logging.getLogger(__name__)
 def assemble_truth(
     labels: Labels, header: FramesHeader, frames: Frames | None = None
 ) -> GroundTruth:
-    """Resample the labels of a data set to the frames that are used, and check them.
+    """Resample the labels of a dataset to the frames that are used, and check them.
 
     Args:
         labels: The true joints, for each frame of the video or at their own times.
@@ -62,7 +62,7 @@ def assemble_truth(
         resample_linear, sample_times=label_times, query_times=frame_times, fill_value=np.nan
     )
     problem = f"2D labels for a video of {labels.video_size} px, but it has {header.video.size}"
-    remedy = "use the data set's own video, and frames.width to make its frames smaller"
+    remedy = "use the dataset's own video, and frames.width to make its frames smaller"
     check(labels.video_size in (None, header.video.size), labels.source, problem, remedy)
     labels_2d = mask_points(labels.joints_2d, is_detected(labels.joints_2d))
     joints_3d = convert_joints(resample(labels.joints_3d), labels.skeleton_3d, METRO_14)

@@ -1,4 +1,4 @@
-"""The stage that scores the first estimates of Human3.6M, before any flow is computed."""
+"""The stage that scores the initial estimates of Human3.6M, before any flow is computed."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -36,7 +36,7 @@ class SequenceFiles:
 def check_data(
     sequences: Mapping[str, SequenceFiles], threads: int = 1, progress: Progress = iter
 ) -> tuple[dict[str, Scores], dict[str, str]]:
-    """Score the first estimate of each sequence, by its name. No frames are stored.
+    """Score the initial estimate of each sequence, by its name. No frames are stored.
 
     Args:
         threads: Number of decoder threads, for videos whose frames must be decoded to be counted.

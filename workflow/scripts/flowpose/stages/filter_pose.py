@@ -10,7 +10,7 @@ from flowpose.types.pose import RefinedPose
 
 
 def filter_pose(first: FirstEstimate, settings: FilterSettings) -> RefinedPose:
-    """Smooth the joints and the root trajectory of the first estimate over time.
+    """Smooth the joints and the root trajectory of the initial estimate over time.
 
     Raises:
         InputError: The times do not increase.

@@ -40,7 +40,7 @@ def write_pose(
     header: FramesHeader | None = None,
     track: TrackInfo | None = None,
 ) -> None:
-    """Write pose_k.h5. A first estimate also has the header of the frames, and says who it is."""
+    """Write pose_k.h5. An initial estimate also has the frames' header, and says who it is."""
     with create(path, provenance) as h5:
         _add_pose(h5, refined)
         if header is not None:

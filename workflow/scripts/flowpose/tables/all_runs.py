@@ -1,4 +1,4 @@
-"""all_runs.csv and all_runs.md: the tables of all data sets in the results."""
+"""all_runs.csv and all_runs.md: the tables of all datasets in the results."""
 
 import logging
 from collections.abc import Sequence
@@ -34,7 +34,7 @@ _log = logging.getLogger(__name__)
 
 
 def join_runs(table: File, others: Sequence[File], csv: File, markdown: File) -> None:
-    """Join the table.csv of several data sets, and list their main errors in Markdown.
+    """Join the table.csv of several datasets, and list their main errors in Markdown.
 
     If one of the `others` cannot be read, it is left out with a warning.
 
@@ -64,7 +64,7 @@ def _read_table(path: File) -> pd.DataFrame:
 
 
 def _format_section(table: pd.DataFrame) -> str:
-    """Format the means of one data set."""
+    """Format the means of one dataset."""
     is_scored = table["n_frames"].notna()
     means = table[is_scored].set_index(["method", "sequence"])
     algorithms = means["algorithm"].groupby("method", sort=False).first()

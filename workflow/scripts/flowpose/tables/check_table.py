@@ -1,4 +1,4 @@
-"""The tables of the check: the errors of the first estimates on Human3.6M."""
+"""The tables of the check: the errors of the initial estimates on Human3.6M."""
 
 import logging
 from collections.abc import Mapping, Sequence
@@ -33,7 +33,7 @@ def write_check(
     missing: Mapping[str, str],
     difference: str | None,
 ) -> None:
-    """Write the errors of the first estimates. Warn of bad files, and of errors unlike METRO's.
+    """Write the errors of the initial estimates. Warn of bad files, and of errors unlike METRO's.
 
     Args:
         paths: The CSV and the Markdown file to write.
@@ -65,7 +65,7 @@ def write_check(
     titles = {POOLED: "your files", PUBLISHED: "METRO's published result"}
     means = table[: len(lead)].replace({"sequence": titles}).rename(columns={"sequence": ""})
     blocks = [f"**{name_missing(missing)}**"] if missing else []
-    blocks += ["# The first estimates", _format(means), *verdict]
+    blocks += ["# The initial estimates", _format(means), *verdict]
     blocks += [_SEQUENCES_HEADING, _format(table[len(lead) :])]
     write_text(markdown, "\n\n".join(blocks) + "\n")
 
@@ -103,7 +103,8 @@ def _judge(pooled: Mapping[str, float], difference: str) -> str:
         for errors in (pooled, METRO_PUBLISHED)
     )
     verdict = (
-        f"MPJPE / PA-MPJPE of the first estimates are {found} mm, but METRO's published result is "
+        f"MPJPE / PA-MPJPE of the initial estimates are {found} mm, but METRO's published "
+        "result is "
         f"{published} mm. Check the labels and the estimates before the long finetuning: "
         "the check's table shows which sequences have large errors."
     )

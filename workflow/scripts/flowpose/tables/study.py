@@ -69,7 +69,7 @@ class Row:
 
 @dataclass(frozen=True)
 class StudyDescription:
-    """What the tables of a data set show, apart from the scores.
+    """What the tables of a dataset show, apart from the scores.
 
     Attributes:
         methods: The rows by their names, in the order of the table.
@@ -107,14 +107,14 @@ class StudyDescription:
     def name_baseline(self, row: Row) -> str:
         """Say what a row is compared with.
 
-        Its own first estimate needs no parts in its name. Another estimator is always named.
+        Its own initial estimate needs no parts in its name. Another estimator is always named.
         """
         other = self.methods[str(row.compared_with)]
         estimator = other.parts.get("estimator")
         if estimator not in (row.parts.get("estimator"), None, *other.name.split(", ")):
             return f"{other.name}, {estimator}"
         is_own = all(row.parts.get(key, name) == name for key, name in other.parts.items())
-        return "its first estimate" if other.algorithm == FIRST and is_own else other.name
+        return "its initial estimate" if other.algorithm == FIRST and is_own else other.name
 
     def find_varied_settings(self) -> list[str]:
         """Find the settings that differ between the methods of one algorithm."""

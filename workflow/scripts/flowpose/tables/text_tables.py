@@ -222,7 +222,7 @@ def _describe_frames(
     if totals["n_scored"].any() and totals["n_scored"].min() < n_frames:
         yield f"The 3D pose is scored in {_format_range(totals['n_scored'])} of them."
     if (interpolated := totals["n_interpolated"]).any():
-        yield f"The first estimate is not usable in {_format_range(interpolated)} of them."
+        yield f"The initial estimate is not usable in {_format_range(interpolated)} of them."
     if len(empty := means[~means["has_person"]].index.unique("sequence")):
         yield f"Nobody was found in {', '.join(empty)}."
     if study.left_out:

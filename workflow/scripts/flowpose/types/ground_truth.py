@@ -12,7 +12,7 @@ from flowpose.geometry.skeletons import METRO_14, Skeleton, convert_joints
 
 @dataclass(frozen=True)
 class Labels:
-    """The true joints of a whole video, as a data set provides them. Missing joints are NaN.
+    """The true joints of a whole video, as a dataset provides them. Missing joints are NaN.
 
     Attributes:
         source: Where the labels come from, for messages.

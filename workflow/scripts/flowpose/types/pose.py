@@ -101,12 +101,12 @@ class Pose:
             It is NaN for joints that the detector does not have.
         camera_to_world: The rigid transform from `joints_camera` to the world, shape (4, 4). There
             y is up, the ground is at y = 0, and the person mostly faces +x. The refinement finds
-            it; a first estimate has none.
+            it; an initial estimate has none.
         camera_estimate: How the camera turns, and its estimated focal length. The 3D joints are in
-            the axes of the first frame's camera, and the 2D joints in the moving frames. A first
+            the axes of the first frame's camera, and the 2D joints in the moving frames. An
             estimate has no rotation, and is in the axes of each frame's camera.
         residual: How far each refined joint is from its keypoint, in m at the person, shape
-            (T, 14). It is NaN without a keypoint. A first estimate has none.
+            (T, 14). It is NaN without a keypoint. An initial estimate has none.
         repairs: The swaps and outliers that the refinement has found in its inputs. None if it has
             not searched for any.
         traits: What is still to be mended, if this is an estimate.

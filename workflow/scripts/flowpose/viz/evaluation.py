@@ -39,7 +39,7 @@ class Evaluation:
 
     Attributes:
         truth: The true joints; NaN where they are not known.
-        scores: Those of the first estimate, and those of the method if it is another one.
+        scores: Those of the initial estimate, and those of the method if it is another one.
         repairs: What the last refinement has repaired or ignored.
     """
 
@@ -87,7 +87,7 @@ class Evaluation:
 def read_evaluation(pose: File, truth: File, scores: Sequence[File]) -> Evaluation:
     """Read the evaluation of a method's pose.
 
-    `scores` has the file of the first estimate and that of the method, which may be the same.
+    `scores` has the file of the initial estimate and that of the method, which may be the same.
 
     Raises:
         InputError: A file is missing or damaged.

@@ -1,4 +1,4 @@
-"""The figure of a data set: an example of some methods, and the mean errors of all."""
+"""The figure of a dataset: an example of some methods, and the mean errors of all."""
 
 import textwrap
 from collections.abc import Mapping, Sequence
@@ -39,7 +39,7 @@ from flowpose.viz.panels import (
 # The bars of each kind of row, by its name in the legend.
 _BARS: dict[str, dict[str, Any]] = {
     "ground truth": {"facecolor": COLOURS["truth"]},
-    "first estimate": {"facecolor": COLOURS["before"]},
+    "initial estimate": {"facecolor": COLOURS["before"]},
     "method": {"facecolor": COLOURS["after"]},
     "control or ablation": {"facecolor": WHITE, "edgecolor": COLOURS["after"], "hatch": "//"},
 }
@@ -70,7 +70,7 @@ class Example:
     Attributes:
         time: The time of its first frame, s.
         image: That frame.
-        methods: The first estimate and up to three methods, by their names. All have a flow.
+        methods: The initial estimate and up to three methods, by their names. All have a flow.
     """
 
     time: float
@@ -142,7 +142,7 @@ def _classify(study: StudyDescription, name: str) -> str:
     """Return the key of `_BARS` for a row. A control is compared with another method."""
     row = study.methods[name]
     if row.algorithm in (FIRST, TRUTH):
-        return "first estimate" if row.algorithm == FIRST else "ground truth"
+        return "initial estimate" if row.algorithm == FIRST else "ground truth"
     is_control = row.compared_with and study.methods[row.compared_with].algorithm != FIRST
     return "control or ablation" if is_control else "method"
 

@@ -29,7 +29,7 @@ _MAX_SIDE_PX = 720
 # OpenCV's face and scale for labels.
 _FONT = cv2.FONT_HERSHEY_SIMPLEX, 0.5
 _LINE_PX = 20
-_LEGEND = {"truth": "ground truth", "before": "first estimate", "after": "refined"}
+_LEGEND = {"truth": "ground truth", "before": "initial estimate", "after": "refined"}
 # Frames are skipped as long as the playback keeps this rate, which looks fluid.
 _MIN_PLAYBACK_HZ = 24
 # The width of the lines, relative to the size of the person.
@@ -54,7 +54,7 @@ def write_overlay(
     flows: "FlowPanels | None" = None,
     evaluation: "Evaluation | None" = None,
 ) -> list[Box]:
-    """Write overlay.mp4: the video with the first estimates, and the visible refined joints.
+    """Write overlay.mp4: the video with the initial estimates, and the visible refined joints.
 
     A video with a high frame rate is played in slow motion. An evaluation adds the ground truth.
 

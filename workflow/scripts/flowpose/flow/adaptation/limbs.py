@@ -85,7 +85,7 @@ def draw_person_masks(pose: Pose, keypoints: Keypoints, shape: tuple[int, int]) 
     """Draw the person at the detected keypoints, for data without masks of the person.
 
     Args:
-        pose: The first estimate. Like the keypoints, it is in px of the frames.
+        pose: The initial estimate. Like the keypoints, it is in px of the frames.
         shape: Height and width of the frames, px.
 
     Returns:

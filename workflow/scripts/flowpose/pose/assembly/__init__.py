@@ -1,1 +1,1 @@
-"""Making the first estimate from the results of any tool, and checking them against the video."""
+"""Making the initial estimate from the results of any tool, and checking them against the video."""

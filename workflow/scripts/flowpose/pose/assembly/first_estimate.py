@@ -65,7 +65,7 @@ def assemble_pose(
     camera: PinholeCamera,
     height: float | None = None,
 ) -> tuple[Pose, Keypoints]:
-    """Make the first estimate of the pose, and the keypoints, for the frames that are used.
+    """Make the initial estimate of the pose, and the keypoints, for the frames that are used.
 
     Args:
         joints: The 3D joints from a reader. If None, they are lifted from the detections.

@@ -1,4 +1,4 @@
-"""The sources of the first estimate: another tool's results, or one person of our own tracks."""
+"""The sources of the initial estimate: another tool's results, or one person of our own tracks."""
 
 from dataclasses import dataclass
 

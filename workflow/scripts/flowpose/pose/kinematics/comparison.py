@@ -93,7 +93,7 @@ class PoseComparison:
 
     @property
     def is_refined(self) -> bool:
-        """False if the first estimate is also the last pose."""
+        """False if the initial estimate is also the last pose."""
         return self.before is not self.after
 
     @property

@@ -25,7 +25,7 @@ def retarget_pose(
 
     Args:
         given: The estimator's joints, m, shape (T, J, 3); NaN where they are missing.
-        estimate: The first estimate that was made of them.
+        estimate: The initial estimate that was made of them.
         refined: The result of a refinement.
         time: The time of each frame, s, shape (T,).
 

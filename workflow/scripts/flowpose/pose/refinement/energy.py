@@ -8,7 +8,7 @@ Unknowns, for frame t and joint j, in m and in the axes of the camera:
 
 Given:
 
-    X0, r0   the first estimate, which is both the initial value and the prior
+    X0, r0   the initial estimate, which is both the initial value and the prior
     proj     the projection of the pinhole camera, in px
     s[t]     m per px at the person, r0_z[t] / focal length. It converts px to m.
     dt[t]    the time from frame t to t+1, in units of 0.1 s. D f[t] = (f[t+1] - f[t]) / dt[t] is
@@ -156,7 +156,7 @@ class State:
 
     Attributes:
         variables: X and r of each frame, m; see `split_variables`.
-        rotation: R, the rotation of the first estimate.
+        rotation: R, the rotation of the initial estimate.
         residuals: The residuals of each term, already weighted and divided by their sigmas.
     """
 
@@ -376,7 +376,7 @@ def _compute_contact_sigma(
 def _compute_acceleration_sigma(
     joints: Joints3D, root: Vectors, inv_dt: Float[np.ndarray, "T-1 1"], config: EnergySettings
 ) -> _Accelerations:
-    """Compute sigma_acceleration for each variable, from the motion of the first estimate.
+    """Compute sigma_acceleration for each variable, from the motion of the initial estimate.
 
     Joints: sigma_acceleration_m + sigma_acceleration_per_speed * speed of the joint.
     Root, x and y: sigma_root_xy_m.
@@ -405,7 +405,7 @@ def _compute_acceleration_sigma(
 def _compute_expected_acceleration(
     variables: Variables, acceleration: _Accelerations, prior_weights: Weights, time: Times
 ) -> _Accelerations:
-    """Compute the part of the first estimate's acceleration that is real motion, and not noise.
+    """Compute the part of the initial estimate's acceleration that is real motion, and not noise.
 
     A penalty on all acceleration would flatten the peaks of every step. So the energy penalises
     only the difference from gain * low_pass(acceleration). The gain is that of a Wiener filter,
