@@ -38,7 +38,7 @@ with (
             snakemake.output[0],
             progress(snakemake, "pair", len(flows))(adapted),
             provenance,
-            # Without a network on the crops, only that of the first flow has run.
+            # If the crops use no network, only the first flow's network has run.
             precision=estimator.precision or flows.precision,
             device=estimator.device,
         )

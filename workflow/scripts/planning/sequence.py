@@ -146,7 +146,7 @@ class VideoSequence:
 
     @property
     def follows_tracker(self) -> bool:
-        """Whether that is flowpose's own tracker. The frames then begin and end with its person."""
+        """Whether the frames follow flowpose's tracker, and so begin and end with its person."""
         return bool(self.followed) and self.get_estimator(self.followed).are_tracked
 
     @property

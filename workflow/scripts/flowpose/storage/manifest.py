@@ -35,7 +35,7 @@ def locate_source(manifest: Path) -> Path:
 
 
 def has_other_source(manifest: Path, download: Mapping[str, str]) -> bool:
-    """Tell whether the files came from another address. Those put there by hand have none."""
+    """Tell whether the files came from another address. Files added by hand have none."""
     source = locate_source(manifest)
     return source.exists() and json.loads(source.read_bytes())["download"] != download
 

@@ -33,7 +33,7 @@ class People:
         estimator: The name, version and licence of the pose estimator.
         ending_at_crossing: The people whose track ends where they cannot be told from another one.
         doubts: Sentences that say why person 1 may be the wrong one; mostly empty.
-        doubtful: The numbers of those who may be no person. Only people.tsv has them.
+        doubtful: The numbers of likely false detections. Only people.tsv has them.
         thumbnails: Small copies of a few frames as JPEG, by their numbers. Files do not have them.
     """
 

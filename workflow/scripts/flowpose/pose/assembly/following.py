@@ -178,7 +178,7 @@ def _measure_detour(person: list[_Indices], track: _Indices, rows: _Rows) -> flo
 
 
 def _measure_gap(earlier: _Indices, later: _Indices, rows: _Rows) -> float:
-    """Measure the way from one track to the next, in heights; inf if they are of two people."""
+    """Measure the distance between two tracks, in heights; inf if they are of two people."""
     # The rows next to a gap often show only a part of the person.
     end = earlier[rows.time[earlier] >= rows.time[earlier[-1]] - _MAX_GAP_S]
     start = later[rows.time[later] <= rows.time[later[0]] + _MAX_GAP_S]

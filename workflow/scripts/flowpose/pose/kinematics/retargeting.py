@@ -1,4 +1,4 @@
-"""Giving a refined pose back in the skeleton of its estimator."""
+"""Converting a refined pose to the skeleton of its estimator."""
 
 import numpy as np
 from jaxtyping import Float
@@ -11,7 +11,7 @@ from flowpose.types.pose import Pose, Repairs
 
 # A neighbour's weight falls with this power of its distance. So only the nearest ones count.
 _DISTANCE_POWER = 4
-# A joint that is refined itself is nearer to one than this.
+# A joint within this distance of a METRO_14 joint counts as that joint.
 _MIN_DISTANCE_M = 1e-6
 
 
