@@ -41,6 +41,11 @@ def run_snakemake(
 
     Without `fork_jobs`, each job starts a Python of its own, as it does for users.
     """
+    # On macOS, a fork after the import of PyTorch or OpenCV may crash.
+    if sys.platform == "darwin":
+        command = [sys.executable, "-m", "snakemake", *arguments]
+        done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+        return done.returncode, done.stdout + done.stderr
     with tempfile.TemporaryDirectory() as scratch:
         printed = [Path(scratch, name) for name in ("stdout", "stderr")]
         execute = execute_in_fork if fork_jobs else None

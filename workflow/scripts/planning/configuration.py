@@ -235,7 +235,7 @@ class MethodEntry(Model):
     )
     compared_with: Text | None = key(
         None,
-        "the name of the row from which its differences are taken, instead of its initial estimate. "
+        "the row from which its differences are taken, in place of its initial estimate. "
         "The name of a grid means its row with the same estimator, if there is exactly one",
     )
 

@@ -104,8 +104,7 @@ def _judge(pooled: Mapping[str, float], difference: str) -> str:
     )
     verdict = (
         f"MPJPE / PA-MPJPE of the initial estimates are {found} mm, but METRO's published "
-        "result is "
-        f"{published} mm. Check the labels and the estimates before the long finetuning: "
+        f"result is {published} mm. Check the labels and the estimates before the long finetuning: "
         "the check's table shows which sequences have large errors."
     )
     _log.warning("%s", verdict)
