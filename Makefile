@@ -6,6 +6,7 @@ BIN := .venv/bin
 # flowpose lists the errors of failed jobs itself.
 SNAKEMAKE = $(BIN)/snakemake --quiet rules host --cores $(CORES)
 CALM = $(BIN)/snakemake --logger progress --cores $(CORES)
+CONFIGFILE = $(if $(CONFIG),--configfile $(CONFIG))
 ALL_KEYS = $(if $(DEVICE),device=$(DEVICE)) $(KEYS)
 SET_KEYS = $(if $(strip $(ALL_KEYS)),--config $(ALL_KEYS))
 
@@ -13,15 +14,15 @@ SET_KEYS = $(if $(strip $(ALL_KEYS)),--config $(ALL_KEYS))
 .DELETE_ON_ERROR:
 
 table: .venv/workflow ## Install flowpose and run the demo, or CONFIG=study.yaml.
-	@$(CALM) all table $(if $(CONFIG),--configfile $(CONFIG)) $(SET_KEYS)
+	@$(CALM) all table $(CONFIGFILE) $(SET_KEYS)
 
-# The first call finds the people. If some videos or people fail, the workflow writes a config that
-# excludes them to FLOWPOSE_FAILED, and the others are finished.
+# The first call finds the people. If some videos or people fail, the workflow writes the key
+# `exclude` to the file FLOWPOSE_FAILED, and the others are finished.
 video: .venv/pose ## Show the flow and the poses in VIDEO=my.mp4 or a folder.
 	$(if $(VIDEO),,$(error name a video or a folder: make video VIDEO=my.mp4))
-	@export FLOWPOSE_FAILED="$$(mktemp)"; trap 'rm "$$FLOWPOSE_FAILED"' EXIT; echo {} > "$$FLOWPOSE_FAILED"; \
-	run() { $(CALM) $$1 --configfile $(CONFIG) "$$FLOWPOSE_FAILED" --config "video=$$VIDEO" people=5 $(ALL_KEYS); }; \
-	some_failed() { grep -q exclude "$$FLOWPOSE_FAILED"; }; \
+	@export FLOWPOSE_FAILED="$$(mktemp)"; trap 'rm "$$FLOWPOSE_FAILED"' EXIT; trap 'exit 130' INT; \
+	run() { $(CALM) $$1 $(CONFIGFILE) --config "video=$$VIDEO" people=5 $(ALL_KEYS) $${failed:+"$$failed"}; }; \
+	some_failed() { failed="$$(cat "$$FLOWPOSE_FAILED")"; [ -n "$$failed" ]; }; \
 	run people || some_failed || exit; \
 	run everybody || { some_failed && run everybody; } || exit; \
 	! some_failed

@@ -155,7 +155,7 @@ def test_everybody_is_in_the_scene_of_a_video_and_one_failure_spares_the_others(
     (project.folder / "my clips/bad.mp4").write_text("no video")
     fault = "    assert snakemake.wildcards.sequence != 'two', 'a fault'\n    refined ="
     project.edit("workflow/scripts/refine_pose.py", "    refined =", fault)
-    code, lines = finish(start_make(project, "video", "VIDEO=my clips"))
+    code, lines = finish(start_make(project, "video", "VIDEO=my clips", "KEYS=exclude=[]"))
     assert code and lines[-2] == link, lines
     assert "not a video" in lines[-4] and "a fault" in lines[-3], lines
     assert "This page shows person 2" in (scene / "page.html").read_text()

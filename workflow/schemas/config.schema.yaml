@@ -1127,8 +1127,8 @@ $defs:
           type: string
         - type: 'null'
         default: null
-        description: the name of the row from which its differences are taken, instead of its initial
-          estimate. The name of a grid means its row with the same estimator, if there is exactly one
+        description: the row from which its differences are taken, in place of its initial estimate. The
+          name of a grid means its row with the same estimator, if there is exactly one
         title: Compared With
     required:
     - algorithm
@@ -1808,6 +1808,15 @@ properties:
     description: take [up to this many people](../docs/own-video.md#several-people) of each video, and
       show them in one scene. `make video` sets it to 5
     title: People
+  heights:
+    default: []
+    description: 'with `people`: the `height` of person 1, of person 2, and so on'
+    items:
+      maximum: 2.6
+      minimum: 0.4
+      type: number
+    title: Heights
+    type: array
   exclude:
     default: []
     description: sequences to leave out. The tables name them

@@ -188,8 +188,8 @@ def try_keys(values, places):
     before = {file: describe(dataset, file) for file in list_settings_files(values)}
     for prefix, model in places.items():
         for key, field in list_keys(model):
-            # What the last two change depends on the files.
-            if key in (*PARTS, "allow_missing", "people"):
+            # What the last three change depends on the files.
+            if key in (*PARTS, "allow_missing", "people", "heights"):
                 continue
             change = nested(prefix + key, choose_value(key, field, dataset))
             try:

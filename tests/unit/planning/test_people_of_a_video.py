@@ -31,3 +31,8 @@ def test_the_first_certain_people_are_taken_and_the_others_are_named():
 
 def test_the_only_person_is_kept_and_a_chosen_one_stays_alone():
     assert find(["doubtful"]).scenes == find(["", ""], person=2).scenes == {"my": ["my"]}
+
+
+def test_each_person_may_have_their_own_height():
+    dataset = find(["", "", ""], people=3, height=1.7, heights=[1.5, 1.9])
+    assert [item.settings.height for item in dataset.sequences.values()] == [1.5, 1.9, 1.7]

@@ -29,6 +29,7 @@ from flowpose.settings import (
     key,
     merge,
 )
+from flowpose.settings.fields import Height
 from flowpose.settings.merging import get_value
 from flowpose.settings.parts import (
     ESTIMATORS,
@@ -267,6 +268,9 @@ class Config(SequenceSettings):
         "take [up to this many people](../docs/own-video.md#several-people) of each video, and "
         "show them in one scene. `make video` sets it to 5",
     )
+    heights: list[Height] = key(
+        [], "with `people`: the `height` of person 1, of person 2, and so on"
+    )
     exclude: list[Text] = key([], "sequences to leave out. The tables name them")
     flows: dict[PartName, FlowSettings] = key({}, "[flow estimators](#flows) by their names")
     finetunings: dict[PartName, FinetuningSettings] = key(
@@ -336,6 +340,7 @@ class Config(SequenceSettings):
         problem = f"one of {', '.join(SOURCES)} must be set"
         has_videos = config.sequences or config.human36m or config.threedpw
         check(has_videos, "config", problem, "such as --config video=my.mp4")
+        check(config.people or not config.heights, "heights", "no effect without the key people")
         for name, flow in config.flows.items():
             flow.check_keys(f"flows.{name}")
         unused = config._find_unused_in_benchmark() | config._find_replaced_by_sequences()

@@ -70,6 +70,7 @@ class Dataset:
         self.missing = self._find_excluded()
         unused = self.missing | self.left_out
         self.sequences = {name: item for name, item in self._all.items() if name not in unused}
+        check(self.sequences or not config.people, "exclude", "nobody is left")
         self._check_estimators()
         self._check_flows()
 
@@ -203,8 +204,8 @@ class Dataset:
                     paths += own if export == "page.html" and self.evaluates_pages else []
                 elif export in _PLACED_EXPORTS and has_several:
                     paths += [f"{scene}/{name}{Path(export).suffix}" for name in names]
-                    # This file does not wait for the other people.
-                    paths += own if export == "pose.npz" else []
+                    # These files do not wait for the other people.
+                    paths += own if export in ("pose.npz", "pose.csv") else []
                 else:
                     paths += own
         return paths

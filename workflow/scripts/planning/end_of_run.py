@@ -41,6 +41,8 @@ def describe_results(dataset: Dataset, since: float) -> str:
     pages = [path for path in exports if path.name == "page.html" and path.exists()]
     if not config.people:
         pages = list(filter(is_new, pages or [folder / "page.html"]))[:1]
+    if config.people and not pages:
+        lines += [f"    {path}" for path in exports[:_MAX_PAGES] if path.exists()]
     if len(pages) > _MAX_PAGES:
         lines.append(f"These are the first {_MAX_PAGES} of {len(pages)} pages.")
     lines += [f"Open in a browser: {page.resolve().as_uri()}" for page in pages[:_MAX_PAGES]]
@@ -51,17 +53,21 @@ def _describe_people(dataset: Dataset) -> list[str]:
     """Say who is left out of the scenes, and why."""
     by_reason = defaultdict(list)
     for name, reason in dataset.left_out.items():
-        video, _, number = name.partition("+")
-        by_reason[reason].append(f"person {number or 1} of {video}")
+        by_reason[reason].append(_name_person(name))
     lines = [f"Left out ({reason}): {', '.join(names)}." for reason, names in by_reason.items()]
     for name, reason in dataset.missing.items():
         errors = (
             _read_error(log, since=0) for log in Path(dataset[name].folder).glob("logs/*.log")
         )
-        lines.append(f"Left out {name}: {next(filter(None, errors), reason)}")
+        lines.append(f"Left out {_name_person(name)}: {next(filter(None, errors), reason)}")
     if any(len(names) > 1 for names in dataset.scenes.values()):
         lines.append("The distances between people depend on their heights (docs/own-video.md).")
     return lines
+
+
+def _name_person(sequence: str) -> str:
+    video, _, number = sequence.partition("+")
+    return f"person {number or 1} of {video}"
 
 
 def tidy_openpose_folders(dataset: Dataset) -> None:
@@ -91,10 +97,10 @@ def report_failures(dataset: Dataset, since: float) -> str:
     failed = [name for name, item in dataset.sequences.items() if Path(item.folder) in folders]
     if 0 < len(failed) < len(dataset.sequences):
         excluded = [*dataset.config.exclude, *failed]
-        # `make video` goes on with this file as a config.
+        # `make video` goes on with the key in this file.
         if file := os.environ.get("FLOWPOSE_FAILED"):
-            Path(file).write_text(json.dumps({"exclude": excluded}))
-            lines.append(f"The run goes on without {', '.join(failed)}.")
+            Path(file).write_text(f"exclude={json.dumps(excluded, ensure_ascii=False)}", "utf-8")
+            lines.append(f"The run goes on without {', '.join(map(_name_person, failed))}.")
         else:
             option = shlex.quote(f"exclude=[{', '.join(excluded)}]")
             lines.append(f"For tables without these sequences, add {option} to --config.")

@@ -27,7 +27,7 @@ def add_people(
         if not table.exists() or config.settings_for(entry).person != "largest":
             continue
         with table.open(encoding="utf-8", newline="") as file:
-            rows = list(csv.DictReader(file, dialect="excel-tab"))
+            rows = [row for row in csv.DictReader(file, dialect="excel-tab") if row["person"]]
         numbers = [int(row["person"]) for row in rows]
         # A doubtful person is better than an empty page.
         certain = [int(row["person"]) for row in rows if row.get("note") != "doubtful"] or [1]
@@ -36,6 +36,8 @@ def add_people(
             own_name = name if number == 1 else f"{name}+{number}"
             tracks = {"format": "people", "file": str(table.with_suffix(".h5")), "person": number}
             sequences.setdefault(own_name, shared | {"person": number, "tracks": tracks})
+            if number <= len(config.heights):
+                sequences[own_name] = sequences[own_name] | {"height": config.heights[number - 1]}
             if number not in certain:
                 left_out[own_name] = "may be no person"
             elif number not in certain[: config.people]:

@@ -57,7 +57,7 @@ def select_people(
 
     Returns:
         The people, the main one first; sentences that say why that one may be no person; and the
-        numbers of those who have only doubtful tracks, counted from 1.
+        numbers of those who may be no person, counted from 1.
     """
     tracks = {i: track for i, track in tracks.items() if len(track.frames) >= _MIN_FRAMES}
     if not tracks:
@@ -81,7 +81,10 @@ def select_people(
         doubts[main] = _SWITCHES
     people.sort(key=lambda person: -person.prominence.sum())
     reasons = [{doubts[piece.track_id] for piece in person.tracklets} for person in people]
-    doubtful = tuple(number for number, own in enumerate(reasons, 1) if all(own))
+    doubtful = tuple(number for number, own in enumerate(reasons[1:], 2) if all(own))
+    # The main track is mostly of a real person, even if it is unstable or meets another one.
+    if reasons[0] <= {_BRIEF, _OBJECT}:
+        doubtful = (1, *doubtful)
     return people, " ".join(sorted(reasons[0] - {""})), doubtful
 
 
