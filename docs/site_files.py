@@ -18,7 +18,7 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
     """Replace the files of docs/, and keep those of the theme."""
     kept = [file for file in files if file.src_dir != config.docs_dir]
     names = [os.path.relpath(path, ROOT) for path in _follow_links(ROOT / "README.md")]
-    names += config.extra_css
+    names.append("docs/site.css")
     return Files(kept + [File(name, str(ROOT), config.site_dir, False) for name in names])
 
 

@@ -110,7 +110,7 @@ def test_these_are_the_documented_commands():
     page = " ".join((ROOT / "docs/benchmarks.md").read_text().replace("\\\n", "").split())
     assert all(f"snakemake --cores 2 {command} " in page for command in (CHECK, TRIAL, PAPER))
     recipe = (ROOT / "Makefile").read_text().partition("\nh36m:")[2].partition("\n\n")[0]
-    commands = [f"\t$(SNAKEMAKE) {target} {FAST} $(CONFIG)" for target in ("check", TABLE)]
+    commands = [f"\t$(SNAKEMAKE) {target} {FAST} $(SET_KEYS)" for target in ("check", TABLE)]
     assert recipe.splitlines()[1:] == commands and f"{TABLE} {FAST} " in page
 
 
