@@ -16,6 +16,8 @@ import flowpose
 
 VIDEO = {"focal_length": f"{scene.FOCAL_PX} px", "crop": "person"}
 MAX_SIDE = 96
+# The pose is exact, apart from its swaps.
+ERROR = {"error_mm": 30}
 
 
 @pytest.fixture(scope="module")
@@ -32,7 +34,7 @@ def true_flows():
 def clip(frames):
     joints, keypoints = swap_legs(JOINTS), swap_legs(PIXELS)
     return flowpose.Clip.from_arrays(
-        frames, scene.FPS, joints, keypoints, skeleton=NAMES, max_side=MAX_SIDE, **VIDEO
+        frames, scene.FPS, joints, keypoints, skeleton=NAMES, max_side=MAX_SIDE, **VIDEO, **ERROR
     )
 
 
@@ -69,7 +71,8 @@ def finished_scene(frames, true_flows, tmp_path_factory):
             }
         },
         "estimators": {
-            name: {"pose": files["pose"], "keypoints": files[name]} for name in ("exact", "shifted")
+            name: {"pose": files["pose"], "keypoints": files[name], **ERROR}
+            for name in ("exact", "shifted")
         },
         "flows": {"given": {"model": "folder:given"}},
         "methods": [

@@ -324,7 +324,7 @@ def test_sequences_without_scores_are_rows_with_their_reason(write_study, tabula
         result.table["missing"].fillna("").tolist()
         == [*[""] * 3, "no labels", 'is "bad", very'] * 2
     )
-    assert result.table.groupby("method")["mpjpe_mm"].mean().tolist() == [40, 34]
+    assert result.table.groupby("method", sort=False)["mpjpe_mm"].mean().tolist() == [40, 34]
     assert list(result.table)[-1] == "missing" and ",2,run,S9,Run," in result.csv.read_text()
     assert result.md.startswith("**INCOMPLETE, without run**\n") and "out sit." in result.prose
     assert result.tex.count(r"\caption{INCOMPLETE, without run.") == 2

@@ -29,7 +29,7 @@ def describe_results(dataset: Dataset, since: float) -> str:
     exports = list(map(Path, dataset.list_exports()))
     if len(dataset.study.list_main()) > 2 and any(map(is_new, exports)):
         name = dataset.study.shown.name
-        lines.append(f"The pages and exports show the row {name!r}. The key show picks another.")
+        lines.append(f"The pages and exports are of the row {name!r}. For another, set show=NAME.")
     if config.people:
         lines += _describe_people(dataset)
     if is_new(table := Path(dataset.folder, "table.md")):

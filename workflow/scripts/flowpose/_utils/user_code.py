@@ -52,7 +52,7 @@ def explain_errors(where: str) -> Iterator[None]:
         _log.info("%s has failed", where, exc_info=error)
         calls = traceback.extract_tb(error.__traceback__)
         own_lines = [
-            f"\n    {os.path.relpath(call.filename)}, line {call.lineno}: {call.line}"
+            f"\n    {Path(call.filename).name}, line {call.lineno}: {call.line}"
             for call in calls
             if is_users_file(call.filename)
         ]
