@@ -92,7 +92,7 @@ def test_own_labels_in_3d_score_all_frames_of_an_estimate_with_a_bad_one(project
     np.savez(project.folder / "inputs/mine.npz", joints=METRO_14.joints, **arrays)
     entry = {
         "video": project.config["sequences"]["right"]["video"],
-        "estimators": {"toy": {"format": "npz", "file": "inputs/mine.npz"}},
+        "estimators": {"toy": {"format": "npz", "file": "inputs/mine.npz", "error_mm": 30}},
         "truth": {"format": "npz", "file": "inputs/labels.npz"},
     }
     methods = [PAPER | {"finetuning": "none"}, GUIDED | {"crop_flow": "none"}]
