@@ -10,6 +10,8 @@ from walker import captured, film_joints
 
 from flowpose.geometry.skeletons import HEAD, HIPS, METRO_14, NECK
 from flowpose.geometry.vectors import norm, root_relative
+from flowpose.pose.lifting.network import WEIGHTS_FILE
+from flowpose.pose.refinement.initialisation import _compute_correction
 from flowpose.types.pose import EstimateTraits, Keypoints
 
 T = 60
@@ -114,3 +116,11 @@ def test_the_network_corrects_a_lasting_error_of_the_depths_far_from_the_axis(rn
         for network in (True, False)
     )
     assert lifted < 0.8 * plain
+
+
+def test_the_correction_does_not_turn_a_right_pose_at_the_side_of_the_image():
+    joints, time = captured("07_01")
+    scene = film_joints((joints - joints.mean((0, 1))) * [1, -1, -1] + [3, 3, 6], time)
+    pose = scene.estimate()
+    inputs = pose.joints_3d, pose.root_translation, scene.camera, time
+    assert norm(_compute_correction(*inputs, WEIGHTS_FILE)).mean() < 0.06
