@@ -69,7 +69,7 @@ def finetuning_job_mb(
     if gpu:
         return _GPU_JOB_MB
     if _is_fast(flow, finetuning):
-        # A training of BatchNorm initial estimates whole flows.
+        # A training of BatchNorm first estimates whole flows.
         fraction = _WINDOW_FRACTION if finetuning.batch_norm == "frozen" else 1
         return math.ceil(PROCESS_MB + estimate_inference_mb(*shape, fraction))
     iterations = flow.iterations or _TYPICAL_ITERATIONS
