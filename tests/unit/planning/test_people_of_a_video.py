@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 from plans import read_dataset, touch
 
+from flowpose.errors import InputError
 from planning.end_of_run import describe_results
 
 
@@ -36,3 +37,5 @@ def test_the_only_person_is_kept_and_a_chosen_one_stays_alone():
 def test_each_person_may_have_their_own_height():
     dataset = find(["", "", ""], people=3, height=1.7, heights=[1.5, 1.9])
     assert [item.settings.height for item in dataset.sequences.values()] == [1.5, 1.9, 1.7]
+    with pytest.raises(InputError, match="heights: no effect with the key person"):
+        find(["", ""], person=2, heights=[1.5, 1.9])

@@ -341,6 +341,8 @@ class Config(SequenceSettings):
         has_videos = config.sequences or config.human36m or config.threedpw
         check(has_videos, "config", problem, "such as --config video=my.mp4")
         check(config.people or not config.heights, "heights", "no effect without the key people")
+        is_used = config.person == "largest" or not config.heights
+        check(is_used, "heights", "no effect with the key person", "use height")
         for name, flow in config.flows.items():
             flow.check_keys(f"flows.{name}")
         unused = config._find_unused_in_benchmark() | config._find_replaced_by_sequences()
