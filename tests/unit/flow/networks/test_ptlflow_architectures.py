@@ -59,7 +59,7 @@ def train_two_steps(name, weights):
         weights.unlink()
         # Two iterations reach all weights, and save time.
         network.iterations = 2 if network.takes("iterations") else None
-        # Without flows, it initial estimates them. That fills the caches of some models.
+        # Without flows, it first estimates them. That fills the caches of some models.
         losses = finetune(scene.frames, scene.pose, network, settings, TrainingOptions())
     return network.model, losses
 
