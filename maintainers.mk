@@ -175,11 +175,8 @@ results-long-scenes: $(RENDERED)
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/long_scenes.yaml
 	$(WRITE_TABLES) long-scenes
 
-# MOCAP is a folder of motion capture like resources/mocap/feet, which is only a sample.
-NEEDS_MOCAP = $(if $(MOCAP),,$(error name the motion capture: make $@ MOCAP=<folder>))
-
 results-limbs: .venv/dev
-	$(NEEDS_MOCAP)OMP_NUM_THREADS=1 $(BIN)/python benchmarks/check_limbs.py $(MOCAP) --write
+	OMP_NUM_THREADS=1 $(BIN)/python benchmarks/check_limbs.py resources/mocap/feet --write
 
 $(RENDERED):
 	$(MAKE) scenes

@@ -129,7 +129,7 @@ def cut_recording(rng: np.random.Generator, recording: Recording) -> Joints3D:
 
 
 def list_motions(recordings: list[Recording], n: int, seed: int) -> Iterator[tuple[str, Joints3D]]:
-    """Yield n pieces of motion capture and n dolls, each with the name of its group."""
+    """Yield up to n pieces of motion capture and n dolls, each with the name of its group."""
     rng = np.random.default_rng(seed)
     recordings = [recording for recording in recordings if len(recording.joints) > 2 * FPS]
     for i in rng.permutation(len(recordings))[:n]:
@@ -210,7 +210,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("folder", type=Path)
     parser.add_argument("--people", default="test", choices=["training", "validation", "test"])
-    parser.add_argument("--clips", type=int, default=96, help="the number in each group")
+    parser.add_argument("--clips", type=int, default=96, help="the most clips in each group")
     parser.add_argument("--view", default="front", choices=VIEWS_DEG)
     parser.add_argument("--write", action="store_true", help="put the table into the docs")
     args = parser.parse_args()
@@ -228,7 +228,7 @@ def main() -> None:
     print(text)
     if args.write:
         page = ROOT / "docs" / "exports.md"
-        text += "\n\n`make results-limbs` writes this table. Add `MOCAP=<folder>`."
+        text += "\n\n`make results-limbs` writes this table."
         page.write_text(replace_part(page.read_text(), "make results-limbs: errors", text))
 
 
