@@ -2,7 +2,7 @@
 
     python training/learn_joint_centres.py FOLDER... [--person FOLDER...]
 
-Each FOLDER has the results of a sequence with ground truth, whose initial estimate is MediaPipe's.
+Each FOLDER has the results of a sequence with ground truth, and with the estimator `mediapipe`.
 Several views of the same person follow one `--person`, so that each person counts once.
 
 This writes pose/lifting/joint_regressor.npz in the library. It also prints the errors of the
@@ -33,10 +33,10 @@ from flowpose.pose.lifting.joint_regressor import (
     compute_trunk_frame,
     regress_joint_centres,
 )
+from flowpose.pose.refinement import initialisation
 from flowpose.pose.refinement.initialisation import compute_height_scale
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
-from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_first_estimate
 from flowpose.storage.truth_file import read_truth
 
@@ -56,17 +56,11 @@ class _PosePair(NamedTuple):
 
 def _refine(folder: Path, network: bool, regress: Callable) -> tuple[_PosePair, _PosePair]:
     """Refine a sequence with another regressor; return the regressor's input, and the result."""
-    first = read_first_estimate(folder / "pose_0.h5", folder / "keypoints.h5")
+    estimates = folder / "estimators/mediapipe"
+    first = read_first_estimate(estimates / "pose_0.h5", estimates / "keypoints.h5")
     truth = read_truth(folder / "truth.h5").joints_3d
-    with (
-        open_flows(folder / "flow_0.h5") as flow,
-        patch(
-            "flowpose.pose.refinement.initialisation.regress_joint_centres", side_effect=regress
-        ) as spy,
-    ):
-        refined = refine_pose(
-            first, PoseSettings(network=network), flows=flow, fb_errors=flow.fb_errors
-        )
+    with patch.object(initialisation, "regress_joint_centres", side_effect=regress) as spy:
+        refined = refine_pose(first, PoseSettings(flow="sparse", network=network))
     valid = np.isfinite(truth[:, :N_LIMB_JOINTS]).all((1, 2)) & first.pose.estimated
     return (
         _PosePair(spy.call_args.args[0][valid], truth[valid]),

@@ -1,5 +1,8 @@
 """The demo with its real weights, but with one camera, fewer frames and smaller ones."""
 
+import re
+
+import learn_joint_centres
 import numpy as np
 import pytest
 import yaml
@@ -11,6 +14,7 @@ from flowpose.datasets.joint_labels import read_multiview
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.metrics.flow import end_point_errors
+from flowpose.pose.lifting.joint_regressor import REGRESSOR_FILE
 from flowpose.settings import DEFAULT_DOWNLOADS, FlowSettings
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import read_header
@@ -38,10 +42,11 @@ def distances_from_flow(folder):
         ]
 
 
-@pytest.mark.slow
-def test_demo_gets_better(tmp_path):
-    copy_sources(tmp_path / "project")
-    demo = Project(tmp_path / "project", configfile=None)
+@pytest.fixture(scope="module")
+def demo(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("demo") / "project"
+    copy_sources(folder)
+    demo = Project(folder, configfile=None)
     path = demo.folder / "config" / "config.yaml"
     config = yaml.safe_load(path.read_text())
     del config["sequences"]["cam01"]
@@ -50,11 +55,16 @@ def test_demo_gets_better(tmp_path):
     config["downloads"]["raft-sintel"] = {key: weights[key] for key in weights.keys() - {"url"}}
     # Smaller frames take a third of the time.
     config["frames"] |= {"first": 30, "count": None, "width": 224}
-    # The next test has the paper's method.
+    # The last test has the paper's method.
     config["methods"] = [{"algorithm": "guided"}]
     path.write_text(yaml.safe_dump(config))
     run = demo.snakemake(*ONE_THREAD)
     assert run.ok, run.text
+    return demo
+
+
+@pytest.mark.slow
+def test_demo_gets_better(demo):
     table = demo.read_table()
     errors = table.set_index("method")[IMPROVED]
     assert set(table["sequence"]) == {"cam04"}
@@ -62,6 +72,20 @@ def test_demo_gets_better(tmp_path):
     with_flow, without = distances_from_flow(demo.folder / "results" / "demo" / "cam04")
     assert with_flow < 0.9 * without
     assert "Nothing to be done" in demo.snakemake(*ONE_THREAD).text
+
+
+@pytest.mark.slow
+def test_the_joint_regressor_is_fitted_to_the_results_of_a_run(demo, tmp_path, monkeypatch, capsys):
+    """One view stands in for both people, so a correct fit must lower its error."""
+    view, file = str(demo.folder / "results/demo/cam04"), tmp_path / "regressor.npz"
+    monkeypatch.setattr("sys.argv", ["learn_joint_centres.py", view, view])
+    monkeypatch.setattr(learn_joint_centres, "REGRESSOR_FILE", file)
+    learn_joint_centres.main()
+    means = capsys.readouterr().out.splitlines()[-1]
+    *_, pa_mpjpe_without, pa_mpjpe_with = map(int, re.findall(r"/ (\d+) /", means))
+    assert pa_mpjpe_with < 0.8 * pa_mpjpe_without
+    with np.load(file) as fitted, np.load(REGRESSOR_FILE) as shipped:
+        assert all(fitted[name].shape == shipped[name].shape for name in shipped)
 
 
 @pytest.mark.slow
