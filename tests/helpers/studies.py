@@ -13,14 +13,14 @@ FIRST = "initial estimate"
 SIGMAS = {"usual": 0.03, "close": 0.01, "loose": 0.1}
 
 
-def make_scores(values, n_frames=10, **fields):
+def make_scores(values, n_frames=10, rate_hz=10.0, **fields):
     """`values` has a number for each metric, or an array with one for each frame (and joint)."""
     metrics = {}
     for name, value in values.items():
         by_joint = np.full((n_frames, 14), np.atleast_2d(np.transpose(value)).T, float)
         metrics[name] = MetricValues(by_joint if METRICS_BY_NAME[name].span else by_joint[0, :1])
     flags = {flag: np.full(n_frames, flag == "scored") for flag in FRAME_FLAGS}
-    return Scores(metrics, flags | fields.pop("flags", {}), 10.0, **fields)
+    return Scores(metrics, flags | fields.pop("flags", {}), rate_hz, **fields)
 
 
 def make_row(name, compared_with=FIRST, settings=None, **parts):

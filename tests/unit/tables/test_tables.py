@@ -251,7 +251,7 @@ def test_scores_of_other_frames_are_refused(write_study, provenance):
         ("auto", ["float32"] * 4, None, "The flow networks ran in float32."),
         ("int8", ["float32"] * 4, None, "quick ran in float32, although its settings ask for int8"),
         ("int8", ["int8"] * 2 + ["tf32"] * 2, ["int8", "tf32"], "quick partly ran in tf32, alth"),
-        ("auto", ["tf32"] * 3 + ["int8"], ["tf32", "int8 and tf32"], "differs between the sequ"),
+        ("auto", ["tf32"] * 3 + ["int8"], ["tf32", "int8 and tf32"], "in different precisions"),
         ("float32", [""] * 4, None, ""),
     ],
 )
@@ -284,6 +284,12 @@ def test_the_authors_means_are_over_all_frames(write_study, tabulate):
     assert authors[2] == ["guided", "68.67", "68.667", "68.667"]
     assert result.summary["mpjpe_mm_pooled"][FIRST] == pytest.approx((10**2 + 20**2 + 90**2) / 120)
     assert "120 frames in total. " in result.prose and "over 14 joints" in result.prose
+
+
+@pytest.mark.parametrize(("rate_hz", "text"), [(12.5, "12.5"), (29.97, "30"), (0.4, "0.4")])
+def test_the_caption_states_the_frame_rate(write_study, tabulate, rate_hz, text):
+    result = tabulate(*write_study(compare(-3, ["mpjpe_mm"]), fields={"rate_hz": rate_hz}))
+    assert f"The frame rate is {text} Hz." in result.prose
 
 
 def test_the_csv_has_all_metrics_with_values_and_markdown_fits_a_terminal(write_study, tabulate):

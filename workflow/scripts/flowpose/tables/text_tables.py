@@ -141,7 +141,11 @@ def write_tables(
 
 
 def _name_rows(study: StudyDescription, rows: Sequence[Row]) -> pd.DataFrame:
-    """Tabulate the labels, the parts that tell rows with one label apart, and a grid's numbers."""
+    """Make the columns that name each row.
+
+    They show its label, the parts that differ between rows with the same label, and the settings
+    that a grid sweeps.
+    """
     by_label = defaultdict(list)
     for row in rows:
         by_label[row.label].append({"algorithm": row.algorithm, **row.parts})
@@ -197,7 +201,10 @@ def _format_differences(summary: pd.DataFrame, metric: Metric) -> Column:
 def _format_difference(
     metric: Metric, mean: float, low: float, high: float, is_partial: bool
 ) -> str:
-    """Format a difference with its interval. A gain is bold if the rounded interval excludes 0."""
+    """Format a difference with its interval.
+
+    A gain is bold if it is not partial and its rounded interval excludes 0.
+    """
     mark = PARTIAL * is_partial
     # Both rows have the same result, such as the pose if only the flow is changed.
     if mean == 0 and not high > low:
@@ -226,7 +233,7 @@ def _describe_frames(
     if len(empty := means[~means["has_person"]].index.unique("sequence")):
         yield f"Nobody was found in {', '.join(empty)}."
     if study.left_out:
-        yield f"The protocol leaves out {', '.join(study.left_out)}."
+        yield f"The table leaves out {', '.join(study.left_out)}."
     if n_others := len(study.sequences) - n_shown:
         yield f"These metrics have no value in {n_others} other sequence{'s' * (n_others > 1)}."
 
@@ -262,7 +269,7 @@ def _describe_precisions(study: StudyDescription, summary: pd.DataFrame) -> Iter
     if ran.nunique() == 1:
         yield f"The flow networks ran in {ran.iloc[0]}."
     if any(" and " in names for names in ran):
-        yield "The precision differs between the sequences of a row; table.csv has that of each."
+        yield "The sequences of a row ran in different precisions; table.csv lists them."
     by_flow = defaultdict(set)
     for name, precision in ran.items():
         row = study.methods[str(name)]
@@ -276,5 +283,6 @@ def _describe_precisions(study: StudyDescription, summary: pd.DataFrame) -> Iter
 
 
 def _format_range(values: pd.Series) -> str:
-    """Format whole numbers as "10 to 30", or as "10" if all are equal."""
-    return " to ".join(dict.fromkeys(f"{value:.0f}" for value in (values.min(), values.max())))
+    """Format numbers as "12.5 to 30", or as "30" if all are equal."""
+    ends = (f"{value:.1f}".removesuffix(".0") for value in (values.min(), values.max()))
+    return " to ".join(dict.fromkeys(ends))
