@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import sys
 from collections import Counter
-from itertools import chain, repeat
+from itertools import chain, count, repeat
 from pathlib import Path
 from unittest.mock import Mock, patch
 
@@ -46,9 +46,15 @@ def weights(tmp_path_factory):
     return path
 
 
+def compile_on_any_cpu(weights):
+    """With this clock, all timings are equal. So int8 is accepted even where it is slow."""
+    with patch.object(compilation, "time", Mock(process_time=Mock(side_effect=count()))):
+        return compilation.compile_raft(weights, "raft_small")
+
+
 @pytest.fixture(scope="module")
 def int8(weights):
-    return compilation.compile_raft(weights, "raft_small")
+    return compile_on_any_cpu(weights)
 
 
 def estimate(frames, weights, int8, settings=SMALL, threads=1):
@@ -154,7 +160,7 @@ def test_a_finetuned_network_compiles_to_the_same_encoders(weights, int8):
     """That happens if the cache is deleted between two jobs."""
     model, frame = load_raft(weights, "raft_small"), make_scene(2).frames[0]
     model.update_block.flow_head.conv2.bias.data += 0.01
-    again = compilation.compile_raft(model, "raft_small")
+    again = compile_on_any_cpu(model)
     assert again.encoders == int8.encoders
     one, other = (OpenVinoEstimator(raft, 1).encode(frame) for raft in (int8, again))
     np.testing.assert_equal(one, other)
