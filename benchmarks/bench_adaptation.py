@@ -37,7 +37,7 @@ def run_workflow(video: Path, results: Path, target: Path) -> float:
 
 
 def time_flows(sequence: Path) -> tuple[float, float]:
-    """Measure the processor time a pair in s: of the first flow and its adaptation, and of RAFT."""
+    """Measure the CPU time per pair of the initial flow with its adaptation, and of RAFT, s."""
     # These are imported late, because the peak memory of a child process counts that of its parent.
     import cv2
     import numpy as np

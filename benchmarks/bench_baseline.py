@@ -208,7 +208,7 @@ def main() -> None:
     parser.add_argument("--video", default="", help="an own video, or a folder of videos")
     parser.add_argument("--study", default="", help="a config, instead of the demo")
     parser.add_argument("--baseline-study", default="", help="another config for the baseline")
-    parser.add_argument("--precision", default="auto", help="the flow.precision of both")
+    parser.add_argument("--precision", default="auto", help="the precision of the flow `raft`")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as name:
         folders = [Path(name, "baseline"), Path(name, "current")]

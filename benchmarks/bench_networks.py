@@ -24,7 +24,7 @@ def network_rows() -> Iterator[dict[str, object]]:
 
 
 def time_network(name: str) -> dict[str, object]:
-    """Time the first flow of the guided method, with its forward-backward check, on one core."""
+    """Time the initial flow of the guided method, with its forward-backward check, on one core."""
     import ptlflow
 
     frames, model = make_scene(N_PAIRS + 1, SHAPE).frames, ptlflow.get_model(name).eval()

@@ -3,7 +3,7 @@
     python benchmarks/check_body.py FOLDER
 
 FOLDER has motion capture like resources/mocap/feet. It has nobody on a machine, so these motions
-are a doll's. All get the errors of detector_errors.py. The results are in the docs.
+are a doll's. All get the errors of detector_errors.py.
 """
 
 import argparse

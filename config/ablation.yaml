@@ -10,7 +10,7 @@ refinements:
 methods:
   - {algorithm: filter, refinement: [gaussian, savitzky-golay]}
   - {algorithm: guided, flow: dis}
-  # To save time, these rows keep the first flow.
+  # To save time, these rows keep the initial flow.
   - name: ablation
     algorithm: guided
     flow: dis

@@ -13,7 +13,7 @@ methods:
   # These controls show what the flow contributes to the pose.
   - {name: paper without flow, algorithm: paper, flow: quick-raft, finetuning: none, refinement: paper-without-flow, compared_with: "paper, 1 cycle"}
   - {name: guided without flow, algorithm: guided, flow: quick-raft, crop_flow: none, refinement: guided-without-flow, compared_with: guided}
-  # This one only draws the pose's motion over the first flow. That alone lowers the EPE at the joints.
+  # This one only draws the pose's motion over the initial flow. That alone lowers the EPE at the joints.
   - {name: pose alone, algorithm: drawn, flow: quick-raft, compared_with: guided}
 
 # Besides the table and its figure, a run makes a page for each sequence.

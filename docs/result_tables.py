@@ -206,7 +206,7 @@ def describe_large_scenes() -> Iterator[Part]:
 def tabulate_cycles(dataset: str, names: Sequence[str]) -> str:
     """Make the table of the paper's two cycles, and of their control without training."""
     titles = {
-        "initial estimate": "first flow",
+        "initial estimate": "initial flow",
         "paper, 1 cycle": "cycle 1",
         "paper, 2 cycles": "cycle 2",
         "without training": "cycle 2 without training",
@@ -318,8 +318,8 @@ def describe_clips() -> Iterator[Part]:
     table = read_table("evidence")
     clips = list(table.index.unique("sequence"))
     rows = (
-        [title, *(format_errors(table.loc[clip, method]) for clip in clips)]
-        for method, title in (("initial estimate", "as estimated"), ("guided", "refined"))
+        [method, *(format_errors(table.loc[clip, method]) for clip in clips)]
+        for method in ("initial estimate", "guided")
     )
     yield "docs/method.md", "clips", make_table(["", *clips], rows)
 
@@ -364,7 +364,7 @@ def tabulate_angle_errors(clips: list[list[dict[str, np.ndarray]]]) -> str:
 
     rows = (
         [title, *(f"{average_error(k, *column):.1f}" for column in columns)]
-        for k, title in ((1, "as estimated"), (2, "refined"))
+        for k, title in ((1, "initial estimate"), (2, "guided"))
     )
     return make_table(["", *map(" ".join, columns)], rows)
 

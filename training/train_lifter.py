@@ -463,7 +463,7 @@ def make_examples(rng: np.random.Generator, clips: Clips, n: int) -> tuple[Tenso
 
 
 class Network(nn.Module):
-    """A perceptron with residual blocks. `lifting._run_network` is its NumPy version."""
+    """A perceptron with residual blocks. `lifting.network._run_network` is its NumPy version."""
 
     def __init__(self) -> None:
         super().__init__()

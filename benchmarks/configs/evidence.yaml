@@ -46,7 +46,7 @@ methods:
   # The pose does not depend on the dense flow.
   - &guided {algorithm: guided, flow: dis, crop_flow: none, refinement: guided-sparse}
   - {<<: *guided, name: without the network, refinement: no-network, compared_with: guided}
-  - {<<: *guided, name: without any flow, refinement: no-flow, compared_with: guided}
+  - {<<: *guided, name: without flow, refinement: no-flow, compared_with: guided}
   - {<<: *guided, name: flow only for the repair, refinement: only-repair, compared_with: guided}
 
 downloads:

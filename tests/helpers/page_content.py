@@ -29,7 +29,7 @@ TIME = np.arange(N) / 10
 GREY = 120
 WHOLE_IMAGE = CropTransform((0, 0, WIDTH, HEIGHT))
 TITLE = 'walk <b>&"1"</b>'
-# End-point errors of the first flow, px: t + j / 100 for joint j in pair t. The last flow has half.
+# EPEs of the initial flow, px: t + j / 100 for joint j in pair t. The last flow has half.
 EPE = np.arange(N - 1)[:, None] + np.arange(14) / 100
 
 
@@ -41,8 +41,8 @@ def centered_pose(joints, missing=()):
 def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, crop=WHOLE_IMAGE):
     """Write the results for every second frame of a video. Return their files by name.
 
-    The poses have neither feet nor a world frame. The legs were repaired in frame 3. The first flow
-    is 5 px to the right. The last is 5 px to the left, except in pair 1, where it is 0.
+    The poses have neither feet nor a world frame. The legs were repaired in frame 3. The initial
+    flow is 5 px to the right. The last is 5 px to the left, except in pair 1, where it is 0.
 
     Args:
         joints: the refined pose, (N, 14, 3), m. The initial joints are 1, 2, 3, ...

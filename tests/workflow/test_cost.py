@@ -67,7 +67,7 @@ def test_the_disk_grows_with_the_frames_and_counts_shared_flows_once(h36m, tmp_p
     video = str(h36m.folder / "long.mp4")
     methods = [{"algorithm": "paper", "flow": "raft-exact", "cycles": [1, 2]}]
     dataset = read_dataset({"sequences": {"a": {"video": video}}, "methods": methods})
-    # The first flow is exact. Those of both cycles are rounded far from the person.
+    # The initial flow is exact. Those of both cycles are rounded far from the person.
     flow_bytes = estimate_flow_bytes(dataset, "a")
     assert flow_bytes == pytest.approx(6.3 + 1.3 + 1.3)
     shared, frames = {"video": video, "flow_bytes": flow_bytes}, {"step": 5, "jpeg": True}

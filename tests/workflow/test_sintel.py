@@ -122,7 +122,7 @@ def test_a_scene_without_a_person_keeps_its_flow(project, tmp_path):
     run = project.snakemake(target="all")
     assert run.ok, run.text
     table = project.read_table().set_index("algorithm").loc[["first", "guided"]]
-    assert set(table["missing"]) == {"nobody was found, so the first flow is kept"}
+    assert set(table["missing"]) == {"nobody was found, so the initial flow is kept"}
     results = project.folder / "results" / "mini-sintel" / "empty"
     with (
         open_flows(results / "flows/dis/flow_0.h5") as first,

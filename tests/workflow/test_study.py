@@ -57,7 +57,7 @@ def study(finished, tmp_path_factory):
 def test_only_what_is_new_is_computed(study):
     """The toy has the flow already, and one pose of the grid.
 
-    The mask of the person now comes from `metro`, so the toy's first flow is scored again.
+    The mask of the person now comes from `metro`, so the toy's initial flow is scored again.
     """
     _, run = study
     poses = {"assemble_estimates": 1, "filter_pose": 1, "refine_pose": 5}
@@ -75,7 +75,7 @@ def test_each_row_has_the_error_of_the_parts_that_it_names(study):
         error = mpjpe(read_pose(project.folder / FOLDER / file).joints_3d, truth).mean()
         assert table.loc[name, "mpjpe_mm"] == pytest.approx(error, abs=1e-3), name
     assert table["mpjpe_mm"].is_unique
-    # All rows keep the first flow. The smaller the sigma is, the closer the pose follows it.
+    # All rows keep the initial flow. The smaller the sigma is, the closer the pose follows it.
     assert table["epe_px"].nunique() == 1
     assert (np.diff(table["pose_flow_px"][3:].to_numpy().reshape(2, 3)) > 0).all()
 

@@ -1,4 +1,4 @@
-"""Turn a rendered pair into what the fusion gets in a real run: crops, a first flow, and a pose.
+"""Turn a rendered pair into what the fusion gets in a real run: crops, an initial flow, and a pose.
 
 The numbers in this module are the ranges of random choices.
 """
@@ -90,7 +90,7 @@ def open_raft() -> AbstractContextManager[Estimator]:
 
 
 def load_example(rng: Generator, file: Path, estimator: Estimator, fault: str) -> Example:
-    """Read a pair, estimate its first flow at a lower resolution, and simulate its pose.
+    """Read a pair, estimate its initial flow at a lower resolution, and simulate its pose.
 
     Args:
         fault: One of `FAULTS`.

@@ -38,13 +38,13 @@ def score(files: list[Path], estimator: Estimator, title: str) -> np.ndarray:
 
 
 def tabulate(files: list[Path], estimator: Estimator, name: str) -> str:
-    """Make the table of an estimator, which computes the first flow and that of the crops."""
+    """Make the table of an estimator, which computes the initial flow and that of the crops."""
     rows = []
     for title in ROWS:
         before, after = score(files, estimator, title).swapaxes(0, 1)
         worse = 100 * np.mean(after[:, 0] > before[:, 0])
         rows.append([title, *(f"{mean:.2f}" for mean in after.mean(0)), f"{worse:.0f} %"])
-    first = ["first flow", *(f"{mean:.2f}" for mean in before.mean(0)), ""]
+    first = ["initial flow", *(f"{mean:.2f}" for mean in before.mean(0)), ""]
     return make_table([f"{name} ({len(before)} pairs)", *COLUMNS], [first, *rows])
 
 

@@ -364,7 +364,8 @@ def has_other_content(path, original):
 def exported(w):
     """The method of an export or a page."""
     if w.row not in study.by_folder:
-        sys.exit(f"{w.row}: no such method (the folders are{' '.join(study.by_folder)})")
+        folders = " ".join(folder for folder in study.by_folder if folder)
+        sys.exit(f"{w.row}: no such method (the folders are {folders})")
     return study.by_folder[w.row]
 
 

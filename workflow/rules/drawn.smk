@@ -1,4 +1,4 @@
-# The control for the EPE at the joints: the pose of `guided`, with its motion drawn over the first
+# The control for the EPE at the joints: the pose of `guided`, with its motion drawn over the initial
 # flow. It never looks at the images, so a method has shown nothing unless its flow is better.
 DRAWN_FLOW = f"{GUIDED_1}/flow_drawn.h5"
 
@@ -11,7 +11,7 @@ ALGORITHMS["drawn"] = Algorithm(
 
 
 rule draw_pose_flow:
-    """Replace the first flow on the limbs by the motion of the refined pose."""
+    """Replace the initial flow on the limbs by the motion of the refined pose."""
     input:
         code=code("draw_pose_flow"),
         pose=GUIDED_POSE.after(1),

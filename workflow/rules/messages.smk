@@ -32,7 +32,7 @@ onstart:
     if has_network and CONFIG.device == "auto" and not has_gpu("auto", uses_conda=USES_CONDA):
         if not workflow.local_exec:
             print(NO_GPU_ON_CLUSTER, file=sys.stderr)
-        # The jobs check this, too, but only after the first flows, which also take hours.
+        # The jobs check this, too, but only after the initial flows, which also take hours.
         if "code/finetune" in needed_settings:
             needed = [
                 name for name in CONFIG.finetunings if f"finetunings/{name}" in needed_settings

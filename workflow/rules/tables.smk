@@ -119,7 +119,7 @@ rule copy_table:
 
 
 rule all_runs:
-    """One table of all datasets. The others are no inputs, because Snakemake would lock them."""
+    """One table of all datasets. The other tables are params, because Snakemake locks inputs."""
     input:
         table=f"{DATASET}/table.csv",
         trigger=lambda w: run_if(True),

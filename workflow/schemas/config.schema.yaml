@@ -812,8 +812,8 @@ $defs:
       inference:
         default: fast
         description: the [mode](../docs/paper.md#the-fast-finetuning) in which the network runs. `exact`
-          runs it as the paper's authors do, and stores every digit. With `fast`, RAFT stops early once
-          the flow has settled
+          runs it as the paper's authors do, and does not round the flow near the person. With `fast`,
+          RAFT stops early once the flow has settled
         enum:
         - fast
         - exact
@@ -1056,7 +1056,7 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: the estimator of the first flow, which `paper` finetunes
+        description: the estimator of the initial flow, which `paper` finetunes
         title: Flow
       crop_flow:
         anyOf:
@@ -1070,7 +1070,7 @@ $defs:
         - type: 'null'
         default: null
         description: the flow that `guided` runs on zoomed crops of the person, if it is not `flow`. `none`
-          keeps the first flow, which is the default for a folder of flows
+          keeps the initial flow, which is the default for a folder of flows
         title: Crop Flow
       finetuning:
         anyOf:
@@ -1083,7 +1083,7 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: how `paper` trains; `none` keeps the first flow
+        description: how `paper` trains; `none` keeps the initial flow
         title: Finetuning
       refinement:
         anyOf:
@@ -1110,7 +1110,7 @@ $defs:
         - type: 'null'
         default: null
         description: the number of cycles. Of several cycles of `paper`, the last changes only the flow.
-          A method that keeps the first flow always has one cycle
+          A method that keeps the initial flow always has one cycle
         title: Cycles
       name:
         anyOf:

@@ -38,7 +38,7 @@ with (
             snakemake.output[0],
             progress(snakemake, "pair", len(flows))(adapted),
             provenance,
-            # If the crops use no network, only the first flow's network has run.
+            # If the crops use no network, only the initial flow's network has run.
             precision=estimator.precision or flows.precision,
             device=estimator.device,
         )

@@ -1,4 +1,4 @@
-"""Draw the motion of the refined pose over the first flow."""
+"""Draw the motion of the refined pose over the initial flow."""
 
 from flowpose.stages.draw_pose_flow import draw_pose_flow
 from flowpose.storage.flow_file import open_flows, write_flows

@@ -1,4 +1,4 @@
-"""Take the first flow from a folder of files."""
+"""Take the initial flow from a folder of files."""
 
 from flowpose.stages.import_flow import import_flow
 from flowpose.storage.flow_file import write_flows

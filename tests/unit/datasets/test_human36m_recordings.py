@@ -91,7 +91,7 @@ def test_frames_after_the_last_label_are_nan_with_a_warning(files, caplog):
 
 
 def test_a_video_of_another_size_is_refused(files):
-    with pytest.raises(InputError, match=r"labels for a video of \(1000, 1002\) px, .*\(500, 501"):
+    with pytest.raises(InputError, match=r"labels are for \(1000, 1002\) px, .*\(500, 501"):
         assemble_truth(read(files), header(0, 1, size=(500, 501)))
 
 

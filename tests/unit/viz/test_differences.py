@@ -89,7 +89,7 @@ def test_each_panel_and_row_states_its_own_sequences(draw):
     [({}, True), ({"estimator": "other"}, False), ({"compared_with": "guided, 1"}, False)],
 )
 def test_rows_on_a_curve_differ_in_nothing_else(draw, changes, has_curve):
-    """The flow of the crops changes together with the first flow."""
+    """The flow of the crops changes together with the initial flow."""
     rows = [make_row(FIRST)]
     for n, more in ((1, {}), (2, {}), (3, changes)):
         settings = {"flow.iterations": n, "crop_flow.iterations": n}

@@ -215,19 +215,19 @@ class MethodEntry(Model):
         "`guided`, `paper`, the controls `filter` and `drawn`, or `first` for the initial estimate",
     )
     estimator: Names | None = key(None, "the initial estimate of the pose, and the keypoints")
-    flow: Names | None = key(None, "the estimator of the first flow, which `paper` finetunes")
+    flow: Names | None = key(None, "the estimator of the initial flow, which `paper` finetunes")
     crop_flow: Names | None = key(
         None,
         "the flow that `guided` runs on zoomed crops of the person, if it is not `flow`. `none` "
-        "keeps the first flow, which is the default for a folder of flows",
+        "keeps the initial flow, which is the default for a folder of flows",
     )
-    finetuning: Names | None = key(None, "how `paper` trains; `none` keeps the first flow")
+    finetuning: Names | None = key(None, "how `paper` trains; `none` keeps the initial flow")
     refinement: Names | None = key(None, "how the pose is refined")
     cycles: Counts | None = key(
         None,
         "the number of cycles. Of several cycles of `paper`, the last changes only the flow. "
         "A method that "
-        "keeps the first flow always has one cycle",
+        "keeps the initial flow always has one cycle",
     )
     name: Text | None = key(
         None,

@@ -113,8 +113,8 @@ def process_video(
 
     Args:
         video: A video file, a folder of images, or RGB frames with the shape (T, H, W, 3).
-        flow: The first flow, by default "dis"; see `estimate_flow`.
-        crop_flow: The flow on the zoomed crops, if it is not `flow`. "none" keeps the first flow.
+        flow: The initial flow, by default "dis"; see `estimate_flow`.
+        crop_flow: The flow on the zoomed crops, if it is not `flow`. "none" keeps the initial flow.
         refinement: By default "guided-sparse", which needs no dense flow; see `refine_pose`.
         cycles: How often the pose is refined and the flow is adapted.
         device: Where a flow network or a pose model runs.

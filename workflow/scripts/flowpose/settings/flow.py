@@ -55,8 +55,8 @@ class FlowSettings(Model):
     inference: Mode = key(
         "fast",
         "the [mode](../docs/paper.md#the-fast-finetuning) in which the network runs. `exact` runs "
-        "it as the paper's authors do, and stores every digit. With `fast`, RAFT stops early once "
-        "the flow has settled",
+        "it as the paper's authors do, and does not round the flow near the person. With `fast`, "
+        "RAFT stops early once the flow has settled",
     )
     precision: Literal["auto", "float32", "tf32", "bfloat16", "int8"] = key(
         "auto",

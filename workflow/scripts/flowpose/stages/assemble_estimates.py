@@ -60,7 +60,7 @@ def assemble_estimates(
     header = header or _choose_tracked_frames(video, sources, settings)
     header = _add_intrinsics(header, settings, calibrated_size)
     if sources.has_nobody and not isinstance(sources.pose, Joints):
-        _log.warning("nobody was found, so this sequence keeps its first flow")
+        _log.warning("nobody was found, so this sequence keeps its initial flow")
         return FirstEstimate(header, *make_empty_estimates(len(header.index)))
 
     detections = select_detections(sources.keypoints, settings.person)

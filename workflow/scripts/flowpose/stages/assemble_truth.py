@@ -61,7 +61,7 @@ def assemble_truth(
     resample = partial(
         resample_linear, sample_times=label_times, query_times=frame_times, fill_value=np.nan
     )
-    problem = f"2D labels for a video of {labels.video_size} px, but it has {header.video.size}"
+    problem = f"the 2D labels are for {labels.video_size} px, but the video has {header.video.size}"
     remedy = "use the dataset's own video, and frames.width to make its frames smaller"
     check(labels.video_size in (None, header.video.size), labels.source, problem, remedy)
     labels_2d = mask_points(labels.joints_2d, is_detected(labels.joints_2d))

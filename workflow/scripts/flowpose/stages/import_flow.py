@@ -1,4 +1,4 @@
-"""The stage that takes the first flow from files that another program has written."""
+"""The stage that takes the initial flow from files that another program has written."""
 
 from itertools import chain
 

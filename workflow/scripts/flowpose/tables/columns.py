@@ -1,4 +1,4 @@
-"""Columns of means, which say over how many sequences each mean is."""
+"""Table columns of means, with the number of sequences in each mean."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

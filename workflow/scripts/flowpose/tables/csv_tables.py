@@ -24,7 +24,7 @@ RESULTS = (
     "partial",
     "missing",
 )
-_NOBODY = "nobody was found, so the first flow is kept"
+_NOBODY = "nobody was found, so the initial flow is kept"
 
 
 def build_table(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:

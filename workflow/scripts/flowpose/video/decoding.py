@@ -97,8 +97,8 @@ class Video:
     ) -> Iterator[tuple[int, RgbImage]]:
         """Decode selected frames, and convert them to RGB.
 
-        If `probe` needs no decoding, it stops at the last of them. Otherwise, the whole video is
-        decoded.
+        If the packets give all timestamps, decoding stops after the last selected frame.
+        Otherwise, the whole video is decoded.
 
         Args:
             size: Width and height to scale them to, px. None keeps their size.
@@ -131,7 +131,7 @@ class Video:
         self._check_complete()
 
     def skip_to(self, index: int) -> None:
-        """Spare `read_images` most of the frames before this one, if the file allows it."""
+        """Seek to a key frame before this frame if possible, so that `read_images` decodes less."""
         if self._packet_timestamps and index > _SEEK_MARGIN_FRAMES:
             timestamp = self._packet_timestamps[index - _SEEK_MARGIN_FRAMES]
             self._container.seek(timestamp, stream=self._stream)
@@ -236,7 +236,7 @@ class Video:
         """Yield all decodable frames, and keep count of the packets that give none."""
         try:
             for packet in self._container.demux(self._stream):
-                # Packets before the start that an edit list sets.
+                # An edit list may trim the video. The packets before its start are discarded.
                 if packet.is_discard:
                     self._n_discarded += 1
                 try:
@@ -264,7 +264,7 @@ class Video:
         check(has_all_frames or self._only_empty_frames_missing(), self._path, problem, remedy)
 
         # Matroska and WebM have a duration, but no number of frames.
-        declared_s = self._declared_end()
+        declared_s = self._declared_duration()
         if not self._stream.frames and declared_s is not None and n_decoded > 1:
             decoded_s = (last + self._last_duration) * self._time_base
             max_interval_s = int(np.diff(self._timestamps).max()) * self._time_base
@@ -283,16 +283,16 @@ class Video:
         if self._is_avi:
             # It may end with empty frames, and FFmpeg corrects the duration of truncated files.
             return not self._undecodable_timestamps and _is_complete_avi(self._path)
-        end = self._declared_end()
-        if end is None or len(self._timestamps) < 2:
+        declared_s = self._declared_duration()
+        if declared_s is None or len(self._timestamps) < 2:
             return False
         start = self._stream.start_time or 0
         decoded_end = self._timestamps[-1] + self._last_duration
         tolerance = _MAX_MISSING_FRAMES * int(np.median(np.diff(self._timestamps)))
-        return (decoded_end + tolerance - start) * self._time_base >= end
+        return (decoded_end + tolerance - start) * self._time_base >= declared_s
 
-    def _declared_end(self) -> Fraction | None:
-        """Return the end of the video according to its container, s; None if unknown."""
+    def _declared_duration(self) -> Fraction | None:
+        """Return the duration that the file declares for the video, s; None if unknown."""
         if self._stream.duration is not None:
             return self._stream.duration * self._time_base
         tag = self._stream.metadata.get("DURATION", "")
@@ -394,7 +394,7 @@ def _to_upright_rgb(
     if scaled.format.name == "yuv420p" and scaled.height % 2 == 0:
         rgb: RgbImage = np.ascontiguousarray(convert(format="rgb24").to_ndarray())
     else:
-        # Other frames get OpenCV's pixels only by way of BGR, which takes twice as long.
+        # Other frames match OpenCV's decoder only if converted via BGR, which is twice as slow.
         rgb = cv2.cvtColor(convert(format="bgr24").to_ndarray(), cv2.COLOR_BGR2RGB)
     matrix = frame.side_data.get(Type.DISPLAYMATRIX)
     if matrix is None or frame.rotation % 90:

@@ -13,7 +13,7 @@ from av.video.reformatter import ColorPrimaries, ColorRange, Colorspace, ColorTr
 from flowpose.arrays import File, Frame, Size
 from flowpose.storage.atomic import atomic_write
 
-# Frame times are multiples of this at 24, 25, 30, 50 and 60 Hz, and 1000/1001 of these.
+# Frame times are multiples of this at 24, 25, 30, 50 and 60 Hz, and at NTSC rates like 29.97 Hz.
 _TIME_BASE_S = Fraction(1, 240_000)
 # Fast, without visible artefacts. Without B-frames (bf), the container has each frame's duration.
 _X264_OPTIONS = {"preset": "veryfast", "crf": "20", "bf": "0"}
@@ -63,7 +63,7 @@ def create_video(
         codec = stream.codec_context
         codec.time_base = _TIME_BASE_S
         codec.thread_count = threads
-        # With threads for slices, the caller would wait for each frame instead of drawing the next.
+        # With slice threading, the caller would wait for each frame instead of drawing the next.
         codec.thread_type = "FRAME"
         codec.flags |= Flags.frame_duration
         # A key frame every second, so that players can seek quickly.

@@ -101,9 +101,9 @@ def render_colour_wheel(side: int) -> RgbImage:
 
 
 def estimate_max_magnitude(flows: Iterable[Flow]) -> float:
-    """Choose one scale for the colours of many flows. Only one is in memory at a time.
+    """Choose one colour scale for many flows, which are read one at a time.
 
-    It is the magnitude in px that 2 % of the moving pixels exceed.
+    The result is the magnitude in px that 2 % of the moving pixels exceed.
     """
     counts = np.zeros(len(_MAGNITUDE_BINS_PX), int)
     for flow in flows:

@@ -19,9 +19,10 @@ from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import read_pose
 from flowpose.types.pose import Pose
 
-# The flow of the frames fades in over this distance, because what leaves a frame has no match.
+# A frame's flow fades in over this distance from its border. It is unreliable there, because
+# pixels that leave the frame have no match.
 _FADE_PX = 8
-# The whole image has at most this many times the px of a frame, also if the person is far away.
+# The whole image has at most this many times the area of a frame, even for a distant person.
 _MAX_AREA_RATIO = 16
 # A real limb is about this much thicker than a drawn one, and hides whoever is behind it.
 _LIMB_MARGIN_M = 0.04
@@ -68,7 +69,7 @@ def open_person_flows(
 def show_whole_image(headers: Sequence[FramesHeader]) -> FramesHeader:
     """Widen the frames of some sequences to the whole image of their video.
 
-    They get the finest of the median resolutions, unless that would make them too large.
+    The result has the median scale of the most magnified sequence, up to a limit on its area.
 
     Raises:
         InputError: The frames of the sequences do not fit together.
@@ -85,7 +86,7 @@ class FlowMerger:
     """Pastes the flows of people into the whole image. Each pixel gets the nearest person's.
 
     Args:
-        whole: The scale of the whole image.
+        whole: The transform from px of the video to px of the result.
     """
 
     def __init__(self, people: Sequence[PersonFlow], whole: CropTransform) -> None:
@@ -96,7 +97,7 @@ class FlowMerger:
         """Make each version of the flow that begins at a frame of the video.
 
         Args:
-            background: The flow outside all frames. It has the px of the result.
+            background: The flow to use outside the people's crops, in px of the result.
         """
         present = [
             (person, body, person.header.frame_range.index(frame))

@@ -20,8 +20,8 @@ def retarget_pose(
 ) -> Points3D:
     """Move the joints of any skeleton as the refinement has moved its METRO_14 joints.
 
-    Any other joint is repaired with its limb. It then turns and grows with the whole body, and
-    follows its nearest neighbours.
+    A joint outside METRO_14 gets the same repairs as its limb. It is then rotated and scaled with
+    the whole body, and shifted like the nearest METRO_14 joints.
 
     Args:
         given: The estimator's joints, m, shape (T, J, 3); NaN where they are missing.
@@ -30,13 +30,13 @@ def retarget_pose(
         time: The time of each frame, s, shape (T,).
 
     Returns:
-        The joints in m, shape (T, J, 3). They have the axes of `given`, and its middle of the hips.
+        The joints in m, shape (T, J, 3). The axes and the hip centre are those of `given`.
     """
     is_used = estimate.estimated & refined.estimated
     given = mask_points(given, is_used[:, None])
     hips = convert_joints(given, skeleton, METRO_14)[:, HIPS].mean(1, keepdims=True)
     main = convert_joints(given - hips, skeleton, METRO_14)[is_used]
-    # A head that the skeleton lacks was only guessed.
+    # If the skeleton has no head, the estimate's head is a guess. Leave it out of the fit.
     has_joint = np.isfinite(main).all((0, 2))
     first = root_relative(estimate.joints_3d.astype(float))[is_used]
     to_camera = fit_similarity(*(joints[:, has_joint].reshape(-1, 3) for joints in (main, first)))
@@ -65,7 +65,10 @@ def _measure_distances(joints: Points3D, skeleton: Skeleton) -> Float[np.ndarray
 def _repair(
     joints: Points3D, skeleton: Skeleton, repairs: Repairs, distances: Float[np.ndarray, "J 14"]
 ) -> Points3D:
-    """Undo left/right swaps and mirrored depths. A joint belongs to the limb of its nearest one."""
+    """Undo left/right swaps and mirrored depths.
+
+    Each joint belongs to the same limb as the nearest METRO_14 joint.
+    """
     repaired, mirror, nearest = joints.copy(), skeleton.mirror_permutation(), distances.argmin(1)
     for members, swapped in zip(LIMB_GROUPS.values(), repairs.pose_swapped.T, strict=True):
         is_member = np.isin(nearest, members)

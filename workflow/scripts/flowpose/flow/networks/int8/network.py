@@ -19,7 +19,7 @@ from flowpose.flow.networks.raft.network import RaftNetwork
 
 @dataclass
 class Int8Network(RaftNetwork):
-    """RAFT with `precision: int8`. It shares the encoded frames with the first flow."""
+    """RAFT with `precision: int8`. It shares the encoded frames with the initial flow."""
 
     _has_used_int8: bool = field(default=False, init=False)
 
