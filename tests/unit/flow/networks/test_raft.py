@@ -266,6 +266,7 @@ def test_frames_become_images_from_minus_one_to_one():
     torch.testing.assert_close(image[0, :, 0, 1], torch.tensor([1.0, -1.0, -0.6]))
 
 
+@pytest.mark.skipif(not torch.backends.cuda.is_built(), reason="this PyTorch has no CUDA to fake")
 @pytest.mark.parametrize("precision", ["float32", "bfloat16"])
 def test_flow_is_computed_on_the_device_of_the_model(monkeypatch, precision):
     """Fake tensors know their device, and refuse to be mixed: no GPU is needed to see that."""
