@@ -124,7 +124,7 @@ class BackgroundTracker:
         for levels in (0, _PYRAMID_LEVELS):
             start, end = _track_corners(keyframe, grey, predicted, boxes, levels)
             stays = norm(end - start) < _CAPTION_PX
-            if n_changed > max(stays.sum(), _MIN_CORNERS):
+            if n_changed > max(int(stays.sum()), _MIN_CORNERS):
                 start, end = start[~stays], end[~stays]
             homography = _fit_homography(start, end)
             if homography is not None:

@@ -106,7 +106,7 @@ def _link_rows(rows: _Rows) -> list[_Indices]:
             # A duplicate would start a track that competes with the person's own.
             distances = _measure_distances(np.array(taken, int), np.array([row]), rows)
             if not (distances < _DUPLICATE_DISTANCE).any():
-                tracks.append([row])
+                tracks.append([int(row)])
                 active.append(tracks[-1])
                 taken.append(row)
     return [np.array(track) for track in tracks]
