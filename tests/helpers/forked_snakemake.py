@@ -32,6 +32,8 @@ pydantic.main pydantic.types scipy.interpolate scipy.io scipy.ndimage scipy.opti
 scipy.sparse scipy.spatial scipy.stats tabulate torch._dynamo torchvision tqdm yaml
 """
 FORKS.set_forkserver_preload(_PRELOADED.split())
+# Once filelock is imported, it raises an error if two threads fork at the same time.
+_FORK_LOCK = threading.Lock()
 
 
 def run_snakemake(
@@ -112,7 +114,9 @@ def _execute_script(script, execute: Callable, path: str, edit: bool = False) ->
 
 def execute_in_fork(script, path: str, prepare: Callable[[], None] = lambda: None) -> int:
     """Run the file that Snakemake has written for a job. Returns its exit status."""
-    if (child := os.fork()) == 0:
+    with _FORK_LOCK:
+        child = os.fork()
+    if child == 0:
         code = 1
         try:
             # Another thread of Snakemake may have held the locks of the old streams.
