@@ -120,9 +120,9 @@ def check_gradients(model: nn.Module, adam: torch.optim.Adam) -> None:
     n_all = sum(weights.numel() for weights in model.parameters())
     means = [state["exp_avg"] for state in adam.state.values()]
     n_trained = int(sum(mean.numel() * mean.any() for mean in means))
-    share = f"only {n_trained:,} of {n_all:,} parameters received a gradient"
+    share = f"{n_trained:,} of {n_all:,} parameters received a gradient"
     _log.info("flow.model: %s", share)
     remedy = (
         "look for requires_grad=False, no_grad, detach, rounding or cached weights in the network"
     )
-    check(n_trained >= _MIN_TRAINED_FRACTION * n_all, "flow.model", share, remedy)
+    check(n_trained >= _MIN_TRAINED_FRACTION * n_all, "flow.model", f"only {share}", remedy)
