@@ -65,8 +65,8 @@ def time_flows(sequence: Path) -> tuple[float, float]:
     images = torch.from_numpy(padded).permute(0, 3, 1, 2).contiguous() / 127.5 - 1
 
     def run_flowpose() -> None:
-        first = list(estimate_flow(frames, dis))
-        list(adapt_flow(first, pose, header, crops, crop_header, dis))
+        initial = list(estimate_flow(frames, dis))
+        list(adapt_flow(initial, pose, header, crops, crop_header, dis))
 
     @torch.no_grad()
     def run_raft() -> None:
@@ -86,7 +86,9 @@ def main() -> None:
         pose_mb, flow_mb = (run_workflow(video, Path(results), sequence / f) for f in (POSE, FLOW))
         own_s, raft_s = time_flows(sequence)
     rows = [
-        make_row("first and adapted flow of a pair, against RAFT", 1e3 * own_s, "ms", 1e3 * raft_s),
+        make_row(
+            "initial and adapted flow of a pair, against RAFT", 1e3 * own_s, "ms", 1e3 * raft_s
+        ),
         make_row("peak memory of a job for the pose", pose_mb, "MB"),
         make_row("peak memory of a job for the flow", flow_mb, "MB"),
     ]

@@ -61,7 +61,7 @@ def time_cycle(mode: str, precision: str) -> float:
         settings, flows = FinetuningSettings(mode=mode), scene.true_flows
         start = time.process_time()
         finetune(scene.frames, scene.pose, raft, settings, TrainingOptions(), flows)
-        list(estimate_finetuned_flow(scene.frames, flows, scene.first, raft, flow, settings))
+        list(estimate_finetuned_flow(scene.frames, flows, scene.initial, raft, flow, settings))
         return time.process_time() - start
 
 

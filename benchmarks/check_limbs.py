@@ -36,8 +36,8 @@ from flowpose.pose.kinematics.comparison import compare_poses
 from flowpose.pose.refinement.initialisation import compute_height_scale
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
-from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import TRACK_STEPS, JointFlow
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import EstimateTraits, Keypoints, PaperVariables, Pose
 
 FPS = 30
@@ -141,7 +141,7 @@ def list_motions(recordings: list[Recording], n: int, seed: int) -> Iterator[tup
 
 def film(
     rng: np.random.Generator, joints: Joints3D, view: str, source: str, step: int = FRAME_STEP
-) -> tuple[FirstEstimate, Joints3D]:
+) -> tuple[InitialEstimate, Joints3D]:
     """Return the initial estimate of one of the `SOURCES`, and the true joints in the camera."""
     joints = joints[::step] - joints[:, HIPS].mean((0, 1))
     angles = rng.uniform(-1, 1) * VIEWS_DEG[view], rng.uniform(*PITCH_DEG)
@@ -175,14 +175,14 @@ def film(
     later = np.pad(pixels, ((0, TRACK_STEPS), (0, 0), (0, 0)), constant_values=np.nan)
     moves = np.array([later[step + 1 :][: len(pixels)] - pixels for step in range(TRACK_STEPS)])
     flow = JointFlow(keypoints.joints_2d + moves, np.zeros((len(pixels) - 1, 14)))
-    return FirstEstimate(header, estimate, keypoints, flow), joints
+    return InitialEstimate(header, estimate, keypoints, flow), joints
 
 
-def measure(first: FirstEstimate, truth: Joints3D, *, has_height: bool) -> pd.DataFrame:
+def measure(initial: InitialEstimate, truth: Joints3D, *, has_height: bool) -> pd.DataFrame:
     """Refine a pose, and return the true and the reported flexion of each knee and elbow."""
     height = 1 / compute_height_scale(truth, 1) if has_height else None
-    refined = refine_pose(first, PoseSettings(), height=height).pose
-    pose = compare_poses(first.pose, refined, first.header)
+    refined = refine_pose(initial, PoseSettings(), height=height).pose
+    pose = compare_poses(initial.pose, refined, initial.header)
     true, found = (
         angles["flexion"][:, LIMBS[:, 1]].ravel()
         for angles in (joint_angles(truth), pose.angles(pose.after))

@@ -19,8 +19,8 @@ from flowpose.arrays import FrameMask, Joints2D, Joints3D, Times, Values
 from flowpose.geometry.skeletons import HEIGHT_M, HIPS, LIMB_GROUPS, MIRRORED, swap_permutations
 from flowpose.geometry.vectors import norm, person_height, root_relative
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers, undo_pose_swaps
-from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import Tracks
+from flowpose.types.initial_estimate import InitialEstimate
 
 # Which of the LIMB_GROUPS a swap affects.
 PARTS = {"body": (1, 1, 1), "hips and legs": (1, 1, 0), "arms": (0, 0, 1)}
@@ -59,17 +59,17 @@ def turn_sides(joints: Joints3D, angle_deg: Values) -> Joints3D:
 
 
 def add_faults(
-    first: FirstEstimate, truth: Joints3D, seen: Joints3D
+    initial: InitialEstimate, truth: Joints3D, seen: Joints3D
 ) -> tuple[Joints3D, Joints2D, Tracks]:
-    """Make the joints, keypoints and tracks with the noise of `first` and the faults of `seen`."""
-    true_px, seen_px = first.camera.project(truth), first.camera.project(seen)
-    keypoints = first.keypoints.joints_2d + seen_px - true_px
+    """Make joints, keypoints and tracks with the noise of `initial` and the faults of `seen`."""
+    true_px, seen_px = initial.camera.project(truth), initial.camera.project(seen)
+    keypoints = initial.keypoints.joints_2d + seen_px - true_px
     # A keypoint has the flow of the true joint that is nearest to it.
     nearest = norm(seen_px[:, :, None] - true_px[:, None]).argmin(2)
-    assert first.joint_flow is not None
-    moves = first.joint_flow.tracks - first.keypoints.joints_2d
+    assert initial.joint_flow is not None
+    moves = initial.joint_flow.tracks - initial.keypoints.joints_2d
     tracks = keypoints + np.take_along_axis(moves, nearest[None, ..., None], axis=2)
-    errors = first.pose.joints_3d - root_relative(truth)
+    errors = initial.pose.joints_3d - root_relative(truth)
     errors[:, HIPS] *= HIP_NOISE
     return root_relative(seen) + errors, keypoints, tracks
 
@@ -86,9 +86,9 @@ def is_changed(
 
 def count_frames(rng: np.random.Generator, joints: Joints3D, fault: str) -> dict[str, int]:
     """Film a motion with one of the `FAULTS`, and count the frames by what the repair does."""
-    first, truth = film(rng, joints, "any", "3D pose with errors", rng.choice(FRAME_STEPS))
+    initial, truth = film(rng, joints, "any", "3D pose with errors", rng.choice(FRAME_STEPS))
     kind, _, part = fault.partition(" of ")
-    strength = draw_strength(rng, first.header.time, drifts=kind == "flip") * bool(part)
+    strength = draw_strength(rng, initial.header.time, drifts=kind == "flip") * bool(part)
     groups = np.array(PARTS.get(part, (0, 0, 0)), bool)
     if kind == "flip":
         wrong = turn_sides(truth, strength * rng.uniform(*FLIP_DEG) * rng.choice([-1, 1]))
@@ -99,9 +99,9 @@ def count_frames(rng: np.random.Generator, joints: Joints3D, fault: str) -> dict
         if is_affected:
             seen[:, members] = wrong[:, members]
 
-    joints, keypoints, tracks = add_faults(first, truth, seen)
-    weights, time = np.ones((len(truth) - 1, 14)), first.header.time
-    repairs = detect_swaps_and_outliers(joints, keypoints, tracks, weights, first.camera, time)
+    joints, keypoints, tracks = add_faults(initial, truth, seen)
+    weights, time = np.ones((len(truth) - 1, 14)), initial.header.time
+    repairs = detect_swaps_and_outliers(joints, keypoints, tracks, weights, initial.camera, time)
     is_right, is_swapped = strength == 0, (strength > 0) & (kind == "swap")
     swaps = is_swapped[:, None] & groups
     left_over = repairs.pose_swapped ^ swaps, repairs.keypoints_swapped ^ swaps

@@ -48,15 +48,15 @@ def main() -> None:
     clip = flowpose.estimate_pose(
         view["video"], crop=view["crop"], frames=FRAMES, estimator=estimator
     )
-    first = flowpose.estimate_flow(clip, flow="dis")
-    pose = flowpose.refine_pose(clip, first)
-    flows = first, flowpose.adapt_flow(clip, first, pose, crop_flow="dis")
+    initial = flowpose.estimate_flow(clip, flow="dis")
+    pose = flowpose.refine_pose(clip, initial)
+    flows = initial, flowpose.adapt_flow(clip, initial, pose, crop_flow="dis")
     truth = read_multiview(view["truth"]["file"], CAMERA).joints_3d[clip.header.index]
 
-    magnitude = estimate_max_magnitude(first.array)
+    magnitude = estimate_max_magnitude(initial.array)
     radius = 1.1 * np.nanmax(np.abs([view_from_side(joints) for joints in truth]))
     images = []
-    for t in range(len(first)):
+    for t in range(len(initial)):
         colours = [flow_to_rgb(pairs[t] / magnitude) for pairs in flows]
         poses = [
             {"truth": truth[t], "before": clip.pose.joints_3d[t]},

@@ -327,8 +327,8 @@ def describe_clips() -> Iterator[Part]:
     # A rotation hardly changes the other errors.
     turned = pd.Series(np.nan, means["initial estimate"].index)
     turned["mpjpe_mm"] = np.mean([score_in_camera_axes(clip) for clip in clips if clip != "mean"])
-    first = {"initial estimate": means.pop("initial estimate")}
-    means = first | {"only turned into the camera's axes": turned} | means
+    initial = {"initial estimate": means.pop("initial estimate")}
+    means = initial | {"only turned into the camera's axes": turned} | means
     yield "docs/method.md", "ablation", tabulate_metrics(means, [*_POSE_METRICS, "accel_mm"])
 
     angles = [read_angles(clip) for clip in clips if clip != "mean"]

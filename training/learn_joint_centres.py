@@ -37,7 +37,7 @@ from flowpose.pose.refinement import initialisation
 from flowpose.pose.refinement.initialisation import compute_height_scale
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
-from flowpose.storage.pose_file import read_first_estimate
+from flowpose.storage.pose_file import read_initial_estimate
 from flowpose.storage.truth_file import read_truth
 
 # The weight of the ridge penalty. It is strong, because there are few people to learn from.
@@ -57,11 +57,11 @@ class _PosePair(NamedTuple):
 def _refine(folder: Path, network: bool, regress: Callable) -> tuple[_PosePair, _PosePair]:
     """Refine a sequence with another regressor; return the regressor's input, and the result."""
     estimates = folder / "estimators/mediapipe"
-    first = read_first_estimate(estimates / "pose_0.h5", estimates / "keypoints.h5")
+    initial = read_initial_estimate(estimates / "pose_0.h5", estimates / "keypoints.h5")
     truth = read_truth(folder / "truth.h5").joints_3d
     with patch.object(initialisation, "regress_joint_centres", side_effect=regress) as spy:
-        refined = refine_pose(first, PoseSettings(flow="sparse", network=network))
-    valid = np.isfinite(truth[:, :N_LIMB_JOINTS]).all((1, 2)) & first.pose.estimated
+        refined = refine_pose(initial, PoseSettings(flow="sparse", network=network))
+    valid = np.isfinite(truth[:, :N_LIMB_JOINTS]).all((1, 2)) & initial.pose.estimated
     return (
         _PosePair(spy.call_args.args[0][valid], truth[valid]),
         _PosePair(refined.pose.joints_camera[valid], truth[valid]),

@@ -8,8 +8,8 @@ from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import HIPS, METRO_14
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
-from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import BackgroundFlow, JointFlow
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, Pose
 
 SIZE, FPS, SPEED_M_S = (1000, 800), 15, 1.1
@@ -85,8 +85,8 @@ class Film:
             track[: -k - 1] = self.pixels[k + 1 :]
         keypoints = Keypoints(self.pixels, self.confidence)
         flow = JointFlow(tracks, np.zeros((len(TIME) - 1, 14)))
-        first = FirstEstimate(self.header, self.estimate, keypoints, flow, background)
-        return refine_pose(first, PoseSettings()).pose
+        initial = InitialEstimate(self.header, self.estimate, keypoints, flow, background)
+        return refine_pose(initial, PoseSettings()).pose
 
     def path_error(self, pose):
         errors = (pose.joints_camera - self.truth)[:, HIPS].mean(1)

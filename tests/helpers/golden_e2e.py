@@ -32,7 +32,7 @@ from video_files import decode
 
 from flowpose.flow.networks.raft.weights import load_raft
 from flowpose.geometry.camera import PinholeCamera
-from flowpose.pose.assembly.first_estimate import assemble_pose
+from flowpose.pose.assembly.initial_estimate import assemble_pose
 from flowpose.readers.npz import read_pickled
 from flowpose.readers.paper import read_dcpose, read_metro
 from flowpose.types.pose import Pose, RefinedPose

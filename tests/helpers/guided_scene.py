@@ -10,8 +10,8 @@ from flowpose.flow.adaptation.crops import follow_person
 from flowpose.flow.adaptation.guidance import PoseGuide
 from flowpose.flow.adaptation.limbs import Body
 from flowpose.geometry.frames import FramesHeader, VideoInfo
-from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import FlowResult
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, Pose
 
 # METRO_14 joints of a person who stands with the arms away from the body: x and y, m.
@@ -38,9 +38,9 @@ class GuidedScene:
         return FramesHeader.for_all_frames(video, np.arange(n_frames) / 30)
 
     @property
-    def first(self) -> FirstEstimate:
+    def initial(self) -> InitialEstimate:
         joints = self.pose.joints_2d
-        return FirstEstimate(self.header, self.pose, Keypoints(joints, np.ones(joints.shape[:2])))
+        return InitialEstimate(self.header, self.pose, Keypoints(joints, np.ones(joints.shape[:2])))
 
     @property
     def true_flows(self) -> np.ndarray:

@@ -59,9 +59,9 @@ EDITS = {
     "training code": ("finetune", "return draw_target(", "return 2 * draw_target("),
     "training message": ("finetune", "the pose has nobody, so", "nobody is in the pose, so"),
     "harmless training code": ("finetune", "range(len(frames) - 1)", "range(0, len(frames) - 1)"),
-    "filter code": ("filter_pose", "first.header.time", "3 * first.header.time"),
+    "filter code": ("filter_pose", "initial.header.time", "3 * initial.header.time"),
 }
-FIRST_FLOW = "results/a/right/flows/own/flow_0.h5"
+INITIAL_FLOW = "results/a/right/flows/own/flow_0.h5"
 WEIGHTS = "results/a/right/paper/toy.own.fast/weights_1.pt"
 GUIDED_POSE = "results/a/right/guided/toy.own.guided/pose_1.h5"
 
@@ -122,7 +122,7 @@ def make_second_config(first: dict) -> dict:
         "frames": first["frames"],
         "sequences": {"left": first["sequences"]["left"]},
         "flows": {"own": first["flows"]["own"] | {"weights": WEIGHTS}},
-        "methods": [{"algorithm": "first", "estimator": "toy", "flow": "own"}],
+        "methods": [{"algorithm": "initial", "estimator": "toy", "flow": "own"}],
     }
 
 

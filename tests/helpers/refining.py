@@ -10,12 +10,12 @@ from flowpose.paper.sampling import VideoPixels
 from flowpose.settings import FilterSettings, PaperSettings, PoseSettings
 from flowpose.stages import refine_pose as stage
 from flowpose.stages.filter_pose import filter_pose
-from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import JointFlow
+from flowpose.types.initial_estimate import InitialEstimate
 
 
 @dataclass(frozen=True, kw_only=True)
-class _WithCamera(FirstEstimate):
+class _WithCamera(InitialEstimate):
     known_camera: PinholeCamera
 
     @property
@@ -23,7 +23,7 @@ class _WithCamera(FirstEstimate):
         return self.known_camera
 
 
-def _make_estimate(pose, keypoints, camera, time, joint_flow=None) -> FirstEstimate:
+def _make_estimate(pose, keypoints, camera, time, joint_flow=None) -> InitialEstimate:
     # With a focal length, the stage estimates none.
     video = VideoInfo((1000, 1000), 10.0, len(time), focal_length="1000 px")
     header = FramesHeader.for_all_frames(video, np.asarray(time, float))
@@ -45,9 +45,9 @@ def refine_pose(
 ):
     """Our refinement against a dense flow, or against a `JointFlow`."""
     sparse, dense = (flow, None) if isinstance(flow, JointFlow) else (None, flow)
-    first = _make_estimate(pose, keypoints, camera, time, sparse)
+    initial = _make_estimate(pose, keypoints, camera, time, sparse)
     options = {"height": height, "flows": dense, "fb_errors": fb_errors, "progress": progress}
-    return stage.refine_pose(first, PoseSettings.parse(settings), error_mm=error_mm, **options)
+    return stage.refine_pose(initial, PoseSettings.parse(settings), error_mm=error_mm, **options)
 
 
 def refine_as_authors(pose, keypoints, flow, camera, time, **settings):
@@ -56,10 +56,10 @@ def refine_as_authors(pose, keypoints, flow, camera, time, **settings):
 
     intrinsics = tuple(np.concatenate([values[0] for values in vars(camera).values()]).tolist())
     video = VideoInfo((1000, 1000), 10.0, len(time), intrinsics=intrinsics)
-    first = FirstEstimate(
+    initial = InitialEstimate(
         FramesHeader.for_all_frames(video, np.asarray(time, float)), pose, keypoints
     )
-    return refine_pose_paper(first, flow, PaperSettings.parse(settings))
+    return refine_pose_paper(initial, flow, PaperSettings.parse(settings))
 
 
 def smooth(pose, keypoints, camera, time):

@@ -27,7 +27,7 @@ def prepare(scripts: Path) -> None:
     sys.path.insert(0, str(scripts))
     sys.dont_write_bytecode = False
     _cache_by_content("planning.code_digest", "_digest_module")
-    _cache_by_content("flowpose.storage.pose_file", "read_first_estimate")
+    _cache_by_content("flowpose.storage.pose_file", "read_initial_estimate")
     _cache_by_content("flowpose.storage.pose_file", "read_pose")
     _prepare_planning(scripts)
     import_module("flowpose.stages.refine_pose").refine_pose = _refine_pose
@@ -83,16 +83,16 @@ def _add_noise(array: np.ndarray, sigma: float, seed: int) -> np.ndarray:
     return array + np.random.default_rng(seed).normal(0, sigma, array.shape).astype(array.dtype)
 
 
-def _refine_pose(first, settings, *, height=None, flows=None, **_):
+def _refine_pose(initial, settings, *, height=None, flows=None, **_):
     from flowpose.types.pose import RefinedPose
 
-    pose, seed = first.pose, _hash(first.keypoints.joints_2d, settings, height, *(flows or ()))
+    pose, seed = initial.pose, _hash(initial.keypoints.joints_2d, settings, height, *(flows or ()))
     in_3d, in_2d = _add_noise(pose.joints_3d, 0.05, seed), _add_noise(pose.joints_2d, 1, seed)
     return RefinedPose(replace(pose, joints_3d=in_3d, joints_2d=in_2d))
 
 
-def _refine_pose_paper(first, flows, settings, _):
-    return _refine_pose(first, settings, flows=flows)
+def _refine_pose_paper(initial, flows, settings, _):
+    return _refine_pose(initial, settings, flows=flows)
 
 
 def _adapt_flow(flows, pose, header, crops, crop_header, estimator, use_pose_motion):

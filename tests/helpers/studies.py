@@ -9,7 +9,7 @@ from flowpose.metrics.pose import FRAME_FLAGS
 from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.tables.study import Row
 
-FIRST = "initial estimate"
+INITIAL = "initial estimate"
 SIGMAS = {"usual": 0.03, "close": 0.01, "loose": 0.1}
 
 
@@ -23,10 +23,10 @@ def make_scores(values, n_frames=10, rate_hz=10.0, **fields):
     return Scores(metrics, flags | fields.pop("flags", {}), rate_hz, **fields)
 
 
-def make_row(name, compared_with=FIRST, settings=None, **parts):
+def make_row(name, compared_with=INITIAL, settings=None, **parts):
     """The name begins with the label, which is also the algorithm."""
     label = name.partition(",")[0]
-    algorithm = {FIRST: "first", "true flow": "truth"}.get(label, label)
+    algorithm = {INITIAL: "initial", "true flow": "truth"}.get(label, label)
     baseline = compared_with if algorithm == label else None
     return Row(f"id of {name}", name, label, algorithm, parts, baseline, settings or {})
 
@@ -37,18 +37,18 @@ def make_two_factors():
     In the three sequences, a refinement gains 100, 200 and 300 mm for each metre of its sigma.
     With the lifter, it gains twice as much.
     """
-    first = {"mine": np.array([60, 70, 110]), "lifter": np.array([90, 100, 140])}
+    initial = {"mine": np.array([60, 70, 110]), "lifter": np.array([90, 100, 140])}
     results = [
-        (make_row(f"{FIRST}, {name}", estimator=name, flow="dis"), {"mpjpe_mm": errors})
-        for name, errors in first.items()
+        (make_row(f"{INITIAL}, {name}", estimator=name, flow="dis"), {"mpjpe_mm": errors})
+        for name, errors in initial.items()
     ]
-    for (n, name), (refinement, sigma) in product(enumerate(first, 1), SIGMAS.items()):
+    for (n, name), (refinement, sigma) in product(enumerate(initial, 1), SIGMAS.items()):
         settings = {"refinement.sigma_flow_m": sigma, "refinement.repair": True}
         parts = {"estimator": name, "flow": "dis", "crop_flow": "dis", "refinement": refinement}
-        row = make_row(f"guided, {name}, {refinement}", f"{FIRST}, {name}", settings, **parts)
-        results.append((row, {"mpjpe_mm": first[name] - n * sigma * np.array([100, 200, 300])}))
-    row = make_row("filter", f"{FIRST}, mine", estimator="mine", refinement="gaussian")
-    return [*results, (row, {"mpjpe_mm": first["mine"] - [0, 1, 2]})]
+        row = make_row(f"guided, {name}, {refinement}", f"{INITIAL}, {name}", settings, **parts)
+        results.append((row, {"mpjpe_mm": initial[name] - n * sigma * np.array([100, 200, 300])}))
+    row = make_row("filter", f"{INITIAL}, mine", estimator="mine", refinement="gaussian")
+    return [*results, (row, {"mpjpe_mm": initial["mine"] - [0, 1, 2]})]
 
 
 def parse_tables(markdown):

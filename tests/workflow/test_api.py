@@ -236,7 +236,7 @@ def test_a_finetuned_raft_is_nearer_to_the_pose_and_the_given_one_stays(demo):
     motion = np.float32([2, -1])
     joints = clip.pose.joints_2d[0] + np.arange(5)[:, None, None] * motion
     network = flowpose.load_raft(demo["weights"], "raft_small")
-    first = flowpose.estimate_flow(clip, network, flow=flow)
+    initial = flowpose.estimate_flow(clip, network, flow=flow)
     finetuned = flowpose.finetune(clip, replace(clip.pose, joints_2d=joints), network, **parts)
 
     def distance(flows):
@@ -244,9 +244,9 @@ def test_a_finetuned_raft_is_nearer_to_the_pose_and_the_given_one_stays(demo):
         found = sample_flow_at_joints(clip.pose.joints_2d, flows.array)
         return np.median(np.abs(found - motion).sum(-1))
 
-    assert distance(flowpose.estimate_flow(clip, network, flow=flow)) == distance(first)
-    continued = flowpose.estimate_finetuned_flow(clip, finetuned, first, **parts)
-    assert distance(continued) < 0.5 * distance(first)
+    assert distance(flowpose.estimate_flow(clip, network, flow=flow)) == distance(initial)
+    continued = flowpose.estimate_finetuned_flow(clip, finetuned, initial, **parts)
+    assert distance(continued) < 0.5 * distance(initial)
 
 
 def test_flows_of_another_estimator_need_no_forward_backward_errors(demo):

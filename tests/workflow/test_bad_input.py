@@ -10,7 +10,7 @@ import pytest
 from toy import GUIDED, TABLE, VIDEOS
 from toy_jobs import TABLES, without_settings
 
-FIRST_FLOW, POSE = "flows/small/flow_0.h5", "guided/toy.small.guided/pose_1.h5"
+INITIAL_FLOW, POSE = "flows/small/flow_0.h5", "guided/toy.small.guided/pose_1.h5"
 FLOW, SCORES = (
     "guided/toy.small.guided/small/flow_1.h5",
     "scores/guided.toy.small.guided.small.1.h5",
@@ -26,7 +26,7 @@ FAULTS = {
 MESSAGES = {
     "no_video_file": "inputs/no_video_file.avi: not a video that can be opened",
     "nobody_found": "inputs/nobody_found.npz: world_m: estimates in 1 of the 5 frames that are",
-    "damaged": f"results/toy/damaged/{FIRST_FLOW}: damaged: ",
+    "damaged": f"results/toy/damaged/{INITIAL_FLOW}: damaged: ",
     "no_gpu": "needs a GPU, but PyTorch finds no GPU",
     "unexpected": "extract_frames unexpected: OSError: [Errno 5] Input/output error",
     "killed": "killed, probably because the machine ran out of memory",
@@ -67,11 +67,11 @@ def spoilt(finished, tmp_path_factory):
     data = dict(np.load(inputs / "estimates.npz"))
     np.savez(inputs / "nobody_found.npz", **data | {"world_m": without_person(data["world_m"])})
     project.set("sequences.nobody_found.estimators.toy.file", "inputs/nobody_found.npz")
-    for name, deleted in (("damaged", POSE), ("no_gpu", FIRST_FLOW)):
+    for name, deleted in (("damaged", POSE), ("no_gpu", INITIAL_FLOW)):
         for folder in (results, results / ".settings/sequences"):
             shutil.copytree(folder / "right", folder / name)
         (results / name / deleted).unlink()
-    flip_bit(results / "damaged" / FIRST_FLOW)
+    flip_bit(results / "damaged" / INITIAL_FLOW)
     fault = f"exec({FAULTS}.get(snakemake.wildcards.get('sequence'), ''))"
     project.edit("workflow/scripts/jobs.py", "yield provenance", f"{fault}; yield provenance")
 
@@ -108,7 +108,7 @@ def test_only_good_sequences_continue_and_no_result_is_lost(spoilt):
     for made, names in (
         (SCORES, set(VIDEOS)),
         (POSE, {*VIDEOS, "no_gpu"}),
-        (FIRST_FLOW, {*VIDEOS, "damaged", "nobody_found"}),
+        (INITIAL_FLOW, {*VIDEOS, "damaged", "nobody_found"}),
         ("frames.h5", {*VIDEOS, "no_gpu", "damaged", "nobody_found"}),
     ):
         assert {folder.name for folder in results.iterdir() if (folder / made).exists()} == names

@@ -29,9 +29,9 @@ def distances_from_flow(folder):
     This shows that the refinement uses the flow. Errors do not, because smoothing alone reduces
     them, too.
     """
-    first = folder / "estimators/mediapipe"
-    estimate, header = read_pose(first / "pose_0.h5"), read_header(first / "pose_0.h5")
-    keypoints = read_keypoints(first / "keypoints.h5")
+    initial = folder / "estimators/mediapipe"
+    estimate, header = read_pose(initial / "pose_0.h5"), read_header(initial / "pose_0.h5")
+    keypoints = read_keypoints(initial / "keypoints.h5")
     refined = read_pose(folder / "guided/mediapipe.raft-int8.guided/pose_1.h5")
     with open_flows(folder / "flows/raft-int8/flow_0.h5") as flows:
         given = (estimate, keypoints, flows, PinholeCamera.from_header(header), header.time)
@@ -101,11 +101,11 @@ def test_the_fast_finetuning_lowers_the_error_of_rafts_flow(downloads):
     )
     flow = {"weights": downloads(FlowSettings().weights)}
     joints = read_multiview(ROOT / view["truth"]["file"], "cam04").joints_2d[clip.header.index]
-    first = flowpose.estimate_flow(clip, flow=flow)
-    network = flowpose.finetune(clip, clip.pose, flows=first, flow=flow)
-    finetuned = flowpose.estimate_finetuned_flow(clip, network, first, flow=flow)
+    initial = flowpose.estimate_flow(clip, flow=flow)
+    network = flowpose.finetune(clip, clip.pose, flows=initial, flow=flow)
+    finetuned = flowpose.estimate_finetuned_flow(clip, network, initial, flow=flow)
     before, after = (
         end_point_errors(flows.array, clip.header.crop.to_frame(joints)).mean()
-        for flows in (first, finetuned)
+        for flows in (initial, finetuned)
     )
     assert after < 0.95 * before

@@ -25,7 +25,7 @@ STAGES = {
     "adapt_flow": f"{GUIDED}/small/flow_1.h5",
     "finetune": f"{PAPER}/paper/weights_2.pt",
     "refine_pose": f"{GUIDED}/pose_1.h5",
-    "score": "scores/first.toy.small.h5",
+    "score": "scores/initial.toy.small.h5",
     "refine_pose_paper": f"{PAPER}/paper/pose_1.h5",
     "estimate_finetuned_flow": f"{PAPER}/flow_1.h5",
     "estimate_flow": "flows/small/flow_0.h5",

@@ -17,7 +17,7 @@ import pandas as pd
 import pytest
 import torch
 from faulty_runs import Fault
-from history import FIRST_FLOW, GUIDED_POSE, WEIGHTS, History
+from history import GUIDED_POSE, INITIAL_FLOW, WEIGHTS, History
 from toy import TABLE
 
 # Each history flips the next of these for good, and the next history goes on from there. So old
@@ -35,8 +35,8 @@ RUNS = ("fault", "fault", "forced", "one target")
 EVENTS = (*RUNS, "only settings", "second dataset")
 LOSSES = ("no .snakemake", "no .snakemake", "no result", "no flows", "no settings file")
 LAST_FLOW = WEIGHTS.replace("weights_1.pt", "flow_1.h5")
-TARGETS = (FIRST_FLOW, WEIGHTS, LAST_FLOW, "results/a/right/pose.npz")
-TARGETS += ("results/a/right/scores/first.toy.own.h5",)
+TARGETS = (INITIAL_FLOW, WEIGHTS, LAST_FLOW, "results/a/right/pose.npz")
+TARGETS += ("results/a/right/scores/initial.toy.own.h5",)
 FORCED = (*TARGETS, "results/a/right/frames.h5", "results/a/table.csv")
 
 
@@ -90,7 +90,7 @@ def take_step(history: History, step: str, rng: random.Random) -> str:
         case _:
             history.switch(step)
     if step == "gain":
-        succeed(history, FIRST_FLOW, FIRST_FLOW.replace("right", "left"), "--force")
+        succeed(history, INITIAL_FLOW, INITIAL_FLOW.replace("right", "left"), "--force")
     return step
 
 
@@ -172,8 +172,8 @@ def test_a_surviving_training_does_not_replace_the_weights_of_other_frames(histo
 def test_a_surviving_job_with_the_same_settings_does_not_disturb_the_new_one(history):
     """Both would write the same temporary file. The old one ends just as the new one does."""
     before = history.read_results()
-    assert not history.fail(Fault("survivor"), FIRST_FLOW, "--force").ok
-    run = history.run(FIRST_FLOW, fault=Fault("survivors end"))
+    assert not history.fail(Fault("survivor"), INITIAL_FLOW, "--force").ok
+    run = history.run(INITIAL_FLOW, fault=Fault("survivors end"))
     assert run.ok and "waiting for another job that does the same" in run.text, run.text
     assert history.read_results() == before
 
@@ -189,7 +189,7 @@ def test_a_survivor_that_starts_after_the_next_run_does_not_write_its_old_table(
 def test_a_run_that_is_refused_does_not_disturb_a_running_job(history):
     before = history.read_results()
     # This leaves Snakemake's lock, and a job in the middle of its work.
-    history.run(FIRST_FLOW, "--force", fault=Fault("survivor"))
+    history.run(INITIAL_FLOW, "--force", fault=Fault("survivor"))
     dates, run = history.read_dates(), history.run("--config", "flows={own: {precision: tf32}}")
     assert not run.ok and "Directory cannot be locked" in run.text
     assert history.read_dates() == dates
@@ -252,7 +252,7 @@ def test_an_edit_that_keeps_the_date_and_the_size_does_not_run_old_bytecode(hist
 @pytest.mark.slow
 def test_a_forced_job_reaches_its_successors_in_the_next_run(history):
     history.switch("gain")
-    assert history.run(FIRST_FLOW, "--force").jobs() == {"estimate_flow": 1}
+    assert history.run(INITIAL_FLOW, "--force").jobs() == {"estimate_flow": 1}
     history.check_table()
     assert len(history.list_trainings()) == 2
 
@@ -276,7 +276,7 @@ def test_two_networks_may_have_files_of_the_same_names(history):
         (history.folder / name / "net.py").write_text(network)
         (history.folder / name / "cfg.py").write_text(f"SHIFT = {shift}")
         flows[name] = {"model": f"{name}/net.py:build", "files": [f"{name}/cfg.py"]}
-    methods = [{"algorithm": "first", "estimator": "toy", "flow": ["own", *flows]}]
+    methods = [{"algorithm": "initial", "estimator": "toy", "flow": ["own", *flows]}]
     options = ["--config", f"flows={flows}", f"methods={methods}"]
     succeed(history, *options)
     table = pd.read_csv(history.folder / TABLE).query("sequence == 'right'").set_index("flow")

@@ -93,15 +93,15 @@ def test_table(project, finished_errors, table):
     table = table.drop("S11 Directions")
     for name in finished_errors.keys() - {"S11 Directions"}:
         error = finished_errors[name]
-        assert table.loc[(name, "first"), "mpjpe_mm"] == pytest.approx(error, abs=0.01), name
-    frames = table.xs("first", level="algorithm")
+        assert table.loc[(name, "initial"), "mpjpe_mm"] == pytest.approx(error, abs=0.01), name
+    frames = table.xs("initial", level="algorithm")
     assert (frames[["n_frames", "n_scored"]] == 6).all(axis=None)
     # S11 Photo has a frame without METRO's estimate. It is scored, too.
     assert frames.query("n_interpolated > 0").index.tolist() == ["S11 Photo"]
-    assert table.loc[("S9 Photo 1", "first"), ["subject", "action"]].tolist() == ["S9", "Photo 1"]
+    assert table.loc[("S9 Photo 1", "initial"), ["subject", "action"]].tolist() == ["S9", "Photo 1"]
     mean = table.groupby("algorithm").mean(numeric_only=True)
-    assert mean.loc["guided", "epe_px"] < mean.loc["first", "epe_px"]
-    assert mean.loc["guided", "accel_mm"] < mean.loc["first", "accel_mm"]
+    assert mean.loc["guided", "epe_px"] < mean.loc["initial", "epe_px"]
+    assert mean.loc["guided", "accel_mm"] < mean.loc["initial", "accel_mm"]
 
 
 def test_the_check_has_the_first_errors_of_the_table(project, table, tmp_path):
@@ -110,9 +110,11 @@ def test_the_check_has_the_first_errors_of_the_table(project, table, tmp_path):
     assert run.ok and run.jobs().keys() == {"check_data", "check"}
     assert "|54.04|36.75|" in run.text.replace(" ", "") and "15 pairs of frames" in run.text
     checked = project.read_table("results/h36m/check.metro.csv").set_index("sequence")
-    first = table.xs("first", level="algorithm").drop("S11 Directions")
+    initial = table.xs("initial", level="algorithm").drop("S11 Directions")
     for name in ("mpjpe_mm", "pa_mpjpe_mm", "n_scored"):
-        np.testing.assert_allclose(checked.loc[first.index, name], first[name].astype(float), 1e-3)
+        np.testing.assert_allclose(
+            checked.loc[initial.index, name], initial[name].astype(float), 1e-3
+        )
 
 
 def test_own_poses_are_checked_and_compared_with_metros(project, finished_errors, table, tmp_path):
@@ -137,9 +139,9 @@ def test_own_poses_are_checked_and_compared_with_metros(project, finished_errors
     run = project.snakemake(target="check")
     assert run.ok and " 10.00 |" in run.text and "54.04" not in run.text, run.text
 
-    first = GUIDED | {"algorithm": "first"}
-    own = first | {"estimator": "mine", "name": "mine", "compared_with": "initial estimate"}
-    project.set("methods", [first, own, refined])
+    initial = GUIDED | {"algorithm": "initial"}
+    own = initial | {"estimator": "mine", "name": "mine", "compared_with": "initial estimate"}
+    project.set("methods", [initial, own, refined])
     run = project.snakemake()
     assert run.ok and not run.jobs().keys() & {"extract_frames", "estimate_flow"}, run.text
     rows = project.read_table("results/h36m/summary.csv").set_index("method")
@@ -204,7 +206,7 @@ def test_actions(project, table):
     actions = actions.set_index(["metric", "algorithm"])
     means = ["mean over frames", "mean over actions", "low", "high"]
     assert list(actions.loc[:, :"high"]) == ["Photo", "Walking", *means]
-    for algorithm in ("first", "guided"):
+    for algorithm in ("initial", "guided"):
         found = actions.loc[("mpjpe_mm", algorithm)]
         of = table.xs(algorithm, level="algorithm").drop("S11 Directions")
         photo = of[of.index.str.contains("Photo")]

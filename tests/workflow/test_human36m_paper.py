@@ -179,17 +179,17 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     table["method"] = table["method"].str.removesuffix(", raft-int8")
     rows = table.query("algorithm != 'filter'").groupby(["dataset", "method"])
     means, jitter = rows["mpjpe_mm"].mean(), rows["accel_mm"].mean()
-    first, once, twice = "initial estimate", "paper, 1 cycle", "paper, 2 cycles"
-    assert list(means["h36m"].index) == [first, once, twice]
+    initial, once, twice = "initial estimate", "paper, 1 cycle", "paper, 2 cycles"
+    assert list(means["h36m"].index) == [initial, once, twice]
     controls = {"guided without flow", "paper without flow", "paper without training"}
     controls |= {"without pose motion", "pose alone"}
     with_dis = {"initial estimate, dis", "guided with DIS", "DIS without pose motion"}
-    assert set(means["h36m-fast"].index) == {first, once, twice, "guided", *controls, *with_dis}
+    assert set(means["h36m-fast"].index) == {initial, once, twice, "guided", *controls, *with_dis}
     # Both start from METRO's estimates.
-    assert means[:, first].tolist() == pytest.approx([sum(errors) / 2] * 2, abs=0.01)
+    assert means[:, initial].tolist() == pytest.approx([sum(errors) / 2] * 2, abs=0.01)
     # METRO's errors are independent in each frame, so both methods must reduce the jitter.
-    assert jitter["h36m", once] < 0.8 * jitter["h36m", first]
-    assert jitter["h36m-fast", "guided"] < 0.8 * jitter["h36m-fast", first]
+    assert jitter["h36m", once] < 0.8 * jitter["h36m", initial]
+    assert jitter["h36m-fast", "guided"] < 0.8 * jitter["h36m-fast", initial]
     # The paper's last cycle only finetunes RAFT.
     assert means["h36m", twice] == means["h36m", once]
     # Only a test on this CPU may refuse int8.

@@ -52,10 +52,10 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
     parts = {"estimator": ESTIMATES["right"], "crop_flow": INT8, "refinement": "guided"}
     result = flowpose.process_video("inputs/right.avi", device="cpu", **settings, **parts)
     with (
-        open_flows(folder / "flows/dis/flow_0.h5") as first,
+        open_flows(folder / "flows/dis/flow_0.h5") as initial,
         open_flows(folder / "guided/toy.dis.guided/small/flow_1.h5") as flows,
     ):
-        assert (first.precision, flows.precision) == ("", "int8")
+        assert (initial.precision, flows.precision) == ("", "int8")
         np.testing.assert_array_equal(result.flows, list(flows))
         row = pd.read_csv(f"{target}/pixels.csv").iloc[0]
         whole = cv2.readOpticalFlow(f"{target}/{row['file']}")

@@ -77,7 +77,12 @@ def finished_scene(frames, true_flows, tmp_path_factory):
         "flows": {"given": {"model": "folder:given"}},
         "methods": [
             {"algorithm": ["guided", "drawn"], **guided},
-            {"algorithm": "first", "name": "DIS", "estimator": ["shifted", "exact"], "flow": "dis"},
+            {
+                "algorithm": "initial",
+                "name": "DIS",
+                "estimator": ["shifted", "exact"],
+                "flow": "dis",
+            },
         ],
     }
     project = new_project(tmp_path_factory.mktemp("scene") / "project", config)
@@ -112,12 +117,12 @@ def test_the_crop_zooms_and_the_camera_turns(clip, pose):
 @pytest.mark.parametrize("way", ["in_python", pytest.param("in_workflow", marks=pytest.mark.slow)])
 def test_the_table_has_the_known_errors(way, request):
     table = request.getfixturevalue(way)
-    first, refined = table.loc["initial estimate"], table.loc["refined"]
+    initial, refined = table.loc["initial estimate"], table.loc["refined"]
     swap_mm = 1000 * np.linalg.norm(swap_legs(JOINTS) - JOINTS, axis=-1)[:, :14].mean()
     swap_px = np.linalg.norm(swap_legs(PIXELS) - PIXELS, axis=-1)[:, :14].mean()
-    assert first["mpjpe_mm"] == pytest.approx(swap_mm, rel=1e-3)
-    assert first["error_2d_px"] == pytest.approx(swap_px, rel=1e-3)
-    assert (first["n_repaired"], refined["n_repaired"]) == (0, 2)
+    assert initial["mpjpe_mm"] == pytest.approx(swap_mm, rel=1e-3)
+    assert initial["error_2d_px"] == pytest.approx(swap_px, rel=1e-3)
+    assert (initial["n_repaired"], refined["n_repaired"]) == (0, 2)
     assert refined["mpjpe_mm"] < 10
     # The repaired keypoints are the true joints.
     assert refined["pose_detections_px"] == pytest.approx(refined["error_2d_px"], rel=0.01)
@@ -149,11 +154,11 @@ def test_the_tables_repeat_the_warnings_about_their_present_inputs(finished_scen
     config, markdown = project.config, project.folder / "results/table.md"
     tilted = config["estimators"]["exact"] | {"pose": {"format": "npz", "file": "tilted.npz"}}
     project.set("estimators.tilted", tilted)
-    project.set("methods", [{"algorithm": "first", "estimator": ["exact", "tilted"]}])
+    project.set("methods", [{"algorithm": "initial", "estimator": ["exact", "tilted"]}])
     assert project.snakemake().ok
     assert re.search("Warning for walk: tilted.npz.* by 20 degrees", markdown.read_text())
     assert "WARNING" in (project.folder / "results/scene/table.tex").read_text()
-    project.set("methods", [{"algorithm": "first", "estimator": "exact"}])
+    project.set("methods", [{"algorithm": "initial", "estimator": "exact"}])
     assert project.snakemake().ok and "tilted.npz" not in markdown.read_text()
 
 

@@ -174,10 +174,10 @@ def test_a_renamed_sequence_may_keep_its_results(history):
 @pytest.mark.slow
 def test_an_edited_rule_runs_again_without_a_training(history):
     before = (history.folder / TABLE).read_text()
-    with edited_rules(history, "otherwise=PAPER_FLOW.current", "otherwise=FIRST_FLOW"):
+    with edited_rules(history, "otherwise=PAPER_FLOW.current", "otherwise=INITIAL_FLOW"):
         assert succeed(history) == {"refine_pose_paper": 1, "score": 1, **TABLES}
         assert (history.folder / TABLE).read_text() != before
-    with edited_rules(history, "        pose=FIRST_POSE,\n", "        pose=str(FIRST_POSE),\n"):
+    with edited_rules(history, "        pose=INITIAL_POSE,\n", "        pose=str(INITIAL_POSE),\n"):
         assert "reusing checkpoint" in history.check_table().text
     assert len(history.list_trainings()) == 1
 

@@ -106,7 +106,7 @@ def test_the_page_compares_two_networks_by_two_estimators(demo):
     assert run.ok and run.jobs()["finetune"] == 4, run.text
     assert run.jobs()["estimate_flow"] == 2
     table = demo.read_table("results/compare/summary.csv").sort_values(["estimator", "flow"])
-    before, after = table.query("algorithm == 'first'"), table.query("finetuning == 'fast'")
+    before, after = table.query("algorithm == 'initial'"), table.query("finetuning == 'fast'")
     assert (after["compared_with"] == "without flow, " + after["estimator"]).all()
     # Before, the pose depends only on the estimator, and the flow only on the network.
     assert pd.factorize(before["mpjpe_mm"])[0].tolist() == [0, 0, 1, 1]
@@ -120,7 +120,7 @@ def test_the_page_compares_two_networks_by_two_estimators(demo):
 
 
 @pytest.mark.slow
-def test_a_folder_of_flows_is_the_first_flow_of_our_method(demo):
+def test_a_folder_of_flows_is_the_initial_flow_of_our_method(demo):
     arguments = pick_flow("model: 'folder:flows/{sequence}'")
     run = demo.snakemake("-n", *arguments)
     assert not run.ok and "flows.mine.model: flows/right: no such file or folder" in run.text, (

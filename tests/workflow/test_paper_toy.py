@@ -46,8 +46,8 @@ def test_each_cycle_trains_the_network_and_only_the_first_refines_the_pose(paper
         torch.load(paper.folder / file)["update_block.flow_head.conv2.bias"] for file in files
     ]
     assert len({tuple(layer.tolist()) for layer in layers}) == 3
-    first, once, twice = paper.read_table().set_index("method").loc[ROWS, "accel_mm"]
-    assert first > once == twice
+    initial, once, twice = paper.read_table().set_index("method").loc[ROWS, "accel_mm"]
+    assert initial > once == twice
     for file in ("weights_1.h5", "paper/weights_2.h5"):
         with h5py.File(paper.folder / RESULTS / file) as h5:
             # One epoch has a step for each pair of frames.
@@ -118,11 +118,11 @@ def test_the_table_has_the_means_over_all_frames_that_the_authors_print(tmp_path
 
 
 @pytest.mark.slow
-def test_the_first_estimate_alone_keeps_its_errors(paper, tmp_path):
+def test_the_initial_estimate_alone_keeps_its_errors(paper, tmp_path):
     project = paper.copy(tmp_path / "project")
-    before = project.read_table().query("algorithm == 'first'")
+    before = project.read_table().query("algorithm == 'initial'")
     shutil.rmtree(project.folder / RESULTS)
-    project.set("methods", [PAPER | {"algorithm": "first"}])
+    project.set("methods", [PAPER | {"algorithm": "initial"}])
     run = project.snakemake(target="all")
     assert run.ok and not (project.folder / RESULTS).exists(), run.text
     pd.testing.assert_frame_equal(project.read_table().dropna(axis=1), before.dropna(axis=1))

@@ -23,9 +23,9 @@ FROM_GUIDED_FLOW = ["adapt_flow", "score"]
 FROM_GUIDED_POSE = ["refine_pose", *FROM_GUIDED_FLOW]
 FROM_PAPER_POSE = ["refine_pose_paper", "finetune_again", "estimate_finetuned_flow_again", "score"]
 FROM_WEIGHTS = ["finetune", "estimate_finetuned_flow", *FROM_PAPER_POSE]
-AFTER_FIRST_FLOW = ["score", *FROM_WEIGHTS, *FROM_GUIDED_POSE]
-FROM_FLOW = ["estimate_flow", *AFTER_FIRST_FLOW]
-FROM_ESTIMATE = ["assemble_estimates", "extract_crops", "filter_pose", "score", *AFTER_FIRST_FLOW]
+AFTER_INITIAL_FLOW = ["score", *FROM_WEIGHTS, *FROM_GUIDED_POSE]
+FROM_FLOW = ["estimate_flow", *AFTER_INITIAL_FLOW]
+FROM_ESTIMATE = ["assemble_estimates", "extract_crops", "filter_pose", "score", *AFTER_INITIAL_FLOW]
 FROM_TRUTH = ["assemble_truth", *SCORES]
 FROM_VIDEO = ["extract_frames", "assemble_truth", "estimate_flow", *FROM_ESTIMATE]
 TABLES = ["make_tables", "copy_table"]
@@ -312,7 +312,7 @@ def test_removed_files(project):
     """They are made again only if they are targets, or if a job that must run needs them."""
     (project.folder / WEIGHTS).unlink()
     assert project.planned(target=WEIGHTS) == {"finetune": 1}
-    for file in ("frames.h5", GUIDED_POSE, "flows/small/flow_0.h5", "scores/first.toy.small.h5"):
+    for file in ("frames.h5", GUIDED_POSE, "flows/small/flow_0.h5", "scores/initial.toy.small.h5"):
         (project.folder / RIGHT / file).unlink()
     assert project.planned() == {}
     project.set("sequences.right.truth.camera", "left")

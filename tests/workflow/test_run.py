@@ -25,7 +25,7 @@ from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import open_frames
 from flowpose.storage.hdf5 import read_text_attribute
-from flowpose.storage.pose_file import read_first_estimate, read_pose
+from flowpose.storage.pose_file import read_initial_estimate, read_pose
 from flowpose.storage.truth_file import read_truth
 
 PAPER = "paper/toy.small.fast"
@@ -44,7 +44,7 @@ STAGES = [
     f"{PAPER}/paper/flow_2",
     "guided/toy.small.guided/pose_1",
     "guided/toy.small.guided/small/flow_1",
-    "scores/first.toy.small",
+    "scores/initial.toy.small",
     "scores/filter.toy.gaussian",
     "scores/paper.toy.small.fast.paper.2",
     "scores/guided.toy.small.guided.small.1",
@@ -67,7 +67,7 @@ def test_table(finished):
     assert list(table) == ["dataset", "method", *parts, "sequence", "precision", *results]
     assert list(table["sequence"]) == ["Walking 1", "right"] * 4
     assert table[["method", *parts]][::2].astype(object).fillna("").to_numpy().tolist() == [
-        ["initial estimate", "first", "toy", "small", "", "", "", ""],
+        ["initial estimate", "initial", "toy", "small", "", "", "", ""],
         ["filter", "filter", "toy", "", "", "", "gaussian", ""],
         ["paper", "paper", "toy", "small", "", "fast", "paper", 2],
         ["guided", "guided", "toy", "small", "small", "", "guided", 1],
@@ -102,7 +102,7 @@ def test_a_row_has_the_errors_of_its_final_pose_and_flow(finished, method, pose,
     assert row["epe_px"] == pytest.approx(error, rel=1e-4)
 
 
-def test_the_row_of_the_filter_is_the_smoothed_first_estimate(finished):
+def test_the_row_of_the_filter_is_the_smoothed_initial_estimate(finished):
     folder = finished.folder / "results/toy/right"
     estimate = read_pose(folder / "estimators/toy/pose_0.h5")
     truth = read_truth(folder / "truth.h5")
@@ -176,14 +176,14 @@ def test_finetuned_weights_can_be_used_again(finished):
     with (
         open_network(flow, folder / PAPER / "weights_1.pt", "cpu", threads=1) as network,
         open_frames(folder / "frames.h5") as frames,
-        open_flows(folder / "flows/small/flow_0.h5") as first,
+        open_flows(folder / "flows/small/flow_0.h5") as initial,
         open_flows(folder / PAPER / "flow_1.h5") as finetuned,
     ):
         files = (folder / f"estimators/toy/{name}.h5" for name in ("pose_0", "keypoints"))
-        inputs = frames, first, read_first_estimate(*files)
+        inputs = frames, initial, read_initial_estimate(*files)
         again, *_ = estimate_finetuned_flow(*inputs, network, flow, FinetuningSettings())
         np.testing.assert_allclose(again.flow, finetuned[0], atol=1 / 64)
-        assert np.abs(again.flow - first[0]).max() > 4 / 64
+        assert np.abs(again.flow - initial[0]).max() > 4 / 64
 
 
 def test_the_example_of_the_documents_runs(project):

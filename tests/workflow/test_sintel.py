@@ -16,7 +16,7 @@ from toy import Project, new_project
 
 from flowpose.flow.adaptation.limbs import draw_person_masks
 from flowpose.storage.flow_file import open_flows
-from flowpose.storage.pose_file import read_first_estimate, read_pose
+from flowpose.storage.pose_file import read_initial_estimate, read_pose
 
 pytestmark = pytest.mark.slow
 
@@ -69,7 +69,7 @@ def test_errors_are_over_all_pixels_of_the_published_files(project):
     assert np.isfinite(table[DENSE]).all(axis=None)
     truth = read(project, "training/flow", ".flo", cv2.readOpticalFlow) / SCALE
     occluded = read(project, "training/occlusions", ".png", cv2.imread).any(-1)
-    files = {"first": "flows/dis/flow_0.h5", "guided": "guided/noisy.dis.guided/dis/flow_1.h5"}
+    files = {"initial": "flows/dis/flow_0.h5", "guided": "guided/noisy.dis.guided/dis/flow_1.h5"}
     for algorithm, file in files.items():
         with open_flows(project.folder / RESULTS / file) as flows:
             residuals = [flows[t] - truth[t] for t in range(COUNT - 1)]
@@ -88,8 +88,8 @@ def test_errors_are_over_all_pixels_of_the_published_files(project):
 def test_without_masks_the_person_is_the_body_at_the_keypoints(project):
     """It is drawn narrower than a real one, so that it lies inside."""
     folder = project.folder / RESULTS / "estimators/noisy"
-    first = read_first_estimate(folder / "pose_0.h5", folder / "keypoints.h5")
-    masks = draw_person_masks(first.pose, first.keypoints, first.header.crop.size[::-1])
+    initial = read_initial_estimate(folder / "pose_0.h5", folder / "keypoints.h5")
+    masks = draw_person_masks(initial.pose, initial.keypoints, initial.header.crop.size[::-1])
     drawn = np.stack([masks[t] for t in range(len(masks))])
     assert not drawn[-1].any()
     drawn, person = drawn[:-1], read(project, "persons", ".png", cv2.imread).any(-1)[:-1]
@@ -100,9 +100,11 @@ def test_without_masks_the_person_is_the_body_at_the_keypoints(project):
 def test_2d_joints_alone_give_a_pose_in_space(project):
     table = project.read_table().query("estimator == 'joints-2d'").set_index("algorithm")
     assert np.isfinite(table[DENSE]).all(axis=None)
-    assert table.loc["guided", "pose_accel_m_s2"] < table.loc["first", "pose_accel_m_s2"]
+    assert table.loc["guided", "pose_accel_m_s2"] < table.loc["initial", "pose_accel_m_s2"]
     assert (
-        table.loc["first", "pose_detections_px"] < 1e-3 < table.loc["guided", "pose_detections_px"]
+        table.loc["initial", "pose_detections_px"]
+        < 1e-3
+        < table.loc["guided", "pose_detections_px"]
     )
 
 
@@ -121,15 +123,15 @@ def test_a_scene_without_a_person_keeps_its_flow(project, tmp_path):
     project.write_config(config | {"follow": "mediapipe", "methods": [GUIDED]})
     run = project.snakemake(target="all")
     assert run.ok, run.text
-    table = project.read_table().set_index("algorithm").loc[["first", "guided"]]
+    table = project.read_table().set_index("algorithm").loc[["initial", "guided"]]
     assert set(table["missing"]) == {"nobody was found, so the initial flow is kept"}
     results = project.folder / "results" / "mini-sintel" / "empty"
     with (
-        open_flows(results / "flows/dis/flow_0.h5") as first,
+        open_flows(results / "flows/dis/flow_0.h5") as initial,
         open_flows(results / "guided/mediapipe.dis.guided/dis/flow_1.h5") as last,
     ):
-        np.testing.assert_array_equal([first[t] for t in range(3)], [last[t] for t in range(3)])
-        expected = np.linalg.norm(first[1] - true, axis=-1).mean()
+        np.testing.assert_array_equal([initial[t] for t in range(3)], [last[t] for t in range(3)])
+        expected = np.linalg.norm(initial[1] - true, axis=-1).mean()
     np.testing.assert_allclose(table["epe_everywhere_px"], expected, rtol=1e-4)
 
 

@@ -80,7 +80,7 @@ def test_each_row_has_the_error_of_the_parts_that_it_names(study):
     assert (np.diff(table["pose_flow_px"][3:].to_numpy().reshape(2, 3)) > 0).all()
 
 
-def test_each_row_is_compared_with_its_own_first_estimate(study):
+def test_each_row_is_compared_with_its_own_initial_estimate(study):
     project, _ = study
     summary = project.read_table("results/toy/summary.csv").set_index("method")
     assert summary["compared_with"][:2].isna().all()
@@ -91,7 +91,9 @@ def test_each_row_is_compared_with_its_own_first_estimate(study):
 
 
 @pytest.mark.parametrize(("file", "separator"), [("table.md", "|"), ("table.tex", "&")])
-def test_the_tables_show_the_parts_that_differ_and_each_first_estimate_once(study, file, separator):
+def test_the_tables_show_the_parts_that_differ_and_each_initial_estimate_once(
+    study, file, separator
+):
     project, _ = study
     lines = (project.folder / "results/toy" / file).read_text().splitlines()
     rows = [[cell.strip() for cell in line.strip("|").split(separator)[:4]] for line in lines]

@@ -49,11 +49,11 @@ def test_each_labelled_person_is_a_sequence_and_a_video_is_searched_once(couple)
     assert run.jobs()["find_people"] == 2 and run.jobs()["refine_pose"] == 2, run.text
     table = project.read_table().set_index(["sequence", "method"]).sort_index()
     for name in ("downtown_arguing_00_0", "downtown_arguing_00_1"):
-        first = table.loc[name, "initial estimate"]
-        assert (first["n_frames"], first["n_scored"]) == (40, 40 - len(mini.INVALID))
+        initial = table.loc[name, "initial estimate"]
+        assert (initial["n_frames"], initial["n_scored"]) == (40, 40 - len(mini.INVALID))
         # Another person would be hundreds of px away.
-        assert first["error_2d_px"] < 2
-        assert first["pa_mpjpe_mm"] < 1
+        assert initial["error_2d_px"] < 2
+        assert initial["pa_mpjpe_mm"] < 1
     for person_id, (x, side) in enumerate(COUPLE):
         folder = project.folder / f"results/3dpw/downtown_arguing_00_{person_id}"
         header = read_header(folder / "estimators/mediapipe/pose_0.h5")
@@ -84,7 +84,7 @@ def test_given_estimates_take_the_place_of_mediapipe(couple, tmp_path):
         np.savez(path, joints=METRO_14.joints, joints_2d=pixels, joints_3d=joints)
     config = {"dataset": "mine", "threedpw": {"videos": ["downtown_arguing_00"]}, "follow": "mine"}
     config["estimators"] = {"mine": {"format": "npz", "file": "mine/{sequence}.npz"}}
-    config["methods"] = [{"algorithm": "first", "estimator": "mine"}]
+    config["methods"] = [{"algorithm": "initial", "estimator": "mine"}]
     project.write_config(WITHOUT_RAFT | config)
     run = project.snakemake()
     assert run.ok and "find_people" not in run.jobs(), run.text

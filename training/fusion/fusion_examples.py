@@ -47,7 +47,7 @@ class Example(NamedTuple):
 
     images: tuple[Frame, Frame]
     limbs: RenderedLimbs
-    first_flow: Flow
+    initial_flow: Flow
     still_flow: Flow
     true_flow: Flow
     person: Mask
@@ -55,11 +55,11 @@ class Example(NamedTuple):
     def adapt(self, choose: Chooser, estimator: Estimator, use_pose_motion: bool = True) -> Flow:
         """Run all rounds, as the workflow does."""
         if not self.limbs.mask.any():
-            return self.first_flow
+            return self.initial_flow
         fusion = Fusion(
             self.images,
             self.limbs,
-            self.first_flow,
+            self.initial_flow,
             self.still_flow,
             choose,
             is_network=bool(estimator.precision),

@@ -50,15 +50,15 @@ class ReplayBuffer:
     def add_pair(self, model: FusionModel) -> None:
         """Run the fusion on a random pair, and keep its rounds."""
         rng, dis, raft = self.rng, DenseInverseSearch(), self.raft
-        first, on_crops, copies = dis, dis, 1
+        initial, on_crops, copies = dis, dis, 1
         if rng.random() < RAFT_FRACTION:
             choices = (raft, raft), (dis, raft), (raft, dis)
-            (first, on_crops), copies = rng.choice(choices, p=[0.6, 0.2, 0.2]), RAFT_COPIES
+            (initial, on_crops), copies = rng.choice(choices, p=[0.6, 0.2, 0.2]), RAFT_COPIES
         fault = rng.choice(list(FAULTS), p=list(FAULTS.values()))
-        example = load_example(rng, self.files[rng.integers(len(self.files))], first, fault)
-        if first is on_crops is dis and rng.random() < IDEAL_FRACTION:
+        example = load_example(rng, self.files[rng.integers(len(self.files))], initial, fault)
+        if initial is on_crops is dis and rng.random() < IDEAL_FRACTION:
             on_crops = IdealNetwork(rng, example.true_flow)
-            example = example._replace(first_flow=on_crops.estimate_forward())
+            example = example._replace(initial_flow=on_crops.estimate_forward())
 
         def record(candidates: Candidates, features: Features) -> np.ndarray:
             self.rounds += copies * [self._label(example, candidates, features)]

@@ -31,7 +31,7 @@ def score(files: list[Path], estimator: Estimator, title: str) -> np.ndarray:
     for seed, file in enumerate(tqdm(files, title, unit="pair")):
         example = load_example(np.random.default_rng(seed), file, estimator, fault)
         if (person := example.person).any():
-            flows = example.first_flow, example.adapt(network, estimator, use_pose_motion)
+            flows = example.initial_flow, example.adapt(network, estimator, use_pose_motion)
             maps = (norm(flow - example.true_flow) for flow in flows)
             errors.append([(error[person].mean(), error[~person].mean()) for error in maps])
     return np.array(errors)
@@ -44,8 +44,8 @@ def tabulate(files: list[Path], estimator: Estimator, name: str) -> str:
         before, after = score(files, estimator, title).swapaxes(0, 1)
         worse = 100 * np.mean(after[:, 0] > before[:, 0])
         rows.append([title, *(f"{mean:.2f}" for mean in after.mean(0)), f"{worse:.0f} %"])
-    first = ["initial flow", *(f"{mean:.2f}" for mean in before.mean(0)), ""]
-    return make_table([f"{name} ({len(before)} pairs)", *COLUMNS], [first, *rows])
+    initial = ["initial flow", *(f"{mean:.2f}" for mean in before.mean(0)), ""]
+    return make_table([f"{name} ({len(before)} pairs)", *COLUMNS], [initial, *rows])
 
 
 def main() -> None:

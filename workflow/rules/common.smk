@@ -27,9 +27,9 @@ SEQUENCE = f"{DATASET}/{{sequence}}"
 FRAMES = f"{SEQUENCE}/frames.h5"
 TRUTH = f"{SEQUENCE}/truth.h5"
 TRUE_FLOW = f"{SEQUENCE}/true_flow.h5"
-FIRST_POSE = f"{SEQUENCE}/estimators/{{estimator}}/pose_0.h5"
+INITIAL_POSE = f"{SEQUENCE}/estimators/{{estimator}}/pose_0.h5"
 KEYPOINTS = f"{SEQUENCE}/estimators/{{estimator}}/keypoints.h5"
-FIRST_FLOW = f"{SEQUENCE}/flows/{{flow}}/flow_0.h5"
+INITIAL_FLOW = f"{SEQUENCE}/flows/{{flow}}/flow_0.h5"
 # The wildcard is the algorithm with all its parts, such as `filter.mediapipe.gaussian`.
 SCORES = f"{SEQUENCE}/scores/{{method}}.h5"
 # What a user takes away. The wildcard is `methods/<name>/`, or empty for the method `show`.
@@ -318,7 +318,7 @@ def scored_results(w):
     files = {
         "paths": settings(f"results/{w.method}"),
         "pose": study.locate(method, "pose", w.sequence),
-        "estimate": FIRST_POSE.format(**w, **method.parts),
+        "estimate": INITIAL_POSE.format(**w, **method.parts),
         "keypoints": KEYPOINTS.format(**w, **method.parts),
     }
     if method.has("flow"):
@@ -332,7 +332,7 @@ def person_mask(w):
     names = {"sequence": w.sequence, "estimator": dataset.choose_mask_estimator(w.sequence)}
     return {
         "mask": settings(f"sequences/{w.sequence}/mask"),
-        "mask_pose": FIRST_POSE.format(**names),
+        "mask_pose": INITIAL_POSE.format(**names),
         "mask_keypoints": KEYPOINTS.format(**names),
     }
 
@@ -381,7 +381,7 @@ def shown_sequences(w):
 def exported_poses(w):
     method, names = exported(w), shown_sequences(w)
     return {
-        "before": [FIRST_POSE.format(sequence=name, **method.parts) for name in names],
+        "before": [INITIAL_POSE.format(sequence=name, **method.parts) for name in names],
         "after": [study.locate(method, "pose", name) for name in names],
         "scene": settings(f"sequences/{w.sequence}/scene") if w.get("scene") else [],
     }
@@ -402,16 +402,16 @@ def flows_of_page(w):
     """The flows before and after a method, if its page shows them."""
     if not (exported(w).has("flow") and (w.scene or dataset.evaluates_pages)):
         return {}
-    first = study.get_first_estimate(exported(w))
-    before = [study.locate(first, "flow", name) for name in shown_sequences(w)]
-    return {"first_flows": before, "flows": exported_flows(w)}
+    initial = study.get_initial_estimate(exported(w))
+    before = [study.locate(initial, "flow", name) for name in shown_sequences(w)]
+    return {"initial_flows": before, "flows": exported_flows(w)}
 
 
 def evaluation(w):
     """The scores before and after a method, if its page shows them."""
     if w.scene or not dataset.evaluates_pages:
         return {}
-    rows = study.get_first_estimate(exported(w)), exported(w)
+    rows = study.get_initial_estimate(exported(w)), exported(w)
     return {
         "truth": TRUTH.format(**w),
         "scores": [SCORES.format(**w, method=row.id) for row in rows],
@@ -423,8 +423,8 @@ def example_methods():
     with_flow = [method for method in study.list_main() if method.has("flow")]
     if not with_flow:
         sys.exit(f"{DATASET}/figure.png: no method has a flow (comparison.pdf shows their errors)")
-    last = {method.algorithm: method for method in with_flow if method.algorithm != FIRST}
-    return [study.get_first_estimate(with_flow[-1]), *list(last.values())[-3:]]
+    last = {method.algorithm: method for method in with_flow if method.algorithm != INITIAL}
+    return [study.get_initial_estimate(with_flow[-1]), *list(last.values())[-3:]]
 
 
 def example_results(w):

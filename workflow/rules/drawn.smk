@@ -15,7 +15,7 @@ rule draw_pose_flow:
     input:
         code=code("draw_pose_flow"),
         pose=GUIDED_POSE.after(1),
-        flow=FIRST_FLOW,
+        flow=INITIAL_FLOW,
     output:
         DRAWN_FLOW,
     log:

@@ -15,7 +15,7 @@ rule filter_pose:
     input:
         code=code("filter_pose"),
         refinement=settings("refinements/{refinement}"),
-        estimate=FIRST_POSE,
+        estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,
     output:
         FILTERED_POSE,

@@ -8,8 +8,8 @@ CROPS = f"{SEQUENCE}/estimators/{{estimator}}/crops.{{area}}.h5"
 # The first refinement comes before any flow on the crops, so all of these share it.
 GUIDED_1 = f"{SEQUENCE}/guided/{{estimator}}.{{flow}}.{{refinement}}"
 GUIDED = f"{GUIDED_1}/{{crop_flow}}"
-GUIDED_POSE = CyclePaths(FIRST_POSE, f"{GUIDED_1}/pose_1.h5", f"{GUIDED}/pose_{{cycle}}.h5")
-GUIDED_FLOW = CyclePaths(FIRST_FLOW, f"{GUIDED}/flow_{{cycle}}.h5")
+GUIDED_POSE = CyclePaths(INITIAL_POSE, f"{GUIDED_1}/pose_1.h5", f"{GUIDED}/pose_{{cycle}}.h5")
+GUIDED_FLOW = CyclePaths(INITIAL_FLOW, f"{GUIDED}/flow_{{cycle}}.h5")
 
 ALGORITHMS["guided"] = Algorithm(
     parts={
@@ -34,10 +34,10 @@ rule refine_pose:
         height=settings("sequences/{sequence}/height"),
         error=settings("sequences/{sequence}/errors/{estimator}"),
         lifter=lifter,
-        estimate=FIRST_POSE,
+        estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,
         # The sparse flow is in keypoints.h5.
-        flow=branch(lambda w: study.refinements[w.refinement].flow == "dense", then=FIRST_FLOW),
+        flow=branch(lambda w: study.refinements[w.refinement].flow == "dense", then=INITIAL_FLOW),
     output:
         f"{GUIDED_1}/pose_1.h5",
     log:
@@ -57,7 +57,7 @@ rule extract_crops:
         code=code("extract_crops"),
         estimator=settings("sequences/{sequence}/estimators/{estimator}"),
         video=video,
-        estimate=FIRST_POSE,
+        estimate=INITIAL_POSE,
     output:
         intermediate(CROPS),
     log:
@@ -79,7 +79,7 @@ rule adapt_flow:
         network=settings("flows/{crop_flow}"),
         frames=FRAMES,
         crops=crops,
-        estimate=FIRST_POSE,
+        estimate=INITIAL_POSE,
         pose=GUIDED_POSE.current,
         flow=GUIDED_FLOW.previous,
     output:
@@ -107,7 +107,7 @@ use rule refine_pose as refine_pose_again with:
         height=settings("sequences/{sequence}/height"),
         error=settings("sequences/{sequence}/errors/{estimator}"),
         lifter=lifter,
-        estimate=FIRST_POSE,
+        estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,
         flow=GUIDED_FLOW.previous,
     output:

@@ -1,14 +1,14 @@
 # Each algorithm has a file of rules, which adds it to ALGORITHMS. The config's methods pick from these.
 from flowpose.settings import DOWNLOADS
 from planning.dataset import Dataset
-from planning.methods import FIRST, Algorithm, Study
+from planning.methods import INITIAL, Algorithm, Study
 from planning.networks import check_networks
 from planning.own_rules import OwnRules
 
 ALGORITHMS = {}
 
 
-include: "first.smk"
+include: "initial.smk"
 include: "filter.smk"
 include: "paper.smk"
 include: "guided.smk"

@@ -10,8 +10,8 @@ PAPER_1 = f"{SEQUENCE}/paper/{{estimator}}.{{flow}}.{{finetuning}}"
 PAPER = f"{PAPER_1}/{{refinement}}"
 PAPER_WEIGHTS = CyclePaths(None, f"{PAPER_1}/weights_1.pt", f"{PAPER}/weights_{{cycle}}.pt")
 PAPER_LOSS = CyclePaths(None, f"{PAPER_1}/weights_1.h5", f"{PAPER}/weights_{{cycle}}.h5")
-PAPER_FLOW = CyclePaths(FIRST_FLOW, f"{PAPER_1}/flow_1.h5", f"{PAPER}/flow_{{cycle}}.h5")
-PAPER_POSE = CyclePaths(FIRST_POSE, f"{PAPER}/pose_{{cycle}}.h5")
+PAPER_FLOW = CyclePaths(INITIAL_FLOW, f"{PAPER_1}/flow_1.h5", f"{PAPER}/flow_{{cycle}}.h5")
+PAPER_POSE = CyclePaths(INITIAL_POSE, f"{PAPER}/pose_{{cycle}}.h5")
 
 ALGORITHMS["paper"] = Algorithm(
     parts=PAPER_METHOD,
@@ -37,8 +37,8 @@ rule finetune:
         network=settings("flows/{flow}"),
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,
-        pose=FIRST_POSE,
-        flow=FIRST_FLOW,
+        pose=INITIAL_POSE,
+        flow=INITIAL_FLOW,
     output:
         weights=f"{PAPER_1}/weights_1.pt",
         loss=f"{PAPER_1}/weights_1.h5",
@@ -67,10 +67,10 @@ rule estimate_finetuned_flow:
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,
         weights=f"{PAPER_1}/weights_1.pt",
-        flow=FIRST_FLOW,
+        flow=INITIAL_FLOW,
         # Without a true flow, an exact flow is rounded far from the person, to save disk.
         true_flow=true_flow_if_exact,
-        estimate=FIRST_POSE,
+        estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,
     output:
         f"{PAPER_1}/flow_1.h5",
@@ -95,9 +95,9 @@ rule refine_pose_paper:
     input:
         code=code("refine_pose_paper"),
         refinement=settings("refinements/{refinement}"),
-        estimate=FIRST_POSE,
+        estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,
-        flow=branch(lambda w: w.finetuning == NONE, then=FIRST_FLOW, otherwise=PAPER_FLOW.current),
+        flow=branch(lambda w: w.finetuning == NONE, then=INITIAL_FLOW, otherwise=PAPER_FLOW.current),
     output:
         f"{PAPER}/pose_{{cycle}}.h5",
     log:
@@ -144,7 +144,7 @@ use rule estimate_finetuned_flow as estimate_finetuned_flow_again with:
         weights=PAPER_WEIGHTS.current,
         flow=PAPER_FLOW.previous,
         true_flow=true_flow_if_exact,
-        estimate=FIRST_POSE,
+        estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,
     output:
         f"{PAPER}/flow_{{cycle}}.h5",

@@ -1029,7 +1029,7 @@ $defs:
             type: string
           minItems: 1
           type: array
-        description: '`guided`, `paper`, the controls `filter` and `drawn`, or `first` for the initial
+        description: '`guided`, `paper`, the controls `filter` and `drawn`, or `initial` for the initial
           estimate'
         title: Algorithm
       estimator:

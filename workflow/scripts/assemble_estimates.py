@@ -3,7 +3,7 @@
 from flowpose.pose.assembly.sources import read_sources
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.storage.frames_file import read_header
-from flowpose.storage.pose_file import write_first_estimate
+from flowpose.storage.pose_file import write_initial_estimate
 from jobs import get_source, get_video_settings, job, progress, read_settings
 
 with job(snakemake) as provenance:
@@ -18,4 +18,4 @@ with job(snakemake) as provenance:
         calibrated_size=tuple(size) if size else None,
         progress=progress(snakemake, "frame"),
     )
-    write_first_estimate(snakemake.output.pose, snakemake.output.keypoints, estimate, provenance)
+    write_initial_estimate(snakemake.output.pose, snakemake.output.keypoints, estimate, provenance)

@@ -19,7 +19,7 @@ with job(snakemake), ExitStack() as stack:
         from flowpose.flow.adaptation.whole_image import open_person_flows
         from flowpose.viz.flow_panels import FlowPanels
 
-        files = inputs.before, inputs.after, inputs.first_flows, inputs.flows
+        files = inputs.before, inputs.after, inputs.initial_flows, inputs.flows
         flows = FlowPanels(stack.enter_context(open_person_flows(*files)), has_background=is_scene)
     if inputs.get("scores"):
         from flowpose.viz.evaluation import read_evaluation

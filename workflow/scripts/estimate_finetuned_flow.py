@@ -6,7 +6,7 @@ from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 from flowpose.storage.flow_file import open_flows, write_flows
 from flowpose.storage.frames_file import open_frames
-from flowpose.storage.pose_file import read_first_estimate
+from flowpose.storage.pose_file import read_initial_estimate
 from jobs import (
     digest_network_code,
     get_cache,
@@ -29,13 +29,13 @@ with (
     flow = FlowSettings(**read_settings(inputs.network))
     finetuning = FinetuningSettings(**read_settings(inputs.finetuning))
     has_true_flow = bool(inputs.true_flow and read_settings(inputs.true_flow)["has_true_flow"])
-    first = read_first_estimate(inputs.estimate, inputs.keypoints)
+    initial = read_initial_estimate(inputs.estimate, inputs.keypoints)
     cache = Cache(get_cache(snakemake), digest_network_code(snakemake), frames)
     with open_network(flow, inputs.weights, device, threads, cache) as network, timed():
         flows = estimate_finetuned_flow(
             frames,
             earlier_flows,
-            first,
+            initial,
             network,
             flow,
             finetuning,

@@ -2,10 +2,10 @@
 
 from flowpose.settings import FilterSettings
 from flowpose.stages.filter_pose import filter_pose
-from flowpose.storage.pose_file import read_first_estimate, write_pose
+from flowpose.storage.pose_file import read_initial_estimate, write_pose
 from jobs import job, read_settings, timed
 
 with job(snakemake) as provenance, timed():
-    first = read_first_estimate(snakemake.input.estimate, snakemake.input.keypoints)
+    initial = read_initial_estimate(snakemake.input.estimate, snakemake.input.keypoints)
     settings = FilterSettings(**read_settings(snakemake.input.refinement))
-    write_pose(snakemake.output[0], filter_pose(first, settings), provenance)
+    write_pose(snakemake.output[0], filter_pose(initial, settings), provenance)

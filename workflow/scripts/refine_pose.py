@@ -5,7 +5,7 @@ from contextlib import nullcontext
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.storage.flow_file import open_flows
-from flowpose.storage.pose_file import read_first_estimate, write_pose
+from flowpose.storage.pose_file import read_initial_estimate, write_pose
 from jobs import job, progress, read_settings, timed
 
 inputs = snakemake.input
@@ -16,7 +16,7 @@ with (
     timed(),
 ):
     refined = refine_pose(
-        read_first_estimate(inputs.estimate, inputs.keypoints),
+        read_initial_estimate(inputs.estimate, inputs.keypoints),
         PoseSettings(**read_settings(inputs.refinement)),
         height=read_settings(inputs.height)["height"],
         error_mm=read_settings(inputs.error)["error_mm"],

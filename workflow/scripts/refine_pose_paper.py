@@ -3,11 +3,11 @@
 from flowpose.settings import PaperSettings
 from flowpose.stages.refine_pose_paper import refine_pose_paper
 from flowpose.storage.flow_file import open_flows
-from flowpose.storage.pose_file import read_first_estimate, write_pose
+from flowpose.storage.pose_file import read_initial_estimate, write_pose
 from jobs import job, progress, read_settings, timed
 
 with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows, timed():
-    first = read_first_estimate(snakemake.input.estimate, snakemake.input.keypoints)
+    initial = read_initial_estimate(snakemake.input.estimate, snakemake.input.keypoints)
     settings = PaperSettings(**read_settings(snakemake.input.refinement))
-    refined = refine_pose_paper(first, flows, settings, progress(snakemake, "step"))
+    refined = refine_pose_paper(initial, flows, settings, progress(snakemake, "step"))
     write_pose(snakemake.output[0], refined, provenance)

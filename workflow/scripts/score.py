@@ -7,7 +7,7 @@ from flowpose.metrics.sequence import write_scores
 from flowpose.stages.score import score
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import open_frames
-from flowpose.storage.pose_file import read_first_estimate, read_pose
+from flowpose.storage.pose_file import read_initial_estimate, read_pose
 from flowpose.storage.true_flow_file import open_true_flow
 from flowpose.storage.truth_file import read_truth
 from jobs import job
@@ -24,12 +24,12 @@ with (
     truth = read_truth(inputs.truth)
     scores = score(
         read_pose(inputs.pose),
-        read_first_estimate(inputs.estimate, inputs.keypoints),
+        read_initial_estimate(inputs.estimate, inputs.keypoints),
         truth,
         flows=flows,
         frames=frames,
         true_flows=true_flows,
-        person=read_first_estimate(inputs.mask_pose, inputs.mask_keypoints) if has_flow else None,
+        person=read_initial_estimate(inputs.mask_pose, inputs.mask_keypoints) if has_flow else None,
     )
     names = {"method": wildcards.method, "sequence": wildcards.sequence}
     scores = replace(scores, **names, precision=flows.precision if has_flow else "")

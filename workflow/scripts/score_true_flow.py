@@ -6,7 +6,7 @@ from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.sequence import write_scores
 from flowpose.stages.score import score
 from flowpose.storage.frames_file import open_frames
-from flowpose.storage.pose_file import read_first_estimate
+from flowpose.storage.pose_file import read_initial_estimate
 from flowpose.storage.true_flow_file import open_true_flow
 from flowpose.storage.truth_file import read_truth
 from flowpose.types.ground_truth import without_masks
@@ -19,10 +19,10 @@ with (
     open_frames(inputs.frames) as frames,
     open_true_flow(inputs.true_flow) as true,
 ):
-    first = read_first_estimate(inputs.mask_pose, inputs.mask_keypoints)
+    initial = read_initial_estimate(inputs.mask_pose, inputs.mask_keypoints)
     truth = read_truth(inputs.truth)
     scores = score(
-        first.pose, first, truth, flows=without_masks(true), frames=frames, true_flows=true
+        initial.pose, initial, truth, flows=without_masks(true), frames=frames, true_flows=true
     )
     # The estimate only says where the person is. Its own errors do not belong in this row.
     of_flow = {metric.name: scores.metrics[metric.name] for metric in FLOW_METRICS}

@@ -143,8 +143,8 @@ def test_an_exact_pose_in_the_axes_of_the_world_gains_nothing(degrees, caplog):
     given = tilt(TRUE, degrees)
     clip = make_clip(joints=given, axes="world", error_mm=20)
     pose = flowpose.refine_pose(clip)
-    first, refined = flowpose.evaluate(clip, pose, TRUE)["mpjpe_mm"]
-    assert first < 0.1 and refined < 10 and not caplog.text
+    initial, refined = flowpose.evaluate(clip, pose, TRUE)["mpjpe_mm"]
+    assert initial < 0.1 and refined < 10 and not caplog.text
     assert norm(clip.to_skeleton(pose) - given).mean() < 0.01
 
 
@@ -164,11 +164,11 @@ def test_a_lifted_pose_has_the_axes_of_the_camera():
     """The principal point is at the right edge, so the camera sees the man far to its left."""
     keys = {"estimator": {"pose": {"format": "none"}}, "intrinsics": [FOCAL_PX, FOCAL_PX, 399, 120]}
     clip = make_clip(joints=None, **keys)
-    first, refined = (
+    initial, refined = (
         root_relative(pose.joints_3d).reshape(-1, 3)
         for pose in (clip.pose, flowpose.refine_pose(clip))
     )
-    assert np.degrees(Rotation.align_vectors(refined, first)[0].magnitude()) < 8
+    assert np.degrees(Rotation.align_vectors(refined, initial)[0].magnitude()) < 8
     assert (
         np.degrees(np.arctan2(*-clip.pose.root_translation[:, [0, 2]].T * [[1], [-1]])).min() > 35
     )

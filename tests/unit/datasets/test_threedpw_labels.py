@@ -127,12 +127,12 @@ def test_without_detections_the_projected_labels_select_the_track(write):
 def test_a_refined_pose_is_scored_in_the_camera_of_each_frame(provenance, tmp_path):
     joints, pixels = PEOPLE[0], project(PEOPLE[0])
     root = joints[:, 2]
-    first = Pose(joints - root[:, None], root, pixels)
+    initial = Pose(joints - root[:, None], root, pixels)
     rotation = Rotation.from_euler("y", np.linspace(0, 1, 40)[:, None]).as_matrix()
-    refined = first.in_first_camera(CameraEstimate(rotation))
+    refined = initial.in_first_camera(CameraEstimate(rotation))
     truth = GroundTruth(joints, pixels, METRO_14.joints, np.arange(40) / 30)
     write_truth(tmp_path / "truth.h5", truth, provenance)
     truth, keypoints = read_truth(tmp_path / "truth.h5"), Keypoints(pixels, np.ones((40, 14)))
-    scores = score_pose(refined, first, truth, keypoints, UNSCALED).metrics
+    scores = score_pose(refined, initial, truth, keypoints, UNSCALED).metrics
     for name in ("mpjpe_mm", "path_mm"):
         assert scores[name].mean() < 1e-6

@@ -18,10 +18,10 @@ from flowpose.metrics.flow import (
     score_flow,
 )
 from flowpose.metrics.sequence import read_scores, write_scores
-from flowpose.pose.assembly.first_estimate import make_empty_estimates
+from flowpose.pose.assembly.initial_estimate import make_empty_estimates
 from flowpose.storage import hdf5
-from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose
 
 T, HEIGHT, WIDTH = 6, 30, 40
@@ -150,7 +150,7 @@ def evaluate(tmp_path, provenance):
     """Writes and reads the metrics of a flow with an error of (4, 0) px."""
     flows = np.tile(np.float32([5, 0.5]), (T - 1, HEIGHT, WIDTH, 1))
     header = all_frames(np.arange(T) / 10, (WIDTH, HEIGHT))
-    nobody = FirstEstimate(header, *make_empty_estimates(T))
+    nobody = InitialEstimate(header, *make_empty_estimates(T))
 
     def run(truth, *, pose=STILL, true_flow=None):
         path = tmp_path / "scores.h5"

@@ -13,7 +13,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14, METRO_AND_NOSE
 from flowpose.paper.energy import PaperEnergy2D
 from flowpose.paper.targets import _draw_keypoint_target
-from flowpose.pose.assembly.first_estimate import assemble_pose
+from flowpose.pose.assembly.initial_estimate import assemble_pose
 from flowpose.pose.refinement.smoothing import FILTERS, smooth_pose
 from flowpose.readers.paper import DCPOSE_17, read_dcpose
 from flowpose.settings import PaperWeights

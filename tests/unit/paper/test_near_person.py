@@ -9,21 +9,21 @@ from flowpose.metrics.flow import score_flow
 from flowpose.paper.near_person import round_far_from_person
 from flowpose.paper.refine import refine_joints_3d
 from flowpose.settings import PaperSettings
-from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.ground_truth import GroundTruth
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, Pose
 
 T, SIDE, PX_PER_M = 4, 700, 250
 
 
 @pytest.fixture
-def first(body, rng):
+def initial(body, rng):
     """A man of 400 px who moves to the right, with keypoints that are a few px off."""
     joints = np.tile(body, (T, 1, 1)) + rng.normal(0, 0.01, (T, 14, 3))
     pixels = PX_PER_M * joints[..., :2] + SIDE / 2 + np.arange(T)[:, None, None] * [4, 0]
     pose = Pose(joints, np.tile([0.0, 0, 3], (T, 1)), pixels)
     keypoints = Keypoints(pixels + rng.normal(0, 4, pixels.shape), np.ones((T, 14)))
-    return FirstEstimate(all_frames(np.arange(T) / 10, (SIDE, SIDE)), pose, keypoints)
+    return InitialEstimate(all_frames(np.arange(T) / 10, (SIDE, SIDE)), pose, keypoints)
 
 
 @pytest.fixture
@@ -31,23 +31,25 @@ def flows(rng):
     return list(rng.normal(3, 1, (T - 1, SIDE, SIDE, 2)).astype(np.float32))
 
 
-def test_most_pixels_are_rounded_to_a_32nd(first, flows):
-    for flow, rounded in zip(flows, round_far_from_person(flows, first), strict=True):
+def test_most_pixels_are_rounded_to_a_32nd(initial, flows):
+    for flow, rounded in zip(flows, round_far_from_person(flows, initial), strict=True):
         is_exact = (rounded == flow).all(-1)
         assert rounded.dtype == np.float32 and 0.15 < is_exact.mean() < 0.35
         assert (rounded[~is_exact] * 32 % 1 == 0).all() and np.abs(rounded - flow).max() <= 1 / 64
 
 
-def test_the_pose_and_all_scores_keep_every_bit(first, flows, rng):
+def test_the_pose_and_all_scores_keep_every_bit(initial, flows, rng):
     frames = list(rng.integers(0, 256, (T, SIDE, SIDE, 3), np.uint8))
     # The true joints are up to 14 cm from the estimated ones.
-    true_2d = first.pose.joints_2d + rng.uniform(-25, 25, (T, 14, 2))
-    truth = GroundTruth(first.pose.joints_camera, true_2d, METRO_14.joints, first.header.time)
+    true_2d = initial.pose.joints_2d + rng.uniform(-25, 25, (T, 14, 2))
+    truth = GroundTruth(initial.pose.joints_camera, true_2d, METRO_14.joints, initial.header.time)
     results = []
-    for fields in (flows, list(round_far_from_person(flows, first))):
+    for fields in (flows, list(round_far_from_person(flows, initial))):
         settings = PaperSettings(steps=200)
-        pose = refine_joints_3d(first.pose, first.keypoints, fields, first.header, settings).pose
-        scores = score_flow(fields, pose, truth, frames, first)
+        pose = refine_joints_3d(
+            initial.pose, initial.keypoints, fields, initial.header, settings
+        ).pose
+        scores = score_flow(fields, pose, truth, frames, initial)
         results.append([pose.joints_3d, *(item.values for item in scores.values())])
     for exact, rounded in zip(*results, strict=True):
         np.testing.assert_array_equal(rounded, exact)

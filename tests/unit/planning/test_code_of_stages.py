@@ -31,7 +31,7 @@ INT8 = f"{RAFT} " + within(
 )
 POSE = """_utils.batches _utils.rounding geometry.camera geometry.frames geometry.skeletons
     geometry.vectors geometry.weak_perspective types.camera types.pose"""
-POSE_FILE = f"{POSE} storage.background_flow storage.pose_file types.first_estimate"
+POSE_FILE = f"{POSE} storage.background_flow storage.pose_file types.initial_estimate"
 FLOW_FILE = """_utils.rounding geometry.frames storage.flow_file storage.frames_file storage.hdf5
     types.flow"""
 FLOW = f"{FLOW_FILE} {INT8} flow.dis flow.networks.opening geometry.warping"

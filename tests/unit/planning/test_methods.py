@@ -46,7 +46,7 @@ def list_baselines(*methods):
     return {row.name: study.describe(row)["compared_with"] for row in study.methods}
 
 
-def test_each_row_is_compared_with_its_first_estimate():
+def test_each_row_is_compared_with_its_initial_estimate():
     assert list(list_baselines(*EXAMPLE["methods"]).items()) == [
         ("initial estimate, mine, gma", None),
         ("initial estimate, mine, dis", None),
@@ -85,17 +85,17 @@ def test_methods_share_their_common_results():
 
 
 @pytest.mark.parametrize(
-    ("methods", "first"),
+    ("methods", "initial"),
     [
         ([FILTER], ["none"]),
         ([FILTER, PAPER | {"cycles": [1, 2]}, GUIDED | {"flow": "raft"}], ["raft"]),
         ([PAPER, GUIDED], ["raft", "raft-int8"]),
-        ([{"algorithm": "first", "flow": "raft", "name": "RAFT"}, PAPER], ["raft"]),
+        ([{"algorithm": "initial", "flow": "raft", "name": "RAFT"}, PAPER], ["raft"]),
     ],
 )
-def test_each_first_estimate_has_one_row(methods, first):
+def test_each_initial_estimate_has_one_row(methods, initial):
     rows = read(*methods).study.methods
-    assert [row.parts["flow"] for row in rows if row.algorithm == "first"] == first
+    assert [row.parts["flow"] for row in rows if row.algorithm == "initial"] == initial
 
 
 @pytest.mark.parametrize(
@@ -112,7 +112,7 @@ def test_each_first_estimate_has_one_row(methods, first):
     ],
 )
 def test_a_name_has_only_the_parts_that_differ(entry, names):
-    assert [row.name for row in read(entry).study.methods if row.algorithm != "first"] == names
+    assert [row.name for row in read(entry).study.methods if row.algorithm != "initial"] == names
 
 
 @pytest.mark.parametrize(
@@ -254,7 +254,10 @@ def test_a_new_algorithm_needs_no_built_in_refinement():
     parts = {"estimator": "mediapipe", "refinement": "narrow"}
     algorithms = load_algorithms() | {"median": replace(load_algorithms()["filter"], parts=parts)}
     study = Study(Config.read(EXAMPLE | {"methods": [{"algorithm": "median"}]}), algorithms)
-    assert [row.id for row in study.methods] == ["first.mediapipe.none", "median.mediapipe.narrow"]
+    assert [row.id for row in study.methods] == [
+        "initial.mediapipe.none",
+        "median.mediapipe.narrow",
+    ]
 
 
 @pytest.mark.parametrize(

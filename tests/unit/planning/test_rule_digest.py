@@ -37,15 +37,25 @@ def changed_by(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("file", "old", "new", "keys"),
     [
-        ("paper.smk", "otherwise=PAPER_FLOW.current", "otherwise=FIRST_FLOW", "refine_pose_paper"),
-        ("paper.smk", "pose=PAPER_POSE.previous", "pose=FIRST_POSE", "finetune.again"),
-        ("paper.smk", "pose=FIRST_POSE,", "pose=FILTERED_POSE,", "finetune"),
+        (
+            "paper.smk",
+            "otherwise=PAPER_FLOW.current",
+            "otherwise=INITIAL_FLOW",
+            "refine_pose_paper",
+        ),
+        ("paper.smk", "pose=PAPER_POSE.previous", "pose=INITIAL_POSE", "finetune.again"),
+        ("paper.smk", "pose=INITIAL_POSE,", "pose=FILTERED_POSE,", "finetune"),
         ("guided.smk", "scripts/refine_pose.py", "other.py", "refine_pose refine_pose.again"),
         ("filter.smk", "    script:", "    params: window=3  # frames\n    script:", "filter_pose"),
         ("filter.smk", "    script:\n", "    run:\n        if input:\n          ", "filter_pose"),
         ("inputs.smk", "locate_raw()", "locate_raw(1)", "make_labels"),
         # A path and a function that rules use.
-        ("guided.smk", "= CyclePaths(FIRST_POSE", "= CyclePaths(None", "adapt_flow draw_pose_flow"),
+        (
+            "guided.smk",
+            "= CyclePaths(INITIAL_POSE",
+            "= CyclePaths(None",
+            "adapt_flow draw_pose_flow",
+        ),
         ("common.smk", 'crop_area_px or "default"', "crop_area_px or 9", "adapt_flow"),
         # A copy that inherits its `code`.
         ("guided.smk", "rule extract_c", f"{COPY}    params: n=1\nrule extract_c", "refine_pose"),

@@ -13,7 +13,7 @@ from flowpose.settings import PaperSettings, PoseSettings, VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.stages.refine_pose_paper import refine_pose_paper
-from flowpose.storage.pose_file import read_first_estimate, write_first_estimate
+from flowpose.storage.pose_file import read_initial_estimate, write_initial_estimate
 from flowpose.types.estimates import Detections, Joints
 
 SCENE, T, BAD = walker(), 20, 1
@@ -21,7 +21,7 @@ FLOWS = JointFlow(SCENE.pixels)
 
 
 @pytest.fixture
-def first(tmp_path, provenance):
+def initial(tmp_path, provenance):
     """The initial estimate, as read from its files. In one frame, the keypoints jump away."""
     points, frames = SCENE.pixels.copy(), np.arange(T)
     points[BAD, :, 0] += SIZE[0] - 5 - points[BAD, :, 0].max()
@@ -32,32 +32,32 @@ def first(tmp_path, provenance):
     header = FramesHeader.for_all_frames(VideoInfo(SIZE, 30.0, T), frames / 30)
     settings = VideoSettings(focal_length=f"{FOCAL_PX} px")
     paths = tmp_path / "pose_0.h5", tmp_path / "keypoints.h5"
-    write_first_estimate(*paths, assemble_estimates(sources, settings, header=header), provenance)
-    return read_first_estimate(*paths)
+    write_initial_estimate(*paths, assemble_estimates(sources, settings, header=header), provenance)
+    return read_initial_estimate(*paths)
 
 
-def with_confidence(first, confidence):
+def with_confidence(initial, confidence):
     """The same estimate, with one confidence for both methods."""
-    keypoints = replace(first.keypoints, confidence=confidence, raw_confidence=None)
-    return replace(first, keypoints=keypoints)
+    keypoints = replace(initial.keypoints, confidence=confidence, raw_confidence=None)
+    return replace(initial, keypoints=keypoints)
 
 
-def test_the_file_has_both_confidences(first):
-    assert (first.keypoints.raw_confidence == 0.75).all()
-    assert first.keypoints.confidence.max(1).tolist() == [0.75 * (t != BAD) for t in range(T)]
+def test_the_file_has_both_confidences(initial):
+    assert (initial.keypoints.raw_confidence == 0.75).all()
+    assert initial.keypoints.confidence.max(1).tolist() == [0.75 * (t != BAD) for t in range(T)]
 
 
 @pytest.mark.parametrize(
     ("refine", "uses_them"),
     [
-        (lambda first: refine_pose_paper(first, FLOWS, PaperSettings(steps=20)), True),
-        (lambda first: refine_pose(first, PoseSettings(repair=False), flows=FLOWS), False),
+        (lambda initial: refine_pose_paper(initial, FLOWS, PaperSettings(steps=20)), True),
+        (lambda initial: refine_pose(initial, PoseSettings(repair=False), flows=FLOWS), False),
     ],
     ids=["paper", "guided"],
 )
-def test_only_the_paper_uses_the_keypoints_of_bad_frames(first, refine, uses_them):
-    joints = refine(first).pose.joints_camera
-    used = refine(with_confidence(first, first.keypoints.raw_confidence)).pose.joints_camera
-    ignored = refine(with_confidence(first, first.keypoints.confidence)).pose.joints_camera
+def test_only_the_paper_uses_the_keypoints_of_bad_frames(initial, refine, uses_them):
+    joints = refine(initial).pose.joints_camera
+    used = refine(with_confidence(initial, initial.keypoints.raw_confidence)).pose.joints_camera
+    ignored = refine(with_confidence(initial, initial.keypoints.confidence)).pose.joints_camera
     assert np.abs(used - ignored).max() > 1e-3
     np.testing.assert_array_equal(joints, used if uses_them else ignored)

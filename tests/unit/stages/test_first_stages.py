@@ -44,11 +44,11 @@ def tracks(video):
 @pytest.mark.parametrize(("person", "used"), [(1, range(0, 60, 2)), (2, range(12, 40, 2))])
 def test_both_stages_choose_the_frames_that_have_the_person(video, tracks, person, used):
     sources, chosen = Sources(tracks, tracks), settings(person=person)
-    first = assemble_estimates(sources, chosen)
+    initial = assemble_estimates(sources, chosen)
     frames = extract_frames(video, sources, chosen, only_with_person=True)
-    assert len(list(frames)) == len(first.pose.joints_3d) == len(used)
-    assert first.header.frame_range == frames.header.frame_range == used
-    assert first.header.crop == frames.header.crop
+    assert len(list(frames)) == len(initial.pose.joints_3d) == len(used)
+    assert initial.header.frame_range == frames.header.frame_range == used
+    assert initial.header.crop == frames.header.crop
 
 
 def test_the_count_of_frames_begins_where_the_person_enters(video):
@@ -83,18 +83,18 @@ def test_in_a_crowd_the_crop_is_around_the_one_whose_pose_is_used(video, tracks,
 
 def test_tracks_of_other_frames_get_their_flow_from_the_video(video, tracks):
     chosen = settings(frames={"first": 0, "step": 4})
-    first = assemble_estimates(Sources(tracks, tracks), chosen, video=video)
+    initial = assemble_estimates(Sources(tracks, tracks), chosen, video=video)
     # The person stands still.
-    moved = first.joint_flow.tracks[0] - first.keypoints.joints_2d
+    moved = initial.joint_flow.tracks[0] - initial.keypoints.joints_2d
     assert moved.shape == (15, 14, 2) and np.nanmax(np.abs(moved)) < 0.5
-    assert len(first.background.centre) == 15
+    assert len(initial.background.centre) == 15
 
 
-def test_the_first_estimate_has_a_sparse_flow_and_is_not_rounded(tracks):
+def test_the_initial_estimate_has_a_sparse_flow_and_is_not_rounded(tracks):
     """The guided method needs that flow, and the paper's needs every digit."""
-    first = assemble_estimates(Sources(tracks, tracks), settings())
-    assert first.joint_flow is not None
-    assert 0 < np.abs(first.pose.round().joints_2d - first.pose.joints_2d).max() <= 2**-8
+    initial = assemble_estimates(Sources(tracks, tracks), settings())
+    assert initial.joint_flow is not None
+    assert 0 < np.abs(initial.pose.round().joints_2d - initial.pose.joints_2d).max() <= 2**-8
 
 
 def test_intrinsics_are_used_only_for_a_video_of_their_size(tracks, caplog):
@@ -113,8 +113,8 @@ def test_nobody_is_an_error_unless_the_flow_can_be_scored_without_a_person(tmp_p
     with pytest.raises(InputError, match="MediaPipe finds nobody"):
         find_people(*search)
     tracks = Tracks(find_people(*search, allow_nobody=True), "people.h5")
-    first = assemble_estimates(Sources(tracks, tracks), settings(crop=None))
-    assert first.pose.missing == (0, 1, 2)
+    initial = assemble_estimates(Sources(tracks, tracks), settings(crop=None))
+    assert initial.pose.missing == (0, 1, 2)
     with pytest.raises(InputError, match=r"people.h5: nobody was found"):
         assemble_estimates(Sources(tracks, tracks), settings())
 

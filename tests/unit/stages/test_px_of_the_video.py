@@ -17,8 +17,8 @@ from flowpose.paper.targets import draw_target
 from flowpose.settings import FinetuningSettings, PaperSettings
 from flowpose.stages.finetune import finetune
 from flowpose.stages.refine_pose_paper import refine_pose_paper
-from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, PaperVariables
 
 T, SIDE = 4, 320
@@ -30,11 +30,13 @@ BOXES = [[50, 50, 200, 220], [40, 44, 240, 240], [70, 30, 220, 250], [60, 60, 21
 TRACKING = TrackingCrop(np.array(BOXES), (100, 110))
 
 
-def make_first(crop) -> FirstEstimate:
+def make_initial(crop) -> InitialEstimate:
     """The person moves by 4 px of the video. The keypoints are 3 px below the joints."""
     header = FramesHeader(np.arange(T), np.arange(T) / 10, VideoInfo((SIDE, SIDE), 10.0, T), crop)
     keypoints = Keypoints(crop.to_frame(POSE.joints_2d + [0, 3]), np.ones((T, 14)))
-    return FirstEstimate(header, replace(POSE, joints_2d=crop.to_frame(POSE.joints_2d)), keypoints)
+    return InitialEstimate(
+        header, replace(POSE, joints_2d=crop.to_frame(POSE.joints_2d)), keypoints
+    )
 
 
 def make_flows(crop, motion_px):
@@ -45,12 +47,12 @@ def make_flows(crop, motion_px):
 
 
 def score(crop, true_flows=None):
-    first, flows = make_first(crop), make_flows(crop, [7, 4])
+    initial, flows = make_initial(crop), make_flows(crop, [7, 4])
     true_2d = crop.to_frame(POSE.joints_2d + [6, 8])
-    truth = GroundTruth(POSE.joints_camera, true_2d, METRO_14.joints, first.header.time)
-    metrics = score_pose(first.pose, first.pose, truth, first.keypoints, crop).metrics
+    truth = GroundTruth(POSE.joints_camera, true_2d, METRO_14.joints, initial.header.time)
+    metrics = score_pose(initial.pose, initial.pose, truth, initial.keypoints, crop).metrics
     frames = np.zeros((T, *crop.size[::-1], 3), np.uint8)
-    metrics |= score_flow(flows, first.pose, truth, frames, first, true_flows=true_flows)
+    metrics |= score_flow(flows, initial.pose, truth, frames, initial, true_flows=true_flows)
     return {name: values.mean() for name, values in metrics.items()}
 
 
@@ -74,15 +76,15 @@ def test_the_dense_errors_and_their_thresholds(crop):
 @pytest.mark.parametrize("has_3d_pose", [True, False])
 def test_the_papers_refinement(crop, has_3d_pose):
     def refine(crop):
-        first = make_first(crop)
+        initial = make_initial(crop)
         if not has_3d_pose:
-            joints = first.pose.joints_2d[:, [*range(14), 13]]
+            joints = initial.pose.joints_2d[:, [*range(14), 13]]
             detections = np.dstack([joints, np.ones((T, 15))])
-            first = replace(
-                first, pose=replace(first.pose, paper=PaperVariables(keypoints=detections))
+            initial = replace(
+                initial, pose=replace(initial.pose, paper=PaperVariables(keypoints=detections))
             )
         settings = PaperSettings(steps=40, weights={"flow": 1})
-        refined = refine_pose_paper(first, make_flows(crop, [7, 4]), settings)
+        refined = refine_pose_paper(initial, make_flows(crop, [7, 4]), settings)
         return refined.loss, crop.to_video(refined.pose.joints_2d)
 
     (loss, joints), (expected_loss, expected) = refine(crop), refine(WHOLE)
@@ -100,7 +102,7 @@ def test_the_width_of_the_limbs(scale):
 def test_a_training_draws_limbs_of_the_same_width_while_the_crop_zooms():
     """All joints are in one place, so a target is one square. The network's flow is zero."""
     zoom = TrackingCrop(np.array([[0, 0, side, side] for side in (100, 200, 300, 300)]), (100, 100))
-    header, network = make_first(zoom).header, make_network()
+    header, network = make_initial(zoom).header, make_network()
     for weights in network.model.parameters():
         weights.data.zero_()
     pose = replace(POSE, joints_2d=np.full((T, 14, 2), 50.0) + np.arange(T)[:, None, None])
@@ -113,8 +115,10 @@ def test_a_training_draws_limbs_of_the_same_width_while_the_crop_zooms():
 def test_an_undetected_keypoint_may_be_far_outside_the_crop():
     """It is at (0, 0) of the video."""
     crop = CropTransform((200, 200, 100, 100))
-    first, detections = make_first(crop), np.full((T, 15, 3), 50.0)
+    initial, detections = make_initial(crop), np.full((T, 15, 3), 50.0)
     detections[:, 0] = 0
-    first = replace(first, pose=replace(first.pose, paper=PaperVariables(keypoints=detections)))
-    refined = refine_pose_paper(first, make_flows(crop, [0, 0]), PaperSettings(steps=3)).pose
+    initial = replace(
+        initial, pose=replace(initial.pose, paper=PaperVariables(keypoints=detections))
+    )
+    refined = refine_pose_paper(initial, make_flows(crop, [0, 0]), PaperSettings(steps=3)).pose
     np.testing.assert_array_equal(refined.paper.keypoints, detections)

@@ -1,7 +1,7 @@
 import numpy as np
 import pandas as pd
 import pytest
-from studies import FIRST, make_row, parse_tables
+from studies import INITIAL, make_row, parse_tables
 
 from flowpose.tables.action_table import write_action_table
 from flowpose.tables.study import read_means
@@ -13,7 +13,7 @@ ACTIONS = {"a": "Walking", "b": "Walking 1", "c": "Sitting", "d": "Eating"}
 def paths(write_study, tmp_path):
     """The second sequence has 30 frames, and the others have 10."""
     results = [
-        (make_row(FIRST), {"mpjpe_mm": [4, 8, 1, 4], "epe_px": [1, 1, np.nan, 3]}),
+        (make_row(INITIAL), {"mpjpe_mm": [4, 8, 1, 4], "epe_px": [1, 1, np.nan, 3]}),
         (make_row("filter"), {"mpjpe_mm": [2, 4, 1, 2]}),
         (make_row("guided"), {"mpjpe_mm": [3, np.nan, 1, 3]}),
     ]
@@ -34,8 +34,8 @@ def test_means_are_over_frames_and_over_activities(paths):
 def test_each_main_metric_has_a_table_in_which_cells_may_be_empty(paths):
     pose, flow = parse_tables(paths[1].read_text())
     assert pose[0][:4] == ["method", "Eating", "Sitting", "Walking"]
-    assert pose[1] == [FIRST, "4.0", "1.0", "7.0", "5.5", "4.0", "7.5"]
-    assert flow[1:] == [[FIRST, "3.000", "", "1.000", "1.400", "2.000"]]
+    assert pose[1] == [INITIAL, "4.0", "1.0", "7.0", "5.5", "4.0", "7.5"]
+    assert flow[1:] == [[INITIAL, "3.000", "", "1.000", "1.400", "2.000"]]
     assert r"initial estimate & 4.0 & \textbf{1.0} & 7.0" in paths[2].read_text()
     assert not any("nan" in path.read_text().lower() for path in paths)
 

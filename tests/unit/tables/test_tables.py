@@ -8,7 +8,7 @@ import numpy as np
 import pandas as pd
 import pytest
 from scipy.stats import ttest_1samp, ttest_rel
-from studies import FIRST, SIGMAS, make_row, make_scores, make_two_factors, parse_tables
+from studies import INITIAL, SIGMAS, make_row, make_scores, make_two_factors, parse_tables
 
 from flowpose.errors import InputError
 from flowpose.metrics.sequence import METRICS, WITHOUT_TRUTH, read_scores, write_scores
@@ -46,7 +46,7 @@ def tabulate(tmp_path):
 def compare(change, metrics=("mpjpe_mm", "epe_px"), errors=ERRORS):
     """An initial estimate, and a method that adds something to its errors."""
     return [
-        (make_row(FIRST), dict.fromkeys(metrics, errors)),
+        (make_row(INITIAL), dict.fromkeys(metrics, errors)),
         (make_row("guided", cycles=2), dict.fromkeys(metrics, np.add(errors, change))),
     ]
 
@@ -74,8 +74,8 @@ def test_a_study_of_two_factors_has_the_right_labels(write_study, tabulate):
     means, differences = parse_tables(result.md)
     assert means == [
         ["method", "estimator", "refinement", "sigma_flow_m", "MPJPE"],
-        [FIRST, "mine", "", "", "80.0"],
-        [FIRST, "lifter", "", "", "110.0"],
+        [INITIAL, "mine", "", "", "80.0"],
+        [INITIAL, "lifter", "", "", "110.0"],
         ["guided", "mine", "usual", "0.03", "74.0"],
         ["guided", "mine", "close", "0.01", "78.0"],
         ["guided", "mine", "loose", "0.1", "60.0"],
@@ -85,7 +85,7 @@ def test_a_study_of_two_factors_has_the_right_labels(write_study, tabulate):
         ["filter", "mine", "gaussian", "", "79.0"],
     ]
     assert differences[5] == ["guided, lifter, close", "its initial estimate", "−4.0 [−9.0, +1.0]"]
-    assert "flow dis" in result.prose and result.tex.count(f"\n{FIRST} &") == 2
+    assert "flow dis" in result.prose and result.tex.count(f"\n{INITIAL} &") == 2
     assert r"guided & mine & loose & 0.1 & \textbf{60.0} \\" in result.tex
     labels = ["dataset", "method", "algorithm", *PARTS, "refinement.sigma_flow_m", "sequence"]
     assert list(result.table) == [*labels, "precision", *COUNTS, "mpjpe_mm", "partial", "missing"]
@@ -94,7 +94,7 @@ def test_a_study_of_two_factors_has_the_right_labels(write_study, tabulate):
 
 
 def test_only_the_parts_that_tell_rows_apart_have_columns(write_study, tabulate):
-    rows = [make_row(FIRST), make_row("control", refinement="other")]
+    rows = [make_row(INITIAL), make_row("control", refinement="other")]
     rows += [make_row(f"guided, {x}", flow=x, crop_flow=x, refinement="guided") for x in ("a", "b")]
     result = tabulate(*write_study([(row, {"mpjpe_mm": [1]}) for row in rows]))
     assert parse_tables(result.md)[0][0] == ["method", "flow", "MPJPE"]
@@ -130,7 +130,7 @@ def test_a_gain_is_bold_if_its_interval_excludes_0(write_study, tabulate, metric
     assert rf"guided & its initial estimate & {cell} \\" in tex.replace("$-$", "-")
 
 
-def test_the_best_mean_is_bold_even_if_it_is_the_first_estimate(write_study, tabulate):
+def test_the_best_mean_is_bold_even_if_it_is_the_initial_estimate(write_study, tabulate):
     metrics = ["mpjpe_mm", "pck_150_percent"]
     tex = tabulate(*write_study(compare(4, [*metrics, "epe_px"]), metrics=metrics)).tex
     assert r"estimate & \textbf{40.0} & 40.0 \\" in tex and r"guided & 44.0 & \textbf{44.0}" in tex
@@ -146,7 +146,7 @@ def test_a_control_without_flow_is_compared_with_the_row_that_it_names(write_stu
 
 def test_a_comparison_with_a_row_that_lacks_the_metric_is_not_dropped(write_study, tabulate):
     results = [
-        (make_row(FIRST), {"epe_px": ERRORS}),
+        (make_row(INITIAL), {"epe_px": ERRORS}),
         (make_row("filter"), {"mpjpe_mm": ERRORS}),
         (make_row("guided", "filter"), {"epe_px": ERRORS}),
     ]
@@ -157,7 +157,7 @@ def test_a_comparison_with_a_row_that_lacks_the_metric_is_not_dropped(write_stud
 
 
 def test_a_baseline_of_another_estimator_is_named_with_it(write_study, tabulate):
-    rows = make_row(FIRST, estimator="metro"), make_row("guided", estimator="mine")
+    rows = make_row(INITIAL, estimator="metro"), make_row("guided", estimator="mine")
     result = tabulate(*write_study([(row, {"mpjpe_mm": [1]}) for row in rows]))
     assert parse_tables(result.md)[1][1][:2] == ["guided", "initial estimate, metro"]
 
@@ -167,7 +167,7 @@ def label_three_of_five():
     errors = np.array([10, np.nan, 20, np.nan, 90])
     return [
         (make_row(name), {"mpjpe_mm": errors - change, "bone_sd_mm": np.full(5, 9 - change)})
-        for name, change in ((FIRST, 0), ("guided", 2))
+        for name, change in ((INITIAL, 0), ("guided", 2))
     ]
 
 
@@ -208,11 +208,11 @@ def test_a_row_that_lacks_the_hard_sequence_does_not_win(write_study, tabulate, 
 
 def test_as_many_but_other_sequences_are_not_comparable(write_study, tabulate):
     results = [
-        (make_row(FIRST), {"mpjpe_mm": [np.nan, 20, 90]}),
+        (make_row(INITIAL), {"mpjpe_mm": [np.nan, 20, 90]}),
         (make_row("guided"), {"mpjpe_mm": [10, 21, np.nan]}),
     ]
     result = tabulate(*write_study(results))
-    assert parse_tables(result.md)[0][1:] == [[FIRST, "55.0†"], ["guided", "15.5†"]]
+    assert parse_tables(result.md)[0][1:] == [[INITIAL, "55.0†"], ["guided", "15.5†"]]
     assert "textbf" not in result.tex and "compared with, in 1 sequence of" in result.prose
 
 
@@ -222,7 +222,7 @@ def test_a_row_gains_nothing_by_lacking_joints_or_frames(write_study, tabulate, 
     before[hard] = 150
     after = np.where(before > 10, np.nan, 9.0)
     results = [
-        (make_row(FIRST), {"mpjpe_mm": [before] * 3, "epe_px": ERRORS}),
+        (make_row(INITIAL), {"mpjpe_mm": [before] * 3, "epe_px": ERRORS}),
         (make_row("guided"), {"mpjpe_mm": [after] * 3, "epe_px": ERRORS - 1}),
     ]
     result = tabulate(*write_study(results))
@@ -261,7 +261,7 @@ def test_the_tables_say_which_precision_ran(
     """The final flow of the guided method is that of its crops."""
     settings = {"flow.precision": "bfloat16", "crop_flow.precision": asked}
     rows = [
-        make_row(FIRST, settings={"flow.precision": asked}, flow="quick"),
+        make_row(INITIAL, settings={"flow.precision": asked}, flow="quick"),
         make_row("guided", settings=settings, flow="quick", crop_flow="quick"),
     ]
     study, files = write_study([(row, {"mpjpe_mm": [1, 2]}) for row in rows])
@@ -282,7 +282,9 @@ def test_the_authors_means_are_over_all_frames(write_study, tabulate):
     means, authors, *_ = parse_tables(result.md)
     assert means[2] == ["guided", "37.0", "37.000", "37.000"]
     assert authors[2] == ["guided", "68.67", "68.667", "68.667"]
-    assert result.summary["mpjpe_mm_pooled"][FIRST] == pytest.approx((10**2 + 20**2 + 90**2) / 120)
+    assert result.summary["mpjpe_mm_pooled"][INITIAL] == pytest.approx(
+        (10**2 + 20**2 + 90**2) / 120
+    )
     assert "120 frames in total. " in result.prose and "over 14 joints" in result.prose
 
 
@@ -318,9 +320,9 @@ def test_one_sequence_without_ground_truth(write_study, tabulate):
     assert "nan" not in result.md + result.tex and "[" not in result.md
 
 
-def test_a_first_estimate_alone_with_labels_in_2d(write_study, tabulate):
+def test_a_initial_estimate_alone_with_labels_in_2d(write_study, tabulate):
     result = tabulate(*write_study(compare(0, ["error_2d_px", "pose_flow_px"])[:1]))
-    assert parse_tables(result.md) == [[["method", "2D error"], [FIRST, "40.00"]]]
+    assert parse_tables(result.md) == [[["method", "2D error"], [INITIAL, "40.00"]]]
 
 
 def test_sequences_without_scores_are_rows_with_their_reason(write_study, tabulate):

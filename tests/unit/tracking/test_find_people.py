@@ -13,7 +13,7 @@ from video_files import write_video
 from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
-from flowpose.pose.assembly.first_estimate import assemble_pose
+from flowpose.pose.assembly.initial_estimate import assemble_pose
 from flowpose.pose.assembly.sources import select_detections, select_joints
 from flowpose.settings import FrameSettings, VideoSettings
 from flowpose.stages.find_people import find_people

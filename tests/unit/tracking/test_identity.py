@@ -14,10 +14,10 @@ from flowpose.settings.parts import OWN_VIDEO
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.find_people import find_people
 from flowpose.storage.people_file import read_people, write_people
-from flowpose.storage.pose_file import read_track, write_first_estimate
+from flowpose.storage.pose_file import read_track, write_initial_estimate
 from flowpose.tracking.identity import Tracklet, identify_people, measure_slip
 from flowpose.tracking.mediapipe_pose import MediaPipe
-from flowpose.types.first_estimate import TrackInfo
+from flowpose.types.initial_estimate import TrackInfo
 from flowpose.types.people import Tracks
 
 GREY, DARK, RED = (25.0, 0, 0), (17.0, 0, 0), (25.0, 50, 30)
@@ -202,7 +202,7 @@ def test_mediapipe_slides_to_the_next_person_but_the_pose_ends(downloads, tmp_pa
 
     first = Tracks(replace(people, doubts="A doubt."), "people.h5", 1)
     estimate = assemble_estimates(Sources(first, first), settings)
-    write_first_estimate(tmp_path / "pose_0.h5", tmp_path / "keypoints.h5", estimate, provenance)
+    write_initial_estimate(tmp_path / "pose_0.h5", tmp_path / "keypoints.h5", estimate, provenance)
     assert (
         read_track(tmp_path / "pose_0.h5") == estimate.track and estimate.track.doubts == "A doubt."
     )

@@ -2,7 +2,7 @@
 
 import numpy as np
 import pytest
-from studies import FIRST, make_row, make_two_factors
+from studies import INITIAL, make_row, make_two_factors
 
 from flowpose.tables.study import read_means
 from flowpose.viz.differences import draw_differences
@@ -75,12 +75,12 @@ def test_a_metric_that_no_row_changes_has_no_panels(draw):
 
 def test_each_panel_and_row_states_its_own_sequences(draw):
     results = [
-        (make_row(FIRST), {"mpjpe_mm": [1, 2, 9, np.nan, np.nan]}),
+        (make_row(INITIAL), {"mpjpe_mm": [1, 2, 9, np.nan, np.nan]}),
         (make_row("guided"), {"mpjpe_mm": [2, 3, np.nan, np.nan, np.nan]}),
     ]
     area, footer = draw(results)
     assert read_titles(area) == ["MPJPE, 3 sequences", "Change from its own baseline, 2 sequences"]
-    assert read_labels(area.axes[0]) == [FIRST, "guided† (n = 2)"]
+    assert read_labels(area.axes[0]) == [INITIAL, "guided† (n = 2)"]
     assert "†" in footer.texts[0].get_text()
 
 
@@ -90,7 +90,7 @@ def test_each_panel_and_row_states_its_own_sequences(draw):
 )
 def test_rows_on_a_curve_differ_in_nothing_else(draw, changes, has_curve):
     """The flow of the crops changes together with the initial flow."""
-    rows = [make_row(FIRST)]
+    rows = [make_row(INITIAL)]
     for n, more in ((1, {}), (2, {}), (3, changes)):
         settings = {"flow.iterations": n, "crop_flow.iterations": n}
         parts = {"flow": f"raft{n}", "crop_flow": f"raft{n}"}
@@ -99,6 +99,6 @@ def test_rows_on_a_curve_differ_in_nothing_else(draw, changes, has_curve):
     assert (area.axes[0].get_xlabel() == "flow.iterations") == has_curve
 
 
-def test_a_first_estimate_alone_has_its_errors_but_no_differences(draw):
-    area, _ = draw([(make_row(FIRST), {"mpjpe_mm": [1]})])
+def test_a_initial_estimate_alone_has_its_errors_but_no_differences(draw):
+    area, _ = draw([(make_row(INITIAL), {"mpjpe_mm": [1]})])
     assert read_titles(area) == ["MPJPE, 1 sequence"]

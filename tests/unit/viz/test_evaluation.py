@@ -118,7 +118,7 @@ def test_remarks_say_what_was_done(results, walk):
     ]
 
 
-def test_the_angle_charts_have_the_truth_and_the_first_estimate(results, walk, tmp_path):
+def test_the_angle_charts_have_the_truth_and_the_initial_estimate(results, walk, tmp_path):
     page = draw_results(tmp_path, results(walk))
     truth, before, after = read_data(page)["people"][0]["angles"]["Trunk lean right"]
     assert [line["series"] for line in (truth, before, after)] == ["truth", "before", "after"]
@@ -128,7 +128,7 @@ def test_the_angle_charts_have_the_truth_and_the_first_estimate(results, walk, t
     assert not re.search("https?:", page.read_text())
 
 
-def test_the_first_estimate_is_shown_without_an_evaluation(results, walk, tmp_path):
+def test_the_initial_estimate_is_shown_without_an_evaluation(results, walk, tmp_path):
     pose = read_pose_comparison(*results(walk)["poses"])
     page, overlay = tmp_path / "page.html", tmp_path / "overlay.mp4"
     draw_page(page, overlay, make_scene({"a": pose}), write_grey_video(tmp_path), title="")

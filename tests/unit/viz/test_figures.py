@@ -7,7 +7,7 @@ import pandas as pd
 import pytest
 from matplotlib.figure import Figure
 
-from flowpose.tables.study import FIRST, Row, StudyDescription
+from flowpose.tables.study import INITIAL, Row, StudyDescription
 from flowpose.viz.methods_figure import Estimate, Example, draw_methods
 from flowpose.viz.palette import COLOURS
 from flowpose.viz.panels import _save_figure, draw_losses
@@ -50,13 +50,13 @@ def test_each_method_has_its_panels_and_controls_have_their_bars(
         return Estimate(10 + 5 * walk[0, :, :2], walk[0], field)
 
     rows = [
-        Row("a", "first", "", FIRST),
-        Row("b", "guided", "", "guided", compared_with="first"),
+        Row("a", "initial", "", INITIAL),
+        Row("b", "guided", "", "guided", compared_with="initial"),
         Row("c", "control", "", "guided", compared_with="guided"),
     ]
     study, figures = StudyDescription("mine", {row.name: row for row in rows}, ["walk"]), []
     index = pd.MultiIndex.from_product([study.methods, ["walk"]], names=["method", "sequence"])
-    methods = {"first": estimate(1), "guided": estimate(5)}
+    methods = {"initial": estimate(1), "guided": estimate(5)}
     example = Example(0, np.zeros((24, 32, 3), np.uint8), estimate(true_flow), methods)
     monkeypatch.setattr("flowpose.viz.panels._save_figure", figures.append)
     draw_methods(example, study, pd.DataFrame({"mpjpe_mm": [50.0, 30, 40]}, index), [])

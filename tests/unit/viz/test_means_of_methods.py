@@ -2,7 +2,7 @@
 
 import numpy as np
 from matplotlib.figure import Figure
-from studies import FIRST, make_row
+from studies import INITIAL, make_row
 
 from flowpose.tables.study import read_means
 from flowpose.viz.methods_figure import _draw_means
@@ -10,10 +10,10 @@ from flowpose.viz.methods_figure import _draw_means
 
 def test_a_bar_over_fewer_sequences_is_marked(write_study):
     results = [
-        (make_row(FIRST), {"mpjpe_mm": [1, 2, 9, np.nan]}),
+        (make_row(INITIAL), {"mpjpe_mm": [1, 2, 9, np.nan]}),
         (make_row("guided"), {"mpjpe_mm": [2, 3, np.nan, np.nan]}),
     ]
-    axes, kinds = Figure().subplots(), {FIRST: "initial estimate", "guided": "method"}
+    axes, kinds = Figure().subplots(), {INITIAL: "initial estimate", "guided": "method"}
     _draw_means(axes, ["mpjpe_mm"], read_means(*write_study(results)), kinds)
     assert axes.get_xlabel() == "mm, 3 sequences"
     assert [text.get_text() for text in axes.texts] == ["4.0", "2.5† (n = 2)"]

@@ -7,7 +7,7 @@ import pytest
 from puppet import filmed, squats
 
 from flowpose.geometry.skeletons import WITH_FEET
-from flowpose.types.first_estimate import TrackInfo
+from flowpose.types.initial_estimate import TrackInfo
 from flowpose.viz.summary import summarise
 
 FPS = 30

@@ -212,7 +212,7 @@ class MethodEntry(Model):
 
     algorithm: Names = key(
         ...,
-        "`guided`, `paper`, the controls `filter` and `drawn`, or `first` for the initial estimate",
+        "`guided`, `paper`, the controls `filter` and `drawn`, or the `initial` estimate alone",
     )
     estimator: Names | None = key(None, "the initial estimate of the pose, and the keypoints")
     flow: Names | None = key(None, "the estimator of the initial flow, which `paper` finetunes")

@@ -13,7 +13,7 @@ from flowpose.settings.parts import NONE, REFINEMENTS
 from planning.configuration import Config, MethodEntry
 
 # The algorithm that changes nothing. Its rows are the initial estimates.
-FIRST = "first"
+INITIAL = "initial"
 # The name of the row that the tables add for the ground truth of the flow.
 TRUE_FLOW_ROW = "true flow"
 # A path with wildcards for the parts, or a function that chooses it for the parts of a method.
@@ -99,7 +99,7 @@ class Study:
             for n, entry in enumerate(config.methods)
             for method in self._expand(entry, f"methods.{n}")
         ]
-        named = _name_methods(_drop_repeats([*_list_first_estimates(listed), *listed]))
+        named = _name_methods(_drop_repeats([*_list_initial_estimates(listed), *listed]))
         self.methods = [_free_baseline_of_grid(method, named) for method in named]
         self._by_id = {method.id: method for method in self.methods}
         self._baselines = {method.name: self._find_baseline(method) for method in self.methods}
@@ -112,14 +112,14 @@ class Study:
     def list_main(self) -> list[Method]:
         """List the methods without `compared_with`. The others are controls or ablations."""
         main = [method for method in self.methods if not method.compared_with]
-        return main if any(method.algorithm != FIRST for method in main) else self.methods
+        return main if any(method.algorithm != INITIAL for method in main) else self.methods
 
     def list_names(self, *parts: str) -> list[str]:
         """List the names that any method picks for some parts."""
         names = (item.parts[part] for item in self.methods for part in parts if item.has(part))
         return list(dict.fromkeys(names))
 
-    def get_first_estimate(self, method: Method) -> Method:
+    def get_initial_estimate(self, method: Method) -> Method:
         """Get the row from which a method starts.
 
         For a method without a flow, this is the first row of its estimator. All these rows have
@@ -129,7 +129,7 @@ class Study:
         return next(
             row
             for row in (method, *self.methods)
-            if row.algorithm == FIRST and all(row.parts[p] == method.parts[p] for p in parts)
+            if row.algorithm == INITIAL and all(row.parts[p] == method.parts[p] for p in parts)
         )
 
     def locate(self, method: Method, result: str, sequence: str) -> Any:
@@ -179,7 +179,7 @@ class Study:
             for part in picked:
                 remedy = f"it has {', '.join(defaults)}"
                 check(part in defaults, f"{where}.{part}", f"{algorithm} has no such part", remedy)
-            label = entry.name or ("initial estimate" if algorithm == FIRST else algorithm)
+            label = entry.name or ("initial estimate" if algorithm == INITIAL else algorithm)
             parts = self._complete({**defaults, **picked})
             method = Method(algorithm, parts, label, compared_with=entry.compared_with)
             self._check_parts(method, where)
@@ -202,7 +202,7 @@ class Study:
         config, parts = self._config, method.parts
         known = {
             "estimator": config.list_estimators(),
-            "flow": [*config.flows, NONE] if method.algorithm == FIRST else config.flows,
+            "flow": [*config.flows, NONE] if method.algorithm == INITIAL else config.flows,
             "crop_flow": [*config.flows, NONE],
             "finetuning": [*config.finetunings, NONE],
         }
@@ -241,7 +241,7 @@ class Study:
         """
         name, where = method.compared_with, f"{method.name}: compared_with"
         if not name:
-            return None if method.algorithm == FIRST else self.get_first_estimate(method)
+            return None if method.algorithm == INITIAL else self.get_initial_estimate(method)
         others = [row for row in self.methods if row is not method]
         if exact := [row for row in others if row.name == name]:
             return exact[0]
@@ -273,12 +273,12 @@ def _check_name(name: str, known: Iterable[str], where: str) -> None:
     check(name in known, where, f"expected one of {', '.join(known)}, found {name!r}")
 
 
-def _list_first_estimates(methods: list[Method]) -> list[Method]:
+def _list_initial_estimates(methods: list[Method]) -> list[Method]:
     """List the rows from which some methods start, unless they are among these."""
     starts = [(method.parts["estimator"], method.parts.get("flow", NONE)) for method in methods]
     with_flow = {estimator for estimator, flow in starts if flow != NONE}
     rows = [
-        Method(FIRST, {"estimator": estimator, "flow": flow}, "initial estimate")
+        Method(INITIAL, {"estimator": estimator, "flow": flow}, "initial estimate")
         for estimator, flow in starts
         # A method without a flow can be compared with any row of its estimator.
         if flow != NONE or estimator not in with_flow

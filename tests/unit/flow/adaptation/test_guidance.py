@@ -17,7 +17,7 @@ from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.weights import load_raft
 from flowpose.geometry.warping import pixel_grid
-from flowpose.pose.assembly.first_estimate import make_empty_estimates
+from flowpose.pose.assembly.initial_estimate import make_empty_estimates
 from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
 
@@ -44,19 +44,19 @@ def adapted(guide, estimator=DIS):
 
 
 def test_the_pose_finds_limbs_that_the_estimator_has_lost(scene):
-    first = np.stack([search_flow(*pair) for pair in pairwise(scene.frames)])
-    before, after = errors(scene, first), errors(scene, adapted(scene.make_guide(first)))
+    initial = np.stack([search_flow(*pair) for pair in pairwise(scene.frames)])
+    before, after = errors(scene, initial), errors(scene, adapted(scene.make_guide(initial)))
     assert before[0] > 10
     assert after[0] < 0.3 * before[0]
 
 
 def test_the_control_does_not_use_the_motion_of_the_pose(scene):
     """The pose of its first frame says where the person is, and the later ones change nothing."""
-    first = np.stack([search_flow(*pair) for pair in pairwise(scene.frames)])
-    guides = [scene.make_guide(first, pose) for pose in (None, make_pose(3, SHAPE, (-9, 4)))]
+    initial = np.stack([search_flow(*pair) for pair in pairwise(scene.frames)])
+    guides = [scene.make_guide(initial, pose) for pose in (None, make_pose(3, SHAPE, (-9, 4)))]
     right, wrong = (next(guide.adapt(DIS, False)).flow for guide in guides)
     np.testing.assert_allclose(right, wrong, atol=1e-4)
-    assert (right != first[0]).any()
+    assert (right != initial[0]).any()
     assert np.abs(adapted(guides[0])[0] - right).max() > 10
 
 
@@ -119,10 +119,10 @@ def estimator(request):
     return TorchEstimator(RaftNetwork(load_raft(weights), 6))
 
 
-def compare_with_first_flow(scene, true_flows, estimator=DIS):
+def compare_with_initial_flow(scene, true_flows, estimator=DIS):
     """The errors before and after the adaptation: on the person, and within 20 cm beside them."""
-    first = np.stack([flow for flow, _ in estimate_flow(scene.frames, estimator, backward=False)])
-    flows = np.array([first, adapted(scene.make_guide(first), estimator)])
+    initial = np.stack([flow for flow, _ in estimate_flow(scene.frames, estimator, backward=False)])
+    flows = np.array([initial, adapted(scene.make_guide(initial), estimator)])
     error = np.linalg.norm(flows - true_flows, axis=-1)
     person = scene.masks[:-1]
     beside = maximum_filter(person, (1, 41, 41)) & ~person
@@ -130,7 +130,7 @@ def compare_with_first_flow(scene, true_flows, estimator=DIS):
 
 
 def test_a_still_plain_wall_gets_no_halo():
-    on_person, beside = compare_with_first_flow(*make_walk(wall_contrast=0))
+    on_person, beside = compare_with_initial_flow(*make_walk(wall_contrast=0))
     assert beside[0] > 5 and beside[1] < 1
     assert on_person[1] < 0.6 * on_person[0]
 
@@ -149,7 +149,7 @@ def test_a_wrong_pose_does_little_harm(fault, wall_contrast, estimator):
     scene.pose = replace(scene.pose, joints_3d=joints_3d, joints_2d=joints_2d)
     # DIS must not get worse at all. RAFT does, by up to 0.5 px: docs/fusion.md says so.
     allowed_px = 0 if estimator is DIS else 0.6
-    for before, after in compare_with_first_flow(scene, true_flows, estimator):
+    for before, after in compare_with_initial_flow(scene, true_flows, estimator):
         assert after <= before + allowed_px
 
 

@@ -111,7 +111,7 @@ def test_it_is_compiled_again_only_after_damage_or_for_other_code_or_weights(int
 
 def run_cycle(weights, cache, scene):
     """Estimate, finetune and continue the flow, each with a network of its own, as jobs do."""
-    first, settings = scene.first, FinetuningSettings(epochs=1)
+    initial, settings = scene.initial, FinetuningSettings(epochs=1)
     with open_estimator(SMALL, weights, "cpu", 1, cache) as estimator:
         flows = [result.flow for result in estimate_flow(scene.frames, estimator)]
     yield flows
@@ -119,7 +119,7 @@ def run_cycle(weights, cache, scene):
         finetune(scene.frames, scene.pose, network, settings, TrainingOptions(), flows)
     yield network.model.state_dict()
     with open_network(SMALL, network.model, "cpu", 1, cache) as network:
-        results = estimate_finetuned_flow(scene.frames, flows, first, network, SMALL, settings)
+        results = estimate_finetuned_flow(scene.frames, flows, initial, network, SMALL, settings)
         yield [result.flow for result in results]
 
 
@@ -150,7 +150,7 @@ def test_a_cycle_encodes_each_frame_once_in_int8_and_the_cache_changes_nothing(
 def test_encoders_that_were_trained_are_not_compiled(weights, tmp_path, keys):
     scene, settings = make_scene(2), FinetuningSettings(**keys)
     with open_network(SMALL, weights, "cpu", 1, Cache(tmp_path, "", scene.frames)) as network:
-        inputs = scene.frames, scene.true_flows, scene.first
+        inputs = scene.frames, scene.true_flows, scene.initial
         assert list(estimate_finetuned_flow(*inputs, network, SMALL, settings))
     assert not (tmp_path / "int8").exists()
 
@@ -264,7 +264,7 @@ def test_a_finetuned_flow_is_int8_only_if_its_encoders_are(
     monkeypatch.setattr(compilation, "compile_raft", Mock(side_effect=[int8 if works else OSError]))
     scene, settings = make_scene(2), FinetuningSettings(mode=mode)
     with open_network(SMALL, weights, "cpu", 1, Cache(tmp_path, "", scene.frames)) as network:
-        inputs = scene.frames, scene.true_flows, scene.first
+        inputs = scene.frames, scene.true_flows, scene.initial
         estimate_finetuned_flow(*inputs, network, SMALL, settings)
         assert network.hardware["precision"] == ("int8" if is_int8 else network.precision)
 

@@ -131,12 +131,12 @@ def test_the_finetuning_lowers_the_error_of_gmflow(downloads, request):
     )
     flow = {"model": "ptlflow:gmflow_refine", "weights": weights}
     joints = read_multiview(demo / "multiview.npz", "cam01").joints_2d[clip.header.index]
-    first = flowpose.estimate_flow(clip, flow=flow)
-    network = flowpose.finetune(clip, clip.pose, flows=first, flow=flow)
+    initial = flowpose.estimate_flow(clip, flow=flow)
+    network = flowpose.finetune(clip, clip.pose, flows=initial, flow=flow)
     finetuned = flowpose.estimate_flow(clip, network, flow=flow)
     before, after = (
         end_point_errors(flows.array, clip.header.crop.to_frame(joints)).mean()
-        for flows in (first, finetuned)
+        for flows in (initial, finetuned)
     )
     assert before == pytest.approx(2.77, rel=0.02) and after < 0.97 * before
 

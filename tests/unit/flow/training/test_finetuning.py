@@ -26,7 +26,7 @@ from flowpose.flow.networks.raft.weights import load_raft
 from flowpose.flow.training.checkpoints import TrainingOptions
 from flowpose.flow.training.finetuning import plan_steps
 from flowpose.paper.targets import draw_target
-from flowpose.pose.assembly.first_estimate import make_empty_estimates
+from flowpose.pose.assembly.initial_estimate import make_empty_estimates
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.stages.finetune import configure_for_training, finetune

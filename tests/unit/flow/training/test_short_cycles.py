@@ -97,7 +97,7 @@ def test_each_pair_continues_its_own_flow_if_all_is_fast(model, inference, mode,
     settings = FlowSettings(inference=inference), FinetuningSettings(mode=mode)
     found = list(
         estimate_finetuned_flow(
-            SCENE.frames, earlier, SCENE.first, RaftNetwork(model, 4), *settings
+            SCENE.frames, earlier, SCENE.initial, RaftNetwork(model, 4), *settings
         )
     )
     assert [np.unique(result.flow).item() for result in found] == expected_px
@@ -149,12 +149,12 @@ def run_cycle(model, folder, threads=1, **keys):
     model, settings = copy.deepcopy(model), FinetuningSettings(epochs=2, **keys)
     raft = RaftNetwork(model, 4, cache=folder and Cache(folder, "c0de", SCENE.frames))
 
-    first = [result.flow for result in estimate_flow(SCENE.frames, raft.make_estimator(threads))]
-    finetune(SCENE.frames, SCENE.pose, raft, settings, TrainingOptions(), first)
+    initial = [result.flow for result in estimate_flow(SCENE.frames, raft.make_estimator(threads))]
+    finetune(SCENE.frames, SCENE.pose, raft, settings, TrainingOptions(), initial)
     continued = estimate_finetuned_flow(
-        SCENE.frames, first, SCENE.first, raft, FlowSettings(), settings, threads=threads
+        SCENE.frames, initial, SCENE.initial, raft, FlowSettings(), settings, threads=threads
     )
-    return [first, [result.flow for result in continued], model.state_dict()]
+    return [initial, [result.flow for result in continued], model.state_dict()]
 
 
 def test_each_frame_is_encoded_once_and_the_results_are_those_without_a_folder(model, tmp_path):

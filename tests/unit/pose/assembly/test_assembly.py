@@ -12,7 +12,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import HIPS, MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
-from flowpose.pose.assembly.first_estimate import assemble_pose
+from flowpose.pose.assembly.initial_estimate import assemble_pose
 from flowpose.pose.assembly.selection import select_person
 from flowpose.types.estimates import Detections, Joints
 

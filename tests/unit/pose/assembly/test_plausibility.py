@@ -11,7 +11,7 @@ from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, MIRRORED
-from flowpose.pose.assembly.first_estimate import assemble_pose
+from flowpose.pose.assembly.initial_estimate import assemble_pose
 from flowpose.pose.assembly.plausibility import (
     check_shape,
     check_size,

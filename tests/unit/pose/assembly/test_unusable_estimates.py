@@ -77,7 +77,7 @@ def test_an_impossible_frame_is_interpolated_and_flagged(shrunk, refine, tmp_pat
         assert np.flatnonzero(~exported["estimated"]).tolist() == [BAD]
 
 
-def test_the_first_estimate_is_scored_with_its_impossible_frame(shrunk):
+def test_the_initial_estimate_is_scored_with_its_impossible_frame(shrunk):
     clip, true = shrunk
     error_mm = 1000 * norm(root_relative(TRUE[BAD])).mean() * 2 / 3 / T
     assert flowpose.evaluate(clip, clip.pose, true)["mpjpe_mm"].iloc[0] == pytest.approx(error_mm)

@@ -29,7 +29,7 @@ FEET, KNEES = ([METRO_14.index[f"{side}_{joint}"] for side in "rl"] for joint in
 @pytest.fixture
 def unrounded(monkeypatch):
     """The stage rounds its inputs. That moves the result by 0.3 mm, and hides smaller errors."""
-    monkeypatch.setattr("flowpose.stages.refine_pose._round", lambda first: first)
+    monkeypatch.setattr("flowpose.stages.refine_pose._round", lambda initial: initial)
 
 
 @pytest.fixture(scope="module")

@@ -35,7 +35,7 @@ from flowpose.stages.find_people import find_people
 from flowpose.stages.run_pose_model import run_pose_model
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.types.estimates import Joints, make_joints
-from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.model_output import ModelOutput
 from flowpose.types.people import Tracks
 from flowpose.types.pose import Pose
@@ -44,7 +44,7 @@ from flowpose.video.image_array import VideoInput
 
 
 @dataclass(frozen=True, kw_only=True)
-class Clip(FirstEstimate):
+class Clip(InitialEstimate):
     """One person in a video, with the initial estimate of their pose.
 
     Attributes:
@@ -274,16 +274,16 @@ def _make_clip(
         deque(choose_frames(), maxlen=0)
         header = choose_frames().header
     is_searched = are_tracked and not keypoints
-    first = assemble_estimates(
+    initial = assemble_estimates(
         sources, settings, video=None if is_searched else video, header=header
     )
     # A copy, because a crop may be a view of the whole image.
     decode = cache(lambda: [frame.copy() for frame in choose_frames()])
     return Clip(
-        **vars(first),
+        **vars(initial),
         video=video,
         settings=settings,
-        frames=LazyStream(lambda t: decode()[t], range(len(first.header.index))),
+        frames=LazyStream(lambda t: decode()[t], range(len(initial.header.index))),
         tracks=tracks if needs_pose and not keypoints else None,
         joints=pose if isinstance(pose, Joints) and pose.is_in_metres else None,
         error_mm=estimator.error_mm,

@@ -66,7 +66,7 @@ def evaluate(
     clip.check_owns(pose)
     check(flows is not None or true_flows is None, "true_flows", "no flows to compare with them")
     labels = _assemble_labels(clip, truth, truth_2d, skeleton)
-    first = score(clip.pose, clip, labels)
+    initial = score(clip.pose, clip, labels)
     refined = score(
         pose,
         clip,
@@ -76,7 +76,7 @@ def evaluate(
         true_flows=None if true_flows is None else _parse_true_flows(clip, true_flows),
     )
     methods = pd.Index(["initial estimate", "refined"], name="method")
-    return pd.DataFrame(map(average_scores, (first, refined)), methods).filter(_COLUMNS)
+    return pd.DataFrame(map(average_scores, (initial, refined)), methods).filter(_COLUMNS)
 
 
 def _assemble_labels(

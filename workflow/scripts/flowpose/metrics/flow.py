@@ -19,8 +19,8 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
 from flowpose.geometry.warping import flow_to_video, photometric_error
 from flowpose.metrics.metric import MetricList, MetricValues
-from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose
 
 # The authors' code divides the sum of the errors by this number, however many joints there are.
@@ -219,7 +219,7 @@ def score_flow(
     pose: Pose,
     truth: GroundTruth,
     frames: Frames,
-    person: FirstEstimate,
+    person: InitialEstimate,
     *,
     true_flows: Stream[GroundTruthFlow] | None = None,
 ) -> dict[str, MetricValues]:

@@ -309,7 +309,7 @@ def _jerk(case: PoseCase) -> np.ndarray:
 
 def score_pose(
     pose: Pose,
-    first: Pose,
+    initial: Pose,
     truth: GroundTruth,
     keypoints: Keypoints,
     crop: CropTransform | TrackingCrop,
@@ -317,19 +317,19 @@ def score_pose(
     """Compute all POSE_METRICS of a pose.
 
     Every frame with a ground truth is scored, also if its estimate was interpolated.
-    Only the joints of the `first` estimate are evaluated, so that methods are comparable.
+    Only the joints of the `initial` estimate are evaluated, so that methods are comparable.
     The 2D joints are converted by the `crop` of the frames, so all errors are in px of the video.
 
     Raises:
         InputError: The pose lacks joints of the initial estimate. Or the ground truth has another
             number of frames, or is for images of another size.
     """
-    _check_joints(pose, first, truth)
+    _check_joints(pose, initial, truth)
     true_2d = truth.metro_joints_2d()
     has_truth = is_finite(truth.joints_3d).any(1) | is_finite(true_2d).any(1)
-    counts = (first.estimated | has_truth)[:, None]
-    estimated_3d = is_finite(first.joints_3d) & counts
-    estimated_2d = is_finite(first.joints_2d) & counts
+    counts = (initial.estimated | has_truth)[:, None]
+    estimated_3d = is_finite(initial.joints_3d) & counts
+    estimated_2d = is_finite(initial.joints_2d) & counts
     detected = keypoints.apply_repairs(pose.repairs).detected_joints()
     _check_person_size(true_2d, detected)
     if not is_finite(true_2d).any():
@@ -344,17 +344,17 @@ def score_pose(
         metrics={metric.name: MetricValues(metric.compute(case)) for metric in POSE_METRICS},
         flags={"scored": scored, **_flag_repairs(pose)},
         rate_hz=frame_rate(truth.time),
-        has_person=bool(first.estimated.any()),
+        has_person=bool(initial.estimated.any()),
     )
 
 
-def _check_joints(pose: Pose, first: Pose, truth: GroundTruth) -> None:
+def _check_joints(pose: Pose, initial: Pose, truth: GroundTruth) -> None:
     """Raise an InputError unless a pose has the truth's frames and the estimate's joints."""
     shape, true_shape = pose.joints_3d.shape, truth.joints_3d.shape
     problem = f"its shape is {shape}, but the ground truth's is {true_shape}"
     check(shape == true_shape, "the pose", problem)
-    is_complete = is_finite(pose.joints_2d[is_finite(first.joints_2d)]).all()
-    is_complete &= is_finite(pose.joints_camera[is_finite(first.joints_3d)]).all()
+    is_complete = is_finite(pose.joints_2d[is_finite(initial.joints_2d)]).all()
+    is_complete &= is_finite(pose.joints_camera[is_finite(initial.joints_3d)]).all()
     check(is_complete, "the pose", "it lacks joints that the initial estimate has")
 
 

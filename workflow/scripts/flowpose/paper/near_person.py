@@ -9,7 +9,7 @@ from jaxtyping import Float
 from flowpose._utils.streams import LazyStream, Stream
 from flowpose.arrays import Flow, Mask
 from flowpose.geometry.vectors import is_finite, person_height
-from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.initial_estimate import InitialEstimate
 
 # A power of two, so the last bits of each number become zeros, which HDF5's filters remove.
 _STEP_PX = 1 / 32
@@ -19,11 +19,11 @@ _MARGIN_HEIGHTS = 0.1
 _MIN_MARGIN_PX = 24
 
 
-def mask_near_person(first: FirstEstimate) -> Stream[Mask]:
+def mask_near_person(initial: InitialEstimate) -> Stream[Mask]:
     """Mark the convex hull of the pose and the keypoints in each frame, with a margin, (H, W)."""
-    joints = np.hstack([first.pose.joints_2d, first.keypoints.detected_joints()])
-    margin_px = np.fmax(_MARGIN_HEIGHTS * person_height(first.pose.joints_2d), _MIN_MARGIN_PX)
-    width, height = first.header.crop.size
+    joints = np.hstack([initial.pose.joints_2d, initial.keypoints.detected_joints()])
+    margin_px = np.fmax(_MARGIN_HEIGHTS * person_height(initial.pose.joints_2d), _MIN_MARGIN_PX)
+    width, height = initial.header.crop.size
 
     def draw(t: int) -> Mask:
         return _draw_hull(joints[t][is_finite(joints[t])], round(margin_px), (height, width))
@@ -31,12 +31,12 @@ def mask_near_person(first: FirstEstimate) -> Stream[Mask]:
     return LazyStream(draw, range(len(joints)))
 
 
-def round_far_from_person(flows: Iterable[Flow], first: FirstEstimate) -> Iterator[Flow]:
+def round_far_from_person(flows: Iterable[Flow], initial: InitialEstimate) -> Iterator[Flow]:
     """Round the T-1 flows (px) to multiples of 1/32 px, except on the person and near them.
 
     Their file then takes a seventh of the disk. The pose and the scores read only joints and limbs.
     """
-    masks = mask_near_person(first)
+    masks = mask_near_person(initial)
     for t, flow in enumerate(flows):
         is_near = masks[t]
         # Adding 0 turns -0 into 0, which compresses better.

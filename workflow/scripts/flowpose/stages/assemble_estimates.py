@@ -8,9 +8,9 @@ from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader
 from flowpose.pose.assembly.agreement import check_keypoints
 from flowpose.pose.assembly.back_projection import back_project, back_project_boxes
-from flowpose.pose.assembly.first_estimate import assemble_pose, make_empty_estimates
 from flowpose.pose.assembly.following import follow_person
 from flowpose.pose.assembly.frame_choice import choose_frames
+from flowpose.pose.assembly.initial_estimate import assemble_pose, make_empty_estimates
 from flowpose.pose.assembly.numbering import convert_detections_to_video
 from flowpose.pose.assembly.placement import warn_of_turning_camera
 from flowpose.pose.assembly.sources import (
@@ -22,8 +22,8 @@ from flowpose.pose.assembly.sources import (
 )
 from flowpose.settings import VideoSettings
 from flowpose.types.estimates import Detections, Joints
-from flowpose.types.first_estimate import FirstEstimate, TrackInfo
 from flowpose.types.flow import SparseFlow
+from flowpose.types.initial_estimate import InitialEstimate, TrackInfo
 from flowpose.types.people import Tracks
 from flowpose.video.image_array import VideoInput
 
@@ -38,7 +38,7 @@ def assemble_estimates(
     header: FramesHeader | None = None,
     calibrated_size: Size | None = None,
     progress: Progress = iter,
-) -> FirstEstimate:
+) -> InitialEstimate:
     """Select the person and the frames from the estimates, and place the pose before the camera.
 
     Args:
@@ -61,7 +61,7 @@ def assemble_estimates(
     header = _add_intrinsics(header, settings, calibrated_size)
     if sources.has_nobody and not isinstance(sources.pose, Joints):
         _log.warning("nobody was found, so this sequence keeps its initial flow")
-        return FirstEstimate(header, *make_empty_estimates(len(header.index)))
+        return InitialEstimate(header, *make_empty_estimates(len(header.index)))
 
     detections = select_detections(sources.keypoints, settings.person)
     if detections.is_external and not _selects_keypoints(sources.pose):
@@ -80,7 +80,7 @@ def assemble_estimates(
     joint_flow, background = flow or (None, None)
     if joints and joints.axes == "world":
         warn_of_turning_camera(background, header, joints.source)
-    return FirstEstimate(header, pose, keypoints, joint_flow, background, track)
+    return InitialEstimate(header, pose, keypoints, joint_flow, background, track)
 
 
 def _choose_tracked_frames(

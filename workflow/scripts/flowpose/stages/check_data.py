@@ -47,21 +47,21 @@ def check_data(
     scores, errors = {}, {}
     for name in progress(sequences):
         try:
-            scores[name] = _score_first_estimate(sequences[name], threads)
+            scores[name] = _score_initial_estimate(sequences[name], threads)
         except FlowposeError as error:
             errors[name] = str(error)
     return scores, errors
 
 
-def _score_first_estimate(files: SequenceFiles, threads: int) -> Scores:
+def _score_initial_estimate(files: SequenceFiles, threads: int) -> Scores:
     """Run the first stages on a sequence, and compare their pose with the ground truth."""
     sources, settings = read_sources(files.pose, files.keypoints), files.settings
     are_tracked = isinstance(sources.keypoints, Tracks) and not isinstance(sources.pose, Joints)
     header = extract_frames(
         files.video, sources, settings, only_with_person=are_tracked, threads=threads
     ).header
-    first = assemble_estimates(
+    initial = assemble_estimates(
         sources, settings, header=header, calibrated_size=files.calibrated_size
     )
     truth = assemble_truth(read_source("truth", files.truth), header)
-    return score_pose(first.pose, first.pose, truth, first.keypoints, header.crop)
+    return score_pose(initial.pose, initial.pose, truth, initial.keypoints, header.crop)

@@ -9,14 +9,14 @@ from flowpose.flow.networks.network import Network
 from flowpose.paper.near_person import mask_near_person, round_far_from_person
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
-from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import FlowResult
+from flowpose.types.initial_estimate import InitialEstimate
 
 
 def estimate_finetuned_flow(
     frames: Frames,
     earlier_flows: Flows,
-    first: FirstEstimate,
+    initial: InitialEstimate,
     network: Network,
     flow: FlowSettings,
     finetuning: FinetuningSettings,
@@ -30,7 +30,7 @@ def estimate_finetuned_flow(
         frames: The T frames of the sequence, RGB.
         earlier_flows: The T-1 flows from before the finetuning, px. RAFT continues them near the
             person if both the finetuning and the inference are fast.
-        first: It says where the person is.
+        initial: It says where the person is.
         keep_digits: Set this if every pixel is scored. Otherwise, an exact inference is rounded to
             1/32 px far from the person.
 
@@ -39,14 +39,14 @@ def estimate_finetuned_flow(
     """
     if flow.inference == "exact":
         flows = network.estimate_exactly(frames)
-        return map(FlowResult, flows if keep_digits else round_far_from_person(flows, first))
+        return map(FlowResult, flows if keep_digits else round_far_from_person(flows, initial))
     if finetuning.mode == "exact" or finetuning.batch_norm == "train":
         # The training has changed the encoders, so no encoded frame and no int8 network fits them.
         network = replace(network, cache=None)
     estimator = network.make_estimator(threads)
     if finetuning.mode == "exact":
         return estimate_flow(frames, estimator, backward=False)
-    masks = mask_near_person(first)
+    masks = mask_near_person(initial)
 
     def continue_pair(t: int, frame: Encoded, next_frame: Encoded) -> FlowResult:
         flow = estimator.continue_flow(frame, next_frame, earlier_flows[t], masks[t])

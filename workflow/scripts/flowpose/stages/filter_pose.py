@@ -5,18 +5,18 @@ import numpy as np
 from flowpose.errors import check
 from flowpose.pose.refinement.smoothing import bridge_bad_frames, smooth_pose
 from flowpose.settings import FilterSettings
-from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import RefinedPose
 
 
-def filter_pose(first: FirstEstimate, settings: FilterSettings) -> RefinedPose:
+def filter_pose(initial: InitialEstimate, settings: FilterSettings) -> RefinedPose:
     """Smooth the joints and the root trajectory of the initial estimate over time.
 
     Raises:
         InputError: The times do not increase.
     """
-    pose, time = first.pose.round(), first.header.time
+    pose, time = initial.pose.round(), initial.header.time
     check((np.diff(time) > 0).all(), "frames", "their timestamps are missing or do not increase")
     # The guided method does this, too. It must not gain on this baseline by interpolation alone.
     pose = bridge_bad_frames(pose, time)
-    return RefinedPose(smooth_pose(pose, time, first.camera, settings.filter))
+    return RefinedPose(smooth_pose(pose, time, initial.camera, settings.filter))

@@ -29,8 +29,8 @@ from flowpose.pose.refinement.smoothing import bridge_bad_frames
 from flowpose.pose.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.settings import PoseSettings
 from flowpose.types.camera import Rotations
-from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import JointFlow
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import EstimateTraits, Pose, RefinedPose
 from flowpose.world.camera_motion import estimate_camera
 from flowpose.world.ground import add_world_frame
@@ -43,7 +43,7 @@ _TILT_EXPONENT = 3
 
 
 def refine_pose(
-    first: FirstEstimate,
+    initial: InitialEstimate,
     settings: PoseSettings,
     *,
     height: float | None = None,
@@ -72,23 +72,23 @@ def refine_pose(
         InputError: The times do not increase, the numbers of frames do not match, or the file
             `network` does not have the network's weights.
     """
-    first = _round(first)
-    estimate, time = first.pose, first.header.time
+    initial = _round(initial)
+    estimate, time = initial.pose, initial.header.time
     check((np.diff(time) > 0).all(), "frames", "their timestamps are missing or do not increase")
     if not estimate.estimated.any():
         return RefinedPose(estimate)
 
     # 1. The background shows how the camera turns. Until step 4, the pose is in its moving axes.
-    motion = estimate_camera(first.background, first.header)
-    camera = first.camera
+    motion = estimate_camera(initial.background, initial.header)
+    camera = initial.camera
     if motion.focal_length_px is not None:
-        camera = PinholeCamera.from_header(motion.apply_focal_length(first.header))
+        camera = PinholeCamera.from_header(motion.apply_focal_length(initial.header))
 
     # 2. The flow shows where the estimator has swapped left and right.
-    flow = _get_joint_flow(first, flows, fb_errors)
+    flow = _get_joint_flow(initial, flows, fb_errors)
     estimate = bridge_bad_frames(estimate, time)
     repaired, observations, repairs = repair_estimate(
-        estimate, first.keypoints, flow, camera, time, repair=settings.repair
+        estimate, initial.keypoints, flow, camera, time, repair=settings.repair
     )
 
     # 3. Lift the pose to the person's size, and minimise the energy from there.
@@ -103,7 +103,7 @@ def refine_pose(
     )
 
     # 4. Add the feet, take the camera's rotation out of the pose, and find the ground.
-    keypoints = first.keypoints.apply_repairs(repairs)
+    keypoints = initial.keypoints.apply_repairs(repairs)
     pose = add_feet(pose, keypoints, camera, time)
     pose = pose.with_detections(keypoints.detected_joints(), observations.confidence)
     pose = add_world_frame(pose.in_first_camera(motion))
@@ -170,29 +170,29 @@ def _fit_pose(
     return replace(pose, residual=norm(errors) * pose.root_translation[:, 2:]), energy_history
 
 
-def _round(first: FirstEstimate) -> FirstEstimate:
+def _round(initial: InitialEstimate) -> InitialEstimate:
     """Round all positions far below their errors. Their single precision halves the memory."""
-    keypoints, flow = first.keypoints, first.joint_flow
+    keypoints, flow = initial.keypoints, initial.joint_flow
     return replace(
-        first,
-        pose=first.pose.round(),
+        initial,
+        pose=initial.pose.round(),
         keypoints=replace(keypoints, joints_2d=round_joints(keypoints.joints_2d, "px")),
         joint_flow=flow and replace(flow, tracks=round_joints(flow.tracks, "px")),
     )
 
 
 def _get_joint_flow(
-    first: FirstEstimate, flows: Flows | None, fb_errors: Stream[FbErrorMap] | None
+    initial: InitialEstimate, flows: Flows | None, fb_errors: Stream[FbErrorMap] | None
 ) -> JointFlow:
     """Sample the dense flow at the keypoints, or else take the sparse flow."""
     if flows is None:
-        assert first.joint_flow is not None, "the estimate was made without its video"
-        return first.joint_flow
-    n_pairs = len(first.header.time) - 1
+        assert initial.joint_flow is not None, "the estimate was made without its video"
+        return initial.joint_flow
+    n_pairs = len(initial.header.time) - 1
     for name, stream in (("flows", flows), ("fb_errors", fb_errors)):
         if stream is not None:
             check(len(stream) == n_pairs, name, f"found {len(stream)} for {n_pairs} frame pairs")
-    return sample_joint_flow(flows, first.keypoints.detected_joints(), fb_errors)
+    return sample_joint_flow(flows, initial.keypoints.detected_joints(), fb_errors)
 
 
 def _replace_joints(estimate: Pose, joints: Joints3D, root: Vectors, camera: PinholeCamera) -> Pose:

@@ -6,13 +6,13 @@ from flowpose._utils.devices import default_torch_settings
 from flowpose.arrays import Flows, Progress
 from flowpose.paper.refine import refine_joints_2d, refine_joints_3d
 from flowpose.settings import PaperSettings
-from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import RefinedPose
 
 
 @default_torch_settings()
 def refine_pose_paper(
-    first: FirstEstimate, flows: Flows, settings: PaperSettings, progress: Progress = iter
+    initial: InitialEstimate, flows: Flows, settings: PaperSettings, progress: Progress = iter
 ) -> RefinedPose:
     """Minimise the paper's energy with Adam, as the authors' code does.
 
@@ -28,12 +28,12 @@ def refine_pose_paper(
         InputError: The loss is not finite, or a joint is where the authors' code cannot read the
             flow.
     """
-    if not first.pose.estimated.any():
-        return RefinedPose(first.pose)
-    if first.pose.paper.keypoints is not None:
-        return refine_joints_2d(first.pose, flows, first.header, settings, progress)
-    keypoints = first.keypoints
+    if not initial.pose.estimated.any():
+        return RefinedPose(initial.pose)
+    if initial.pose.paper.keypoints is not None:
+        return refine_joints_2d(initial.pose, flows, initial.header, settings, progress)
+    keypoints = initial.keypoints
     # The authors' code also uses the keypoints of bad frames, and those at the edge.
     if keypoints.raw_confidence is not None:
         keypoints = replace(keypoints, confidence=keypoints.raw_confidence)
-    return refine_joints_3d(first.pose, keypoints, flows, first.header, settings, progress)
+    return refine_joints_3d(initial.pose, keypoints, flows, initial.header, settings, progress)

@@ -21,8 +21,8 @@ from flowpose.storage.hdf5 import (
 )
 from flowpose.storage.provenance import Provenance
 from flowpose.types.camera import CameraEstimate
-from flowpose.types.first_estimate import FirstEstimate, TrackInfo
 from flowpose.types.flow import TRACK_STEPS, JointFlow, SparseFlow
+from flowpose.types.initial_estimate import InitialEstimate, TrackInfo
 from flowpose.types.pose import (
     EstimateTraits,
     Keypoints,
@@ -141,8 +141,8 @@ def read_keypoints(path: File) -> Keypoints:
         return read_fields(h5, Keypoints)
 
 
-def write_first_estimate(
-    pose_path: File, keypoints_path: File, estimate: FirstEstimate, provenance: Provenance
+def write_initial_estimate(
+    pose_path: File, keypoints_path: File, estimate: InitialEstimate, provenance: Provenance
 ) -> None:
     """Write pose_0.h5 with the header, and keypoints.h5 with the sparse flow."""
     write_pose(pose_path, RefinedPose(estimate.pose), provenance, estimate.header, estimate.track)
@@ -151,14 +151,14 @@ def write_first_estimate(
     write_keypoints(keypoints_path, estimate.keypoints, provenance, sparse_flow)
 
 
-def read_first_estimate(pose_path: File, keypoints_path: File) -> FirstEstimate:
+def read_initial_estimate(pose_path: File, keypoints_path: File) -> InitialEstimate:
     """Read pose_0.h5 and keypoints.h5.
 
     Raises:
         InputError: A file is missing or damaged, or an array has the wrong shape.
     """
     joint_flow, background = read_sparse_flow(keypoints_path) or (None, None)
-    return FirstEstimate(
+    return InitialEstimate(
         read_header(pose_path),
         read_pose(pose_path),
         read_keypoints(keypoints_path),

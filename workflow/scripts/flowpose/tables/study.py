@@ -17,7 +17,7 @@ from flowpose.settings.parts import NONE
 from flowpose.storage import hdf5
 
 # The algorithms of the rows that are added to every study.
-FIRST, TRUTH = "first", "truth"
+INITIAL, TRUTH = "initial", "truth"
 # With two sequences, the interval would be 13 times as wide as the difference between them.
 MIN_SEQUENCES = 3
 _CONFIDENCE_LEVEL = 0.95
@@ -114,7 +114,7 @@ class StudyDescription:
         if estimator not in (row.parts.get("estimator"), None, *other.name.split(", ")):
             return f"{other.name}, {estimator}"
         is_own = all(row.parts.get(key, name) == name for key, name in other.parts.items())
-        return "its initial estimate" if other.algorithm == FIRST and is_own else other.name
+        return "its initial estimate" if other.algorithm == INITIAL and is_own else other.name
 
     def find_varied_settings(self) -> list[str]:
         """Find the settings that differ between the methods of one algorithm."""

@@ -22,7 +22,7 @@ from flowpose.storage.pose_file import read_pose
 from flowpose.storage.true_flow_file import open_true_flow
 from flowpose.storage.truth_file import read_truth
 from flowpose.tables.columns import ABOUT_PARTIAL_MEANS, PARTIAL, count_sequences, mark_mean
-from flowpose.tables.study import FIRST, TRUTH, StudyDescription, average_sequences
+from flowpose.tables.study import INITIAL, TRUTH, StudyDescription, average_sequences
 from flowpose.viz.palette import COLOURS, WHITE
 from flowpose.viz.panels import (
     PANEL_METRICS,
@@ -141,9 +141,9 @@ def draw_methods(
 def _classify(study: StudyDescription, name: str) -> str:
     """Return the key of `_BARS` for a row. A control is compared with another method."""
     row = study.methods[name]
-    if row.algorithm in (FIRST, TRUTH):
-        return "initial estimate" if row.algorithm == FIRST else "ground truth"
-    is_control = row.compared_with and study.methods[row.compared_with].algorithm != FIRST
+    if row.algorithm in (INITIAL, TRUTH):
+        return "initial estimate" if row.algorithm == INITIAL else "ground truth"
+    is_control = row.compared_with and study.methods[row.compared_with].algorithm != INITIAL
     return "control or ablation" if is_control else "method"
 
 

@@ -26,7 +26,7 @@ from flowpose.pose.lifting.foreshortening import find_uncertain_flexions
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import read_pose, read_track
 from flowpose.types.camera import CameraEstimate
-from flowpose.types.first_estimate import TrackInfo
+from flowpose.types.initial_estimate import TrackInfo
 from flowpose.types.pose import Pose
 from flowpose.world.ground import add_world_frame
 

@@ -38,8 +38,8 @@ def retarget_pose(
     main = convert_joints(given - hips, skeleton, METRO_14)[is_used]
     # If the skeleton has no head, the estimate's head is a guess. Leave it out of the fit.
     has_joint = np.isfinite(main).all((0, 2))
-    first = root_relative(estimate.joints_3d.astype(float))[is_used]
-    to_camera = fit_similarity(*(joints[:, has_joint].reshape(-1, 3) for joints in (main, first)))
+    initial = root_relative(estimate.joints_3d.astype(float))[is_used]
+    to_camera = fit_similarity(*(joints[:, has_joint].reshape(-1, 3) for joints in (main, initial)))
 
     joints = (given - hips) @ to_camera
     distances = _measure_distances(joints, skeleton)

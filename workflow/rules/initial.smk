@@ -1,6 +1,6 @@
 # The initial estimates of the pose and the flow. All other algorithms start from these.
-ALGORITHMS[FIRST] = Algorithm(
-    parts={"estimator": "mediapipe", "flow": NONE}, pose=FIRST_POSE, flow=FIRST_FLOW
+ALGORITHMS[INITIAL] = Algorithm(
+    parts={"estimator": "mediapipe", "flow": NONE}, pose=INITIAL_POSE, flow=INITIAL_FLOW
 )
 
 
@@ -42,7 +42,7 @@ rule assemble_estimates:
         # the same, so a new height does not repeat the job.
         ancient_height=lambda w: ancient(settings("sequences/{sequence}/height").format(**w)),
     output:
-        pose=FIRST_POSE,
+        pose=INITIAL_POSE,
         keypoints=KEYPOINTS,
     log:
         f"{LOGS}/assemble_estimates.{{estimator}}.log",
@@ -63,7 +63,7 @@ rule estimate_flow:
         network=settings("flows/{flow}"),
         frames=FRAMES,
     output:
-        FIRST_FLOW,
+        INITIAL_FLOW,
     log:
         f"{LOGS}/estimate_flow.{{flow}}.log",
     benchmark:
@@ -90,7 +90,7 @@ rule import_flow:
         folder=lambda w: given(dataset[w.sequence].locate_flows(w.flow, CONFIG.flows[w.flow])),
         frames=FRAMES,
     output:
-        FIRST_FLOW,
+        INITIAL_FLOW,
     log:
         f"{LOGS}/import_flow.{{flow}}.log",
     wildcard_constraints:

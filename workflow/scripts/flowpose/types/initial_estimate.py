@@ -26,7 +26,7 @@ class TrackInfo:
 
 
 @dataclass(frozen=True)
-class FirstEstimate:
+class InitialEstimate:
     """The estimates of one person in the T frames that are used.
 
     Attributes:
