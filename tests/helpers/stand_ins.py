@@ -65,8 +65,9 @@ def _prepare_planning(scripts: Path) -> None:
     # Its timers only serve a limit of 100 jobs per second, and pile up on a busy machine.
     scheduler = import_module("snakemake.scheduling.job_scheduler").JobScheduler
     scheduler._schedule_reevalutation = lambda *_: None
-    for script in scripts.glob("*.py"):
-        import_module("planning.code_digest").digest_code(script.name)
+    for rules in scripts.parent.glob("rules/*.smk"):
+        for script in scripts.glob(f"{rules.stem}/*.py"):
+            import_module("planning.code_digest").digest_code(f"{rules.stem}/{script.name}")
     forget_code()
 
 

@@ -123,7 +123,7 @@ def long_training(project):
     project.set("finetunings", {"exact": {"epochs": 5000}})
     project.set("methods", [PAPER | {"finetuning": "exact", "cycles": 1}])
     stop = "raise ValueError('the training begins'); loss = finetune("
-    project.edit("workflow/scripts/finetune.py", "loss = finetune(", stop)
+    project.edit("workflow/scripts/paper/finetune.py", "loss = finetune(", stop)
     return project
 
 

@@ -188,12 +188,12 @@ def test_a_bad_sequence_costs_only_itself(project, finished_errors, table, tmp_p
     assert "labels are left out" in rest.loc[("S11 Directions", "guided"), "missing"]
 
 
-@pytest.mark.parametrize("rule", ["check_data", "make_labels"])
+@pytest.mark.parametrize("rule", ["check_data", "prepare_videopose3d_npz"])
 def test_the_check_fails_if_no_sequence_can_be_scored(project, finished_errors, tmp_path, rule):
     project = project.copy(tmp_path / "project")
     (project.folder / "bad.npz").write_text("no labels")
     files = {"labels_3d": "bad.npz", "labels_2d": "bad.npz"}
-    labels = {"raw": {"S9": "bad.npz"}} if rule == "make_labels" else files
+    labels = {"raw": {"S9": "bad.npz"}} if rule == "prepare_videopose3d_npz" else files
     project.write_config(project.config | {"human36m": labels})
     run = project.snakemake(target="check")
     reasons = [line for line in run.text.splitlines() if f".log: {rule}" in line]
@@ -226,7 +226,7 @@ def test_all_joints_are_projected_on_request(project, finished_errors, tmp_path)
     config["human36m"]["joints_2d"] = 32
     more.write_config(config)
     run = more.snakemake(target=f"{LABELS}/data_2d_h36m_gt.npz")
-    assert run.ok and run.jobs() == {"write_settings": 1, "make_labels": 1}, run.text
+    assert run.ok and run.jobs() == {"write_settings": 1, "prepare_videopose3d_npz": 1}, run.text
     labels = read_pickled(more.folder / LABELS / "data_2d_h36m_gt.npz", "positions_2d")
     assert {view.shape for view in labels["S9"]["Walking 1"]} == {(30, 32, 2)}
 
@@ -236,7 +236,7 @@ def test_a_changed_raw_file_runs_again_what_is_made_from_it(project, finished_er
     assert changed.planned() == {}
     folder = changed.folder / "data" / "h36m" / "S9" / "MyPoseFeatures" / "D3_Positions"
     shutil.copy(folder / "TakingPhoto 1.cdf", folder / "Walking 1.cdf")
-    labels = {"write_settings": 1, "make_labels": 1, "assemble_truth": 3}
+    labels = {"write_settings": 1, "prepare_videopose3d_npz": 1, "assemble_truth": 3}
     assert changed.planned() == labels | {"score": 6} | TABLES
 
 
@@ -268,7 +268,7 @@ def test_our_network_can_be_trained_and_used_instead_of_metro(project, finished_
     project.write_config(config)
     shutil.rmtree(project.folder / "metro_estimates_h36m")
     # These are DCPose's files and RAFT's weights.
-    assert project.planned()["fetch_download"] == 2
+    assert project.planned().keys() >= {"fetch_metro", "fetch_dcpose"}
     project.edit("config/toy.yaml", "resources/downloads/dcpose", "dcpose_estimates_h36m")
     project.set("methods", [config["methods"][0] | {"flow": "dis"}])
     target = "results/h36m-lifter/S9 Walking 1/guided/dcpose.dis.own-lifter/pose_1.h5"

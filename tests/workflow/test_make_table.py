@@ -104,7 +104,7 @@ def test_a_job_without_an_error_in_its_log_has_a_reason_below_the_bar(
 ):
     project.keep_only("right")
     script = f"import os, jobs\n{before}\nwith jobs.job(snakemake):\n    {within}\n"
-    (project.folder / "workflow/scripts/filter_pose.py").write_text(script)
+    (project.folder / "workflow/scripts/filter/filter_pose.py").write_text(script)
     code, lines = make_table(project)
     assert code and len(lines) < 10, lines
     assert re.search(reason, "\n".join(lines).rpartition(" steps, ")[2]), lines
@@ -112,7 +112,7 @@ def test_a_job_without_an_error_in_its_log_has_a_reason_below_the_bar(
 
 def test_ctrl_c_while_a_job_starts_prints_one_line(project):
     script = "import time\nopen('started', 'w')\ntime.sleep(100)\n"
-    (project.folder / "workflow/scripts/filter_pose.py").write_text(script)
+    (project.folder / "workflow/scripts/filter/filter_pose.py").write_text(script)
     process = start_make(project, "table", f"CONFIG={project.configfile}")
     while not (project.folder / "started").exists() and process.poll() is None:
         time.sleep(0.1)
@@ -154,7 +154,7 @@ def test_everybody_is_in_the_scene_of_a_video_and_one_failure_spares_the_others(
 
     (project.folder / "my clips/bad.mp4").write_text("no video")
     fault = "    assert snakemake.wildcards.sequence != 'two', 'a fault'\n    refined ="
-    project.edit("workflow/scripts/refine_pose.py", "    refined =", fault)
+    project.edit("workflow/scripts/guided/refine_pose.py", "    refined =", fault)
     code, lines = finish(start_make(project, "video", "VIDEO=my clips", "KEYS=exclude=[]"))
     assert code and lines[-2] == link, lines
     assert "not a video" in lines[-4] and "a fault" in lines[-3], lines

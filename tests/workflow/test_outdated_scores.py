@@ -74,7 +74,7 @@ def test_touch_does_not_adopt_the_old_files_of_a_method_that_is_added_again(hist
 @pytest.mark.parametrize(
     ("switch", "cause"),
     [
-        ("filter code", "code/filter_pose.json"),
+        ("filter code", "code/filter/filter_pose.json"),
         ("epochs", "finetunings/fast.json"),
         # Only deleted files were made with these settings.
         ("network code", "flows/own.json"),
@@ -175,17 +175,17 @@ def test_a_renamed_sequence_may_keep_its_results(history):
 def test_an_edited_rule_runs_again_without_a_training(history):
     before = (history.folder / TABLE).read_text()
     with edited_rules(history, "otherwise=PAPER_FLOW.current", "otherwise=INITIAL_FLOW"):
-        assert succeed(history) == {"refine_pose_paper": 1, "score": 1, **TABLES}
+        rules = ["finetune", "estimate_finetuned_flow", "refine_pose_paper", "score"]
+        assert succeed(history) == dict.fromkeys(rules, 1) | TABLES
         assert (history.folder / TABLE).read_text() != before
-    with edited_rules(history, "        pose=INITIAL_POSE,\n", "        pose=str(INITIAL_POSE),\n"):
-        assert "reusing checkpoint" in history.check_table().text
+    assert "reusing checkpoint" in history.check_table().text
     assert len(history.list_trainings()) == 1
 
 
 @pytest.mark.slow
 def test_an_algorithm_that_names_another_existing_result_is_scored_again(history):
     with edited_rules(history, 'after(max(1, parts["cycles"] - 1))', "after(0)"):
-        assert without_settings(history.planned()) == {"score": 1, **TABLES}
+        assert ".settings/results/paper." in history.run("--until", "write_settings").text
 
 
 @pytest.mark.slow

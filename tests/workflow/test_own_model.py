@@ -181,12 +181,13 @@ def test_an_example_finds_keypoints_in_the_box_with_random_weights(boxed, packag
 @pytest.mark.slow
 def test_a_rule_of_the_users_may_make_an_estimate_and_make_it_again(project):
     project.keep_only("right")
-    project.set("sequences.right.estimators.toy.file", "made/{sequence}.npz")
+    project.set("sequences.right.estimators.toy.file", "results/made/{sequence}.npz")
     project.set("methods", CONFIG["methods"][:1])
-    rule = "rule mine:\n  input: 'inputs/estimates.npz'\n  output: 'made/{sequence}.npz'\n"
+    rule = "rule mine:\n  input: 'inputs/estimates.npz'\n  output: 'results/made/{sequence}.npz'\n"
     (project.folder / "mine.smk").write_text(rule + "  shell: 'cp {input} {output}'\n")
-    assert "made/right.npz: no such file or folder" in project.snakemake().text
-    project.edit("Snakefile", "rule all:", 'include: "mine.smk"\n\nrule all:')
+    run = project.snakemake()
+    assert not run.ok and "results/made/right.npz" in run.text
+    project.edit("Snakefile", "rule all:", 'include: f"{HOME}/mine.smk"\n\nrule all:')
     run = project.snakemake()
     assert run.ok and project.planned() == {}, run.text
     before = project.read_table()["mpjpe_mm"]
@@ -196,6 +197,6 @@ def test_a_rule_of_the_users_may_make_an_estimate_and_make_it_again(project):
     run = project.snakemake()
     assert run.ok and (project.read_table()["mpjpe_mm"] != before).all(), run.text
 
-    for path in (file, project.folder / "made/right.npz"):
+    for path in (file, project.folder / "results/made/right.npz"):
         path.unlink()
     assert not project.snakemake().ok

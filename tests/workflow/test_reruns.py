@@ -69,6 +69,11 @@ def append_to(path: Path) -> None:
     os.utime(path, (1e9, 1e9))
 
 
+def add_rules(project, name: str, text: str) -> None:
+    (project.folder / f"workflow/rules/{name}.smk").write_text(text)
+    project.edit("Snakefile", "rule all:", f'include: "workflow/rules/{name}.smk"\nrule all:')
+
+
 def stages(jobs: dict[str, int]) -> dict[str, int]:
     return {rule: n for rule, n in jobs.items() if rule != "write_settings"}
 
@@ -264,11 +269,12 @@ def test_a_rule_of_ones_own_reruns_when_it_should(project):
     """It is the example in the README of the rules."""
     page = (project.folder / "workflow/rules/README.md").read_text()
     rule = re.search("```python\n(rule measure_speed.*?)```", page, re.DOTALL)[1]
-    project.edit("workflow/rules/exports.smk", "rule export_pose:", f"{rule}\n\nrule export_pose:")
+    add_rules(project, "speed", rule)
+    (project.folder / "workflow/scripts/speed").mkdir()
     script = "from jobs import job, read_settings\nwith job(snakemake):\n"
     script += "    threshold = read_settings(snakemake.input.settings)['threshold']\n"
     script += "    open(snakemake.output[0], 'w').write(str(threshold))\n"
-    (project.folder / "workflow/scripts/measure_speed.py").write_text(script)
+    (project.folder / "workflow/scripts/speed/measure_speed.py").write_text(script)
     project.set("custom.threshold", 1)
     target, own = f"{RIGHT}/flows/small/speed.csv", {"measure_speed": 1, "write_settings": 1}
     run = project.snakemake(target=target)
@@ -278,13 +284,14 @@ def test_a_rule_of_ones_own_reruns_when_it_should(project):
     assert project.planned("--config", "custom={threshold: 2}", target=target) == own
     planned = project.planned("--config", "flows={small: {iterations: 3}}", target=target)
     assert planned == own | {"estimate_flow": 1}
-    project.edit("workflow/scripts/measure_speed.py", "str(", "repr(")
+    project.edit("workflow/scripts/speed/measure_speed.py", "str(", "repr(")
     assert project.planned(target=target) == own
 
 
 def test_a_rule_can_be_inherited_with_another_output(project):
-    with (project.folder / "workflow/rules/guided.smk").open("a") as file:
-        file.write("use rule refine_pose as mine with:\n    output: GUIDED_1 + '/mine.h5'\n")
+    add_rules(
+        project, "mine", "use rule refine_pose as mine with:\n    output: GUIDED_1 + '/mine.h5'\n"
+    )
     target = f"{RIGHT}/guided/toy.small.guided/mine.h5"
     run = project.snakemake(target=[TABLE, target])
     assert run.ok and run.jobs() == {"mine": 1}, run.text

@@ -48,7 +48,7 @@ def study(finished, tmp_path_factory):
     project.write_config(project.config | STUDY)
     # The text of a PDF is hard to read back.
     both = "output.comparison, 'comparison.svg'"
-    project.edit("workflow/scripts/make_tables.py", "output.comparison", both)
+    project.edit("workflow/scripts/tables/make_tables.py", "output.comparison", both)
     run = project.snakemake(target=[TABLE, *EXPORTS])
     assert run.ok, run.text
     return project, run

@@ -24,7 +24,7 @@ rule check:
             for name, item in dataset.sequences.items()
         },
     script:
-        "../scripts/check.py"
+        "../scripts/check/check.py"
 
 
 rule check_data:
@@ -50,4 +50,4 @@ rule check_data:
         },
         difference=difference_from_metro,
     script:
-        "../scripts/check_data.py"
+        "../scripts/check/check_data.py"

@@ -1,10 +1,12 @@
 # The paths and functions that the rules share. README.md shows how to add an algorithm or a rule.
 # `w` stands for the wildcards of a job. methods.smk defines `study` and `dataset`.
+import inspect
 import time
 from functools import cache
 
 from flowpose.errors import check
 from flowpose.settings.parts import NONE
+from flowpose.storage.manifest import has_other_source
 from planning.dataset import any_of
 from planning.gpus import has_gpu
 from planning.human36m import compare_with_test_set
@@ -17,8 +19,13 @@ from planning.memory import (
     locate_size,
     read_shape,
 )
+from planning.methods import INITIAL, Algorithm
 from planning.networks import locate_weights
+from planning.rule_digest import name_script
 from planning.stage_settings import ESTIMATE_KEYS, format_settings, is_current, locate_settings
+
+# The file of each algorithm adds it here.
+ALGORITHMS = {}
 
 # --- Paths. Each names the parts on which its file depends. ---
 
@@ -100,12 +107,14 @@ def settings(key):
     return locate_settings(DATASET, key)
 
 
-def code(script, *variant):
-    """The input that changes with a script in workflow/scripts, its imports, and the rule itself.
+def code(script):
+    """The input that changes with a rule's script, with its imports, and with the rule's own file.
 
-    A second rule with the same script adds a word, so that an edit of one does not repeat the other.
+    In paper.smk, `code("finetune")` stands for workflow/scripts/paper/finetune.py.
     """
-    return settings(f"code/{'.'.join([script, *variant])}")
+    rule_file = Path(inspect.currentframe().f_back.f_code.co_filename)
+    with exit_on_input_error():
+        return settings(f"code/{name_script(rule_file, script)}")
 
 
 @cache
@@ -157,7 +166,7 @@ def given(path):
 
 def missing_files(w):
     """If no rule can make one, Snakemake silently keeps old results, unless the target needs it."""
-    return [path for path in dataset.list_missing() if IS_MODULE or dataset.has_rule(path)]
+    return [path for path in dataset.list_missing() if IS_MODULE or dataset.may_have_own_rule(path)]
 
 
 def sequences_but(names):
@@ -167,6 +176,18 @@ def sequences_but(names):
 
 def all_given(paths):
     return {name: given(path) for name, path in paths.items()}
+
+
+def run_if_source_differs(package):
+    if package not in PACKAGES:
+        sys.exit(f"downloads.{package}: not in this config (add --configfile config/h36m.yaml)")
+    return run_if(has_other_source(Path(MANIFEST.format(package=package)), PACKAGES[package]))
+
+
+def original_labels(w):
+    if not (CONFIG.human36m and CONFIG.human36m.raw):
+        sys.exit("human36m.raw: not set (name the folder with the D3_Positions of each subject)")
+    return all_given(CONFIG.human36m.locate_raw())
 
 
 def video(w):
@@ -309,7 +330,7 @@ def list_targets():
 
 
 def only_finds_people():
-    return CONFIG.people and "code/assemble_estimates" not in needed_settings
+    return CONFIG.people and "code/initial/assemble_estimates" not in needed_settings
 
 
 def scored_results(w):

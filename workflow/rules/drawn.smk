@@ -23,4 +23,4 @@ rule draw_pose_flow:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/draw_pose_flow.py"
+        "../scripts/drawn/draw_pose_flow.py"

@@ -18,7 +18,7 @@ rule export_pose:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/export_pose.py"
+        "../scripts/exports/export_pose.py"
 
 
 # OpenPose has a file for each frame.
@@ -46,7 +46,7 @@ rule export_scene:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/export_scene.py"
+        "../scripts/exports/export_scene.py"
 
 
 rule export_flow:
@@ -70,4 +70,4 @@ rule export_flow:
     resources:
         mem_mb=lambda w, attempt: attempt * 1000,
     script:
-        "../scripts/export_flow.py"
+        "../scripts/exports/export_flow.py"

@@ -1,6 +1,5 @@
 # Downloads of videos, estimates and weights.
 from flowpose.settings import DOWNLOADS
-from flowpose.storage.manifest import has_other_source
 from planning.networks import CHECKPOINTS
 
 PACKAGES = CONFIG.list_downloads()
@@ -15,11 +14,14 @@ wildcard_constraints:
 rule fetch_download:
     """Download the files of a package, and list them in a manifest."""
     input:
-        trigger=lambda w: run_if(has_other_source(Path(MANIFEST.format(**w)), PACKAGES[w.package])),
+        trigger=lambda w: run_if_source_differs(w.package),
     output:
         MANIFEST,
     log:
         f"{DOWNLOADS}/logs/{{package}}/fetch_download.log",
+    wildcard_constraints:
+        # These two have rules of their own, in human36m.smk.
+        package=any_of(sorted(PACKAGES.keys() - {"metro", "dcpose"})),
     priority: INPUT_PRIORITY
     localrule: True
     conda:
@@ -27,7 +29,7 @@ rule fetch_download:
     params:
         source=lambda w: PACKAGES[w.package],
     script:
-        "../scripts/fetch_download.py"
+        "../scripts/fetch/fetch_download.py"
 
 
 rule unpack_download:
@@ -45,7 +47,7 @@ rule unpack_download:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/unpack_download.py"
+        "../scripts/fetch/unpack_download.py"
 
 
 rule fetch_checkpoint:
@@ -59,7 +61,7 @@ rule fetch_checkpoint:
     conda:
         "../../envs/ptlflow.yaml"
     script:
-        "../scripts/fetch_checkpoint.py"
+        "../scripts/fetch/fetch_checkpoint.py"
 
 
 rule fetch:

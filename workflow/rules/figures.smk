@@ -29,7 +29,7 @@ rule draw_page:
         title=lambda w: f"{w.sequence}: {exported(w).name}",
         parts=lambda w: {"algorithm": exported(w).algorithm, **exported(w).parts},
     script:
-        "../scripts/draw_page.py"
+        "../scripts/figures/draw_page.py"
 
 
 rule draw_methods:
@@ -59,4 +59,4 @@ rule draw_methods:
         contents=lambda w: dataset.describe_tables(),
         examples=lambda w: [method.name for method in example_methods()],
     script:
-        "../scripts/draw_methods.py"
+        "../scripts/figures/draw_methods.py"

@@ -24,4 +24,4 @@ rule filter_pose:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/filter_pose.py"
+        "../scripts/filter/filter_pose.py"

@@ -48,7 +48,7 @@ rule refine_pose:
     resources:
         mem_mb=memory_of_refinement(SMALL_JOB_MB),
     script:
-        "../scripts/refine_pose.py"
+        "../scripts/guided/refine_pose.py"
 
 
 rule extract_crops:
@@ -68,7 +68,7 @@ rule extract_crops:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/extract_crops.py"
+        "../scripts/guided/extract_crops.py"
 
 
 rule adapt_flow:
@@ -96,13 +96,13 @@ rule adapt_flow:
         mem_mb=memory_of_adaptation,
         runtime=minutes(120),
     script:
-        "../scripts/adapt_flow.py"
+        "../scripts/guided/adapt_flow.py"
 
 
 # The later cycles follow the flow of the cycle before.
 use rule refine_pose as refine_pose_again with:
     input:
-        code=code("refine_pose", "again"),
+        code=code("refine_pose"),
         refinement=settings("refinements/{refinement}"),
         height=settings("sequences/{sequence}/height"),
         error=settings("sequences/{sequence}/errors/{estimator}"),

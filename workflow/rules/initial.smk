@@ -28,7 +28,7 @@ rule run_pose_model:
         mem_mb=lambda w, attempt: attempt * 3000,
         runtime=minutes(120),
     script:
-        "../scripts/run_pose_model.py"
+        "../scripts/initial/run_pose_model.py"
 
 
 rule assemble_estimates:
@@ -52,7 +52,7 @@ rule assemble_estimates:
     resources:
         mem_mb=lambda w, attempt: attempt * memory_of_readers(estimates(w)),
     script:
-        "../scripts/assemble_estimates.py"
+        "../scripts/initial/assemble_estimates.py"
 
 
 rule estimate_flow:
@@ -78,7 +78,7 @@ rule estimate_flow:
         mem_mb=memory_of_flow,
         runtime=minutes(120),
     script:
-        "../scripts/estimate_flow.py"
+        "../scripts/initial/estimate_flow.py"
 
 
 rule import_flow:
@@ -98,4 +98,4 @@ rule import_flow:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/import_flow.py"
+        "../scripts/initial/import_flow.py"

@@ -28,12 +28,12 @@ onstart:
         flow.is_network and f"flows/{name}" in needed_settings
         for name, flow in CONFIG.flows.items()
     )
-    has_network |= "code/run_pose_model" in needed_settings
+    has_network |= "code/initial/run_pose_model" in needed_settings
     if has_network and CONFIG.device == "auto" and not has_gpu("auto", uses_conda=USES_CONDA):
         if not workflow.local_exec:
             print(NO_GPU_ON_CLUSTER, file=sys.stderr)
         # The jobs check this, too, but only after the initial flows, which also take hours.
-        if "code/finetune" in needed_settings:
+        if "code/paper/finetune" in needed_settings:
             needed = [
                 name for name in CONFIG.finetunings if f"finetunings/{name}" in needed_settings
             ]

@@ -56,7 +56,7 @@ rule finetune:
         mem_mb=memory_of_finetuning,
         runtime=minutes(480),
     script:
-        "../scripts/finetune.py"
+        "../scripts/paper/finetune.py"
 
 
 rule estimate_finetuned_flow:
@@ -87,7 +87,7 @@ rule estimate_finetuned_flow:
         mem_mb=memory_of_flow,
         runtime=minutes(120),
     script:
-        "../scripts/estimate_finetuned_flow.py"
+        "../scripts/paper/estimate_finetuned_flow.py"
 
 
 rule refine_pose_paper:
@@ -108,7 +108,7 @@ rule refine_pose_paper:
     resources:
         mem_mb=memory_of_refinement(1100),
     script:
-        "../scripts/refine_pose_paper.py"
+        "../scripts/paper/refine_pose_paper.py"
 
 
 # --- The later cycles start from the results of the cycle before. ---
@@ -116,7 +116,7 @@ rule refine_pose_paper:
 
 use rule finetune as finetune_again with:
     input:
-        code=code("finetune", "again"),
+        code=code("finetune"),
         network=settings("flows/{flow}"),
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,
@@ -137,7 +137,7 @@ use rule finetune as finetune_again with:
 
 use rule estimate_finetuned_flow as estimate_finetuned_flow_again with:
     input:
-        code=code("estimate_finetuned_flow", "again"),
+        code=code("estimate_finetuned_flow"),
         network=settings("flows/{flow}"),
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,

@@ -20,7 +20,7 @@ rule score:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/score.py"
+        "../scripts/tables/score.py"
 
 
 rule score_true_flow:
@@ -38,7 +38,7 @@ rule score_true_flow:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/score_true_flow.py"
+        "../scripts/tables/score_true_flow.py"
 
 
 rule gather_scores:
@@ -95,7 +95,7 @@ rule make_tables:
     params:
         contents=lambda w: dataset.describe_tables(),
     script:
-        "../scripts/make_tables.py"
+        "../scripts/tables/make_tables.py"
 
 
 rule copy_table:
@@ -115,7 +115,7 @@ rule copy_table:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/copy_table.py"
+        "../scripts/tables/copy_table.py"
 
 
 rule all_runs:
@@ -137,4 +137,4 @@ rule all_runs:
             if path.parent.name != CONFIG.dataset
         ],
     script:
-        "../scripts/all_runs.py"
+        "../scripts/tables/all_runs.py"

@@ -24,7 +24,7 @@ from flowpose.storage.provenance import Provenance, get_software_versions
 from planning.code_digest import digest_value, list_edited
 from planning.given_files import digest_file
 from planning.later_results import backdate_later_results
-from planning.network_code import delete_bytecode, digest_network, refuse_other_imports
+from planning.network_code import delete_bytecode, digest_network
 from planning.records import write_records
 from planning.training_code import digest_training
 
@@ -67,10 +67,8 @@ def job(snakemake) -> Iterator[Provenance]:
             if path.name == FOLDER_MANIFEST:
                 check_folder(path)
         settings = _read_all_settings(snakemake).values()
-        network_files = [path for content in settings for path in content["network"]]
-        delete_bytecode(network_files)
-        with refuse_other_imports(network_files):
-            yield provenance
+        delete_bytecode(path for content in settings for path in content["network"])
+        yield provenance
         try:
             _check_unchanged(snakemake, provenance.inputs)
         except Exception:

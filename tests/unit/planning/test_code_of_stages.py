@@ -54,7 +54,8 @@ def name_modules(code):
 
 
 def list_modules(*scripts):
-    return set().union(*(name_modules(digest_code(f"{script}.py")) for script in scripts))
+    paths = [next(SCRIPTS.glob(f"*/{script}.py")) for script in scripts]
+    return set().union(*(name_modules(digest_code(str(path))) for path in paths))
 
 
 def list_modules_of_flow(**keys):

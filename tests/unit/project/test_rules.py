@@ -13,18 +13,22 @@ RULES = {
     for rule, text in re.findall(r"rule (\w+):\n((?: .*\n|\n)*)", path.read_text())
     if "script:" in text
 }
+SCRIPTS = {
+    script.stem: script
+    for path in WORKFLOW.glob("rules/*.smk")
+    for script in WORKFLOW.glob(f"scripts/{path.stem}/*.py")
+}
 
 
 def test_each_script_has_a_rule_and_each_stage_a_script():
-    scripts = {path.stem for path in WORKFLOW.glob("scripts/*.py")} - {"jobs"}
-    assert scripts == RULES.keys()
+    assert RULES.keys() == {*SCRIPTS, "fetch_metro", "fetch_dcpose"}
     stages = WORKFLOW.glob("scripts/flowpose/stages/[!_]*.py")
-    assert {path.stem for path in stages} < scripts
+    assert {path.stem for path in stages} < SCRIPTS.keys()
 
 
-@pytest.mark.parametrize("rule", sorted(RULES))
-def test_a_rule_names_its_own_script(rule):
-    assert set(re.findall(r"(\w+)\.py\b", RULES[rule])) == {rule}
+def test_a_rule_names_its_own_script():
+    for rule, script in SCRIPTS.items():
+        assert f'"../{script.relative_to(WORKFLOW)}"' in RULES[rule]
 
 
 @pytest.mark.parametrize("rule", sorted(RULES))
@@ -40,10 +44,7 @@ def test_a_rule_that_is_used_again_with_other_inputs_keeps_its_settings():
     copies = re.findall(r"use rule (\w+) as \w+ with:\n    input:\n((?: .*\n)*)", text)
     assert copies
     for rule, inputs in (copy for copy in copies if copy[0] in RULES):
-        assert f'code=code("{rule}", "again")' in inputs, rule
-        assert settings.findall(inputs.replace(', "again"', "")) == settings.findall(RULES[rule]), (
-            rule
-        )
+        assert settings.findall(inputs) == settings.findall(RULES[rule]), rule
 
 
 def test_the_workflow_neither_reads_nor_patches_the_internals_of_snakemake():
@@ -63,7 +64,7 @@ def test_the_workflow_neither_reads_nor_patches_the_internals_of_snakemake():
 
 
 def test_a_script_defines_no_functions():
-    for script in set(WORKFLOW.glob("scripts/*.py")) - {WORKFLOW / "scripts/jobs.py"}:
+    for script in SCRIPTS.values():
         logic = ast.FunctionDef | ast.Lambda | ast.While | ast.Try
         assert not [
             node for node in ast.walk(ast.parse(script.read_text())) if isinstance(node, logic)

@@ -111,7 +111,9 @@ def _find_imports(path: Path) -> set[Path]:
     public = (name for name in imports if re.fullmatch(r"flowpose(\.[^_.]\w*)?", name))
     if any(len(find_module(name, SCRIPTS)) == 1 for name in public):
         imports = [*imports, "flowpose.api"]
-    return {file for name in imports for file in find_module(name, SCRIPTS)}
+    # A script can also import the files beside it.
+    roots = {SCRIPTS} if path.with_name("__init__.py").exists() else {SCRIPTS, path.parent}
+    return {file for name in imports for root in roots for file in find_module(name, root)}
 
 
 def digest_tree(tree: ast.AST) -> tuple[str, list[str]]:

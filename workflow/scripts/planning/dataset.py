@@ -2,7 +2,7 @@
 
 import os
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 from itertools import product
 from pathlib import Path
@@ -47,7 +47,6 @@ class Dataset:
         sequences: Those that are used, by their names.
         left_out: Those that a benchmark or the key `people` leaves out, with the reason.
         missing: Those that `exclude` and `allow_missing` leave out, with the reason.
-        has_rule: Tells whether a path is an output of a rule that the user has added.
 
     Raises:
         InputError: The parts of a method do not fit the sequences.
@@ -56,7 +55,6 @@ class Dataset:
     def __init__(self, config: Config, study: Study, is_module: bool = False) -> None:
         self.config, self.study, self.is_module = config, study, is_module
         self.folder = config.folder
-        self.has_rule: Callable[[str], bool] = lambda path: False
         self.left_out: dict[str, str] = {}
         picked = study.list_names("estimator")
         self._all = {
@@ -81,8 +79,14 @@ class Dataset:
 
     def is_made(self, path: str) -> bool:
         """Tell whether a rule may make a file that the config names."""
-        if self.has_rule(path):
-            return True
+        return self._is_made_by_flowpose(path) or self.may_have_own_rule(path)
+
+    def may_have_own_rule(self, path: str) -> bool:
+        """Tell whether a user's rule may make a file. It must be in the folder `results`."""
+        is_result = os.path.normpath(path).startswith(f"{self.config.results}/")
+        return is_result and not self._is_made_by_flowpose(path)
+
+    def _is_made_by_flowpose(self, path: str) -> bool:
         if path.startswith(f"{self.folder}/"):
             name = path.removeprefix(f"{self.folder}/").partition("/")[0]
             return name in self._all or name == "labels"
@@ -123,8 +127,7 @@ class Dataset:
         weights = filter(None, map(locate_weights, self.flows.values()))
         files = (path for item in self.sequences.values() for path in self._list_files(item))
         paths = dict.fromkeys([*weights, *files])
-        own = (path for path in paths if self.has_rule(path) or not self.is_made(path))
-        return [path for path in own if not Path(path).exists()]
+        return list(filter(self._is_missing, paths))
 
     def list_downloads(self) -> list[str]:
         """List the downloaded files that the config uses."""
@@ -232,7 +235,8 @@ class Dataset:
         if not self.is_module:
             labels = human36m["raw"].values() or [human36m["labels_3d"], human36m["labels_2d"]]
             files = (path for item in self.sequences.values() for path in self._list_files(item))
-            missing += filter(self._is_missing, dict.fromkeys([*labels, *files]))
+            absent = filter(self._is_missing, dict.fromkeys([*labels, *files]))
+            missing += [path for path in absent if not self.may_have_own_rule(path)]
         if missing:
             listing = "".join(f"    {path}\n" for path in missing)
             raise InputError(
@@ -358,7 +362,7 @@ class Dataset:
         return [sequence.video, *files, *folders]
 
     def _is_missing(self, path: str) -> bool:
-        return not (self.is_made(path) or Path(path).exists())
+        return not (self._is_made_by_flowpose(path) or Path(path).exists())
 
 
 def _iter_texts(section: Mapping[str, Any]) -> Iterator[tuple[str, str]]:

@@ -1,22 +1,19 @@
 """The Python files of a user's flow network or pose model.
 
 The plan cannot run the network: that would need PyTorch, and take seconds. So it follows the
-`import` statements. The user lists any other files in the key `files`. A job checks that its
-network imports nothing else.
+`import` statements. The user lists any other files in the key `files`.
 """
 
 import ast
 import hashlib
 import os
-import sys
-from collections.abc import Iterable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Iterable
+from contextlib import suppress
 from functools import cache
 from importlib.util import cache_from_source
 from pathlib import Path
 
-from flowpose._utils.user_code import is_users_file
-from flowpose.errors import InputError, check
+from flowpose.errors import InputError
 from planning.code_digest import digest_tree, find_module
 from planning.given_files import digest_file, suggest_path
 
@@ -60,42 +57,6 @@ def delete_bytecode(paths: Iterable[str]) -> None:
     for path in paths:
         with suppress(OSError):
             Path(cache_from_source(path)).unlink()
-
-
-@contextmanager
-def refuse_other_imports(digested: Iterable[str]) -> Iterator[None]:
-    """Let the code within a `with` import no other files of the user than these.
-
-    Without a digest, an edit of a file would leave stale results. Call this only in a job: its hook
-    stays in the process.
-
-    Raises:
-        InputError: Another file is imported. If the network catches that, it is raised at the end.
-    """
-    allowed, refused = {Path(path).resolve() for path in digested}, list[str]()
-    is_active = True
-
-    def check_imports() -> None:
-        problem = "the network imports it, but an edit of it would go unnoticed"
-        remedy = "add it, or its folder, to the key files"
-        check(not refused, ", ".join(dict.fromkeys(refused)), problem, remedy)
-
-    # Unlike sys.modules, these events also show files that are run by importlib.util or runpy.
-    def watch(event: str, arguments: tuple) -> None:
-        if is_active and event in ("exec", "import"):
-            # An import has a file name only if it loads a compiled extension.
-            name = getattr(arguments[0], "co_filename", "") if event == "exec" else arguments[1]
-            if name and is_users_file(name) and (path := Path(name).resolve()) not in allowed:
-                refused.append(os.path.relpath(path))
-                check_imports()
-
-    if allowed:
-        sys.addaudithook(watch)
-    try:
-        yield
-    finally:
-        is_active = False
-    check_imports()
 
 
 def _list_files(path: Path) -> list[Path]:

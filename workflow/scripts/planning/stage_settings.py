@@ -8,14 +8,14 @@ from typing import Any
 
 from flowpose.errors import InputError
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
-from planning.code_digest import digest_code, digest_modules, digest_value
+from planning.code_digest import digest_modules, digest_value
 from planning.dataset import Dataset
 from planning.given_files import digest_file
 from planning.methods import Method, Study
 from planning.named_videos import check_same_video
 from planning.network_code import digest_network
 from planning.networks import digest_library_code, locate_weights
-from planning.rule_digest import digest_rules
+from planning.rule_digest import digest_rule
 from planning.sequence import SourceFiles, VideoSequence
 
 # The settings on which the frames depend, and those of the initial estimate.
@@ -31,7 +31,7 @@ class Content:
         values: What the scripts read.
         paths: The files that the config names, by the names of their inputs. Only their content
             counts, so they can be moved.
-        code: The digests of flowpose's modules, by their paths, and that of the rule.
+        code: The digests of flowpose's modules, by their paths, and that of the rule's file.
         network: The digests of the files of a user's flow network or pose model.
     """
 
@@ -47,7 +47,7 @@ def locate_settings(folder: str, key: str) -> str:
 
 
 def format_settings(dataset: Dataset, key: str, uses_conda: bool) -> str:
-    """Write the JSON of the settings file `key`, such as "flows/raft" or "code/finetune"."""
+    """Write the JSON of the settings file `key`, such as "flows/raft" or "code/paper/finetune"."""
     content = _describe(dataset, key, uses_conda)
     files = {name: _identify(dataset, path) for name, path in content.paths.items()}
     return json.dumps(vars(content) | {"files": files}, indent=1)
@@ -75,9 +75,8 @@ def is_current(dataset: Dataset, key: str, text: str) -> bool:
 def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
     config, study = dataset.config, dataset.study
     match key.split("/"):
-        case ["code", name]:
-            script = f"{name.partition('.')[0]}.py"
-            return Content(code=digest_code(script) | {"the rule": digest_rules(name)})
+        case ["code", *name]:
+            return Content(code=digest_rule("/".join(name)))
         case ["results", method_id]:
             return Content(_locate_results(study, study[method_id]))
         case ["flows", name]:

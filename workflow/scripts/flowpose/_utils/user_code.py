@@ -54,13 +54,13 @@ def explain_errors(where: str) -> Iterator[None]:
         own_lines = [
             f"\n    {Path(call.filename).name}, line {call.lineno}: {call.line}"
             for call in calls
-            if is_users_file(call.filename)
+            if _is_users_file(call.filename)
         ]
         last_line = own_lines[-1] if own_lines else ""
         raise InputError(f"{where}: {type(error).__name__}: {error}{last_line}") from error
 
 
-def is_users_file(name: str) -> bool:
+def _is_users_file(name: str) -> bool:
     """Say whether code is in a file, and is not part of Python, a package or flowpose."""
     # Some installers fill site-packages with links, so these are not resolved.
     if any(map(_PACKAGE_FOLDERS.fullmatch, Path(name).parts)) or not Path(name).is_file():

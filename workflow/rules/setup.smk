@@ -1,4 +1,4 @@
-# Reads the config, validates it, and fills in its defaults.
+# Finds the library, and prepares the environment of the jobs.
 import gc
 import os
 import sys
@@ -32,16 +32,3 @@ if workflow.storage_settings.default_storage_provider:
 
 # Somebody who replaces the demo's methods gets no warning about the demo's unused parts.
 KEYS_WITH_METHODS = deepcopy(config) if "methods" in config else None
-
-# A config without videos of its own changes the demo.
-if not Config.names_videos(config):
-    DEMO = Path("config/config.yaml")
-
-    configfile: str(DEMO if DEMO.exists() else HOME / DEMO)
-
-
-USER_KEYS = locate_demo_files(config, HOME)
-with exit_on_input_error():
-    CONFIG = Config.read(USER_KEYS)
-# Scripts and the report see the complete config, too.
-config = CONFIG.model_dump(mode="json") | {"folder": CONFIG.folder}

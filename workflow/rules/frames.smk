@@ -1,0 +1,24 @@
+# Frame extraction: a video, or a folder of images, becomes one HDF5 file.
+
+
+rule extract_frames:
+    """Decode the frames that are used, cropped and scaled. All methods have the same ones."""
+    input:
+        unpack(lambda w: all_given(dataset[w.sequence].followed_sources.files)),
+        code=code("extract_frames"),
+        settings=settings("sequences/{sequence}/frames"),
+        video=video,
+    output:
+        intermediate(FRAMES),
+    log:
+        f"{LOGS}/extract_frames.log",
+        # The memory that flow jobs reserve depends on it.
+        size_px=locate_size(FRAMES),
+    # The pose of an own video needs no frames, and comes first.
+    priority: INPUT_PRIORITY - 1
+    conda:
+        lambda w: environment_of_readers(dataset[w.sequence].followed_sources)
+    resources:
+        mem_mb=lambda w, attempt: attempt * memory_of_readers(dataset[w.sequence].followed_sources),
+    script:
+        "../scripts/frames/extract_frames.py"

@@ -1,0 +1,27 @@
+# flowpose's own tracker. It gives the initial estimate if no other tool does.
+from flowpose.settings import DETECTOR, LANDMARKS
+
+
+rule find_people:
+    """Track all people with MediaPipe Pose and optical flow, for estimators without files."""
+    input:
+        code=code("find_people"),
+        settings=settings("sequences/{sequence}/people"),
+        video=video,
+        detector=DETECTOR,
+        landmarks=LANDMARKS,
+    output:
+        people=f"{SEQUENCE}/people.h5",
+        table=f"{SEQUENCE}/people.tsv",
+        picture=f"{SEQUENCE}/people.png",
+    log:
+        f"{LOGS}/find_people.log",
+    wildcard_constraints:
+        # The sequences in people.tsv read the people.h5 of one that is no longer in the config.
+        sequence=sequences_but(dataset.list_former()),
+    priority: INPUT_PRIORITY
+    conda:
+        ENVIRONMENT
+    threads: threads_of_video
+    script:
+        "../scripts/people/find_people.py"

@@ -1,0 +1,39 @@
+# The ground truth of any format becomes HDF5 files, for the frames that are used.
+
+
+rule assemble_truth:
+    """The ground truth of the joints, in the frames that are used."""
+    input:
+        unpack(lambda w: all_given(dataset[w.sequence].truth.files)),
+        code=code("assemble_truth"),
+        settings=settings("sequences/{sequence}/truth"),
+        frames=FRAMES,
+    output:
+        TRUTH,
+    log:
+        f"{LOGS}/assemble_truth.log",
+    priority: INPUT_PRIORITY
+    conda:
+        lambda w: environment_of_readers(dataset[w.sequence].truth)
+    resources:
+        mem_mb=lambda w, attempt: attempt * memory_of_readers(dataset[w.sequence].truth),
+    script:
+        "../scripts/truth/assemble_truth.py"
+
+
+rule assemble_true_flow:
+    """The ground truth of the flow, for the same frames."""
+    input:
+        unpack(lambda w: all_given(dataset[w.sequence].true_flow.files)),
+        code=code("assemble_true_flow"),
+        settings=settings("sequences/{sequence}/true_flow"),
+        frames=FRAMES,
+    output:
+        TRUE_FLOW,
+    log:
+        f"{LOGS}/assemble_true_flow.log",
+    priority: INPUT_PRIORITY
+    conda:
+        ENVIRONMENT
+    script:
+        "../scripts/truth/assemble_true_flow.py"
