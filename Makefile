@@ -42,7 +42,7 @@ ptlflow: .venv/ptlflow ## Add the flow networks of ptlflow (docs/own-network.md)
 
 gpu-check: DEVICE = cuda
 gpu-check: .venv/dev ## Check flowpose on a GPU. DEVICE=cpu tries it without one.
-	$(BIN)/python benchmarks/gpu_check.py --device $(DEVICE)
+	$(BIN)/python -m benchmarks.gpu_check --device $(DEVICE)
 
 site: .venv/dev ## Build the docs as a website, site/index.html.
 	$(BIN)/mkdocs build

@@ -2,9 +2,9 @@
 
 # One worker per core, at most 4. Each runs whole test files, in the order that tests/conftest.py sets.
 PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
-# The renderer starts one process per core.
-RENDER := PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python
-# The last file that it writes.
+# For programs that start one process per core, or that measure times.
+ONE_THREAD := OMP_NUM_THREADS=1 $(BIN)/python
+# The last file that the renderer writes.
 RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
@@ -88,40 +88,39 @@ faults: .venv/dev
 # BASELINE=<commit> compares the demo, VIDEO=<file or folder> or STUDY=<config>
 # with that commit: see benchmarks/bench_baseline.py. Each number is the median of REPEATS runs, by default 3.
 PRECISION ?= auto
-BENCH_ADAPTATION := PYTHONPATH=workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python benchmarks/bench_adaptation.py
+BENCH_ADAPTATION := $(ONE_THREAD) -m benchmarks.bench_adaptation
 bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(findstring scenes,$(STUDY)),$(RENDERED))
 ifdef BASELINE
-	$(BIN)/python benchmarks/bench_baseline.py "$(BASELINE)" --video "$(VIDEO)" --study "$(STUDY)" \
+	$(BIN)/python -m benchmarks.bench_baseline "$(BASELINE)" --video "$(VIDEO)" --study "$(STUDY)" \
 	  --baseline-study "$(BASELINE_STUDY)" --precision $(PRECISION)
 else ifdef VIDEO
 	$(BENCH_ADAPTATION) "$(VIDEO)"
 else
 	$(SNAKEMAKE) fetch
 	$(BENCH_ADAPTATION) resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4
-	$(BIN)/python benchmarks/bench.py --device $(or $(DEVICE),cpu)
+	$(BIN)/python -m benchmarks.bench --device $(or $(DEVICE),cpu)
 endif
 
 # Render the scenes of benchmarks/configs/scenes.yaml to data/scenes.
 scenes: .venv/scenes/installed
-	$(RENDER) benchmarks/scenes/render.py
+	$(ONE_THREAD) -m benchmarks.scenes.render
 
 # Render pairs to data/fusion, and train the fusion network on them (docs/fusion.md).
-FUSION := PYTHONPATH=.venv/scenes:workflow/scripts:benchmarks/scenes:docs OMP_NUM_THREADS=1 $(BIN)/python
 fusion-pairs: .venv/scenes/installed
-	$(FUSION) training/fusion/render_pairs.py data/fusion
+	$(ONE_THREAD) -m training.fusion.render_pairs data/fusion
 
 train-fusion: .venv/dev fusion-pairs
-	$(FUSION) training/fusion/train_fusion.py data/fusion
+	$(ONE_THREAD) -m training.fusion.train_fusion data/fusion
 
 results-fusion: fusion-pairs
-	$(FUSION) training/fusion/validate_fusion.py data/fusion
+	$(ONE_THREAD) -m training.fusion.validate_fusion data/fusion
 
 # Write what follows from the code: the schema, the tables of keys, formats and metrics, and the pictures of the rules.
 docs: .venv/workflow
-	PYTHONPATH=workflow/scripts $(BIN)/python docs/generate.py
+	$(BIN)/python -m tools.generate
 
 # Run an experiment, and write its tables into the documents.
-WRITE_TABLES := PYTHONPATH=workflow/scripts $(BIN)/python docs/result_tables.py
+WRITE_TABLES := $(BIN)/python -m tools.result_tables
 
 results-demo: table
 	$(WRITE_TABLES) demo
@@ -129,7 +128,7 @@ results-demo: table
 
 animation: .venv/workflow
 	$(SNAKEMAKE) fetch
-	PYTHONPATH=workflow/scripts $(BIN)/python docs/animation.py
+	$(BIN)/python -m tools.animation
 
 results-paper: paper
 	$(WRITE_TABLES) paper
@@ -140,7 +139,7 @@ results-clips: .venv/pose
 
 # C2F is a checkout of the repository that docs/benchmarks.md names.
 CONVERT_C2F = $(if $(C2F),,$(error name the checkout: make $@ C2F=<folder>; see docs/benchmarks.md)) \
-  PYTHONPATH=workflow/scripts $(BIN)/python benchmarks/h36m_sample.py "$(C2F)" data/h36m-sample
+  $(BIN)/python -m benchmarks.h36m_sample "$(C2F)" data/h36m-sample
 
 results-good-poses: .venv/pose
 	$(CONVERT_C2F)
@@ -155,7 +154,7 @@ results-h36m: .venv/workflow
 
 # SA_GCN and CAMERAS are clones of the repositories that docs/benchmarks.md names.
 results-actions: .venv/workflow
-	PYTHONPATH=workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python benchmarks/h36m_actions.py \
+	$(ONE_THREAD) -m benchmarks.h36m_actions \
 	  "$(SA_GCN)" "$(CAMERAS)" results/h36m-actions.csv
 	$(WRITE_TABLES) actions
 
@@ -176,7 +175,7 @@ results-long-scenes: $(RENDERED)
 	$(WRITE_TABLES) long-scenes
 
 results-limbs: .venv/dev
-	OMP_NUM_THREADS=1 $(BIN)/python benchmarks/check_limbs.py resources/mocap/feet --write
+	$(ONE_THREAD) -m benchmarks.check_limbs resources/mocap/feet --write
 
 $(RENDERED):
 	$(MAKE) scenes

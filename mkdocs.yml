@@ -8,7 +8,7 @@ validation: {anchors: warn, nav: {omitted_files: ignore}}
 markdown_extensions: [pymdownx.superfences]
 extra_css: [docs/site.css]
 # With this hook, paths are those in the repository.
-hooks: [docs/site_files.py]
+hooks: [tools/site_files.py]
 
 nav:
   - flowpose: README.md

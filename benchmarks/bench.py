@@ -9,9 +9,7 @@ the medians.
 import argparse
 import itertools
 import os
-import sys
 from collections.abc import Iterator
-from pathlib import Path
 
 # Snakemake sets this for jobs with one thread. NumPy reads it when it is imported.
 os.environ["OPENBLAS_NUM_THREADS"] = "1"
@@ -20,21 +18,17 @@ import cv2
 import numpy as np
 import torch
 
-ROOT = Path(__file__).parents[1]
-sys.path[:0] = [str(ROOT / "workflow" / "scripts"), str(ROOT / "tests" / "helpers")]
-
-from bench_finetuning import finetuning_rows  # noqa: E402
-from bench_flow import flow_rows  # noqa: E402
-from bench_networks import network_rows  # noqa: E402
-from measure import make_row, time_alternately, write_rows  # noqa: E402
-from reference_pose import refine_frame_by_frame  # noqa: E402
-
-from flowpose.geometry.frames import FramesHeader, VideoInfo  # noqa: E402
-from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera  # noqa: E402
-from flowpose.paper.refine import refine_joints_3d  # noqa: E402
-from flowpose.settings import PaperSettings  # noqa: E402
-from flowpose.types.pose import Keypoints, PaperVariables, Pose  # noqa: E402
-from jobs import keep_freed_memory  # noqa: E402
+from benchmarks.bench_finetuning import finetuning_rows
+from benchmarks.bench_flow import flow_rows
+from benchmarks.bench_networks import network_rows
+from benchmarks.measure import make_row, time_alternately, write_rows
+from benchmarks.reference_pose import refine_frame_by_frame
+from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
+from flowpose.paper.refine import refine_joints_3d
+from flowpose.settings import PaperSettings
+from flowpose.types.pose import Keypoints, PaperVariables, Pose
+from jobs import keep_freed_memory
 
 SIDE_PX = 256
 # Steps of Adam in a measurement. Those of the authors' code take much longer.

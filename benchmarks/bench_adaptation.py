@@ -14,7 +14,8 @@ import time
 from itertools import islice
 from pathlib import Path
 
-from measure import ROOT, make_row, time_alternately, write_rows
+from benchmarks.measure import make_row, time_alternately, write_rows
+from tools import ROOT
 
 POSE = "guided/mediapipe.dis.guided-sparse/pose_1.h5"
 FLOW = "guided/mediapipe.dis.guided-sparse/dis/flow_1.h5"

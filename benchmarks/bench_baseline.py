@@ -29,7 +29,9 @@ from pathlib import Path
 from statistics import median
 
 import av
-from measure import REPEATS, ROOT, make_row, write_rows
+
+from benchmarks.measure import REPEATS, make_row, write_rows
+from tools import ROOT
 
 # The time for a further minute comes from the whole video and this part of it.
 PART_FRACTION = 0.25

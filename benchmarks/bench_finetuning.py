@@ -11,10 +11,10 @@ from pathlib import Path
 import numpy as np
 import torch
 from guided_scene import make_scene
-from measure import make_row
 from meta_device import audit_finetuning
 from torchvision.models.optical_flow import raft_large
 
+from benchmarks.measure import make_row
 from flowpose._utils.devices import resolve_precision
 from flowpose._utils.streams import LazyStream
 from flowpose.flow.networks.disk_cache import Cache

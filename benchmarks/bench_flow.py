@@ -8,10 +8,10 @@ import cv2
 import numpy as np
 import torch
 from exact_raft import finetune_toward
-from measure import make_row, time_alternately
-from reference_flow import ITERATIONS, estimate_pair_by_pair, finetune_step_by_step
 from torchvision.models.optical_flow import RAFT, raft_large
 
+from benchmarks.measure import make_row, time_alternately
+from benchmarks.reference_flow import ITERATIONS, estimate_pair_by_pair, finetune_step_by_step
 from flowpose._utils.devices import configure_torch, resolve_precision
 from flowpose.flow.networks.int8.compilation import compile_raft
 from flowpose.flow.networks.int8.estimator import OpenVinoEstimator

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import torch
 from guided_scene import make_scene
-from measure import make_row, time_alternately
 
+from benchmarks.measure import make_row, time_alternately
 from flowpose.flow.networks.network import open_network
 from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow

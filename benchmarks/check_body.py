@@ -1,13 +1,12 @@
 """The error of the vertical, and the frames that are lost as flips, in filmed motion capture.
 
-    python benchmarks/check_body.py FOLDER
+    python -m benchmarks.check_body FOLDER
 
 FOLDER has motion capture like resources/mocap/feet. It has nobody on a machine, so these motions
 are a doll's. All get the errors of detector_errors.py.
 """
 
 import argparse
-import sys
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from pathlib import Path
@@ -16,11 +15,8 @@ import numpy as np
 import pandas as pd
 from scipy.spatial.transform import Rotation
 
-sys.path.insert(0, str(Path(__file__).parents[1] / "workflow" / "scripts"))
-
-from detector_errors import BIAS_M, DRIFT_M, JITTER_M, see_legs, wander
-from mocap import Recording, read_recordings
-
+from benchmarks.detector_errors import BIAS_M, DRIFT_M, JITTER_M, see_legs, wander
+from benchmarks.mocap import Recording, read_recordings
 from flowpose.arrays import Points3D
 from flowpose.geometry.skeletons import ANKLE_OF, HEAD, HIPS, LIMBS, MIRRORED, NECK, WITH_FEET
 from flowpose.geometry.vectors import norm, root_relative

@@ -1,6 +1,6 @@
 """How exact the flexions of knees and elbows are, and how well the wrong ones are marked.
 
-    python benchmarks/check_limbs.py FOLDER [--view any] [--write]
+    python -m benchmarks.check_limbs FOLDER [--view any] [--write]
 
 FOLDER has motion capture like resources/mocap/feet. It has few wide stances and held poses, so
 these are a doll's. Each motion is filmed, lifted and refined. `--write` puts the table into
@@ -8,24 +8,16 @@ docs/exports.md.
 """
 
 import argparse
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import numpy as np
 import pandas as pd
+from estimate_noise import MEDIAPIPE_LIKE
 from scipy.spatial.transform import Rotation
 
-sys.path.extend(
-    str(Path(__file__).parents[1] / folder)
-    for folder in ("workflow/scripts", "tests/helpers", "docs")
-)
-
-from detector_errors import wander
-from estimate_noise import MEDIAPIPE_LIKE
-from mocap import Recording, read_recordings
-from pages import ROOT, make_table, replace_part
-
+from benchmarks.detector_errors import wander
+from benchmarks.mocap import Recording, read_recordings
 from flowpose.arrays import Joints3D
 from flowpose.geometry.camera import PinholeCamera, solve_translation
 from flowpose.geometry.frames import FramesHeader, VideoInfo
@@ -39,6 +31,8 @@ from flowpose.stages.refine_pose import refine_pose
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import EstimateTraits, Keypoints, PaperVariables, Pose
+from tools import ROOT
+from tools.pages import make_table, replace_part
 
 FPS = 30
 IMAGE_SIZE = 1920, 1080

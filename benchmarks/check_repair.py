@@ -1,6 +1,6 @@
 """How many swaps of left and right the repair finds, and how many right frames it spoils.
 
-    python benchmarks/check_repair.py FOLDER
+    python -m benchmarks.check_repair FOLDER
 
 FOLDER has motion capture like resources/mocap/feet. Each motion is filmed from a random side, with
 the noise of MediaPipe and one kind of fault. The results are in docs/method.md.
@@ -11,10 +11,10 @@ from pathlib import Path
 
 import numpy as np
 import pandas as pd
-from check_limbs import FPS, cut_recording, film
-from mocap import Recording, read_recordings
 from scipy.spatial.transform import Rotation
 
+from benchmarks.check_limbs import FPS, cut_recording, film
+from benchmarks.mocap import Recording, read_recordings
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Times, Values
 from flowpose.geometry.skeletons import HEIGHT_M, HIPS, LIMB_GROUPS, MIRRORED, swap_permutations
 from flowpose.geometry.vectors import norm, person_height, root_relative

@@ -16,22 +16,18 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import torch
+from golden_check import check_all
+from guided_scene import make_scene
+from random_raft import write_random_raft
+from toy import CONFIG, new_project, write_inputs
 
-ROOT = Path(__file__).parents[1]
-for folder in ("workflow/scripts", "tests/helpers", "tests/golden"):
-    sys.path.insert(0, str(ROOT / folder))
-
-from bench_flow import flow_rows, make_model, moving_frames, run_inference, train_step  # noqa: E402
-from golden_check import check_all  # noqa: E402
-from guided_scene import make_scene  # noqa: E402
-from random_raft import write_random_raft  # noqa: E402
-from toy import CONFIG, new_project, write_inputs  # noqa: E402
-
-from flowpose._utils.devices import configure_torch  # noqa: E402
-from flowpose.flow.networks.raft.network import RaftNetwork  # noqa: E402
-from flowpose.flow.training.checkpoints import TrainingOptions  # noqa: E402
-from flowpose.settings import FinetuningSettings  # noqa: E402
-from flowpose.stages.finetune import finetune  # noqa: E402
+from benchmarks.bench_flow import flow_rows, make_model, moving_frames, run_inference, train_step
+from flowpose._utils.devices import configure_torch
+from flowpose.flow.networks.raft.network import RaftNetwork
+from flowpose.flow.training.checkpoints import TrainingOptions
+from flowpose.settings import FinetuningSettings
+from flowpose.stages.finetune import finetune
+from tools import ROOT
 
 REPORT = ROOT / "results" / "gpu-check.md"
 # The side of the paper's frames, and of those that are used without a GPU, px.

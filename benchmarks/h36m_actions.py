@@ -1,6 +1,6 @@
 """Refine the poses of a simple estimator in all actions of Human3.6M: `make results-actions`.
 
-    python benchmarks/h36m_actions.py SA_GCN CAMERAS TABLE
+    python -m benchmarks.h36m_actions SA_GCN CAMERAS TABLE
 
 SA_GCN is a clone of github.com/PingYu-iris/SA-GCN, which has the labels and the keypoints of a
 Stacked Hourglass network. CAMERAS is a clone of github.com/karfly/human36m-camera-parameters. The

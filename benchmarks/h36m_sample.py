@@ -1,6 +1,6 @@
 """Convert one real recording of Human3.6M for configs/h36m_sample.yaml and good_poses.yaml.
 
-    python benchmarks/h36m_sample.py CHECKOUT FOLDER
+    python -m benchmarks.h36m_sample CHECKOUT FOLDER
 
 CHECKOUT is github.com/rep-ai/c2f3d_pose at commit 91b4b3d6. It has the images and the labels of S9,
 Posing 1, at 10 Hz, and the output of the coarse-to-fine network ("C2F") of Pavlakos et al. (CVPR

@@ -4,9 +4,9 @@ import os
 import statistics
 import time
 from collections.abc import Callable, Iterable
-from pathlib import Path
 
-ROOT = Path(__file__).parents[1]
+from tools import ROOT
+
 # Each measurement is the median of this many runs: `make bench REPEATS=5`.
 REPEATS = int(os.environ.get("REPEATS", "3"))
 

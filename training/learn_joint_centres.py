@@ -1,6 +1,6 @@
 """Fit the joint regressor, which moves MediaPipe's landmarks to the centres of the joints.
 
-    python training/learn_joint_centres.py FOLDER... [--person FOLDER...]
+    python -m training.learn_joint_centres FOLDER... [--person FOLDER...]
 
 Each FOLDER has the results of a sequence with ground truth, and with the estimator `mediapipe`.
 Several views of the same person follow one `--person`, so that each person counts once.
@@ -10,7 +10,6 @@ refined poses in a leave-one-person-out cross-validation, with and without the l
 """
 
 import argparse
-import sys
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -20,8 +19,6 @@ from unittest.mock import patch
 import numpy as np
 import pandas as pd
 from scipy.spatial.transform import Rotation
-
-sys.path.insert(0, str(Path(__file__).parents[1] / "workflow" / "scripts"))
 
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import HIPS, KNEES, MIRRORED

@@ -1,6 +1,6 @@
 """Train the network of flowpose.pose.lifting.network on motion capture: see docs/lifter.md.
 
-`python training/train_lifter.py` writes the weights where the workflow reads them.
+`python -m training.train_lifter` writes the weights where the workflow reads them.
 
 Each training example is synthetic. A window of a clip gets a random body and posture, and is
 projected by a random camera. Then the typical errors of keypoint detectors are added.
@@ -10,7 +10,6 @@ In shapes, n is the number of examples, and 9 the number of time offsets in a wi
 
 import argparse
 import os
-import sys
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -20,7 +19,6 @@ from pathlib import Path
 
 # One thread makes the examples, another one trains. More threads are slower for a small network.
 os.environ["OPENBLAS_NUM_THREADS"] = "1"
-sys.path.insert(0, str(Path(__file__).parents[1] / "workflow" / "scripts"))
 
 import numpy as np
 import torch

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from functools import partial
 
-from clothing import Outfit
+from benchmarks.scenes.clothing import Outfit
 
 # anny's parameters. Its gender is 0 for men and 1 for women.
 MAN = {"gender": 0.0, "age": 0.75, "height": 0.42, "muscle": 0.6}

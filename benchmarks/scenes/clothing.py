@@ -9,7 +9,8 @@ from typing import Literal
 import numpy as np
 from jaxtyping import Float
 from scipy.ndimage import map_coordinates
-from skinning import Body, compute_normals
+
+from benchmarks.scenes.skinning import Body, compute_normals
 
 Pattern = Literal["plain", "stripes", "checks", "print"]
 

@@ -4,8 +4,9 @@ from dataclasses import dataclass
 
 import numpy as np
 from jaxtyping import Bool, Float, Int
-from rasterizer import Camera, rasterize
-from room import intersect_room
+
+from benchmarks.scenes.rasterizer import Camera, rasterize
+from benchmarks.scenes.room import intersect_room
 
 # Only for rounding: depths are compared at the exact end of each flow vector.
 DEPTH_TOLERANCE_M = 1e-6

@@ -7,15 +7,22 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from catalog import ALL_SCENES, Scene
-from clothing import Appearance
-from ground_truth import compute_ground_truth
 from jaxtyping import Float, Int, UInt8
-from rasterizer import Camera, rasterize
-from room import draw_room, make_room_texture
 from scipy.interpolate import CubicSpline
 from scipy.spatial.transform import Rotation
-from skinning import compute_joints, compute_normals, load_body, measure_leg_ratio, pose_body
+
+from benchmarks.scenes.catalog import ALL_SCENES, Scene
+from benchmarks.scenes.clothing import Appearance
+from benchmarks.scenes.ground_truth import compute_ground_truth
+from benchmarks.scenes.rasterizer import Camera, rasterize
+from benchmarks.scenes.room import draw_room, make_room_texture
+from benchmarks.scenes.skinning import (
+    compute_joints,
+    compute_normals,
+    load_body,
+    measure_leg_ratio,
+    pose_body,
+)
 
 MOCAP_FILE = Path(__file__).parents[2] / "resources" / "mocap" / "scenes.npz"
 MOCAP_HZ = 30

@@ -3,7 +3,8 @@
 import cv2
 import numpy as np
 from jaxtyping import Float
-from rasterizer import Camera
+
+from benchmarks.scenes.rasterizer import Camera
 
 WALL_DISTANCE_M = 3.0
 TEXTURE_SIZE_PX = 1024

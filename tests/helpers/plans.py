@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from unittest.mock import patch
 
-from generate import ROOT, load_algorithms
 from snakemake.api import SnakemakeApi
 from snakemake.parser import parse
 from snakemake.settings.enums import Quietness
@@ -19,6 +18,8 @@ from planning.configuration import Config
 from planning.dataset import Dataset
 from planning.methods import Study
 from planning.stage_settings import format_settings
+from tools import ROOT
+from tools.generate import load_algorithms
 
 _PARSED = {}
 

@@ -2,7 +2,6 @@
 
 import re
 
-import learn_joint_centres
 import numpy as np
 import pytest
 import yaml
@@ -19,6 +18,7 @@ from flowpose.settings import DEFAULT_DOWNLOADS, FlowSettings
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import read_keypoints, read_pose
+from training import learn_joint_centres
 
 IMPROVED = ["mpjpe_mm", "pa_mpjpe_mm", "accel_mm", "epe_px"]
 

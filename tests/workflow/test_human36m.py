@@ -262,7 +262,7 @@ def test_our_network_can_be_trained_and_used_instead_of_metro(project, finished_
     actions = read_pickled(project.folder / LABELS / "data_3d_h36m.npz", "positions_3d")["S9"]
     np.savez(labels, positions_3d={f"S{n}": actions for n in (1, 5, 6, 7, 8, 9, 11)})
     options = ["--human36m", labels, "--output", weights, "--steps", "100"]
-    subprocess.run([sys.executable, ROOT / "training/train_lifter.py", *options], check=True)
+    subprocess.run([sys.executable, "-m", "training.train_lifter", *options], cwd=ROOT, check=True)
     config = project.config
     update_config(config, yaml.safe_load((ROOT / "config/h36m_lifter.yaml").read_text()))
     project.write_config(config)

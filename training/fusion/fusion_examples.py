@@ -9,7 +9,6 @@ from typing import NamedTuple
 
 import cv2
 import numpy as np
-from compositing import SIZE_PX, draw_noise, log_uniform
 from jaxtyping import Float
 from numpy.random import Generator
 
@@ -26,6 +25,7 @@ from flowpose.geometry.warping import warp
 from flowpose.settings import FlowSettings
 from flowpose.settings.parts import FLOWS
 from flowpose.types.pose import Pose
+from training.fusion.compositing import SIZE_PX, draw_noise, log_uniform
 
 CROP_SIZE_PX = 192, 288
 # The METRO_14 joints of each limb, from its end to the trunk.

@@ -9,20 +9,27 @@ from functools import cache, partial
 from pathlib import Path
 from typing import NamedTuple
 
-import compositing
 import cv2
 import numpy as np
 import pandas as pd
-from clothing import TOP, TROUSERS, Appearance, Outfit
-from compositing import GRID, SIZE_PX, Layer, log_uniform
 from jaxtyping import Float
 from numpy.random import Generator
-from rasterizer import Camera, rasterize
 from scipy.spatial.transform import Rotation
-from skinning import Body, compute_joints, compute_normals, load_body, measure_leg_ratio, pose_body
 from tqdm import tqdm
 
+from benchmarks.scenes.clothing import TOP, TROUSERS, Appearance, Outfit
+from benchmarks.scenes.rasterizer import Camera, rasterize
+from benchmarks.scenes.skinning import (
+    Body,
+    compute_joints,
+    compute_normals,
+    load_body,
+    measure_leg_ratio,
+    pose_body,
+)
 from flowpose.geometry.vectors import norm
+from training.fusion import compositing
+from training.fusion.compositing import GRID, SIZE_PX, Layer, log_uniform
 
 MOCAP = Path(__file__).parents[2] / "resources/mocap/feet"
 # The rendered scenes of the benchmarks have motions of these people.

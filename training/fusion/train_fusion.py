@@ -11,9 +11,6 @@ from pathlib import Path
 import cv2
 import numpy as np
 import torch
-from fusion_examples import FAULTS, Example, IdealNetwork, load_example, open_raft
-from fusion_model import FusionModel
-from muon import Muon
 from numpy.random import Generator
 from torch import Tensor
 from tqdm import trange
@@ -23,6 +20,9 @@ from flowpose.flow.adaptation.fusion import WEIGHTS, Candidates, Features
 from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.estimator import Estimator
 from jobs import keep_freed_memory
+from training.fusion.fusion_examples import FAULTS, Example, IdealNetwork, load_example, open_raft
+from training.fusion.fusion_model import FusionModel
+from training.fusion.muon import Muon
 
 STEPS, WARM_UP_STEPS, CHECKPOINT_STEPS = 30_000, 150, 1000
 # Muon trains the inner convolutions, and Adam the rest.

@@ -5,14 +5,15 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from fusion_examples import load_example, open_raft
-from pages import ROOT, make_table, replace_part
 from tqdm import tqdm
 
 from flowpose.flow.adaptation.fusion import FusionNetwork
 from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.estimator import Estimator
 from flowpose.geometry.vectors import norm
+from tools import ROOT
+from tools.pages import make_table, replace_part
+from training.fusion.fusion_examples import load_example, open_raft
 
 COMMAND = "make results-fusion"
 COLUMNS = "EPE on the person (px)", "EPE elsewhere (px)", "pairs that get worse on the person"

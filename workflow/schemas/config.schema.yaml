@@ -1029,8 +1029,8 @@ $defs:
             type: string
           minItems: 1
           type: array
-        description: '`guided`, `paper`, the controls `filter` and `drawn`, or `initial` for the initial
-          estimate'
+        description: '`guided`, `paper`, the controls `filter` and `drawn`, or the `initial` estimate
+          alone'
         title: Algorithm
       estimator:
         anyOf:
@@ -1848,19 +1848,6 @@ properties:
       ^[\w-]+$:
         anyOf:
         - additionalProperties: false
-          description: How the algorithm `filter` smooths the pose.
-          properties:
-            filter:
-              default: gaussian
-              description: '`gaussian` or `savitzky_golay`. Both ignore a camera''s motion'
-              enum:
-              - gaussian
-              - savitzky_golay
-              title: Filter
-              type: string
-          title: FilterSettings
-          type: object
-        - additionalProperties: false
           description: How the paper's method refines the pose. The defaults are the authors'.
           properties:
             steps:
@@ -1996,6 +1983,19 @@ properties:
               title: Follow Flow
               type: boolean
           title: PoseSettings
+          type: object
+        - additionalProperties: false
+          description: How the algorithm `filter` smooths the pose.
+          properties:
+            filter:
+              default: gaussian
+              description: '`gaussian` or `savitzky_golay`. Both ignore a camera''s motion'
+              enum:
+              - gaussian
+              - savitzky_golay
+              title: Filter
+              type: string
+          title: FilterSettings
           type: object
     title: Refinements
     type: object

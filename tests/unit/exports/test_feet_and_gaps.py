@@ -6,10 +6,10 @@ import numpy as np
 import pandas as pd
 import pytest
 from bvh_reader import read_back
-from mocap import read_recordings
 from puppet import SIZE, black_video, filmed, find_visible, puppet, squats
 from video_files import decode
 
+from benchmarks.mocap import read_recordings
 from flowpose.exports.bvh import write_bvh
 from flowpose.exports.markers import write_trc
 from flowpose.exports.pose_formats import write_csv, write_npz

@@ -9,7 +9,6 @@ from typing import Literal, get_args, get_origin
 
 import mini_3dpw
 import pytest
-from generate import load_algorithms
 from plans import make_settings, plan, read_dataset, touch
 from test_settings import nested
 
@@ -18,6 +17,7 @@ from flowpose.settings import EstimateSettings, FinetuningSettings, FlowSettings
 from planning import stage_settings, threedpw
 from planning.configuration import Config, SequenceEntry
 from planning.dataset import Dataset
+from tools.generate import load_algorithms
 
 GIVEN = {"format": "npz", "file": "walk.npz"}
 CAMERAS = ["60457274", "54138969"]

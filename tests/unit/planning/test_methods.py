@@ -5,7 +5,6 @@ from dataclasses import replace
 
 import pytest
 import yaml
-from generate import load_algorithms
 from plans import make_settings, plan, read_dataset, touch
 
 from flowpose.errors import InputError
@@ -13,6 +12,7 @@ from planning import networks
 from planning.configuration import Config
 from planning.methods import Study
 from planning.start_of_run import list_warnings
+from tools.generate import load_algorithms
 
 EXAMPLE = yaml.safe_load("""
 dataset: d

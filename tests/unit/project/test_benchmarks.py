@@ -2,7 +2,6 @@
 
 import copy
 import sys
-from pathlib import Path
 
 import golden_check
 import numpy as np
@@ -10,13 +9,10 @@ import torch
 from exact_raft import finetune_toward
 from torchvision.models.optical_flow import raft_small
 
-ROOT = Path(__file__).parents[3]
-sys.path.insert(0, str(ROOT / "benchmarks"))
-
-import gpu_check  # noqa: E402
-import reference_flow  # noqa: E402
-from bench_flow import moving_frames  # noqa: E402
-from reference_pose import refine_frame_by_frame  # noqa: E402
+from benchmarks import gpu_check, reference_flow
+from benchmarks.bench_flow import moving_frames
+from benchmarks.reference_pose import refine_frame_by_frame
+from tools import ROOT
 
 
 def test_baseline_gives_the_golden_losses():

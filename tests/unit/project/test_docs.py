@@ -4,7 +4,6 @@ import re
 import shlex
 from pathlib import Path
 
-import generate
 import mini_3dpw
 import pytest
 import yaml
@@ -14,6 +13,7 @@ from snakemake.utils import update_config
 
 from flowpose.settings import EnergySettings
 from planning.configuration import Config
+from tools import generate
 
 ROOT = Path(__file__).parents[3]
 PATTERNS = "*.md", "config/*.md", "docs/*.md", "resources/*/README.md", "tests/*/README.md"

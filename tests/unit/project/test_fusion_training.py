@@ -3,20 +3,18 @@
 import re
 from pathlib import Path
 
-import compositing
 import numpy as np
 import pytest
-import render_pairs
 import torch
-import train_fusion
-from fusion_examples import load_example
-from fusion_model import FusionModel
 from guided_scene import make_scene
 
 from flowpose.flow.adaptation.fusion import N_CANDIDATES, N_FEATURES, WEIGHTS, FusionNetwork
 from flowpose.flow.dis import DenseInverseSearch
 from flowpose.geometry.vectors import norm
 from flowpose.geometry.warping import photometric_error
+from training.fusion import compositing, render_pairs, train_fusion
+from training.fusion.fusion_examples import load_example
+from training.fusion.fusion_model import FusionModel
 
 DIS = DenseInverseSearch()
 

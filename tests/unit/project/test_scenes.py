@@ -4,13 +4,13 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-import render
 import yaml
-from catalog import LARGE_SCENES, LONG_SCENES, SCENES
-from ground_truth import compute_ground_truth
-from rasterizer import Camera, rasterize
-from room import WALL_DISTANCE_M
 
+from benchmarks.scenes import render
+from benchmarks.scenes.catalog import LARGE_SCENES, LONG_SCENES, SCENES
+from benchmarks.scenes.ground_truth import compute_ground_truth
+from benchmarks.scenes.rasterizer import Camera, rasterize
+from benchmarks.scenes.room import WALL_DISTANCE_M
 from flowpose.datasets.joint_labels import read_multiview
 
 ROOT = Path(__file__).parents[3]

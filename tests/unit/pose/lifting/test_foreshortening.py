@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from check_limbs import film, move_doll
 from scipy.spatial.transform import Rotation
 
+from benchmarks.check_limbs import film, move_doll
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK
 from flowpose.geometry.vectors import normalize

@@ -5,7 +5,6 @@ from pathlib import Path
 import numpy as np
 import pytest
 import torch
-from train_lifter import HELD_OUT_SUBJECT, Network, load_cmu_clips, make_examples
 
 from flowpose.pose.lifting import network as lifting
 from flowpose.pose.lifting.network import (
@@ -15,6 +14,7 @@ from flowpose.pose.lifting.network import (
     compute_body_size,
     project_to_virtual_camera,
 )
+from training.train_lifter import HELD_OUT_SUBJECT, Network, load_cmu_clips, make_examples
 
 MOCAP = Path(__file__).parents[4] / "resources" / "mocap" / "cmu.npz"
 RATE = 30

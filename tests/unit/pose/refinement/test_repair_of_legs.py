@@ -2,12 +2,12 @@
 
 import numpy as np
 import pytest
-from check_repair import turn_sides
 from puppet import SIZE, detected, puppet
 from refining import refine_pose
 from stepper import on_treadmill, stepping
 from walker import JointFlow, captured
 
+from benchmarks.check_repair import turn_sides
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import MIRRORED
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers, undo_pose_swaps

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from check_repair import check_repair
 from estimate_noise import FPS, MEDIAPIPE_LIKE, METRO_LIKE, NoisySequence, Rates, noisy_sequence
-from mocap import read_recordings
 
+from benchmarks.check_repair import check_repair
+from benchmarks.mocap import read_recordings
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers
 from flowpose.types.pose import Repairs

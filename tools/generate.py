@@ -18,7 +18,6 @@ from typing import Any, get_args
 
 import yaml
 from nbformat import v4 as notebook
-from pages import ROOT, make_table, replace_part
 from pydantic import BaseModel
 from snakemake.api import SnakemakeApi
 from snakemake.settings.types import ConfigSettings, OutputSettings, ResourceSettings
@@ -37,6 +36,8 @@ from planning.configuration import (
     SequenceSettings,
 )
 from planning.methods import Algorithm
+from tools import ROOT
+from tools.pages import make_table, replace_part
 
 # The picture of each algorithm.
 PICTURES = {"guided": ROOT / "docs/rules.dot", "paper": ROOT / "docs/rules_paper.dot"}

@@ -1,9 +1,7 @@
 """Write tables into the marked parts of Markdown pages."""
 
 from collections.abc import Iterable, Sequence
-from pathlib import Path
 
-ROOT = Path(__file__).parents[1]
 _END = "<!-- end -->"
 
 

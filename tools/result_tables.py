@@ -1,6 +1,6 @@
 """Write the results of an experiment into the documents: `make results-demo`, and so on.
 
-python docs/result_tables.py EXPERIMENT
+python -m tools.result_tables EXPERIMENT
 
 `EXPERIMENTS` lists their names. Run it in the root of the repository. The times are right only if
 the experiment has begun without results/.cache/encodings and results/checkpoints.
@@ -13,7 +13,6 @@ from pathlib import Path
 
 import numpy as np
 import pandas as pd
-from pages import ROOT, make_table, replace_part
 
 from flowpose.geometry.camera import rotate_from_crop_camera
 from flowpose.geometry.joint_angles import angle_differences, joint_angles
@@ -23,6 +22,8 @@ from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.storage.pose_file import read_pose
 from flowpose.storage.truth_file import read_truth
 from planning.records import read_record
+from tools import ROOT
+from tools.pages import make_table, replace_part
 
 # The page, the name of the part in it, and its table.
 Part = tuple[str, str, str]

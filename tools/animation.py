@@ -7,13 +7,13 @@ import numpy as np
 import yaml
 from matplotlib.backends.backend_agg import FigureCanvasAgg
 from matplotlib.figure import Figure
-from pages import ROOT
 from PIL import Image
 
 import flowpose
 from flowpose.datasets.joint_labels import read_multiview
 from flowpose.viz.palette import COLOURS, estimate_max_magnitude, flow_to_rgb
 from flowpose.viz.panels import draw_image, draw_side_views, view_from_side
+from tools import ROOT
 
 CAMERA = "cam01"
 # Every third frame gives 20 Hz. They are played at half the speed.

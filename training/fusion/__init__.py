@@ -1,0 +1,1 @@
+"""The data, the training and the validation of the fusion network; see docs/fusion.md."""
