@@ -9,7 +9,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench scenes fusion-pairs train-fusion results-fusion docs animation lock
-.PHONY: results-demo results-paper results-clips results-h36m results-good-poses results-actions results-sintel results-scenes results-large-scenes results-long-scenes results-limbs
+.PHONY: results-wild results-outline results-demo results-paper results-clips results-h36m results-good-poses results-actions results-sintel results-scenes results-large-scenes results-long-scenes results-limbs
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
@@ -19,7 +19,7 @@ test-shapes: .venv/dev
 	FLOWPOSE_SHAPES=1 $(BIN)/python -m pytest $(PARALLEL) -m "not slow"
 
 # Most runs of the workflow, the large RAFT, ptlflow, random kills, and a training of our network.
-test-slow: .venv/dev .venv/ptlflow
+test-slow: .venv/dev .venv/ptlflow .venv/trackeval
 	FLOWPOSE_SHAPES=1 $(BIN)/python -m pytest $(PARALLEL) -m "slow and not histories"
 
 # Random histories of changes and failures. Each must end with the table of a clean run.
@@ -122,6 +122,17 @@ docs: .venv/workflow
 # Run an experiment, and write its tables into the documents.
 WRITE_TABLES := $(BIN)/python -m tools.result_tables
 
+# TABLES=people leaves out the joints and the flow. HALF=test is only for the README of a release.
+results-wild: .venv/trackeval | data/wild
+	$(ONE_THREAD) -m benchmarks.wild.run $(if $(HALF),--half $(HALF)) $(if $(TABLES),--tables $(TABLES))
+
+CLONES ?= data/clones
+data/wild: | .venv/workflow
+	$(BIN)/python -m benchmarks.wild.prepare "$(CLONES)"
+
+results-outline: $(RENDERED)
+	$(ONE_THREAD) -m benchmarks.wild.check_outline
+
 results-demo: table
 	$(WRITE_TABLES) demo
 	cp results/demo/figure.png docs/demo.png
@@ -185,6 +196,6 @@ lock: .venv/dev
 	cd envs && for name in requirements requirements-pose requirements-dev; do \
 	  ../$(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --generate-hashes \
 	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done
-	for name in envs/requirements-ptlflow benchmarks/scenes/requirements; do \
+	for name in envs/requirements-ptlflow benchmarks/scenes/requirements benchmarks/wild/requirements; do \
 	  $(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --no-deps --generate-hashes \
 	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done

@@ -61,6 +61,12 @@ INSTALL_LOCKED = if [ -f .venv/cpu ]; then $(WITHOUT_TORCH) $<; else cat $<; fi 
 	@$(INSTALL) --no-deps -r $< $(LOGGED)
 	@touch $@
 
+# Without its dependencies, which would add a second OpenCV.
+.venv/trackeval: benchmarks/wild/requirements.txt .venv/workflow
+	@$(ANNOUNCE)
+	@$(INSTALL) --no-deps -r $< $(LOGGED)
+	@touch $@
+
 # In a folder of its own, so that the workflow's packages stay as they are locked.
 .venv/scenes/installed: benchmarks/scenes/requirements.txt .venv/workflow
 	@$(ANNOUNCE)

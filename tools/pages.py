@@ -2,6 +2,8 @@
 
 from collections.abc import Iterable, Sequence
 
+from tools import ROOT
+
 _END = "<!-- end -->"
 
 
@@ -16,3 +18,9 @@ def replace_part(page: str, name: str, text: str) -> str:
     start = f"<!-- {name} -->"
     before, rest = page.split(start)
     return f"{before}{start}\n\n{text}\n{_END}{rest.split(_END, 1)[1]}"
+
+
+def write_results(page: str, command: str, part: str, table: str) -> None:
+    """Write a table into a page of the repository, with the command that has made it."""
+    text = f"{table}\n\n`{command}` writes this table."
+    (ROOT / page).write_text(replace_part((ROOT / page).read_text(), f"{command}: {part}", text))

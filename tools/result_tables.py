@@ -23,7 +23,7 @@ from flowpose.storage.pose_file import read_pose
 from flowpose.storage.truth_file import read_truth
 from planning.records import read_record
 from tools import ROOT
-from tools.pages import make_table, replace_part
+from tools.pages import make_table, write_results
 
 # The page, the name of the part in it, and its table.
 Part = tuple[str, str, str]
@@ -386,12 +386,8 @@ EXPERIMENTS = {
 
 def main(experiment: str) -> None:
     """Write the tables of an experiment that has run."""
-    command = f"make results-{experiment}"
-    for name, part, table in EXPERIMENTS[experiment]():
-        text = f"{table}\n\n`{command}` writes this table."
-        (ROOT / name).write_text(
-            replace_part((ROOT / name).read_text(), f"{command}: {part}", text)
-        )
+    for page, part, table in EXPERIMENTS[experiment]():
+        write_results(page, f"make results-{experiment}", part, table)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,1 @@
+"""flowpose on real video with hand-made labels: `make results-wild` (docs/benchmarks.md)."""

@@ -1,0 +1,146 @@
+"""Lay out the labelled clips of DAVIS, JHMDB and MOT15 in data/wild.
+
+    python -m benchmarks.wild.prepare CLONES
+
+The folder CLONES has clones of the repositories in `SOURCES`, which are third parties' copies of
+these datasets. Only data files are read from them, at fixed commits.
+"""
+
+import io
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+import av
+import cv2
+import numpy as np
+from scipy.io import loadmat
+from tqdm import tqdm
+
+from benchmarks.wild.clips import DATA, DAVIS, N_FRAMES
+
+# A repository on GitHub, and its commit.
+SOURCES = {
+    "DAVIS": ("xmican10/KNN-project", "80880aeb900a"),
+    "TUD": ("itsuki2021/sort-cpp", "435fd6bc20e8"),
+    "PETS": ("vinicius-damin/trajectory-analysis-CV-IST", "9994e806e516"),
+    "JHMDB videos": ("WhiteChan/Rec_JHMDB", "139c0fd658dc"),
+    "JHMDB masks": ("rendicahya/jhmdb-scripts", "a78406bef0a2"),
+    "JHMDB joints": ("shrutarv/Create-Synthetic-IMU-data", "ad917c78ce4d"),
+}
+# The tables of JHMDB's joints name no clips. They have these clips of each action, in order.
+_JHMDB_TABLES = {"validation_data.csv": slice(-8, -4), "test_data.csv": slice(-4, None)}
+# Where the 12 limb joints of METRO_14 are among JHMDB's 15.
+_JHMDB_LIMBS = [13, 9, 5, 6, 10, 14, 11, 7, 3, 4, 8, 12]
+# A clip shows the whole body if this fraction of its joints is in the image.
+_MIN_IN_IMAGE = 0.95
+# With fewer joints on the mask, they would be those of another clip.
+_MIN_ON_MASK = 0.99
+
+
+@dataclass(frozen=True)
+class Repository:
+    """The files of a clone at one commit."""
+
+    clone: Path
+    commit: str
+
+    def read(self, path: str) -> bytes:
+        return self._run_git("cat-file", "blob", f"{self.commit}:{path}")
+
+    def list_folder(self, folder: str) -> list[str]:
+        names = self._run_git("ls-tree", "-z", "--name-only", f"{self.commit}:{folder}")
+        return sorted(name for name in names.decode().split("\0") if name and name[0] != ".")
+
+    def copy_images(self, folder: str, target: Path) -> None:
+        target.mkdir(parents=True)
+        images = [name for name in self.list_folder(folder) if name.endswith((".jpg", ".png"))]
+        for name in images[:N_FRAMES]:
+            (target / name).write_bytes(self.read(f"{folder}/{name}"))
+
+    def _run_git(self, *arguments: str) -> bytes:
+        done = subprocess.run(["git", "-C", self.clone, *arguments], capture_output=True)
+        if done.returncode:
+            sys.exit(f"{self.clone}: cannot read {arguments[-1]} (is the clone complete?)")
+        return done.stdout
+
+
+def open_repositories(clones: Path) -> dict[str, Repository]:
+    """Find all clones, or exit with the commands that make the missing ones."""
+    repositories, commands = {}, []
+    for key, (name, commit) in SOURCES.items():
+        repositories[key] = Repository(clone := clones / Path(name).name, commit)
+        if not clone.is_dir():
+            commands.append(f"    git clone --no-checkout https://github.com/{name} {clone}")
+    if commands:
+        sys.exit("\n".join(["Some of the data are missing. Get them with:", *commands]))
+    return repositories
+
+
+def write_davis(repository: Repository, folder: Path) -> None:
+    for name in DAVIS["development"] + DAVIS["test"]:
+        repository.copy_images(f"DAVIS/JPEGImages/480p/{name}", folder / name / "frames")
+        repository.copy_images(f"DAVIS/Annotations/480p/{name}", folder / name / "persons")
+
+
+def write_mot(tud: Repository, pets: Repository, folder: Path) -> None:
+    for name, repository, images, labels in (
+        ("TUD-Campus", tud, "data/TUD-Campus/img1", "data/TUD-Campus/gt"),
+        ("TUD-Stadtmitte", tud, "data/TUD-Stadtmitte/img1", "data/TUD-Stadtmitte/gt"),
+        ("PETS09-S2L1", pets, "PutImageDatasetHere/View_001", "PutTheGroundTruthHere"),
+    ):
+        repository.copy_images(images, folder / name / "frames")
+        lines = repository.read(f"{labels}/gt.txt").decode().split()
+        # A line begins with its frame, counted from 1.
+        kept = [line for line in lines if int(line.partition(",")[0]) <= N_FRAMES]
+        (folder / name / "gt.txt").write_text("\n".join(kept))
+
+
+def read_jhmdb_joints(masks: Repository, joints: Repository) -> Iterator[tuple[str, np.ndarray]]:
+    """Yield `action/clip` and the joints in px, shape (T, 15, 2), for each clip of a whole body."""
+    for file, clips in _JHMDB_TABLES.items():
+        # A row has the time, x and y of 15 joints counted from 1, and the number of the action.
+        table = np.loadtxt(io.BytesIO(joints.read(f"JHMDB/{file}")), delimiter=",")[1:]
+        for number, action in enumerate(masks.list_folder("mask-annotations")):
+            remaining = table[table[:, -1] == number, 1:31].reshape(-1, 15, 2) - 1
+            for clip in masks.list_folder(f"mask-annotations/{action}")[clips]:
+                content = masks.read(f"mask-annotations/{action}/{clip}/puppet_mask.mat")
+                is_person = loadmat(io.BytesIO(content))["part_mask"] > 0
+                height, width, n_frames = is_person.shape
+                points, remaining = np.split(remaining, [n_frames])
+                in_image = ((points >= 0) & (points <= [width - 1, height - 1])).all(-1)
+                if in_image.mean() >= _MIN_IN_IMAGE:
+                    x, y = points[in_image].round().astype(int).T
+                    assert is_person[y, x, in_image.nonzero()[0]].mean() > _MIN_ON_MASK, clip
+                    yield f"{action}/{clip}", points
+
+
+def write_jhmdb(videos: Repository, masks: Repository, joints: Repository, folder: Path) -> None:
+    for name, points in tqdm(read_jhmdb_joints(masks, joints), "JHMDB", unit="clip"):
+        (frames := folder / name / "frames").mkdir(parents=True)
+        limbs = points[:N_FRAMES, _JHMDB_LIMBS]
+        np.save(folder / name / "joints.npy", limbs)
+        content = io.BytesIO(videos.read(f"data/{name}.avi"))
+        with av.open(content, metadata_errors="replace") as video:
+            decoded = video.decode(video=0)
+            for t in range(len(limbs)):
+                cv2.imwrite(frames / f"{t:05}.png", next(decoded).to_ndarray(format="bgr24"))
+
+
+def main(clones: str) -> None:
+    sources = open_repositories(Path(clones))
+    # An interrupted run must not leave a folder that looks complete.
+    folder = DATA.with_suffix(".part")
+    shutil.rmtree(folder, ignore_errors=True)
+    write_davis(sources["DAVIS"], folder / "DAVIS")
+    write_mot(sources["TUD"], sources["PETS"], folder / "MOT15")
+    jhmdb = (sources[f"JHMDB {part}"] for part in ("videos", "masks", "joints"))
+    write_jhmdb(*jhmdb, folder / "JHMDB")
+    folder.rename(DATA)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,76 @@
+"""The three tables, in Markdown, from the rows of all clips."""
+
+import pandas as pd
+
+from benchmarks.wild.joints import GUIDED, PCK_THRESHOLDS
+from flowpose.tables.study import mean_with_interval
+from tools.pages import make_table
+
+PAGE = "docs/benchmarks.md"
+
+
+def tabulate_people(rows: pd.DataFrame) -> str:
+    """Percentages and times are means over the clips. Clips and tracks are counted."""
+    heading = [
+        "",
+        "frames with person 1 / anybody on the performer (%)",
+        "clips without the performer",
+        "recall / precision / IDF1 (%)",
+        "unmatched / doubled tracks",
+        "CPU time per frame (s)",
+    ]
+    lines = []
+    for dataset, clips in rows.groupby("dataset"):
+        if dataset == "MOT15":
+            found = ["", "", _join(clips[["recall", "precision", "idf1"]].mean())]
+        else:
+            n_missed = (clips.anybody == 0).sum()
+            found = [_join(clips[["person_1", "anybody"]].mean()), str(n_missed), ""]
+        tracks = _join(clips[["unmatched_tracks", "doubled_tracks"]].sum())
+        seconds = f"{clips.seconds.mean():.2f}"
+        lines.append([f"{dataset} ({len(clips)} clips)", *found, tracks, seconds])
+    return make_table(heading, lines)
+
+
+def tabulate_joints(rows: pd.DataFrame) -> str:
+    """Each source video counts once, because its clips are not independent."""
+    videos = rows.groupby(["method", "source"]).mean(numeric_only=True)
+    heading = [
+        f"{rows['clip'].nunique()} clips of {rows.source.nunique()} videos",
+        f"PCK at {' / '.join(map(str, PCK_THRESHOLDS))} (%)",
+        *("position error (%)", "minus guided", "motion error (%)", "minus guided"),
+    ]
+    lines = []
+    for method in rows.method.unique():
+        scores = videos.loc[method]
+        line = [method, _join(scores.filter(like="pck").mean(), digits=1)]
+        for error in ("position", "motion"):
+            mean, low, high = mean_with_interval(scores[error] - videos.loc[GUIDED][error])
+            difference = "" if method == GUIDED else f"{mean:+.2f} [{low:+.2f}, {high:+.2f}]"
+            line += [f"{scores[error].mean():.2f}", difference]
+        lines.append(line)
+    return make_table(heading, lines)
+
+
+def tabulate_flow(rows: pd.DataFrame) -> str:
+    """The errors are means over the pairs. All clips have the same number of them."""
+    pairs = rows.drop_duplicates(["clip", "pair"])
+    heading = [
+        "inside / halo (px)",
+        f"all {len(pairs)} pairs",
+        f"the {pairs.has_pose.sum()} pairs with a pose",
+        "CPU time per pair (s)",
+    ]
+    lines = []
+    for method, own in rows.groupby("method", sort=False):
+        errors = own[["inside", "halo"]]
+        means = (_join(part.mean(), digits=2) for part in (errors, errors[own.has_pose]))
+        lines.append([method, *means, f"{own.seconds.mean():.2f}"])
+    return make_table(heading, lines)
+
+
+def _join(values: pd.Series, digits: int = 0) -> str:
+    return " / ".join(f"{value:.{digits}f}" for value in values)
+
+
+TABLES = {"people": tabulate_people, "joints": tabulate_joints, "flow": tabulate_flow}
