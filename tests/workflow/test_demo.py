@@ -1,7 +1,5 @@
 """The demo with its real weights, but with one camera, fewer frames and smaller ones."""
 
-import re
-
 import numpy as np
 import pytest
 import yaml
@@ -13,12 +11,10 @@ from flowpose.datasets.joint_labels import read_multiview
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.metrics.flow import end_point_errors
-from flowpose.pose.lifting.joint_regressor import REGRESSOR_FILE
 from flowpose.settings import DEFAULT_DOWNLOADS, FlowSettings
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import read_keypoints, read_pose
-from training import learn_joint_centres
 
 IMPROVED = ["mpjpe_mm", "pa_mpjpe_mm", "accel_mm", "epe_px"]
 
@@ -72,20 +68,6 @@ def test_demo_gets_better(demo):
     with_flow, without = distances_from_flow(demo.folder / "results" / "demo" / "cam04")
     assert with_flow < 0.9 * without
     assert "Nothing to be done" in demo.snakemake(*ONE_THREAD).text
-
-
-@pytest.mark.slow
-def test_the_joint_regressor_is_fitted_to_the_results_of_a_run(demo, tmp_path, monkeypatch, capsys):
-    """One view stands in for both people, so a correct fit must lower its error."""
-    view, file = str(demo.folder / "results/demo/cam04"), tmp_path / "regressor.npz"
-    monkeypatch.setattr("sys.argv", ["learn_joint_centres.py", view, view])
-    monkeypatch.setattr(learn_joint_centres, "REGRESSOR_FILE", file)
-    learn_joint_centres.main()
-    means = capsys.readouterr().out.splitlines()[-1]
-    *_, pa_mpjpe_without, pa_mpjpe_with = map(int, re.findall(r"/ (\d+) /", means))
-    assert pa_mpjpe_with < 0.8 * pa_mpjpe_without
-    with np.load(file) as fitted, np.load(REGRESSOR_FILE) as shipped:
-        assert all(fitted[name].shape == shipped[name].shape for name in shipped)
 
 
 @pytest.mark.slow

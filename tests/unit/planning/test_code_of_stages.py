@@ -93,7 +93,7 @@ def test_another_network_counts_with_its_adapters(model, adapters):
 def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_refinement():
     modules = list_modules("extract_frames", "assemble_estimates", "refine_pose_paper")
     others = ("metrics.", "flow.adaptation.guidance", "tracking.tracker", "pose.refinement.")
-    others += ("world.camera_motion", "pose.lifting.joint_regressor")
+    others += ("world.camera_motion",)
     assert "paper.energy" in modules and not [name for name in modules if name.startswith(others)]
 
 

@@ -13,7 +13,6 @@ from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import HIPS, METRO_14, swap_permutations
-from flowpose.pose.lifting.joint_regressor import regress_joint_centres
 from flowpose.pose.refinement import solver
 from flowpose.pose.refinement.initialisation import compute_height_scale, equalise_bone_lengths
 from flowpose.settings import EnergySettings
@@ -543,24 +542,18 @@ def test_jumps_toward_the_camera_are_not_smoothed_away():
     assert scene.errors(refined)[1] < 0.055
 
 
-def test_the_network_and_the_regressor_can_be_left_out_or_stay_near_a_right_pose(walk, monkeypatch):
-    """Also upside down, which the joint regressor has never seen."""
-    for degrees in (0, 180):
-        joints = make_rotation(degrees, 2)(walk.estimate().joints_3d)
-        assert 0.01 < np.linalg.norm(regress_joint_centres(joints) - joints, axis=-1).mean() < 0.05
+def test_the_lifting_network_can_be_left_out(walk, monkeypatch):
     unlifted = walk.estimate(needs_lifting=True)
-    # The regressed joints must not count as those of another tool.
+    # The equalised joints must not count as those of another tool.
     monkeypatch.setattr(
         "flowpose.stages.refine_pose.remove_keypoint_offsets",
         lambda x, *_: (x, Rotation.identity()),
     )
     monkeypatch.setattr("flowpose.stages.refine_pose.weigh_pose_and_keypoints", lambda *x: x[:2])
     monkeypatch.setattr("flowpose.stages.refine_pose._scale_sigmas", lambda x, *_: x)
-    regressed = walk.refined(
-        walk.estimate(
-            lambda joints: equalise_bone_lengths(regress_joint_centres(joints), np.ones(T, bool))
-        ),
+    equalised = walk.refined(
+        walk.estimate(lambda joints: equalise_bone_lengths(joints, np.ones(T, bool))),
         network=False,
     ).pose
-    assert distance(walk.refined(unlifted, network=False).pose, regressed) < 0.002
-    assert distance(walk.refined(unlifted).pose, regressed) > 0.01
+    assert distance(walk.refined(unlifted, network=False).pose, equalised) < 0.002
+    assert distance(walk.refined(unlifted).pose, equalised) > 0.01

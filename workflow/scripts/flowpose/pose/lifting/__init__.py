@@ -1,1 +1,1 @@
-"""Giving keypoints their depth: the lifting network, joint centres, straight limbs, and feet."""
+"""Giving keypoints their depth: the lifting network, straight limbs, and feet."""

@@ -17,7 +17,6 @@ from flowpose.geometry.camera import (
 )
 from flowpose.geometry.skeletons import HEAD, LIMBS, NECK, SHOULDERS
 from flowpose.geometry.vectors import norm, root_relative
-from flowpose.pose.lifting.joint_regressor import regress_joint_centres
 from flowpose.pose.lifting.network import WEIGHTS_FILE, lift_pose
 from flowpose.pose.refinement.energy import Observations
 from flowpose.types.pose import Pose
@@ -76,8 +75,6 @@ def initialise_pose(
     if traits.in_crop_camera or is_2d_only:
         root = fit_root(joints, fallback=root)
         joints = rotate_from_crop_camera(joints, root).astype(joints.dtype)
-    if traits.needs_lifting and not is_2d_only:
-        joints = regress_joint_centres(joints)
     # In a long gap, the interpolated bones shrink. So only the other frames tell their lengths.
     if traits.needs_lifting:
         joints = equalise_bone_lengths(joints, estimate.estimated)
