@@ -9,8 +9,9 @@ from flowpose.api.arrays import parse_keypoints
 from flowpose.errors import InputError
 from flowpose.formats import read_source
 from flowpose.geometry.skeletons import COCO_17
+from flowpose.pose.models.results import parse_result
 
-WITH_HEATMAPS = ["array", "coco", "dcpose", "mmpose", "npz", "openpose"]
+WITH_HEATMAPS = ["array", "coco", "dcpose", "mmpose", "model", "npz", "openpose"]
 WITH_PROBABILITIES = ["mediapipe", "ultralytics"]
 
 
@@ -21,6 +22,8 @@ def read(name, scores, folder, position=50.0):
     keypoints = np.column_stack([points, padded])
     if name == "array":
         return parse_keypoints([keypoints], COCO_17, 1).confidence[0, : len(scores)]
+    if name == "model":
+        return parse_result(keypoints, {"keypoints": COCO_17}, "m")["keypoints"][: len(scores), 2]
     flat = keypoints.ravel().tolist()
     person = {"keypoints": points.tolist(), "keypoint_scores": padded.tolist()}
     x, y, visible = keypoints.T.tolist()
@@ -47,7 +50,7 @@ def read(name, scores, folder, position=50.0):
 
 @pytest.mark.parametrize("name", WITH_HEATMAPS)
 def test_the_peaks_of_heatmaps_are_clipped(name, tmp_path):
-    np.testing.assert_allclose(read(name, [1.017, 0.4, -0.01], tmp_path), [1, 0.4, 0], atol=1e-6)
+    np.testing.assert_allclose(read(name, [1.3, 0.4, -0.01], tmp_path), [1, 0.4, 0], atol=1e-6)
 
 
 @pytest.mark.parametrize("score", [-0.5, -4, 87, np.inf, -np.inf])
@@ -62,8 +65,8 @@ def test_logits_percentages_and_infinities_are_refused(name, score, tmp_path):
     ("name", "largest", "too_large"),
     [
         *((name, 1, 1.017) for name in WITH_PROBABILITIES),
-        ("array", 1.1, 1.5),
-        ("npz", 1.1, 1.5),
+        ("array", 2, 2.5),
+        ("npz", 2, 2.5),
         ("coco", 2, 2.5),
         ("mmpose", 7.3, 50),
     ],

@@ -34,9 +34,7 @@ FLAT_POSE_REMEDY = (
 _MAX_HIP_OFFSET_M = 0.03
 # The scores that a format may have. All are clipped to confidences from 0 to 1.
 PROBABILITIES = 0.0, 1.0
-# The peak of a heatmap, such as ViTPose's, may be a little outside that range.
-HEATMAP_PEAKS = -0.1, 1.2
-# COCO's flag for a visible joint is 2. Formats that many detectors write get this wider range.
+# A heatmap's peak may be outside that range, as MMPose's are. COCO's flag for a visible joint is 2.
 PEAKS_OR_FLAGS = -0.1, 2.0
 
 
@@ -237,12 +235,12 @@ def make_detections(
         confidence_source: Where the confidence is from, for messages.
 
     Raises:
-        InputError: A confidence is NaN, or outside the range of HEATMAP_PEAKS.
+        InputError: A confidence is NaN, or outside the range of PEAKS_OR_FLAGS.
     """
     detected = is_detected(points)
     scores = np.where(detected, 1.0 if confidence is None else confidence.astype(float), 0)
     check(not np.isnan(scores).any(), confidence_source, "NaN where joints_2d are known", "use 0")
-    scores = clip_confidence(scores, points, HEATMAP_PEAKS, confidence_source)
+    scores = clip_confidence(scores, points, PEAKS_OR_FLAGS, confidence_source)
     frames = np.arange(len(points))
     return Detections(source, frames, skeleton, points.astype(float), scores, n_frames=len(frames))
 
@@ -322,12 +320,7 @@ def clip_confidence(
     is_outside = is_detected(points[..., :2]) & ((scores < limits[0]) | (scores > limits[1]))
     worst = max(scores[is_outside], key=abs, default=0)
     problem = f"expected confidences from 0 to 1, found {worst:g}"
-    check(
-        not is_outside.any(),
-        where,
-        problem,
-        "convert percentages, logits or COCO's flags to that range",
-    )
+    check(not is_outside.any(), where, problem, "convert percentages or logits to that range")
     return scores.clip(0, 1)
 
 

@@ -11,7 +11,7 @@ from flowpose.errors import check
 from flowpose.geometry.skeletons import Skeleton
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.readers.npz import as_float_array
-from flowpose.types.estimates import HEATMAP_PEAKS, clip_confidence, is_detected
+from flowpose.types.estimates import PEAKS_OR_FLAGS, clip_confidence, is_detected
 
 # A pose outside this range has another unit. A single bad frame is still within it.
 _MIN_EXTENT_M, _MAX_EXTENT_M = 0.005, 20
@@ -82,5 +82,5 @@ def _parse_keypoints(values: np.ndarray, n_joints: int, where: str) -> Float[np.
     are_fractions = len(np.unique(seen, axis=0)) > 1 and np.abs(seen).max() < _MAX_FRACTION
     problem = f"all coordinates are below {_MAX_FRACTION}"
     check(not are_fractions, where, problem, "convert them to px of the whole frame")
-    confidence = clip_confidence(scores, points, HEATMAP_PEAKS, where)
+    confidence = clip_confidence(scores, points, PEAKS_OR_FLAGS, where)
     return np.column_stack([points, np.nan_to_num(confidence)])
