@@ -91,7 +91,7 @@ def get_focal_length(video: VideoInfo) -> Float[np.ndarray, "2"]:
     """Get fx and fy in px of a video. They differ if its pixels are not square.
 
     Its `intrinsics` take precedence over its `focal_length`. Without either, the focal length is
-    that of a typical phone.
+    that of a typical phone. Black bars are no part of its picture.
 
     Example:
         >>> get_focal_length(VideoInfo((1920, 1080), 30, 100, focal_length="27 mm")).tolist()
@@ -101,7 +101,8 @@ def get_focal_length(video: VideoInfo) -> Float[np.ndarray, "2"]:
         return np.array(video.intrinsics[:2])
     # As in the frames, the image is stretched until its pixels are square.
     stretch = np.array([max(1.0, video.aspect), max(1.0, 1 / video.aspect)])
-    longer_side = float((np.array(video.size) * stretch).max())
+    picture_size = np.array(video.size) - 2 * np.array(video.bars)
+    longer_side = float((picture_size * stretch).max())
     if video.focal_length is None:
         return _DEFAULT_FOCAL_RATIO * longer_side / stretch
     value, unit = video.focal_length[:-2], video.focal_length[-2:]

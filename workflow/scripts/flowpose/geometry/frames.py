@@ -26,6 +26,7 @@ class VideoInfo:
         filenames: The file names without suffix, if the video is a folder of images.
         focal_length: Such as "1500 px", or "26 mm" as the 35 mm equivalent. None if unknown.
         intrinsics: fx, fy, cx, cy of a calibrated camera in px. They override `focal_length`.
+        bars: The width of the black bar at each side, and the height of that above and below, px.
     """
 
     size: Size
@@ -35,6 +36,7 @@ class VideoInfo:
     filenames: tuple[str, ...] = ()
     focal_length: str | None = None
     intrinsics: tuple[float, ...] | None = None
+    bars: Size = (0, 0)
 
 
 @dataclass(frozen=True)

@@ -94,7 +94,8 @@ def _choose_tracked_frames(
         # The tracks of an earlier run may be of another video, or of another `fps`.
         from flowpose.video.decoding import probe_video
 
-        whole = probe_video(video, fps=settings.fps)
+        probed = probe_video(video, fps=settings.fps)
+        whole = replace(probed, video=replace(probed.video, bars=whole.video.bars))
     name = tracks.source if video is None else video
     return choose_frames(name, whole, sources, settings, only_with_person=True)
 

@@ -41,6 +41,8 @@ def add_header(h5: h5py.File, header: FramesHeader) -> None:
         write_text_attribute(h5, "focal_length", header.video.focal_length)
     if header.video.intrinsics:
         h5.attrs["intrinsics_px"] = header.video.intrinsics
+    if any(header.video.bars):
+        h5.attrs["black_bars_px"] = header.video.bars
     if header.video.filenames:
         names = np.char.encode(header.video.filenames, "utf-8")
         add(h5, "filenames", names, axes="image")
@@ -94,6 +96,7 @@ def _read_video_info(h5: h5py.File) -> VideoInfo:
     """Return the video's properties from a header."""
     filenames = read(h5, "filenames") if "filenames" in h5 else ()
     has_focal_length = "focal_length" in h5.attrs
+    bar_width, bar_height = map(int, h5.attrs.get("black_bars_px", (0, 0)))
     return VideoInfo(
         size=tuple(h5.attrs["video_size_px"].tolist()),
         fps=float(h5.attrs["video_fps"]),
@@ -102,6 +105,7 @@ def _read_video_info(h5: h5py.File) -> VideoInfo:
         filenames=tuple(name.decode() for name in filenames),
         focal_length=read_text_attribute(h5, "focal_length") if has_focal_length else None,
         intrinsics=tuple(map(float, h5.attrs.get("intrinsics_px", ()))) or None,
+        bars=(bar_width, bar_height),
     )
 
 

@@ -24,6 +24,7 @@ from flowpose.tracking.recorder import Recorder, Track, encode_thumbnail
 from flowpose.tracking.selection import select_people
 from flowpose.types.flow import TRACK_STEPS, BackgroundFlow
 from flowpose.types.people import People
+from flowpose.video.black_bars import BlackBarDetector
 from flowpose.video.decoding import open_video
 from flowpose.video.frame_selection import check_crop, check_frame_count, select_indices
 from flowpose.video.image_array import VideoInput
@@ -92,10 +93,10 @@ def track_people(
         with_progress = zip_longest(source.read_images(tracked), progress(tracked))
         images = (image for image, _ in with_progress if image)
         with_people = _track(images, KeyframeTracker(networks, rate, transform, used))
-        tracks, background, thumbnails = _record(with_people, info, transform, used)
+        tracks, background, bars, thumbnails = _record(with_people, info, transform, used)
 
     # Probing may have counted a last frame that cannot be decoded.
-    header = FramesHeader.for_all_frames(source.info, source.times)
+    header = FramesHeader.for_all_frames(bars.describe(source.info), source.times)
     tracked, used = (range(r.start, min(r.stop, len(header.time)), r.step) for r in (tracked, used))
     backward = BackwardTracker(video, fps, networks, header, transform, tracked, used)
     tracks = backward.extend_tracks(tracks)
@@ -138,19 +139,20 @@ def _track(
 
 def _record(
     frames: Iterable[TrackedFrame], video: VideoInfo, transform: CropTransform, used: range
-) -> tuple[dict[int, Track], BackgroundFlow, dict[int, bytes]]:
-    """Collect the tracks, the flow of the background, and a thumbnail of the first frame."""
+) -> tuple[dict[int, Track], BackgroundFlow, BlackBarDetector, dict[int, bytes]]:
+    """Collect the tracks, the background's flow, the black bars, and the first thumbnail."""
     recorder, background = Recorder(video, transform, used), BackgroundTracker(video.size)
-    thumbnails = {}
+    bars, thumbnails = BlackBarDetector(video.size), {}
     for frame, people in frames:
         recorder.add(frame, people)
         if frame.number in used:
+            bars.add(frame.image)
             joints = [transform.to_video(person.main_joints) for person in people.values()]
             update_background(background, frame.pyramid, joints)
         # A video without people has a picture, too.
         if frame.number == used.start:
             thumbnails[frame.number] = encode_thumbnail(frame.image, video)
-    return recorder.finish(), background.result(), thumbnails
+    return recorder.finish(), background.result(), bars, thumbnails
 
 
 def _join_rows(people: list[Identity], tracks: dict[int, Track]) -> dict[str, Any]:

@@ -12,6 +12,7 @@ from flowpose.geometry.frames import FramesHeader, TrackingCrop, frame_rate
 from flowpose.storage import hdf5
 from flowpose.storage.frames_file import add_header, decode_jpeg
 from flowpose.storage.provenance import Provenance
+from flowpose.video.black_bars import BlackBarDetector
 from flowpose.video.decoding import open_video
 from flowpose.video.frame_selection import (
     check_frame_count,
@@ -29,7 +30,7 @@ class FrameExtraction:
     Attributes:
         video: The video, or a folder of images.
         header: The frames and their crop. After an iteration, it has the frames that were really
-            decoded: probing may count a last frame that cannot be.
+            decoded: probing may count a last frame that cannot be. It then has the black bars, too.
         fps: The frame rate of the recording, Hz; see `open_video`.
         jpeg: Compress the frames as JPEG, as the authors' code does (docs/paper.md, B8). Ignored
             for a folder of images.
@@ -54,7 +55,9 @@ class FrameExtraction:
         """Decode, crop and scale the frames. They are RGB, and not compressed yet."""
         indices, transform, n_frames = self.header.frame_range, self.header.crop, 0
         with open_video(self.video, self.threads, self.fps) as source:
+            bars = BlackBarDetector(source.size)
             for _, image in self.progress(source.read_images(indices)):
+                bars.add(image)
                 yield transform.at(n_frames).apply(image)
                 n_frames += 1
 
@@ -63,7 +66,7 @@ class FrameExtraction:
             if isinstance(transform, TrackingCrop):
                 transform = TrackingCrop(transform.boxes[:n_frames], transform.size)
             self.header = FramesHeader(
-                np.array(indices), source.times[indices], source.info, transform
+                np.array(indices), source.times[indices], bars.describe(source.info), transform
             )
 
 
