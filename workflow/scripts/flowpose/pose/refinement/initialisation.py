@@ -16,7 +16,7 @@ from flowpose.geometry.camera import (
     solve_translation,
 )
 from flowpose.geometry.skeletons import HEAD, LIMBS, NECK, SHOULDERS
-from flowpose.geometry.vectors import norm, root_relative
+from flowpose.geometry.vectors import fit_similarity, norm, normalize, root_relative, subtract_mean
 from flowpose.pose.lifting.network import WEIGHTS_FILE, lift_pose
 from flowpose.pose.refinement.energy import Observations
 from flowpose.types.pose import Pose
@@ -26,7 +26,7 @@ from flowpose.types.pose import Pose
 _LEG_AND_TRUNK_PER_HEIGHT = 0.768
 # The weight of the lifting network's correction rises with the error of another tool's pose. The
 # network has errors of its own, which would harm a better pose, and which limit the weight.
-_ERRORS_MM, _CORRECTION_WEIGHTS = (30, 90), (0, 0.6)
+_ERRORS_MM, _CORRECTION_WEIGHTS = (30, 90, 110), (0, 0.36, 0.6)
 # Avoids a division by 0 for bones without length.
 _MIN_BONE_LENGTH_M = 1e-9
 
@@ -91,15 +91,24 @@ def _compute_correction(
 ) -> Joints3D:
     """Compute how the lifting network moves the joints of another tool, m.
 
-    It sees the pose's own projection. The keypoints may define the joints differently.
+    It sees the pose's own projection. The keypoints may define the joints differently. Only
+    the shape changes, because the tool knows the body's orientation and size better.
     """
     to_virtual = look_at_rotation(root + joints.mean(1))
     pixels, confidence = camera.project(joints + root[:, None]), np.ones(joints.shape[:2])
     lifted = lift_pose(pixels, confidence, camera, time, joints @ to_virtual.mT, weights_file)
-    correction = lifted @ to_virtual - joints
+    correction = _align_pose(lifted @ to_virtual, joints) - root_relative(joints)
     # The network would put the neck between the shoulders, where few tools have it.
     correction[:, [NECK, HEAD]] = correction[:, SHOULDERS].mean(1, keepdims=True)
     return np.asarray(correction)
+
+
+def _align_pose(joints: Joints3D, target: Joints3D) -> Joints3D:
+    """Fit a pose to the limbs of another: by a rotation for each frame, and by one scale."""
+    limbs, target_limbs = (subtract_mean(pose[:, :NECK], 1) for pose in (joints, target))
+    rotation = normalize(fit_similarity(limbs, target_limbs))
+    scale = np.linalg.norm(target_limbs) / np.linalg.norm(limbs)
+    return root_relative(scale * joints @ rotation)
 
 
 def compute_height_scale(joints: Joints3D, height: float) -> float:
