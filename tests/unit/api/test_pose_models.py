@@ -1,5 +1,6 @@
 """A user's pose model: what it gets, what it may yield, and how its mistakes are reported."""
 
+import re
 import sys
 from typing import get_args
 
@@ -127,3 +128,28 @@ def test_an_exception_shows_the_users_own_line(code, message, tmp_path, monkeypa
     with pytest.raises(flowpose.InputError, match=f"^mine.py:build{message}"):
         run("mine.py:build")
     assert sys.path == path
+
+
+NOISE = np.random.default_rng(1).normal(0, 1, KEYPOINTS.shape)
+
+
+@pytest.mark.parametrize(
+    ("frames", "poses", "keypoints", "message"),
+    [
+        (FRAMES, POSES, KEYPOINTS + NOISE, None),
+        (FRAMES[[0] * T], POSES[[0] * T], KEYPOINTS[0] + NOISE / 2, None),
+        (FRAMES, POSES[[5] * T], KEYPOINTS, "pose: .* does not move with the keypoints"),
+        (FRAMES, POSES[[0] * T], KEYPOINTS[0] + NOISE / 2, "keypoints: .* never move"),
+        (FRAMES, None, KEYPOINTS + 25 * NOISE, "keypoints: .* jump from frame to frame"),
+    ],
+    ids=["right", "still video", "frozen pose", "both frozen", "random"],
+)
+def test_a_result_that_does_not_follow_the_video_gets_a_warning(
+    frames, poses, keypoints, message, caplog
+):
+    pose = (
+        {"format": "none"} if poses is None else {"model": lambda _: poses, "skeleton": "metro14"}
+    )
+    estimator = {"pose": pose, "keypoints": {"model": lambda _: keypoints, "skeleton": "metro14"}}
+    flowpose.estimate_pose(frames, fps=25, focal_length=f"{FOCAL_PX} px", estimator=estimator)
+    assert re.search(message, caplog.text) if message else not caplog.text

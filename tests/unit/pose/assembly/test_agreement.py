@@ -8,11 +8,12 @@ from scipy.spatial.transform import Rotation
 from textured_man import FOCAL_PX, JOINTS, N_FRAMES, draw_frames, project
 from video_files import write_video
 
-from flowpose import estimate_pose, refine_pose
+from flowpose import Clip, estimate_pose, refine_pose
 from flowpose.errors import InputError
 from flowpose.geometry.camera import look_at_rotation
 from flowpose.geometry.skeletons import COCO_17, HIPS, HUMAN36M_17, METRO_14
 from flowpose.geometry.vectors import norm, root_relative
+from tools import ROOT
 
 
 @pytest.fixture(scope="module")
@@ -75,8 +76,24 @@ def test_2d_joints_in_the_order_of_coco_are_refused(estimate):
     """The names and the 3D joints have the order of Human3.6M."""
     in_coco = [METRO_14.index.get(name, -1) for name in COCO_17.joints]
     order = [in_coco[HUMAN36M_17.index[name]] for name in METRO_14.joints]
-    with pytest.raises(InputError, match=r"pose\.npz: joints_3d: "):
+    with pytest.raises(InputError, match=r"pose\.npz: joints_3d: .*the same order"):
         estimate(JOINTS, project(JOINTS)[:, order])
+
+
+@pytest.mark.parametrize("fault", ["other view", "legs", "axes"])
+def test_mediapipes_skeleton_is_checked_like_any_other(fault, caplog):
+    demo = np.load(ROOT / "resources/demo/mediapipe.npz")
+    joints, keypoints = demo["world_m"][:, ::30], demo["image_px"][0, ::30] / 8
+    frames = np.zeros((len(keypoints), 240, 135, 3), np.uint8)
+    Clip.from_arrays(frames, 2, joints[0], keypoints, skeleton="mediapipe33")
+    assert not caplog.text
+    wrong = {
+        "other view": joints[2],
+        "legs": joints[0][:, [*range(25), 26, 25, 28, 27, 30, 29, 32, 31]],
+        "axes": joints[0] @ Rotation.from_euler("x", 1).as_matrix(),
+    }
+    with pytest.raises(InputError, match=r"same person|exchanged"):
+        Clip.from_arrays(frames, 2, wrong[fault], keypoints, skeleton="mediapipe33")
 
 
 def test_exchanged_legs_are_named(estimate):

@@ -7,16 +7,24 @@ diagonal of the box around their joints in the image.
 
 import logging
 from itertools import compress
+from typing import NamedTuple
 
 import numpy as np
+from jaxtyping import Bool, Float
 from numpy.lib.stride_tricks import sliding_window_view
 
 from flowpose.arrays import Joints2D, Joints3D, Values, Weights
-from flowpose.errors import check
+from flowpose.errors import DOES_NOT_FIT, check
 from flowpose.geometry.camera import PinholeCamera, solve_translation
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import METRO_14, swap_permutations
-from flowpose.geometry.vectors import is_finite, mask_points, measure_person_size, norm
+from flowpose.geometry.vectors import (
+    is_finite,
+    mask_points,
+    measure_person_size,
+    norm,
+    subtract_mean,
+)
 from flowpose.pose.assembly.plausibility import measure_limb_length
 from flowpose.types.flow import JointFlow
 from flowpose.types.pose import Keypoints
@@ -39,6 +47,12 @@ _HEIGHT_PER_LIMB = 5
 _SWAPS = {"legs": [True, True, False], "arms": [False, False, True], "sides": [True, True, True]}
 # If a swap lowers the distance to the first fraction, the order is doubtful. At the second, wrong.
 _DOUBTFUL_SWAP_RATIO, _MIN_SWAP_RATIO = 0.7, 0.3
+# A posture counts if its keypoints are this far from their mean posture, in sizes of the person,
+_MIN_POSTURE_CHANGE = 0.03
+# and if this fraction of the frames has such postures. Fewer may be errors of the detector.
+_MIN_CHANGED_FRACTION = 0.2
+# A right pose misses up to 0.4 of that change in 100 real clips, and a frozen one at least 0.7.
+_MAX_MISSED_FRACTION = 0.65
 
 # --- Keypoints and images ---
 # Motions are measured over this time, so that they are larger than the keypoints' noise.
@@ -57,6 +71,12 @@ _MAX_CONTRADICTED_FRACTION = 0.12
 _OPPOSITE_FRACTION, _STILL_FRACTION = -0.25, 0.03
 # Fewer motions show nothing.
 _MIN_MOTIONS = 60
+# Keypoints are frozen if each has a smaller standard deviation, in sizes of the person,
+_MAX_FROZEN_SPREAD = 0.015
+# although the flow would have carried this many of them farther than _MIN_MOTION.
+_MIN_CARRIED_JOINTS = 2
+# Right keypoints are usually 0.05 sizes or less from where the flow leads. Random ones exceed this.
+_MAX_JUMP = 0.2
 
 _log = logging.getLogger(__name__)
 
@@ -113,10 +133,38 @@ def check_pose_fits_keypoints(
         _log.warning(message, where, ", ".join(compress(METRO_14.joints, is_far)))
 
 
+def check_pose_moves_with_keypoints(pose_2d: Joints2D, keypoints: Keypoints, where: str) -> None:
+    """Warn if the posture of the keypoints changes, but a pose does not change in the same way.
+
+    Args:
+        pose_2d: The projected pose, px of the frames, shape (T, 14, 2); NaN in frames without one.
+        where: Its file or model, for the message.
+    """
+    is_known = (keypoints.confidence >= _MIN_CONFIDENCE) & is_finite(pose_2d)
+    frames = is_known.any(1)
+    size = measure_person_size(pose_2d[frames])[:, None, None]
+
+    def measure_change(points: Joints2D) -> Values:
+        centred = subtract_mean(mask_points(points, is_known)[frames], 1) / size
+        return np.asarray(np.nanmean(norm(subtract_mean(centred, 0)), axis=1))
+
+    change = measure_change(keypoints.joints_2d)
+    is_changed = change > _MIN_POSTURE_CHANGE
+    if is_changed.sum() <= _MIN_CHANGED_FRACTION * len(pose_2d):
+        return
+    missed = measure_change(keypoints.joints_2d - pose_2d)
+    if np.median(missed[is_changed] / change[is_changed]) > _MAX_MISSED_FRACTION:
+        message = (
+            "%s: the pose %s: it does not move with the keypoints (is it frozen, of other frames, "
+            "or of another person?)"
+        )
+        _log.warning(message, where, DOES_NOT_FIT)
+
+
 def check_keypoints(
     keypoints: Keypoints, flow: JointFlow, header: FramesHeader, where: str
 ) -> None:
-    """Warn if keypoints move, but the pixels under them do not follow.
+    """Warn if keypoints do not move with the pixels under them.
 
     This is never certain, because the flow may fail on a person without any texture.
 
@@ -124,7 +172,12 @@ def check_keypoints(
         flow: The flow at the keypoints.
         where: Their file, for the message.
     """
-    followed, restlessness = _measure_following(keypoints, flow, header)
+    tracks = _scale_tracks(keypoints, flow, header)
+    if problem := _describe_frozen_or_random(tracks):
+        message = "%s: this %s: the keypoints %s (is each result computed from its own frame?)"
+        _log.warning(message, where, DOES_NOT_FIT, problem)
+        return
+    followed, restlessness = _measure_following(tracks, header.fps)
     if len(followed) < _MIN_MOTIONS:
         return
     is_contradicted = (followed < _OPPOSITE_FRACTION) | (restlessness < _STILL_FRACTION)
@@ -170,31 +223,59 @@ def _summarise(distances: Weights) -> float:
     return float(np.median(np.nanmean(known, axis=1))) if len(known) else 0.0
 
 
-def _measure_following(
-    keypoints: Keypoints, flow: JointFlow, header: FramesHeader
-) -> tuple[Values, Values]:
-    """Compare each motion of a keypoint with the flow under it, in the order of time.
+class _Tracks(NamedTuple):
+    """Keypoints in the video, in sizes of the person, and where the flow leads from them."""
 
-    Returns:
-        How far the pixels move along with it, and how far in any direction. Both are fractions of
-        the keypoint's way.
-    """
+    points: Joints2D
+    ends: Float[np.ndarray, "pairs 14 2"]
+    is_reliable: Bool[np.ndarray, "pairs 14"]
+
+
+def _scale_tracks(keypoints: Keypoints, flow: JointFlow, header: FramesHeader) -> _Tracks:
     detected = header.crop.to_video(keypoints.detected_joints())
     size = np.median(measure_person_size(detected[np.isfinite(detected).any((1, 2))]))
     points = mask_points(detected, keypoints.confidence >= _MIN_CONFIDENCE)
     # The crop may move, and each track ends in the next frame.
     ends = header.crop.to_video(np.roll(flow.tracks[0], 1, axis=0))[1:]
     is_reliable = flow.fb_error < _MAX_FB_ERROR * size * header.scales[:-1, :1]
+    # A single keypoint has no size.
+    return _Tracks(points / (size or np.nan), ends / (size or np.nan), is_reliable)
+
+
+def _describe_frozen_or_random(tracks: _Tracks) -> str:
+    """Say how keypoints ignore the images altogether. The text is empty if they do not."""
+    points, ends, is_reliable = tracks
+    jumps = norm(ends - points[1:])
+    jumps = jumps[is_reliable & np.isfinite(jumps)]
+    if len(jumps) < _MIN_MOTIONS:
+        return ""
+    if np.median(jumps) > _MAX_JUMP:
+        return "jump from frame to frame, but the pixels under them do not"
+    spread = norm(np.nanstd(points[:, is_finite(points).any(0)], axis=0))
+    carried = norm(np.nancumsum(mask_points(ends - points[:-1], is_reliable), axis=0)).max(0)
+    if spread.max() < _MAX_FROZEN_SPREAD and (carried > _MIN_MOTION).sum() >= _MIN_CARRIED_JOINTS:
+        return "never move, but the pixels under them do"
+    return ""
+
+
+def _measure_following(tracks: _Tracks, fps: float) -> tuple[Values, Values]:
+    """Compare each motion of a keypoint with the flow under it, in the order of time.
+
+    Returns:
+        How far the pixels move along with it, and how far in any direction. Both are fractions of
+        the keypoint's way.
+    """
+    points, ends, is_reliable = tracks
     steps = np.array([ends - points[:-1], np.diff(points, axis=0)])
     lengths = norm(steps)
     steps = np.where((is_reliable & is_finite(steps).all(0))[..., None], steps, 0)
 
-    n = min(max(1, round(_MOTION_S * header.fps)), len(ends))
+    n = min(max(1, round(_MOTION_S * fps)), len(ends))
     windows = sliding_window_view(steps, n, axis=1)
     followed, motion = windows.sum(-1)
     # A detector that is unsure jumps from one place to another. Real motion takes several frames.
     is_steady = np.linalg.norm(windows[1], axis=-2).max(-1) < norm(motion) * _MAX_STEP_RATIO / n
-    moves = is_steady & (norm(motion) > _MIN_MOTION * size)
+    moves = is_steady & (norm(motion) > _MIN_MOTION)
     flow_way, keypoint_way = sliding_window_view(lengths, n, axis=1).sum(-1)[:, moves]
     followed, motion = followed[moves], motion[moves]
     return np.vecdot(followed, motion) / np.vecdot(motion, motion), flow_way / keypoint_way

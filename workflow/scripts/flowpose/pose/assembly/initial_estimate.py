@@ -22,7 +22,11 @@ from flowpose.geometry.skeletons import (
     METRO_AND_NOSE,
 )
 from flowpose.geometry.vectors import is_finite, mask_points
-from flowpose.pose.assembly.agreement import check_pose_fits_keypoints, check_same_person
+from flowpose.pose.assembly.agreement import (
+    check_pose_fits_keypoints,
+    check_pose_moves_with_keypoints,
+    check_same_person,
+)
 from flowpose.pose.assembly.checks import check_in_frames
 from flowpose.pose.assembly.numbering import check_length, warn_of_unclear_numbering
 from flowpose.pose.assembly.placement import (
@@ -141,6 +145,9 @@ def _assemble_from_3d(
     is_bad = find_bad_frames(estimated_2d, header, joints, np.where(failed, np.nan, pose.px_per_m))
     if joints.is_external or detections.is_external:
         check_same_person(keypoints, own_2d, detections.source)
+    if joints.is_external:
+        projected = mask_points(pose.joints_2d, ~(missing | is_bad)[:, None])
+        check_pose_moves_with_keypoints(projected, keypoints, joints.source)
     # Our own tracks have keypoints wherever they have a pose.
     if joints.needs_lifting and detections.is_external:
         keypoints = _fill_empty_frames(keypoints, estimated_2d)
@@ -177,8 +184,7 @@ def _place_pose(
         where=sources,
         strict=joints.is_external,
     )
-    # MediaPipe's pose always comes with its own keypoints, and often fits them badly.
-    if is_checked and not joints.needs_lifting:
+    if is_checked:
         estimated = mask_points(joints_3d, ~missing[:, None])
         if joints.axes == "crop":
             estimated = rotate_from_crop_camera(estimated, translation)
@@ -205,10 +211,6 @@ def _apply_axes(
     camera: PinholeCamera,
 ) -> Joints3D:
     """Turn a pose in the axes of the world into the camera's. Check any other axes."""
-    # MediaPipe's axes are known.
-    if joints.needs_lifting:
-        check_shape(joints_3d, pixels, header, joints.source)
-        return joints_3d
     stated = joints_3d
     if joints.axes == "crop":
         stated = turn_from_crop_camera(joints_3d, pixels, camera, header.time)

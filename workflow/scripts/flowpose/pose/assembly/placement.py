@@ -71,8 +71,9 @@ def check_stated_axes(angle_deg: float, axes: PoseAxes, where: str) -> None:
     """
     problem = f"the pose {DOES_NOT_FIT}: with axes: {axes}, it is off by {angle_deg:.0f} degrees"
     remedy = (
-        "if it has the axes of the room, such as y along gravity, set axes: world. Otherwise, "
-        "check focal_length"
+        "do the 3D and the 2D joints have the same order, the same frames and the same person? "
+        "If the pose has the axes of the room, such as y along gravity, set axes: world. "
+        "Otherwise, check focal_length"
     )
     check(angle_deg < _MAX_ROTATION_DEG, where, problem, remedy)
     if angle_deg > _DOUBTFUL_ROTATION_DEG:
