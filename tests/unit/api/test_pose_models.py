@@ -130,6 +130,8 @@ def test_an_exception_shows_the_users_own_line(code, message, tmp_path, monkeypa
     assert sys.path == path
 
 
+# Hips that jump are found by another check.
+IS_LIMB = ~np.isin(range(14), METRO_14.sides("hip"))[:, None]
 NOISE = np.random.default_rng(1).normal(0, 1, KEYPOINTS.shape)
 
 
@@ -138,9 +140,14 @@ NOISE = np.random.default_rng(1).normal(0, 1, KEYPOINTS.shape)
     [
         (FRAMES, POSES, KEYPOINTS + NOISE, None),
         (FRAMES[[0] * T], POSES[[0] * T], KEYPOINTS[0] + NOISE / 2, None),
-        (FRAMES, POSES[[5] * T], KEYPOINTS, "pose: .* does not move with the keypoints"),
+        (
+            draw_frames()[:36:3],
+            POSES[[5] * T],
+            project(JOINTS[:36:3]),
+            "pose: .* does not move with the keypoints",
+        ),
         (FRAMES, POSES[[0] * T], KEYPOINTS[0] + NOISE / 2, "keypoints: .* never move"),
-        (FRAMES, None, KEYPOINTS + 25 * NOISE, "keypoints: .* jump from frame to frame"),
+        (FRAMES, None, KEYPOINTS + 30 * NOISE * IS_LIMB, "keypoints: .* jump from frame to frame"),
     ],
     ids=["right", "still video", "frozen pose", "both frozen", "random"],
 )

@@ -42,6 +42,10 @@ def test_bars_are_found_despite_compression_a_title_and_a_black_start(bars, leve
     assert find_bars(*images) == pytest.approx(bars, abs=2)
 
 
+def test_a_mask_that_hides_the_rest_of_a_laboratory_is_no_bar():
+    assert find_bars(np.pad(PICTURE, ((20, 90), (300, 300), (0, 0)))) == (0, 0)
+
+
 def test_darkness_is_no_bar():
     y, x = np.indices(PICTURE.shape[:2])[..., None]
     spotlight, person, curtain = np.hypot(x - 200, 3 * (y - 120)) < 150, abs(x - 200) < 35, x > 90

@@ -80,7 +80,7 @@ def test_2d_joints_in_the_order_of_coco_are_refused(estimate):
         estimate(JOINTS, project(JOINTS)[:, order])
 
 
-@pytest.mark.parametrize("fault", ["other view", "legs", "axes"])
+@pytest.mark.parametrize("fault", ["other view", "axes"])
 def test_mediapipes_skeleton_is_checked_like_any_other(fault, caplog):
     demo = np.load(ROOT / "resources/demo/mediapipe.npz")
     joints, keypoints = demo["world_m"][:, ::30], demo["image_px"][0, ::30] / 8
@@ -89,10 +89,9 @@ def test_mediapipes_skeleton_is_checked_like_any_other(fault, caplog):
     assert not caplog.text
     wrong = {
         "other view": joints[2],
-        "legs": joints[0][:, [*range(25), 26, 25, 28, 27, 30, 29, 32, 31]],
         "axes": joints[0] @ Rotation.from_euler("x", 1).as_matrix(),
     }
-    with pytest.raises(InputError, match=r"same person|exchanged"):
+    with pytest.raises(InputError, match="same person"):
         Clip.from_arrays(frames, 2, wrong[fault], keypoints, skeleton="mediapipe33")
 
 

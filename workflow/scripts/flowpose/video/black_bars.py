@@ -42,9 +42,17 @@ class BlackBarDetector:
 
     def describe(self, video: VideoInfo) -> VideoInfo:
         """Copy a video's properties, with the `bars` of the images so far."""
-        sums = self._lit_in_columns, self._lit_in_rows
-        width, height = (_measure_bar(lit / max(self._n_images, 1)) for lit in sums)
-        return replace(video, bars=(width, height))
+        n_images = max(self._n_images, 1)
+        columns, rows = self._lit_in_columns / n_images, self._lit_in_rows / n_images
+        width, height = _measure_bar(columns), _measure_bar(rows)
+        # Black around a region that is not centred is a mask, which hides a part of the picture.
+        is_centred = _is_centred(columns, width) and _is_centred(rows, height)
+        return replace(video, bars=(width, height) if is_centred else (0, 0))
+
+
+def _is_centred(lit: Float[np.ndarray, "n"], bar: int) -> bool:
+    """Tell whether the picture begins just behind a bar of this width (px) at both sides."""
+    return not bar or bool(min(lit[bar + _EDGE_PX], lit[-1 - bar - _EDGE_PX]) > _MAX_LIT_IN_BAR)
 
 
 def _measure_bar(lit: Float[np.ndarray, "n"]) -> int:

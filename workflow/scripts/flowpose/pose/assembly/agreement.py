@@ -174,7 +174,7 @@ def check_keypoints(
     """
     tracks = _scale_tracks(keypoints, flow, header)
     if problem := _describe_frozen_or_random(tracks):
-        message = "%s: this %s: the keypoints %s (is each result computed from its own frame?)"
+        message = "%s: the result %s: the keypoints %s (is each computed from its own frame?)"
         _log.warning(message, where, DOES_NOT_FIT, problem)
         return
     followed, restlessness = _measure_following(tracks, header.fps)

@@ -126,7 +126,7 @@ def fit_root_translation(
     if failed.any():
         problem += f" in {failed.sum()} frames, first in frame {header.index[failed][0]}"
     is_usable = solved.sum() > (failed.sum() if strict else 0)
-    check(is_usable, where, problem, "are they of the same person?")
+    check(is_usable, where, problem, "are they of the same person, with the same order of joints?")
     if not solved.all():
         message = "%s: the position is interpolated, as none fits the keypoints, in frames: %s"
         _log.warning(message, where, format_frames(header.index, ~solved))
