@@ -2,25 +2,32 @@
 
 # One worker per core, at most 4. Each runs whole test files, in the order that tests/conftest.py sets.
 PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
+QUICK := -m "not slow and not sweep"
 # For programs that start one process per core, or that measure times.
 ONE_THREAD := OMP_NUM_THREADS=1 $(BIN)/python
 # The last file that the renderer writes.
 RENDERED := data/scenes/whirl/joints.npz
 
-.PHONY: test test-shapes test-slow test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
+.PHONY: test test-shapes test-slow test-release test-sweeps test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench scenes fusion-pairs train-fusion results-fusion docs animation lock
 .PHONY: results-wild results-outline results-demo results-paper results-clips results-h36m results-good-poses results-actions results-sintel results-scenes results-large-scenes results-long-scenes results-limbs
 
 test: .venv/dev
-	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
+	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
 
 # The same tests, while every call of the library checks its types and the shapes of its arrays.
 test-shapes: .venv/dev
-	FLOWPOSE_SHAPES=1 $(BIN)/python -m pytest $(PARALLEL) -m "not slow"
+	FLOWPOSE_SHAPES=1 $(BIN)/python -m pytest $(PARALLEL) $(QUICK)
 
 # Most runs of the workflow, the large RAFT, ptlflow, random kills, and a training of our network.
 test-slow: .venv/dev .venv/ptlflow .venv/trackeval
-	FLOWPOSE_SHAPES=1 $(BIN)/python -m pytest $(PARALLEL) -m "slow and not histories"
+	$(BIN)/python -m pytest $(PARALLEL) -m "slow and not sweep and not histories"
+
+# The sweeps over networks, versions and random inputs. They take hours, so CI leaves them out.
+test-release: test-sweeps test-histories test-architectures test-pythons golden
+
+test-sweeps: .venv/dev .venv/ptlflow
+	$(BIN)/python -m pytest $(PARALLEL) -m sweep
 
 # Random histories of changes and failures. Each must end with the table of a clean run.
 HISTORIES ?= 200
@@ -50,7 +57,7 @@ test-conda: .venv/dev
 
 # The tests of the library alone, without runs of the workflow.
 unit: .venv/dev
-	$(BIN)/python -m pytest $(PARALLEL) -m "not slow" tests/unit
+	$(BIN)/python -m pytest $(PARALLEL) $(QUICK) tests/unit
 
 lint: lint-python lint-workflow site
 

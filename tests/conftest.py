@@ -6,6 +6,7 @@ from pathlib import Path
 
 # Jobs have the same setting. With more threads than cores, threads would wait for each other.
 os.environ["OPENBLAS_NUM_THREADS"] = os.environ["OMP_NUM_THREADS"] = "1"
+os.environ["OPENCV_FOR_THREADS_NUM"] = "1"
 # Waiting threads should not keep a core busy.
 os.environ["OMP_WAIT_POLICY"] = "PASSIVE"
 # Otherwise, each of a thousand jobs would compile the library again.
@@ -27,6 +28,9 @@ from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS
 from flowpose.storage.download import fetch
 from flowpose.storage.manifest import unpack_download, write_manifest
 from flowpose.storage.provenance import Provenance
+from jobs import keep_freed_memory
+
+keep_freed_memory()
 
 pytest_plugins = ["toy_fixtures", "history"]
 

@@ -18,7 +18,7 @@ import threading
 import time
 import traceback
 from collections.abc import Callable, Sequence
-from functools import partialmethod
+from functools import partial, partialmethod
 from pathlib import Path
 
 _TESTS = Path(__file__).parents[1]
@@ -26,7 +26,7 @@ LONGEST_S = 1800
 FORKS = multiprocessing.get_context("forkserver")
 _PRELOADED = """
 snakemake.cli snakemake.report.html_reporter snakemake.script snakemake_executor_plugin_slurm
-smart_open av cv2 filelock h5py jaxtyping
+nbformat smart_open yte av cv2 filelock h5py jaxtyping
 matplotlib.backends.backend_agg matplotlib.backends.backend_pdf matplotlib.figure pandas pooch
 pydantic.main pydantic.types scipy.interpolate scipy.io scipy.ndimage scipy.optimize scipy.signal
 scipy.sparse scipy.spatial scipy.stats tabulate torch._dynamo torchvision tqdm yaml
@@ -37,11 +37,12 @@ _FORK_LOCK = threading.Lock()
 
 
 def run_snakemake(
-    arguments: Sequence[str], folder: Path, fork_jobs: bool = True
+    arguments: Sequence[str], folder: Path, fork_jobs: bool = True, render: bool = False
 ) -> tuple[int, str]:
     """Run `python -m snakemake` in a folder. Returns its exit status and output, errors last.
 
-    Without `fork_jobs`, each job starts a Python of its own, as it does for users.
+    Without `fork_jobs`, each job starts a Python of its own, as it does for users. Forked jobs
+    build their figures, but write empty files unless they should `render` them, which is slow.
     """
     # On macOS, a fork after the import of PyTorch or OpenCV may crash.
     if sys.platform == "darwin":
@@ -50,7 +51,8 @@ def run_snakemake(
         return done.returncode, done.stdout + done.stderr
     with tempfile.TemporaryDirectory() as scratch:
         printed = [Path(scratch, name) for name in ("stdout", "stderr")]
-        execute = execute_in_fork if fork_jobs else None
+        execute = execute_in_fork if render else partial(execute_in_fork, prepare=_skip_rendering)
+        execute = execute if fork_jobs else None
         given = (arguments, folder, printed, dict(os.environ), execute)
         process = FORKS.Process(target=become_snakemake, args=given)
         process.start()
@@ -60,6 +62,10 @@ def run_snakemake(
             process.join()
         assert process.exitcode is not None
         return process.exitcode, "".join(path.read_text() for path in printed)
+
+
+def _skip_rendering() -> None:
+    sys.modules["matplotlib.figure"].Figure.savefig = lambda _, path, **__: Path(path).touch()
 
 
 def become_snakemake(
@@ -86,9 +92,12 @@ def become_snakemake(
     ]
     sys.argv[:] = ["snakemake", *arguments]
 
+    import configargparse
     from snakemake.cli import main
     from snakemake.script import PythonScript
 
+    # Its own version looks for subcommands, once for each option.
+    configargparse.already_on_command_line = _has_option
     if execute:
         PythonScript.execute_script = partialmethod(_execute_script, execute)
     # A fork does not call these functions at its exit, as Python does.
@@ -101,6 +110,10 @@ def become_snakemake(
             if isinstance(thread, threading.Timer):
                 thread.cancel()
         atexit._run_exitfuncs()
+
+
+def _has_option(arguments, names, *_, **__) -> bool:
+    return any(argument.partition("=")[0] in names for argument in arguments)
 
 
 def _execute_script(script, execute: Callable, path: str, edit: bool = False) -> None:

@@ -56,12 +56,9 @@ def _cache_by_content(module: str, name: str) -> None:
 
 def _prepare_planning(scripts: Path) -> None:
     """Do once what would take half of each start of Snakemake."""
-    for name in ("nbformat", "yte", "planning.stage_settings"):
-        import_module(name)
+    import_module("planning.stage_settings")
     import_module("snakemake.cli").get_argument_parser()
     import_module("planning.configuration").Config.model_rebuild()
-    # Its own version looks for subcommands, once for each option.
-    import_module("configargparse").already_on_command_line = _has_option
     # Its timers only serve a limit of 100 jobs per second, and pile up on a busy machine.
     scheduler = import_module("snakemake.scheduling.job_scheduler").JobScheduler
     scheduler._schedule_reevalutation = lambda *_: None
@@ -69,10 +66,6 @@ def _prepare_planning(scripts: Path) -> None:
         for script in scripts.glob(f"{rules.stem}/*.py"):
             import_module("planning.code_digest").digest_code(f"{rules.stem}/{script.name}")
     forget_code()
-
-
-def _has_option(arguments, names, *_, **__) -> bool:
-    return any(argument.partition("=")[0] in names for argument in arguments)
 
 
 def _hash(*values) -> int:

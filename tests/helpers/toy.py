@@ -1,11 +1,12 @@
 """A small project for tests of the workflow. It runs in seconds and without downloads."""
 
+import compileall
 import json
 import re
 import shutil
 from collections import Counter
 from dataclasses import dataclass
-from functools import reduce
+from functools import cache, reduce
 from pathlib import Path
 
 import cv2
@@ -109,14 +110,13 @@ class Project:
         reduce(lambda parent, name: parent.setdefault(name, {}), sections, config)[last] = value
         self.write_config(config)
 
-    def snakemake(
-        self, *arguments: str, target: str | list[str] = TABLE, fork_jobs: bool = True
-    ) -> Run:
+    def snakemake(self, *arguments: str, target: str | list[str] = TABLE, **options: bool) -> Run:
+        """Run the workflow. The options are those of `run_snakemake`."""
         targets = [target] if isinstance(target, str) else target
         files = [self.configfile] if isinstance(self.configfile, str) else self.configfile
         toy = ["--configfile", *files, *ONE_THREAD] if files else []
         arguments = ["--cores", "2", *toy, *arguments, "--", *targets]
-        code, text = run_snakemake(arguments, self.folder, fork_jobs)
+        code, text = run_snakemake(arguments, self.folder, **options)
         return Run(code == 0, text)
 
     def planned(self, *arguments: str, target: str | list[str] = TABLE) -> dict[str, int]:
@@ -139,16 +139,26 @@ class Project:
         self.set("sequences", {name: self.config["sequences"][name] for name in names})
 
     def copy(self, folder: Path) -> "Project":
-        shutil.copytree(self.folder, folder)
+        shutil.copytree(self.folder, folder, symlinks=True)
         return Project(folder)
 
 
 def copy_sources(folder: Path) -> None:
     """Copy the workflow with its configs and resources, but without downloads and results."""
-    ignored = shutil.ignore_patterns("__pycache__", "downloads")
+    _compile_sources()
+    ignored = shutil.ignore_patterns("downloads", "*jaxtyping*.pyc", "*.pyc.*", "*.json")
     for name in ("config", "envs", "profiles", "resources", "workflow"):
         shutil.copytree(ROOT / name, folder / name, ignore=ignored, symlinks=True)
     shutil.copy(ROOT / "Snakefile", folder)
+    # This folder caches the digests of code by its content, so all projects can share it.
+    shutil.rmtree(digests := folder / "workflow/scripts/__pycache__")
+    digests.symlink_to(ROOT / "workflow/scripts/__pycache__")
+
+
+@cache
+def _compile_sources() -> None:
+    """Otherwise each project would compile the library again."""
+    compileall.compile_dir(ROOT / "workflow/scripts", quiet=1)
 
 
 def new_project(folder: Path, config: dict) -> Project:

@@ -21,7 +21,9 @@ def finished(tmp_path_factory, shared_folder) -> Project:
         if not project.folder.exists():
             new = new_project(tmp_path_factory.mktemp("finished") / "project", CONFIG)
             write_inputs(new.folder / "inputs")
-            run = new.snakemake("--report", "report.zip", "--report-after-run", target="all")
+            run = new.snakemake(
+                "--report", "report.zip", "--report-after-run", target="all", render=True
+            )
             assert run.ok, run.text
             new.folder.rename(project.folder)
     return project

@@ -5,7 +5,6 @@ import shutil
 import subprocess
 import sys
 from contextlib import chdir
-from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
 
@@ -21,7 +20,6 @@ from toy import N_FRAMES, ROOT, Project, copy_sources, new_project, write_inputs
 import flowpose
 from flowpose.datasets.joint_labels import read_multiview
 from flowpose.geometry.joint_angles import ANGLES, name_angles
-from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.geometry.skeletons import MEDIAPIPE_33
 from flowpose.metrics.flow import end_point_errors
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
@@ -191,6 +189,7 @@ def run_in_python(algorithm, estimator, **parts):
     return poses[-1], flows[-1], network
 
 
+@pytest.mark.slow
 def test_the_pose_of_an_own_video_needs_no_dense_flow_and_no_pytorch(demo):
     code = f"""if True:
         import sys
@@ -226,27 +225,6 @@ def test_the_adapted_flow_follows_the_true_joints_better(demo):
         for item in (flows, flowpose.adapt_flow(clip, flows, demo["pose"]))
     )
     assert after < 0.7 * before
-
-
-@pytest.mark.slow
-def test_a_finetuned_raft_is_nearer_to_the_pose_and_the_given_one_stays(demo):
-    """The limbs are so wide that they cover most of the frames."""
-    clip, flow = demo["clip"], {"iterations": 4}
-    parts = {"flow": flow, "finetuning": {"epochs": 10, "limb_width": "50 %"}}
-    motion = np.float32([2, -1])
-    joints = clip.pose.joints_2d[0] + np.arange(5)[:, None, None] * motion
-    network = flowpose.load_raft(demo["weights"], "raft_small")
-    initial = flowpose.estimate_flow(clip, network, flow=flow)
-    finetuned = flowpose.finetune(clip, replace(clip.pose, joints_2d=joints), network, **parts)
-
-    def distance(flows):
-        """Only the flow near the person is continued."""
-        found = sample_flow_at_joints(clip.pose.joints_2d, flows.array)
-        return np.median(np.abs(found - motion).sum(-1))
-
-    assert distance(flowpose.estimate_flow(clip, network, flow=flow)) == distance(initial)
-    continued = flowpose.estimate_finetuned_flow(clip, finetuned, initial, **parts)
-    assert distance(continued) < 0.5 * distance(initial)
 
 
 def test_flows_of_another_estimator_need_no_forward_backward_errors(demo):

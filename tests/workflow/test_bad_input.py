@@ -133,6 +133,7 @@ def test_all_errors_of_the_config_are_reported_at_once(project):
     assert "sequences.right.video: this key must be set" in run.text
 
 
+@pytest.mark.slow
 def test_sequences_whose_files_are_missing_are_left_out_by_a_key(project):
     right = project.config["sequences"]["right"]
     project.set("sequences.no video", right | {"video": "inputs/no.avi"})

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 import yaml
 from plans import read_dataset
-from toy import PAPER, ROOT, TABLE, Project, copy_sources, new_project
+from toy import PAPER, ROOT, Project, copy_sources, new_project
 
 from flowpose.datasets.h36m_names import ACTIVITIES
 from planning.cost import describe_disk, estimate_flow_bytes
@@ -102,19 +102,6 @@ def test_check_names_each_download_that_fails_and_where_to_put_it(project):
         assert f"save it as resources/downloads/{name}/fetched/{name}.pth" in run.text, run.text
 
 
-@pytest.mark.slow
-def test_the_papers_experiment_does_not_start_without_a_gpu(h36m):
-    outdated = h36m.folder / "results/h36m/S9 Walking/frames.h5"
-    outdated.parent.mkdir(parents=True)
-    outdated.touch()
-    run = h36m.snakemake()
-    assert not run.ok and not run.jobs() and "Traceback" not in run.text, run.text
-    assert list(h36m.folder.glob("results/h36m/**/*.*")) == [outdated]
-    # Both of its rows have the same first finetuning.
-    hours = int(re.search(NO_GPU, run.text)[1].replace(",", ""))
-    assert hours == pytest.approx(2 * 8 * N_PAIRS * 120 / 3600, rel=0.01)
-
-
 @pytest.fixture
 def long_training(project):
     """The toy with an exact finetuning of 11 hours, which fails before its first step."""
@@ -127,6 +114,7 @@ def long_training(project):
     return project
 
 
+@pytest.mark.slow
 def test_an_exact_finetuning_of_hours_stops_at_once_unless_the_cpu_is_asked_for(long_training):
     run = long_training.snakemake()
     assert not run.ok and not run.jobs() and re.search(NO_GPU, run.text)[1] == "11", run.text
@@ -160,11 +148,13 @@ def test_a_real_run_takes_the_disk_that_check_has_stated(tmp_path, downloads):
     demo = yaml.safe_load((ROOT / "config" / "config.yaml").read_text())["sequences"]["cam01"]
     config = {
         "dataset": "real",
-        "frames": {"first": 0, "step": 3, "count": 30, "width": 600},
+        "frames": {"first": 0, "step": 3, "count": 10, "width": 600},
         "sequences": {"a": demo | {"video": str(downloads(demo["video"]))}},
         "methods": [{"algorithm": "guided", "flow": "dis"}],
     }
-    run = new_project(tmp_path, config).snakemake(target=["check", TABLE])
+    run = new_project(tmp_path, config).snakemake(
+        target=["check", "results/real/a/guided/mediapipe.dis.guided/dis/flow_1.h5"]
+    )
     assert run.ok, run.text
     files = [*tmp_path.glob("results/real/a/frames.h5"), *tmp_path.glob("results/**/flow_*.h5")]
     assert 1 / 1.3 < read_disk(run.text) / sum(path.stat().st_size for path in files) < 1.3

@@ -123,7 +123,7 @@ def test_kill(broken, number):
 
 def test_an_interrupted_finetuning_continues(project, tmp_path):
     """After a kill halfway, its files are identical to those of a run without a kill."""
-    project.set("finetunings.fast.epochs", 12)
+    project.set("finetunings.fast.epochs", 8)
     made = ("weights_1.h5", "weights_1.pt")
     target = f"results/toy/right/{PAPER}/weights_1.pt"
     folder = (project.folder / target).parent

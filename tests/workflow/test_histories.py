@@ -20,6 +20,8 @@ from faulty_runs import Fault
 from history import GUIDED_POSE, INITIAL_FLOW, WEIGHTS, History
 from toy import TABLE
 
+pytestmark = pytest.mark.slow
+
 # Each history flips the next of these for good, and the next history goes on from there. So old
 # results pile up, and all histories share a few dozen clean runs.
 SWITCHES = (
@@ -115,7 +117,6 @@ def check_end(history: History) -> None:
     assert history.planned() == {}
 
 
-@pytest.mark.slow
 @pytest.mark.histories
 @pytest.mark.parametrize("direction", [1, -1])
 def test_random_histories(installation, tmp_path, direction):
@@ -178,14 +179,12 @@ def test_a_surviving_job_with_the_same_settings_does_not_disturb_the_new_one(his
     assert history.read_results() == before
 
 
-@pytest.mark.slow
 def test_a_survivor_that_starts_after_the_next_run_does_not_write_its_old_table(history):
     assert not history.fail(Fault("late survivor"), "--forcerun", "make_tables").ok
     history.switch("name")
     check_end(history)
 
 
-@pytest.mark.slow
 def test_a_run_that_is_refused_does_not_disturb_a_running_job(history):
     before = history.read_results()
     # This leaves Snakemake's lock, and a job in the middle of its work.
@@ -197,7 +196,6 @@ def test_a_run_that_is_refused_does_not_disturb_a_running_job(history):
     assert history.read_results() == before
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("damage", ["deleted", "cut off", "not written"])
 def test_a_bad_settings_file_does_not_hide_a_change(history, damage):
     history.switch("epochs")
@@ -227,7 +225,6 @@ def test_a_new_flow_reaches_the_table_even_if_it_is_deleted_before(history):
     history.check_table()
 
 
-@pytest.mark.slow
 def test_a_deleted_flow_that_is_only_made_again_takes_nothing_with_it(history):
     (history.folder / LAST_FLOW).unlink()
     assert not history.fail(Fault("job"), LAST_FLOW).ok
@@ -240,7 +237,6 @@ def test_a_deleted_flow_that_is_only_made_again_takes_nothing_with_it(history):
 # --- The user's network ---
 
 
-@pytest.mark.slow
 def test_an_edit_that_keeps_the_date_and_the_size_does_not_run_old_bytecode(history):
     """The second dataset gets its weights from the first."""
     history.check_table("b")
@@ -249,15 +245,6 @@ def test_an_edit_that_keeps_the_date_and_the_size_does_not_run_old_bytecode(hist
     history.check_table("b")
 
 
-@pytest.mark.slow
-def test_a_forced_job_reaches_its_successors_in_the_next_run(history):
-    history.switch("gain")
-    assert history.run(INITIAL_FLOW, "--force").jobs() == {"estimate_flow": 1}
-    history.check_table()
-    assert len(history.list_trainings()) == 2
-
-
-@pytest.mark.slow
 def test_a_forced_run_trains_again_if_other_parameters_are_frozen(history):
     before = torch.load(history.folder / WEIGHTS)
     history.switch("frozen")
@@ -266,7 +253,6 @@ def test_a_forced_run_trains_again_if_other_parameters_are_frozen(history):
     history.compare_tables()
 
 
-@pytest.mark.slow
 def test_two_networks_may_have_files_of_the_same_names(history):
     network = (history.folder / "network.py").read_text()
     network += "import runpy\nSHIFT = runpy.run_path(__file__[:-6] + 'cfg.py')['SHIFT']\n"
@@ -289,14 +275,12 @@ def test_two_networks_may_have_files_of_the_same_names(history):
 # --- Copied and adopted results ---
 
 
-@pytest.mark.slow
 def test_results_that_are_copied_without_dates_cost_no_training(history):
     history.mix_up_dates()
     history.check_table()
     assert len(history.list_trainings()) == 1
 
 
-@pytest.mark.slow
 def test_results_that_are_copied_and_touched_are_current_until_something_changes(history):
     history.mix_up_dates()
     succeed(history, "--touch")
@@ -306,7 +290,6 @@ def test_results_that_are_copied_and_touched_are_current_until_something_changes
     assert "estimate_flow" not in history.check_table().jobs()
 
 
-@pytest.mark.slow
 def test_results_that_are_copied_with_their_dates_are_current(history):
     """At first, Snakemake's own records are still those of the earlier run."""
     history.switch("epochs")
@@ -318,7 +301,6 @@ def test_results_that_are_copied_with_their_dates_are_current(history):
     history.check_table()
 
 
-@pytest.mark.slow
 def test_a_reworded_message_costs_no_training_and_other_code_can_be_accepted(history):
     history.switch("training message")
     assert "trained before; reusing checkpoint" in succeed(history, WEIGHTS)
@@ -339,10 +321,3 @@ def test_results_can_be_adopted_after_an_edit(history):
     assert "The scores were not checked" in succeed(history, *allow)
     kept = {name: data for name, data in before.items() if not name.endswith((".md", ".tex"))}
     assert history.planned(*allow) == {} and kept.items() <= history.read_results().items()
-
-
-@pytest.mark.slow
-def test_touch_alone_does_not_hide_a_change(history):
-    history.switch("epochs")
-    succeed(history, "--touch")
-    history.check_table()

@@ -261,14 +261,14 @@ def test_our_network_can_be_trained_and_used_instead_of_metro(project, finished_
     labels, weights = tmp_path / "labels.npz", project.folder / "data/h36m/lifter.npz"
     actions = read_pickled(project.folder / LABELS / "data_3d_h36m.npz", "positions_3d")["S9"]
     np.savez(labels, positions_3d={f"S{n}": actions for n in (1, 5, 6, 7, 8, 9, 11)})
-    options = ["--human36m", labels, "--output", weights, "--steps", "100"]
+    options = ["--human36m", labels, "--output", weights, "--steps", "20"]
     subprocess.run([sys.executable, "-m", "training.train_lifter", *options], cwd=ROOT, check=True)
     config = project.config
     update_config(config, yaml.safe_load((ROOT / "config/h36m_lifter.yaml").read_text()))
     project.write_config(config)
     shutil.rmtree(project.folder / "metro_estimates_h36m")
     # These are DCPose's files and RAFT's weights.
-    assert project.planned().keys() >= {"fetch_metro", "fetch_dcpose"}
+    assert project.planned().keys() >= {"fetch_download", "fetch_dcpose"}
     project.edit("config/toy.yaml", "resources/downloads/dcpose", "dcpose_estimates_h36m")
     project.set("methods", [config["methods"][0] | {"flow": "dis"}])
     target = "results/h36m-lifter/S9 Walking 1/guided/dcpose.dis.own-lifter/pose_1.h5"

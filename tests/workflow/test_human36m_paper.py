@@ -135,7 +135,18 @@ def test_all_missing_licensed_files_are_named_by_the_planning(folder):
     ) in failed.text
     assert "\n## Human3.6M\n" in (ROOT / "docs/benchmarks.md").read_text()
     # Downloads alone need no licensed files.
-    assert run(folder, FETCH, "-n").jobs()["fetch_download"] == 3
+    assert run(folder, FETCH, "-n").jobs().keys() >= {
+        "fetch_download",
+        "fetch_metro",
+        "fetch_dcpose",
+    }
+
+
+def test_the_demo_lists_the_rules_of_the_paper_and_says_what_they_need(folder):
+    listed = run(folder, "--list-rules").text.split()
+    assert {"prepare_videopose3d_npz", "fetch_metro", "fetch_dcpose"} <= set(listed)
+    assert "add --configfile config/h36m.yaml" in run(folder, "fetch_metro").text
+    assert "human36m.raw: not set" in run(folder, "prepare_videopose3d_npz").text
 
 
 @pytest.mark.slow
@@ -157,8 +168,9 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     small += [f"downloads={{raft-things: {{sha256: '{sha256}'}}}}"]
     checked = run(folder, CHECK, *small)
     assert checked.ok and f"{sum(errors) / 2:.2f}" in checked.text, checked.text
-    paper = run(folder, PAPER, *small, "finetunings={exact: {epochs: 1}}", fork_jobs=True)
-    assert paper.ok and paper.jobs()["finetune_again"] == 2, paper.text
+    one = "human36m={subjects: [S9]}"
+    paper = run(folder, PAPER, *small, one, "finetunings={exact: {epochs: 1}}", fork_jobs=True)
+    assert paper.ok and paper.jobs()["finetune_again"] == 1, paper.text
     results = folder / "results/h36m/S9 Walking 1/paper/metro.raft-exact.exact"
     trained = torch.load(results / "paper/weights_2.pt")
     initial = torch.load(folder / "resources/downloads/raft-things/raft-things.pth")
@@ -169,9 +181,9 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
 
     weights = downloads("resources/downloads/raft-sintel/raft-sintel.pth")
     flows = {name: {"weights": str(weights)} for name in ("raft-int8", "raft-control")}
-    keys = ["frames={max_side: 160}", f"flows={flows}"]
+    keys = [one, "frames={max_side: 160}", f"flows={flows}"]
     fast = run(folder, f"all_runs {FAST}", "--config", *keys, fork_jobs=True)
-    assert fast.ok and "fetch_download" not in fast.jobs(), fast.text
+    assert fast.ok and not any("fetch" in rule for rule in fast.jobs()), fast.text
     assert "not the authors' protocol. It has cropped frames" in " ".join(fast.text.split())
     # The target `all_runs` keeps the paper's table.
     assert set(pd.read_csv(folder / TABLE)["dataset"]) == {"h36m"}
@@ -186,7 +198,7 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     with_dis = {"initial estimate, dis", "guided with DIS", "DIS without pose motion"}
     assert set(means["h36m-fast"].index) == {initial, once, twice, "guided", *controls, *with_dis}
     # Both start from METRO's estimates.
-    assert means[:, initial].tolist() == pytest.approx([sum(errors) / 2] * 2, abs=0.01)
+    assert means[:, initial].tolist() == pytest.approx([errors[0]] * 2, abs=0.01)
     # METRO's errors are independent in each frame, so both methods must reduce the jitter.
     assert jitter["h36m", once] < 0.8 * jitter["h36m", initial]
     assert jitter["h36m-fast", "guided"] < 0.8 * jitter["h36m-fast", initial]
@@ -198,5 +210,5 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
         for rule in ("estimate_flow", "adapt_flow")
         for log in folder.glob(f"results/h36m-fast/*/logs/{rule}*.raft-int8*.log")
     ]
-    assert len(logs) == 6
+    assert len(logs) == 3
     assert all(re.search("runs in int8|not used: int8 ", log.read_text()) for log in logs)

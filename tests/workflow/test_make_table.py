@@ -42,8 +42,7 @@ def make_table(project):
 
 def test_a_run_has_one_bar_its_table_and_two_paths(project):
     project.set("exports", ["table.csv", "page.html"])
-    (project.folder / "results/toy/table.md").unlink()
-    shutil.rmtree(project.folder / "results/toy/right/scores")
+    project.keep_only("right")
     code, lines = make_table(project)
     assert code == 0 and len(lines) < 50, lines
     (bar,) = (line for line in lines if " steps, " in line)
@@ -122,10 +121,10 @@ def test_ctrl_c_while_a_job_starts_prints_one_line(project):
 
 
 def test_everybody_is_in_the_scene_of_a_video_and_one_failure_spares_the_others(project):
-    """One spot rests. A second one enters 2.6 m to its right, in frame 12."""
+    """One spot rests. A second one enters 2.6 m to its right, in frame 6."""
     use_spots(project)
-    images = np.zeros((36, 240, 320, 3), np.uint8)
-    images[:, 100:112, 80:92] = images[12:, 100:112, 236:248] = 255
+    images = np.zeros((24, 240, 320, 3), np.uint8)
+    images[:, 100:112, 80:92] = images[6:, 100:112, 236:248] = 255
     (project.folder / "my clips").mkdir()
     write_video(project.folder / "my clips/two.mkv", images, "ffv1", fps=30)
     keys = "KEYS='exports=[page.html, pose.coco.json, pose.bvh, pose.trc, whole_flow/flo]'"
@@ -137,14 +136,14 @@ def test_everybody_is_in_the_scene_of_a_video_and_one_failure_spares_the_others(
     assert "MB of disk" in lines[1] and "exports=[pose.npz]" in lines[2]
     assert "shows the people 1 and 2" in (scene / "page.html").read_text()
     annotations = json.loads((scene / "pose.coco.json").read_text())["annotations"]
-    assert [item["track_id"] for item in annotations] == [1] * 36 + [2] * 24
+    assert [item["track_id"] for item in annotations] == [1] * 24 + [2] * 18
     for suffix, columns in (("bvh", slice(0, 3)), ("trc", slice(8, 11))):
         texts = [(scene / f"{name}.{suffix}").read_text() for name in ("two", "two+2")]
         hips = np.array([text.splitlines()[-1].split()[columns] for text in texts], float)
         assert np.linalg.norm(hips[0] - hips[1]) == pytest.approx(2.6, abs=0.3)
-    assert "Frames: 36" in (scene / "two+2.bvh").read_text()
+    assert "Frames: 24" in (scene / "two+2.bvh").read_text()
     flows = sorted(scene.glob("whole_flow/flo/*.flo"))
-    assert len(flows) == 35 and cv2.readOpticalFlow(str(flows[0])).shape == (240, 320, 2)
+    assert len(flows) == 23 and cv2.readOpticalFlow(str(flows[0])).shape == (240, 320, 2)
     kept = {path.stem: path.stat().st_mtime for path in scene.parent.rglob("*.h5")}
     assert kept.keys() == {"people", "keypoints", "pose_0", "pose_1", "flow_0", "flow_1"}
     assert kept["pose_1"] < kept["flow_1"]

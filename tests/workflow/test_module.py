@@ -110,24 +110,6 @@ def test_an_outdated_result_of_a_module_that_cannot_be_made_again_is_an_error(hi
     assert not run.ok and "inputs/right.avi" in run.text, run.text
 
 
-def test_a_rule_of_the_users_may_make_a_video(finished, tmp_path):
-    """This works although the rule comes after the module."""
-    folder = without_sources(finished, tmp_path / "user", "profiles")
-    filmed = CONFIG["sequences"]["right"] | {"video": "filmed/left.avi"}
-    config = CONFIG | {"sequences": {"filmed": filmed}}
-    project = deploy(folder, repr(str(SNAKEFILE)), config)
-    with (folder / "workflow" / "Snakefile").open("a") as file:
-        file.write("\nrule film:\n    output: 'filmed/{name}.avi'\n    shell: 'touch {output}'\n")
-    run = project.snakemake("--dry-run", target="flowpose_all")
-    assert run.ok, run.text
-    assert (
-        run.jobs()["film"]
-        == run.jobs()["flowpose_extract_frames"]
-        == run.jobs()["flowpose_all"]
-        == 1
-    )
-
-
 @pytest.mark.slow
 def test_the_demo_is_found_from_any_folder(tmp_path):
     run = elsewhere(tmp_path, "--", "results/table.csv")

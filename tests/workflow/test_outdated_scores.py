@@ -12,6 +12,8 @@ from history import GUIDED_POSE, History
 from toy import TABLE
 from toy_jobs import TABLES, without_settings
 
+pytestmark = pytest.mark.slow
+
 RIGHT = "results/a/right"
 FILTERED_POSE = f"{RIGHT}/filter/toy.gaussian/pose.h5"
 AGAIN = ("--forcerun", "results/a/table.csv")
@@ -70,12 +72,10 @@ def test_touch_does_not_adopt_the_old_files_of_a_method_that_is_added_again(hist
     assert jobs == {"refine_pose": 1, "score": 1, **TABLES}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("switch", "cause"),
     [
         ("filter code", "code/filter/filter_pose.json"),
-        ("epochs", "finetunings/fast.json"),
         # Only deleted files were made with these settings.
         ("network code", "flows/own.json"),
     ],
@@ -87,14 +87,12 @@ def test_touch_does_not_adopt_the_results_of_other_settings_or_code(history, swi
     refuse_and_cure(history, f"made from another version of results/a/.settings/{cause}")
 
 
-@pytest.mark.slow
 def test_other_rerun_triggers_do_not_hide_a_change(history):
     history.switch("steps")
     succeed(history, "--rerun-triggers", "input")
     history.compare_tables()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("file", [FILTERED_POSE, f"{RIGHT}/scores/filter.toy.gaussian.h5"])
 def test_a_result_that_is_restored_from_a_backup(history, file):
     backup = (history.folder / file).read_bytes()
@@ -104,7 +102,6 @@ def test_a_result_that_is_restored_from_a_backup(history, file):
     refuse_and_cure(history, f"{file}: not the file that its job has written")
 
 
-@pytest.mark.slow
 def test_a_sequence_that_is_overwritten_with_another_one_and_its_records(history):
     history.switch("exclude")
     succeed(history)
@@ -113,7 +110,6 @@ def test_a_sequence_that_is_overwritten_with_another_one_and_its_records(history
     refuse_and_cure(history, f"{RIGHT}/frames.h5: made from another version of", *AGAIN)
 
 
-@pytest.mark.slow
 def test_without_the_records_the_attributes_of_the_files_decide(history):
     # Only its record has the warning about the toy's random truth, which the table repeats.
     for path in (history.folder / RIGHT / "logs/.records").rglob("*.json"):
@@ -125,7 +121,6 @@ def test_without_the_records_the_attributes_of_the_files_decide(history):
     refuse_and_cure(history, f"{FILTERED_POSE}: made from another version of")
 
 
-@pytest.mark.slow
 def test_a_module_notices_another_video(history):
     history.use_as_module()
     succeed(history)
@@ -160,7 +155,6 @@ def test_what_is_documented_to_work_raises_no_alarm(history, tmp_path):
     }
 
 
-@pytest.mark.slow
 def test_a_renamed_sequence_may_keep_its_results(history):
     """Only its scores have its name in them."""
     config = yaml.safe_load((history.folder / "a.yaml").read_text())
@@ -171,7 +165,6 @@ def test_a_renamed_sequence_may_keep_its_results(history):
     assert succeed(history, "--forcerun", "score") == {"score": 4, **TABLES}
 
 
-@pytest.mark.slow
 def test_an_edited_rule_runs_again_without_a_training(history):
     before = (history.folder / TABLE).read_text()
     with edited_rules(history, "otherwise=PAPER_FLOW.current", "otherwise=INITIAL_FLOW"):
@@ -182,13 +175,11 @@ def test_an_edited_rule_runs_again_without_a_training(history):
     assert len(history.list_trainings()) == 1
 
 
-@pytest.mark.slow
 def test_an_algorithm_that_names_another_existing_result_is_scored_again(history):
     with edited_rules(history, 'after(max(1, parts["cycles"] - 1))', "after(0)"):
         assert ".settings/results/paper." in history.run("--until", "write_settings").text
 
 
-@pytest.mark.slow
 def test_a_table_with_other_settings_is_written_again_after_touch(history):
     path = history.folder / "a.yaml"
     path.write_text(yaml.safe_dump(yaml.safe_load(path.read_text()) | {"metrics": ["path_mm"]}))

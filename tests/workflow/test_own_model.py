@@ -71,6 +71,7 @@ def test_a_model_runs_once_and_a_new_error_repeats_only_the_refinement(study):
 
 @pytest.mark.slow
 def test_its_code_weights_and_files_repeat_a_model_but_other_frames_do_not(study):
+    study.set("methods", [{"algorithm": "initial", "estimator": ["mine", "good"]}])
     assert study.snakemake().ok
     for name in ("mine.py", "camera.py", "weights.npz", "mine.txt"):
         content = (path := study.folder / name).read_bytes()

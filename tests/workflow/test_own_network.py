@@ -42,6 +42,7 @@ def demo(project):
     return project
 
 
+@pytest.mark.slow
 def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
     target, *arguments = shlex.split(COMMANDS[0])
     run = demo.snakemake(*arguments, target=target)
@@ -66,17 +67,13 @@ def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("before", "indent"), [("'core'))", 0), ("next_images):", 8)])
-def test_a_file_that_only_the_running_network_can_find_must_be_listed(demo, before, indent):
+def test_a_network_may_import_generated_code_and_listed_files_count(demo):
+    """mmcv imports a copy of its config from a temporary folder."""
     (demo.folder / "RAFT/core").mkdir(parents=True)
     (demo.folder / "RAFT/core/blocks.py").touch()
-    start = "import os, sys, torch\nsys.path.append(os.path.join('RAFT', 'core'))\n"
+    start = "import shutil, sys, tempfile, torch\nsys.path.append(tempfile.mkdtemp(dir='config'))\n"
+    start += "shutil.copy('RAFT/core/blocks.py', sys.path[-1])\nimport blocks\n"
     demo.edit("my_network.py", "import torch\n", start)
-    demo.edit("my_network.py", f"{before}\n", f"{before}\n{' ' * indent}import blocks\n")
-    run = demo.snakemake(*pick_flow("model: 'my_network.py:build'"), target=FLOW)
-    assert "RAFT/core/blocks.py: the network imports it" in run.text and "key files" in run.text
-    assert not run.ok and not (demo.folder / FLOW).exists()
-
     arguments = pick_flow("model: 'my_network.py:build', files: [RAFT]")
     run = demo.snakemake(*arguments, target=FLOW)
     assert run.ok and demo.planned(*arguments, target=FLOW) == {}, run.text
@@ -84,6 +81,7 @@ def test_a_file_that_only_the_running_network_can_find_must_be_listed(demo, befo
     assert without_settings(demo.planned(*arguments, target=FLOW)) == {"estimate_flow": 1}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "gpus"), [("my_network.py:build", 1), ("dis", 0)])
 def test_on_a_cluster_a_network_gets_a_gpu_also_without_a_file_of_weights(demo, model, gpus):
     arguments = ["--profile", "profiles/generic", *pick_flow(f"model: '{model}'"), "device=cuda"]

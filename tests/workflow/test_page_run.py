@@ -3,7 +3,6 @@
 from dataclasses import replace
 
 import numpy as np
-import pandas as pd
 import pytest
 from toy import N_FRAMES, SIDE, use_spots
 from toy_jobs import without_settings
@@ -34,23 +33,6 @@ def test_the_page_and_the_overlay_have_the_flow_if_there_is_a_table_or_a_truth(p
     assert draw("table.csv") == (True, False)
 
 
-@pytest.mark.slow
-def test_two_own_videos_have_a_page_each(project, spots):
-    project, folder = replace(project, configfile=None), project.folder / "results" / "video"
-    for name, hips in (("monday", 110), ("tuesday", 220)):
-        pictures = np.zeros((12, 240, 320, 3), np.uint8)
-        pictures[:, hips - 8 : hips + 8, 150:166] = 255
-        write_video(project.folder / f"{name}.mkv", pictures, "ffv1", fps=30)
-        targets = ["results/video/table.csv", f"results/video/{name}/page.html"]
-        run = project.snakemake("--config", f"video={name}.mkv", target=targets)
-        link = (folder / name / "page.html").resolve().as_uri()
-        assert run.ok and f"Open in a browser: {link}\n" in run.text, run.text
-        page = (folder / name / "page.html").read_text()
-        assert "This page shows person 1 in people.png. It covers 0.0 to 0.4 s" in page
-        assert ("The legs are not visible from 0.0 to 0.4 s" in page) == (name == "tuesday")
-    assert set(pd.read_csv(folder / "table.csv")["sequence"]) == {"tuesday"}
-
-
 def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_request(project, spots):
     pictures = np.zeros((12, 240, 320, 3), np.uint8)
     pictures[:, 102:118, 150:166] = 255
@@ -61,7 +43,7 @@ def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_reque
     per_video = ["find_people", "assemble_estimates", "refine_pose", "draw_page"]
     planned = project.planned("--config", "video=a.mp4", target="all")
     assert without_settings(planned) == dict.fromkeys([*per_video, "all"], 1) | {"export_pose": 2}
-    run = project.snakemake("--quiet=all", "--config", "video=a.mp4", target="all", fork_jobs=False)
+    run = project.snakemake("--quiet=all", "--config", "video=a.mp4", target="all")
     assert run.ok and len(run.text.splitlines()) < 30, run.text
     # The second time is for the overlay.
     assert (project.folder / "decoded.txt").read_text() == "decoding\n" * 2

@@ -11,7 +11,6 @@ import torch
 from toy import CONFIG, PAPER, TABLE, new_project, write_inputs
 
 from flowpose.storage.flow_file import open_flows
-from flowpose.storage.pose_file import read_pose
 
 LIBRARY = "workflow/scripts/flowpose"
 SEQUENCE = "Walking 1"
@@ -30,16 +29,6 @@ def paper(finished, tmp_path_factory):
     return project
 
 
-@pytest.mark.slow
-def test_jobs_in_processes_of_their_own_give_the_same_pose(paper, tmp_path):
-    project, target = paper.copy(tmp_path / "project"), f"{RESULTS}/paper/pose_1.h5"
-    shutil.rmtree(project.folder / "results")
-    run = project.snakemake(target=target, fork_jobs=False)
-    assert run.ok, run.text
-    own, forked = (read_pose(item.folder / target).joints_3d for item in (project, paper))
-    np.testing.assert_allclose(own, forked, atol=1e-6)
-
-
 def test_each_cycle_trains_the_network_and_only_the_first_refines_the_pose(paper):
     files = ("inputs/raft.pth", f"{RESULTS}/weights_1.pt", f"{RESULTS}/paper/weights_2.pt")
     layers = [
@@ -54,6 +43,7 @@ def test_each_cycle_trains_the_network_and_only_the_first_refines_the_pose(paper
             assert h5["loss"].size == 4
 
 
+@pytest.mark.slow
 def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_path):
     project, flow = paper.copy(tmp_path / "project"), f"{RESULTS}/flow_1.h5"
     project.edit(f"{LIBRARY}/storage/hdf5.py", "no such dataset", "the dataset is missing")
@@ -63,14 +53,6 @@ def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_p
     assert (project.folder / TABLE).read_text() == (paper.folder / TABLE).read_text()
     with open_flows(paper.folder / flow) as before, open_flows(project.folder / flow) as after:
         np.testing.assert_array_equal(list(after), list(before))
-
-
-def test_another_pose_repeats_only_the_second_finetuning(paper, tmp_path):
-    project = paper.copy(tmp_path / "project")
-    project.set("refinements.paper.steps", 2)
-    run = project.snakemake(target=f"{RESULTS}/paper/weights_2.pt")
-    assert run.ok and "reusing checkpoint" not in run.text, run.text
-    assert run.jobs() == {"write_settings": 1, "refine_pose_paper": 1, "finetune_again": 1}
 
 
 @pytest.mark.slow

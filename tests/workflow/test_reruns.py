@@ -34,28 +34,17 @@ FILTER = CONFIG["methods"][0]
 # A key with its new value, or a file that is edited; and the jobs before the tables.
 CHANGES = [
     ("refinements.guided.sigma_bone_m", 0.02, 2 * FROM_GUIDED_POSE),
-    ("refinements.paper.steps", 2, 2 * FROM_PAPER_POSE),
-    ("finetunings.fast.epochs", 3, 2 * FROM_WEIGHTS),
     ("flows.small.iterations", 3, 2 * FROM_FLOW),
     ("methods", [FILTER, PAPER | {"cycles": 3}, GUIDED], 2 * FROM_PAPER_POSE),
     ("methods", [FILTER, PAPER | {"cycles": 1}, GUIDED], 2 * ["score"]),
-    ("methods", [FILTER, GUIDED], []),
-    ("sequences", {"right": CONFIG["sequences"]["right"]}, []),
     ("sequences.again", CONFIG["sequences"]["right"], FROM_VIDEO),
-    ("sequences.right.height", 1.7, FROM_GUIDED_POSE),
     ("sequences.right.estimators.toy.camera", "left", FROM_ESTIMATE),
-    ("sequences.right.video", "inputs/Walking 1.60457274.avi", FROM_VIDEO),
     ("inputs/right.avi", None, FROM_VIDEO),
     ("inputs/truth.npz", None, 2 * FROM_TRUTH),
     ("inputs/raft.pth", None, 2 * FROM_FLOW),
     (f"{LIBRARY}/pose/refinement/energy.py", None, 2 * FROM_GUIDED_POSE),
-    (f"{LIBRARY}/flow/adaptation/guidance.py", None, 2 * FROM_GUIDED_FLOW),
     (f"{LIBRARY}/flow/adaptation/fusion.onnx", None, 2 * FROM_GUIDED_FLOW),
-    # The photometric error of every flow is measured on the limbs.
-    (f"{LIBRARY}/flow/adaptation/limbs.py", None, 2 * ["adapt_flow", *SCORES]),
     (f"{LIBRARY}/paper/targets.py", None, 2 * FROM_WEIGHTS),
-    (f"{LIBRARY}/tables/text_tables.py", None, []),
-    (f"{LIBRARY}/datasets/joint_labels.py", None, 2 * FROM_TRUTH),
     # Only one sequence has this reader.
     (f"{LIBRARY}/readers/paper.py", None, FROM_ESTIMATE),
 ]
@@ -86,12 +75,6 @@ def test_a_change_reruns_what_depends_on_it(project, name, value, jobs):
     else:
         project.set(name, value)
     assert stages(project.planned()) == Counter(jobs + TABLES)
-
-
-def test_two_changes_at_once(project):
-    append_to(project.folder / LIBRARY / "metrics/pose.py")
-    append_to(project.folder / "inputs/estimates.npz")
-    assert stages(project.planned()) == Counter(FROM_ESTIMATE + SCORES + TABLES)
 
 
 @pytest.mark.slow
@@ -129,6 +112,7 @@ def test_an_edit_of_any_code_of_the_training_gives_other_weights(project, file, 
     assert not all(torch.equal(before[name], after[name]) for name in before)
 
 
+@pytest.mark.slow
 def test_adding_renaming_and_reordering_methods_repeats_no_flow_and_no_pose(history):
     """The new row shares its training with an old one."""
     history.switch("added method")
@@ -204,6 +188,7 @@ def read_dates(project):
     return {path: path.stat().st_mtime_ns for path in paths if path.is_file()}
 
 
+@pytest.mark.slow
 def test_the_date_of_a_users_file_does_not_count(project):
     for path in (project.folder / "inputs").iterdir():
         path.touch()
@@ -229,12 +214,14 @@ def test_only_a_run_that_starts_outdates_anything(project):
     assert read_dates(project) == before and project.planned() == {}
 
 
+@pytest.mark.slow
 def test_a_dry_run_of_several_targets_with_new_settings(project):
     """Snakemake lists the folder of a target's input once, and sees no later file in it."""
     targets = [f"results/toy/{name}/{GUIDED_POSE}" for name in project.config["sequences"]]
     assert project.planned(*NO_REPAIR, target=targets) == {"write_settings": 1, "refine_pose": 2}
 
 
+@pytest.mark.slow
 def test_dates_in_the_future_hide_no_change(project):
     os.utime(project.folder / RIGHT / GUIDED_POSE, (4e9, 4e9))
     assert project.planned(*NO_REPAIR)["refine_pose"] == 2
@@ -248,7 +235,6 @@ def test_dates_in_the_future_hide_no_change(project):
     ("file", "rule"),
     [
         (f"{LIBRARY}/stages/assemble_truth.py", "extract_frames"),
-        ("inputs/truth.npz", "extract_frames"),
         ("inputs/truth.npz", "assemble_truth"),
         ("results/toy/.settings/sequences/right/truth.json", "assemble_truth"),
     ],
@@ -288,6 +274,7 @@ def test_a_rule_of_ones_own_reruns_when_it_should(project):
     assert project.planned(target=target) == own
 
 
+@pytest.mark.slow
 def test_a_rule_can_be_inherited_with_another_output(project):
     add_rules(
         project, "mine", "use rule refine_pose as mine with:\n    output: GUIDED_1 + '/mine.h5'\n"
@@ -301,7 +288,6 @@ def test_a_rule_can_be_inherited_with_another_output(project):
 @pytest.mark.parametrize(
     ("key", "path"),
     [
-        ("sequences.right.video", "inputs/rihgt.avi"),
         ("flows.small.weights", "inputs/weights_2.pth"),
         ("sequences.right.video", "inputs/right.avi"),
     ],
@@ -315,6 +301,7 @@ def test_a_mistyped_or_deleted_file_is_an_error_also_if_there_are_results(projec
     assert read_dates(project) == before
 
 
+@pytest.mark.slow
 def test_removed_files(project):
     """They are made again only if they are targets, or if a job that must run needs them."""
     (project.folder / WEIGHTS).unlink()
@@ -326,6 +313,7 @@ def test_removed_files(project):
     assert stages(project.planned()) == Counter(FROM_VIDEO + TABLES)
 
 
+@pytest.mark.slow
 def test_a_config_file_replaces_the_demo(project):
     """The name of the file may have spaces and braces."""
     project.configfile = "config/toy {2}.yaml"

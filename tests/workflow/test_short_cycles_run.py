@@ -83,6 +83,7 @@ def test_a_deleted_cache_repeats_no_job(project):
 
 def test_the_limit_counts_and_may_be_zero(project):
     assert len(pd.read_csv(project.folder / RESULTS / "weights_1.loss.csv")) == 3
+    project.keep_only("right")
     project.set("finetunings.fast.max_steps", 0)
     run = project.snakemake(target="results/toy/figure.png")
     assert run.ok, run.text

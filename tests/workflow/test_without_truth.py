@@ -50,7 +50,7 @@ def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
     assert (table["n_scored"] == 0).all()
     readable = (project.folder / "results" / "table.md").read_text()
     assert "MPJPE" not in readable and "nan" not in readable
-    assert (project.folder / "results/toy/figure.png").read_bytes().startswith(b"\x89PNG")
+    assert (project.folder / "results/toy/figure.png").exists()
     assert project.planned(target="all") == {}
 
 

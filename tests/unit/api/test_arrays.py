@@ -279,10 +279,11 @@ def test_an_own_module_gets_the_keys_of_the_flow():
     assert np.abs(method.array - control.array).max() > 1
 
 
-def test_flows_come_out_as_they_go_in(clip, pose):
-    flows = flowpose.estimate_flow(clip)
-    assert flows.shape == np.asarray(flows).shape == (T - 1, *SIZE[::-1], 2)
-    assert len(flows.fb_error) == len(flows) and np.shares_memory(flows[3], flows.array)
+def test_flows_come_out_as_they_go_in():
+    clip = make_clip(FRAMES[:3], NOISY[:3], KEYPOINTS[:3])
+    flows, pose = flowpose.estimate_flow(clip), flowpose.refine_pose(clip)
+    assert flows.shape == np.asarray(flows).shape == (2, *SIZE[::-1], 2)
+    assert len(flows.fb_error) == len(flows) and np.shares_memory(flows[1], flows.array)
     for given in (flows, np.asarray(flows), torch.tensor(flows.array)):
         adapted = flowpose.adapt_flow(clip, given, pose)
         assert type(adapted) is type(flows) and adapted.shape == flows.shape

@@ -72,6 +72,7 @@ assert not left, left
 """
 
 
+@pytest.mark.slow
 def test_imports_and_calls_leave_the_state_of_a_new_process(tmp_path):
     (tmp_path / "mine").mkdir()
     for name, text in {"network": NETWORK, "gain": "GAIN = 2", "shift": "SHIFT = 0.1"}.items():

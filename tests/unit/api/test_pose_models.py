@@ -130,8 +130,7 @@ def test_an_exception_shows_the_users_own_line(code, message, tmp_path, monkeypa
     assert sys.path == path
 
 
-# Hips that jump are found by another check.
-IS_LIMB = ~np.isin(range(14), METRO_14.sides("hip"))[:, None]
+SCATTERED = np.random.default_rng(0).permuted(KEYPOINTS, axis=1)
 NOISE = np.random.default_rng(1).normal(0, 1, KEYPOINTS.shape)
 
 
@@ -147,7 +146,7 @@ NOISE = np.random.default_rng(1).normal(0, 1, KEYPOINTS.shape)
             "pose: .* does not move with the keypoints",
         ),
         (FRAMES, POSES[[0] * T], KEYPOINTS[0] + NOISE / 2, "keypoints: .* never move"),
-        (FRAMES, None, KEYPOINTS + 30 * NOISE * IS_LIMB, "keypoints: .* jump from frame to frame"),
+        (FRAMES, None, SCATTERED, "keypoints: .* jump from frame to frame"),
     ],
     ids=["right", "still video", "frozen pose", "both frozen", "random"],
 )

@@ -54,16 +54,24 @@ def load(name):
     return values
 
 
+@pytest.fixture(scope="module")
+def schema():
+    content = yaml.safe_load((ROOT / "workflow/schemas/config.schema.yaml").read_text())
+    jsonschema.Draft202012Validator.check_schema(content)
+    return jsonschema.Draft202012Validator(content)
+
+
 @pytest.mark.parametrize("name", sorted(CONFIGS))
-def test_configs_of_this_repository_fit_the_model_and_its_schema(name, tmp_path, monkeypatch):
+def test_configs_of_this_repository_fit_the_model_and_its_schema(
+    name, schema, tmp_path, monkeypatch
+):
     # The sequences of 3DPW are listed from its labels.
     monkeypatch.chdir(tmp_path)
     mini_3dpw.write_pickle(tmp_path / "data/3dpw/sequenceFiles/test/walk.pkl", {})
     assert read_dataset(load(name)).study.methods
-    schema = yaml.safe_load((ROOT / "workflow/schemas/config.schema.yaml").read_text())
-    jsonschema.validate(load(name), schema)
+    schema.validate(load(name))
     with pytest.raises(jsonschema.ValidationError):
-        jsonschema.validate(load(name) | {"refinements": {"guided": {"sigma_flow_m": 0}}}, schema)
+        schema.validate(load(name) | {"refinements": {"guided": {"sigma_flow_m": 0}}})
 
 
 @pytest.mark.parametrize(("name", "epochs"), [("h36m.yaml", 8), ("sintel_paper.yaml", 50)])

@@ -22,6 +22,7 @@ def nvidia_smi(tmp_path, monkeypatch):
     has_gpu.cache_clear()
 
 
+@pytest.mark.slow
 def test_auto_falls_back_to_the_cpu_if_pytorch_cannot_use_the_gpu(nvidia_smi, capsys):
     nvidia_smi("580.65.06, 8.6")
     assert not has_gpu("auto", uses_conda=False)

@@ -18,6 +18,7 @@ def test_a_job_recomputes_only_if_its_frames_are_large(shape, recompute):
     assert should_recompute(torch.device("cpu"), shape, iterations=20, memory_mb=asked) == recompute
 
 
+@pytest.mark.slow
 def test_a_fast_finetuning_fits_into_the_memory_that_it_asks_for():
     shape = 775, 772
     asked = finetuning_job_mb(shape, FlowSettings(), FinetuningSettings())

@@ -59,6 +59,7 @@ def test_the_schema_and_the_tables_of_keys_formats_and_metrics_are_those_of_the_
         assert path.read_text() == text, f"{path.name} is out of date: type make docs"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("algorithm", generate.PICTURES)
 def test_the_picture_shows_the_real_rules(algorithm):
     assert generate.PICTURES[algorithm].read_text() == generate.draw_jobs(algorithm), (

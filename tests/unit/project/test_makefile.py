@@ -83,6 +83,7 @@ def write_index(folder):
                 wheel.writestr(f"{stem}.dist-info/{file}", text)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux has a build with CUDA")
 @pytest.mark.parametrize("is_reachable", [True, False])
 def test_device_cpu_installs_the_build_for_cpus_if_it_can(

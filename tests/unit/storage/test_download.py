@@ -69,6 +69,7 @@ def test_without_a_network_only_local_files_are_used(no_network, tmp_path):
         fetch(tmp_path, gdrive=ROOT)
 
 
+@pytest.mark.slow
 def test_a_package_is_downloaded_by_pip_and_verified(tiny_wheel, tmp_path, monkeypatch):
     monkeypatch.setenv("PIP_NO_INDEX", "1")
     monkeypatch.setenv("PIP_FIND_LINKS", str(tiny_wheel.parent))
@@ -123,6 +124,7 @@ def test_a_folder_of_google_drive_is_completed_after_a_failure(drive, tmp_path):
     assert not any(ONE in path for path, _ in drive.requests)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("served", ["answer = 42\n", "answer = 43\n", None])
 def test_a_file_comes_from_its_authors_or_else_from_a_package(
     server, tiny_wheel, tmp_path, monkeypatch, served, caplog, capfd

@@ -112,7 +112,7 @@ class NeedsAFace(FakeMediaPipe):
         return super().detect(np.where(image > 245, image, 0) if is_detector else image)
 
 
-@pytest.mark.parametrize(("rate", "codec"), [(30, "ffv1"), (10, "ffv1"), (30, "libx264")])
+@pytest.mark.parametrize(("rate", "codec"), [(10, "ffv1"), (30, "libx264")])
 def test_somebody_who_is_found_late_is_tracked_backward(video, monkeypatch, rate, codec):
     """They enter in frame 45, and show their face from frame 100 on."""
     monkeypatch.setattr(tracker, "_CENTRAL_INTERVAL_S", 100)

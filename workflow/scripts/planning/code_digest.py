@@ -154,7 +154,9 @@ def _serialize(node: object) -> str:
 
 def find_module(name: str, root: Path) -> list[Path]:
     """Find a module's file and the `__init__.py` of its packages, if they are in `root`."""
-    if not name:
+    # Most names are of installed packages.
+    package = name.partition(".")[0]
+    if not name or not ((root / package).exists() or (root / f"{package}.py").exists()):
         return []
     path = root.joinpath(*name.split("."))
     own = [file for file in (path.with_suffix(".py"), path / "__init__.py") if file.is_file()]

@@ -69,7 +69,9 @@ def estimate(frames, weights, int8, settings=SMALL, threads=1):
 
 # The networks were traced with images of 192 x 192 px. The second size needs padding to 128 px.
 # The third has so many cells that their number is not fixed in OpenVINO.
-@pytest.mark.parametrize("shape", [(136, 250), (70, 131), (480, 560)])
+@pytest.mark.parametrize(
+    "shape", [(136, 250), (70, 131), pytest.param((480, 560), marks=pytest.mark.slow)]
+)
 def test_int8_is_near_float32_for_frames_of_any_size(weights, int8, shape):
     frames = make_scene(2, shape).frames
     name, rounded = estimate(frames, weights, int8)
@@ -298,7 +300,7 @@ def test_the_trained_raft_is_as_accurate_in_int8(downloads):
     assert errors["int8"] < 1.1 * errors["float32"] < 0.3
 
 
-@pytest.mark.slow
+@pytest.mark.sweep
 def test_int8_does_not_overflow_on_a_cpu_without_vnni(downloads):
     """oneDNN, which OpenVINO uses, can be limited to the instructions of an older CPU."""
     code = "import logging, sys; logging.basicConfig(level=20, stream=sys.stdout); "

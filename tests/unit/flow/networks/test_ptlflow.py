@@ -48,6 +48,7 @@ def call_directly(model, frames):
         return model.eval()({"images": images[None]})["flows"][0, 0].permute(1, 2, 0).numpy()
 
 
+@pytest.mark.sweep
 @pytest.mark.parametrize("name", NAMES)
 def test_a_network_runs_in_both_methods_and_learns_and_ptlflow_loads_the_result(
     ptlflow, inputs, tmp_path, monkeypatch, name
@@ -103,7 +104,7 @@ def run_paper(video, flow, **keys):
     return poses[-1], flows[-1].array
 
 
-@pytest.mark.parametrize("run", [run_guided, run_paper])
+@pytest.mark.parametrize("run", [run_guided, pytest.param(run_paper, marks=pytest.mark.sweep)])
 def test_its_raft_gives_the_pose_and_the_flow_of_our_own(downloads, request, run):
     """The frames are 120 px high, where ptlflow alone gives NaN."""
     estimates = request.config.rootpath / "resources/demo/mediapipe.npz"
@@ -119,6 +120,7 @@ def test_its_raft_gives_the_pose_and_the_flow_of_our_own(downloads, request, run
     assert np.abs(flows - expected).mean() < 1e-3 * np.abs(expected).mean()
 
 
+@pytest.mark.sweep
 def test_the_finetuning_lowers_the_error_of_gmflow(downloads, request):
     """Its weights are those of a frame interpolator. This is the demo's start, at 192 px."""
     demo = request.config.rootpath / "resources/demo"
@@ -147,6 +149,7 @@ def save_random(ptlflow, name, path, **hyperparameters):
     return state
 
 
+@pytest.mark.sweep
 @pytest.mark.parametrize(("name", "cached"), [("rapidflow", "weight_h"), ("craft", "pos_coder")])
 def test_weights_that_a_model_caches_are_trained(ptlflow, tmp_path, name, cached):
     """The exact mode first runs the model without gradients."""

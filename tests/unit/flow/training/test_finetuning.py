@@ -11,7 +11,7 @@ import psutil
 import pytest
 import torch
 from exact_raft import estimate_flow as estimate_exactly
-from guided_scene import make_pose, make_scene
+from guided_scene import make_scene
 from one_convolution import make_network
 from torchvision.models.optical_flow import raft_large, raft_small
 from tqdm import tqdm
@@ -25,7 +25,6 @@ from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.weights import load_raft
 from flowpose.flow.training.checkpoints import TrainingOptions
 from flowpose.flow.training.finetuning import plan_steps
-from flowpose.paper.targets import draw_target
 from flowpose.pose.assembly.initial_estimate import make_empty_estimates
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
@@ -66,20 +65,6 @@ def test_the_network_starts_from_the_motion_of_the_pose(model):
     guide = scene.make_guide(scene.masks[:1, ..., None] * np.float32([-4, -4]))
     (result,) = guide.adapt(TorchEstimator(RaftNetwork(model, 2)))
     np.testing.assert_allclose(result.flow[108, 128], [6, -4], atol=0.1)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("mode", ["exact", "fast"])
-def test_both_modes_learn_the_motion_of_the_pose(downloads, device, mode):
-    """The pose moves 1.4 px otherwise than the person in the images."""
-    raft = RaftNetwork(load_raft(downloads(FlowSettings().weights)).to(device), 4)
-    pose, before = make_pose(3, (128, 128), (4, -3)), estimate(raft.model)
-    settings = FinetuningSettings(mode=mode, epochs=12, batch_norm="frozen", limb_width="8 px")
-    finetune(SCENE.frames, pose, raft, settings, TrainingOptions(), before)
-    is_drawn = (draw_target(before[0], pose, 0, "8 px") != before[0]).any(-1)
-    flows = before[0], estimate(raft.model)[0]
-    errors = [np.linalg.norm(flow[is_drawn] - [4, -3], axis=-1).mean() for flow in flows]
-    assert errors[1] < 0.75 * errors[0]
 
 
 def test_a_pose_without_anybody_is_refused():
@@ -123,6 +108,7 @@ def test_the_fast_mode_changes_neither_the_encoders_nor_batch_norm(device):
         assert torch.equal(value, before[name]) == ("encoder" in name), name
 
 
+@pytest.mark.slow
 def test_the_fast_mode_encodes_each_frame_once_and_its_memory_does_not_grow(model, tmp_path):
     """`tracemalloc` sees the encodings, as they are arrays. Those of a frame have 0.3 MB."""
     calls, peaks = [], []

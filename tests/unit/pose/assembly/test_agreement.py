@@ -6,7 +6,6 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 from textured_man import FOCAL_PX, JOINTS, N_FRAMES, draw_frames, project
-from video_files import write_video
 
 from flowpose import Clip, estimate_pose, refine_pose
 from flowpose.errors import InputError
@@ -15,15 +14,12 @@ from flowpose.geometry.skeletons import COCO_17, HIPS, HUMAN36M_17, METRO_14
 from flowpose.geometry.vectors import norm, root_relative
 from tools import ROOT
 
-
-@pytest.fixture(scope="module")
-def video(tmp_path_factory):
-    path = tmp_path_factory.mktemp("walk") / "walk.mkv"
-    return write_video(path, draw_frames(), "ffv1", pixels="yuv444p", fps=25)
+FRAMES = draw_frames()
+STEP = 5
 
 
 @pytest.fixture
-def estimate(video, tmp_path):
+def estimate(tmp_path):
     """Make the initial estimate. A source is a dictionary, or else an array of the format `npz`."""
 
     def run(joints_3d=JOINTS, joints_2d=None, *, pose=None, keypoints=None, axes="camera", **keys):
@@ -35,18 +31,19 @@ def estimate(video, tmp_path):
             "pose": pose or {"format": "npz", "file": str(tmp_path / "pose.npz"), "axes": axes},
             "keypoints": keypoints or {"format": "npz", "file": str(tmp_path / "exact.npz")},
         }
-        return estimate_pose(video, estimator=estimator, focal_length=f"{FOCAL_PX} px", **keys)
+        keys = {"fps": 25, "frames": {"step": STEP}} | keys
+        return estimate_pose(FRAMES, estimator=estimator, focal_length=f"{FOCAL_PX} px", **keys)
 
     return run
 
 
 def measure_error(pose):
-    return norm(root_relative(pose.joints_3d) - root_relative(JOINTS)).mean()
+    return norm(root_relative(pose.joints_3d) - root_relative(JOINTS[::STEP])).mean()
 
 
 def test_a_pose_needs_no_2d_joints_and_right_files_get_no_warning(estimate, caplog):
     clip = estimate(root_relative(JOINTS))
-    np.testing.assert_allclose(clip.pose.joints_camera, JOINTS, atol=1e-3)
+    np.testing.assert_allclose(clip.pose.joints_camera, JOINTS[::STEP], atol=1e-3)
     assert not caplog.text
 
 
@@ -55,7 +52,7 @@ def test_the_export_of_videopose3d_keeps_its_size(estimate, tmp_path):
     rows[:, [HUMAN36M_17.index[name] for name in METRO_14.joints]] = root_relative(JOINTS)
     np.save(tmp_path / "walk.npy", rows)
     clip = estimate(pose={"format": "videopose3d", "file": str(tmp_path / "walk.npy")})
-    np.testing.assert_allclose(clip.pose.joints_camera, JOINTS, atol=1e-3)
+    np.testing.assert_allclose(clip.pose.joints_camera, JOINTS[::STEP], atol=1e-3)
 
 
 def test_an_estimator_that_saw_a_crop_is_turned_into_the_axes_of_the_camera(estimate):
@@ -114,7 +111,8 @@ def test_keypoints_of_other_frames_get_a_warning(estimate, tmp_path, caplog, fra
     rows = np.insert(project(JOINTS)[frames][:, in_coco], 2, 0.9, axis=-1)
     entries = [{"image_id": n, "keypoints": row.ravel().tolist()} for n, row in enumerate(rows)]
     (path := tmp_path / "keypoints.json").write_text(json.dumps(entries))
-    estimate(pose={"format": "none"}, keypoints={"format": "coco", "file": str(path)})
+    keypoints = {"format": "coco", "file": str(path)}
+    estimate(pose={"format": "none"}, keypoints=keypoints, frames={"step": 1})
     assert ("another frame rate than 25 Hz" in caplog.text) != fits
 
 

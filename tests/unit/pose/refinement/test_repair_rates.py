@@ -13,7 +13,7 @@ from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers
 from flowpose.types.pose import Repairs
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.sweep
 
 SEEDS = range(200)
 FAULTS = Rates(swap_all=0.03, swap_legs=0.03, swap_arms=0.03, outlier=0.02, missing=0.03)
