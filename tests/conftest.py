@@ -11,6 +11,8 @@ os.environ["OPENCV_FOR_THREADS_NUM"] = "1"
 os.environ["OMP_WAIT_POLICY"] = "PASSIVE"
 # Otherwise, each of a thousand jobs would compile the library again.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
+# The large imports make many objects, but no garbage.
+gc.set_threshold(100_000)
 
 import numpy as np
 import pytest

@@ -12,10 +12,8 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pandas as pd
-import torch
 import yaml
 from forked_snakemake import run_snakemake
-from torchvision.models.optical_flow import raft_small
 
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
 from flowpose.readers.paper import DCPOSE_17
@@ -183,6 +181,10 @@ def use_spots(project):
 
 def write_inputs(folder: Path) -> None:
     """Write videos of a moving texture, estimates, ground truth, and random weights of RAFT."""
+    # The process that only distributes the tests should not wait for these.
+    import torch
+    from torchvision.models.optical_flow import raft_small
+
     folder.mkdir()
     rng = np.random.default_rng(0)
     drift = np.stack([np.arange(N_FRAMES) * 1.5, np.arange(N_FRAMES) * -1.0], axis=-1)

@@ -10,6 +10,8 @@ import pytest
 from toy import GUIDED, TABLE, VIDEOS
 from toy_jobs import TABLES, without_settings
 
+pytestmark = pytest.mark.slow
+
 INITIAL_FLOW, POSE = "flows/small/flow_0.h5", "guided/toy.small.guided/pose_1.h5"
 FLOW, SCORES = (
     "guided/toy.small.guided/small/flow_1.h5",
@@ -133,7 +135,6 @@ def test_all_errors_of_the_config_are_reported_at_once(project):
     assert "sequences.right.video: this key must be set" in run.text
 
 
-@pytest.mark.slow
 def test_sequences_whose_files_are_missing_are_left_out_by_a_key(project):
     right = project.config["sequences"]["right"]
     project.set("sequences.no video", right | {"video": "inputs/no.avi"})
@@ -148,7 +149,6 @@ def test_sequences_whose_files_are_missing_are_left_out_by_a_key(project):
     assert text.startswith("**INCOMPLETE, without no video, no truth**\n")
 
 
-@pytest.mark.slow
 def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(project):
     path = project.folder / "inputs" / "estimates.npz"
     data = dict(np.load(path))

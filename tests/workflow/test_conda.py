@@ -54,12 +54,15 @@ def run_bare(folder, *arguments) -> Run:
     return Run(done.returncode == 0, done.stdout + done.stderr)
 
 
-def test_a_bare_snakemake_makes_the_same_table_and_explains_failures(folder, finished):
+def test_a_bare_snakemake_makes_the_same_table_and_explains_failures(folder):
     project = new_project(folder / "project", CONFIG | {"exports": ["table.csv", "page.html"]})
     write_inputs(project.folder / "inputs")
+    project.keep_only("right")
+    plain = project.copy(folder / "plain")
+    assert plain.snakemake().ok
     run = run_bare(folder)
     assert run.ok and "Results: results/toy" in run.text, run.text
-    tables = (pd.read_csv(each.folder / TABLE) for each in (project, finished))
+    tables = (pd.read_csv(each.folder / TABLE) for each in (project, plain))
     pd.testing.assert_frame_equal(*tables, rtol=1e-3)
     packages = project.folder.glob(".snakemake/conda/*/lib/python3.12/site-packages")
     assert sorted((path / "torch").exists() for path in packages) == [False, True]

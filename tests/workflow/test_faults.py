@@ -94,6 +94,7 @@ def broken(finished, tmp_path_factory):
     return finished.copy(tmp_path_factory.mktemp("broken") / "project")
 
 
+@pytest.mark.sweep
 @pytest.mark.parametrize("number", range(ROUNDS))
 def test_kill(broken, number):
     """After kill -9 of Snakemake or of a job at a random moment, the same command completes it."""

@@ -46,6 +46,7 @@ def test_the_memory_follows_from_the_size_that_the_frames_job_has_noted(project)
     assert asked(project) > 2 * small
 
 
+@pytest.mark.slow
 def test_jobs_ask_for_what_they_may_hold(project):
     project.set("finetunings.fast.mode", "exact")
     project.set("flows.small.iterations", 20)
@@ -78,6 +79,7 @@ def test_as_many_jobs_run_as_the_machine_holds(project, machine, jobs_that_fit, 
     assert ("Execute 2 jobs..." in log) == side_by_side
 
 
+@pytest.mark.slow
 def test_what_the_user_says_counts_for_more(project, machine):
     machine(2)
     (project.folder / ADAPTED[1]).unlink()

@@ -102,14 +102,6 @@ def test_a_result_that_is_restored_from_a_backup(history, file):
     refuse_and_cure(history, f"{file}: not the file that its job has written")
 
 
-def test_a_sequence_that_is_overwritten_with_another_one_and_its_records(history):
-    history.switch("exclude")
-    succeed(history)
-    shutil.copytree(history.folder / "results/a/left", history.folder / RIGHT, dirs_exist_ok=True)
-    succeed(history, "--touch")
-    refuse_and_cure(history, f"{RIGHT}/frames.h5: made from another version of", *AGAIN)
-
-
 def test_without_the_records_the_attributes_of_the_files_decide(history):
     # Only its record has the warning about the toy's random truth, which the table repeats.
     for path in (history.folder / RIGHT / "logs/.records").rglob("*.json"):

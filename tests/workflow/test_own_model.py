@@ -57,6 +57,7 @@ def study(project):
     return project
 
 
+@pytest.mark.slow
 def test_a_model_runs_once_and_a_new_error_repeats_only_the_refinement(study):
     poses = list(map(locate_pose, ("toy", "mine", "good")))
     run = study.snakemake(target=poses)
@@ -156,7 +157,7 @@ torch.onnx.export(Network(3, 17 * 896), torch.ones(1, 3, 256, 192), "weights", d
 }
 
 
-@pytest.mark.slow
+@pytest.mark.sweep
 @pytest.mark.parametrize("tool", RANDOM_WEIGHTS)
 def test_an_example_finds_keypoints_in_the_box_with_random_weights(boxed, packages, tool, tmp_path):
     project = boxed.copy(tmp_path / "project")

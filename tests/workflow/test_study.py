@@ -15,6 +15,8 @@ from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_pose
 from flowpose.storage.truth_file import read_truth
 
+pytestmark = pytest.mark.slow
+
 FOLDER = "results/toy/right"
 ESTIMATORS = ["toy", "metro"]
 SIGMAS_M = {"close": 0.01, "guided": 0.03, "loose": 0.1}
@@ -141,7 +143,6 @@ def test_showing_another_row_only_repeats_the_export_at_the_short_path(study):
     assert without_settings(planned) == {"export_pose": 1}
 
 
-@pytest.mark.slow
 def test_both_methods_and_a_control_are_in_one_figure(project):
     project.keep_only("right")
     control = GUIDED | {"name": "control", "refinement": "guided-without-flow", "crop_flow": "none"}
@@ -156,7 +157,6 @@ def test_both_methods_and_a_control_are_in_one_figure(project):
     assert difference == pytest.approx(errors["control"] - errors["guided"], abs=2e-3)
 
 
-@pytest.mark.slow
 def test_the_ablation_that_comes_with_the_workflow_can_be_added_to_a_config(project):
     project.keep_only("right")
     project.set("estimators.mediapipe", ESTIMATES["right"])
@@ -166,7 +166,6 @@ def test_the_ablation_that_comes_with_the_workflow_can_be_added_to_a_config(proj
     assert without_settings(project.planned()) == once | rows | TABLES
 
 
-@pytest.mark.slow
 def test_the_papers_refinement_follows_any_flow_without_a_finetuning(project):
     project.keep_only("right")
     flows = project.folder / "flows/right"
@@ -191,7 +190,6 @@ def test_the_papers_refinement_follows_any_flow_without_a_finetuning(project):
     assert with_flow < 0.99 * without
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("option", ["--profile", "--workflow-profile"])
 def test_the_profile_for_slurm_keeps_its_time_limits(tmp_path, option):
     copy_sources(tmp_path)

@@ -56,14 +56,3 @@ def test_adding_a_true_flow_only_repeats_the_scores(project):
     (project.folder / "inputs/dense/flow/999.flo").touch()
     # The filter has no flow.
     assert without_settings(project.planned()) == jobs | {"score": 3}
-
-
-def test_a_true_flow_that_points_backward_gets_a_warning_below_the_table(project, tmp_path):
-    project = project.copy(tmp_path / "project")
-    for path in (project.folder / "inputs/dense/flow").glob("*.flo"):
-        path.unlink()
-    for t in range(PAIRS):
-        field = np.full((SIDE, SIDE, 2), np.float32([-3, 2]))
-        cv2.writeOpticalFlow(f"{project.folder}/inputs/dense/flow/{t:03}.flo", field)
-    run = project.snakemake()
-    assert run.ok and "Warning for right: inputs/dense/flow: the flow does not fit" in run.text

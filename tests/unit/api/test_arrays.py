@@ -61,6 +61,7 @@ def test_three_calls_give_a_better_pose_and_its_errors_without_any_file(tmp_path
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.slow
 def test_arrays_and_files_give_the_same(clip, flows, tmp_path):
     for name in ("images", "flows"):
         (tmp_path / name).mkdir()
@@ -197,6 +198,7 @@ def test_the_table_has_the_errors_of_a_flow(clip, pose, flows):
     assert table["n_frames"].tolist() == [T, T]
 
 
+@pytest.mark.slow
 def test_true_flows_that_point_backward_get_a_warning(clip, pose, flows, caplog):
     for sign in (1, -1):
         flowpose.evaluate(clip, pose, flows=flows, true_flows=sign * flows)

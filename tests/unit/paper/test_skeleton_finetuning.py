@@ -174,6 +174,7 @@ def test_each_pair_gets_the_motion_of_its_own_skeleton(device, rng, loss):
     np.testing.assert_allclose(losses, [expected], rtol=1e-3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("mode", "n_batches"), [("exact", 2 + 2), ("fast", 0)])
 def test_batch_norm_learns_only_in_the_exact_mode(frames, device, mode, n_batches):
     """There, it learns in a pass for the targets, and in one for each epoch."""

@@ -31,7 +31,7 @@ def plan(config, target=TABLE):
     [
         ("sequences.right.video", "inputs/rihgt.avi", "inputs/right.avi"),
         ("sequences.right.true_flow.folder", "input/flow", "inputs"),
-        ("sequences.right.truth.file", "results/inputs/thruth.npz", "results/inputs/truth.npz"),
+        ("sequences.right.truth.file", "results2/thruth.npz", "results2/truth.npz"),
         ("flows.small.weights", "resources/downloads/rft/a.pth", "resources/downloads/raft"),
     ],
 )

@@ -264,7 +264,7 @@ def test_a_new_algorithm_needs_no_built_in_refinement():
     ("methods", "keys", "message"),
     [
         ([], {}, "methods: "),
-        ([{"algorithm": "both"}], {}, "methods.0.algorithm: expected one of first, filter, "),
+        ([{"algorithm": "both"}], {}, "methods.0.algorithm: expected one of initial, paper, "),
         (
             [PAPER, GUIDED | {"finetuning": "fast"}],
             {},

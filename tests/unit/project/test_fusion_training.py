@@ -58,6 +58,7 @@ def test_training_validation_and_benchmarks_share_no_person():
     assert not training & validation and not (training | validation) & benchmarks
 
 
+@pytest.mark.slow
 def test_opencv_computes_what_pytorch_does_at_any_size(tmp_path, rng):
     torch.manual_seed(0)
     model = FusionModel()

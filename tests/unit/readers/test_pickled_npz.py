@@ -182,6 +182,7 @@ def test_arrays_of_every_protocol_come_back(protocol):
 FUZZ = Path(__file__).with_name("fuzz_pickles.py")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("n_pickles", [300, pytest.param(10_000, marks=pytest.mark.sweep)])
 def test_no_pickle_crashes_calls_or_opens_anything(n_pickles):
     """Mutated pickles and made-up streams of opcodes, in a process of their own."""

@@ -158,6 +158,7 @@ def test_skipped_frames_do_not_make_a_slow_person_a_false_positive(video):
     assert people.frames.tolist() == list(range(0, 30, 3))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("wobble_px", "x", "other", "n_people", "doubt"),
     [(14, 270, 255, 1, ""), (14, 180, 255, 2, ""), (1, 270, 255, 2, ""), (14, 270, 0, 1, "object")],
@@ -355,6 +356,7 @@ def test_an_edit_of_the_estimator_runs_it_again_and_one_of_a_reader_does_not():
     assert not [name for name in names if name.startswith("flowpose/readers/")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("n_empty", "person", "n_searched"), [(0, "largest", 36), (40, "largest", 70), (0, 1, 70)]
 )

@@ -177,6 +177,7 @@ def test_a_sprint_past_a_bystander_is_kept():
     assert describe(identify(sprinter, track(0, 6))) == [[(0, 0, 6)], [(1, 0, 6)]]
 
 
+@pytest.mark.slow
 def test_mediapipe_slides_to_the_next_person_but_the_pose_ends(downloads, tmp_path, provenance):
     """The demo's man fades away, while a copy in other colours appears just beside him."""
     networks = MediaPipe(*(downloads(path) for path in (DETECTOR, LANDMARKS)))

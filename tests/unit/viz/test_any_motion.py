@@ -140,6 +140,7 @@ def write_results(folder, pose, video):
     assert len(sentences) <= 3 and not re.search(r"\b(nan|inf)\b", " ".join(sentences))
 
 
+@pytest.mark.slow
 @settings(max_examples=10, suppress_health_check=list(HealthCheck))
 @given(joints=MOTIONS, flaws=SOME_FLAWS)
 def test_any_motion_has_a_summary_a_page_and_exports(tmp_path, monkeypatch, joints, flaws):

@@ -135,6 +135,7 @@ def test_a_still_plain_wall_gets_no_halo():
     assert on_person[1] < 0.6 * on_person[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wall_contrast", [0, 25])
 @pytest.mark.parametrize("fault", ["swapped legs", "20 cm beside", "50 cm beside"])
 def test_a_wrong_pose_does_little_harm(fault, wall_contrast, estimator):

@@ -81,6 +81,7 @@ def test_int8_is_near_float32_for_frames_of_any_size(weights, int8, shape):
     assert 0 < np.abs(rounded - floats).mean() < 0.1 * np.abs(floats).mean()
 
 
+@pytest.mark.slow
 def test_a_file_and_two_threads_give_the_same_flows(weights, int8, tmp_path):
     write_int8_raft(tmp_path / "int8.zip", int8)
     assert read_int8_raft(tmp_path / "int8.zip") == int8
@@ -125,6 +126,7 @@ def run_cycle(weights, cache, scene):
         yield [result.flow for result in results]
 
 
+@pytest.mark.slow
 def test_a_cycle_encodes_each_frame_once_in_int8_and_the_cache_changes_nothing(
     weights, int8, tmp_path, monkeypatch
 ):

@@ -92,8 +92,7 @@ def test_a_device_keeps_no_encoded_frames(model, tmp_path):
     assert audit.n_waits == 0 and not list(tmp_path.iterdir())
 
 
-@pytest.mark.parametrize("memory_mb", [None, 0])
-def test_the_exact_recipe_in_mixed_precision_has_nearly_the_loss_of_float32(memory_mb):
+def test_the_exact_recipe_in_mixed_precision_has_nearly_the_loss_of_float32():
     """Autocast does not support the meta device, so this runs on the CPU."""
     scene, losses, types = make_scene(2), {}, set()
     for precision in ("float32", "bfloat16"):
@@ -103,7 +102,7 @@ def test_the_exact_recipe_in_mixed_precision_has_nearly_the_loss_of_float32(memo
         block.motion_encoder.register_forward_pre_hook(lambda _, x: types.add(x[1].dtype))
         block.flow_head.register_forward_hook(lambda _, __, change: types.add(change.dtype))
         settings = FinetuningSettings(mode="exact", epochs=2)
-        options = TrainingOptions(memory_mb=memory_mb)
+        options = TrainingOptions(memory_mb=0)
         losses[precision] = finetune(scene.frames, scene.pose, raft, settings, options)
     assert (
         types == {torch.float32, torch.bfloat16} and losses["bfloat16"][1] != losses["bfloat16"][0]

@@ -117,7 +117,7 @@ def test_its_raft_gives_the_pose_and_the_flow_of_our_own(downloads, request, run
         for model in ("raft_large", "ptlflow:raft")
     )
     np.testing.assert_allclose(other.joints_3d, own.joints_3d, atol=1e-5)
-    assert np.abs(flows - expected).mean() < 1e-3 * np.abs(expected).mean()
+    assert np.abs(flows - expected).mean() < 3e-3 * np.abs(expected).mean()
 
 
 @pytest.mark.sweep

@@ -119,6 +119,7 @@ def test_a_step_trains_on_a_window_around_the_skeleton(model):
     assert forward.predict(inputs).shape[2:] == whole.shape[:2] == (252, 250)
 
 
+@pytest.mark.slow
 def test_a_step_computes_the_flow_that_the_estimator_continues():
     """Within a window, that holds away from its border."""
     torch.manual_seed(0)
@@ -157,6 +158,7 @@ def run_cycle(model, folder, threads=1, **keys):
     return [initial, [result.flow for result in continued], model.state_dict()]
 
 
+@pytest.mark.slow
 def test_each_frame_is_encoded_once_and_the_results_are_those_without_a_folder(model, tmp_path):
     expected, calls = run_cycle(model, None), []
     for encoder in (model.feature_encoder, model.context_encoder):

@@ -514,8 +514,8 @@ def test_a_pose_is_refused_only_if_it_fits_the_image_in_few_frames(monkeypatch, 
     )
     points[5:] = 2 * CENTRE - points[5:]
     message = "p.npz and d.json: no position in front of the camera projects the pose .* frame 4 "
-    # Other poses would have to be turned upside down to fit.
-    monkeypatch.setattr(Joints, "needs_lifting", True)
+    # Otherwise, the pose would be refused earlier, for being upside down.
+    monkeypatch.setattr("flowpose.pose.assembly.placement._MAX_ROTATION_DEG", 360)
     with pytest.raises(InputError, match=message):
         assemble(joints, replace(detections, points=points), header())
 

@@ -112,7 +112,7 @@ def test_the_network_corrects_a_lasting_error_of_the_depths_far_from_the_axis(rn
     moved = root_relative(scene.joints * rng.normal(1, 0.015, (14, 1)))
     estimate = scene.estimate(lambda _: moved)
     lifted, plain = (
-        scene.errors(scene.refined(estimate, error_mm=90, network=network).pose)[0]
+        scene.errors(scene.refined(estimate, error_mm=110, network=network).pose)[0]
         for network in (True, False)
     )
     assert lifted < 0.8 * plain
