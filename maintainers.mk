@@ -10,7 +10,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-release test-sweeps test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench scenes fusion-pairs train-fusion results-fusion docs animation lock
-.PHONY: results-wild results-outline results-demo results-paper results-clips results-h36m results-good-poses results-actions results-sintel results-scenes results-large-scenes results-long-scenes results-limbs
+.PHONY: results-wild results-outline results-demo results-paper results-clips results-h36m results-h36m-cycles results-good-poses results-actions results-sintel results-scenes results-large-scenes results-long-scenes results-limbs
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -19,7 +19,7 @@ test: .venv/dev
 test-shapes: .venv/dev
 	FLOWPOSE_SHAPES=1 $(BIN)/python -m pytest $(PARALLEL) $(QUICK)
 
-# Most runs of the workflow, the large RAFT, ptlflow, random kills, and a training of our network.
+# Most runs of the workflow, the large RAFT, ptlflow, failing jobs, and a training of our network.
 test-slow: .venv/dev .venv/ptlflow .venv/trackeval
 	$(BIN)/python -m pytest $(PARALLEL) -m "slow and not sweep and not histories"
 
@@ -86,7 +86,7 @@ golden: .venv/workflow
 	$(BIN)/python tests/golden/random_raft.py .venv/raft-random.pth
 	$(BIN)/python tests/helpers/golden_check.py tests/golden --weights .venv/raft-random.pth
 
-# Interrupt twenty runs at random moments, and finish them. `make test-slow` does this with two.
+# Interrupt twenty runs at random moments, and finish them. `make test-sweeps` does this with two.
 faults: .venv/dev
 	FAULTS=20 $(BIN)/python -m pytest tests/workflow/test_faults.py
 
@@ -167,8 +167,12 @@ results-good-poses: .venv/pose
 results-h36m: .venv/workflow
 	$(CONVERT_C2F)
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/h36m_sample.yaml
-	$(SNAKEMAKE) results/table.csv --configfile config/h36m_fast.yaml benchmarks/configs/h36m_sample_fast.yaml
 	$(WRITE_TABLES) h36m
+
+results-h36m-cycles: .venv/workflow
+	$(CONVERT_C2F)
+	$(SNAKEMAKE) results/table.csv --configfile config/h36m_fast.yaml benchmarks/configs/h36m_sample_fast.yaml
+	$(WRITE_TABLES) h36m-cycles
 
 # SA_GCN and CAMERAS are clones of the repositories that docs/benchmarks.md names.
 results-actions: .venv/workflow

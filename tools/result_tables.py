@@ -232,7 +232,7 @@ def describe_long_scenes() -> Iterator[Part]:
 
 
 def describe_h36m() -> Iterator[Part]:
-    """The pose and the flow in the real recording of Human3.6M."""
+    """The pose in the real recording of Human3.6M."""
     means = read_means("h36m-sample")
     columns = {"c2f": "C2F", "c2f-alone": "C2F with its own keypoints", "mediapipe": "MediaPipe"}
 
@@ -261,6 +261,9 @@ def describe_h36m() -> Iterator[Part]:
     heading = ["MPJPE / PA-MPJPE (mm)", "C2F", "MediaPipe", "CPU time per frame (ms)"]
     yield "README.md", "errors", make_table(heading, rows)
 
+
+def describe_h36m_cycles() -> Iterator[Part]:
+    """The whole methods in that recording, with their flows."""
     titles = {
         "initial estimate, raft-int8": "initial estimate, with RAFT",
         "Gaussian filter": "Gaussian filter",
@@ -375,6 +378,7 @@ EXPERIMENTS = {
     "paper": describe_paper,
     "clips": describe_clips,
     "h36m": describe_h36m,
+    "h36m-cycles": describe_h36m_cycles,
     "good-poses": describe_good_poses,
     "actions": describe_actions,
     "sintel": describe_sintel,

@@ -1,5 +1,5 @@
 # Add this file to config/h36m_fast.yaml, to run that on the one real recording of h36m_sample.yaml:
-#     make results-h36m C2F=<folder>
+#     make results-h36m-cycles C2F=<folder>
 dataset: h36m-sample-fast
 
 human36m: null

@@ -95,7 +95,7 @@ def _run_raft(video: Video, pairs: range) -> TimedFlows:
     with load_estimator(_RAFT, None, "cpu") as raft:
         return _time_or_load(
             lambda: [raft.estimate_forward(*map(raft.encode, video[t : t + 2])) for t in pairs],
-            [video, pairs, _RAFT],
+            [video, pairs, _RAFT, digest_library_code(_RAFT, uses_conda=False)],
         )
 
 
