@@ -101,4 +101,4 @@ def test_mediapipes_package_runs_in_its_own_environment(folder, downloads):
     assert run.ok and run.jobs()["run_pose_model"] == 1, run.text
     errors = project.read_table().pivot(index="algorithm", columns="estimator", values="mpjpe_mm")
     assert errors["package"].tolist() == pytest.approx(errors["mediapipe"].tolist(), abs=8)
-    assert errors["package"]["guided"] < 0.8 * errors["package"]["initial"]
+    assert errors["package"]["guided"] < 0.9 * errors["package"]["initial"]

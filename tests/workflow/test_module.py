@@ -111,6 +111,13 @@ def test_an_outdated_result_of_a_module_that_cannot_be_made_again_is_an_error(hi
 
 
 @pytest.mark.slow
+def test_the_demo_is_found_from_any_folder(tmp_path):
+    run = elsewhere(tmp_path, "--", "results/table.csv")
+    assert run.ok and f"{ROOT}/resources/demo/mediapipe.npz" in run.text, run.text
+    assert list(tmp_path.glob("[!.]*")) == []
+
+
+@pytest.mark.slow
 def test_rules_with_a_prefix_keep_their_time_limits_and_can_be_grouped(finished, tmp_path):
     folder = without_sources(finished, tmp_path / "user", "profiles")
     project = deploy(folder, repr(str(SNAKEFILE)), CONFIG)

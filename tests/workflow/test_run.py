@@ -213,3 +213,18 @@ def test_the_documents_name_what_the_files_hold(finished):
             assert re.search(f"[`/]{name}[`/]", table), f"{path.name}: {name}"
         stage = re.sub(r"\d+", "k", path.stem).replace("default", "<area>") + path.suffix
         assert ("scores/<method>.h5" if path.parent.name == "scores" else stage) in table
+
+
+@pytest.mark.slow
+def test_a_warning_about_the_truth_is_repeated_below_every_table(project, body):
+    """The labelled person stands beside the picture."""
+    project.keep_only("right")
+    with np.load(file := project.folder / "inputs/truth.npz") as npz:
+        arrays = dict(npz)
+    arrays["joints_world_mm"][:] = 1000 * (body + [6, 0, 9])
+    np.savez(file, **arrays)
+    for name, n_checks in (("smooth", 1), ("renamed", 0)):
+        project.write_config(project.config | {"methods": [CONFIG["methods"][0] | {"name": name}]})
+        run = project.snakemake()
+        assert run.ok and run.jobs().get("assemble_truth", 0) == n_checks, run.text
+        assert re.search(r"Warning for right: inputs/truth\.npz.* outside the frames", run.text)

@@ -132,23 +132,25 @@ def test_an_exception_shows_the_users_own_line(code, message, tmp_path, monkeypa
 
 SCATTERED = np.random.default_rng(0).permuted(KEYPOINTS, axis=1)
 NOISE = np.random.default_rng(1).normal(0, 1, KEYPOINTS.shape)
+UNSURE = np.insert(KEYPOINTS[0] + NOISE / 2, 2, 0.3, axis=-1)
 
 
 @pytest.mark.parametrize(
     ("frames", "poses", "keypoints", "message"),
     [
         (FRAMES, POSES, KEYPOINTS + NOISE, None),
-        (FRAMES[[0] * T], POSES[[0] * T], KEYPOINTS[0] + NOISE / 2, None),
+        (FRAMES[[0] * T], POSES - JOINTS[:T] + JOINTS[0], KEYPOINTS[0] + NOISE / 2, None),
         (
             draw_frames()[:36:3],
             POSES[[5] * T],
             project(JOINTS[:36:3]),
             "pose: .* does not move with the keypoints",
         ),
-        (FRAMES, POSES[[0] * T], KEYPOINTS[0] + NOISE / 2, "keypoints: .* never move"),
+        (FRAMES, POSES[[0] * T], UNSURE, "keypoints: .* never move"),
         (FRAMES, None, SCATTERED, "keypoints: .* jump from frame to frame"),
+        (FRAMES, None, KEYPOINTS[[0] * T] + [200, 0], "the same keypoints in all frames"),
     ],
-    ids=["right", "still video", "frozen pose", "both frozen", "random"],
+    ids=["right", "still video", "frozen pose", "both frozen", "random", "constant"],
 )
 def test_a_result_that_does_not_follow_the_video_gets_a_warning(
     frames, poses, keypoints, message, caplog

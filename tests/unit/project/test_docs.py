@@ -18,7 +18,9 @@ from tools import generate
 ROOT = Path(__file__).parents[3]
 PATTERNS = "*.md", "config/*.md", "docs/*.md", "resources/*/README.md", "tests/*/README.md"
 PAGES = sorted(str(page.relative_to(ROOT)) for pattern in PATTERNS for page in ROOT.glob(pattern))
-FOLDERS = "benchmarks|config|docs|envs|findings|flowpose|planning|profiles|tests|training|workflow"
+FOLDERS = (
+    "benchmarks|config|docs|envs|findings|flowpose|planning|profiles|tests|tools|training|workflow"
+)
 
 
 def anchors(page):

@@ -42,6 +42,11 @@ def test_bars_are_found_despite_compression_a_title_and_a_black_start(bars, leve
     assert find_bars(*images) == pytest.approx(bars, abs=2)
 
 
+def test_bars_may_be_a_little_uneven_and_a_title_may_fill_a_few_frames():
+    image = np.pad(PICTURE, ((4, 7), (430, 440), (0, 0)))
+    assert find_bars(np.full_like(image, 255), *[image] * 9) == (430, 4)
+
+
 def test_a_mask_that_hides_the_rest_of_a_laboratory_is_no_bar():
     assert find_bars(np.pad(PICTURE, ((20, 90), (300, 300), (0, 0)))) == (0, 0)
 

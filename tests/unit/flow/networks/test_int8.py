@@ -302,7 +302,7 @@ def test_the_trained_raft_is_as_accurate_in_int8(downloads):
     assert errors["int8"] < 1.1 * errors["float32"] < 0.3
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_int8_does_not_overflow_on_a_cpu_without_vnni(downloads):
     """oneDNN, which OpenVINO uses, can be limited to the instructions of an older CPU."""
     code = "import logging, sys; logging.basicConfig(level=20, stream=sys.stdout); "

@@ -118,6 +118,8 @@ def _add_intrinsics(
 ) -> FramesHeader:
     """Give the video the focal length or the intrinsics of the settings."""
     video = header.video
+    if any(video.bars):
+        _log.info("black bars: %d px at each side, and %d px above and below", *video.bars)
     if settings.focal_length is not None:
         video = replace(video, focal_length=settings.focal_length)
     if calibrated_size not in (None, video.size):

@@ -1,5 +1,6 @@
 """The stage that runs a user's pose model on a video (docs/own-model.md)."""
 
+import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -20,6 +21,8 @@ from flowpose.video.image_array import VideoInput
 
 # Marks the end of the results. None is a result.
 _END = object()
+
+_log = logging.getLogger(__name__)
 
 
 def run_pose_model(
@@ -67,6 +70,10 @@ def run_pose_model(
                 values[kind][frame] = row
     for kind, array in values.items():
         check(np.isfinite(array).any(), name, f"no {kind} in any of the {n_frames} frames")
+        found = np.nan_to_num(array[np.isfinite(array).any((1, 2))])
+        if len(found) > 1 and (found == found[0]).all():
+            message = "%s: it gives the same %s in all frames (does it look at the images?)"
+            _log.warning(message, name, kind)
     return {kind: ModelOutput(name, joints[kind], values[kind]) for kind in joints}
 
 

@@ -12,8 +12,12 @@ from flowpose.geometry.frames import VideoInfo
 _MAX_BLACK_LEVEL = 24
 # This many rows and columns of each image are enough.
 _N_SAMPLES = 32
-# A bar may have a logo or subtitles, in up to this fraction of its pixels.
-_MAX_LIT_IN_BAR = 0.05
+# Logos, subtitles and titles may light this fraction of a bar's pixels.
+_MAX_LIT_IN_BAR = 0.15
+# In each line of the picture, at least this much more is lit.
+_MIN_LIT_IN_PICTURE = 0.05
+# The two bars may differ by this fraction of the image's side.
+_MAX_ASYMMETRY = 0.015
 # Unlike a dark room, a bar has a straight edge. Within a few px, this much more of a line is lit.
 _MIN_LIT_AT_EDGE, _EDGE_PX = 0.25, 3
 # An upright picture fills 0.32 of a wide video. Something much narrower is a person in the dark.
@@ -52,7 +56,11 @@ class BlackBarDetector:
 
 def _is_centred(lit: Float[np.ndarray, "n"], bar: int) -> bool:
     """Tell whether the picture begins just behind a bar of this width (px) at both sides."""
-    return not bar or bool(min(lit[bar + _EDGE_PX], lit[-1 - bar - _EDGE_PX]) > _MAX_LIT_IN_BAR)
+    if not bar:
+        return True
+    reach = bar + _EDGE_PX + round(_MAX_ASYMMETRY * len(lit))
+    sides = lit, lit[::-1]
+    return all(side[bar:reach].max() > side[:bar].mean() + _MIN_LIT_IN_PICTURE for side in sides)
 
 
 def _measure_bar(lit: Float[np.ndarray, "n"]) -> int:
@@ -64,6 +72,7 @@ def _measure_bar(lit: Float[np.ndarray, "n"]) -> int:
     edges = np.flatnonzero(steps >= _MIN_LIT_AT_EDGE) + _EDGE_PX
     for width in edges.tolist():
         # Subtitles have a straight edge, too, but the bar goes on behind them.
-        if inward[:width].mean() < _MAX_LIT_IN_BAR < inward[width:].min():
+        in_bar = inward[:width].mean()
+        if in_bar < _MAX_LIT_IN_BAR and inward[width:].min() > in_bar + _MIN_LIT_IN_PICTURE:
             return width
     return 0

@@ -47,11 +47,11 @@ _HEIGHT_PER_LIMB = 5
 _SWAPS = {"legs": [True, True, False], "arms": [False, False, True], "sides": [True, True, True]}
 # If a swap lowers the distance to the first fraction, the order is doubtful. At the second, wrong.
 _DOUBTFUL_SWAP_RATIO, _MIN_SWAP_RATIO = 0.7, 0.3
-# A posture counts if its keypoints are this far from their mean posture, in sizes of the person,
+# A posture counts if its keypoints are this far from their mean posture, in sizes of the person.
 _MIN_POSTURE_CHANGE = 0.03
-# and if this fraction of the frames has such postures. Fewer may be errors of the detector.
+# This fraction of the frames must have such postures. Fewer may be errors of the detector.
 _MIN_CHANGED_FRACTION = 0.2
-# A right pose misses up to 0.4 of that change in 100 real clips, and a frozen one at least 0.7.
+# In real clips, a right pose misses up to 0.4 of that change, and a frozen one at least 0.7.
 _MAX_MISSED_FRACTION = 0.65
 
 # --- Keypoints and images ---
@@ -71,9 +71,9 @@ _MAX_CONTRADICTED_FRACTION = 0.12
 _OPPOSITE_FRACTION, _STILL_FRACTION = -0.25, 0.03
 # Fewer motions show nothing.
 _MIN_MOTIONS = 60
-# Keypoints are frozen if each has a smaller standard deviation, in sizes of the person,
+# Keypoints are frozen if each has a smaller standard deviation, in sizes of the person.
 _MAX_FROZEN_SPREAD = 0.015
-# although the flow would have carried this many of them farther than _MIN_MOTION.
+# That is wrong if the flow would have carried this many of them farther than _MIN_MOTION.
 _MIN_CARRIED_JOINTS = 2
 # Right keypoints are usually 0.05 sizes or less from where the flow leads. Random ones exceed this.
 _MAX_JUMP = 0.2
@@ -140,7 +140,7 @@ def check_pose_moves_with_keypoints(pose_2d: Joints2D, keypoints: Keypoints, whe
         pose_2d: The projected pose, px of the frames, shape (T, 14, 2); NaN in frames without one.
         where: Its file or model, for the message.
     """
-    is_known = (keypoints.confidence >= _MIN_CONFIDENCE) & is_finite(pose_2d)
+    is_known = _is_confident(keypoints) & is_finite(pose_2d)
     frames = is_known.any(1)
     size = measure_person_size(pose_2d[frames])[:, None, None]
 
@@ -174,7 +174,7 @@ def check_keypoints(
     """
     tracks = _scale_tracks(keypoints, flow, header)
     if problem := _describe_frozen_or_random(tracks):
-        message = "%s: the result %s: the keypoints %s (is each computed from its own frame?)"
+        message = "%s: the result %s: the keypoints %s (did the estimator get these frames?)"
         _log.warning(message, where, DOES_NOT_FIT, problem)
         return
     followed, restlessness = _measure_following(tracks, header.fps)
@@ -193,6 +193,13 @@ def check_keypoints(
         )
         _log.warning(message, where, header.video.fps)
         return
+
+
+def _is_confident(keypoints: Keypoints) -> Bool[np.ndarray, "T 14"]:
+    """Find the confident keypoints. If a detector is hardly ever sure, its best quarter counts."""
+    scores = keypoints.confidence
+    best = np.quantile(scores[scores > 0], 0.75) if scores.any() else 1.0
+    return scores >= min(_MIN_CONFIDENCE, best)
 
 
 def _measure_misfit(joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera) -> Weights:
@@ -234,7 +241,7 @@ class _Tracks(NamedTuple):
 def _scale_tracks(keypoints: Keypoints, flow: JointFlow, header: FramesHeader) -> _Tracks:
     detected = header.crop.to_video(keypoints.detected_joints())
     size = np.median(measure_person_size(detected[np.isfinite(detected).any((1, 2))]))
-    points = mask_points(detected, keypoints.confidence >= _MIN_CONFIDENCE)
+    points = mask_points(detected, _is_confident(keypoints))
     # The crop may move, and each track ends in the next frame.
     ends = header.crop.to_video(np.roll(flow.tracks[0], 1, axis=0))[1:]
     is_reliable = flow.fb_error < _MAX_FB_ERROR * size * header.scales[:-1, :1]
