@@ -31,8 +31,7 @@ from flowpose.stages.refine_pose import refine_pose
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import EstimateTraits, Keypoints, PaperVariables, Pose
-from tools import ROOT
-from tools.pages import make_table, replace_part
+from tools.pages import make_table, write_results
 
 FPS = 30
 IMAGE_SIZE = 1920, 1080
@@ -221,9 +220,7 @@ def main() -> None:
     text = make_table(["", *table.columns], rows)
     print(text)
     if args.write:
-        page = ROOT / "docs" / "exports.md"
-        text += "\n\n`make results-limbs` writes this table."
-        page.write_text(replace_part(page.read_text(), "make results-limbs: errors", text))
+        write_results("docs/exports.md", "make results-limbs", "errors", text)
 
 
 if __name__ == "__main__":
