@@ -10,7 +10,7 @@ CONFIGFILE = $(if $(CONFIG),--configfile $(CONFIG))
 ALL_KEYS = $(if $(DEVICE),device=$(DEVICE)) $(KEYS)
 SET_KEYS = $(if $(strip $(ALL_KEYS)),--config $(ALL_KEYS))
 
-.PHONY: table video paper h36m pose ptlflow gpu-check site help
+.PHONY: table video paper h36m pose detectors ptlflow gpu-check site help
 .DELETE_ON_ERROR:
 
 table: .venv/workflow ## Install flowpose and run the demo, or CONFIG=study.yaml.
@@ -37,6 +37,8 @@ h36m: .venv/workflow ## Run Human3.6M without a GPU. It needs licensed files.
 pose: .venv/pose ## Install only what your own videos need, without PyTorch.
 
 .venv/workflow: ## Install the whole workflow, with PyTorch.
+
+detectors: .venv/detectors ## Add the person detectors of Hugging Face (docs/detectors.md).
 
 ptlflow: .venv/ptlflow ## Add the flow networks of ptlflow (docs/own-network.md).
 

@@ -20,7 +20,7 @@ test-shapes: .venv/dev
 	FLOWPOSE_SHAPES=1 $(BIN)/python -m pytest $(PARALLEL) $(QUICK)
 
 # Most runs of the workflow, the large RAFT, ptlflow, failing jobs, and a training of our network.
-test-slow: .venv/dev .venv/ptlflow .venv/trackeval
+test-slow: .venv/dev .venv/ptlflow .venv/detectors .venv/trackeval
 	$(BIN)/python -m pytest $(PARALLEL) -m "slow and not sweep and not histories"
 
 # The sweeps over networks, versions and random inputs. They take hours, so CI leaves them out.
@@ -130,8 +130,10 @@ docs: .venv/workflow
 WRITE_TABLES := $(BIN)/python -m tools.result_tables
 
 # TABLES=people leaves out the joints and the flow. HALF=test is only for the README of a release.
-results-wild: .venv/trackeval | data/wild
-	$(ONE_THREAD) -m benchmarks.wild.run $(if $(HALF),--half $(HALF)) $(if $(TABLES),--tables $(TABLES))
+# DETECTOR=facebook/detr-resnet-50 writes the table of people for that detector.
+results-wild: .venv/trackeval $(if $(DETECTOR),.venv/detectors) | data/wild
+	$(ONE_THREAD) -m benchmarks.wild.run $(if $(HALF),--half $(HALF)) $(if $(TABLES),--tables $(TABLES)) \
+	  $(if $(DETECTOR),--detector $(DETECTOR) --tables people)
 
 CLONES ?= data/clones
 data/wild: | .venv/workflow
@@ -204,7 +206,7 @@ $(RENDERED):
 
 # Update the versions of all packages.
 lock: .venv/dev
-	cd envs && for name in requirements requirements-pose requirements-dev; do \
+	cd envs && for name in requirements requirements-pose requirements-dev requirements-detectors; do \
 	  ../$(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --generate-hashes \
 	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done
 	for name in envs/requirements-ptlflow benchmarks/scenes/requirements benchmarks/wild/requirements; do \

@@ -55,6 +55,11 @@ INSTALL_LOCKED = if [ -f .venv/cpu ]; then $(WITHOUT_TORCH) $<; else cat $<; fi 
 	@$(INSTALL_LOCKED)
 	@touch $@
 
+.venv/detectors: envs/requirements-detectors.txt .venv/workflow
+	@$(ANNOUNCE)
+	@$(INSTALL_LOCKED)
+	@touch $@
+
 # Without its dependencies, which would replace our pandas, SciPy and OpenCV. The file lists what it needs.
 .venv/ptlflow: envs/requirements-ptlflow.txt .venv/workflow
 	@$(ANNOUNCE)

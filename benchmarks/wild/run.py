@@ -7,7 +7,8 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor
-from functools import partial
+from functools import cache, partial
+from pathlib import Path
 
 import cv2
 import numpy as np
@@ -23,21 +24,32 @@ from benchmarks.wild.outline import Outline
 from benchmarks.wild.tables import PAGE, TABLES
 from flowpose.api.networks import locate_file
 from flowpose.settings import DETECTOR, LANDMARKS
+from flowpose.tracking.hugging_face import HuggingFaceDetector
 from tools.pages import write_results
 
 # A shorter track has too little motion to score.
 _MIN_TRACK_FRAMES = 10
 # A process needs up to 2.5 GB of memory.
 _MAX_PROCESSES = 4
+# The detectors that have a table in the docs.
+_DETR = "facebook/detr-resnet-50"
+_COMMANDS = {"mediapipe": "make results-wild", _DETR: f"make results-wild DETECTOR={_DETR}"}
 
 Rows = dict[str, list[dict]]
 
 
-def find_person_1(video: Video, fps: int) -> tuple[flowpose.Clip | None, float]:
+@cache
+def load_detector(name: str) -> str | HuggingFaceDetector:
+    return name if name == "mediapipe" else HuggingFaceDetector(name, "cpu")
+
+
+def find_person_1(
+    video: Video, fps: int, detector: str = "mediapipe"
+) -> tuple[flowpose.Clip | None, float]:
     """Track everybody. Return person 1, or None for nobody, and the processor time in s."""
-    start = time.process_time()
+    loaded, start = load_detector(detector), time.process_time()
     try:
-        clip = flowpose.estimate_pose(video, fps=fps)
+        clip = flowpose.estimate_pose(video, fps=fps, detector=loaded)
     except flowpose.InputError as error:
         if "nobody" not in str(error):
             tqdm.write(f"A clip counts as missed: {error}")
@@ -45,10 +57,10 @@ def find_person_1(video: Video, fps: int) -> tuple[flowpose.Clip | None, float]:
     return clip, time.process_time() - start
 
 
-def score_clip(labelled: LabelledClip, tables: list[str]) -> Rows:
+def score_clip(labelled: LabelledClip, tables: list[str], detector: str = "mediapipe") -> Rows:
     """Compute a clip's rows of some tables, by the names of these."""
     video, rows = labelled.read_frames(), {}
-    clip, seconds = find_person_1(video, labelled.fps)
+    clip, seconds = find_person_1(video, labelled.fps, detector)
     poses = people.list_poses(clip)
     if labelled.dataset == "MOT15":
         found = people.score_pedestrians(poses, labelled.folder, len(video))
@@ -108,19 +120,23 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--half", choices=["development", "test"], default="development")
     parser.add_argument("--tables", nargs="+", choices=list(TABLES), default=list(TABLES))
+    parser.add_argument("--detector", default="mediapipe", help="a name on Hugging Face")
     options = parser.parse_args()
+    suffix = "" if options.detector == "mediapipe" else f"-{Path(options.detector).name}"
     clips, rows = list_clips(options.half), defaultdict(list)
-    results = map_clips(partial(score_clip, tables=options.tables), clips)
+    results = map_clips(
+        partial(score_clip, tables=options.tables, detector=options.detector), clips
+    )
     for clip, result in zip(clips, results, strict=True):
         for name, own in result.items():
             rows[name] += [{"dataset": clip.dataset, "clip": clip.folder.name} | row for row in own]
     (folder := RESULTS / options.half).mkdir(parents=True, exist_ok=True)
     for name in options.tables:
-        pd.DataFrame(rows[name]).to_csv(folder / f"{name}.csv", index=False)
+        pd.DataFrame(rows[name]).to_csv(folder / f"{name}{suffix}.csv", index=False)
     for name in options.tables:
         print(table := TABLES[name](pd.DataFrame(rows[name])), end="\n\n")
-        if options.half == "development":
-            write_results(PAGE, "make results-wild", name, table)
+        if options.half == "development" and options.detector in _COMMANDS:
+            write_results(PAGE, _COMMANDS[options.detector], name, table)
     print(f"The rows of each clip are in {folder}.")
 
 

@@ -40,7 +40,8 @@ class FakeMediaPipe(MediaPipe):
     def infer(self, image):
         rois = self.detect(image)
         if not len(rois):
-            return None
+            # Far outside the image, so that it fits no box.
+            return Landmarks(np.full((33, 6), 1e5), np.array([[0.0, 1], [0, 0]]), presence=0.0)
         centre, top = rois[0]
         pixels = centre + np.linalg.norm(top - centre) * BODY[:, :2]
         values = np.column_stack([pixels, BODY * image.max() / 255, np.full(33, 0.9)])

@@ -32,7 +32,15 @@ def build(device, weights):
 """
 # Its keypoints are the corners of the box.
 WITH_BOXES = """
+def build_detector(device):
+    def detect(image):
+        columns = image.any((0, 2)).nonzero()[0]
+        return [[x - 16, 176, x + 32, 312, 1] for x in columns[:1]]
+
+    return detect
+
 def build(device):
+    print("Loading the weights")
     return lambda frames, boxes: (box if box is None else box.reshape(2, 2) for box in boxes)
 """
 KEYS = {"model": "mine.py:build", "skeleton": "mediapipe33", "weights": "weights.npz"}
@@ -98,6 +106,7 @@ def boxed(tmp_path_factory):
     """A spot enters a video of 60 Hz in frame 24. A model has got its boxes."""
     keys = {"model": "mine.py:build", "skeleton": ["l_hip", "r_hip"], "boxes": True}
     config = {"video": "spot.mkv", "estimators": {"mine": {"keypoints": keys}}}
+    config["detector"] = "mine.py:build_detector"
     config["methods"] = [METHOD | {"estimator": "mine"}]
     project = new_project(tmp_path_factory.mktemp("boxed") / "project", config)
     use_spots(project)
@@ -107,8 +116,30 @@ def boxed(tmp_path_factory):
         images[t, 232:248, 200 + 2 * t : 216 + 2 * t] = 255
     write_video(project.folder / "spot.mkv", images, "ffv1", pixels="yuv444p", fps=60)
     run = project.snakemake("--until", "run_pose_model")
-    assert run.ok, run.text
+    assert run.ok and "Loading the weights" not in run.text, run.text
+    (log,) = project.folder.glob("results/video/spot/logs/run_pose_model.*.log")
+    assert "Loading the weights" in log.read_text()
     return project
+
+
+@pytest.mark.slow
+def test_an_edit_of_the_detector_tracks_again_and_a_model_can_do_without_a_gpu(boxed, tmp_path):
+    project = boxed.copy(tmp_path / "project")
+    assert "find_people" not in project.planned()
+    project.edit("mine.py", "176", "175")
+    project.set("estimators.mine.keypoints.gpu", False)
+    text = project.snakemake("--dry-run", "--config", "device=cuda").text
+    for rule, gpus in ("find_people", 1), ("run_pose_model", 0):
+        assert re.search(rf"rule {rule}:\n( .*\n)* .*gpu={gpus}", text), text
+
+
+@pytest.mark.slow
+def test_a_single_pose_is_never_given_to_two_people(study):
+    video = CONFIG["sequences"]["right"]["video"]
+    study.set("sequences", {f"p{n}": {"video": video, "person": n} for n in (1, 2)})
+    study.set("estimators", {"mine": {"pose": KEYS}})
+    study.set("methods", [METHOD | {"estimator": "mine"}])
+    assert "the same pose to p1 and p2 (set boxes: true" in study.snakemake("--dry-run").text
 
 
 @pytest.mark.slow

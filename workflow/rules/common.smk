@@ -246,6 +246,14 @@ def environment_of_pose_model(w):
     return str(Path(file).resolve()) if file else TORCH_ENVIRONMENT
 
 
+def has_own_detector(w):
+    return dataset[w.sequence].settings.detector != "mediapipe"
+
+
+def environment_of_detector(w):
+    return "../../envs/detectors.yaml" if has_own_detector(w) else ENVIRONMENT
+
+
 def minutes(limit):
     """The time limit on a cluster. A profile would lose it if a module renames the rule."""
     return lambda w, attempt: attempt * limit

@@ -5,7 +5,7 @@ ALGORITHMS[INITIAL] = Algorithm(
 
 
 rule run_pose_model:
-    """The pose or the keypoints of a user's model, in every frame of the video."""
+    """The pose or the keypoints of a user's model."""
     input:
         unpack(lambda w: all_given(dataset[w.sequence].locate_boxes(w.model).files)),
         code=code("run_pose_model"),
@@ -23,7 +23,7 @@ rule run_pose_model:
         environment_of_pose_model
     threads: threads_of_video
     resources:
-        gpu=lambda w: int(has_gpu(CONFIG.device, uses_conda=USES_CONDA)),
+        gpu=lambda w: int(pose_model(w).gpu and has_gpu(CONFIG.device, uses_conda=USES_CONDA)),
         # Nothing is known about the model, so this is a guess.
         mem_mb=lambda w, attempt: attempt * 3000,
         runtime=minutes(120),

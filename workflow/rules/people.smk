@@ -21,7 +21,10 @@ rule find_people:
         sequence=sequences_but(dataset.list_former()),
     priority: INPUT_PRIORITY
     conda:
-        ENVIRONMENT
+        environment_of_detector
     threads: threads_of_video
+    resources:
+        gpu=lambda w: int(has_own_detector(w) and has_gpu(CONFIG.device, uses_conda=USES_CONDA)),
+        mem_mb=lambda w, attempt: attempt * (3000 if has_own_detector(w) else SMALL_JOB_MB),
     script:
         "../scripts/people/find_people.py"

@@ -338,6 +338,16 @@ $defs:
                 description: '`true` also gives the model [the person''s box](#boxes) in each frame'
                 title: Boxes
                 type: boolean
+              only_used_frames:
+                default: false
+                description: '`true` gives it only the frames that the config''s key `frames` selects'
+                title: Only Used Frames
+                type: boolean
+              gpu:
+                default: true
+                description: '`false` runs it on the CPU, and leaves the GPU to other jobs'
+                title: Gpu
+                type: boolean
               weights:
                 anyOf:
                 - pattern: ^[^{}]+$
@@ -653,6 +663,16 @@ $defs:
                 default: false
                 description: '`true` also gives the model [the person''s box](#boxes) in each frame'
                 title: Boxes
+                type: boolean
+              only_used_frames:
+                default: false
+                description: '`true` gives it only the frames that the config''s key `frames` selects'
+                title: Only Used Frames
+                type: boolean
+              gpu:
+                default: true
+                description: '`false` runs it on the CPU, and leaves the GPU to other jobs'
+                title: Gpu
                 type: boolean
               weights:
                 anyOf:
@@ -1212,9 +1232,16 @@ $defs:
         - const: largest
           type: string
         default: largest
-        description: '`largest` is the largest and most central person. Or a number in `people.png`; other
-          tools'' people are numbered in the same order'
+        description: '`largest` is the person who is largest, most central and moves most. Or a number
+          in `people.png`; other tools'' people are numbered in the same order'
         title: Person
+      detector:
+        default: mediapipe
+        description: '[what finds the people](../docs/detectors.md) for flowpose''s tracker: `mediapipe`,
+          `my.py:build`, or the name of a detector on Hugging Face'
+        pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
+        title: Detector
+        type: string
       frames:
         $ref: '#/$defs/FrameSettings'
       estimators:
@@ -1577,9 +1604,16 @@ properties:
     - const: largest
       type: string
     default: largest
-    description: '`largest` is the largest and most central person. Or a number in `people.png`; other
-      tools'' people are numbered in the same order'
+    description: '`largest` is the person who is largest, most central and moves most. Or a number in
+      `people.png`; other tools'' people are numbered in the same order'
     title: Person
+  detector:
+    default: mediapipe
+    description: '[what finds the people](../docs/detectors.md) for flowpose''s tracker: `mediapipe`,
+      `my.py:build`, or the name of a detector on Hugging Face'
+    pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
+    title: Detector
+    type: string
   frames:
     $ref: '#/$defs/FrameSettings'
   estimators:

@@ -12,7 +12,7 @@ import sys
 import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from pathlib import Path
 from typing import Any
 
@@ -179,7 +179,8 @@ def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iter
     # Most jobs have no bar, and need not wait for this import.
     from tqdm import tqdm
 
-    in_terminal = sys.stderr.isatty()
+    screen = sys.stderr
+    in_terminal = screen.isatty()
     # The logger plugin `progress` reads these bars, and shows them in its own.
     is_watched = in_terminal or "FLOWPOSE_PROGRESS" in os.environ
     interval = _TERMINAL_INTERVAL_S if is_watched else _LOG_INTERVAL_S
@@ -189,6 +190,7 @@ def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iter
             iterable,
             desc=_describe_job(snakemake),
             unit=unit,
+            file=screen,
             total=n_items if not hasattr(iterable, "__len__") else None,
             delay=interval,
             mininterval=interval,
@@ -197,6 +199,17 @@ def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iter
         )
 
     return bar
+
+
+@contextmanager
+def print_to_log(snakemake) -> Iterator[None]:
+    """Send what a user's code prints to the job's log. Call `progress` before this."""
+    with (
+        Path(snakemake.log[0]).open("a", buffering=1, encoding="utf-8") as log,
+        redirect_stdout(log),
+        redirect_stderr(log),
+    ):
+        yield
 
 
 @contextmanager
@@ -236,9 +249,8 @@ def _log_result(snakemake, log: Path) -> Iterator[None]:
 
 def _start_log(snakemake, log: Path) -> None:
     """Begin the log with the job's rule, files and GPUs."""
-    logging.basicConfig(
-        level=logging.INFO, format="%(asctime)s %(message)s", filename=log, filemode="w"
-    )
+    log.write_text("")
+    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s", filename=log)
     faulthandler.enable(log.open("a"))
     # Warnings are also for the screen. An error is shown when the job ends.
     screen = logging.StreamHandler()

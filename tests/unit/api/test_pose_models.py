@@ -2,6 +2,7 @@
 
 import re
 import sys
+from contextlib import nullcontext
 from typing import get_args
 
 import numpy as np
@@ -71,7 +72,7 @@ def test_a_model_may_leave_gaps_reuse_its_buffer_and_draw_on_the_frames():
 @pytest.mark.parametrize(
     ("result", "message"),
     [
-        ((POSES[:1], None), r"pose: expected numbers of shape \(14, 3\), found .* \(1, 14, 3\)"),
+        ((POSES[:2], None), "the poses of 2 people, but the keypoints of 0"),
         ((1000 * POSES[0], None), r"pose: the person is about [12]\d\d\d m in size \(convert"),
         ((POSES[0] / 1000, None), "pose: the person is about 0.00"),
         (({"joints": POSES[0]}, None), "pose: expected an array of numbers, found dict"),
@@ -94,8 +95,8 @@ def test_a_wrong_result_stops_the_model_at_its_frame(result, message):
 @pytest.mark.parametrize(
     ("results", "message"),
     [
-        (POSES[:-1], ", frame 11: no result, but the video has 12 frames"),
-        (iter(POSES[0].tolist, None), ", frame 12: a result, but the video has only 12 frames"),
+        (POSES[:-1], ", frame 11: no result, but it has got 12 frames"),
+        (iter(POSES[0].tolist, None), ": more results than its 12 frames"),
         ([None] * T, ": no pose in any of the 12 frames"),
         (None, r": it returns NoneType \(yield one"),
         ((POSES, KEYPOINTS), ": it returns a tuple for the whole video"),
@@ -161,3 +162,43 @@ def test_a_result_that_does_not_follow_the_video_gets_a_warning(
     estimator = {"pose": pose, "keypoints": {"model": lambda _: keypoints, "skeleton": "metro14"}}
     flowpose.estimate_pose(frames, fps=25, focal_length=f"{FOCAL_PX} px", estimator=estimator)
     assert re.search(message, caplog.text) if message else not caplog.text
+
+
+@pytest.mark.parametrize("person", [1, 2])
+def test_a_model_may_yield_a_row_for_each_person_in_any_order(person):
+    width = FRAMES.shape[2]
+    poses, keypoints = np.stack([POSES, 1.1 * POSES], 1), np.stack([KEYPOINTS, KEYPOINTS], 1)
+    keypoints[:, 0, :, 0] += width
+
+    def model(frames):
+        for t in range(len(frames)):
+            order = [] if t == 5 else [t % 2, 1 - t % 2]
+            yield poses[t, order], keypoints[t, order]
+
+    estimator = {"model": model, "skeleton": "metro14", "axes": "crop"}
+    frames = np.tile(FRAMES, (1, 1, 3, 1))
+    clip = flowpose.estimate_pose(frames, fps=25, estimator=estimator, person=person)
+    assert clip.pose.missing == (5,)
+    is_seen = np.arange(T) != 5
+    found = clip.header.crop.to_video(clip.keypoints.joints_2d)
+    np.testing.assert_allclose(found[is_seen], keypoints[is_seen, person - 1], atol=0.05)
+    for joints in clip.pose.joints_3d, clip.to_skeleton(clip.pose):
+        offsets = (joints - poses[:, person - 1])[is_seen]
+        assert np.ptp(offsets, axis=1).max() < 0.001
+
+
+def test_a_model_may_ask_for_only_the_frames_that_are_used():
+    def model(frames):
+        np.testing.assert_array_equal(list(frames), FRAMES[1::4])
+        return POSES[1::4]
+
+    output = run(model, {"pose": "metro14"}, frames=flowpose.FrameSettings(step=4))["pose"]
+    assert np.flatnonzero(np.isfinite(output.values[:, 0, 0])).tolist() == [1, 5, 9]
+
+
+def test_a_model_gets_the_number_of_its_gpu(tmp_path, monkeypatch):
+    reserved = nullcontext(torch.device("cuda", 3))
+    monkeypatch.setattr("flowpose._utils.devices.compute_device", lambda _: reserved)
+    (tmp_path / "mine.py").write_text("def build(device): raise ValueError(device)")
+    with pytest.raises(flowpose.InputError, match="ValueError: cuda:3"):
+        run(f"{tmp_path}/mine.py:build", device="cuda")

@@ -22,16 +22,16 @@ def folder(tmp_path, monkeypatch):
 
 
 def test_the_first_certain_people_are_taken_and_the_others_are_named():
-    dataset = find(["doubtful", "", "doubtful", "", ""], exports=["page.html", "pose.bvh"])
+    dataset = find(["spectator", "", "spectator", "", ""], exports=["page.html", "pose.bvh"])
     files = "page.html", "my+2.bvh", "my+4.bvh"
     assert dataset.list_exports() == [f"results/video/my/scene/{name}" for name in files]
     text = describe_results(dataset, 0)
-    assert "Left out (may be no person): person 1 of my, person 3 of my." in text
+    assert "Left out (a spectator): person 1 of my, person 3 of my." in text
     assert "Left out (beyond the limit people=2): person 5 of my." in text
 
 
 def test_the_only_person_is_kept_and_a_chosen_one_stays_alone():
-    assert find(["doubtful"]).scenes == find(["", ""], person=2).scenes == {"my": ["my"]}
+    assert find([""]).scenes == find(["", ""], person=2).scenes == {"my": ["my"]}
 
 
 def test_each_person_may_have_their_own_height():

@@ -110,7 +110,7 @@ def test_intrinsics_are_used_only_for_a_video_of_their_size(tracks, caplog):
 def test_nobody_is_an_error_unless_the_flow_can_be_scored_without_a_person(tmp_path):
     write_video(tmp_path / "empty.mkv", np.zeros((6, 64, 64, 3), np.uint8), "ffv1", fps=30)
     search = tmp_path / "empty.mkv", FakeMediaPipe(), settings(crop=None)
-    with pytest.raises(InputError, match="MediaPipe finds nobody"):
+    with pytest.raises(InputError, match="nobody was found"):
         find_people(*search)
     tracks = Tracks(find_people(*search, allow_nobody=True), "people.h5")
     initial = assemble_estimates(Sources(tracks, tracks), settings(crop=None))

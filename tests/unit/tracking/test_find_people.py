@@ -1,7 +1,6 @@
 """Finding people in a video, with networks that take bright spots for people."""
 
 from fractions import Fraction
-from itertools import cycle
 from unittest.mock import Mock
 
 import cv2
@@ -17,10 +16,9 @@ from flowpose.pose.assembly.initial_estimate import assemble_pose
 from flowpose.pose.assembly.sources import select_detections, select_joints
 from flowpose.settings import FrameSettings, VideoSettings
 from flowpose.stages.find_people import find_people
-from flowpose.tracking import backward, tracker
+from flowpose.tracking import backward, detection
 from flowpose.tracking.detection import TiledDetector
 from flowpose.tracking.mediapipe_pose import DETECTOR_INPUT_PX
-from flowpose.tracking.objects import is_object
 from flowpose.tracking.people import track_people
 from flowpose.types.people import Tracks
 from planning import code_digest
@@ -70,38 +68,10 @@ def test_a_short_track_is_dropped(video):
     assert set(people.numbers) == {1}
 
 
-@pytest.mark.parametrize(
-    ("brightness", "fps", "numbers"), [(238, 10, {1, 2}), (222, 10, {1}), (222, 5, {1, 2})]
-)
-def test_a_minor_track_with_unstable_bone_lengths_is_dropped(video, brightness, fps, numbers):
-    """By 7 % from frame to frame, or by 14 %. In a slow video, that may be a person."""
-    other = [(285, 120, (255, brightness)[n % 2]) for n in range(30)]
-    people = track_people(video(WALK, other, fps=fps), NETWORKS, frames=EVERY_FRAME)
-    assert set(people.numbers) == numbers
-
-
-@pytest.mark.parametrize("brightness", [222, 200], ids=["14 %", "24 %"])
-def test_a_central_person_with_unstable_bones_is_kept_with_a_warning(video, caplog, brightness):
-    """As a skater with a leg overhead, while a spectator sits still at the edge."""
-    skater = [(160, 120, (255, brightness)[n % 2]) for n in range(30)]
-    people = track_people(video(skater, [(30, 120)] * 30, fps=10), NETWORKS, frames=EVERY_FRAME)
-    main = people.select_person(1)
-    assert len(main.frames) == 30 and main.joints_2d[..., 0].mean() == pytest.approx(160, abs=2)
-    assert "person 1 is unstable" in people.doubts and people.doubts in caplog.text
-
-
-def test_a_brief_passer_by_does_not_remove_a_lasting_person_with_unstable_bones(video):
-    """Two spots together are a larger person."""
-    skater = [(100, 120, (255, 222)[n % 2]) for n in range(30)]
-    passing = ([(220, y)] * 8 + [None] * 22 for y in (116, 125))
-    people = track_people(video(skater, *passing, fps=10), NETWORKS, frames=EVERY_FRAME)
-    assert len(people.select_person(1).frames) == 30
-
-
 def test_the_only_track_is_kept_with_a_doubt_even_if_it_is_brief(video):
-    shadow = [(160, 120, (255, 200)[n % 2]) if n < 8 else None for n in range(30)]
+    shadow = [(160, 120, 255) if n < 4 else None for n in range(30)]
     people = track_people(video(shadow, fps=10), NETWORKS, frames=EVERY_FRAME)
-    assert people.frames.tolist() == list(range(8)) and "only briefly" in people.doubts
+    assert people.frames.tolist() == list(range(4)) and "only briefly" in people.doubts
 
 
 class NeedsAFace(FakeMediaPipe):
@@ -115,7 +85,7 @@ class NeedsAFace(FakeMediaPipe):
 @pytest.mark.parametrize(("rate", "codec"), [(10, "ffv1"), (30, "libx264")])
 def test_somebody_who_is_found_late_is_tracked_backward(video, monkeypatch, rate, codec):
     """They enter in frame 45, and show their face from frame 100 on."""
-    monkeypatch.setattr(tracker, "_CENTRAL_INTERVAL_S", 100)
+    monkeypatch.setattr(detection, "_CENTRAL_ROI", (9, 10))
     monkeypatch.setattr(backward, "_MAX_PART_S", 0.5)
     walk = [None] * 45 + [(n, 110, 255 if n >= 100 else 235) for n in range(45, 130)]
     options = {"options": {"qp": "1", "g": "12"}} if codec == "libx264" else {}
@@ -131,7 +101,7 @@ def test_the_flow_at_the_joints_leads_from_the_earlier_frames_into_the_later_one
 ):
     late = Mock(side_effect=[[]] * 12 + [[np.array([[112, 110], [112, 65.0]])]] + [[]] * 99)
     monkeypatch.setattr(TiledDetector, "detect", late)
-    monkeypatch.setattr(tracker, "_CENTRAL_ROI", (9, 10))
+    monkeypatch.setattr(detection, "_CENTRAL_ROI", (9, 10))
     path = write_textured(tmp_path / "a.mkv", range(40, 160, 2))
     people = track_people(path, NETWORKS, frames=EVERY_FRAME)
     assert len(people.frames) == 60 and late.call_count > 13
@@ -139,7 +109,7 @@ def test_the_flow_at_the_joints_leads_from_the_earlier_frames_into_the_later_one
 
 
 def test_backward_tracking_ends_at_a_cut(tmp_path, monkeypatch):
-    monkeypatch.setattr(tracker, "_CENTRAL_ROI", (9, 10))
+    monkeypatch.setattr(detection, "_CENTRAL_ROI", (9, 10))
     images = np.zeros((30, SIZE[1], SIZE[0], 3), np.uint8)
     images[:15], images[:15, 106:115, 36:45], images[15:, 106:115, 46:55] = 90, 235, 255
     path = write_video(tmp_path / "a.mkv", images, "ffv1", pixels="yuv444p", fps=10)
@@ -149,55 +119,6 @@ def test_backward_tracking_ends_at_a_cut(tmp_path, monkeypatch):
 def test_somebody_in_the_middle_is_found_without_a_face(video):
     people = track_people(video([(150, 130, 235)] * 20, fps=10), NeedsAFace(), frames=EVERY_FRAME)
     assert people.frames.tolist() == list(range(20))
-
-
-def test_skipped_frames_do_not_make_a_slow_person_a_false_positive(video):
-    """The bones change by 2 % from frame to frame, so by 12 % between every other frame used."""
-    person = [(150, 120, round(255 * 0.98**n)) for n in range(30)]
-    people = track_people(video(person, fps=30), NETWORKS, frames=FrameSettings(first=0, rate=10))
-    assert people.frames.tolist() == list(range(0, 30, 3))
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("wobble_px", "x", "other", "n_people", "doubt"),
-    [(14, 270, 255, 1, ""), (14, 180, 255, 2, ""), (1, 270, 255, 2, ""), (14, 270, 0, 1, "object")],
-    ids=["lamp", "central lamp", "person", "alone"],
-)
-@pytest.mark.parametrize("pan_px", [0, 2])
-def test_a_skeleton_that_wobbles_on_rigid_pixels_gives_way_to_a_person(
-    tmp_path, wobble_px, x, other, n_people, doubt, pan_px
-):
-    """The network is unsure of the joints of the dimmer spot, which is fixed to the wall."""
-    rng = np.random.default_rng(0)
-
-    class Unsure(FakeMediaPipe):
-        def infer(self, image):
-            if (result := super().infer(image)) is not None and image.max() < 230:
-                result.values[:, :2] += rng.normal(0, wobble_px, (33, 2))
-            return result
-
-    wall = cv2.GaussianBlur(rng.uniform(0, 1, SIZE[::-1]), (0, 0), 2)
-    wall = cv2.normalize(wall, None, 0, 90, cv2.NORM_MINMAX).astype(np.uint8)
-    wall[116:125, 76:85], wall[116:125, x - 4 : x + 5] = other, 200
-    images = np.array([np.roll(wall, pan_px * n, axis=1) for n in range(15)])[..., None]
-    path = write_video(tmp_path / "a.mkv", images.repeat(3, -1), "ffv1", pixels="yuv444p", fps=10)
-    people = track_people(path, Unsure(), frames=EVERY_FRAME)
-    assert people.numbers.max() == n_people
-    assert (people.select_person(1).joints_2d[..., 0].mean() < 120) == bool(other)
-    assert doubt in people.doubts and bool(doubt) == bool(people.doubts)
-
-
-@pytest.mark.parametrize(
-    ("flow_error_px", "speed_px", "expected"),
-    [(0, 0, True), (5, 0, False), (0, 10, False)],
-    ids=["object", "limbs move", "outruns the flow"],
-)
-def test_a_person_whom_the_flow_cannot_follow_is_no_object(flow_error_px, speed_px, expected):
-    rng, frames = np.random.default_rng(0), np.arange(30)
-    joints = rng.uniform(0, 100, (14, 2)) + rng.normal(0, 5, (30, 14, 2))
-    joints[..., 0] += speed_px * frames[:, None]
-    assert is_object(joints, rng.normal(0, flow_error_px, (30, 3, 14, 2)), frames) == expected
 
 
 def test_only_the_crop_is_searched(video):
@@ -305,23 +226,6 @@ def test_somebody_who_is_away_for_most_of_the_time_gets_a_pose(tmp_path):
     assert pose.missing == tuple(range(10, 40))
 
 
-def test_bones_outside_the_image_do_not_make_a_person_a_false_positive(video):
-    """As in pull-ups: the network only guesses the legs, and they change by half their length."""
-
-    class Guessing(FakeMediaPipe):
-        lengths = cycle([1, 1, 2, 2])  # The flip test runs twice on each frame.
-
-        def infer(self, image):
-            if (result := super().infer(image)) is not None:
-                result.values[25:, 2:5] *= next(self.lengths)
-            return result
-
-    low, high = ([(150, y)] * 20 for y in (228, 110))
-    people = track_people(video(low, fps=10), Guessing(), frames=EVERY_FRAME)
-    assert len(people.frames) == 20 and not people.doubts
-    assert "unstable" in track_people(video(high, fps=10), Guessing(), frames=EVERY_FRAME).doubts
-
-
 def test_a_start_beyond_the_end_is_refused(video):
     message = r"walk.mkv: 30 frames, of which 0 are used .*: check frames.first, step, .* start"
     with pytest.raises(InputError, match=message):
@@ -334,10 +238,7 @@ def test_a_crop_beyond_the_image_is_refused(video):
 
 
 def test_a_video_without_anybody_is_refused(video):
-    message = (
-        r"walk.mkv: MediaPipe finds nobody in 3 frames .* in water, in the dark, .* another tool"
-        r".* smaller than a fifth of the image: then set crop"
-    )
+    message = r"walk.mkv: nobody was found in 3 frames .* the key detector .* or set crop"
     with pytest.raises(InputError, match=message):
         track_people(video([None] * 3), NETWORKS, frames=EVERY_FRAME)
 

@@ -30,9 +30,8 @@ def track(start, end, *, x=50.0, shot=0, colour=GREY, radius=20.0):
     n = len(time)
     hips = np.column_stack([np.broadcast_to(x, n), np.zeros(n)])
     colours = np.tile(colour, (n, 4, 1))
-    slip, fb_error = np.zeros((n, 2)), np.zeros((n, 6))
-    radii = np.full(n, radius)
-    return Tracklet(0, range(n), shot, time, hips, radii, radii / 100, colours, slip, fb_error)
+    sizes, zeros = np.full(n, 1.8 * radius), np.zeros(n)
+    return Tracklet(0, range(n), shot, time, hips, sizes, zeros, sizes, colours, zeros.copy())
 
 
 def identify(*tracks):
@@ -67,10 +66,10 @@ def test_tracks_in_the_same_colours_are_linked_if_that_is_possible_and_clear(tra
 def cross(colour, slip_px=10.0):
     """Somebody passes a person in grey who stands still. After 3 s, their tracks change places."""
     stays, passes = track(0, 6), track(0, 6, x=np.linspace(-10, 110, 61), colour=colour)
-    for name in ("hips", "colours"):
+    for name in ("centre", "colours"):
         first, second = getattr(stays, name), getattr(passes, name)
         first[31:], second[31:] = second[31:].copy(), first[31:].copy()
-    stays.slip[31, 0], passes.slip[31, 0] = slip_px, -slip_px
+    stays.slip[31], passes.slip[31] = slip_px, -slip_px
     return stays, passes
 
 
@@ -78,13 +77,13 @@ def cross(colour, slip_px=10.0):
 def test_people_who_exchange_their_tracks_get_them_back_by_their_colours(slip_px):
     stays, passes = people = identify(*cross(RED, slip_px))
     assert [[t.track_id for t in person.tracklets] for person in people] == [[0, 1], [1, 0]]
-    assert all((piece.hips[:, 0] == 50).all() for piece in stays.tracklets)
+    assert all((piece.centre[:, 0] == 50).all() for piece in stays.tracklets)
     assert not stays.ends_at_crossing and not passes.ends_at_crossing
 
 
 def test_twins_who_cross_end_there():
     people = identify(*cross(GREY))
-    assert describe(people) == [[(0, 0, 2.8)], [(1, 0, 2.8)], [(0, 3.4, 6)], [(1, 3.4, 6)]]
+    assert describe(people) == [[(0, 0, 2.8)], [(1, 0, 2.8)], [(0, 3.3, 6)], [(1, 3.3, 6)]]
     assert [person.ends_at_crossing for person in people] == [True, True, False, False]
 
 
@@ -116,48 +115,13 @@ def test_the_slip_is_measured_across_short_gaps():
     trunk = np.tile(3.0 * frames[:, None, None], (1, 6, 2))
     flow = np.tile(2.0 * np.arange(1, 4)[:, None, None], (4, 1, 6, 2))
     flow[:, :, 0] = np.nan
-    assert measure_slip(trunk, flow, np.diff(frames))[:, 0].tolist() == [0, 1, 2, np.inf]
-
-
-def test_a_flow_that_has_lost_a_blurred_body_cuts_no_track_unless_the_colours_change():
-    for colour, n_pieces in ((GREY, 2), (RED, 4)):
-        tracks = cross(colour)
-        for blurred in tracks:
-            blurred.fb_error[30, :4] = 2
-        assert sum(len(person.tracklets) for person in identify(*tracks)) == n_pieces
-
-
-@pytest.mark.parametrize(
-    ("heights_px", "pieces"),
-    [
-        (lambda time: (18 - 115 * (time - 3) ** 2).clip(0), [(0, 0, 6)]),
-        (lambda time: 10 * (time > 3), [(0, 0, 2.8), (0, 3.4, 6)]),
-    ],
-    ids=["a jump of 76 cm", "a slide"],
-)
-def test_a_jump_in_front_of_a_bystander_is_kept_but_a_slide_up_to_them_is_not(heights_px, pieces):
-    """The flow stays on the background, whose colour is sampled for a moment. A radius is 85 cm."""
-    person = track(0, 6)
-    person.hips[:, 1] = -heights_px(person.time)
-    person.slip[1:] = np.diff(person.hips, axis=0)
-    person.colours[31] = RED
-    assert describe(identify(person, track(0, 6, x=58.0)))[0] == pieces
-
-
-@pytest.mark.parametrize(
-    ("colour", "pieces"), [(GREY, [(0, 0, 6)]), (RED, [(0, 0, 2.8), (0, 3.4, 6)])]
-)
-def test_a_slip_beside_somebody_loses_frames_only_if_they_have_other_colours(colour, pieces):
-    """A dancer turns, or the track is on her neighbour for two frames."""
-    dancer = track(0, 6)
-    dancer.slip[31, 0], dancer.colours[30:32] = 10, colour
-    assert describe(identify(dancer, track(0, 6, x=58.0, colour=RED)))[0] == pieces
+    assert measure_slip(trunk, flow, np.diff(frames)).tolist() == [0, 1, 2, np.inf]
 
 
 @pytest.mark.parametrize("frame", [4, 56])
 def test_a_turn_at_an_end_of_a_track_loses_nothing(frame):
     dancer = track(0, 6)
-    dancer.slip[frame, 0] = 10
+    dancer.slip[frame] = 10
     people = identify(dancer, track(0, 6, x=58.0, colour=RED))
     assert sorted(describe(people)) == [[(0, 0, 6)], [(1, 0, 6)]]
     assert not any(person.ends_at_crossing for person in people)
@@ -166,14 +130,14 @@ def test_a_turn_at_an_end_of_a_track_loses_nothing(frame):
 def test_small_spectators_are_no_crowd():
     """The dancer's back has another colour, which shows for a moment as she turns."""
     dancer = track(0, 6)
-    dancer.slip[31, 0], dancer.colours[30:32] = 10, RED
+    dancer.slip[31], dancer.colours[30:32] = 10, RED
     assert describe(identify(dancer, track(0, 6, x=58.0, radius=7.0)))[0] == [(0, 0, 6)]
 
 
 def test_a_sprint_past_a_bystander_is_kept():
     """The flow misses a tenth of 5 m/s."""
     sprinter = track(0, 6, x=np.linspace(-310, 410, 61))
-    sprinter.slip[:, 0] = 1.2
+    sprinter.slip[:] = 1.2
     assert describe(identify(sprinter, track(0, 6))) == [[(0, 0, 6)], [(1, 0, 6)]]
 
 

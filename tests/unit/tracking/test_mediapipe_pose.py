@@ -50,7 +50,7 @@ def portrait(side):
 
 
 def test_joints_are_those_of_the_package_mediapipe(networks):
-    values, roi = networks.infer(portrait(LANDMARK_INPUT_PX))
+    values, roi, _ = networks.infer(portrait(LANDMARK_INPUT_PX))
     joints = [MEDIAPIPE_33.index[name] for name in ("nose", "l_eye", "r_shoulder", "l_hip")]
     expected = np.array([NOSE, L_EYE, R_SHOULDER, L_HIP])
     np.testing.assert_allclose(values[joints, :2], expected[:, :2], atol=0.05)
@@ -64,13 +64,13 @@ def test_a_person_is_found_and_nobody_where_there_is_none(networks):
     assert roi[0, 1] - roi[1, 1] > 100
     grey = np.full((DETECTOR_INPUT_PX, DETECTOR_INPUT_PX, 3), 127, np.uint8)
     assert networks.detect(grey).shape == (0, 2, 2)
-    assert networks.infer(cv2.resize(grey, (LANDMARK_INPUT_PX, LANDMARK_INPUT_PX))) is None
+    assert networks.infer(cv2.resize(grey, (LANDMARK_INPUT_PX, LANDMARK_INPUT_PX))).presence < 0.1
 
 
 def test_the_flip_test_gives_the_mirrored_result_for_the_mirrored_image(networks):
     image = portrait(LANDMARK_INPUT_PX)
-    values, roi = networks.infer_with_flip_test(image)
-    flipped_values, flipped_roi = networks.infer_with_flip_test(
+    values, roi, _ = networks.infer_with_flip_test(image)
+    flipped_values, flipped_roi, _ = networks.infer_with_flip_test(
         np.ascontiguousarray(image[:, ::-1])
     )
     left, right = (MEDIAPIPE_33.index[f"{side}_shoulder"] for side in "lr")
@@ -94,7 +94,7 @@ class ScriptedMediaPipe(MediaPipe):
 
     def infer(self, image):
         if (x := next(self._positions)) is None:
-            return None
+            return Landmarks(np.zeros((33, 6)), np.zeros((2, 2)), presence=0.0)
         values, roi = np.zeros((33, 6)), np.zeros((2, 2))
         values[:, 0] = roi[:, 0] = x
         return Landmarks(values, roi)
@@ -109,7 +109,7 @@ def test_the_flip_test_averages_results_that_agree(original, mirrored, x):
     result = ScriptedMediaPipe(original, mirrored).infer_with_flip_test(
         np.zeros((LANDMARK_INPUT_PX, LANDMARK_INPUT_PX, 3), np.uint8)
     )
-    assert (result and result.roi[0, 0]) == x
+    assert (result.roi[0, 0] if result.presence else None) == x
 
 
 def test_the_mean_of_the_flip_test_keeps_the_size_of_the_body():
@@ -145,7 +145,7 @@ def test_results_with_swapped_legs_are_not_averaged():
 
     class Striding(ScriptedMediaPipe):
         def infer(self, image):
-            values, roi = super().infer(image)
+            values, roi, _ = super().infer(image)
             # In the mirrored image, the legs are the wrong way round.
             values[25:, 0] += np.tile([10, -10], 4) * (1 if roi[0, 0] == 100 else -1)
             return Landmarks(values, roi)
@@ -154,7 +154,7 @@ def test_results_with_swapped_legs_are_not_averaged():
         expected = np.zeros((33, 2))
         expected[:, 0] = [100] * 25 + [left, 200 - left] * 4
         image = np.zeros((LANDMARK_INPUT_PX, LANDMARK_INPUT_PX, 3), np.uint8)
-        values, _ = Striding(100, 155).infer_with_flip_test(image, expected)
+        values, *_ = Striding(100, 155).infer_with_flip_test(image, expected)
         np.testing.assert_array_equal(values[:, :2], expected)
 
 

@@ -61,7 +61,16 @@ def people(rng):
     shifts = np.tile(np.eye(3), (F, 1, 1))
     shifts[:, 0, 2] = range(F)
     background = BackgroundFlow(shifts, np.ones((F, 2)), np.ones((F, 2)))
-    arrays = frames, numbers, pixels, world, confidence, flow, fb_error
+    arrays = (
+        frames,
+        numbers,
+        np.hstack([pixels.min(1), pixels.max(1)]),
+        pixels,
+        world,
+        confidence,
+        flow,
+        fb_error,
+    )
     header = all_frames(np.arange(F) / 3, SIZE)
     return People(*arrays, skeleton, header, range(F), background, "Estimator 1")
 

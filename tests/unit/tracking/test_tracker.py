@@ -48,7 +48,7 @@ def test_a_person_who_stands_still_does_not_zigzag():
 
     class Lopsided(FakeMediaPipe):
         def infer(self, image):
-            if (result := super().infer(image)) is not None:
+            if (result := super().infer(image)).presence:
                 result.joints_3d[15, 2] += 0.05  # the left wrist
             return result
 
@@ -123,7 +123,7 @@ def test_a_person_whom_the_detector_misses_is_found_again_after_a_gap():
     image[232:248, 292:308] = NEAR
     for _ in range(20):
         tracker.update(image)
-    tracker._detector.detect = Mock(return_value=[])
+    tracker._tiles.detect = Mock(return_value=[])
     assert [list(tracker.update(frame)) for frame in (0 * image, 0 * image, image)] == [[], [], [0]]
 
 
@@ -172,7 +172,7 @@ def test_rois_of_less_than_a_twentieth_of_the_image_are_false_positives(side, n_
 def test_without_the_ankles_only_clear_knees_count_as_seen(knees, ankles, are_seen):
     class HalfBody(FakeMediaPipe):
         def infer(self, image):
-            if (result := super().infer(image)) is not None:
+            if (result := super().infer(image)).presence:
                 result.values[25:27, 5], result.values[27:29, 5] = knees, ankles
             return result
 

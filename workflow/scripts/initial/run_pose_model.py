@@ -1,12 +1,14 @@
-"""Run a user's pose model on every frame of the video."""
+"""Run a user's pose model on the video."""
 
 from flowpose.formats import read_source
 from flowpose.pose.assembly.sources import select_track
+from flowpose.settings import FrameSettings
 from flowpose.stages.run_pose_model import run_pose_model
 from flowpose.storage.model_file import write_model_outputs
-from jobs import get_device, get_source, job, progress, read_settings
+from jobs import get_device, get_source, job, print_to_log, progress, read_settings
 
-with job(snakemake) as provenance:
+bar = progress(snakemake, "frame")
+with job(snakemake) as provenance, print_to_log(snakemake):
     inputs, values = snakemake.input, read_settings(snakemake.input.settings)
     track = None
     if source := get_source(inputs, "keypoints", values["formats"]):
@@ -17,8 +19,9 @@ with job(snakemake) as provenance:
         values["skeletons"],
         weights=inputs.weights or None,
         track=track,
+        frames=values["frames"] and FrameSettings(**values["frames"]),
         fps=values["fps"],
         device=get_device(snakemake),
-        progress=progress(snakemake, "frame"),
+        progress=bar,
     )
     write_model_outputs(snakemake.output[0], outputs, provenance)

@@ -1,12 +1,13 @@
-"""Find everybody in the video with MediaPipe Pose."""
+"""Find everybody in the video."""
 
 from flowpose.stages.find_people import find_people
 from flowpose.storage.people_file import write_people
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.tracking.overview import draw_people, write_people_table
-from jobs import get_video_settings, job, progress, read_settings
+from jobs import get_device, get_video_settings, job, print_to_log, progress, read_settings
 
-with job(snakemake) as provenance:
+bar = progress(snakemake, "frame")
+with job(snakemake) as provenance, print_to_log(snakemake):
     inputs, output = snakemake.input, snakemake.output
     values = read_settings(inputs.settings)
     settings = get_video_settings(values)
@@ -15,7 +16,8 @@ with job(snakemake) as provenance:
         MediaPipe(inputs.detector, inputs.landmarks, snakemake.threads),
         settings,
         allow_nobody=values["allow_nobody"],
-        progress=progress(snakemake, "frame"),
+        device=get_device(snakemake),
+        progress=bar,
     )
     write_people(output.people, people, provenance)
     write_people_table(output.table, people, output.people, inputs.video, settings)

@@ -10,12 +10,14 @@ from typing import Any
 
 from flowpose.errors import InputError, check
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
+from flowpose.settings.fields import is_function
 from flowpose.settings.merging import flatten
 from planning.configuration import SOURCES, TRUTH_KEYS, Config
 from planning.given_files import suggest_path
 from planning.human36m import find_missing_videos, find_unknown_actions, human36m_sequences
 from planning.labels import find_labels
 from planning.methods import TRUE_FLOW_ROW, Study
+from planning.network_code import check_function
 from planning.networks import CHECKPOINTS, locate_weights
 from planning.people import add_people
 from planning.placeholders import is_named_by
@@ -70,6 +72,7 @@ class Dataset:
         self.sequences = {name: item for name, item in self._all.items() if name not in unused}
         check(self.sequences or not config.people, "exclude", "nobody is left")
         self._check_estimators()
+        self._check_single_poses()
         self._check_flows()
 
     def __getitem__(self, name: str) -> VideoSequence:
@@ -309,6 +312,8 @@ class Dataset:
                 check_models(name, estimator)
                 # This refuses a model with two skeletons.
                 sequence.list_model_inputs(name)
+            if is_function(sequence.settings.detector):
+                check_function("detector", sequence.settings.detector)
             has_choice = any(estimator.may_have_several_people for estimator in used.values())
             problem = f"no effect in {sequence.name}, whose estimates are of one person"
             check(has_choice or sequence.settings.person == "largest", "person", problem)
@@ -319,6 +324,18 @@ class Dataset:
                 owner = owners.setdefault(str(source), sequence)
                 if owner is not sequence and source != {"format": "none"}:
                     self._check_shared_file(owner, sequence, estimator, kind)
+
+    def _check_single_poses(self) -> None:
+        """Refuse to give one pose of a model to two people of a video."""
+        owners: dict[tuple, VideoSequence] = {}
+        for item, name in product(self.sequences.values(), self.study.list_names("estimator")):
+            if (estimator := item.get_estimator(name)).has_single_pose:
+                owner = owners.setdefault((item.video, estimator.models["pose"].call), item)
+                people = {owner.settings.person, item.settings.person}
+                problem = f"the model would give the same pose to {owner.name} and {item.name}"
+                remedy = "set boxes: true, or let it yield everybody's pose and keypoints"
+                is_one = len(people) == 1 or people == {"largest", 1}
+                check(is_one, f"estimators.{name}.pose", problem, remedy)
 
     def _check_shared_file(
         self, one: VideoSequence, other: VideoSequence, estimator: str, kind: str

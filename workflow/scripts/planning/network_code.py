@@ -28,7 +28,12 @@ def check_user_code(where: str, model: str, files: Iterable[str]) -> None:
         if not Path(path).exists():
             problem = f"no such file or folder ({suggest_path(path)})"
             raise InputError(f"{where}.files: {path}: {problem}")
-    file, where = model.rpartition(":")[0], f"{where}.model: {model}"
+    check_function(f"{where}.model", model)
+
+
+def check_function(key: str, function: str) -> None:
+    """Raise an InputError unless the file of a value such as `my.py:build` is valid Python."""
+    file, where = function.rpartition(":")[0], f"{key}: {function}"
     if not Path(file).is_file():
         raise InputError(f"{where}: no such file ({suggest_path(file)})")
     try:

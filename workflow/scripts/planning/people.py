@@ -29,8 +29,7 @@ def add_people(
         with table.open(encoding="utf-8", newline="") as file:
             rows = [row for row in csv.DictReader(file, dialect="excel-tab") if row["person"]]
         numbers = [int(row["person"]) for row in rows]
-        # A doubtful person is better than an empty page.
-        certain = [int(row["person"]) for row in rows if row.get("note") != "doubtful"] or [1]
+        performers = [int(row["person"]) for row in rows if row.get("note") != "spectator"]
         shared = {key: value for key, value in entry.items() if key not in TRUTH_KEYS}
         for number in numbers:
             own_name = name if number == 1 else f"{name}+{number}"
@@ -38,8 +37,8 @@ def add_people(
             sequences.setdefault(own_name, shared | {"person": number, "tracks": tracks})
             if number <= len(config.heights):
                 sequences[own_name] = sequences[own_name] | {"height": config.heights[number - 1]}
-            if number not in certain:
-                left_out[own_name] = "may be no person"
-            elif number not in certain[: config.people]:
+            if number not in performers:
+                left_out[own_name] = "a spectator"
+            elif number not in performers[: config.people]:
                 left_out[own_name] = f"beyond the limit people={config.people}"
     return sequences, left_out

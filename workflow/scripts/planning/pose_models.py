@@ -23,6 +23,8 @@ class ModelRun:
     model: str
     weights: str | None
     boxes: bool
+    only_used_frames: bool
+    gpu: bool = False
     conda: str | None = None
     skeletons: dict[str, str | list[str]] = field(default_factory=dict)
     files: set[str] = field(default_factory=set)
@@ -43,7 +45,8 @@ def list_runs(estimators: Mapping[str, EstimateSettings]) -> dict[str, ModelRun]
     runs: dict[str, ModelRun] = {}
     for name, estimator in estimators.items():
         for kind, keys in estimator.models.items():
-            run = runs.setdefault(name_run(keys), ModelRun(keys.model, keys.weights, keys.boxes))
+            run = runs.setdefault(name_run(keys), ModelRun(*keys.call))
+            run.gpu |= keys.gpu
             run.conda = run.conda or keys.conda
             problem = f"another estimator runs {keys.model} in {run.conda}"
             remedy = "to compare environments, give each its own function"

@@ -8,6 +8,7 @@ from typing import Any
 
 from flowpose.errors import InputError
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
+from flowpose.settings.fields import is_function
 from planning.code_digest import digest_modules, digest_value
 from planning.dataset import Dataset
 from planning.given_files import digest_file
@@ -21,6 +22,7 @@ from planning.sequence import SourceFiles, VideoSequence
 # The settings on which the frames depend, and those of the initial estimate.
 FRAME_KEYS = ("fps", "frames", "crop", "person")
 ESTIMATE_KEYS = (*FRAME_KEYS, "focal_length", "intrinsics")
+_UNSCALED = {"width": None, "max_side": None, "jpeg": False}
 
 
 @dataclass(frozen=True)
@@ -163,13 +165,17 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
 
 
 def _describe_model(sequence: VideoSequence, name: str) -> Content:
-    """A model sees all frames, so the choice of the frames does not repeat it."""
-    run = sequence.models[name]
+    """If a model sees all frames, the choice of the frames does not repeat it."""
+    run, frames = sequence.models[name], sequence.select("frames")["frames"] | _UNSCALED
+    if sequence.follows_tracker:
+        # The frames are counted from where the person enters.
+        frames["count"] = None
     content = _describe_sources(
         sequence.locate_boxes(name),
         model=run.model,
         files=sorted(run.files),
         skeletons=run.skeletons,
+        frames=frames if run.only_used_frames else None,
         fps=sequence.settings.fps,
         person=sequence.settings.person if run.boxes else None,
     )
@@ -179,8 +185,11 @@ def _describe_model(sequence: VideoSequence, name: str) -> Content:
 
 def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:
     """The people are found before the frames are cut and scaled."""
-    values, crops_to_person = sequence.select(*FRAME_KEYS), sequence.settings.crop == "person"
-    values["frames"] |= {"width": None, "max_side": None, "jpeg": False}
+    values, crops_to_person = (
+        sequence.select(*FRAME_KEYS, "detector"),
+        sequence.settings.crop == "person",
+    )
+    values["frames"] |= _UNSCALED
     # A person who is chosen by a number or by labels may enter at any time.
     if values.pop("person") != "largest" or dataset.config.threedpw:
         values["frames"]["count"] = None
@@ -188,7 +197,12 @@ def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:
         values["crop"] = None
     # With a true flow, a sequence can be scored even if nobody is found.
     values["allow_nobody"] = bool(sequence.true_flow) and not crops_to_person
-    return Content(values, {"detector": DETECTOR, "landmarks": LANDMARKS})
+    paths, detector = {"detector": DETECTOR, "landmarks": LANDMARKS}, values["detector"]
+    if not is_function(detector):
+        return Content(values, paths)
+    return Content(
+        values | {"model": detector, "files": []}, paths, network=digest_network(detector, [])
+    )
 
 
 def _describe_sources(sources: SourceFiles, **values: Any) -> Content:

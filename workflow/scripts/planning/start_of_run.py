@@ -39,6 +39,9 @@ def list_warnings(dataset: Dataset, values: Mapping[str, Any]) -> list[str]:
         f"follow: the frames follow the person of {name}, which no method uses "
         f"(to use your own estimates for that, set follow: {estimators[0]})"
         for name in sorted(followed - set(estimators))
+        # An estimator without keypoints takes MediaPipe's.
+        if name != "mediapipe"
+        or all(item.get_estimator(n).keypoints for item in sequences for n in estimators)
     ]
     used = {
         "estimators": [*estimators, *followed],

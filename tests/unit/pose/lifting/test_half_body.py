@@ -22,7 +22,7 @@ def track(networks, image):
     """Return the most prominent person in each of eight frames that show this image."""
     tracker = Tracker(networks, rate=15)
     frames = (tracker.update(image).values() for _ in range(8))
-    return [max(people, key=lambda person: person.prominence) for people in frames]
+    return [max(people, key=lambda person: person.radius) for people in frames]
 
 
 def measure_trunk(person):

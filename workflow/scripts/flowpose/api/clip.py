@@ -1,5 +1,6 @@
 """The first step: finding the person in a video, and the initial estimate of their pose."""
 
+import logging
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
@@ -26,13 +27,14 @@ from flowpose.errors import check
 from flowpose.flow.networks.opening import Device
 from flowpose.formats import PoseAxes
 from flowpose.pose.assembly.numbering import index_in_used_frames
-from flowpose.pose.assembly.sources import Sources, read_sources, select_track
+from flowpose.pose.assembly.sources import Sources, read_sources, select_pose_rows, select_track
 from flowpose.pose.kinematics.retargeting import retarget_pose
 from flowpose.settings import DETECTOR, LANDMARKS, EstimateSettings, FrameSettings, VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.extract_frames import extract_frames
 from flowpose.stages.find_people import find_people
 from flowpose.stages.run_pose_model import run_pose_model
+from flowpose.tracking.detectors import Detector
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.types.estimates import Joints, make_joints
 from flowpose.types.initial_estimate import InitialEstimate
@@ -41,6 +43,8 @@ from flowpose.types.people import Tracks
 from flowpose.types.pose import Pose
 from flowpose.video.frame_extraction import FrameExtraction
 from flowpose.video.image_array import VideoInput
+
+_log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -192,6 +196,7 @@ def estimate_pose(
     fps: float | None = None,
     focal_length: str | None = None,
     intrinsics: ArrayLike | None = None,
+    detector: str | Detector = "mediapipe",
     estimator: EstimatorPart = "mediapipe",
     device: Device = "auto",
 ) -> Clip:
@@ -202,7 +207,7 @@ def estimate_pose(
     Args:
         video: A video file, a folder of images, or RGB frames with the shape (T, H, W, 3).
         height: The person's height in m. `refine_pose` scales the pose to it.
-        person: The largest and most central person, or the number of another one.
+        person: The main person, or the number of another one.
         crop: x, y, width and height in px of the video. "person" follows the person, and None is
             the whole image.
         frames: Which frames are used, and their size. By default, they have about 30 Hz and at
@@ -210,9 +215,11 @@ def estimate_pose(
         fps: The frame rate of images or of a slow motion, Hz.
         focal_length: With its unit: "1500 px" of the video, or "26 mm" as on 35 mm film.
         intrinsics: fx, fy, cx and cy of a calibrated camera, in px of the video.
+        detector: What finds the people: "mediapipe", a name on Hugging Face, `my.py:build`, or a
+            function from an image to boxes (docs/detectors.md).
         estimator: "mediapipe", or `EstimateSettings` with the models or the files of other tools.
             The key `model` may also be the callable that `build` returns (docs/own-model.md).
-        device: Where a model is built that is given as `my_model.py:build`.
+        device: Where a model or a detector is built that is given by its name.
 
     Returns:
         The frames around the person, with the 3D pose, the 2D keypoints and the flow at these.
@@ -234,6 +241,7 @@ def estimate_pose(
         fps=fps,
         focal_length=focal_length,
         intrinsics=intrinsics,
+        detector=detector,
     )
     source = video if isinstance(video, str | Path) else parse_frames(video, settings.fps)
     part = parse_part("estimator", estimator, EstimateSettings)
@@ -252,7 +260,9 @@ def _make_clip(
     @cache
     def find_tracks() -> Tracks:
         networks = MediaPipe(locate_file(DETECTOR), locate_file(LANDMARKS), count_threads())
-        people = find_people(video, networks, settings, progress=make_progress_bar("find_people"))
+        people = find_people(
+            video, networks, settings, device=device, progress=make_progress_bar("find_people")
+        )
         return Tracks(people, str(video))
 
     check_device(device)
@@ -262,6 +272,11 @@ def _make_clip(
     needs_pose = not (pose or estimator.pose)
     tracks = find_tracks() if needs_pose or not keypoints else None
     sources = Sources(tracks if needs_pose else pose, keypoints or tracks)
+    if estimator.has_single_pose and tracks and len(tracks.people.performers) > 1:
+        _log.warning(
+            "%s shows several people, so the pose may be of somebody else (set boxes: true)",
+            video,
+        )
     are_tracked = estimator.are_tracked and not (arrays.pose or arrays.keypoints)
 
     @cache
@@ -277,6 +292,9 @@ def _make_clip(
     initial = assemble_estimates(
         sources, settings, video=None if is_searched else video, header=header
     )
+    if isinstance(pose, Joints):
+        in_video = initial.header.crop.to_video(initial.keypoints.detected_joints())
+        pose = select_pose_rows(pose, initial.header.index, in_video)
     # A copy, because a crop may be a view of the whole image.
     decode = cache(lambda: [frame.copy() for frame in choose_frames()])
     return Clip(
@@ -312,7 +330,8 @@ def _collect_estimates(
                 weights=keys.weights,
                 track=select_track(find_tracks(), settings.person) if keys.boxes else None,
                 fps=settings.fps,
-                device=device,
+                frames=settings.frames if keys.only_used_frames else None,
+                device=device if keys.gpu else "cpu",
                 progress=make_progress_bar("run_pose_model"),
             )
     return Sources(

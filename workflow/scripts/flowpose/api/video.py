@@ -21,6 +21,7 @@ from flowpose.geometry.joint_angles import name_angles
 from flowpose.pose.kinematics.comparison import PoseComparison, compare_poses, to_single_precision
 from flowpose.settings import FlowSettings, FrameSettings, PoseSettings
 from flowpose.settings.parts import NONE, OWN_VIDEO_METHOD
+from flowpose.tracking.detectors import Detector
 from flowpose.types.pose import Pose
 
 LazyFlows = Callable[[], OpticalFlow]
@@ -100,6 +101,7 @@ def process_video(
     fps: float | None = None,
     focal_length: str | None = None,
     intrinsics: ArrayLike | None = None,
+    detector: str | Detector = "mediapipe",
     estimator: EstimatorPart = "mediapipe",
     flow: FlowPart = OWN_VIDEO_METHOD["flow"],
     crop_flow: FlowPart | None = None,
@@ -148,6 +150,7 @@ def process_video(
         fps=fps,
         focal_length=focal_length,
         intrinsics=intrinsics,
+        detector=detector,
         estimator=estimator,
         device=device,
     )

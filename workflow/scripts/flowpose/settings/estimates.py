@@ -52,6 +52,10 @@ class PoseModelSettings(Model):
     ] = key(..., "the name of a skeleton, or [of each joint](own-estimates.md#from-any-other-tool)")
     axes: PoseAxes | None = key(None, "the [axes](own-estimates.md#axes) of a pose")
     boxes: bool = key(False, "`true` also gives the model [the person's box](#boxes) in each frame")
+    only_used_frames: bool = key(
+        False, "`true` gives it only the frames that the config's key `frames` selects"
+    )
+    gpu: bool = key(True, "`false` runs it on the CPU, and leaves the GPU to other jobs")
     weights: File | None = key(None, "a file or a folder. It is passed as `build(device, weights)`")
     files: list[File] = key([], "further files or folders that the model reads")
     conda: File | None = key(None, "the file of [its own environment](#an-environment-of-its-own)")
@@ -59,7 +63,7 @@ class PoseModelSettings(Model):
     @property
     def call(self) -> tuple[object, ...]:
         """What decides the model's output. Sources that agree in this share one run."""
-        return self.model, self.weights, self.boxes
+        return self.model, self.weights, self.boxes, self.only_used_frames
 
 
 @dataclass(frozen=True)
@@ -177,8 +181,17 @@ class EstimateSettings(Model):
             return True
         if any(model.boxes for model in self.models.values()):
             return True
-        of_one_person = ("dcpose", "mediapipe", "model", "npz", "people_3dpw", "videopose3d")
-        return self.keypoints.get("format", "model") not in of_one_person
+        of_one_person = ("dcpose", "mediapipe", "npz", "people_3dpw", "videopose3d")
+        return self.keypoints.get("format") not in of_one_person
+
+    @property
+    def has_single_pose(self) -> bool:
+        """Whether its pose comes from a model that gets no boxes, and gives no keypoints.
+
+        Nothing can then tell that model whose pose is wanted.
+        """
+        pose, keypoints = map(self.models.get, ESTIMATE_KINDS)
+        return bool(pose and not pose.boxes and not (keypoints and keypoints.call == pose.call))
 
     @property
     def are_tracked(self) -> bool:

@@ -1,11 +1,13 @@
 """The types of values that keys may have, and `key`, which defines a key."""
 
+from collections.abc import Callable
 from typing import Annotated, Any, Literal
 
 from pydantic import (
     Field,
     Strict,
 )
+from pydantic.json_schema import SkipJsonSchema
 
 from flowpose._utils.validation import expects
 
@@ -52,6 +54,16 @@ Crop = Annotated[
     Annotated[tuple[Index, Index, Count, Count], Strict(False)] | Literal["person"],
     expects("[x, y, width, height] in whole px, or person"),
 ]
+Detector = Annotated[
+    Annotated[str, Field(pattern=r"^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$")]
+    | SkipJsonSchema[Callable[..., Any]],
+    expects("mediapipe, FILE.py:FUNCTION, or a name such as facebook/detr-resnet-50"),
+]
+
+
+def is_function(name: str) -> bool:
+    """Tell whether a value names a user's function, such as `my.py:build`."""
+    return ".py:" in name
 
 
 def key(default: Any, meaning: str) -> Any:

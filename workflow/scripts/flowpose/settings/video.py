@@ -11,6 +11,7 @@ from flowpose._utils.validation import Model, expects, make_error
 from flowpose.settings.fields import (
     Count,
     Crop,
+    Detector,
     FocalLength,
     Height,
     Index,
@@ -87,7 +88,12 @@ class VideoSettings(Model):
     )
     person: Person = key(
         "largest",
-        "`largest` is the largest and most central person. Or a number in `people.png`; other "
-        "tools' people are numbered in the same order",
+        "`largest` is the person who is largest, most central and moves most. Or a number in "
+        "`people.png`; other tools' people are numbered in the same order",
+    )
+    detector: Detector = key(
+        "mediapipe",
+        "[what finds the people](../docs/detectors.md) for flowpose's tracker: `mediapipe`, "
+        "`my.py:build`, or the name of a detector on Hugging Face",
     )
     frames: FrameSettings = Field(default_factory=FrameSettings)

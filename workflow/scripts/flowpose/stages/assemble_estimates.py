@@ -6,9 +6,9 @@ from dataclasses import replace
 from flowpose.arrays import Joints2D, Person, Progress, Size
 from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.vectors import mask_points
 from flowpose.pose.assembly.agreement import check_keypoints
 from flowpose.pose.assembly.back_projection import back_project, back_project_boxes
-from flowpose.pose.assembly.following import follow_person
 from flowpose.pose.assembly.frame_choice import choose_frames
 from flowpose.pose.assembly.initial_estimate import assemble_pose, make_empty_estimates
 from flowpose.pose.assembly.numbering import convert_detections_to_video
@@ -18,9 +18,11 @@ from flowpose.pose.assembly.sources import (
     match_person,
     select_detections,
     select_joints,
+    select_pose_rows,
     select_track,
 )
 from flowpose.settings import VideoSettings
+from flowpose.tracking.given_keypoints import follow_person
 from flowpose.types.estimates import Detections, Joints
 from flowpose.types.flow import SparseFlow
 from flowpose.types.initial_estimate import InitialEstimate, TrackInfo
@@ -142,7 +144,7 @@ def _follow_person(detections: Detections, header: FramesHeader, person: Person)
     in_video = convert_detections_to_video(detections, header)
     followed, n_people = follow_person(in_video, person, header.frame_range, header.video)
     if n_people > 1:
-        message = "%s: %d people, and person=%s is used. Number 1 is the largest and most central"
+        message = "%s: %d people, and person=%s is used. Number 1 is the most prominent"
         _log.warning(message, detections.source, n_people, person)
     # The numbering of a file with one person is still to be checked.
     return followed if len(in_video.crowded_frames) else detections
@@ -158,6 +160,10 @@ def _select_joints(
     if isinstance(sources.pose, Joints) and sources.pose.in_boxes:
         in_video = convert_detections_to_video(detections, header)
         return back_project_boxes(sources.pose, in_video, header.video)
+    if isinstance(sources.pose, Joints) and sources.pose.centres is not None:
+        in_video = convert_detections_to_video(detections, header)
+        keypoints = mask_points(in_video.points, in_video.detected)
+        return select_pose_rows(sources.pose, in_video.frames, keypoints)
     if not isinstance(sources.pose, Tracks):
         return sources.pose
     tracks = sources.pose

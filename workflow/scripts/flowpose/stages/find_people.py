@@ -2,10 +2,12 @@
 
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 
 from flowpose._utils.rounding import round_joints
 from flowpose.arrays import Progress
 from flowpose.settings import VideoSettings
+from flowpose.tracking.detectors import open_detector
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.tracking.people import track_people
 from flowpose.types.people import People
@@ -21,15 +23,17 @@ def find_people(
     settings: VideoSettings,
     *,
     allow_nobody: bool = False,
+    device: str = "cpu",
     progress: Progress = iter,
 ) -> People:
     """Track everybody in a video, and estimate their joints and the optical flow at these.
 
     Args:
         video: A video file, or a folder of images.
-        settings: Its keys `fps`, `crop`, `frames` and `person` are used. With `frames.count`, only
-            the start of the video is searched, if the largest person there has enough frames.
+        settings: Its keys `fps`, `crop`, `frames`, `person` and `detector` are used. With
+            `frames.count`, only the start is searched, if the main person there has enough frames.
         allow_nobody: Whether a video without people gives an empty result instead of an error.
+        device: Where the detector runs, unless it is MediaPipe's: "cpu", "cuda" or "auto".
 
     Returns:
         A row for each person in each frame. People are numbered from 1, the main one first.
@@ -39,14 +43,28 @@ def find_people(
     """
     # The crop around the person is computed from the result.
     crop = None if settings.crop == "person" else settings.crop
-    search = partial(track_people, video, networks, crop=crop, fps=settings.fps, progress=progress)
-    frames, people = settings.frames, None
-    if frames.count and settings.person == "largest":
-        first_frames = frames.model_copy(update={"count": frames.count + _MARGIN_FRAMES})
-        people = search(frames=first_frames, allow_nobody=True)
-    # Frames are counted from where the person enters, which may be later.
-    if people is None or (people.numbers == 1).sum() < (frames.count or 0):
-        people = search(frames=frames.model_copy(update={"count": None}), allow_nobody=allow_nobody)
+    # A detector may change the working directory.
+    if settings.detector != "mediapipe" and isinstance(video, str | Path):
+        video = Path(video).absolute()
+    with open_detector(settings.detector, device) as detector:
+        search = partial(
+            track_people,
+            video,
+            networks,
+            detector=detector,
+            crop=crop,
+            fps=settings.fps,
+            progress=progress,
+        )
+        frames, people = settings.frames, None
+        if frames.count and settings.person == "largest":
+            first_frames = frames.model_copy(update={"count": frames.count + _MARGIN_FRAMES})
+            people = search(frames=first_frames, allow_nobody=True)
+        # Frames are counted from where the person enters, which may be later.
+        if people is None or (people.numbers == 1).sum() < (frames.count or 0):
+            people = search(
+                frames=frames.model_copy(update={"count": None}), allow_nobody=allow_nobody
+            )
     # A small confidence must not be rounded to 0, which means that there is no joint.
     return replace(
         people,

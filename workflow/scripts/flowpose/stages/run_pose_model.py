@@ -8,15 +8,17 @@ from typing import Any
 import numpy as np
 
 from flowpose._utils.user_code import explain_errors
+from flowpose._utils.user_models import name_model, open_model
 from flowpose.arrays import Progress
 from flowpose.errors import check
 from flowpose.geometry.skeletons import find_skeleton
 from flowpose.pose.models.inputs import VideoFrames, compute_boxes
-from flowpose.pose.models.loading import name_model, open_model
 from flowpose.pose.models.results import parse_result
-from flowpose.types.model_output import ModelOutput
+from flowpose.settings import FrameSettings
+from flowpose.types.model_output import ModelOutput, join_results
 from flowpose.types.people import People
 from flowpose.video.decoding import probe_video
+from flowpose.video.frame_selection import select_indices
 from flowpose.video.image_array import VideoInput
 
 # Marks the end of the results. None is a result.
@@ -32,17 +34,19 @@ def run_pose_model(
     *,
     weights: str | None = None,
     track: People | None = None,
+    frames: FrameSettings | None = None,
     fps: float | None = None,
     device: str = "cpu",
     progress: Progress = iter,
 ) -> dict[str, ModelOutput]:
-    """Build a model, give it every frame of a video, and collect what it yields.
+    """Build a model, give it the frames of a video, and collect what it yields.
 
     Args:
         model: The function that builds it, such as `my_model.py:build`, or the built model.
         skeletons: The key `skeleton` of the "pose", of the "keypoints", or of both.
         weights: A path that this function gets after the device.
         track: The person whose boxes the model gets. With None, it gets only the frames.
+        frames: Which frames it gets. None is all.
         fps: The frame rate of a folder of images, Hz.
         device: "cpu", "cuda" or "auto".
 
@@ -53,34 +57,37 @@ def run_pose_model(
         InputError: The model fails or finds nobody, or its results have a wrong shape, unit or
             number.
     """
-    name, n_frames = name_model(model), probe_video(video, fps=fps).video.n_frames
+    name, header = name_model(model), probe_video(video, fps=fps)
+    numbers = select_indices(frames, header.time) if frames else header.frame_range
     joints = {
         kind: find_skeleton([names] if isinstance(names, str) else names, f"{name}: skeleton")
         for kind, names in skeletons.items()
     }
-    values = {kind: np.full((n_frames, len(joints[kind]), 3), np.nan) for kind in joints}
+    results: list[dict[str, np.ndarray]] = [{}] * header.video.n_frames
     # The model may change the working directory.
     video = Path(video).absolute() if isinstance(video, str | Path) else video
-    arguments: list[Any] = [VideoFrames(video, n_frames, fps, progress)]
+    arguments: list[Any] = [VideoFrames(video, numbers, fps, progress)]
     if track is not None:
-        arguments.append(compute_boxes(track, n_frames))
+        arguments.append(compute_boxes(track, numbers))
     with open_model(model, weights, device) as built:
-        for frame, result in enumerate(_call_model(built, arguments, name, n_frames)):
-            for kind, row in parse_result(result, joints, f"{name}, frame {frame}").items():
-                values[kind][frame] = row
-    for kind, array in values.items():
-        check(np.isfinite(array).any(), name, f"no {kind} in any of the {n_frames} frames")
+        for frame, result in _call_model(built, arguments, name, numbers):
+            results[frame] = parse_result(result, joints, f"{name}, frame {frame}")
+    outputs = join_results(name, joints, results)
+    for kind, output in outputs.items():
+        array = output.values
+        check(np.isfinite(array).any(), name, f"no {kind} in any of the {len(numbers)} frames")
         found = np.nan_to_num(array[np.isfinite(array).any((1, 2))])
         if len(found) > 1 and (found == found[0]).all():
             message = "%s: it gives the same %s in all frames (does it look at the images?)"
             _log.warning(message, name, kind)
-    return {kind: ModelOutput(name, joints[kind], values[kind]) for kind in joints}
+    return outputs
 
 
 def _call_model(
-    model: Callable[..., Any], arguments: list[Any], name: str, n_frames: int
-) -> Iterator[Any]:
-    """Yield the result of each frame, and raise an InputError if there are more or fewer."""
+    model: Callable[..., Any], arguments: list[Any], name: str, numbers: range
+) -> Iterator[tuple[int, Any]]:
+    """Yield each frame's number and result, and raise an InputError if there are more or fewer."""
+    n_frames = len(numbers)
     remedy = "yield one result for each frame, and None where nobody is found"
     with explain_errors(name):
         results = model(*arguments)
@@ -92,16 +99,10 @@ def _call_model(
         not is_pair, name, "it returns a tuple for the whole video", "return zip(joints, keypoints)"
     )
     results = iter(results)
-    for frame in range(n_frames + 1):
-        where = f"{name}, frame {frame}"
-        with explain_errors(where):
+    for frame in numbers:
+        with explain_errors(where := f"{name}, frame {frame}"):
             result = next(results, _END)
-        if frame == n_frames:
-            check(
-                result is _END, where, f"a result, but the video has only {n_frames} frames", remedy
-            )
-        else:
-            check(
-                result is not _END, where, f"no result, but the video has {n_frames} frames", remedy
-            )
-            yield result
+        check(result is not _END, where, f"no result, but it has got {n_frames} frames", remedy)
+        yield frame, result
+    with explain_errors(name):
+        check(next(results, _END) is _END, name, f"more results than its {n_frames} frames", remedy)

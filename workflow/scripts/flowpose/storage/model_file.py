@@ -20,8 +20,11 @@ def write_model_outputs(
     with hdf5.create(path, provenance) as h5:
         for kind, output in outputs.items():
             axis, unit = _COLUMNS[kind]
-            hdf5.add(h5, kind, output.values, f"frame joint {axis}", unit, output.skeleton.joints)
+            hdf5.add(h5, kind, output.values, f"row joint {axis}", unit, output.skeleton.joints)
             hdf5.write_text_attribute(h5[kind], "model", output.model)
+            if output.centres is not None:
+                hdf5.add(h5, "centres", output.centres, "row xy", "px")
+        hdf5.add(h5, "frame", output.frames, "row")
 
 
 def read_model_output(path: File, kind: str) -> ModelOutput:
@@ -34,4 +37,5 @@ def read_model_output(path: File, kind: str) -> ModelOutput:
         check(kind in h5, path, f"it has no {kind} of a model")
         skeleton = Skeleton.with_midpoints(hdf5.read_joint_names(h5, kind))
         model = hdf5.read_text_attribute(h5[kind], "model")
-        return ModelOutput(model, skeleton, hdf5.read(h5, kind))
+        centres = hdf5.read(h5, "centres") if "centres" in h5 else None
+        return ModelOutput(model, skeleton, hdf5.read(h5, "frame"), hdf5.read(h5, kind), centres)

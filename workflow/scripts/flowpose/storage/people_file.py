@@ -17,6 +17,7 @@ def write_people(path: File, people: People, provenance: Provenance) -> None:
     with hdf5.create(path, provenance) as h5:
         hdf5.add(h5, "frame", people.frames, axes="row")
         hdf5.add(h5, "person", people.numbers, axes="row")
+        hdf5.add(h5, "boxes", people.boxes, axes="row left_top_right_bottom", unit="px")
         for name in ("joints_2d", "joints_3d", "confidence"):
             hdf5.add_joints(h5, name, getattr(people, name), people.skeleton.joints, "row")
         joints = METRO_14.joints
@@ -27,6 +28,7 @@ def write_people(path: File, people: People, provenance: Provenance) -> None:
         h5.attrs["searched"] = people.searched.start, people.searched.stop, people.searched.step
         h5.attrs["ending_at_crossing"] = np.array(people.ending_at_crossing, int)
         hdf5.write_text_attribute(h5, "estimator", people.estimator)
+        h5.attrs["spectators"] = np.array(people.spectators, int)
         h5.attrs["doubts"] = people.doubts
 
 
@@ -47,6 +49,7 @@ def read_people(path: File) -> People:
             background=read_background_flow(h5),
             ending_at_crossing=tuple(map(int, h5.attrs.get("ending_at_crossing", ()))),
             doubts=h5.attrs.get("doubts", ""),
+            spectators=tuple(map(int, h5.attrs.get("spectators", ()))),
             thumbnails={},
             skeleton=Skeleton.with_midpoints(hdf5.read_joint_names(h5, "joints_2d")),
             estimator=read_text_attribute(h5, "estimator"),

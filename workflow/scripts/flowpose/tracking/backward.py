@@ -1,34 +1,33 @@
 """Tracking people backward from the frame in which they were first found.
 
-The detector needs a face, and searches only a part of the image each time. So it often finds
+A detector runs only now and then, and MediaPipe's needs a face. So it often finds
 somebody late. The landmark network can follow them from any side, and in either direction of time.
 """
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import chain, islice
 
 import numpy as np
 
 from flowpose.flow.sparse.lucas_kanade import build_pyramid
 from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
-from flowpose.geometry.vectors import norm
 from flowpose.tracking.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
 from flowpose.tracking.mediapipe_pose import MediaPipe
-from flowpose.tracking.observation import Observation
-from flowpose.tracking.recorder import Recorder, Track
-from flowpose.tracking.selection import is_brief
-from flowpose.tracking.tracker import DUPLICATE_DISTANCE_RADII
+from flowpose.tracking.observation import Observation, is_on_body
+from flowpose.tracking.recorder import Recorder, Track, drop_doubles
+from flowpose.tracking.selection import is_brief, is_spectator
+from flowpose.tracking.tracker import Tracker
 from flowpose.types.flow import TRACK_STEPS
 from flowpose.video.decoding import open_video
 from flowpose.video.image_array import VideoInput
 
 # The video is read again for this. So only the most prominent tracks are extended,
-_MAX_TRACKS = 3
+_MAX_TRACKS = 8
 # and by no more than this time.
 _MAX_BACKWARD_S = 10
 # The tracking ends if the person is not found for this long.
-_MAX_GAP_S = 0.3
+_MAX_GAP_S = 0.5
 # A video can be decoded only forward. So it is read in parts of at most this size and duration.
 _MAX_PART_BYTES, _MAX_PART_S = 150e6, 2
 
@@ -55,13 +54,21 @@ class BackwardTracker:
 
     def extend_tracks(self, tracks: dict[int, Track]) -> dict[int, Track]:
         """Let the most prominent tracks begin where their people can first be seen."""
-        tracks = dict(tracks)
-        for i in sorted(tracks, key=lambda i: -tracks[i].total_prominence)[:_MAX_TRACKS]:
-            lasting = [t for t in tracks.values() if not is_brief(t, self.header.time, self.used)]
+        tracks, searched_s = dict(tracks), float(np.ptp(self.header.time[self.used]))
+        tracklets = [track.to_tracklet(i, self.header, self.used) for i, track in tracks.items()]
+        tracklets.sort(key=lambda tracklet: -tracklet.prominence.sum())
+        performers = [t for t in tracklets if not is_spectator([t], tracklets[:1])]
+        for tracklet in performers[:_MAX_TRACKS]:
+            i = tracklet.track_id
+            has_ended = tracks[i].frames[-1] < self.used[-1]
+            if has_ended and is_brief(tracklet, searched_s) and tracklet is not tracklets[0]:
+                continue
+            lasting = [tracks[t.track_id] for t in tracklets if not is_brief(t, searched_s)]
             observations = self._observe_earlier(tracks[i], lasting)
             if any(number in self.used for number in observations):
                 tracks[i] = tracks[i].prepend(self._record(observations))
-        return tracks
+        # Each was extended without regard to the smaller people.
+        return drop_doubles({t.track_id: tracks[t.track_id] for t in tracklets})
 
     def _observe_earlier(self, track: Track, others: list[Track]) -> dict[int, Observation]:
         """Find a track's person in earlier frames, until they are lost or in another track."""
@@ -73,15 +80,20 @@ class BackwardTracker:
             for person in people.values():
                 if any(self._has_person(other, frame.number, person) for other in others):
                     return observations
-                observations[earliest := frame.number] = person
+                observations[frame.number] = replace(
+                    person, shot=track.first.shot, is_confirmed=True
+                )
+                earliest = frame.number if person.is_confirmed else earliest
             if time[earliest] - time[frame.number] > _MAX_GAP_S:
-                break
+                return {n: person for n, person in observations.items() if n >= earliest}
         return observations
 
     def _track_backward(self, track: Track) -> Iterator[TrackedFrame]:
         """Yield the frames before a track's start, the latest first, with its person if found."""
         rate = frame_rate(self.header.time[self.tracked])
-        tracker = KeyframeTracker(self.networks, rate, self.transform, self.used, only=track.first)
+        tracker = KeyframeTracker(
+            Tracker(self.networks, rate, only=track.first), rate, self.transform, self.used
+        )
         backward = self.tracked[self.tracked.index(track.start) :: -1]
         backward = backward[: round(_MAX_BACKWARD_S * rate)]
         image_bytes = 3 * np.prod(self.header.video.size)
@@ -97,10 +109,9 @@ class BackwardTracker:
     def _has_person(self, track: Track, frame: int, person: Observation) -> bool:
         """Tell whether a track is of this person in the frame with this number."""
         keypoints = track.select_keypoints(frame)
-        if keypoints is None:
-            return False
-        distance = norm(self.transform.to_frame(keypoints) - person.main_joints).mean()
-        return bool(distance < DUPLICATE_DISTANCE_RADII * person.radius)
+        return keypoints is not None and is_on_body(
+            person.main_joints, self.transform.to_frame(keypoints)
+        )
 
     def _record(self, observations: dict[int, Observation]) -> Track:
         """Make a track of observations, which are given by their frame numbers."""

@@ -1,4 +1,4 @@
-"""Detecting the people who are not tracked yet, in tiles of the image."""
+"""The default detector: MediaPipe's, in tiles of the image."""
 
 import math
 from typing import NamedTuple
@@ -8,6 +8,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import RgbImage
+from flowpose.geometry.vectors import norm
 from flowpose.tracking.masks import draw_person, paint_over
 from flowpose.tracking.mediapipe_pose import (
     DETECTOR_INPUT_PX,
@@ -20,11 +21,6 @@ from flowpose.tracking.observation import Observation
 _DETECTION_INTERVAL_S = 0.33
 # Tiles in which nothing moves but the tracked people are searched even less often.
 _STATIC_TILE_INTERVAL_S = 4
-# Shadows, leaves or a moving camera change a tile all the time. While somebody is tracked, such a
-# tile is searched at this interval,
-_RESTLESS_TILE_INTERVAL_S = 1.5
-# or as soon as it changes this many times as much as before its last search.
-_UNUSUAL_CHANGE_RATIO = 3
 # A pixel has changed if its grey level (0 to 255) differs by more than this, which is above noise.
 _CHANGED_PIXEL_GREY_LEVELS = 25
 # Something has moved in a tile if more than this fraction of its pixels have changed.
@@ -34,6 +30,9 @@ _CHANGED_TILE_FRACTION = 0.002
 _MAX_TILES = 2
 # The motion of tracked people is ignored within a mask that is this many times as thick as theirs.
 _MOTION_MASK_SCALE = 4
+# The detector needs a face. So somebody who fills the image is proposed, too: these are the heights
+# of their ROI's two points, as fractions of the image.
+_CENTRAL_ROI = 0.55, 0.05
 
 
 class _Tile(NamedTuple):
@@ -49,11 +48,10 @@ class _Tile(NamedTuple):
 
 
 class _Search(NamedTuple):
-    """The search of a tile: its frame, the background then, and how many px had changed before."""
+    """The search of a tile: its frame, and the background then."""
 
     frame: int
     background: Float[np.ndarray, "h w"]
-    change: float
 
 
 class TiledDetector:
@@ -65,15 +63,12 @@ class TiledDetector:
 
     Args:
         rate: The frame rate, Hz.
-
-    Attributes:
-        interval_frames: The number of frames from one detection to the next.
     """
 
     def __init__(self, networks: MediaPipe, rate: float) -> None:
         self._networks = networks
         self._rate = rate
-        self.interval_frames = max(1, round(_DETECTION_INTERVAL_S * rate))
+        self._next_frame = 0
         self._last_search: dict[_Tile, _Search] = {}
 
     def reset(self) -> None:
@@ -81,17 +76,31 @@ class TiledDetector:
         self._last_search = {}
 
     def detect(
-        self, image: RgbImage, frame: int, tracked: list[Observation], *, search_everywhere: bool
+        self, image: RgbImage, frame: int, tracked: list[Observation], *, is_urgent: bool
     ) -> list[Roi]:
-        """Find people other than the tracked ones in the whole image of the frame with this number.
+        """Propose further people in the frame with this number, if a search is due.
 
         Args:
             tracked: The people who have been observed in it. They are masked.
-            search_everywhere: Whether to search all tiles, and not only two that have changed.
+            is_urgent: Whether to search all tiles, and not only two that have changed.
 
         Returns:
-            ROIs in px of the image. As tiles overlap, one person may have several.
+            ROIs in px of the image, the largest first. One person may have several.
         """
+        if frame < self._next_frame:
+            return [] if tracked else self._search_tiles(image, frame, [], everywhere=False)
+        self._next_frame = frame + round(_DETECTION_INTERVAL_S * self._rate)
+        rois = self._search_tiles(image, frame, tracked, everywhere=is_urgent or not tracked)
+        height, width = image.shape[:2]
+        central = np.array([[width / 2, height * fraction] for fraction in _CENTRAL_ROI])
+        if all(norm(person.centre - central[0]) > person.radius for person in tracked):
+            rois.append(central)
+        return sorted(rois, key=lambda roi: -norm(roi[1] - roi[0]))
+
+    def _search_tiles(
+        self, image: RgbImage, frame: int, tracked: list[Observation], *, everywhere: bool
+    ) -> list[Roi]:
+        """Run the detector on all tiles, or on those that need it most."""
         height, width = image.shape[:2]
         scale = 2 * DETECTOR_INPUT_PX / max(height, width)
         size = (max(1, round(width * scale)), max(1, round(height * scale)))
@@ -109,35 +118,24 @@ class TiledDetector:
         paint_over(downscaled, mask)
 
         tiles = _make_tiles(*size)
-        changes = dict.fromkeys(tiles, 0.0)
-        if self._last_search and not search_everywhere:
-            changes = {tile: self._measure_change(tile, background) for tile in tiles}
-            tiles = [t for t in tiles if self._needs_search(t, changes[t], frame, bool(tracked))]
-            tiles = sorted(tiles, key=lambda tile: -self._rank(tile, changes[tile], frame))
-            tiles = tiles[:_MAX_TILES]
-        self._last_search |= {tile: _Search(frame, background, changes[tile]) for tile in tiles}
+        if self._last_search and not everywhere:
+            changes = {tile: self._measure_change(tile, background, frame) for tile in tiles}
+            tiles = [
+                tile for tile in tiles if changes[tile] > _CHANGED_TILE_FRACTION * tile.side**2
+            ]
+            tiles = sorted(tiles, key=lambda tile: -changes[tile])[:_MAX_TILES]
+        self._last_search |= dict.fromkeys(tiles, _Search(frame, background))
         rois_by_tile = self._networks.map(lambda tile: self._search(downscaled, tile), tiles)
         return [roi / scale for rois in rois_by_tile for roi in rois]
 
-    def _measure_change(self, tile: _Tile, background: Float[np.ndarray, "h w"]) -> float:
-        """Count the px of a tile that have changed since its last search."""
+    def _measure_change(
+        self, tile: _Tile, background: Float[np.ndarray, "h w"], frame: int
+    ) -> float:
+        """Count the px of a tile that have changed since its last search; inf if that is old."""
+        if frame - self._last_search[tile].frame >= _STATIC_TILE_INTERVAL_S * self._rate:
+            return np.inf
         difference = np.abs(tile.cut(background) - tile.cut(self._last_search[tile].background))
         return float(np.count_nonzero(difference > _CHANGED_PIXEL_GREY_LEVELS))
-
-    def _needs_search(self, tile: _Tile, change: float, frame: int, is_tracking: bool) -> bool:
-        """Tell whether a tile has changed in a new way, or its last search is too old."""
-        last = self._last_search[tile]
-        age_s = (frame - last.frame) / self._rate
-        has_changed = change > _CHANGED_TILE_FRACTION * tile.side**2
-        is_usual = is_tracking and change < _UNUSUAL_CHANGE_RATIO * last.change
-        if has_changed and not is_usual:
-            return True
-        return age_s >= (_RESTLESS_TILE_INTERVAL_S if has_changed else _STATIC_TILE_INTERVAL_S)
-
-    def _rank(self, tile: _Tile, change: float, frame: int) -> float:
-        """Tell how urgent a tile is: by its change, unless it has waited too long."""
-        age_s = (frame - self._last_search[tile].frame) / self._rate
-        return np.inf if age_s >= _STATIC_TILE_INTERVAL_S else change
 
     def _search(self, downscaled: RgbImage, tile: _Tile) -> Float[np.ndarray, "n 2 2"]:
         """Run the detector on one tile, and return the ROIs in px of the downscaled image."""

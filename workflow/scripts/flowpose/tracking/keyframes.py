@@ -19,7 +19,7 @@ from flowpose.flow.sparse.lucas_kanade import Pyramid, track_points
 from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
 from flowpose.geometry.vectors import norm
-from flowpose.tracking.mediapipe_pose import MIN_VISIBILITY, MediaPipe
+from flowpose.tracking.mediapipe_pose import MIN_VISIBILITY
 from flowpose.tracking.observation import Observation
 from flowpose.tracking.tracker import Tracker
 
@@ -54,21 +54,20 @@ class KeyframeTracker:
     Call `add` with each frame in order, and then `flush`.
 
     Args:
-        rate: The rate of the frames, Hz.
+        tracker: It gets the keyframes.
+        rate: The rate of all frames, Hz.
         transform: The region in which people are searched. The results are in its px.
         used: The numbers of the frames whose joints must be exact. The others only help to track.
-        only: A person in the first frame. If given, nobody else is searched for.
     """
 
     def __init__(
         self,
-        networks: MediaPipe,
+        tracker: Tracker,
         rate: float,
         transform: CropTransform,
         used: Container[int],
-        only: Observation | None = None,
     ) -> None:
-        self._tracker = Tracker(networks, rate, only)
+        self._tracker = tracker
         self._transform = transform
         self._used = used
         self._interval = max(1, round(rate / _KEYFRAME_RATE_HZ))
@@ -89,7 +88,8 @@ class KeyframeTracker:
         if not frames:
             return []
         image = self._transform.apply(frames[-1].image)
-        people = self._tracker.update(image, elapsed_frames=len(frames))
+        pyramid = frames[-1].pyramid if image.shape == frames[-1].image.shape else None
+        people = self._tracker.update(image, len(frames), pyramid)
         between: list[TrackedFrame] = [(frame, {}) for frame in frames[:-1]]
         if between and self._keyframe:
             previous_frame, previous_people = self._keyframe
@@ -142,7 +142,7 @@ class KeyframeTracker:
 
 def _interpolate(first: Observation, last: Observation, fraction: float) -> Observation:
     """Interpolate all arrays of two observations linearly."""
-    names = ("joints_2d", "joints_3d", "confidence", "roi", "main_joints", "bone_lengths")
+    names = ("joints_2d", "joints_3d", "confidence", "roi", "main_joints", "box")
     arrays = {
         name: (1 - fraction) * getattr(first, name) + fraction * getattr(last, name)
         for name in names

@@ -30,6 +30,8 @@ DETECTOR_INPUT_PX = 224
 LANDMARK_INPUT_PX = 256
 # A landmark with a lower visibility is hidden.
 MIN_VISIBILITY = 0.5
+# A pose with a lower presence is doubtful.
+MIN_PRESENCE = 0.5
 # The detector's grids of anchors: the stride in px, and the number of anchors in each cell.
 _ANCHOR_GRIDS = ((8, 2), (16, 2), (32, 6))
 # Non-maximum suppression drops one of two boxes whose intersection over union is larger.
@@ -59,10 +61,12 @@ class Landmarks(NamedTuple):
     Attributes:
         values: A row for each of MEDIAPIPE_33, with `joints_2d`, `joints_3d` and `visibility`.
         roi: The region of interest around the person, px of the network's input.
+        presence: The probability that there is a person.
     """
 
     values: Float[np.ndarray, "33 6"]
     roi: Roi
+    presence: float = 1.0
 
     @property
     def joints_2d(self) -> Float[np.ndarray, "33 2"]:
@@ -116,20 +120,18 @@ class MediaPipe:
         kept = np.array(cv2.dnn.NMSBoxes(boxes, logits[is_person, 0].tolist(), 0, _NMS_IOU), int)
         return rows[kept, 4:8].reshape(-1, 2, 2) + anchors[kept, None]
 
-    def infer(self, image: UInt8[np.ndarray, "256 256 3"]) -> Landmarks | None:
-        """Estimate the landmarks in the upright RGB crop of an ROI; None if there is nobody."""
+    def infer(self, image: UInt8[np.ndarray, "256 256 3"]) -> Landmarks:
+        """Estimate the landmarks in the upright RGB crop of an ROI."""
         points, presence, heatmaps, points_3d = self._landmarks(image / np.float32(255))
-        if presence[0] < 0.5:
-            return None
         points = points.reshape(39, 5)
         points_2d = _refine_with_heatmaps(points[:35, :2], heatmaps[..., :35])
         visibility = _sigmoid(points[:33, 3])
         values = np.column_stack([points_2d[:33], points_3d.reshape(39, 3)[:33], visibility])
-        return Landmarks(values, roi=points_2d[33:])
+        return Landmarks(values, roi=points_2d[33:], presence=float(presence[0]))
 
     def infer_with_flip_test(
         self, image: UInt8[np.ndarray, "256 256 3"], expected: Pixels | None = None
-    ) -> Landmarks | None:
+    ) -> Landmarks:
         """Average the landmarks of an image and its mirror image, which is more accurate.
 
         The two results differ by centimetres, so taking them in turns would make the pose zigzag.
@@ -140,19 +142,13 @@ class MediaPipe:
             image: The upright crop of the person's ROI; RGB, 256 x 256 px.
             expected: The predicted landmarks, px, shape (33, 2). Of two results that disagree, the
                 one nearer to these is used. If None, that of the original image is used.
-
-        Returns:
-            The landmarks, or None if there is nobody in either image.
         """
         original, flipped = self.map(self._infer_flipped, [image, image], [False, True])
         return _combine(original, flipped, expected)
 
-    def _infer_flipped(self, image: UInt8[np.ndarray, "256 256 3"], flip: bool) -> Landmarks | None:
+    def _infer_flipped(self, image: UInt8[np.ndarray, "256 256 3"], flip: bool) -> Landmarks:
         """Run the network on an image or on its mirror image. The result is for the image."""
-        if not flip:
-            return self.infer(image)
-        result = self.infer(cv2.flip(image, 1))
-        return None if result is None else _flip_back(result)
+        return _flip_back(self.infer(cv2.flip(image, 1))) if flip else self.infer(image)
 
 
 class _Network:
@@ -240,12 +236,10 @@ def _is_same_pose(first: Pixels, second: Pixels) -> bool:
     return bool(distances.mean() <= _MAX_FLIP_DIFFERENCE_PX and not legs_swapped)
 
 
-def _combine(
-    first: Landmarks | None, second: Landmarks | None, expected: Pixels | None
-) -> Landmarks | None:
+def _combine(first: Landmarks, second: Landmarks, expected: Pixels | None) -> Landmarks:
     """Average two results. If they disagree, take the one nearer to `expected`, or the first."""
-    if first is None or second is None:
-        return second if first is None else first
+    if min(first.presence, second.presence) < MIN_PRESENCE:
+        return max(first, second, key=lambda result: result.presence)
     if _is_same_pose(first.joints_2d, second.joints_2d):
         return _average(first, second)
     target = first.joints_2d if expected is None else expected
@@ -254,7 +248,8 @@ def _combine(
 
 def _average(first: Landmarks, second: Landmarks) -> Landmarks:
     """Average two results, and keep the size of the body."""
-    mean = Landmarks((first.values + second.values) / 2, (first.roi + second.roi) / 2)
+    presence = max(first.presence, second.presence)
+    mean = Landmarks((first.values + second.values) / 2, (first.roi + second.roi) / 2, presence)
     # The mean of two bones with different directions is shorter than they are.
     poses = np.array([first.joints_3d, second.joints_3d, mean.joints_3d])
     *sizes, mean_size = bone_lengths(convert_joints(poses, MEDIAPIPE_33, METRO_14)).sum(1)
@@ -270,7 +265,7 @@ def _flip_back(landmarks: Landmarks) -> Landmarks:
     values[:, 2] *= -1  # x in 3D
     roi = landmarks.roi.copy()
     roi[:, 0] = LANDMARK_INPUT_PX - 1 - roi[:, 0]
-    return Landmarks(values, roi)
+    return Landmarks(values, roi, landmarks.presence)
 
 
 def _sigmoid(x: Float[np.ndarray, "*shape"]) -> Float[np.ndarray, "*shape"]:

@@ -1,31 +1,39 @@
 """One person in one frame, as MediaPipe's landmark network sees them."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.tracking.mediapipe_pose import (
-    Roi,
-)
+from flowpose.geometry.skeletons import FLOW_BONES, HIPS, METRO_14, MIRRORED
+from flowpose.geometry.vectors import norm
+from flowpose.tracking.association import is_duplicate
+from flowpose.tracking.boxes import BoundingBox, shift_box
+from flowpose.tracking.colours import Colours
+from flowpose.tracking.mediapipe_pose import MIN_PRESENCE, Roi
+from flowpose.tracking.prominence import SMALL
+
+# A body is what lies within this fraction of its size from these lines.
+_BODY = np.array([*FLOW_BONES, *METRO_14.bones("r_shoulder l_hip", "l_shoulder r_hip")])
+_BODY_RADIUS = 0.07
+# A pose is on a body if this fraction of its joints is.
+_MIN_COVERED_FRACTION = 0.7
 
 
 @dataclass(frozen=True)
 class Observation:
-    """One person in one frame, as the landmark network has estimated them.
+    """One person in one frame. Positions are in px of the image.
 
     Attributes:
-        joints_2d: The landmarks in px of the image, shape (J, 2).
+        joints_2d: The landmarks, shape (J, 2).
         joints_3d: The landmarks in m from the middle of the hips; x right, y down, z forward.
         confidence: The visibility of each landmark, 0 to 1; 0 if it lies on a masked occluder.
-        roi: The region of interest: the middle of the hips and a point above the head, px.
-        main_joints: The 14 joints of METRO_14, px. They are used to compare and to mask people.
-        bone_lengths: The lengths of the 15 LENGTH_BONES, m; NaN for bones that leave the image.
-        prominence: How large and central the person is; see `measure_prominence`.
-        had_masked_input: Whether other people were masked in the network's input.
+        roi: The region of interest: the middle of the hips and a point above the head.
+        main_joints: The 14 joints of METRO_14. They are used to compare and to mask people.
+        box: The box around them.
+        presence: The network's probability that this is a person.
+        is_confirmed: Whether the pose or a detection has corrected its track in this frame.
         shot: The number of scene cuts before the frame.
-        bone_jitter: How unstable the bone lengths of the track have been so far; see
-            `MAX_BONE_JITTER` in tracker.py.
     """
 
     joints_2d: Float[np.ndarray, "J 2"]
@@ -33,11 +41,11 @@ class Observation:
     confidence: Float[np.ndarray, "J"]
     roi: Roi
     main_joints: Float[np.ndarray, "14 2"]
-    bone_lengths: Float[np.ndarray, "15"]
-    prominence: float
-    had_masked_input: bool
+    box: BoundingBox
+    colours: Colours
+    presence: float
+    is_confirmed: bool = True
     shot: int = 0
-    bone_jitter: float = 0.0
 
     @property
     def centre(self) -> Float[np.ndarray, "2"]:
@@ -48,3 +56,34 @@ class Observation:
     def radius(self) -> float:
         """The radius of the ROI, px."""
         return float(np.hypot(*(self.roi[1] - self.roi[0])))
+
+    @property
+    def is_sure(self) -> bool:
+        """Whether the network takes this for a person."""
+        return self.presence >= MIN_PRESENCE
+
+    def has_roi(self, roi: Roi) -> bool:
+        """Tell whether an ROI is nearly this person's."""
+        return is_duplicate(self.roi, roi, 2 * self.radius)
+
+    def shift(self, shift: Float[np.ndarray, "2"]) -> "Observation":
+        """Move the person by x and y, px."""
+        moved = {name: getattr(self, name) + shift for name in ("joints_2d", "roi", "main_joints")}
+        return replace(self, box=shift_box(self.box, shift), **moved)
+
+
+def is_on_body(pose: Float[np.ndarray, "14 2"], joints: Float[np.ndarray, "14 2"]) -> bool:
+    """Tell whether a pose is of the person with these joints, or behind them. Both are in px."""
+    own_size, size = (float(np.ptp(x, axis=0).max()) for x in (pose, joints))
+    if size < SMALL * own_size or norm(joints[0] - pose[0]) > 2 * size:
+        return False
+    # The network may also see one person in two orientations.
+    has_same_hips = norm((pose - joints)[HIPS].mean(0)) < _BODY_RADIUS * size
+    if has_same_hips or any(
+        is_duplicate(pose, other, size) for other in (joints, joints[MIRRORED])
+    ):
+        return True
+    starts, ends = joints[_BODY].swapaxes(0, 1)
+    body = np.linspace(starts, ends, 7).reshape(-1, 2)
+    distances = norm(pose[:, None] - body).min(1)
+    return bool(np.mean(distances < _BODY_RADIUS * size) >= _MIN_COVERED_FRACTION)

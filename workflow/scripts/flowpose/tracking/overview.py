@@ -48,7 +48,7 @@ def write_people_table(
             end = (math.ceil(1000 * people.header.time[last]) + 1) / 1000
             name = f"{Path(path).parent.name} {number}"
             row = [name, video, "people", file, number, 0, step, start, end, crop and list(crop)]
-            table.writerow([*row, fps, "doubtful" if number in people.doubtful else ""])
+            table.writerow([*row, fps, "spectator" if number in people.spectators else ""])
 
 
 def draw_people(path: File, people: People) -> None:

@@ -17,11 +17,13 @@ from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, fra
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
 from flowpose.settings import FrameSettings
 from flowpose.tracking.backward import BackwardTracker
-from flowpose.tracking.identity import Identity
+from flowpose.tracking.detectors import Detector
+from flowpose.tracking.identity import Identity, Tracklet
 from flowpose.tracking.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
-from flowpose.tracking.mediapipe_pose import MediaPipe
+from flowpose.tracking.mediapipe_pose import MIN_PRESENCE, MediaPipe
 from flowpose.tracking.recorder import Recorder, Track, encode_thumbnail
-from flowpose.tracking.selection import select_people
+from flowpose.tracking.selection import is_brief, is_spectator, select_people
+from flowpose.tracking.tracker import Tracker
 from flowpose.types.flow import TRACK_STEPS, BackgroundFlow
 from flowpose.types.people import People
 from flowpose.video.black_bars import BlackBarDetector
@@ -33,15 +35,18 @@ from flowpose.video.image_array import VideoInput
 _MIN_TRACKING_RATE_HZ = 18
 # The decoder may be this many frames ahead of the networks, so that neither waits for the other.
 _PREFETCH_FRAMES = 6
-# The networks do not tell why they find nobody, so each usual cause gets its own advice.
 _REMEDY_FOR_NOBODY = (
-    "it often fails in water, in the dark, and if the head or the trunk is hidden: then use the "
-    "keypoints of another tool, see docs/own-estimates.md. It also misses people who are smaller "
-    "than a fifth of the image: then set crop"
+    "the default detector misses people who are small, in the dark, or seen from behind. Try the "
+    "key detector with facebook/detr-resnet-50 (docs/detectors.md), or set crop"
 )
+# The joints of a living person move against each other by more than this, in sizes/s.
+_MIN_LIVING_MOTION = 0.005
+# A warning says if more than this fraction of person 1's poses is doubtful.
+_MAX_DOUBTFUL_FRACTION = 0.25
 # The arrays of `People` that come from the tracks, without any rows.
 _EMPTY_COLUMNS = {
     "joints_2d": np.empty((0, len(MEDIAPIPE_33), 2), np.float32),
+    "boxes": np.empty((0, 4), np.float32),
     "joints_3d": np.empty((0, len(MEDIAPIPE_33), 3), np.float32),
     "confidence": np.empty((0, len(MEDIAPIPE_33)), np.float32),
     "flow": np.empty((0, TRACK_STEPS, len(METRO_14), 2), np.float16),
@@ -55,6 +60,7 @@ def track_people(
     video: VideoInput,
     networks: MediaPipe,
     *,
+    detector: Detector | None = None,
     crop: Box | None = None,
     frames: FrameSettings,
     fps: float | None = None,
@@ -68,6 +74,7 @@ def track_people(
 
     Args:
         video: A video file, or a folder of images.
+        detector: It takes the place of MediaPipe's.
         crop: The region to search: x, y, width and height in px. None is the whole image.
         fps: A frame rate, Hz, that replaces that of the video; see `open_video`.
         allow_nobody: Whether a video without people gives an empty result instead of an error.
@@ -92,7 +99,8 @@ def track_people(
         # The decoder reports a damaged video only at its end, so it must be read to the end.
         with_progress = zip_longest(source.read_images(tracked), progress(tracked))
         images = (image for image, _ in with_progress if image)
-        with_people = _track(images, KeyframeTracker(networks, rate, transform, used))
+        tracker = KeyframeTracker(Tracker(networks, rate, detector), rate, transform, used)
+        with_people = _track(images, tracker)
         tracks, background, bars, thumbnails = _record(with_people, info, transform, used)
 
     # Probing may have counted a last frame that cannot be decoded.
@@ -100,9 +108,15 @@ def track_people(
     tracked, used = (range(r.start, min(r.stop, len(header.time)), r.step) for r in (tracked, used))
     backward = BackwardTracker(video, fps, networks, header, transform, tracked, used)
     tracks = backward.extend_tracks(tracks)
-    people, doubts, doubtful = select_people(tracks, header.time, used)
-    problem = f"MediaPipe finds nobody in {len(used)} frames"
-    check(people or allow_nobody, video, problem, _REMEDY_FOR_NOBODY)
+    # A pose needs two frames.
+    tracklets = [t.to_tracklet(i, header, used) for i, t in tracks.items() if len(t.frames) > 1]
+    searched_s = float(np.ptp(header.time[used]))
+    people = select_people(tracklets, searched_s)
+    doubts = _find_doubt(people[0].tracklets, tracks, searched_s) if people else ""
+    remedy = (
+        "try another value of the key detector, or set crop" if detector else _REMEDY_FOR_NOBODY
+    )
+    check(people or allow_nobody, video, f"nobody was found in {len(used)} frames", remedy)
     _log_people(people, tracks, used.step, doubts)
     for piece in (piece for person in people for piece in person.tracklets):
         thumbnails |= tracks[piece.track_id].thumbnails
@@ -115,7 +129,9 @@ def track_people(
         estimator=networks.name,
         ending_at_crossing=tuple(n for n, p in enumerate(people, 1) if p.ends_at_crossing),
         doubts=doubts,
-        doubtful=doubtful,
+        spectators=tuple(
+            n for n, p in enumerate(people, 1) if is_spectator(p.tracklets, people[0].tracklets)
+        ),
         thumbnails=thumbnails,
     )
 
@@ -171,6 +187,18 @@ def _join_rows(people: list[Identity], tracks: dict[int, Track]) -> dict[str, An
     order = np.argsort(columns["frames"], kind="stable")
     # One column after the other, which halves the memory for a long video.
     return {name: columns.pop(name)[order] for name in list(columns)}
+
+
+def _find_doubt(pieces: list[Tracklet], tracks: dict[int, Track], searched_s: float) -> str:
+    """Say why person 1 may be no person. Mostly, this is empty."""
+    presence = np.concatenate([tracks[p.track_id].columns["presence"][p.rows] for p in pieces])
+    if all(is_brief(piece, searched_s) for piece in pieces):
+        return "Person 1 is seen only briefly, so it may be something else."
+    if (fraction := np.mean(presence < MIN_PRESENCE)) > _MAX_DOUBTFUL_FRACTION:
+        return f"MediaPipe's pose of person 1 is doubtful in {100 * fraction:.0f} % of the frames."
+    if np.concatenate([piece.motion for piece in pieces]).mean() < _MIN_LIVING_MOTION:
+        return "Person 1 does not move at all, so it may be a picture or an object."
+    return ""
 
 
 def _log_people(people: list[Identity], tracks: dict[int, Track], step: int, doubts: str) -> None:

@@ -1,33 +1,56 @@
-"""How much a person stands out in an image. This decides whom a video is about."""
+"""Whom a video is about: somebody who is large, is near the middle, and moves."""
 
 import numpy as np
-from jaxtyping import Bool, Float
+from jaxtyping import Float
 
 from flowpose.arrays import Size
-from flowpose.geometry.frames import is_in_image
+from flowpose.geometry.vectors import is_finite, norm
+from flowpose.tracking.boxes import Boxes, box_centre, box_size
 
+# Below this motion, a person hardly moves. Somebody who walks has about 0.2 sizes/s.
+MIN_MOTION = 0.1
+# A joint counts with at most this speed, so that clapping hands make no performer.
+_MAX_JOINT_SPEED = 0.5
+# The flow has lost a joint if its forward-backward error is above this fraction of the size.
+MAX_FB_ERROR = 0.01
+# Somebody is small beside another person below this fraction of their size.
+SMALL = 0.8
 # People point a camera at their subject. So between these distances from the middle, where 1 is the
-# left or right edge, a person's weight falls from 1 to a quarter.
-_OFFSETS, _WEIGHTS = (0.4, 0.9), (1, 0.25)
+# left or right edge, a person's weight falls from 1 to the lowest.
+_OFFSETS = 0.4, 0.9
+_MIN_WEIGHT = 0.25
+
+
+def measure_motion(
+    velocities: Float[np.ndarray, "*n K 2"], boxes: Boxes
+) -> Float[np.ndarray, "*n"]:
+    """Measure how fast the joints move against each other. A pan does not change that.
+
+    Args:
+        velocities: Those of the joints, px/s; NaN where unknown.
+        boxes: The person's box, px.
+
+    Returns:
+        The mean speed in sizes of the box per second. It is 0 if no velocity is known.
+    """
+    is_known = is_finite(velocities)
+    velocities = np.where(is_known.any(-1)[..., None, None], velocities, 0)
+    relative = velocities - np.nanmedian(velocities, axis=-2, keepdims=True)
+    speeds = np.minimum(norm(relative) / box_size(boxes)[..., None], _MAX_JOINT_SPEED)
+    return np.asarray(np.nanmean(speeds, axis=-1))
 
 
 def measure_prominence(
-    keypoints: Float[np.ndarray, "*n K 2"], detected: Bool[np.ndarray, "*n K"], size: Size
+    boxes: Boxes, motion: Float[np.ndarray, "*n"] | float, image_size: Size
 ) -> Float[np.ndarray, "*n"]:
-    """Measure a person's size in the image, weighted by how central they are.
+    """Measure the size of a person in px, with less weight if they rest or are at the edge.
 
     Args:
-        keypoints: Positions in px. Those outside the image do not count.
-        detected: Which of them were found.
-        size: The width and height of the image, px.
-
-    Returns:
-        The longer side of their bounding box, as a fraction of the image's mean side, times a
-        weight that is 1 in the middle. It is 0 without keypoints.
+        boxes: The person's box, px.
+        motion: The result of `measure_motion`.
+        image_size: Width and height, px.
     """
-    mask = (detected & is_in_image(keypoints, size))[..., None]
-    lowest = keypoints.min(-2, where=mask, initial=max(size))
-    highest = keypoints.max(-2, where=mask, initial=0)
-    extent = (highest - lowest).max(-1).clip(min=0) / np.mean(size)
-    offset = np.abs((lowest + highest)[..., 0] / size[0] - 1)
-    return np.asarray(extent * np.interp(offset, _OFFSETS, _WEIGHTS))
+    offset = np.abs(2 * box_centre(boxes)[..., 0] / image_size[0] - 1)
+    is_central = np.interp(offset, _OFFSETS, [1, _MIN_WEIGHT])
+    moves = np.interp(motion, [0, 2 * MIN_MOTION], [_MIN_WEIGHT, 1])
+    return np.asarray(box_size(boxes) * is_central * moves)

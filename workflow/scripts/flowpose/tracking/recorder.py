@@ -9,11 +9,13 @@ from jaxtyping import Float
 
 from flowpose.arrays import Indices, RgbImage
 from flowpose.flow.sparse.lucas_kanade import JointTracker
-from flowpose.geometry.frames import CropTransform, VideoInfo
-from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
-from flowpose.tracking.identity import sample_colours
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, frame_rate
+from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, TRUNK, convert_joints
+from flowpose.tracking.boxes import box_centre, box_size, enclose
+from flowpose.tracking.identity import Tracklet, measure_slip
 from flowpose.tracking.keyframes import VideoFrame
-from flowpose.tracking.observation import Observation
+from flowpose.tracking.observation import Observation, is_on_body
+from flowpose.tracking.prominence import MAX_FB_ERROR, measure_motion, measure_prominence
 
 # The longer side of the thumbnails for people.png.
 _THUMBNAIL_PX = 640
@@ -27,20 +29,15 @@ class Track:
 
     Attributes:
         start: The number of the first frame in which it was observed.
-        end: The number of the last one.
         first: Its first observation.
-        last: Its last observation.
         frames: The numbers of the used frames in which it was observed, shape (n,).
-        columns: Arrays with a row for each of these. `joints_2d`, `joints_3d`, `confidence`, `flow`
-            and `fb_error` are as in `People`, `roi` and `prominence` as in `Observation`, and
-            `colours` as in `Tracklet`. Positions are in px of the video.
+        columns: Arrays with a row for each of these: those of `People`, and `presence` and
+            `colours` as in `Observation`. Positions are in px of the video.
         thumbnails: A few of these frames as JPEG, by their numbers.
     """
 
     start: int
-    end: int
     first: Observation
-    last: Observation
     frames: Indices
     columns: dict[str, np.ndarray]
     thumbnails: dict[int, bytes]
@@ -50,15 +47,38 @@ class Track:
         """The METRO_14 joints, px of the video."""
         return convert_joints(self.columns["joints_2d"], MEDIAPIPE_33, METRO_14)
 
-    @property
-    def total_prominence(self) -> float:
-        """How large and central the person is, summed over all frames."""
-        return float(self.columns["prominence"].sum())
-
     def select_keypoints(self, frame: int) -> Float[np.ndarray, "14 2"] | None:
         """Select the `keypoints` in the frame with this number. None if it does not have it."""
         rows = self.columns["joints_2d"][self.frames == frame]
         return convert_joints(rows[0], MEDIAPIPE_33, METRO_14) if len(rows) else None
+
+    def select_rows(self, rows: slice | np.ndarray) -> "Track":
+        """Keep some of the frames."""
+        columns = {name: values[rows] for name, values in self.columns.items()}
+        return replace(self, frames=self.frames[rows], columns=columns)
+
+    def to_tracklet(self, track_id: int, header: FramesHeader, used: range) -> Tracklet:
+        """Collect what tells whose track it is. The header is of all frames of the video."""
+        keypoints, image_size = self.keypoints, header.video.size
+        boxes = enclose(keypoints, image_size)
+        is_reliable = self.columns["fb_error"] < MAX_FB_ERROR * box_size(boxes)[:, None]
+        flow = np.where(is_reliable[:, None, :, None], self.columns["flow"], np.nan)
+        # Over two frames, because some videos show each image twice.
+        velocities = flow[:, 1].astype(np.float32) * frame_rate(header.time[used]) / 2
+        motion = measure_motion(velocities, boxes)
+        steps = np.diff(self.frames) // used.step
+        return Tracklet(
+            track_id,
+            rows=range(len(self.frames)),
+            shot=self.first.shot,
+            time=header.time[self.frames],
+            centre=box_centre(boxes),
+            size=box_size(boxes),
+            motion=motion,
+            prominence=measure_prominence(boxes, motion, image_size),
+            colours=self.columns["colours"],
+            slip=measure_slip(keypoints[:, TRUNK], flow[:, :, TRUNK], steps),
+        )
 
     def prepend(self, earlier: "Track") -> "Track":
         """Join an earlier track of the same person to this one."""
@@ -76,12 +96,26 @@ class Track:
         )
 
 
+def drop_doubles(tracks: dict[int, Track]) -> dict[int, Track]:
+    """Drop the frames in which a track lies on the person of one that is listed before it."""
+    kept: dict[int, Track] = {}
+    for track_id, track in tracks.items():
+        is_own = np.ones(len(track.frames), bool)
+        for other in kept.values():
+            _, rows, other_rows = np.intersect1d(track.frames, other.frames, return_indices=True)
+            if len(rows):
+                pairs = zip(track.keypoints[rows], other.keypoints[other_rows], strict=True)
+                is_own[rows] &= [not is_on_body(*pair) for pair in pairs]
+        kept[track_id] = track if is_own.all() else track.select_rows(is_own)
+    return kept
+
+
 class _Recording:
     """A track that may still grow. The attributes are those of `Track`."""
 
     def __init__(self, frame: int, first: Observation) -> None:
-        self.start = self.end = frame
-        self.first = self.last = first
+        self.start = self.confirmed = frame
+        self.first = first
         self.frames: list[int] = []
         self.thumbnails: dict[int, bytes] = {}
         self.joint_tracker = JointTracker()
@@ -101,15 +135,16 @@ class _Recording:
         self._flow_rows.append(self.joint_tracker.n_frames)
         self.joint_tracker.update(frame.pyramid, keypoints)
 
-    def finish(self) -> Track:
-        """Turn the rows into arrays."""
+    def finish(self, *, has_ended: bool) -> Track:
+        """Turn the rows into arrays. A track that has ended loses its last doubtful poses."""
         columns = {
             name: np.frombuffer(rows, np.float32).reshape(-1, *self._shapes[name])
             for name, rows in self._columns.items()
         }
         columns["flow"], columns["fb_error"] = self.joint_tracker.result(self._flow_rows)
         frames = np.array(self.frames)
-        return Track(self.start, self.end, self.first, self.last, frames, columns, self.thumbnails)
+        kept = slice(np.searchsorted(frames, self.confirmed, "right") if has_ended else None)
+        return Track(self.start, self.first, frames, columns, self.thumbnails).select_rows(kept)
 
 
 class Recorder:
@@ -125,14 +160,16 @@ class Recorder:
         self._transform = transform
         self._used = used
         self._recordings: dict[int, _Recording] = {}
+        self._latest_ids: set[int] = set()
 
     def add(self, frame: VideoFrame, people: dict[int, Observation]) -> None:
         """Record the next frame, used or not, and the people in it by their track IDs."""
+        self._latest_ids = set(people)
         for track_id, person in people.items():
             if track_id not in self._recordings:
                 self._recordings[track_id] = _Recording(frame.number, person)
-            recording = self._recordings[track_id]
-            recording.end, recording.last = frame.number, person
+            if person.is_confirmed:
+                self._recordings[track_id].confirmed = frame.number
         if frame.number not in self._used:
             return
         for track_id, recording in self._recordings.items():
@@ -144,7 +181,12 @@ class Recorder:
 
     def finish(self) -> dict[int, Track]:
         """Return the tracks that have a used frame, by their IDs."""
-        return {i: rows.finish() for i, rows in self._recordings.items() if rows.frames}
+        tracks = {
+            i: recording.finish(has_ended=i not in self._latest_ids)
+            for i, recording in self._recordings.items()
+            if recording.frames
+        }
+        return {i: track for i, track in tracks.items() if len(track.frames)}
 
     def _add_person(self, frame: VideoFrame, recording: _Recording, person: Observation) -> None:
         """Record a person in a used frame."""
@@ -154,11 +196,11 @@ class Recorder:
             frame,
             keypoints,
             joints_2d=joints_2d,
+            boxes=self._transform.to_video(person.box.reshape(2, 2)).ravel(),
             joints_3d=person.joints_3d,
             confidence=person.confidence,
-            roi=self._transform.to_video(person.roi),
-            colours=sample_colours(frame.image, keypoints),
-            prominence=np.array(person.prominence),
+            colours=person.colours,
+            presence=np.array(person.presence),
         )
         # At each power of two, and a recent one: the track may turn out to be of two people.
         n_frames, thumbnails = len(recording.frames), recording.thumbnails

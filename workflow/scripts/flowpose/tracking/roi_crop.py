@@ -2,27 +2,29 @@
 
 from collections.abc import Iterable
 
+import cv2
 import numpy as np
 from jaxtyping import Float, UInt8
 
-from flowpose.arrays import RgbImage, Size
+from flowpose.arrays import RgbImage
 from flowpose.geometry.frames import warp_affine
 from flowpose.geometry.skeletons import (
     MEDIAPIPE_33,
     METRO_14,
     convert_joints,
 )
-from flowpose.geometry.vectors import bone_lengths, mask_points
+from flowpose.tracking.boxes import BoundingBox, box_centre, box_size, enclose
+from flowpose.tracking.colours import sample_colours
 from flowpose.tracking.masks import draw_person, is_unmasked, paint_over
 from flowpose.tracking.mediapipe_pose import (
     LANDMARK_INPUT_PX,
+    MIN_PRESENCE,
     MIN_VISIBILITY,
     Landmarks,
     MediaPipe,
     Roi,
 )
 from flowpose.tracking.observation import Observation
-from flowpose.tracking.prominence import measure_prominence
 
 # MediaPipe's crop has a side of 1.25 diameters of the ROI. Ours is tighter by this factor, which
 # gives more accurate 3D joints.
@@ -41,9 +43,13 @@ _KNEES, _ANKLES = MEDIAPIPE_33.sides("knee"), MEDIAPIPE_33.sides("ankle")
 _MIN_UNOCCLUDED_FRACTION = 0.5
 # The network keeps reporting people who have left the image. Head, neck and shoulders are 4 joints.
 _MIN_JOINTS_IN_IMAGE = 4
-# The smallest radius of an ROI, as a fraction of the longer side of the image. The detector finds
-# only people of at least twice this radius, so smaller ones are false positives.
-_MIN_RADIUS_FRACTION = 0.05
+# A crop whose person has no pixel of this grey level is brightened, by at most this factor.
+_DARK_LEVEL = 60
+_MAX_GAIN = 6
+# The radius of an ROI, as a fraction of the size of the person's box.
+_RADIUS_PER_SIZE = 0.55
+# The confidence of a doubtful pose is multiplied by this.
+_DOUBTFUL_CONFIDENCE = 0.2
 
 
 class _RoiCrop:
@@ -76,6 +82,25 @@ class _RoiCrop:
         return (points - self._offset) @ np.linalg.inv(self._matrix).T
 
 
+def list_rois(box: BoundingBox, *, may_lack_legs: bool = False) -> list[Roi]:
+    """List the ROIs of a person in a box: upright, upside down, and on either side.
+
+    Args:
+        may_lack_legs: Whether to add one for a box that ends at the hips, as a detector's may.
+    """
+    centre, radius = box_centre(box), _RADIUS_PER_SIZE * box_size(box)
+    directions = np.array([(0, -1), (0, 1), (1, 0), (-1, 0)])
+    upright, *turned = (np.array([centre, centre + radius * up]) for up in directions)
+    half_body = np.array([[centre[0], box[3]], upright[1]])
+    return [upright, half_body, *turned] if may_lack_legs else [upright, *turned]
+
+
+def enclose_roi(roi: Roi) -> BoundingBox:
+    """Make a square box of the size that the person in an ROI has."""
+    half_size = np.linalg.norm(roi[1] - roi[0]) / _RADIUS_PER_SIZE / 2
+    return np.concatenate([roi[0] - half_size, roi[0] + half_size])
+
+
 def observe_person(
     networks: MediaPipe,
     image: RgbImage,
@@ -94,11 +119,10 @@ def observe_person(
         prediction: The expected pose. It decides if the two results of the flip test disagree.
 
     Returns:
-        The person in the ROI. None if there is nobody, or if the person is tiny, mostly occluded,
-        or has left the image.
+        The person in the ROI. None if they are mostly occluded, or have left the image.
     """
     crop = _RoiCrop(roi)
-    crop_image = crop.extract(image)
+    crop_image = _brighten(crop.extract(image))
     mask = np.zeros(crop_image.shape[:2], np.uint8)
     for occluder in occluders:
         draw_person(mask, crop.from_image(occluder.main_joints), occluder.radius / crop.scale)
@@ -109,28 +133,31 @@ def observe_person(
         result = networks.infer_with_flip_test(crop_image, expected)
     else:
         result = networks.infer(crop_image)
-    if result is None:
-        return None
-    return _make_observation(result, crop, mask, (image.shape[1], image.shape[0]))
+    return _make_observation(result, crop, mask, image)
+
+
+def _brighten(crop: UInt8[np.ndarray, "256 256 3"]) -> UInt8[np.ndarray, "256 256 3"]:
+    """Raise the contrast of a crop whose middle is dark."""
+    brightest = np.percentile(crop[64:192:4, 96:160:4], 99)
+    if brightest >= _DARK_LEVEL:
+        return crop
+    return cv2.convertScaleAbs(crop, alpha=min(_DARK_LEVEL / max(brightest, 1), _MAX_GAIN))
 
 
 def _make_observation(
-    result: Landmarks, crop: _RoiCrop, mask: UInt8[np.ndarray, "256 256"], size: Size
+    result: Landmarks, crop: _RoiCrop, mask: UInt8[np.ndarray, "256 256"], image: RgbImage
 ) -> Observation | None:
-    """Convert landmarks to an image of this size. None if they cannot be of a visible person."""
+    """Convert landmarks to px of the image. None if they cannot be of a visible person."""
     new_roi = _make_next_roi(crop.to_image(result.roi), result.visibility)
-    if np.linalg.norm(new_roi[1] - new_roi[0]) < _MIN_RADIUS_FRACTION * max(size):
-        return None
+    size = image.shape[1], image.shape[0]
     main_joints_in_crop = convert_joints(result.joints_2d, MEDIAPIPE_33, METRO_14)
     if is_unmasked(mask, main_joints_in_crop).mean() < _MIN_UNOCCLUDED_FRACTION:
         return None
     main_joints = crop.to_image(main_joints_in_crop)
     in_image = np.all((main_joints >= 0) & (main_joints < size), axis=-1)
-    if in_image.sum() < _MIN_JOINTS_IN_IMAGE:
+    if in_image.sum() < _MIN_JOINTS_IN_IMAGE or not 0 < main_joints[:, 0].mean() < size[0]:
         return None
 
-    # Outside the image, the network only guesses, and the bones of real people change, too.
-    main_joints_3d = convert_joints(result.joints_3d, MEDIAPIPE_33, METRO_14)
     joints_3d = result.joints_3d.copy()
     joints_3d[:, :2] = joints_3d[:, :2] @ crop.rotation.T
     joints_2d = crop.to_image(result.joints_2d)
@@ -138,12 +165,12 @@ def _make_observation(
     return Observation(
         joints_2d=joints_2d,
         joints_3d=joints_3d,
-        confidence=confidence,
+        confidence=confidence * (1 if result.presence >= MIN_PRESENCE else _DOUBTFUL_CONFIDENCE),
         roi=new_roi,
         main_joints=main_joints,
-        bone_lengths=bone_lengths(mask_points(main_joints_3d, in_image)),
-        prominence=float(measure_prominence(joints_2d, confidence >= MIN_VISIBILITY, size)),
-        had_masked_input=bool(mask.any()),
+        box=enclose(main_joints, size),
+        colours=sample_colours(image, main_joints),
+        presence=result.presence,
     )
 
 

@@ -1,159 +1,58 @@
-"""Multi-person tracking with the two networks of MediaPipe Pose.
+"""Tracking people in images, with a detector and MediaPipe's landmark network.
 
-The *detector* finds people in an image, and returns a region of interest (ROI) for each. The
-*landmark network* gets the crop of one ROI, and returns that person's landmarks and a better ROI.
-So a person can be tracked by the landmark network alone, and the slower detector is needed only
-for new people.
+A track is a box that persists (association.py). A sure pose or a detection corrects it, so the slow
+detector is needed only a few times a second. In each frame, `Tracker.update`
 
-MediaPipe's own tracker handles one person, and may switch to another when the two overlap. To keep
-identities, this one *masks* occluders: it paints over the people in front before a network runs.
-That is not always enough. So identity.py checks the finished tracks by their flow and colours.
+1. moves the boxes and their poses with the optical flow,
+2. lets the boxes of a user's detector correct them,
+3. runs the network where each pose is expected, but not for spectators,
+4. tries again from the box if a pose does not fit it, or is that of somebody else,
+5. and starts tracks for the people who are newly detected, or who fill a moving region.
 
-This module keeps the tracks. detection.py runs the detector, and roi_crop.py the landmark network.
-`Tracker.update` does this for each frame:
-
-1. Predict the ROI of each track, with constant velocity.
-2. Run the landmark network on the predicted ROIs of the tracks that were in full view.
-3. End the tracks at a scene cut. If the scene soon returns, as after a flash, they continue.
-4. Run the network on the ROIs of the remaining tracks. Whoever has been found there is masked.
-5. About three times a second, and whenever nobody is observed, run the detector with everybody
-   masked. A detection continues a lost track if exactly one is near it, or starts a new track.
-   The detector needs a face. So the middle of the image counts as a detection, too.
-6. Update the state of the tracks, and delete those that have ended.
-
-A track is in one of these states:
-
-* *Tentative*: it has just started behind another person, so it may be a false positive on what the
-  mask left of that person. It is deleted if it is lost, or if its bone lengths are unstable.
-* *Confirmed*: it started in full view, or has survived half a second as a tentative track.
-* *Lost*: it is confirmed, but was not observed in the latest frame. After a second, it is deleted.
-
-A confirmed track is deleted, too, if its bones are unstable and a stable one stands out far more.
-
-Distances are measured in radii of a person's ROI, so that they do not depend on the person's size
-in the image. One radius is about the distance from the hips to the top of the head.
+A doubtful pose has a low confidence, and does not end its track.
 """
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
-from typing import NamedTuple
+from itertools import count, product
 
-import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import RgbImage, Values
-from flowpose.geometry.vectors import norm
+from flowpose.arrays import RgbImage
+from flowpose.flow.sparse.lucas_kanade import Pyramid, build_pyramid, track_points
+from flowpose.geometry.vectors import mask_points, norm
+from flowpose.tracking.association import MAX_LOST_S, match_boxes
+from flowpose.tracking.boxes import BoundingBox, box_size
 from flowpose.tracking.detection import TiledDetector
-from flowpose.tracking.mediapipe_pose import (
-    MediaPipe,
-    Roi,
-)
+from flowpose.tracking.detectors import Detector, detect_people
+from flowpose.tracking.frame_search import FrameSearch
+from flowpose.tracking.mediapipe_pose import MediaPipe
+from flowpose.tracking.moving_region import find_moving_region
 from flowpose.tracking.observation import Observation
-from flowpose.tracking.roi_crop import observe_person
+from flowpose.tracking.person_track import (
+    GOOD_SCORE,
+    MIN_DETECTED_SCORE,
+    MIN_SCORE,
+    PersonTrack,
+    score_pose,
+)
+from flowpose.tracking.prominence import MAX_FB_ERROR, MIN_MOTION, SMALL
+from flowpose.tracking.roi_crop import enclose_roi, list_rois, observe_person
+from flowpose.tracking.shots import ShotCounter
 
-# --- Detections and scene cuts ---
-# The detector's ROI is coarse, so the landmark network first refines it this many times.
-_ROI_REFINEMENT_STEPS = 2
-# The ROI of somebody who fills the image: the heights of its two points, as fractions of the image.
-_CENTRAL_ROI = 0.55, 0.05
-# It is searched at this interval.
-_CENTRAL_INTERVAL_S = 1.0
-# Two frames are of different scenes if their colours (0 to 1) differ by more than this on average.
-_SCENE_CUT_DIFFERENCE = 0.15
-# But only the light or the background has changed if somebody's joints are this near to their
-# predictions on average,
+# The interval of a user's detector.
+_DETECTION_INTERVAL_S = 0.5
+# Without one, the largest moving region is tried at this interval.
+_REGION_INTERVAL_S = 0.3
+# A spectator's pose is estimated again if their joints have moved by this fraction of their size.
+_SPECTATOR_WAY = 0.03
+# Others who hardly move keep their pose for less than this time.
+_RESTING_S = 0.095
+# Small people get no further tracks if there are this many spectators, or this many tracks.
+_MAX_SPECTATORS = 3
+_MAX_TRACKS = 16
+# After what looks like a cut, only the light has changed if somebody's joints are this near.
 _SAME_POSE_RADII = 0.1
-# and it was only a disturbance if the earlier scene is back within this time.
-_MAX_DISTURBANCE_S = 0.5
-
-# --- False positives ---
-# The networks also take chairs, trees and shadows for people. From one observation to the next, the
-# bones of these false positives mostly change their lengths by 15 % and more. Those of people
-# mostly change by up to 8 %, but by more in unusual poses. Above this limit, a track is doubtful.
-MAX_BONE_JITTER = 0.12
-# Below this frame rate, the bones of people may change as much as those of false positives.
-_MIN_JITTER_RATE_HZ = 9.5
-# A tentative track is confirmed after this time. A track of this age has a reliable bone jitter.
-_TENTATIVE_S = 0.5
-# A doubtful track is given up if it has less than this fraction of a stable one's prominence,
-# because tracking it takes time.
-_MINOR_PROMINENCE_FRACTION = 0.5
-# While somebody else is tracked, no new track starts at its place for this time.
-_IGNORE_S = 3
-
-# --- Association ---
-# Two observations are of the same person if their joints are nearer than this on average.
-DUPLICATE_DISTANCE_RADII = 0.25
-# A lost track is kept for this time, so that it survives a short occlusion.
-_MAX_LOST_S = 1
-# A detection can continue a lost track only within this distance of its predicted position,
-_GATE_DISTANCE_RADII = 0.5
-# only if their heads are within this one,
-_GATE_HEAD_DISTANCE_RADII = 1.0
-# and only if their sizes differ by less than this factor.
-_GATE_SIZE_RATIO = 1.4
-
-# --- Motion ---
-# The velocity is an exponential moving average with this time constant, because the ROI is noisy.
-_VELOCITY_TIME_CONSTANT_S = 0.15
-# Frames are skipped only while the joints are slower than this on average. Twice as much costs up
-# to 3 mm of accuracy.
-_SLOW_SPEED_RADII_PER_S = 0.8
-
-
-@dataclass
-class _Track:
-    """The state of one tracked person.
-
-    Attributes:
-        observation: The latest observation.
-        frame: The number of the frame of that observation.
-        velocity: The velocity of the ROI's centre, px per frame.
-        is_slow: Whether the person moved so little that the next frame may be skipped.
-        is_occluded: Whether somebody in front hid a part of the person.
-        is_lost: Whether the person was not observed in the latest frame that was processed.
-        is_tentative: Whether the track has not been confirmed yet.
-        first_frame: The number of the frame in which it started.
-        bone_change: The sum of all changes of its bone lengths between two observations, m.
-        bone_length: The sum of the lengths that have changed by that, m.
-    """
-
-    observation: Observation
-    frame: int
-    velocity: Float[np.ndarray, "2"]
-    is_slow: bool
-    is_occluded: bool
-    is_tentative: bool
-    first_frame: int
-    is_lost: bool = False
-    bone_change: float = 0.0
-    bone_length: float = 0.0
-
-    @property
-    def bone_jitter(self) -> float:
-        """The mean relative change of the bone lengths between two observations; 0 if unknown."""
-        return self.bone_change / self.bone_length if self.bone_length else 0.0
-
-    def predict(self, frame: int) -> Observation:
-        """Shift the latest observation to a later frame, with constant velocity."""
-        shift = self.velocity * (frame - self.frame)
-        latest = self.observation
-        return replace(
-            latest,
-            roi=latest.roi + shift,
-            main_joints=latest.main_joints + shift,
-            joints_2d=latest.joints_2d + shift,
-        )
-
-
-class _Scene(NamedTuple):
-    """The frame of a cut, and the thumbnail, the shot number and the tracks just before it."""
-
-    frame: int
-    thumbnail: Values
-    shot: int
-    tracks: dict[int, _Track]
 
 
 class Tracker:
@@ -163,329 +62,251 @@ class Tracker:
 
     Args:
         rate: The frame rate, Hz. Skipped frames count, too.
+        detector: It takes the place of MediaPipe's.
         only: A person in the first frame. If given, nobody else is searched for.
     """
 
-    def __init__(self, networks: MediaPipe, rate: float, only: Observation | None = None) -> None:
-        self._networks = networks
-        self._rate = rate
-        self._detector = TiledDetector(networks, rate)
-        self._tracks: dict[int, _Track] = {}  # by track ID
-        self._observations: dict[int, Observation] = {}  # in the current frame, by track ID
-        self._frame = -1  # the number of the current frame
-        self._shot = 0
-        self._false_positives: list[_Track] = []
-        self._next_track_id = 0
-        self._next_detection_frame = 0
-        self._next_central_frame = 0.0
-        self._thumbnail: Values | None = None  # of the previous frame
-        self._earlier_scene: _Scene | None = None
-        self._detects = only is None
-        if only is not None:
-            self._start_track(0, only, is_occluded=False)
+    def __init__(
+        self,
+        networks: MediaPipe,
+        rate: float,
+        detector: Detector | None = None,
+        only: Observation | None = None,
+    ) -> None:
+        self._networks, self._rate, self._detector, self._only = networks, rate, detector, only
+        self._tiles, self._shots, self._ids = TiledDetector(networks, rate), ShotCounter(), count()
+        self._all_tracks: dict[int, PersonTrack] = {}
+        # These describe the present frame.
+        self._frame = -1
+        self._search = FrameSearch(networks, np.empty((0, 0, 3), np.uint8))
+        self._pyramid: Pyramid = []
+        self._previous: Pyramid = []
+        self._main: PersonTrack | None = None
 
-    def update(self, image: RgbImage, elapsed_frames: int = 1) -> dict[int, Observation]:
+    def update(
+        self, image: RgbImage, elapsed_frames: int = 1, pyramid: Pyramid | None = None
+    ) -> dict[int, Observation]:
         """Find everybody in the next frame.
 
         Args:
             image: The frame, RGB, with square pixels.
             elapsed_frames: 1, or more if frames were skipped since the previous call.
+            pyramid: The result of `build_pyramid` for this image, if the caller has it.
 
         Returns:
-            The people who were observed in this frame, by track ID. IDs count from 0 and are never
-            reused, so a person who returns after their track has ended gets a new one. Tentative
-            tracks are included.
+            The people who have a pose in this frame, by track ID. IDs count from 0 and are never
+            reused, so a person who returns after their track has ended gets a new one.
+
+        Raises:
+            InputError: The user's detector has failed.
         """
         self._frame += elapsed_frames
-        thumbnail = _make_thumbnail(image)
-        self._resume_earlier_scene(thumbnail)
-        self._observations = {}
-        predictions = {
-            track_id: track.predict(self._frame) for track_id, track in self._tracks.items()
-        }
-
-        # People in full view come first, because they are the occluders of the others.
-        for track_id, track in self._tracks.items():
-            if not track.is_lost and not track.is_occluded:
-                self._observe_unoccluded(image, track_id, predictions)
-        self._end_scene_at_cut(thumbnail, predictions)
-        for track_id in self._get_unobserved_ids():
-            self._observe_occluded(image, track_id, predictions[track_id])
-
-        if self._detects:
-            for roi in self._detect(image):
-                self._associate_detection(image, roi, predictions)
-
-        self._update_tracks()
-        people = {
-            track_id: replace(
-                person, shot=self._shot, bone_jitter=self._tracks[track_id].bone_jitter
-            )
-            for track_id, person in self._observations.items()
-        }
-        self._delete_ended_tracks()
+        self._search = FrameSearch(self._networks, image)
+        self._detect_cut(elapsed_frames / self._rate)
+        self._move_tracks(pyramid or build_pyramid(image), elapsed_frames / self._rate)
+        new_boxes = self._correct_by_detector(elapsed_frames)
+        self._estimate_poses()
+        if self._detector:
+            for box in filter(self._is_wanted, new_boxes):
+                self._start_from_box(box)
+        elif not self._only:
+            self._search_with_mediapipe()
+            if self._is_due(_REGION_INTERVAL_S, elapsed_frames):
+                self._search_moving_region()
+        elif self._frame == 0:
+            self._start_track(self._only.box, self._only)
+        people = {i: self._all_tracks[i].report() for i in self._search.people}
+        self._all_tracks = {i: t for i, t in self._all_tracks.items() if t.lost_s <= MAX_LOST_S}
         return people
 
     @property
     def needs_next_frame(self) -> bool:
         """Whether a track could be lost if frames were skipped now."""
-        return any(
-            track.is_lost or track.is_occluded or not track.is_slow
-            for track in self._tracks.values()
-        )
+        performers = (track for track in self._tracks.values() if not self._is_spectator(track))
+        return not all(track.is_seen and track.is_slow for track in performers)
 
     def observe(self, image: RgbImage, expected: Observation) -> Observation | None:
-        """Look for a person in a skipped RGB frame; None if they are not found. No track changes.
-
-        Args:
-            expected: Where the person probably is.
-        """
-        return observe_person(self._networks, image, expected.roi, [], prediction=expected)
-
-    def _detect(self, image: RgbImage) -> Iterator[Roi]:
-        """Yield the ROIs in which there may be somebody who has not been observed."""
-        observed = self._observations.values()
-        is_due = self._frame >= self._next_detection_frame
-        if is_due:
-            self._next_detection_frame = self._frame + self._detector.interval_frames
-        if is_due or not observed:
-            everywhere = is_due and (not observed or bool(self._get_unobserved_ids()))
-            yield from self._detector.detect(
-                image, self._frame, list(observed), search_everywhere=everywhere
-            )
-        if self._frame >= self._next_central_frame:
-            self._next_central_frame = self._frame + _CENTRAL_INTERVAL_S * self._rate
-            height, width = image.shape[:2]
-            roi = np.array([[width / 2, height * fraction] for fraction in _CENTRAL_ROI])
-            if all(norm(person.centre - roi[0]) > height / 4 for person in observed):
-                yield roi
-
-    def _resume_earlier_scene(self, thumbnail: Values) -> None:
-        """Take back a recent cut, if the image looks again as it did before."""
-        scene, previous = self._earlier_scene, self._thumbnail
-        if scene is None or previous is None or not self._is_recent(scene):
-            return
-        limit = min(_SCENE_CUT_DIFFERENCE, _compare_thumbnails(thumbnail, previous))
-        if _compare_thumbnails(thumbnail, scene.thumbnail) < limit:
-            _, self._thumbnail, self._shot, self._tracks = scene
-            self._earlier_scene = None
-
-    def _end_scene_at_cut(self, thumbnail: Values, predictions: dict[int, Observation]) -> None:
-        """If the image has changed, end the tracks of all people who have not kept their pose."""
-        previous, self._thumbnail = self._thumbnail, thumbnail
-        if previous is None or _compare_thumbnails(thumbnail, previous) <= _SCENE_CUT_DIFFERENCE:
-            return
-        # A flash may have several steps. The scene to return to is that before the first one.
-        if not (self._earlier_scene and self._is_recent(self._earlier_scene)):
-            self._earlier_scene = _Scene(self._frame, previous, self._shot, self._tracks)
-        self._observations = {
-            i: person
-            for i, person in self._observations.items()
-            if _mean_joint_distance(person, predictions[i]) < _SAME_POSE_RADII * person.radius
-        }
-        self._tracks = {track_id: self._tracks[track_id] for track_id in self._observations}
-        if not self._tracks:
-            self._shot += 1
-
-    def _is_recent(self, scene: _Scene) -> bool:
-        return self._frame - scene.frame <= _MAX_DISTURBANCE_S * self._rate
-
-    def _get_unobserved_ids(self) -> set[int]:
-        """Get the IDs of the tracks that have no observation in the current frame so far."""
-        return self._tracks.keys() - self._observations.keys()
-
-    def _is_mature(self, track: _Track) -> bool:
-        return track.frame - track.first_frame >= _TENTATIVE_S * self._rate
-
-    def _is_trusted(self, track: _Track) -> bool:
-        """Tell whether a track has had stable bones for long enough to be of a person."""
-        return self._is_mature(track) and track.bone_jitter < MAX_BONE_JITTER
-
-    def _is_already_observed(self, observation: Observation) -> bool:
-        """Tell whether this person has been assigned to a track in the current frame."""
-        return any(_is_duplicate(observation, other) for other in self._observations.values())
-
-    def _is_known_false_positive(self, observation: Observation) -> bool:
-        """Tell whether an observation lies where a track has just been given up."""
-        tracks = self._false_positives
-        return any(_boxes_overlap(observation, track.observation) for track in tracks)
-
-    def _observe_unoccluded(
-        self, image: RgbImage, track_id: int, predictions: dict[int, Observation]
-    ) -> None:
-        """Look for a person in their predicted ROI, without masking anybody."""
-        prediction = predictions[track_id]
-        observation = observe_person(
-            self._networks, image, prediction.roi, [], prediction=prediction
+        """Look for an expected pose in a skipped RGB frame; None if it is not found there."""
+        pose = observe_person(self._networks, image, expected.roi, [], prediction=expected)
+        return (
+            pose if pose and pose.is_sure and score_pose(pose, expected.box) > MIN_SCORE else None
         )
-        if observation is None:
+
+    # --- Moving the boxes ---
+
+    @property
+    def _tracks(self) -> dict[int, PersonTrack]:
+        """The tracks of the present shot. The others are kept, in case the cut was a flash."""
+        return {i: track for i, track in self._all_tracks.items() if track.shot == self._shots.shot}
+
+    def _detect_cut(self, elapsed_s: float) -> None:
+        """Begin a new shot if the image has changed, unless somebody has kept their pose."""
+        tracks = self._tracks.values()
+        if not self._shots.update(self._search.image, self._frame / self._rate):
             return
-        # The network may have switched to somebody in front, so that two tracks claim one person.
-        # The track with the nearer prediction wins. The other is then treated as occluded.
-        distance = _mean_joint_distance(prediction, observation)
-        for rival_id, rival in list(self._observations.items()):
-            if _is_duplicate(observation, rival):
-                if _mean_joint_distance(predictions[rival_id], observation) <= distance:
+        for expected in (track.pose.shift(track.velocity * elapsed_s) for track in tracks):
+            if pose := self.observe(self._search.image, expected):
+                distance = norm(pose.main_joints - expected.main_joints).mean()
+                if distance < _SAME_POSE_RADII * pose.radius:
+                    self._shots.shot -= 1
                     return
-                del self._observations[rival_id]
-        self._observations[track_id] = observation
 
-    def _observe_occluded(self, image: RgbImage, track_id: int, prediction: Observation) -> None:
-        """Look for a person in their predicted ROI, with the people who overlap them masked."""
-        occluders = [
-            other for other in self._observations.values() if _boxes_overlap(other, prediction)
-        ]
-        # The network would keep finding a false positive where it has once seen it.
-        if not occluders and not self._is_trusted(self._tracks[track_id]):
-            return
-        observation = observe_person(self._networks, image, prediction.roi, occluders)
-        if observation is None or self._is_already_observed(observation):
-            return
-        # Without an occluder, nothing explains why the person should be far from the prediction.
-        is_near = _boxes_overlap if occluders else _is_within_gate
-        if is_near(prediction, observation):
-            self._observations[track_id] = observation
+    def _move_tracks(self, pyramid: Pyramid, elapsed_s: float) -> None:
+        """Predict where everybody is, and choose the most prominent track."""
+        size = self._search.image.shape[1], self._search.image.shape[0]
+        for track in self._all_tracks.values():
+            track.is_seen &= track.shot == self._shots.shot
+            track.follow_flow(self._measure_flow(track, pyramid), elapsed_s, size)
+        self._previous, self._pyramid = self._pyramid, pyramid
+        self._main = max(self._tracks.values(), key=lambda track: track.prominence, default=None)
 
-    def _associate_detection(
-        self, image: RgbImage, roi: Roi, predictions: dict[int, Observation]
-    ) -> None:
-        """Verify a detection with the landmark network, and assign it to a lost or a new track."""
-        observed = self._observations.values()
-        if any(_has_same_roi(other, roi) for other in observed):
-            return
-        # The first runs only refine the ROI, so they do without the flip test.
-        for flip_test in [False] * _ROI_REFINEMENT_STEPS + [True]:
-            candidate = observe_person(self._networks, image, roi, observed, flip_test=flip_test)
-            if candidate is None or self._is_already_observed(candidate):
-                return
-            observation = candidate
-            roi = observation.roi
+    def _measure_flow(self, track: PersonTrack, pyramid: Pyramid) -> Float[np.ndarray, "14 2"]:
+        """Measure the flow at a track's joints into this frame, px; NaN where it is unreliable."""
+        joints, size = track.pose.main_joints, float(box_size(track.box))
+        if not track.is_seen:
+            return np.full_like(joints, np.nan)
+        if self._main and self._is_small(track.size):
+            is_hidden = ((joints > self._main.box[:2]) & (joints < self._main.box[2:])).all(1)
+            joints = mask_points(joints, ~is_hidden)
+        moved = track_points(self._pyramid, pyramid, joints, size)
+        returned = track_points(pyramid, self._pyramid, moved, size)
+        return mask_points(moved - joints, norm(returned - joints) < MAX_FB_ERROR * size)
 
-        matching_ids = [
-            track_id
-            for track_id in self._get_unobserved_ids()
-            if _is_within_gate(predictions[track_id], observation)
-        ]
-        if len(matching_ids) == 1:
-            self._observations[matching_ids[0]] = observation
-        elif not (observed and self._is_known_false_positive(observation)):
-            # If several tracks match, a new ID does less harm than an identity switch.
-            self._observations[self._next_track_id] = observation
-            self._next_track_id += 1
+    def _correct_by_detector(self, elapsed_frames: int) -> list[BoundingBox]:
+        """Run the user's detector if it is due. Return the boxes that belong to no track."""
+        if self._detector is None or not self._is_due(_DETECTION_INTERVAL_S, elapsed_frames):
+            return []
+        boxes = detect_people(self._detector, self._search.image)
+        matches = match_boxes(self._tracks, boxes)
+        for n, track_id in matches.items():
+            self._all_tracks[track_id].correct(boxes[n])
+        for track in self._tracks.values():
+            track.is_detected = not track.lost_s and not self._is_small(track.size)
+        return [box for n, box in enumerate(boxes) if n not in matches]
 
-    def _update_tracks(self) -> None:
-        """Start or continue a track with each observation, and mark the other tracks as lost."""
-        for track_id, observation in self._observations.items():
-            is_occluded = observation.had_masked_input and any(
-                _boxes_overlap(observation, other)
-                for other_id, other in self._observations.items()
-                if other_id != track_id
-            )
-            if track_id in self._tracks:
-                self._continue_track(self._tracks[track_id], observation, is_occluded)
-            else:
-                self._start_track(track_id, observation, is_occluded)
-        for track_id, track in self._tracks.items():
-            track.is_lost = track_id not in self._observations
+    def _is_due(self, interval_s: float, elapsed_frames: int) -> bool:
+        return self._frame % max(1, round(interval_s * self._rate)) < elapsed_frames
 
-    def _start_track(self, track_id: int, observation: Observation, is_occluded: bool) -> None:
-        """Start a track: a tentative one if the person is occluded, or else a confirmed one."""
-        self._tracks[track_id] = _Track(
-            observation,
-            self._frame,
-            velocity=np.zeros(2),
-            is_slow=False,
-            is_occluded=is_occluded,
-            is_tentative=is_occluded,
-            first_frame=self._frame,
+    def _is_small(self, size: float | Float[np.ndarray, ""]) -> bool:
+        return self._main is not None and bool(size < SMALL * self._main.size)
+
+    def _is_spectator(self, track: PersonTrack) -> bool:
+        return self._is_small(track.size) and track.motion < MIN_MOTION
+
+    # --- The poses in the boxes ---
+
+    def _estimate_poses(self) -> None:
+        """Give each track its pose in the present frame, if it has one."""
+        resting = {i: track for i, track in self._tracks.items() if self._may_rest(track)}
+        active = {i: track for i, track in self._tracks.items() if i not in resting}
+        # Small people come last, so that they can neither take nor hide a performer's pose.
+        small = {i: track for i, track in active.items() if self._is_small(track.size)}
+        self._follow({i: track for i, track in active.items() if i not in small})
+        self._follow(small)
+        for i, track in resting.items():
+            if track.is_seen and not self._search.is_taken(track.pose):
+                self._search.people[i] = track.pose
+                if track.pose.is_sure:
+                    track.correct(track.box)
+
+    def _may_rest(self, track: PersonTrack) -> bool:
+        """Tell whether somebody has moved so little that their latest pose still holds."""
+        if not self._is_spectator(track):
+            is_still = track.is_seen and track.is_slow and track.motion < MIN_MOTION
+            return is_still and track is not self._main and track.pose_age_s < _RESTING_S
+        if not track.is_seen:
+            # Only a detection brings a lost spectator back.
+            return track.lost_s > 0
+        return track.pose_age_s < MAX_LOST_S and track.pose_age_s * track.motion < _SPECTATOR_WAY
+
+    def _follow(self, tracks: dict[int, PersonTrack]) -> None:
+        """Run the network for some tracks."""
+        # Where people overlap, the network may find the wrong one. So any track may get any pose.
+        pairs = product(tracks, filter(None, map(self._observe_expected, tracks.values())))
+        rated = [(tracks[i].rate(pose), i, pose) for i, pose in pairs]
+        for rating, i, pose in sorted(rated, key=lambda item: -item[0]):
+            if (
+                rating > -np.inf
+                and i not in self._search.people
+                and not self._search.is_taken(pose)
+            ):
+                self._search.people[i] = pose
+        for i, track in tracks.items():
+            if best := self._try_again(track, self._search.people.pop(i, None)):
+                track.take(best, is_occluded=bool(self._search.list_occluders(best.box)))
+                self._search.people[i] = best
+            track.is_seen = i in self._search.people
+
+    def _observe_expected(self, track: PersonTrack) -> Observation | None:
+        """Run the network where a track's pose has moved."""
+        flip_test = track.is_seen and not self._is_small(track.size)
+        pose = track.pose
+        return observe_person(
+            self._networks, self._search.image, pose.roi, [], flip_test=flip_test, prediction=pose
         )
-        if not is_occluded:
+
+    def _try_again(self, track: PersonTrack, pose: Observation | None) -> Observation | None:
+        """Look for a better pose from a track's box, unless this one is good. Return the best."""
+        pose = None if pose and self._search.is_taken(pose) else pose
+        if pose and score_pose(pose, track.box) >= GOOD_SCORE:
+            return pose
+        poses = filter(None, [pose, *self._observe_box(track.box, may_turn=track is self._main)])
+        return max((p for p in poses if track.rate(p) > -np.inf), key=track.rate, default=None)
+
+    def _observe_box(self, box: BoundingBox, *, may_turn: bool) -> Iterator[Observation]:
+        """Yield poses in a box. Unusual postures take time, so only some people get them."""
+        rois = list_rois(box, may_lack_legs=self._detector is not None)
+        return self._search.observe_box(box, rois if may_turn else rois[:1])
+
+    # --- New tracks ---
+
+    def _is_wanted(self, box: BoundingBox) -> bool:
+        """Tell whether a detection is worth its time. Most of a crowd is not."""
+        tracks = self._tracks.values()
+        main = self._main
+        # While the main person rests, the performer may still be missing.
+        is_open = self._detector or (main and main.age_s and main.motion < MIN_MOTION)
+        has_audience = not is_open and sum(map(self._is_spectator, tracks)) >= _MAX_SPECTATORS
+        return not (self._is_small(box_size(box)) and (has_audience or len(tracks) >= _MAX_TRACKS))
+
+    def _start_from_box(self, box: BoundingBox) -> None:
+        """Start a track for a user's detection. Only a small person needs a good pose for that."""
+        is_large = not self._is_small(box_size(box))
+        poses = self._observe_box(box, may_turn=is_large)
+        pose = max(poses, key=lambda pose: score_pose(pose, box), default=None)
+        if pose and score_pose(pose, box) >= (MIN_DETECTED_SCORE if is_large else GOOD_SCORE):
+            self._start_track(box, pose).is_detected = is_large
+
+    def _search_with_mediapipe(self) -> None:
+        """Let MediaPipe's detections continue the lost tracks, or start new ones."""
+        is_urgent = any(t.lost_s and not self._is_small(t.size) for t in self._tracks.values())
+        sure = [pose for pose in self._search.people.values() if pose.is_sure]
+        for roi in self._tiles.detect(self._search.image, self._frame, sure, is_urgent=is_urgent):
+            if self._is_wanted(enclose_roi(roi)) and (pose := self._search.verify_detection(roi)):
+                self._add_pose(pose)
+
+    def _search_moving_region(self) -> None:
+        """Look for a performer in the largest region that moves, unless a pose explains it."""
+        box = find_moving_region(self._pyramid, self._previous)
+        if box is None or self._is_small(box_size(box)):
+            return
+        if pose := self._search.verify_region(box):
+            self._add_pose(pose)
+
+    def _add_pose(self, pose: Observation) -> None:
+        """Let a newly found person continue a lost track, or start a new one."""
+        lost = {i: track for i, track in self._tracks.items() if track.lost_s}
+        if matches := match_boxes(lost, [pose.box]):
+            lost[matches[0]].take(pose, is_occluded=True)
+            self._search.people[matches[0]] = pose
+            return
+        if not self._is_small(box_size(pose.box)):
             # The detector often finds the next person only after this one has been masked.
-            self._detector.reset()
+            self._tiles.reset()
+        self._start_track(pose.box, pose)
 
-    def _continue_track(self, track: _Track, observation: Observation, is_occluded: bool) -> None:
-        """Update a track with its new observation, and confirm it if it is old enough."""
-        previous = track.observation
-        elapsed_frames = self._frame - track.frame
-
-        measured_velocity = (observation.centre - previous.centre) / elapsed_frames
-        decay = np.exp(-elapsed_frames / (_VELOCITY_TIME_CONSTANT_S * self._rate))
-        track.velocity = measured_velocity + decay * (track.velocity - measured_velocity)
-
-        slow_px = _SLOW_SPEED_RADII_PER_S * observation.radius * elapsed_frames / self._rate
-        track.is_slow = _mean_joint_distance(observation, previous) < slow_px
-
-        if self._rate >= _MIN_JITTER_RATE_HZ:
-            changes = np.abs(observation.bone_lengths - previous.bone_lengths)
-            track.bone_change += float(np.nansum(changes))
-            track.bone_length += float(observation.bone_lengths[np.isfinite(changes)].sum())
-
-        track.observation = observation
-        track.frame = self._frame
-        track.is_occluded = is_occluded
-
-    def _delete_ended_tracks(self) -> None:
-        """Delete false positives and tracks that have been lost for too long; confirm others."""
-        trusted = [t for t in self._tracks.values() if self._is_trusted(t) and not t.is_lost]
-        largest = max((track.observation.prominence for track in trusted), default=0)
-        for track_id, track in list(self._tracks.items()):
-            is_mature = self._is_mature(track)
-            if track.is_tentative:
-                is_false = track.is_lost or track.bone_jitter > MAX_BONE_JITTER
-            else:
-                is_minor = track.observation.prominence < _MINOR_PROMINENCE_FRACTION * largest
-                is_false = is_mature and is_minor and track.bone_jitter > MAX_BONE_JITTER
-                if is_false:
-                    self._false_positives.append(track)
-            track.is_tentative &= not is_mature
-            if is_false or self._frame - track.frame > _MAX_LOST_S * self._rate:
-                del self._tracks[track_id]
-        oldest = self._frame - _IGNORE_S * self._rate
-        self._false_positives = [track for track in self._false_positives if track.frame > oldest]
-
-
-# --- Comparing images and observations ---
-
-
-def _make_thumbnail(image: RgbImage) -> Values:
-    """Reduce an image to the colours of 16 x 16 cells, from 0 to 1."""
-    # Averaging only some rows and columns is enough, and much faster.
-    subsampled = cv2.resize(image, (128, 128), interpolation=cv2.INTER_NEAREST)
-    return cv2.resize(subsampled, (16, 16), interpolation=cv2.INTER_AREA).ravel() / 255
-
-
-def _compare_thumbnails(first: Values, second: Values) -> float:
-    """Compute the mean difference of their colours."""
-    return float(np.abs(first - second).mean())
-
-
-def _mean_joint_distance(first: Observation, second: Observation) -> float:
-    """Compute the mean distance between the main joints of two observations, px."""
-    return float(norm(first.main_joints - second.main_joints).mean())
-
-
-def _is_duplicate(first: Observation, second: Observation) -> bool:
-    """Tell whether two observations in one frame are of the same person."""
-    max_distance = DUPLICATE_DISTANCE_RADII * min(first.radius, second.radius)
-    return _mean_joint_distance(first, second) < max_distance
-
-
-def _has_same_roi(observation: Observation, roi: Roi) -> bool:
-    """Tell whether an ROI is nearly that of an observation."""
-    max_distance = DUPLICATE_DISTANCE_RADII * observation.radius
-    return bool(norm(observation.roi - roi).mean() < max_distance)
-
-
-def _is_within_gate(prediction: Observation, observation: Observation) -> bool:
-    """Tell whether an observation has about the position and size that a track predicts."""
-    hips, head = norm(prediction.roi - observation.roi) / prediction.radius
-    size_ratio = prediction.radius / observation.radius
-    is_near = bool(hips < _GATE_DISTANCE_RADII and head < _GATE_HEAD_DISTANCE_RADII)
-    return is_near and 1 / _GATE_SIZE_RATIO < size_ratio < _GATE_SIZE_RATIO
-
-
-def _boxes_overlap(first: Observation, second: Observation) -> bool:
-    """Tell whether the bounding boxes of two observations intersect."""
-    top_left = np.maximum(first.main_joints.min(0), second.main_joints.min(0))
-    bottom_right = np.minimum(first.main_joints.max(0), second.main_joints.max(0))
-    return bool((top_left < bottom_right).all())
+    def _start_track(self, box: BoundingBox, pose: Observation) -> PersonTrack:
+        track_id, track = next(self._ids), PersonTrack(box, pose, self._shots.shot)
+        self._all_tracks[track_id], self._search.people[track_id] = track, pose
+        self._main = self._main or track
+        return track

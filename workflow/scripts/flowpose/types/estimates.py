@@ -126,6 +126,8 @@ class Joints(Estimates):
             those of the keypoints, and not frames. `back_project` converts them.
         in_boxes: Whether the joints are in the coordinates of each person's box instead of m. A
             frame may then have rows of several people. `back_project_boxes` converts them.
+        centres: If the rows are of several people, where each is in px of the video, shape (n, 2).
+            `select_pose_rows` picks one of them.
     """
 
     points: Float[np.ndarray, "n J 3"]
@@ -134,6 +136,7 @@ class Joints(Estimates):
     axes: PoseAxes = "camera"
     in_image: bool = False
     in_boxes: bool = False
+    centres: Float[np.ndarray, "n 2"] | None = None
 
     @property
     def needs_lifting(self) -> bool:

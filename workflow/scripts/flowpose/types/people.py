@@ -17,8 +17,9 @@ class People:
 
     Attributes:
         frames: The frame number of each row in the video, ascending, shape (n,).
-        numbers: The person of each row, from 1. People who are larger, more central or visible for
-            longer have smaller numbers.
+        numbers: The person of each row, from 1. People who are larger, move more, are more
+            central or are visible for longer have smaller numbers.
+        boxes: Left, top, right and bottom in px of the video, shape (n, 4).
         joints_2d: Positions in px of the video, shape (n, J, 2).
         joints_3d: Positions relative to the middle of the hips in m, shape (n, J, 3). The axes are
             x right, y down and z forward.
@@ -33,12 +34,13 @@ class People:
         estimator: The name, version and licence of the pose estimator.
         ending_at_crossing: The people whose track ends where they cannot be told from another one.
         doubts: Sentences that say why person 1 may be the wrong one; mostly empty.
-        doubtful: The numbers of likely false detections. Only people.tsv has them.
+        spectators: The numbers of those who are small beside person 1, and hardly move.
         thumbnails: Small copies of a few frames as JPEG, by their numbers. Files do not have them.
     """
 
     frames: Indices
     numbers: Indices
+    boxes: Float[np.ndarray, "n 4"]
     joints_2d: Float[np.ndarray, "n J 2"]
     joints_3d: Float[np.ndarray, "n J 3"]
     confidence: Float[np.ndarray, "n J"]
@@ -51,8 +53,13 @@ class People:
     estimator: str
     ending_at_crossing: tuple[int, ...] = ()
     doubts: str = ""
-    doubtful: tuple[int, ...] = ()
+    spectators: tuple[int, ...] = ()
     thumbnails: dict[int, bytes] = field(default_factory=dict)
+
+    @property
+    def performers(self) -> list[int]:
+        """The numbers of all who are no spectators."""
+        return [n for n in np.unique(self.numbers).tolist() if n not in self.spectators]
 
     def select_person(self, number: int) -> "People":
         """Copy the rows of one person."""
@@ -62,8 +69,8 @@ class People:
 
     def select_rows(self, rows: np.ndarray) -> "People":
         """Copy some rows, given by their indices or by a boolean mask of shape (n,)."""
-        names = ("frames", "numbers", "joints_2d", "joints_3d", "confidence", "flow", "fb_error")
-        return replace(self, **{name: getattr(self, name)[rows] for name in names})
+        arrays = {name: item for name, item in vars(self).items() if isinstance(item, np.ndarray)}
+        return replace(self, **{name: item[rows] for name, item in arrays.items()})
 
     def select_flow(self, keypoints: Joints2D, header: FramesHeader) -> SparseFlow | None:
         """Select the flow of a sequence, after `select_person`.

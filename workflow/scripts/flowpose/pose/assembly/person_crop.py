@@ -12,7 +12,7 @@ from flowpose.errors import InputError, check
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
-from flowpose.pose.assembly.following import follow_person
+from flowpose.tracking.given_keypoints import follow_person
 from flowpose.types.estimates import Detections, align_to_video, detect_numbering
 
 # The margin on each side, in heights of the person. Joints are inside the body, and RAFT needs

@@ -1,19 +1,23 @@
 """The sources of the initial estimate: another tool's results, or one person of our own tracks."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
+from jaxtyping import Float
 
-from flowpose.arrays import Person
+from flowpose.arrays import Indices, Person
 from flowpose.errors import check
 from flowpose.formats import Source, read_source
 from flowpose.geometry.skeletons import METRO_14, convert_joints
-from flowpose.geometry.vectors import mask_points, norm
+from flowpose.geometry.vectors import is_finite, mask_points, measure_person_size, norm
 from flowpose.types.estimates import Detections, Joints, joints_from_detections
+from flowpose.types.model_output import find_centres
 from flowpose.types.people import People, Tracks
 
 # People are numbered from 1, by their size in the image and the length of their track.
 _LARGEST_PERSON = 1
+# A pose belongs to keypoints if their middles are this near, in sizes of the person.
+_MAX_CENTRE_DISTANCE = 0.2
 
 
 @dataclass(frozen=True)
@@ -97,6 +101,28 @@ def select_joints(tracks: Tracks, person: Person) -> Joints:
     detections = select_detections(tracks, person)
     source = f"{tracks.source}: joints_3d"
     return joints_from_detections(detections, track.joints_3d, source).with_axes("crop")
+
+
+def select_pose_rows(
+    joints: Joints, frames: Indices, keypoints: Float[np.ndarray, "n K 2"]
+) -> Joints:
+    """Among the poses of several people, select those of one. Any other pose stays as it is.
+
+    Args:
+        frames: The numbers of the frames in which that person has keypoints.
+        keypoints: In px of the video; NaN where undetected.
+    """
+    if joints.centres is None:
+        return joints
+    is_seen, rows = is_finite(keypoints).any(1), []
+    centres, sizes = find_centres(keypoints[is_seen]), measure_person_size(keypoints[is_seen])
+    for frame, centre, size in zip(frames[is_seen], centres, sizes, strict=True):
+        start, stop = np.searchsorted(joints.frames, [frame, frame + 1])
+        distances = norm(joints.centres[start:stop] - centre)
+        if (distances < _MAX_CENTRE_DISTANCE * size).any():
+            rows.append(start + np.nanargmin(distances))
+    rows.sort()
+    return replace(joints, frames=joints.frames[rows], points=joints.points[rows], centres=None)
 
 
 def match_person(tracks: Tracks, detections: Detections) -> int:

@@ -1,1 +1,1 @@
-"""The pose models of users: how they are built, what they get, and what they must yield."""
+"""The pose models of users: what they get, and what they must yield."""

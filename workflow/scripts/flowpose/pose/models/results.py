@@ -21,7 +21,7 @@ _MAX_FRACTION = 2
 
 def parse_result(
     result: Any, skeletons: Mapping[str, Skeleton], where: str
-) -> dict[str, Float[np.ndarray, "_ 3"]]:
+) -> dict[str, Float[np.ndarray, "_ _ 3"]]:
     """Convert what a model has yielded for one frame.
 
     Args:
@@ -30,14 +30,15 @@ def parse_result(
         where: The function and the frame, for messages.
 
     Returns:
-        The rows of `ModelOutput.values` that the result has.
+        The rows of `ModelOutput.values` that the result has, one for each person.
 
     Raises:
         InputError: A shape or a unit is wrong.
     """
     if isinstance(result, tuple) and len(result) == 2:
         parts = {"pose": result[0], "keypoints": result[1]}
-        are_scores = to_numpy(result[1], where).ndim == 1
+        first, second = (to_numpy(part, where) for part in result)
+        are_scores = second.size and second.ndim and second.ndim == max(first.ndim - 1, 1)
         check(
             not are_scores,
             where,
@@ -55,7 +56,16 @@ def parse_result(
             values = to_numpy(part, name)
             problem = f"expected an array of numbers, found {type(part).__name__}"
             check(values.dtype != object, name, problem)
-            rows[kind] = parse(values, len(skeleton), name)
+            if values.size:
+                people = values if values.ndim == 3 else [values]
+                rows[kind] = np.array([parse(person, len(skeleton), name) for person in people])
+    n_poses, n_keypoints = (len(rows.get(kind, ())) for kind in ("pose", "keypoints"))
+    check(
+        n_poses in (0, n_keypoints) or (n_poses, n_keypoints) == (1, 0),
+        where,
+        f"the poses of {n_poses} people, but the keypoints of {n_keypoints}",
+        "only keypoints tell whose pose it is: yield both, and name the model as both",
+    )
     return rows
 
 

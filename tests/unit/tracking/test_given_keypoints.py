@@ -8,11 +8,11 @@ import pytest
 from flowpose.errors import InputError
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.pose.assembly.following import follow_person
 from flowpose.pose.assembly.person_crop import choose_person_crop
 from flowpose.pose.assembly.sources import Sources
 from flowpose.settings import VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
+from flowpose.tracking.given_keypoints import follow_person
 from flowpose.types.estimates import Detections, Joints
 
 FPS, FRAMES = 30, range(90)
@@ -114,3 +114,11 @@ def test_the_crop_and_the_pose_are_of_the_same_person(place, body, caplog, has_p
     estimate = assemble_estimates(sources, settings, header=HEADER)
     np.testing.assert_allclose(estimate.keypoints.joints_2d[:80], figures[index][1])
     assert f"a.json: 2 people, and person={person} is used" in caplog.text
+
+
+def test_somebody_who_moves_outranks_a_larger_person_who_rests(place):
+    dancer = place(FRAMES, 600, confidence=1)
+    dancer[1][:, [0, 1, 4, 5, 6, 7, 10, 11], 0] += np.outer(
+        np.sin(np.arange(90) / 5), [60, -60] * 4
+    )
+    assert follow(dancer, place(FRAMES, 1000, px_per_m=260))[1] == {1}

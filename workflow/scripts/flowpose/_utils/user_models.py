@@ -1,4 +1,4 @@
-"""Building a user's pose model on a device."""
+"""Building a user's pose model or detector on a device."""
 
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, chdir, contextmanager
@@ -37,19 +37,19 @@ def open_model(
         # Research code often changes the working directory. This changes it back at the end.
         stack.enter_context(chdir("."))
         paths = [str(Path(weights).absolute())] if weights else []
-        device = _reserve_device(device, stack)
+        device = reserve_device(device, stack)
         with explain_errors(model):
             built = load_function(model, model)(device, *paths)
-        problem = f"expected it to return a function of the frames, found {type(built).__name__}"
+        problem = f"expected it to return a function of images, found {type(built).__name__}"
         check(callable(built), model, problem)
         yield built
 
 
-def _reserve_device(device: Any, stack: ExitStack) -> str:
-    """Reserve a GPU until the stack closes. Only PyTorch can tell us which one is free."""
+def reserve_device(device: Any, stack: ExitStack) -> str:
+    """Reserve a GPU until the stack closes. Return its name, such as "cuda:3", or "cpu"."""
     if device == "cpu" or not find_spec("torch"):
-        return "cuda" if device == "cuda" else "cpu"
+        # Only PyTorch can tell us which GPU is free.
+        return "cuda:0" if device == "cuda" else "cpu"
     from flowpose._utils.devices import compute_device
 
-    # Within the stack, "cuda" means the reserved GPU.
-    return stack.enter_context(compute_device(device)).type
+    return str(stack.enter_context(compute_device(device)))
