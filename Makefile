@@ -5,7 +5,7 @@ CORES ?= $(shell getconf _NPROCESSORS_ONLN)
 BIN := .venv/bin
 # flowpose lists the errors of failed jobs itself.
 SNAKEMAKE = $(BIN)/snakemake --quiet rules host --cores $(CORES)
-CALM = $(BIN)/snakemake --logger progress --cores $(CORES)
+CALM = FLOWPOSE_COMMAND=make $(BIN)/snakemake --logger progress --cores $(CORES)
 CONFIGFILE = $(if $(CONFIG),--configfile $(CONFIG))
 ALL_KEYS = $(if $(DEVICE),device=$(DEVICE)) $(KEYS)
 SET_KEYS = $(if $(strip $(ALL_KEYS)),--config $(ALL_KEYS))
@@ -16,16 +16,9 @@ SET_KEYS = $(if $(strip $(ALL_KEYS)),--config $(ALL_KEYS))
 table: .venv/workflow ## Install flowpose and run the demo, or CONFIG=study.yaml.
 	@$(CALM) all table $(CONFIGFILE) $(SET_KEYS)
 
-# The first call finds the people. If some videos or people fail, the workflow writes the key
-# `exclude` to the file FLOWPOSE_FAILED, and the others are finished.
 video: .venv/pose ## Show the flow and the poses in VIDEO=my.mp4 or a folder.
 	$(if $(VIDEO),,$(error name a video or a folder: make video VIDEO=my.mp4))
-	@export FLOWPOSE_FAILED="$$(mktemp)"; trap 'rm "$$FLOWPOSE_FAILED"' EXIT; trap 'exit 130' INT; \
-	run() { $(CALM) $$1 $(CONFIGFILE) --config "video=$$VIDEO" people=5 $(ALL_KEYS) $${failed:+"$$failed"}; }; \
-	some_failed() { failed="$$(cat "$$FLOWPOSE_FAILED")"; [ -n "$$failed" ]; }; \
-	run people || some_failed || exit; \
-	run everybody || { some_failed && run everybody; } || exit; \
-	! some_failed
+	@$(CALM) video $(CONFIGFILE) --config "video=$$VIDEO" people=5 $(ALL_KEYS)
 
 paper: .venv/workflow ## Compare the paper's exact finetuning with the fast one.
 	$(SNAKEMAKE) results/table.csv --configfile config/demo_paper.yaml $(SET_KEYS)

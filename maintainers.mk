@@ -10,7 +10,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-release test-sweeps test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench scenes fusion-pairs train-fusion results-fusion docs animation lock
-.PHONY: results-wild results-outline results-demo results-paper results-clips results-h36m results-h36m-cycles results-good-poses results-actions results-sintel results-scenes results-large-scenes results-long-scenes results-limbs
+.PHONY: results-wild results-dense results-outline results-demo results-paper results-clips results-h36m results-h36m-cycles results-good-poses results-actions results-sintel results-scenes results-large-scenes results-long-scenes results-limbs
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -95,16 +95,16 @@ faults: .venv/dev
 # BASELINE=<commit> compares the demo, VIDEO=<file or folder> or STUDY=<config>
 # with that commit: see benchmarks/bench_baseline.py. Each number is the median of REPEATS runs, by default 3.
 PRECISION ?= auto
-BENCH_ADAPTATION := $(ONE_THREAD) -m benchmarks.bench_adaptation
+BENCH_VIDEO_FLOW := $(ONE_THREAD) -m benchmarks.bench_video_flow
 bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(findstring scenes,$(STUDY)),$(RENDERED))
 ifdef BASELINE
 	$(BIN)/python -m benchmarks.bench_baseline "$(BASELINE)" --video "$(VIDEO)" --study "$(STUDY)" \
 	  --baseline-study "$(BASELINE_STUDY)" --precision $(PRECISION)
 else ifdef VIDEO
-	$(BENCH_ADAPTATION) "$(VIDEO)"
+	$(BENCH_VIDEO_FLOW) "$(VIDEO)"
 else
 	$(SNAKEMAKE) fetch
-	$(BENCH_ADAPTATION) resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4
+	$(BENCH_VIDEO_FLOW) resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4
 	$(BIN)/python -m benchmarks.bench --device $(or $(DEVICE),cpu)
 endif
 
@@ -118,6 +118,7 @@ fusion-pairs: .venv/scenes/installed
 
 train-fusion: .venv/dev fusion-pairs
 	$(ONE_THREAD) -m training.fusion.train_fusion data/fusion
+	$(ONE_THREAD) -m training.fusion.train_edges data/fusion
 
 results-fusion: fusion-pairs
 	$(ONE_THREAD) -m training.fusion.validate_fusion data/fusion
@@ -138,6 +139,9 @@ results-wild: .venv/trackeval $(if $(DETECTOR),.venv/detectors) | data/wild
 CLONES ?= data/clones
 data/wild: | .venv/workflow
 	$(BIN)/python -m benchmarks.wild.prepare "$(CLONES)"
+
+results-dense: $(RENDERED)
+	$(ONE_THREAD) -m benchmarks.dense
 
 results-outline: $(RENDERED)
 	$(ONE_THREAD) -m benchmarks.wild.check_outline

@@ -16,6 +16,7 @@ nav:
   - Tutorial: docs/tutorial.md
   - How-to:
       - Your own video: docs/own-video.md
+      - The flow of a video: docs/flow.md
       - Person detectors: docs/detectors.md
       - Your own pose model: docs/own-model.md
       - Your own estimates and labels: docs/own-estimates.md

@@ -26,7 +26,7 @@ _COLUMNS = {"inside": "EPE inside", "halo": "EPE outside", "sum": "sum of the EP
 def score_scene(scene: LabelledClip) -> list[dict]:
     """Compute both errors and the true EPEs, px, with a row for each method and pair."""
     video, masks, rows = scene.read_frames(), scene.read_masks(), []
-    results = estimate_flows(video, *find_person_1(video, scene.fps))
+    results = estimate_flows(video, scene.fps, *find_person_1(video, scene.fps))
     for n, t in enumerate(choose_pairs(video)):
         flows = {method: result.flows[n] for method, result in results.items()}
         flows[_TRUE_FLOW] = cv2.readOpticalFlow(str(scene.folder / f"flow/{t:04}.flo"))

@@ -12,7 +12,7 @@ from jaxtyping import Float, UInt8
 import flowpose
 from benchmarks.wild.clips import RESULTS
 from flowpose.api.networks import load_estimator
-from flowpose.flow.adaptation.whole_image import FlowMerger, PersonFlow
+from flowpose.flow.adaptation.crops import convert_flow
 from flowpose.flow.dis import search_flow
 from flowpose.geometry.frames import CropTransform
 from flowpose.settings.parts import FLOWS
@@ -20,6 +20,12 @@ from planning.code_digest import digest_modules
 from planning.networks import digest_library_code
 
 RAFT = "the large RAFT"
+# The keywords of `video_flow` in each row.
+OWN_ROWS = {
+    "flowpose": {},
+    "control: without the pose's motion": {"flow": {"model": "dis", "use_pose_motion": False}},
+    "control: without any pose": {"people": 0},
+}
 # As torchvision runs it.
 _RAFT = flowpose.FlowSettings(iterations=12, precision="float32")
 # As in config/h36m_fast.yaml.
@@ -42,9 +48,9 @@ def choose_pairs(video: Video) -> range:
 
 
 def estimate_flows(
-    video: Video, clip: flowpose.Clip | None, tracking_s: float
+    video: Video, fps: int, clip: flowpose.Clip | None, tracking_s: float
 ) -> dict[str, TimedFlows]:
-    """Run each method. Outside a person's crop or track, its flow is that of DIS.
+    """Run each method. Outside a person's crop or track, the paper's flow is that of DIS.
 
     Args:
         clip: Person 1, or None if nobody was found.
@@ -57,13 +63,11 @@ def estimate_flows(
     dis = _time(lambda: [search_flow(video[t], video[t + 1]) for t in pairs])
     results = {
         name: TimedFlows(flows, seconds / len(pairs))
-        for name, (flows, seconds) in {"DIS": dis, RAFT: _run_raft(video, pairs)}.items()
+        for name, (flows, seconds) in {"DIS": dis, RAFT: run_raft(video, pairs)}.items()
     }
     methods = {
         "the paper's method (fast)": _run_paper,
         "control: its RAFT before the finetuning": _run_initial_raft,
-        "guided": partial(_run_guided, use_pose_motion=True),
-        "control: guided without the pose's motion": partial(_run_guided, use_pose_motion=False),
     }
     for name, run in methods.items():
         flows, seconds = dis.flows, 0.0
@@ -72,26 +76,28 @@ def estimate_flows(
             flows = _paste(clip, in_crop, pairs, dis.flows)
         per_pair_s = results["DIS"].seconds + (tracking_s + seconds) / (len(video) - 1)
         results[name] = TimedFlows(flows, per_pair_s)
+    for name, keys in OWN_ROWS.items():
+        flows, seconds = _time(partial(flowpose.video_flow, video, fps=fps, **keys))
+        results[name] = TimedFlows(flows[pairs], seconds / len(flows))
     return results
 
 
 def _paste(clip: flowpose.Clip, flows: np.ndarray, pairs: range, whole: np.ndarray) -> np.ndarray:
-    """Paste a person's flows into those of the whole image, as the export `whole_flow` does."""
-    unscaled = CropTransform((0, 0, *clip.header.video.size))
-    merger = FlowMerger([PersonFlow(clip.header, [flows], clip.pose)], unscaled)
-    return np.array([merger.merge(t, flow)[0] for t, flow in zip(pairs, whole, strict=True)])
+    """Paste the flows of a person's frames into those of the whole image."""
+    header, whole = clip.header, whole.copy()
+    video = CropTransform((0, 0, *header.video.size))
+    for frame, flow in zip(pairs, whole, strict=True):
+        if frame in header.frame_range[:-1]:
+            t = header.frame_range.index(frame)
+            x, y, width, height = header.crop.at(t).box
+            inner = convert_flow(
+                flows[t], (header.crop.at(t), header.crop.at(t + 1)), (video, video)
+            )
+            flow[y : y + height, x : x + width] = inner[y : y + height, x : x + width]
+    return whole
 
 
-def _run_guided(clip: flowpose.Clip, use_pose_motion: bool) -> TimedFlows:
-    def run() -> flowpose.OpticalFlow:
-        flows, pose = flowpose.estimate_flow(clip), flowpose.refine_pose(clip)
-        crop_flow = {"model": "dis", "use_pose_motion": use_pose_motion}
-        return flowpose.adapt_flow(clip, flows, pose, crop_flow=crop_flow)
-
-    return _time(run)
-
-
-def _run_raft(video: Video, pairs: range) -> TimedFlows:
+def run_raft(video: Video, pairs: range) -> TimedFlows:
     with load_estimator(_RAFT, None, "cpu") as raft:
         return _time_or_load(
             lambda: [raft.estimate_forward(*map(raft.encode, video[t : t + 2])) for t in pairs],

@@ -93,7 +93,7 @@ def _score_flows(
     labelled: LabelledClip, clip: flowpose.Clip | None, tracking_s: float, with_pose: set[int]
 ) -> Iterator[dict]:
     video, masks = labelled.read_frames(), labelled.read_masks()
-    results = estimate_flows(video, clip, tracking_s)
+    results = estimate_flows(video, labelled.fps, clip, tracking_s)
     for n, t in enumerate(choose_pairs(video)):
         outline = Outline(masks[t : t + 2], results[RAFT].flows[n])
         pair = {"pair": t, "has_pose": {t, t + 1} <= with_pose}

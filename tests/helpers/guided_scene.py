@@ -1,15 +1,16 @@
 """A textured person who slides over a textured background, so that the true flow is known."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 
 import cv2
 import numpy as np
 from far_poses import far_pose
 
 from flowpose.flow.adaptation.crops import follow_person
-from flowpose.flow.adaptation.guidance import PoseGuide
 from flowpose.flow.adaptation.limbs import Body
 from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.stages.adapt_flow import adapt_flow
 from flowpose.types.flow import FlowResult
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, Pose
@@ -46,14 +47,21 @@ class GuidedScene:
     def true_flows(self) -> np.ndarray:
         return self.masks[:-1, ..., None] * self.motion
 
-    def make_guide(self, flows=None, pose=None) -> PoseGuide:
-        """A guide with the exact pose, for flows of zero, unless others are given."""
+    def make_guide(self, flows=None, pose=None):
+        """`adapt_flow` for an estimator: with the exact pose and no flow, unless others are given."""
         flows = np.zeros_like(self.true_flows) if flows is None else flows
         fb_error = np.zeros((flows.shape[1] // 8, flows.shape[2] // 8), np.float32)
         view = follow_person(self.pose, self.header)
         crops = [view.at(t).apply(frame) for t, frame in enumerate(self.frames)]
         checked = [FlowResult(flow, fb_error) for flow in flows]
-        return PoseGuide(checked, pose or self.pose, self.header.crop, crops, view)
+        return partial(
+            adapt_flow,
+            checked,
+            pose or self.pose,
+            self.header,
+            crops,
+            replace(self.header, crop=view),
+        )
 
 
 def make_pose(n_frames: int, shape: tuple[int, int], motion: tuple[float, float]) -> Pose:

@@ -6,15 +6,14 @@ import numpy as np
 from far_poses import far_pose
 from video_files import write_video
 
-from flowpose.flow.adaptation.whole_image import open_person_flows
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.metrics.metric import MetricValues
 from flowpose.metrics.pose import score_pose
 from flowpose.metrics.sequence import write_scores
 from flowpose.pose.kinematics.comparison import read_pose_comparison
-from flowpose.pose.kinematics.scene import make_scene
-from flowpose.storage.flow_file import write_flows
+from flowpose.pose.kinematics.scene import Scene
+from flowpose.storage.flow_file import read_pairs, write_flows
 from flowpose.storage.pose_file import write_pose
 from flowpose.storage.truth_file import write_truth
 from flowpose.types.ground_truth import GroundTruth
@@ -22,6 +21,7 @@ from flowpose.types.pose import Keypoints, RefinedPose, Repairs
 from flowpose.video.source import VideoSource
 from flowpose.viz.evaluation import read_evaluation
 from flowpose.viz.flow_panels import FlowPanels
+from flowpose.viz.overlay import write_overlay
 from flowpose.viz.page import draw_page
 
 N, WIDTH, HEIGHT = 6, 320, 240
@@ -43,6 +43,7 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
 
     The poses have neither feet nor a world frame. The legs were repaired in frame 3. The initial
     flow is 5 px to the right. The last is 5 px to the left, except in pair 1, where it is 0.
+    That holds for the middle of the frames, and comes on top of a pan.
 
     Args:
         joints: the refined pose, (N, 14, 3), m. The initial joints are 1, 2, 3, ...
@@ -70,7 +71,8 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
     for k, pose in enumerate(poses):
         write_pose(files["poses"][k], pose, provenance, header)
         flows = np.zeros((N - 1, *crop.size[::-1], 2), np.float32)
-        flows[..., 0] = np.reshape([-5, 0, -5, -5, -5], (-1, 1, 1)) if k else 5
+        flows[:, 60:180, 70:210, 0] = np.reshape([-5, 0, -5, -5, -5], (-1, 1, 1)) if k else 5
+        flows += 7
         write_flows(files["flows"][k], flows, provenance)
         errors = {"epe_px": np.where(has_truth, EPE, np.nan), "pose_flow_px": EPE}
         scores = score_pose(pose.pose, poses[0].pose, truth, keypoints, crop)
@@ -94,9 +96,10 @@ def draw_results(folder, files):
     """Write overlay.mp4 and page.html for these files and a grey video. Return the page's path."""
     pose = read_pose_comparison(files["poses"][0], files["poses"][-1])
     page, overlay = folder / "page.html", folder / "overlay.mp4"
-    scene, video = make_scene({"a": pose}), write_grey_video(folder)
-    versions = ([file] for file in files["flows"])
-    with open_person_flows(files["poses"][:1], files["poses"][-1:], *versions) as people:
-        flows = FlowPanels(people, has_background=False) if files["flows"] else None
-        draw_page(page, overlay, scene, video, title=TITLE, flows=flows, evaluation=evaluate(files))
+    scene, video = Scene.of_one(pose), write_grey_video(folder)
+    versions = {file.stem: list(read_pairs(file, range(N - 1)).values()) for file in files["flows"]}
+    flows = FlowPanels(pose.header, versions) if versions else None
+    contents = {"title": TITLE, "flows": flows, "evaluation": evaluate(files)}
+    draw_page(page, folder / "page.mp4", scene, video, **contents)
+    write_overlay(overlay, video, scene, **contents)
     return page

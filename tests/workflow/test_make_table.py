@@ -13,9 +13,12 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pytest
+from fake_mediapipe import BODY
 from forked_snakemake import run_snakemake
 from toy import ROOT, use_spots
 from video_files import write_video
+
+from flowpose.storage.pose_file import read_video_poses
 
 pytestmark = pytest.mark.slow
 
@@ -133,28 +136,60 @@ def test_everybody_is_in_the_scene_of_a_video_and_one_failure_spares_the_others(
 
     code, lines = finish(start_make(project, "video", "VIDEO=my clips", keys))
     assert code == 0 and len(lines) <= 15 and lines[-1] == link, lines
-    assert "MB of disk" in lines[1] and "exports=[pose.npz]" in lines[2]
+    assert "MB of disk" in lines[1] and "KEYS='exports=[pose.npz]'" in lines[2]
     assert "shows the people 1 and 2" in (scene / "page.html").read_text()
-    annotations = json.loads((scene / "pose.coco.json").read_text())["annotations"]
+    annotations = json.loads((scene / "people/pose.coco.json").read_text())["annotations"]
     assert [item["track_id"] for item in annotations] == [1] * 24 + [2] * 18
     for suffix, columns in (("bvh", slice(0, 3)), ("trc", slice(8, 11))):
-        texts = [(scene / f"{name}.{suffix}").read_text() for name in ("two", "two+2")]
+        texts = [(scene / f"people/{n}/pose.{suffix}").read_text() for n in (1, 2)]
         hips = np.array([text.splitlines()[-1].split()[columns] for text in texts], float)
         assert np.linalg.norm(hips[0] - hips[1]) == pytest.approx(2.6, abs=0.3)
-    assert "Frames: 24" in (scene / "two+2.bvh").read_text()
+    assert "Frames: 24" in (scene / "people/2/pose.bvh").read_text()
     flows = sorted(scene.glob("whole_flow/flo/*.flo"))
     assert len(flows) == 23 and cv2.readOpticalFlow(str(flows[0])).shape == (240, 320, 2)
     kept = {path.stem: path.stat().st_mtime for path in scene.parent.rglob("*.h5")}
-    assert kept.keys() == {"people", "keypoints", "pose_0", "pose_1", "flow_0", "flow_1"}
-    assert kept["pose_1"] < kept["flow_1"]
+    assert kept.keys() == {"people", "poses", "flow", "whole_flow"}
+    assert kept["poses"] < kept["flow"]
 
     code, lines = finish(start_make(project, "video", "VIDEO=my clips", keys))
     assert code == 0 and lines[-1] == link and " 1/1 steps" in "".join(lines), lines
 
     (project.folder / "my clips/bad.mp4").write_text("no video")
-    fault = "    assert snakemake.wildcards.sequence != 'two', 'a fault'\n    refined ="
-    project.edit("workflow/scripts/guided/refine_pose.py", "    refined =", fault)
-    code, lines = finish(start_make(project, "video", "VIDEO=my clips", "KEYS=exclude=[]"))
-    assert code and lines[-2] == link, lines
-    assert "not a video" in lines[-4] and "a fault" in lines[-3], lines
-    assert "This page shows person 2" in (scene / "page.html").read_text()
+    fault = "            try:\n                1 / (number - 1)\n"
+    project.edit("workflow/scripts/flowpose/stages/refine_people.py", "            try:\n", fault)
+    code, lines = finish(start_make(project, "video", "VIDEO=my clips", "KEYS=heights=[1.7,1.8]"))
+    assert code and lines[-3] == link and re.match("bad: .*not a video", lines[-2]), lines
+    warning, page = "person 1: left out", (scene / "page.html").read_text()
+    assert f"Warning: two: {warning}" in "".join(lines) and warning in page
+    assert "This page shows person 2" in page
+    assert sorted(path.name for path in scene.glob("people/*/*")) == ["pose.csv", "pose.npz"]
+    assert (scene.parent / "people.h5").stat().st_mtime == kept["people"]
+
+
+# The pose of the person on the right is larger by a tenth.
+MODEL = """
+import numpy as np
+
+def build(device):
+    body = np.load("body.npy")
+    return lambda frames, boxes=[[0]] * 12: (body * (1.1 if box[0] > 160 else 1) for box in boxes)
+"""
+
+
+@pytest.mark.parametrize(("boxes", "sizes"), [(True, [1, 1.1]), (False, [1])])
+def test_a_model_runs_for_each_person_only_if_it_gets_their_boxes(project, boxes, sizes):
+    use_spots(project)
+    images = np.zeros((12, 240, 320, 3), np.uint8)
+    images[:, 100:112, 100:112] = images[:, 100:112, 236:248] = 255
+    write_video(project.folder / "two.mkv", images, "ffv1", fps=30)
+    np.save(project.folder / "body.npy", BODY)
+    (project.folder / "mine.py").write_text(MODEL)
+    pose = {"model": "mine.py:build", "skeleton": "mediapipe33", "axes": "camera", "boxes": boxes}
+    config = {"video": "two.mkv", "people": 5, "exports": ["pose.npz"]}
+    config["estimators"] = {"mine": {"pose": pose}}
+    project.write_config(config | {"methods": [{"algorithm": "guided", "estimator": "mine"}]})
+    run = project.snakemake(target="video")
+    assert run.ok and "estimate_video_flow" not in run.jobs(), run.text
+    people = read_video_poses(project.folder / "results/video/two/scene/poses.h5").people.values()
+    assert [person.initial.joints_3d[0, 0, 1] / 0.8 for person in people] == pytest.approx(sizes)
+    assert ("set boxes: true" in run.text) != boxes

@@ -106,7 +106,7 @@ def test_videos_on_the_command_line_take_the_place_of_the_demo(project, named, n
     """The other settings are the defaults for an own video."""
     project = replace(project, configfile=None)
     run = project.snakemake("--dry-run", "--config", named, target="all")
-    assert run.ok and f"results/video/{name}/overlay.mp4" in run.text, run.text
+    assert run.ok and f"results/video/{name}/page.html" in run.text, run.text
     assert "cam01" not in run.text
 
 

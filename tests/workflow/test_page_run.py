@@ -23,7 +23,7 @@ def test_the_page_and_the_overlay_have_the_flow_if_there_is_a_table_or_a_truth(p
     def draw(exports):
         run = project.snakemake("--config", f"exports=[{exports}]", target=target)
         assert run.ok, run.text
-        header, _ = decode(folder / "overlay.mp4", range(N_FRAMES // 2))
+        header, _ = decode(folder / "page.mp4", range(N_FRAMES // 2))
         page = (folder / "page.html").read_text()
         return max(header.video.size) > SIDE, "MPJPE" in page
 
@@ -47,7 +47,7 @@ def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_reque
     assert run.ok and len(run.text.splitlines()) < 30, run.text
     # The second time is for the overlay.
     assert (project.folder / "decoded.txt").read_text() == "decoding\n" * 2
-    for_people = "overlay.mp4 page.html people.png people.tsv pose.csv pose.npz"
+    for_people = "page.html page.mp4 people.png people.tsv pose.csv pose.npz"
     others = "estimators logs guided people.h5"
     assert {path.name for path in folder.iterdir()} == {*for_people.split(), *others.split()}
     cached = sorted(path.stem for path in folder.rglob("*.h5"))

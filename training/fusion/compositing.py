@@ -14,7 +14,7 @@ from numpy.random import Generator
 from flowpose.flow.adaptation.candidates import find_nearest, take_pixels
 from flowpose.geometry.warping import pixel_grid, warp
 
-SIZE_PX = 256, 352
+SIZE_PX = 320, 384
 GRID = pixel_grid(SIZE_PX[::-1])
 MAX_BLUR_SAMPLES = 9
 
@@ -53,7 +53,7 @@ def draw_texture(rng: Generator, contrast: float, person: Layer) -> Float[np.nda
         rgba = person.rgba[0, ::4, ::4]
         base = rng.choice(rgba[rgba[..., 3] == 1])[:3] * rng.uniform(0.8, 1.8)
     texture = np.full((*SIZE_PX[::-1], 3), base, np.float32)
-    radii = [log_uniform(rng, 2, 80) for _ in range(int(log_uniform(rng, 20, 400)))]
+    radii = [log_uniform(rng, 2, 80) for _ in range(int(log_uniform(rng, 30, 900)))]
     for radius in sorted(radii, reverse=True):
         colour = (base + contrast * (base + 0.2) * rng.normal(rng.normal(0, 0.45), 0.1, 3)).tolist()
         centre, half = rng.integers(SIZE_PX), (radius * rng.uniform(0.1, 1.5, 2)).astype(int)
@@ -76,10 +76,10 @@ def draw_outline(rng: Generator, centre: Float[np.ndarray, "2"]) -> Float[np.nda
     mask = np.zeros(SIZE_PX[::-1], np.uint8)
     if rng.random() < 0.4:
         ends = centre + rng.normal(0, 90, 2) * [[1], [-rng.random()]]
-        cv2.line(mask, *ends.astype(int).tolist(), 255, int(log_uniform(rng, 3, 25)))
+        cv2.line(mask, *ends.astype(int).tolist(), 255, int(log_uniform(rng, 2, 25)))
     else:
         angles = np.sort(rng.uniform(0, 2 * np.pi, rng.integers(4, 20)))
-        radii = log_uniform(rng, 12, 110) * rng.uniform(0.6, 1, (len(angles), 1))
+        radii = log_uniform(rng, 10, 150) * rng.uniform(0.6, 1, (len(angles), 1))
         corners = centre + radii * np.c_[np.cos(angles), np.sin(angles)]
         cv2.fillPoly(mask, [corners.astype(np.int32)], 255)
     return cv2.GaussianBlur(mask / np.float32(255), (0, 0), 0.6)
@@ -91,7 +91,7 @@ def draw_motion(
     """Draw a flow that turns, scales and bends the plane around a point."""
     scale, angle = rng.normal(0, [speed_px / 600, speed_px / 300])
     matrix = np.array([[scale, -angle], [angle, scale]]) + rng.normal(0, speed_px / 1000, (2, 2))
-    bending = 0.1 * speed_px * rng.random() ** 3 * draw_noise(rng, 150, 2)
+    bending = 0.2 * speed_px * rng.random() ** 3 * draw_noise(rng, 150, 2)
     return cv2.transform(GRID, np.c_[matrix, -matrix @ centre]) + bending
 
 

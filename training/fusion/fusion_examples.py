@@ -14,9 +14,12 @@ from numpy.random import Generator
 
 from flowpose.api.networks import load_estimator
 from flowpose.arrays import Flow, Frame, Mask
+from flowpose.flow.adaptation.candidates import resize_flow
 from flowpose.flow.adaptation.crops import compute_still_flow, convert_flow
-from flowpose.flow.adaptation.fusion import Chooser, Fusion
+from flowpose.flow.adaptation.fusion import Chooser
+from flowpose.flow.adaptation.image_fusion import fuse_image
 from flowpose.flow.adaptation.limbs import Body, RenderedLimbs
+from flowpose.flow.adaptation.person_fusion import PersonFusion
 from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.estimator import Estimator
 from flowpose.geometry.frames import CropTransform, TrackingCrop
@@ -41,9 +44,12 @@ FAULTS = {
     "beside the person": 0.07,
 }
 
+# See `make_pair` in render_pairs.py.
+Pair = dict[str, np.ndarray]
+
 
 class Example(NamedTuple):
-    """The arguments of `Fusion`, and the ground truth. Flows are in px of the crops."""
+    """The arguments of `PersonFusion`, and the ground truth. Flows are in px of the crops."""
 
     images: tuple[Frame, Frame]
     limbs: RenderedLimbs
@@ -56,7 +62,7 @@ class Example(NamedTuple):
         """Run all rounds, as the workflow does."""
         if not self.limbs.mask.any():
             return self.initial_flow
-        fusion = Fusion(
+        fusion = PersonFusion(
             self.images,
             self.limbs,
             self.initial_flow,
@@ -89,22 +95,39 @@ def open_raft() -> AbstractContextManager[Estimator]:
     return load_estimator(FlowSettings(**FLOWS["raft-int8"]), None, "cpu")
 
 
-def load_example(rng: Generator, file: Path, estimator: Estimator, fault: str) -> Example:
-    """Read a pair, estimate its initial flow at a lower resolution, and simulate its pose.
+def load_pair(rng: Generator, file: Path) -> Pair:
+    """Read a pair, and change it at random."""
+    with np.load(file) as content:
+        return augment(rng, dict(content))
+
+
+def estimate_initial_flow(
+    rng: Generator, pair: Pair, estimator: Estimator, choose: Chooser
+) -> Flow:
+    """Estimate the flow of the whole image, often at a lower resolution. It is in px of the pair.
+
+    Without a flow network, the fusion runs on it.
+    """
+    # RAFT gets few sizes, because OpenVINO prepares itself for each.
+    width = rng.choice([160, 240] if estimator.precision else [128, 192, 256, 320, 320, 320])
+    frame = CropTransform.from_video_size(SIZE_PX, None, int(width))
+    frames = tuple(estimator.encode(frame.apply(image)) for image in pair["images"])
+    flow = (
+        estimator.estimate_forward(*frames) if estimator.precision else fuse_image(frames, choose)
+    )
+    return resize_flow(flow, SIZE_PX[::-1])
+
+
+def make_example(rng: Generator, pair: Pair, initial_flow: Flow, fault: str) -> Example:
+    """Cut the crops out of a pair, and simulate its pose.
 
     Args:
+        initial_flow: In px of the pair.
         fault: One of `FAULTS`.
     """
-    with np.load(file) as content:
-        pair = augment(rng, dict(content))
     video = (CropTransform((0, 0, *SIZE_PX)),) * 2
     crop = place_crops(rng, pair["joints_2d"])
     crops = crop.at(0), crop.at(1)
-    # RAFT needs 128 px. It gets few sizes, because OpenVINO prepares itself for each.
-    width = rng.choice([128, 192] if estimator.precision else [96, 128, 160, 192, 224, 256])
-    frame = CropTransform.from_video_size(SIZE_PX, None, int(width))
-    frames = (estimator.encode(frame.apply(image)) for image in pair["images"])
-
     # The limbs are drawn at half the size.
     joints = (crop.to_frame(pair["joints_2d"]) + 0.5) / 2 - 0.5
     motion = np.diff(pair["joints_2d"], axis=0)[0] / 2
@@ -113,14 +136,14 @@ def load_example(rng: Generator, file: Path, estimator: Estimator, fault: str) -
     return Example(
         tuple(crops[t].apply(pair["images"][t]).copy() for t in range(2)),
         Body(pose).render(0, shape),
-        convert_flow(estimator.estimate_forward(*frames), (frame, frame), crops),
+        convert_flow(initial_flow, video, crops),
         compute_still_flow(crops),
         convert_flow(pair["flow"], video, crops),
         crops[0].apply(np.dstack([pair["person"].view(np.uint8)] * 3))[..., 0] > 0,
     )
 
 
-def augment(rng: Generator, pair: dict[str, np.ndarray]) -> dict[str, np.ndarray]:
+def augment(rng: Generator, pair: Pair) -> Pair:
     """Change the hue and the saturation of a pair, and mirror half of the pairs."""
     saturation = min(rng.uniform(0.1, 1.6), 1)
     mixing = saturation * rng.permutation(np.eye(3)) + (1 - saturation) / 3

@@ -10,10 +10,12 @@ from jaxtyping import Float
 from torch import Tensor, nn
 from torch.nn.functional import interpolate, pad, relu
 
+from flowpose.flow.adaptation.edges import N_EDGE_FEATURES, OFFSETS
 from flowpose.flow.adaptation.features import N_CUES
 from flowpose.flow.adaptation.fusion import N_CANDIDATES, N_FEATURES, Candidates, Features
 
 WIDTHS = 24, 32, 48, 64
+EDGE_WIDTHS = 64, 48
 # The chosen flow is filtered once for each of these distances, over a pixel and four neighbours.
 DILATIONS_PX, KERNEL_SIZE = (4, 2, 1), 5
 OUTPUTS = [N_CANDIDATES, N_CUES] + [KERNEL_SIZE] * len(DILATIONS_PX)
@@ -21,6 +23,8 @@ OUTPUTS = [N_CANDIDATES, N_CUES] + [KERNEL_SIZE] * len(DILATIONS_PX)
 
 class FusionModel(nn.Module):
     """A U-Net that weights the candidates of each pixel, and then smooths within moving parts."""
+
+    n_candidates, n_features = N_CANDIDATES, N_FEATURES
 
     def __init__(self) -> None:
         super().__init__()
@@ -67,22 +71,41 @@ class FusionModel(nn.Module):
         flow, _ = self.eval()(torch.from_numpy(candidates)[None], torch.from_numpy(features)[None])
         return flow[0].permute(1, 2, 0).contiguous().numpy()
 
-    def export(self, path: Path) -> None:
-        """Write an ONNX file that takes any height and width."""
-        inputs = torch.zeros(1, 2, N_CANDIDATES, 40, 56), torch.zeros(1, N_FEATURES, 40, 56)
-        axes = {"candidates": {3: "height", 4: "width"}, "features": {2: "height", 3: "width"}}
-        # This exporter warns that there is a newer one, which needs more packages.
-        with warnings.catch_warnings(action="ignore"):
-            torch.onnx.export(
-                self.eval(),
-                inputs,
-                path,
-                input_names=list(axes),
-                output_names=["flow", "weights"],
-                dynamic_axes=axes,
-                opset_version=17,
-                dynamo=False,
-            )
+
+class EdgeModel(nn.Sequential):
+    """A perceptron that weights the candidates of each pixel at a motion edge."""
+
+    n_candidates, n_features = len(OFFSETS), N_EDGE_FEATURES
+
+    def __init__(self) -> None:
+        sizes = self.n_features, *EDGE_WIDTHS, self.n_candidates
+        first, second, last = (nn.Conv2d(a, b, 1) for a, b in pairwise(sizes))
+        super().__init__(first, nn.ReLU(), second, nn.ReLU(), last, nn.Softmax(1))
+
+    def forward(
+        self, candidates: Float[Tensor, "B 2 K H W"], features: Float[Tensor, "B C H W"]
+    ) -> tuple[Float[Tensor, "B 2 H W"], Float[Tensor, "B K H W"]]:
+        """Return the flow in the unit of the candidates, and their weights."""
+        weights = super().forward(features)
+        return (weights[:, None] * candidates).sum(2), weights
+
+
+def export(model: FusionModel | EdgeModel, path: Path) -> None:
+    """Write an ONNX file that takes any height and width."""
+    inputs = torch.zeros(1, 2, model.n_candidates, 40, 56), torch.zeros(1, model.n_features, 40, 56)
+    axes = {"candidates": {3: "height", 4: "width"}, "features": {2: "height", 3: "width"}}
+    # This exporter warns that there is a newer one, which needs more packages.
+    with warnings.catch_warnings(action="ignore"):
+        torch.onnx.export(
+            model.eval(),
+            inputs,
+            path,
+            input_names=list(axes),
+            output_names=["flow", "weights"],
+            dynamic_axes=axes,
+            opset_version=17,
+            dynamo=False,
+        )
 
 
 def _convolution(n_in: int, n_out: int, size: int = 3, stride: int = 1) -> nn.Module:

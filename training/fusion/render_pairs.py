@@ -28,6 +28,7 @@ from benchmarks.scenes.skinning import (
     pose_body,
 )
 from flowpose.geometry.vectors import norm
+from flowpose.geometry.warping import warp
 from training.fusion import compositing
 from training.fusion.compositing import GRID, SIZE_PX, Layer, log_uniform
 
@@ -36,8 +37,8 @@ MOCAP = Path(__file__).parents[2] / "resources/mocap/feet"
 BENCHMARK_PEOPLE = {"cmu13", "cmu14", "cmu16", "cmu17", "cmu35", "cmu55", "cmu135", "prmd01"}
 VALIDATION_PEOPLE = {"cmu05", "cmu56", "cmu128", "cmu143", "accadM1", "prmd06"}
 # A group has one body. Each of its motions is filmed in several surroundings.
-N_GROUPS = {"validation": 3, "training": 30}
-MOTIONS_PER_GROUP, PAIRS_PER_MOTION = 20, 4
+N_GROUPS = {"validation": 3, "training": 24}
+MOTIONS_PER_GROUP, PAIRS_PER_MOTION = 18, 5
 SUPERSAMPLING = 2
 
 
@@ -80,7 +81,7 @@ def pick_motion(rng: Generator, split: str) -> Float[np.ndarray, "2 18 3"]:
 
 def place_camera(rng: Generator) -> Camera:
     """Look at the origin from any side. Many people are larger than the image."""
-    px_per_m = log_uniform(rng, 95, 300)
+    px_per_m = log_uniform(rng, 75, 300)
     angles = rng.normal(0, 0.1), np.pi + rng.normal(-0.1, 0.22), rng.uniform(0, 2 * np.pi)
     rotation, distance_m = Rotation.from_euler("zxy", angles).as_matrix().T, rng.uniform(2.5, 7)
     position = rng.normal(0, [0.05, px_per_m / 1200, 0.05]) - distance_m * rotation[2]
@@ -137,18 +138,25 @@ def render_person(rng: Generator, body: Body, motion: Float[np.ndarray, "2 18 3"
 
 def make_background(rng: Generator, person: Person) -> Layer:
     """Make a wall. Some are plain. These rest, because no image could show their motion."""
-    is_plain = rng.random() < 0.12
+    is_plain = rng.random() < 0.06
     contrast = 0.03 * rng.random() if is_plain else rng.uniform(0.3, 1.3)
     texture = compositing.draw_texture(rng, contrast, person.layer)
-    speed_px = 0 if is_plain or rng.random() < 0.3 else log_uniform(rng, 0.5, 20)
-    flow = compositing.draw_motion(rng, speed_px, np.divide(SIZE_PX, 2))
+    if rng.random() < 0.35:
+        # Plain ground or sky moves with the rest of the image.
+        direction = rng.normal([0, rng.choice([-1, 1])], 0.3)
+        is_ground = (GRID - rng.uniform(0.3, 0.7, 2) * SIZE_PX) @ direction > 0
+        ground = compositing.draw_texture(rng, 0.1 * rng.random() ** 2, person.layer)
+        texture = cv2.GaussianBlur(np.where(is_ground[..., None], ground, texture), (0, 0), 0.5)
+    speed_px = 0 if is_plain or rng.random() < 0.25 else log_uniform(rng, 0.5, 25)
+    is_pan = rng.random() < 0.3
+    flow = compositing.draw_motion(rng, 0 if is_pan else speed_px, np.divide(SIZE_PX, 2))
     flow += rng.normal(0, speed_px, 2).astype(np.float32)
     return compositing.move_texture(texture, np.ones(GRID.shape[:2], np.float32), flow)
 
 
 def make_object(rng: Generator, person: Person, background: Layer) -> Layer:
     """Make an object that the person carries, that stands in the room, or that moves by itself."""
-    centre, speed_px = rng.uniform(0, SIZE_PX), log_uniform(rng, 1, 20)
+    centre, speed_px = rng.uniform(0, SIZE_PX), log_uniform(rng, 1, 35)
     match rng.integers(3):
         case 0:
             start, centre = person.joints_2d[:, rng.choice([2, 3, 6, 6, 11, 11, 12, 13])]
@@ -165,6 +173,14 @@ def make_object(rng: Generator, person: Person, background: Layer) -> Layer:
     )
 
 
+def freeze(person: Person, flow: Float[np.ndarray, "H W 2"]) -> Person:
+    """Let a person stand still before a background with this flow, px."""
+    rgba, ends = person.layer.rgba[1], person.joints_2d[1]
+    x, y = ends.clip(0, np.subtract(SIZE_PX, 1)).astype(int).T
+    layer = Layer(np.array([warp(rgba, flow), rgba]), np.array([flow, -flow]))
+    return Person(layer, person.joints_3d[[1, 1]], np.array([ends - flow[y, x], ends]))
+
+
 def make_pair(rng: Generator, person: Person, bystander: Person) -> dict[str, np.ndarray]:
     """Put a person into random surroundings, and film them.
 
@@ -172,9 +188,11 @@ def make_pair(rng: Generator, person: Person, bystander: Person) -> dict[str, np
         The two `images`, their `flow` in px, the mask `person`, `joints_3d` and `joints_2d`.
     """
     background = make_background(rng, person)
-    if rng.random() < 0.4:
+    if rng.random() < 0.06:
+        person = freeze(person, background.flows[0])
+    elif rng.random() < 0.4:
         compositing.cast_shadow(rng, person.layer, background)
-    others = [make_object(rng, person, background) for _ in range(rng.choice([0, 0, 1, 2, 3]))]
+    others = [make_object(rng, person, background) for _ in range(rng.choice([0, 0, 1, 2, 3, 5]))]
     if rng.random() < 0.25:
         shift = rng.integers(-40, 40), rng.integers(30, SIZE_PX[0] - 30)
         others.append(Layer(*(np.roll(part, shift, (1, 2)) for part in bystander.layer)))

@@ -15,13 +15,21 @@ from numpy.random import Generator
 from torch import Tensor
 from tqdm import trange
 
+from flowpose.arrays import Flow, Mask
 from flowpose.flow.adaptation.candidates import resize_flow
-from flowpose.flow.adaptation.fusion import WEIGHTS, Candidates, Features
+from flowpose.flow.adaptation.fusion import WEIGHTS, Candidates, Chooser, Features
 from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.estimator import Estimator
 from jobs import keep_freed_memory
-from training.fusion.fusion_examples import FAULTS, Example, IdealNetwork, load_example, open_raft
-from training.fusion.fusion_model import FusionModel
+from training.fusion.fusion_examples import (
+    FAULTS,
+    IdealNetwork,
+    estimate_initial_flow,
+    load_pair,
+    make_example,
+    open_raft,
+)
+from training.fusion.fusion_model import FusionModel, export
 from training.fusion.muon import Muon
 
 STEPS, WARM_UP_STEPS, CHECKPOINT_STEPS = 30_000, 150, 1000
@@ -29,7 +37,7 @@ STEPS, WARM_UP_STEPS, CHECKPOINT_STEPS = 30_000, 150, 1000
 MUON_RATE, ADAM_RATE, WEIGHT_DECAY = 0.012, 3e-3, 0.02
 BATCH_SIZE, PATCH_PX = 10, 40
 # The replay buffer holds this many rounds. It starts with some pairs, and gets more regularly.
-BUFFER_SIZE, N_FIRST_PAIRS, STEPS_PER_PAIR = 1000, 40, 6
+BUFFER_SIZE, N_FIRST_PAIRS, STEPS_PER_PAIR = 1500, 40, 7
 # RAFT is slow, so it runs on few pairs, and each of them enters the buffer several times.
 RAFT_FRACTION, RAFT_COPIES = 0.12, 4
 # These pairs teach it to leave a good flow alone.
@@ -55,16 +63,27 @@ class ReplayBuffer:
             choices = (raft, raft), (dis, raft), (raft, dis)
             (initial, on_crops), copies = rng.choice(choices, p=[0.6, 0.2, 0.2]), RAFT_COPIES
         fault = rng.choice(list(FAULTS), p=list(FAULTS.values()))
-        example = load_example(rng, self.files[rng.integers(len(self.files))], initial, fault)
+        pair = load_pair(rng, self.files[rng.integers(len(self.files))])
+        everything = np.ones_like(pair["person"])
+        flow = estimate_initial_flow(
+            rng, pair, initial, self._record(model, pair["flow"], everything)
+        )
+        example = make_example(rng, pair, flow, fault)
         if initial is on_crops is dis and rng.random() < IDEAL_FRACTION:
             on_crops = IdealNetwork(rng, example.true_flow)
             example = example._replace(initial_flow=on_crops.estimate_forward())
+        record = self._record(model, example.true_flow, example.person, copies)
+        example.adapt(record, on_crops, use_pose_motion=rng.random() > CONTROL_FRACTION)
+
+    def _record(self, model: FusionModel, truth: Flow, person: Mask, copies: int = 1) -> Chooser:
+        """Make a function that chooses as the model does, and keeps each round."""
 
         def record(candidates: Candidates, features: Features) -> np.ndarray:
-            self.rounds += copies * [self._label(example, candidates, features)]
+            if min(features.shape[1:]) >= PATCH_PX:
+                self.rounds += copies * [self._label(truth, person, candidates, features)]
             return model.choose(candidates, features)
 
-        example.adapt(record, on_crops, use_pose_motion=rng.random() > CONTROL_FRACTION)
+        return record
 
     def draw_batch(self) -> list[Tensor]:
         """Cut random patches: their candidates, features, true flows and weights in the loss."""
@@ -76,12 +95,12 @@ class ReplayBuffer:
         return [torch.stack(items).float() for items in zip(*patches, strict=True)]
 
     def _label(
-        self, example: Example, candidates: Candidates, features: Features
+        self, true_flow: Flow, mask: Mask, candidates: Candidates, features: Features
     ) -> tuple[list[Tensor], np.ndarray]:
         """Add the ground truth to a round, and choose corners for its patches."""
         shape = features.shape[1:]
-        truth = resize_flow(example.true_flow, shape).transpose(2, 0, 1).copy()
-        person = cv2.resize(example.person.astype(float), shape[::-1])
+        truth = resize_flow(true_flow, shape).transpose(2, 0, 1).copy()
+        person = cv2.resize(mask.astype(float), shape[::-1])
         chance = np.maximum(person, BACKGROUND_CHANCE).ravel()
         centres = np.unravel_index(self.rng.choice(chance.size, 60, p=chance / chance.sum()), shape)
         corners = (np.transpose(centres) - PATCH_PX // 2).clip(0, np.subtract(shape, PATCH_PX))
@@ -93,8 +112,8 @@ def compute_loss(model: FusionModel, batch: list[Tensor], step: int) -> Tensor:
     """Average the logarithm of each patch's end-point error, so that easy patches count, too."""
     candidates, features, truth, pixel_weights = batch
     flow, weights = model.train()(candidates, features)
-    errors = ((flow - truth).square().sum(1) + 1e-3).sqrt()
-    loss = ((pixel_weights * errors).mean((1, 2)) + 0.1).log().mean()
+    errors = ((flow - truth).square().sum(1) + 1e-4).sqrt()
+    loss = ((pixel_weights * errors).mean((1, 2)) + 0.05).log().mean()
     # It is also told which candidates are good, mainly at first. Otherwise, the weights of some
     # fall to 0 early, and never recover.
     wanted = ((candidates - truth[:, :, None]).square().sum(1) + 0.03) ** -2
@@ -157,7 +176,7 @@ def main() -> None:
     torch.set_flush_denormal(True)
     checkpoint = arguments.folder / f"{arguments.output.stem}.checkpoint"
     with open_raft() as raft:
-        train(files, raft, arguments.steps, checkpoint).export(arguments.output)
+        export(train(files, raft, arguments.steps, checkpoint), arguments.output)
     checkpoint.unlink(missing_ok=True)
 
 

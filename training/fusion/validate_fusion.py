@@ -13,7 +13,12 @@ from flowpose.flow.estimator import Estimator
 from flowpose.geometry.vectors import norm
 from tools import ROOT
 from tools.pages import make_table, replace_part
-from training.fusion.fusion_examples import load_example, open_raft
+from training.fusion.fusion_examples import (
+    estimate_initial_flow,
+    load_pair,
+    make_example,
+    open_raft,
+)
 
 COMMAND = "make results-fusion"
 COLUMNS = "EPE on the person (px)", "EPE elsewhere (px)", "pairs that get worse on the person"
@@ -30,7 +35,10 @@ def score(files: list[Path], estimator: Estimator, title: str) -> np.ndarray:
     """Compute a row's EPE in px by pair, before and after, on the person and elsewhere."""
     (fault, use_pose_motion), network, errors = ROWS[title], FusionNetwork(), []
     for seed, file in enumerate(tqdm(files, title, unit="pair")):
-        example = load_example(np.random.default_rng(seed), file, estimator, fault)
+        pair = load_pair(rng := np.random.default_rng(seed), file)
+        example = make_example(
+            rng, pair, estimate_initial_flow(rng, pair, estimator, network), fault
+        )
         if (person := example.person).any():
             flows = example.initial_flow, example.adapt(network, estimator, use_pose_motion)
             maps = (norm(flow - example.true_flow) for flow in flows)
@@ -45,7 +53,7 @@ def tabulate(files: list[Path], estimator: Estimator, name: str) -> str:
         before, after = score(files, estimator, title).swapaxes(0, 1)
         worse = 100 * np.mean(after[:, 0] > before[:, 0])
         rows.append([title, *(f"{mean:.2f}" for mean in after.mean(0)), f"{worse:.0f} %"])
-    initial = ["initial flow", *(f"{mean:.2f}" for mean in before.mean(0)), ""]
+    initial = ["before the crops", *(f"{mean:.2f}" for mean in before.mean(0)), ""]
     return make_table([f"{name} ({len(before)} pairs)", *COLUMNS], [initial, *rows])
 
 

@@ -54,8 +54,6 @@ wildcard_constraints:
     refinement=r"[\w-]+",
     cycle=r"[1-9]\d*",
     row=r"(?:methods/[^/]+/)?",
-    # With it, an export has everybody in the sequence's video.
-    scene=r"(?:scene/)?",
 
 
 ENVIRONMENT = "../../envs/base.yaml"
@@ -64,6 +62,8 @@ TORCH_ENVIRONMENT = "../../envs/torch.yaml"
 INPUT_PRIORITY = 10
 # A sequence is finished before the next one begins, while its encoded frames are in the cache.
 CYCLE_PRIORITY = 5
+# Nothing is known about a user's model or detector, so its memory is a guess.
+USER_MODEL_MB = 3000
 # The constraint for the cycles from 2 on.
 LATER_CYCLES = r"[2-9]|[1-9]\d+"
 
@@ -85,11 +85,6 @@ class CyclePaths:
     def previous(self, w):
         """The input from the cycle before."""
         return self.after(int(w.cycle) - 1).format(**w)
-
-
-def intermediate(path):
-    """Frames and crops take most of the disk, and are quick to make. `make video` keeps none."""
-    return temp(path) if CONFIG.people else path
 
 
 # --- Settings and code as inputs; see settings.smk ---
@@ -228,9 +223,9 @@ def crops(w):
     return CROPS.format(**w, area=area)
 
 
-def lifter(w):
+def lifter(refinement):
     """The weights of our network for the depth, if the refinement names a file."""
-    network = study.refinements[w.refinement].network
+    network = study.refinements[refinement].network
     return given(network) if isinstance(network, str) else []
 
 
@@ -244,6 +239,10 @@ def environment_of_flow(flow):
 def environment_of_pose_model(w):
     file = pose_model(w).conda
     return str(Path(file).resolve()) if file else TORCH_ENVIRONMENT
+
+
+def gpus_of_pose_model(w):
+    return int(pose_model(w).gpu and has_gpu(CONFIG.device, uses_conda=USES_CONDA))
 
 
 def has_own_detector(w):
@@ -337,10 +336,6 @@ def list_targets():
     return [f"{CONFIG.results}/table.csv", *targets, *[f"{DATASET}/figure.png"] * has_flow]
 
 
-def only_finds_people():
-    return CONFIG.people and "code/initial/assemble_estimates" not in needed_settings
-
-
 def scored_results(w):
     """The final pose and flow of a method, and all that they are compared with."""
     method = study[w.method]
@@ -398,28 +393,17 @@ def exported(w):
     return study.by_folder[w.row]
 
 
-def shown_sequences(w):
-    """The job's sequence, or all of its scene."""
-    if not w.get("scene"):
-        return [w.sequence]
-    if w.sequence not in dataset.scenes:
-        sys.exit(f"{w.sequence}/scene: a scene is in the folder of its video's first sequence")
-    return dataset.scenes[w.sequence]
-
-
 def exported_poses(w):
-    method, names = exported(w), shown_sequences(w)
     return {
-        "before": [INITIAL_POSE.format(sequence=name, **method.parts) for name in names],
-        "after": [study.locate(method, "pose", name) for name in names],
-        "scene": settings(f"sequences/{w.sequence}/scene") if w.get("scene") else [],
+        "before": INITIAL_POSE.format(sequence=w.sequence, **exported(w).parts),
+        "after": study.locate(exported(w), "pose", w.sequence),
     }
 
 
-def exported_flows(w):
+def exported_flow(w):
     if not exported(w).has("flow"):
         sys.exit(f"{exported(w).name}: this method has no flow to export (set show to another row)")
-    return [study.locate(exported(w), "flow", name) for name in shown_sequences(w)]
+    return study.locate(exported(w), "flow", w.sequence)
 
 
 def exported_estimator(w):
@@ -429,16 +413,15 @@ def exported_estimator(w):
 
 def flows_of_page(w):
     """The flows before and after a method, if its page shows them."""
-    if not (exported(w).has("flow") and (w.scene or dataset.evaluates_pages)):
+    if not (exported(w).has("flow") and dataset.evaluates_pages):
         return {}
     initial = study.get_initial_estimate(exported(w))
-    before = [study.locate(initial, "flow", name) for name in shown_sequences(w)]
-    return {"initial_flows": before, "flows": exported_flows(w)}
+    return {"initial_flow": study.locate(initial, "flow", w.sequence), "flow": exported_flow(w)}
 
 
 def evaluation(w):
     """The scores before and after a method, if its page shows them."""
-    if w.scene or not dataset.evaluates_pages:
+    if not dataset.evaluates_pages:
         return {}
     rows = study.get_initial_estimate(exported(w)), exported(w)
     return {
@@ -466,6 +449,22 @@ def example_results(w):
         "losses": [path for item in methods for path in study.locate(item, "losses", sequence)],
         **true_flow_for(methods[0], sequence),
     }
+
+
+# --- Everybody in a video ---
+
+
+def part_of_scene(kind):
+    with exit_on_input_error():
+        return dataset.scene_parts[kind]
+
+
+def estimates_of_scene(w):
+    return dataset[w.sequence].locate_estimates(part_of_scene("estimator"), of_everybody=True)
+
+
+def memory_of_video_flow():
+    return USER_MODEL_MB if CONFIG.flows[part_of_scene("flow")].is_network else 1000
 
 
 # --- The check ---

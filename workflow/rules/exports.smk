@@ -29,45 +29,20 @@ use rule export_pose as export_openpose with:
         f"{LOGS}/{{row}}export_openpose.log",
 
 
-rule export_scene:
-    """Everybody in a video as one COCO file, or one of them in the world frame that all share."""
-    input:
-        unpack(exported_poses),
-        code=code("export_scene"),
-        method=settings("{row}method"),
-    output:
-        f"{EXPORTS}{{scene}}{{file}}",
-    log:
-        f"{LOGS}/{{row}}{{scene}}export_scene.{{file}}.log",
-    wildcard_constraints:
-        scene="scene/",
-        file=r"pose\.coco\.json|[^/]+\.(?:npz|csv|trc|c3d|bvh)",
-    priority: INPUT_PRIORITY
-    conda:
-        ENVIRONMENT
-    script:
-        "../scripts/exports/export_scene.py"
-
-
 rule export_flow:
-    """The final flow in the crop or in the whole image, with a file for each pair of frames."""
+    """The final flow of the sequence's frames, with a file for each pair of frames."""
     input:
         unpack(exported_poses),
         code=code("export_flow"),
         method=settings("{row}method"),
-        estimator=exported_estimator,
-        video=video,
-        flows=exported_flows,
+        flow=exported_flow,
     output:
-        directory(f"{EXPORTS}{{scene}}{{extent}}/{{format}}"),
+        directory(f"{EXPORTS}flow/{{format}}"),
     log:
-        f"{LOGS}/{{row}}{{scene}}export_flow.{{extent}}.{{format}}.log",
+        f"{LOGS}/{{row}}export_flow.{{format}}.log",
     wildcard_constraints:
-        extent="flow|whole_flow",
         format="flo|kitti",
     conda:
         ENVIRONMENT
-    resources:
-        mem_mb=lambda w, attempt: attempt * 1000,
     script:
         "../scripts/exports/export_flow.py"

@@ -2,7 +2,7 @@
 
 
 rule draw_page:
-    """The video with the poses and the flows, and a page with these, a 3D view and the curves."""
+    """A page with the video, the poses, the flows, a 3D view and the curves."""
     input:
         unpack(exported_poses),
         unpack(flows_of_page),
@@ -14,14 +14,14 @@ rule draw_page:
         video=video,
     output:
         report(
-            f"{EXPORTS}{{scene}}page.html",
+            f"{EXPORTS}page.html",
             caption="../report/page.rst",
             category="Pages",
-            labels={"sequence": "{row}{scene}{sequence}"},
+            labels={"sequence": "{row}{sequence}"},
         ),
-        f"{EXPORTS}{{scene}}overlay.mp4",
+        f"{EXPORTS}page.mp4",
     log:
-        f"{LOGS}/{{row}}{{scene}}draw_page.log",
+        f"{LOGS}/{{row}}draw_page.log",
     conda:
         ENVIRONMENT
     threads: threads_of_video
@@ -30,6 +30,13 @@ rule draw_page:
         parts=lambda w: {"algorithm": exported(w).algorithm, **exported(w).parts},
     script:
         "../scripts/figures/draw_page.py"
+
+
+use rule draw_page as draw_overlay with:
+    output:
+        f"{EXPORTS}overlay.mp4",
+    log:
+        f"{LOGS}/{{row}}draw_overlay.log",
 
 
 rule draw_methods:

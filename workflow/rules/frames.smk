@@ -9,7 +9,7 @@ rule extract_frames:
         settings=settings("sequences/{sequence}/frames"),
         video=video,
     output:
-        intermediate(FRAMES),
+        FRAMES,
     log:
         f"{LOGS}/extract_frames.log",
         # The memory that flow jobs reserve depends on it.

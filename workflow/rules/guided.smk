@@ -33,7 +33,7 @@ rule refine_pose:
         refinement=settings("refinements/{refinement}"),
         height=settings("sequences/{sequence}/height"),
         error=settings("sequences/{sequence}/errors/{estimator}"),
-        lifter=lifter,
+        lifter=lambda w: lifter(w.refinement),
         estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,
         # The sparse flow is in keypoints.h5.
@@ -59,7 +59,7 @@ rule extract_crops:
         video=video,
         estimate=INITIAL_POSE,
     output:
-        intermediate(CROPS),
+        CROPS,
     log:
         f"{LOGS}/extract_crops.{{estimator}}.{{area}}.log",
         size_px=locate_size(CROPS),
@@ -95,6 +95,8 @@ rule adapt_flow:
         gpu=lambda w: gpus_of_flow(w.crop_flow),
         mem_mb=memory_of_adaptation,
         runtime=minutes(120),
+    params:
+        starts_from_dis=lambda w: w.cycle == "1" and CONFIG.flows[w.flow].model == "dis",
     script:
         "../scripts/guided/adapt_flow.py"
 
@@ -106,7 +108,7 @@ use rule refine_pose as refine_pose_again with:
         refinement=settings("refinements/{refinement}"),
         height=settings("sequences/{sequence}/height"),
         error=settings("sequences/{sequence}/errors/{estimator}"),
-        lifter=lifter,
+        lifter=lambda w: lifter(w.refinement),
         estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,
         flow=GUIDED_FLOW.previous,

@@ -23,9 +23,8 @@ rule run_pose_model:
         environment_of_pose_model
     threads: threads_of_video
     resources:
-        gpu=lambda w: int(pose_model(w).gpu and has_gpu(CONFIG.device, uses_conda=USES_CONDA)),
-        # Nothing is known about the model, so this is a guess.
-        mem_mb=lambda w, attempt: attempt * 3000,
+        gpu=gpus_of_pose_model,
+        mem_mb=lambda w, attempt: attempt * USER_MODEL_MB,
         runtime=minutes(120),
     script:
         "../scripts/initial/run_pose_model.py"

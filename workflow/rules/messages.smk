@@ -13,10 +13,7 @@ if not IS_MODULE:
 
 
 onstart:
-    # `make video` says this in its first call, and the rest in its second.
-    if only_finds_people():
-        print(describe_disk_of_scenes(dataset), end="", file=sys.stderr)
-        return
+    print(describe_disk_of_scenes(dataset), end="", file=sys.stderr)
     for warning in list_warnings(dataset, KEYS_WITH_METHODS or USER_KEYS):
         print(warning, file=sys.stderr)
     models = [run for item in dataset.sequences.values() for run in item.models.values()]
@@ -43,7 +40,7 @@ onstart:
 
 onsuccess:
     tidy_openpose_folders(dataset)
-    if needed_settings and not only_finds_people():
+    if needed_settings:
         # At the exit, so that it comes after Snakemake's own last lines.
         atexit.register(print, f"\n{describe_results(dataset, STARTED)}")
 

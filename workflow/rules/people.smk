@@ -25,6 +25,6 @@ rule find_people:
     threads: threads_of_video
     resources:
         gpu=lambda w: int(has_own_detector(w) and has_gpu(CONFIG.device, uses_conda=USES_CONDA)),
-        mem_mb=lambda w, attempt: attempt * (3000 if has_own_detector(w) else SMALL_JOB_MB),
+        mem_mb=lambda w, attempt: attempt * (USER_MODEL_MB if has_own_detector(w) else SMALL_JOB_MB),
     script:
         "../scripts/people/find_people.py"

@@ -22,6 +22,8 @@ os.environ.setdefault("OPENCV_FOR_THREADS_NUM", "1")
 os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "20")
 # Pydantic would search all installed packages for plugins.
 os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "1")
+# Messages give advice for the command that the user has typed. The Makefile sets this, too.
+os.environ.setdefault("FLOWPOSE_COMMAND", "snakemake")
 # Many containers set this. Then every job would compile the library anew, in up to 0.3 s.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 

@@ -119,6 +119,15 @@ $defs:
                 - type: 'null'
                 default: null
                 title: Axes
+              person:
+                anyOf:
+                - minimum: 1
+                  type: integer
+                - const: largest
+                  type: string
+                - type: 'null'
+                default: null
+                title: Person
             required:
             - format
             - file
@@ -473,6 +482,15 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
+              person:
+                anyOf:
+                - minimum: 1
+                  type: integer
+                - const: largest
+                  type: string
+                - type: 'null'
+                default: null
+                title: Person
             required:
             - format
             - file
@@ -1485,6 +1503,26 @@ $defs:
         title: Videos
     title: ThreeDpw
     type: object
+  WholeFlow:
+    additionalProperties: false
+    description: How much of a video the exports `whole_flow/flo` and `whole_flow/kitti` have.
+    properties:
+      step:
+        default: 1
+        description: export the flow between every n-th frame
+        minimum: 1
+        title: Step
+        type: integer
+      max_side:
+        anyOf:
+        - minimum: 16
+          type: integer
+        - type: 'null'
+        default: null
+        description: scale it down to this longer side, px
+        title: Max Side
+    title: WholeFlow
+    type: object
   PaperWeights:
     additionalProperties: false
     description: The weights of the terms of the paper's energy. The defaults are the authors'.
@@ -2089,6 +2127,8 @@ properties:
       type: string
     title: Exports
     type: array
+  whole_flow:
+    $ref: '#/$defs/WholeFlow'
   allow_missing:
     default: false
     description: '`true` skips sequences whose files are missing'

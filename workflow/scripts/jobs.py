@@ -164,8 +164,14 @@ def keep_freed_memory() -> None:
         mallopt(_M_TRIM_THRESHOLD, _TRIM_THRESHOLD_BYTES)
 
 
+def _name_for_messages(snakemake) -> str:
+    """Name a job. Somebody who runs `make video` knows their video, but not the rules."""
+    video = snakemake.config.get("people") and snakemake.wildcards.get("sequence")
+    return video or _describe_job(snakemake)
+
+
 def _describe_job(snakemake) -> str:
-    """The rule of a job and its wildcards, for messages."""
+    """The rule of a job and its wildcards."""
     return " ".join([snakemake.rule, *filter(None, map(str, snakemake.wildcards))])
 
 
@@ -242,8 +248,8 @@ def _log_result(snakemake, log: Path) -> Iterator[None]:
         if not isinstance(error, FlowposeError):
             logging.error(traceback.format_exc())
             message = f"{type(error).__name__}: {error} (traceback: {log})"
-        logging.error("failed: %s: %s", _describe_job(snakemake), message)
-        sys.exit(f"\n{_describe_job(snakemake)}: {message}\n")
+        logging.error("failed: %s: %s", _name_for_messages(snakemake), message)
+        sys.exit(f"\n{_name_for_messages(snakemake)}: {message}\n")
     logging.info("finished")
 
 
@@ -255,7 +261,7 @@ def _start_log(snakemake, log: Path) -> None:
     # Warnings are also for the screen. An error is shown when the job ends.
     screen = logging.StreamHandler()
     screen.addFilter(lambda record: record.levelno == logging.WARNING)
-    name = _describe_job(snakemake).replace("%", "%%")
+    name = _name_for_messages(snakemake).replace("%", "%%")
     screen.setFormatter(
         logging.Formatter(f"\nWarning: {name}: %(message).{_MAX_WARNING_CHARACTERS}s\n")
     )

@@ -16,7 +16,7 @@ from flowpose.exports.pose_formats import write_csv, write_npz
 from flowpose.exports.trajectories import make_markers
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import HIPS, WITH_FEET
-from flowpose.pose.kinematics.scene import make_scene
+from flowpose.pose.kinematics.scene import Scene
 from flowpose.video.source import VideoSource
 from flowpose.viz.overlay import write_overlay
 from flowpose.viz.summary import summarise
@@ -76,7 +76,7 @@ def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, 
     write_overlay(
         tmp_path / "overlay.mp4",
         VideoSource(black_video(tmp_path, pose)),
-        make_scene({"a": pose}),
+        Scene.of_one(pose),
         title="",
     )
     header, images = decode(tmp_path / "overlay.mp4", range(99))

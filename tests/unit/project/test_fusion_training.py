@@ -12,9 +12,9 @@ from flowpose.flow.adaptation.fusion import N_CANDIDATES, N_FEATURES, WEIGHTS, F
 from flowpose.flow.dis import DenseInverseSearch
 from flowpose.geometry.vectors import norm
 from flowpose.geometry.warping import photometric_error
-from training.fusion import compositing, render_pairs, train_fusion
-from training.fusion.fusion_examples import load_example
-from training.fusion.fusion_model import FusionModel
+from training.fusion import compositing, render_pairs, train_edges, train_fusion
+from training.fusion.fusion_examples import load_pair, make_example
+from training.fusion.fusion_model import FusionModel, export
 
 DIS = DenseInverseSearch()
 
@@ -36,7 +36,10 @@ def files(tmp_path_factory):
 @pytest.fixture(scope="module")
 def examples(files):
     rng = np.random.default_rng(0)
-    return [load_example(rng, file, DIS, "none") for file in files]
+    pairs = (load_pair(rng, file) for file in files)
+    return [
+        make_example(rng, pair, DIS.estimate_forward(*pair["images"]), "none") for pair in pairs
+    ]
 
 
 def test_the_true_flow_of_an_example_explains_its_images_best(examples):
@@ -62,7 +65,7 @@ def test_training_validation_and_benchmarks_share_no_person():
 def test_opencv_computes_what_pytorch_does_at_any_size(tmp_path, rng):
     torch.manual_seed(0)
     model = FusionModel()
-    model.export(tmp_path / "random.onnx")
+    export(model, tmp_path / "random.onnx")
     network = FusionNetwork(tmp_path / "random.onnx")
     for shape in (16, 16), (46, 18), (16, 16):
         candidates = rng.standard_normal((2, N_CANDIDATES, *shape), np.float32)
@@ -91,3 +94,13 @@ def test_a_short_training_lowers_the_error_and_keeps_a_checkpoint(
     untrained, trained = train(0), train(100)
     assert trained < 0.7 * untrained
     assert train(0) == trained
+
+
+@pytest.mark.slow
+def test_a_short_training_of_the_edges_beats_the_flow_that_they_had(files, tmp_path):
+    pixels = train_edges.collect_pixels(files)
+    export(train_edges.train(pixels, 400), tmp_path / "edges.onnx")
+    candidates, features = (item.movedim(0, -1)[..., None].numpy().copy() for item in pixels[:2])
+    after = FusionNetwork(tmp_path / "edges.onnx")(candidates, features)[:, 0]
+    before, truth = candidates[:, 0, :, 0].T, pixels[2].numpy()
+    assert norm(after - truth).mean() < 0.9 * norm(before - truth).mean()

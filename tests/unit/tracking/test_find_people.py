@@ -16,7 +16,7 @@ from flowpose.pose.assembly.initial_estimate import assemble_pose
 from flowpose.pose.assembly.sources import select_detections, select_joints
 from flowpose.settings import FrameSettings, VideoSettings
 from flowpose.stages.find_people import find_people
-from flowpose.tracking import backward, detection
+from flowpose.tracking import backward, frame_search
 from flowpose.tracking.detection import TiledDetector
 from flowpose.tracking.mediapipe_pose import DETECTOR_INPUT_PX
 from flowpose.tracking.people import track_people
@@ -85,7 +85,7 @@ class NeedsAFace(FakeMediaPipe):
 @pytest.mark.parametrize(("rate", "codec"), [(10, "ffv1"), (30, "libx264")])
 def test_somebody_who_is_found_late_is_tracked_backward(video, monkeypatch, rate, codec):
     """They enter in frame 45, and show their face from frame 100 on."""
-    monkeypatch.setattr(detection, "_CENTRAL_ROI", (9, 10))
+    monkeypatch.setattr(frame_search, "_CENTRAL_ROI", (9, 10))
     monkeypatch.setattr(backward, "_MAX_PART_S", 0.5)
     walk = [None] * 45 + [(n, 110, 255 if n >= 100 else 235) for n in range(45, 130)]
     options = {"options": {"qp": "1", "g": "12"}} if codec == "libx264" else {}
@@ -101,7 +101,7 @@ def test_the_flow_at_the_joints_leads_from_the_earlier_frames_into_the_later_one
 ):
     late = Mock(side_effect=[[]] * 12 + [[np.array([[112, 110], [112, 65.0]])]] + [[]] * 99)
     monkeypatch.setattr(TiledDetector, "detect", late)
-    monkeypatch.setattr(detection, "_CENTRAL_ROI", (9, 10))
+    monkeypatch.setattr(frame_search, "_CENTRAL_ROI", (9, 10))
     path = write_textured(tmp_path / "a.mkv", range(40, 160, 2))
     people = track_people(path, NETWORKS, frames=EVERY_FRAME)
     assert len(people.frames) == 60 and late.call_count > 13
@@ -109,7 +109,7 @@ def test_the_flow_at_the_joints_leads_from_the_earlier_frames_into_the_later_one
 
 
 def test_backward_tracking_ends_at_a_cut(tmp_path, monkeypatch):
-    monkeypatch.setattr(detection, "_CENTRAL_ROI", (9, 10))
+    monkeypatch.setattr(frame_search, "_CENTRAL_ROI", (9, 10))
     images = np.zeros((30, SIZE[1], SIZE[0], 3), np.uint8)
     images[:15], images[:15, 106:115, 36:45], images[15:, 106:115, 46:55] = 90, 235, 255
     path = write_video(tmp_path / "a.mkv", images, "ffv1", pixels="yuv444p", fps=10)

@@ -17,7 +17,7 @@ from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, METRO_14
 from flowpose.pose.kinematics.comparison import compare_poses, to_single_precision
-from flowpose.pose.kinematics.scene import make_scene
+from flowpose.pose.kinematics.scene import Scene
 from flowpose.types.pose import Pose
 from flowpose.video.source import VideoSource
 from flowpose.viz import page
@@ -135,7 +135,7 @@ SOME_FLAWS = st.lists(
 def write_results(folder, pose, video):
     """Write the page, and check its summary."""
     paths = folder / "page.html", folder / "overlay.mp4"
-    page.draw_page(*paths, make_scene({"a": pose}), VideoSource(video), title="a")
+    page.draw_page(*paths, Scene.of_one(pose), VideoSource(video), title="a")
     sentences = summarise(pose)
     assert len(sentences) <= 3 and not re.search(r"\b(nan|inf)\b", " ".join(sentences))
 

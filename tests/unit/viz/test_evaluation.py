@@ -31,7 +31,7 @@ from flowpose.errors import InputError
 from flowpose.geometry.frames import TrackingCrop
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.pose.kinematics.comparison import read_pose_comparison
-from flowpose.pose.kinematics.scene import make_scene
+from flowpose.pose.kinematics.scene import Scene
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
 from flowpose.video.source import VideoSource
@@ -131,7 +131,7 @@ def test_the_angle_charts_have_the_truth_and_the_initial_estimate(results, walk,
 def test_the_initial_estimate_is_shown_without_an_evaluation(results, walk, tmp_path):
     pose = read_pose_comparison(*results(walk)["poses"])
     page, overlay = tmp_path / "page.html", tmp_path / "overlay.mp4"
-    draw_page(page, overlay, make_scene({"a": pose}), write_grey_video(tmp_path), title="")
+    draw_page(page, overlay, Scene.of_one(pose), write_grey_video(tmp_path), title="")
     lines = read_data(page)["people"][0]["angles"]["Trunk lean right"]
     assert [line["series"] for line in lines] == ["before", "after"]
     x, y = pose.before.joints_2d[0, METRO_14.index["r_wrist"]].round().astype(int)
@@ -175,7 +175,7 @@ def test_a_method_without_flow_shows_none(results, walk, tmp_path):
 
 
 def test_the_overlay_has_the_poses_and_the_flows_of_a_crop_that_moves(results, walk, tmp_path):
-    """The crop moves 5 px to the right in each pair, which adds to the flow."""
+    """The crop moves 5 px to the right in each pair."""
     crop = TrackingCrop(np.array([[5 * t, 0, 280, HEIGHT] for t in range(N)]), (280, HEIGHT))
     true = walk + [-0.7, 0, 0]
     true[4] = np.nan
@@ -197,8 +197,9 @@ def test_the_overlay_has_the_poses_and_the_flows_of_a_crop_that_moves(results, w
         )
     np.testing.assert_allclose(colour(8, wrists[4] - [70, 0]), GREY, atol=6)
     np.testing.assert_allclose(images[:, HEIGHT + 100, 100], [RED] * 11, atol=12)
-    # Pair 1 lasts for frames 2 and 3. Its 5 px are half of the wheel's 10 px.
-    after = [WHITE] * 2 + [(255, 128, 128)] * 2 + [WHITE] * 7
+    # Pair 1 lasts for frames 2 and 3. The pan has no colour.
+    np.testing.assert_allclose(images[:, HEIGHT + 210, 100], [WHITE] * 11, atol=12)
+    after = [(0, 209, 255)] * 2 + [WHITE] * 2 + [(0, 209, 255)] * 7
     np.testing.assert_allclose(images[:, 2 * HEIGHT + 100, 100], after, atol=12)
 
 
@@ -210,9 +211,7 @@ def test_another_video_is_refused(results, walk, tmp_path, shape, message):
     pose = read_pose_comparison(*results(walk)["poses"])
     video = write_video(tmp_path / "other.avi", np.zeros((*shape, 3), np.uint8), "ffv1")
     with pytest.raises(InputError, match=message):
-        write_overlay(
-            tmp_path / "overlay.mp4", VideoSource(video), make_scene({"a": pose}), title=""
-        )
+        write_overlay(tmp_path / "overlay.mp4", VideoSource(video), Scene.of_one(pose), title="")
     assert not list(tmp_path.glob("*overlay*"))
 
 

@@ -12,7 +12,7 @@ from page_content import EPE, GREY, TITLE, draw_results, write_results
 from puppet import black_video, filmed, squats
 
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.pose.kinematics.scene import make_scene
+from flowpose.pose.kinematics.scene import Scene, place_people
 from flowpose.video.source import VideoSource
 from flowpose.viz.page import draw_page
 
@@ -129,7 +129,7 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
     """Also on a phone, and in slow motion. The first squat is deepest after 1 s."""
     pose, overlay, path = filmed(*squats(2, fps)), tmp_path / "overlay.mp4", tmp_path / "page.html"
     video = VideoSource(black_video(tmp_path, pose))
-    draw_page(path, overlay, make_scene({"a": pose}), video, title="<b>")
+    draw_page(path, overlay, Scene.of_one(pose), video, title="<b>")
     overlay.unlink()
     page, errors = browser.new_page(viewport={"width": width, "height": 800}, offline=True), []
     page.on("pageerror", lambda error: errors.append(error))
@@ -145,7 +145,7 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
         "Math.abs(parseFloat(document.querySelector('output').value) - 1) < 0.02"
     )
     assert page.evaluate("video.currentTime") == pytest.approx(fps / 30, rel=0.02)
-    assert page.locator("#curves span").first.inner_text() == "90°"
+    assert page.locator("#curves span").first.inner_text() == "right 90°"
     page.evaluate("video.play()")
     page.wait_for_function("parseFloat(document.querySelector('output').value) > 1.2")
     assert not errors
@@ -160,7 +160,7 @@ def test_an_uncertain_angle_has_a_grey_line_and_a_question_mark(browser, tmp_pat
     draw_page(
         path,
         tmp_path / "a.mp4",
-        make_scene({"a": pose}),
+        Scene.of_one(pose),
         VideoSource(black_video(tmp_path, pose)),
         title="",
     )
@@ -187,14 +187,14 @@ def slide_to(page, frame):
 def test_the_flows_follow_the_timeline(opened, walk):
     """The last flow is 0 in pair 1, and goes to the left in the others."""
     page = opened(walk, walk)
-    read = "panels.map(({canvas}) => canvas.getContext('2d').getImageData(300, 200, 1, 1).data[0])"
+    read = "panels.map(({canvas}) => canvas.getContext('2d').getImageData(80, 170, 1, 1).data[0])"
     for frame, red in ((1, 255), (2, 0)):
         slide_to(page, frame)
         assert page.evaluate(read) == pytest.approx([GREY, 255, red], abs=25)
 
 
 def count_people(page):
-    """Count the separate groups of blue columns in the 3D view."""
+    """Count the separate groups of blue or green columns in the 3D view."""
     image = cv2.imdecode(np.frombuffer(page.locator("#world").screenshot(), np.uint8), 1)
     columns = np.flatnonzero((image[..., 0] > image[..., 2] + 60.0).any(0))
     return 1 + int((np.diff(columns) > 20).sum())
@@ -206,17 +206,20 @@ def test_the_3d_view_has_everybody_and_can_be_turned(browser, tmp_path, width):
     joints, time = squats(2)
     first, second = filmed(joints - [1, 0, 0], time), filmed(joints[30:] + [1, 0, 0], time[:-30])
     later = replace(first.header, index=first.header.index[30:], time=time[30:])
-    scene, path = make_scene({"a": first, "b": replace(second, header=later)}), tmp_path / "a.html"
+    scene, path = (
+        Scene(place_people({1: first, 2: replace(second, header=later)}), first.header),
+        tmp_path / "a.html",
+    )
     draw_page(path, tmp_path / "a.mp4", scene, VideoSource(black_video(tmp_path, first)), title="")
     page = browser.new_page(viewport={"width": width, "height": 900}, offline=True)
     page.goto(path.as_uri())
     page.wait_for_function("video.readyState >= 2")
-    page.select_option("#person", "b")
+    page.select_option("#person", "2")
     assert count_people(page) == 1
-    assert page.locator("#curves span").first.inner_text() == "not seen"
+    assert page.locator("#curves span").first.inner_text() == "right not seen"
     slide_to(page, 90)
     assert count_people(page) == 2
-    assert page.locator("#curves span").first.inner_text() == "90°"
+    assert page.locator("#curves span").first.inner_text() == "right 90°"
     assert page.evaluate("document.documentElement.scrollWidth") <= width
 
     # After a quarter turn, one is behind the other.
@@ -225,3 +228,19 @@ def test_the_3d_view_has_everybody_and_can_be_turned(browser, tmp_path, width):
     page.mouse.down()
     page.mouse.move(box["x"] + 167, box["y"] + 50)
     assert count_people(page) == 1
+
+
+def test_the_skeletons_can_be_switched_and_the_initial_one_is_off_at_first(opened, walk):
+    page = opened(walk, walk)
+
+    def has_blue_and_orange():
+        slide_to(page, 1)
+        picture = page.locator("#views canvas").first.screenshot()
+        blue, _, red = cv2.imdecode(np.frombuffer(picture, np.uint8), 1).astype(int).T
+        return [(blue - red).max() > 60, (red - blue).max() > 60]
+
+    page.uncheck("#show-truth")
+    assert has_blue_and_orange() == [True, False]
+    page.uncheck("#show-after")
+    page.check("#show-before")
+    assert has_blue_and_orange() == [False, True]

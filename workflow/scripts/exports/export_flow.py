@@ -1,19 +1,11 @@
-"""Write the flow after the method in a format of other tools, for the crop or the whole image."""
+"""Write the flow after the method in a format of other tools."""
 
 from flowpose.exports.flow_formats import export_flow
-from flowpose.flow.adaptation.whole_image import extend_flow, open_person_flows, show_whole_image
-from flowpose.video.frame_extraction import FrameExtraction
-from jobs import job, progress, read_settings
+from flowpose.storage.flow_file import open_flows
+from flowpose.storage.frames_file import read_header
+from jobs import job, progress
 
-inputs, bar = snakemake.input, progress(snakemake, "frame")
-
-with job(snakemake), open_person_flows(inputs.before, inputs.after, inputs.flows) as people:
-    if snakemake.wildcards.extent == "whole_flow" or snakemake.wildcards.scene:
-        header = show_whole_image([person.header for person in people])
-        fps = read_settings(inputs.estimator)["fps"]
-        images = FrameExtraction(inputs.video, header, fps, progress=bar)
-        fields = extend_flow(people, header, images)
-    else:
-        header, (flows,) = people[0].header, people[0].versions
-        fields = (flows[t] for t in bar(range(len(flows))))
+with job(snakemake), open_flows(snakemake.input.flow) as flows:
+    fields = (flows[t] for t in progress(snakemake, "pair")(range(len(flows))))
+    header = read_header(snakemake.input.before)
     export_flow(snakemake.output[0], fields, header, snakemake.wildcards.format)

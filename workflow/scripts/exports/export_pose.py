@@ -7,5 +7,5 @@ from flowpose.pose.kinematics.comparison import read_pose_comparison
 from jobs import job
 
 with job(snakemake):
-    pose = read_pose_comparison(snakemake.input.before[0], snakemake.input.after[0])
+    pose = read_pose_comparison(snakemake.input.before, snakemake.input.after)
     export_pose(Path(snakemake.output[0]), pose)

@@ -1,7 +1,8 @@
 """flowpose: optical flow and 3D human pose from one video, each improved by the other.
 
-`process_video` does everything for one video. `Clip.from_arrays` takes frames and joints that are
-in memory, and the other functions are the steps from there.
+`video_flow` gives the flow of a video, and `video_poses` everybody's pose. `process_video` runs the
+method on one person. `Clip.from_arrays` takes frames and joints that are in memory, and the other
+functions are the steps from there.
 """
 
 from importlib import import_module
@@ -13,8 +14,11 @@ if TYPE_CHECKING:
     from flowpose.api import (
         Clip,
         Cycles,
+        FlowPair,
         OpticalFlow,
+        Person,
         Result,
+        VideoFlow,
         VideoResult,
         adapt_flow,
         bootstrap,
@@ -27,6 +31,8 @@ if TYPE_CHECKING:
         process_video,
         refine_pose,
         refine_pose_paper,
+        video_flow,
+        video_poses,
     )
     from flowpose.errors import InputError
     from flowpose.flow.networks.raft.weights import load_raft
@@ -48,14 +54,17 @@ __all__ = [
     "EstimateSettings",
     "FilterSettings",
     "FinetuningSettings",
+    "FlowPair",
     "FlowSettings",
     "FrameSettings",
     "InputError",
     "OpticalFlow",
     "PaperSettings",
+    "Person",
     "Pose",
     "PoseSettings",
     "Result",
+    "VideoFlow",
     "VideoResult",
     "adapt_flow",
     "bootstrap",
@@ -71,6 +80,8 @@ __all__ = [
     "process_video",
     "refine_pose",
     "refine_pose_paper",
+    "video_flow",
+    "video_poses",
 ]
 # Names are imported on first use: PyTorch takes seconds, and Snakemake plans without NumPy.
 # Those that are not listed here are in `flowpose.api`.

@@ -1,5 +1,6 @@
 """Errors that users can correct."""
 
+import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -25,6 +26,16 @@ def check(condition: object, where: object, problem: str, remedy: str = "") -> N
     """
     if not condition:
         raise InputError(f"{where}: {problem}" + (f" ({remedy})" if remedy else ""))
+
+
+def advise_key(key: str, value: object) -> str:
+    """Say how to set a key in what the user has called: make, Snakemake or a function."""
+    match os.environ.get("FLOWPOSE_COMMAND"):
+        case "make":
+            return f"add KEYS='{key}={value}'"
+        case "snakemake":
+            return f"add {key}={value} to --config"
+    return f"pass {key}={value!r}"
 
 
 @contextmanager

@@ -25,6 +25,7 @@ with (
     job(snakemake) as provenance,
     open_flows(inputs.flow) as flows,
     open_frames(inputs.crops) as crops,
+    open_frames(inputs.frames) as frames,
 ):
     flow, weights = FlowSettings(**read_settings(inputs.network)), inputs.get("weights") or None
     pose = read_pose(inputs.pose)
@@ -32,7 +33,14 @@ with (
     cache = Cache(get_cache(snakemake), digest_network_code(snakemake))
     with open_estimator(flow, weights, device, threads, cache) as estimator, timed():
         adapted = adapt_flow(
-            flows.results, pose, header, crops, crop_header, estimator, flow.use_pose_motion
+            flows.results,
+            pose,
+            header,
+            crops,
+            crop_header,
+            estimator,
+            flow.use_pose_motion,
+            frames=frames if snakemake.params.starts_from_dis else None,
         )
         write_flows(
             snakemake.output[0],

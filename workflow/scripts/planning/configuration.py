@@ -29,7 +29,7 @@ from flowpose.settings import (
     key,
     merge,
 )
-from flowpose.settings.fields import Height
+from flowpose.settings.fields import Height, Side
 from flowpose.settings.merging import get_value
 from flowpose.settings.parts import (
     ESTIMATORS,
@@ -58,7 +58,7 @@ OWN_VIDEO_CONFIG = OWN_VIDEO | {
     "dataset": "video",
     "follow": "mediapipe",
     "methods": [OWN_VIDEO_METHOD],
-    "exports": ["pose.npz", "pose.csv", "page.html", "overlay.mp4"],
+    "exports": ["pose.npz", "pose.csv", "page.html"],
 }
 
 
@@ -167,6 +167,13 @@ class ThreeDpw(Model):
     videos: Annotated[list[Text], Field(min_length=1)] | None = key(
         None, "videos to use, if not all, such as `[flat_guitar_01]`"
     )
+
+
+class WholeFlow(Model):
+    """How much of a video the exports `whole_flow/flo` and `whole_flow/kitti` have."""
+
+    step: Count = key(1, "export the flow between every n-th frame")
+    max_side: Side | None = key(None, "scale it down to this longer side, px")
 
 
 class SequenceSettings(VideoSettings):
@@ -299,6 +306,7 @@ class Config(SequenceSettings):
         ["table.csv"],
         "the [files](../docs/exports.md) that a run without a target makes",
     )
+    whole_flow: WholeFlow = Field(default_factory=WholeFlow)
     allow_missing: bool = key(False, "`true` skips sequences whose files are missing")
     allow_outdated: bool = key(
         False,
@@ -343,6 +351,7 @@ class Config(SequenceSettings):
         check(config.people or not config.heights, "heights", "no effect without the key people")
         is_used = config.person == "largest" or not config.heights
         check(is_used, "heights", "no effect with the key person", "use height")
+        check(not (config.height and config.heights), "height", "no effect with the key heights")
         for name, flow in config.flows.items():
             flow.check_keys(f"flows.{name}")
         unused = config._find_unused_in_benchmark() | config._find_replaced_by_sequences()

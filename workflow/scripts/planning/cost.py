@@ -9,14 +9,17 @@ from pathlib import Path
 from typing import Any
 
 from flowpose._utils.memory import MAX_CACHE_BYTES
-from flowpose.errors import FlowposeError, check
+from flowpose.errors import FlowposeError, advise_key, check
 from flowpose.flow.training.schedule import count_steps
 from flowpose.settings import FinetuningSettings, VideoSettings
 from planning.dataset import Dataset
+from planning.stage_settings import describe_video_flow
 
 # Typical bytes for each pixel. The demo's frames take 1.7 to 2.1, and its flows 1.1 to 1.5.
 _FRAME_BYTES, _JPEG_BYTES = 1.7, 0.08
 _FLOW_BYTES, _EXACT_FLOW_BYTES = 1.3, 6.3
+# The same for the files of a whole video, with the HDF5 file from which they are made.
+_SCENE_BYTES = {"scene/page.html": 1.3, "scene/whole_flow/flo": 9, "scene/whole_flow/kitti": 2.5}
 # A step that trains a whole network on a CPU, for each million pixels.
 _WHOLE_STEP_S = 120
 # With `device: auto`, exact finetunings may take this long without a GPU.
@@ -79,22 +82,24 @@ def describe_disk(sequences: Mapping[str, Mapping[str, Any]], folder: str) -> st
 
 
 def describe_disk_of_scenes(dataset: Dataset) -> str:
-    """Say how much disk the flows of `make video` take, in lines. It is empty without flows."""
-    if not any(Path(path).suffix in ("", ".html", ".mp4") for path in dataset.list_exports()):
-        return ""
-    kept = temporary = 0.0
-    for name in dataset.scenes:
-        if extent := measure_frames(dataset[name].video, dataset[name].settings):
-            n_pixels = extent.n_pairs * extent.frame_px
-            kept += n_pixels * estimate_flow_bytes(dataset, name)
-            # The frames and the crops.
-            temporary += n_pixels * 2 * _FRAME_BYTES
-    if not kept:
+    """Say how much disk the flows of whole videos take, in lines. It is empty without them."""
+    n_bytes = 0.0
+    for sequence in dataset.sequences.values():
+        for name in dataset.export_names & _SCENE_BYTES.keys():
+            values = describe_video_flow(
+                dataset, sequence, "flow" if "page" in name else "whole_flow"
+            )
+            size = {"width": None, "max_side": values.get("max_side", values["working_side"])}
+            settings = VideoSettings(fps=values["fps"], frames=values["frames"] | size)
+            is_new = not Path(sequence.folder, name).exists()
+            if is_new and (extent := measure_frames(sequence.video, settings)):
+                n_bytes += extent.n_pairs * extent.frame_px * _SCENE_BYTES[name]
+    if not n_bytes:
         return ""
     return (
-        f"For each person, the flow takes about {_format_size(kept + temporary)} of disk, of which "
-        f"{_format_size(kept)} remain. {_format_size(_measure_free(dataset.folder))} are free.\n"
-        "The poses are written first. For the poses alone, add KEYS='exports=[pose.npz]'.\n"
+        f"The flow takes about {_format_size(n_bytes)} of disk, and "
+        f"{_format_size(_measure_free(dataset.folder))} are free.\n"
+        f"The poses are written first. For them alone, {advise_key('exports', '[pose.npz]')}.\n"
     )
 
 

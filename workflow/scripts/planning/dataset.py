@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.errors import InputError, check
+from flowpose.exports.writers import POSE_WRITERS
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 from flowpose.settings.fields import is_function
 from flowpose.settings.merging import flatten
@@ -19,7 +20,6 @@ from planning.labels import find_labels
 from planning.methods import TRUE_FLOW_ROW, Study
 from planning.network_code import check_function
 from planning.networks import CHECKPOINTS, locate_weights
-from planning.people import add_people
 from planning.placeholders import is_named_by
 from planning.pose_models import check_models
 from planning.sequence import VideoSequence
@@ -27,15 +27,6 @@ from planning.threedpw import ABOUT_JOINTS, threedpw_sequences
 
 # A message lists at most this many sequences.
 _MAX_NAMES = 5
-# A scene has one of each of these exports, and one for each person of those with a world frame.
-_SHARED_EXPORTS = (
-    "page.html",
-    "overlay.mp4",
-    "pose.coco.json",
-    "whole_flow/flo",
-    "whole_flow/kitti",
-)
-_PLACED_EXPORTS = ("pose.npz", "pose.csv", "pose.trc", "pose.c3d", "pose.bvh")
 
 
 class Dataset:
@@ -47,7 +38,7 @@ class Dataset:
 
     Attributes:
         sequences: Those that are used, by their names.
-        left_out: Those that a benchmark or the key `people` leaves out, with the reason.
+        left_out: Those that a benchmark leaves out, with the reason.
         missing: Those that `exclude` and `allow_missing` leave out, with the reason.
 
     Raises:
@@ -70,7 +61,7 @@ class Dataset:
         self.missing = self._find_excluded()
         unused = self.missing | self.left_out
         self.sequences = {name: item for name, item in self._all.items() if name not in unused}
-        check(self.sequences or not config.people, "exclude", "nobody is left")
+        check(self.sequences or not config.people, "exclude", "no video is left")
         self._check_estimators()
         self._check_single_poses()
         self._check_flows()
@@ -183,38 +174,35 @@ class Dataset:
         return has_truth or "table.csv" in self.config.exports
 
     @cached_property
-    def scenes(self) -> dict[str, list[str]]:
-        """The sequences of each video. The key is its first one, even if that is left out."""
-        firsts, scenes = dict[str, str](), dict[str, list[str]]()
-        for name, item in self._all.items():
-            first = firsts.setdefault(item.video, name)
-            if name in self.sequences:
-                scenes.setdefault(first, []).append(name)
-        return scenes
+    def scene_parts(self) -> Mapping[str, Any]:
+        """The parts of the method that runs on everybody in a video: that of the row `show`.
+
+        Raises:
+            InputError: It is not the plain guided method.
+        """
+        method, where = self.study.shown, "people" if self.config.people else "whole_flow"
+        parts, problem = method.parts, f"it cannot run the method {method.name!r}"
+        is_plain = method.algorithm == "guided" and parts["cycles"] == 1
+        remedy = "use the algorithm guided with one cycle, no crop_flow, and no folder of flows"
+        check(is_plain and parts["crop_flow"] == parts["flow"], where, problem, remedy)
+        return parts
 
     def list_exports(self) -> list[str]:
-        """List the paths of the config's `exports`, apart from the table.
+        """List the paths of the config's `exports`, apart from the table."""
+        names = sorted(self.export_names)
+        return [f"{item.folder}/{name}" for item in self.sequences.values() for name in names]
 
-        Different people of one video share their page, their COCO file and their whole flow. So do
-        all with the key `people`.
-        """
-        paths = []
-        for first, names in self.scenes.items():
-            has_several = len({self[name].settings.person for name in names}) > 1
-            scene = f"{self[first].folder}/scene"
-            for export in (name for name in self.config.exports if name != "table.csv"):
-                own = [f"{self[name].folder}/{export}" for name in names]
-                if export in _SHARED_EXPORTS and (has_several or self.config.people):
-                    paths.append(f"{scene}/{export}")
-                    # Only a sequence's own page has its errors.
-                    paths += own if export == "page.html" and self.evaluates_pages else []
-                elif export in _PLACED_EXPORTS and has_several:
-                    paths += [f"{scene}/{name}{Path(export).suffix}" for name in names]
-                    # These files do not wait for the other people.
-                    paths += own if export in ("pose.npz", "pose.csv") else []
-                else:
-                    paths += own
-        return paths
+    @property
+    def export_names(self) -> set[str]:
+        """The same paths within the folder of a sequence."""
+        return set(map(self._locate_export, self.config.exports)) - {"table.csv"}
+
+    def _locate_export(self, name: str) -> str:
+        """With the key `people`, pages and poses are of everybody. The whole flow always is."""
+        if self.config.people and name in POSE_WRITERS:
+            return "scene/people"
+        is_shared = self.config.people and name in ("page.html", "overlay.mp4")
+        return f"scene/{name}" if is_shared or name.startswith("whole_flow") else name
 
     def choose_mask_estimator(self, name: str) -> str:
         """Choose the estimator from whose keypoints the person is drawn in a sequence.
@@ -286,8 +274,6 @@ class Dataset:
             if pattern := getattr(self.config, kind):
                 for name, source in find_labels(kind, pattern, entries).items():
                     entries[name][kind] = source
-        if self.config.people:
-            entries, self.left_out = add_people(entries, self.config)
         return entries
 
     def _find_excluded(self) -> dict[str, str]:

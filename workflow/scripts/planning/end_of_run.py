@@ -1,10 +1,8 @@
 """The last lines of a run: where the results are, or why jobs failed."""
 
-import json
-import os
 import re
 import shlex
-from collections import defaultdict
+from collections.abc import Iterable
 from pathlib import Path
 
 from flowpose.settings import DOWNLOADS
@@ -15,7 +13,6 @@ _LOG_END = re.compile(r"^\S+ \S+ (failed: (.*)|interrupted|finished)\s*\Z", re.M
 _KILLED = "killed, probably because the machine ran out of memory (try a smaller frames.max_side)"
 # This is how `faulthandler` logs an illegal instruction, a segmentation fault and the like.
 _CRASH = re.compile(r"^Fatal Python error: (.*)", re.M)
-_MAX_PAGES = 5
 
 
 def describe_results(dataset: Dataset, since: float) -> str:
@@ -24,50 +21,40 @@ def describe_results(dataset: Dataset, since: float) -> str:
     def is_new(path: Path) -> bool:
         return path.exists() and path.stat().st_mtime >= since
 
+    if dataset.config.people and "table.csv" not in dataset.config.exports:
+        return "\n".join(_describe_scenes(dataset, dataset.sequences))
     config, folder = dataset.config, Path(dataset.folder, next(iter(dataset.sequences), ""))
     lines = [*dataset.describe_labels(), f"Results: {dataset.folder} (see docs/results.md)"]
     exports = list(map(Path, dataset.list_exports()))
     if len(dataset.study.list_main()) > 2 and any(map(is_new, exports)):
         name = dataset.study.shown.name
         lines.append(f"The pages and exports are of the row {name!r}. For another, set show=NAME.")
-    if config.people:
-        lines += _describe_people(dataset)
     if is_new(table := Path(dataset.folder, "table.md")):
         lines.insert(0, table.read_text("utf-8"))
-    elif (video := config.video or config.videos) and not config.people:
+    elif video := config.video or config.videos:
         lines.append(f"For the flow, and for everybody: make video VIDEO={shlex.quote(video)}")
     if is_new(figure := Path(dataset.folder, "figure.png")):
         lines.append(f"Figure: {figure}")
     pages = [path for path in exports if path.name == "page.html" and path.exists()]
-    if not config.people:
-        pages = list(filter(is_new, pages or [folder / "page.html"]))[:1]
-    if config.people and not pages:
-        lines += [f"    {path}" for path in exports[:_MAX_PAGES] if path.exists()]
-    if len(pages) > _MAX_PAGES:
-        lines.append(f"These are the first {_MAX_PAGES} of {len(pages)} pages.")
-    lines += [f"Open in a browser: {page.resolve().as_uri()}" for page in pages[:_MAX_PAGES]]
-    return "\n".join(lines)
+    return "\n".join(
+        [*lines, *map(_link, list(filter(is_new, pages or [folder / "page.html"]))[:1])]
+    )
 
 
-def _describe_people(dataset: Dataset) -> list[str]:
-    """Say who is left out of the scenes, and why."""
-    by_reason = defaultdict(list)
-    for name, reason in dataset.left_out.items():
-        by_reason[reason].append(_name_person(name))
-    lines = [f"Left out ({reason}): {', '.join(names)}." for reason, names in by_reason.items()]
-    for name, reason in dataset.missing.items():
-        errors = (
-            _read_error(log, since=0) for log in Path(dataset[name].folder).glob("logs/*.log")
-        )
-        lines.append(f"Left out {_name_person(name)}: {next(filter(None, errors), reason)}")
-    if any(len(names) > 1 for names in dataset.scenes.values()):
-        lines.append("The distances between people depend on their heights (docs/own-video.md).")
-    return lines
+def _describe_scenes(dataset: Dataset, sequences: Iterable[str]) -> list[str]:
+    """Name the files of some videos, with their pages last."""
+    paths = [
+        Path(dataset[name].folder, file)
+        for name in sequences
+        for file in sorted(dataset.export_names)
+    ]
+    paths = list(filter(Path.exists, paths))
+    files = [f"Written: {path}" for path in paths if path.suffix != ".html"]
+    return files + [_link(path) for path in paths if path.suffix == ".html"]
 
 
-def _name_person(sequence: str) -> str:
-    video, _, number = sequence.partition("+")
-    return f"person {number or 1} of {video}"
+def _link(page: Path) -> str:
+    return f"Open in a browser: {page.resolve().as_uri()}"
 
 
 def tidy_openpose_folders(dataset: Dataset) -> None:
@@ -91,19 +78,17 @@ def report_failures(dataset: Dataset, since: float) -> str:
         *Path(DOWNLOADS, "logs").rglob("*.log"),
     ]
     errors = {log: error for log in sorted(logs) if (error := _read_error(log, since))}
-    lines = [f"{log}: {error}" for log, error in errors.items()]
-    # The failure of a scene is not that of one person.
-    folders = {folder for log in errors if log.parent.name != "scene" for folder in log.parents}
+    folders = {folder for log in errors for folder in log.parents}
     failed = [name for name, item in dataset.sequences.items() if Path(item.folder) in folders]
+    if dataset.config.people:
+        pages = _describe_scenes(
+            dataset, (name for name in dataset.sequences if name not in failed)
+        )
+        return "\n".join([*pages, *(f"{error} (log: {log})" for log, error in errors.items())])
+    lines = [f"{log}: {error}" for log, error in errors.items()]
     if 0 < len(failed) < len(dataset.sequences):
-        excluded = [*dataset.config.exclude, *failed]
-        # `make video` goes on with the key in this file.
-        if file := os.environ.get("FLOWPOSE_FAILED"):
-            Path(file).write_text(f"exclude={json.dumps(excluded, ensure_ascii=False)}", "utf-8")
-            lines.append(f"The run goes on without {', '.join(map(_name_person, failed))}.")
-        else:
-            option = shlex.quote(f"exclude=[{', '.join(excluded)}]")
-            lines.append(f"For tables without these sequences, add {option} to --config.")
+        option = shlex.quote(f"exclude=[{', '.join([*dataset.config.exclude, *failed])}]")
+        lines.append(f"For tables without these sequences, add {option} to --config.")
     return "\n".join(lines)
 
 

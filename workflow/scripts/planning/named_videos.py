@@ -9,7 +9,7 @@ from typing import Any
 
 from snakemake.utils import update_config
 
-from flowpose.errors import InputError, check
+from flowpose.errors import InputError, advise_key, check
 from flowpose.video.file_names import VIDEO_SUFFIXES, is_image_file, natural_sort_key
 from planning.given_files import suggest_path
 
@@ -31,7 +31,7 @@ def check_same_video(video: str, earlier: str, results: str) -> None:
     names = {sequence_name(video), sequence_name(earlier), Path(results).name}
     if video != earlier and len(names) == 1 and any(Path(results).glob("*.h5")):
         problem = f"its results would replace those of {earlier} in {results}"
-        remedy = "rename the file, add dataset=NAME to --config, or delete the folder"
+        remedy = f"rename the file, {advise_key('dataset', 'NAME')}, or delete the folder"
         raise InputError(f"{video}: {problem}: both videos have the same name ({remedy})")
 
 

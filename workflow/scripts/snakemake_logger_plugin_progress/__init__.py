@@ -102,8 +102,6 @@ class LogHandler(LogHandlerBase):
             mininterval=0 if sys.stderr.isatty() else _FILE_INTERVAL_S,
             miniters=0,
             dynamic_ncols=sys.stderr.isatty(),
-            # The second call of `make video` goes on in the same line.
-            leave="people" not in self.planned,
         )
         threading.Thread(target=self._keep_showing, daemon=True).start()
 

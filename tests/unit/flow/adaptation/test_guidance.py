@@ -40,7 +40,7 @@ def errors(scene, flows):
 
 
 def adapted(guide, estimator=DIS):
-    return [result.flow for result in guide.adapt(estimator)]
+    return [result.flow for result in guide(estimator)]
 
 
 def test_the_pose_finds_limbs_that_the_estimator_has_lost(scene):
@@ -54,7 +54,7 @@ def test_the_control_does_not_use_the_motion_of_the_pose(scene):
     """The pose of its first frame says where the person is, and the later ones change nothing."""
     initial = np.stack([search_flow(*pair) for pair in pairwise(scene.frames)])
     guides = [scene.make_guide(initial, pose) for pose in (None, make_pose(3, SHAPE, (-9, 4)))]
-    right, wrong = (next(guide.adapt(DIS, False)).flow for guide in guides)
+    right, wrong = (next(guide(DIS, False)).flow for guide in guides)
     np.testing.assert_allclose(right, wrong, atol=1e-4)
     assert (right != initial[0]).any()
     assert np.abs(adapted(guides[0])[0] - right).max() > 10
@@ -69,8 +69,8 @@ def test_a_wrong_pose_is_overruled_by_the_images():
 
 
 def test_the_flow_outside_the_crop_is_unchanged(scene, rng):
-    old = rng.normal(0, 1, scene.true_flows.shape).astype(np.float32)
-    for t, result in enumerate(scene.make_guide(old).adapt(DIS)):
+    old = rng.integers(-2, 3, scene.true_flows.shape).astype(np.float32)
+    for t, result in enumerate(scene.make_guide(old)(DIS)):
         # The crop reaches 0.3 m beyond the joints, which is 24 px.
         joints, grid = scene.pose.joints_2d[t], pixel_grid(SHAPE)
         far = ((grid < joints.min(0) - 26) | (grid > joints.max(0) + 26)).any(-1)
@@ -80,7 +80,7 @@ def test_the_flow_outside_the_crop_is_unchanged(scene, rng):
 
 
 def test_without_a_pose_the_flow_is_unchanged(scene, rng):
-    old = rng.normal(0, 1, scene.true_flows.shape).astype(np.float32)
+    old = rng.integers(-2, 3, scene.true_flows.shape).astype(np.float32)
     nobody = replace(scene, pose=make_empty_estimates(3)[0])
     np.testing.assert_array_equal(adapted(nobody.make_guide(old)), old)
     gap = adapted(scene.make_guide(old, replace(scene.pose, missing=(2,))))
@@ -158,12 +158,12 @@ def test_a_wrong_pose_does_little_harm(fault, wall_contrast, estimator):
 def test_the_threads_change_no_bit(scene, device):
     parallel, guide = DenseInverseSearch(threads=3), scene.make_guide()
     parallel.device = device
-    np.testing.assert_equal(list(guide.adapt(parallel)), list(guide.adapt(DIS)))
+    np.testing.assert_equal(list(guide(parallel)), list(guide(DIS)))
 
 
 def test_the_forward_backward_error_is_large_where_the_person_covers_the_background(scene):
     """There, the flow back is the person's: 22.8 px of the frames, although the crops zoom."""
-    result = next(scene.make_guide(scene.true_flows).adapt(DIS))
+    result = next(scene.make_guide(scene.true_flows)(DIS))
     regions = scene.masks[0], scene.masks[1] & ~scene.masks[0]
     person, covered = (mask.reshape(32, 8, 32, 8).all((1, 3)) for mask in regions)
     assert np.median(result.fb_error[person]) < 1

@@ -51,7 +51,7 @@ def test_inference(model, scene):
 
 def test_adaptation(model, scene):
     with Audit() as audit:
-        (result,) = scene.make_guide().adapt(TorchEstimator(RaftNetwork(model, 1)))
+        (result,) = scene.make_guide()(TorchEstimator(RaftNetwork(model, 1)))
     assert result.flow.shape == (*PAPER_SHAPE, 2) and not audit.mixed
     assert 100 < audit.peak_mb < estimate_inference_mb(*PAPER_SHAPE)
 

@@ -63,7 +63,7 @@ def test_the_network_starts_from_the_motion_of_the_pose(model):
         parameter.data.zero_()
     scene = make_scene(2, (256, 256), (6, -4))
     guide = scene.make_guide(scene.masks[:1, ..., None] * np.float32([-4, -4]))
-    (result,) = guide.adapt(TorchEstimator(RaftNetwork(model, 2)))
+    (result,) = guide(TorchEstimator(RaftNetwork(model, 2)))
     np.testing.assert_allclose(result.flow[108, 128], [6, -4], atol=0.1)
 
 

@@ -7,8 +7,7 @@ import pytest
 from puppet import filmed, squats
 from scipy.spatial.transform import Rotation
 
-from flowpose.errors import InputError
-from flowpose.pose.kinematics.scene import make_scene
+from flowpose.pose.kinematics.scene import place_people
 from flowpose.types.camera import CameraEstimate
 
 JOINTS, TIME = squats(2)
@@ -30,20 +29,24 @@ def test_people_keep_their_places_on_one_ground_while_the_camera_turns(speed):
     """The first has left when the third comes."""
     turns = Rotation.from_euler("yx", np.outer(TIME, [speed, speed / 3])).as_matrix()
     poses = {
-        "third": film(slice(80, None), [1, 0, 2], turns),
-        "first": film(slice(0, 60), [-1, 0, 0], turns),
-        "second": film(slice(30, 100), [1, 0, 0], turns),
+        3: film(slice(80, None), [1, 0, 2], turns),
+        1: film(slice(0, 60), [-1, 0, 0], turns),
+        2: film(slice(30, 100), [1, 0, 0], turns),
     }
-    scene = make_scene(poses)
-    third, first, second = (pose.joints_world[0, 0] for pose in scene.poses.values())
+    third, first, second = (
+        pose.joints_world[0, 0] for pose in place_people(poses, poses.keys()).values()
+    )
     distances = np.linalg.norm([first - second, second - third, first - third], axis=1)
     np.testing.assert_allclose(distances, [2, 2, np.sqrt(8)], atol=1e-4)
     np.testing.assert_allclose([first[1], second[1], third[1]], 0.07, atol=0.05)
-    np.testing.assert_allclose(scene.header.time, TIME)
 
 
-def test_frames_that_do_not_fit_together_are_refused():
-    turns = np.tile(np.eye(3), (len(TIME), 1, 1))
-    poses = {str(first): film(slice(first, None, 2), 0, turns) for first in (0, 1)}
-    with pytest.raises(InputError, match="use different frames"):
-        make_scene(poses)
+@pytest.mark.parametrize(("with_height", "sizes"), [((), [0.65, 1]), ((1,), [1, 1 / 0.65])])
+def test_the_common_ground_gives_the_size_of_a_child(with_height, sizes):
+    """The child looks like an adult who is farther away, and below the ground."""
+    ankles = JOINTS[0, [0, 5]].mean(0)
+    child = ankles + 0.65 * (JOINTS - ankles) + [-0.6, 0.025, 0]
+    poses = {1: filmed(child / 0.65, TIME), 2: filmed(JOINTS + [0.6, 0, 0], TIME)}
+    heights = np.array([p.joints_world[0, :, 1] for p in place_people(poses, with_height).values()])
+    np.testing.assert_allclose(heights[:, 0], 0.07, atol=0.05)
+    np.testing.assert_allclose(np.ptp(heights, axis=1) / np.ptp(JOINTS[0, :, 1]), sizes, rtol=0.1)

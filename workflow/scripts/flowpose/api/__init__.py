@@ -1,13 +1,13 @@
 """The public API: the stages of the workflow for one video, chained in memory.
 
 The keywords are the keys of a video and the parts of a method in a config (config/README.md). The
-pose needs little memory. But the frames and dense flows of a minute take about 2 GB: use the
-workflow for long videos. In the examples, `video` is the demo's clip, and `weights` is a checkpoint
-of the small RAFT.
+poses and `video_flow` need little memory. But the frames and flows of a `Clip` take about 2 GB
+a minute. In the examples, `video` is the demo's clip, and `weights` is a checkpoint of RAFT-small.
 """
 
 from flowpose.api.clip import Clip, estimate_pose
 from flowpose.api.evaluation import evaluate
+from flowpose.api.everybody import Person, video_poses
 from flowpose.api.flows import OpticalFlow
 from flowpose.api.guided import adapt_flow, estimate_flow, filter_pose, refine_pose
 from flowpose.api.paper import (
@@ -18,12 +18,16 @@ from flowpose.api.paper import (
     refine_pose_paper,
 )
 from flowpose.api.video import Result, VideoResult, process_video
+from flowpose.api.whole_flow import FlowPair, VideoFlow, video_flow
 
 __all__ = [
     "Clip",
     "Cycles",
+    "FlowPair",
     "OpticalFlow",
+    "Person",
     "Result",
+    "VideoFlow",
     "VideoResult",
     "adapt_flow",
     "bootstrap",
@@ -36,4 +40,6 @@ __all__ = [
     "process_video",
     "refine_pose",
     "refine_pose_paper",
+    "video_flow",
+    "video_poses",
 ]

@@ -1,16 +1,18 @@
 """Checking the arrays and tensors that users give. Their content gets the checks of files."""
 
 from collections.abc import Sequence
+from pathlib import Path
 
 import numpy as np
 from numpy.typing import ArrayLike
 
 from flowpose._utils.tensors import to_numpy
+from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.geometry.skeletons import Skeleton, find_skeleton
 from flowpose.readers.npz import as_float_array
 from flowpose.types.estimates import Detections, make_detections
-from flowpose.video.image_array import ImageArray
+from flowpose.video.image_array import ImageArray, VideoInput
 
 # The name of a known skeleton, or the names of the joints.
 SkeletonLike = str | Sequence[str]
@@ -35,12 +37,21 @@ def parse_skeleton(skeleton: SkeletonLike, name: str) -> Skeleton:
     return find_skeleton([str(joint) for joint in names], name)
 
 
+def parse_source(video: File | ArrayLike, fps: float | None) -> VideoInput:
+    """Take the path of a video or a folder as it is, and anything else as `parse_frames` does."""
+    return video if isinstance(video, str | Path) else parse_frames(video, fps)
+
+
 def parse_frames(frames: ArrayLike, fps: float | None) -> ImageArray:
     """Take RGB images with the shape (T, H, W, 3) as a video with this rate, Hz.
 
     Raises:
         InputError: They have another shape or dtype, or the rate is missing.
     """
+    if isinstance(frames, list | tuple):
+        shapes = sorted({tuple(np.shape(image)) for image in frames})
+        problem = f"expected items of one shape, found {' and '.join(map(str, shapes[:2]))}"
+        check(len(shapes) < 2, "frames", problem, "scale them to one size")
     images = to_numpy(frames, "frames")
     is_rgb = images.ndim == 4 and images.shape[-1] == 3 and images.size > 0
     problem = f"expected uint8 of shape (T, H, W, 3), found {images.dtype} of shape {images.shape}"

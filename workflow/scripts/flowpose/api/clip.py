@@ -2,10 +2,9 @@
 
 import logging
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from functools import cache, partial
-from pathlib import Path
 from typing import Literal, get_args
 
 import numpy as np
@@ -18,6 +17,7 @@ from flowpose.api.arrays import (
     parse_frames,
     parse_keypoints,
     parse_skeleton,
+    parse_source,
     to_floats,
 )
 from flowpose.api.networks import check_device, count_threads, locate_file
@@ -39,7 +39,7 @@ from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.types.estimates import Joints, make_joints
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.model_output import ModelOutput
-from flowpose.types.people import Tracks
+from flowpose.types.people import People, Tracks
 from flowpose.types.pose import Pose
 from flowpose.video.frame_extraction import FrameExtraction
 from flowpose.video.image_array import VideoInput
@@ -243,7 +243,7 @@ def estimate_pose(
         intrinsics=intrinsics,
         detector=detector,
     )
-    source = video if isinstance(video, str | Path) else parse_frames(video, settings.fps)
+    source = parse_source(video, settings.fps)
     part = parse_part("estimator", estimator, EstimateSettings)
     return _make_clip(source, Sources(), part, settings, device)
 
@@ -256,23 +256,22 @@ def _make_clip(
     device: Device,
 ) -> Clip:
     """Make the initial estimate from arrays, or else with an estimator, or else with MediaPipe."""
-
-    @cache
-    def find_tracks() -> Tracks:
-        networks = MediaPipe(locate_file(DETECTOR), locate_file(LANDMARKS), count_threads())
-        people = find_people(
-            video, networks, settings, device=device, progress=make_progress_bar("find_people")
-        )
-        return Tracks(people, str(video))
-
     check_device(device)
-    given = _collect_estimates(video, estimator, settings, find_tracks, device)
+    get_tracks = cache(partial(find_tracks, video, settings, device))
+    run = partial(run_models, video, estimator, settings, device)
+    given = read_files(estimator) | run(None)
+    if estimator.has_boxes:
+        given |= run(select_track(get_tracks(), settings.person))
     pose, keypoints = arrays.pose or given.pose, arrays.keypoints or given.keypoints
     # The format `none` gives no pose, but MediaPipe's must not take its place.
     needs_pose = not (pose or estimator.pose)
-    tracks = find_tracks() if needs_pose or not keypoints else None
+    tracks = get_tracks() if needs_pose or not keypoints else None
     sources = Sources(tracks if needs_pose else pose, keypoints or tracks)
-    if estimator.has_single_pose and tracks and len(tracks.people.performers) > 1:
+    if (
+        estimator.has_single_pose
+        and tracks
+        and tracks.people.count > 1 + len(tracks.people.spectators)
+    ):
         _log.warning(
             "%s shows several people, so the pose may be of somebody else (set boxes: true)",
             video,
@@ -308,19 +307,36 @@ def _make_clip(
     )
 
 
-def _collect_estimates(
+def find_tracks(
+    video: VideoInput, settings: VideoSettings, device: Device, *, allow_nobody: bool = False
+) -> Tracks:
+    """Run the stage `find_people`. The first call downloads MediaPipe's networks."""
+    networks = MediaPipe(locate_file(DETECTOR), locate_file(LANDMARKS), count_threads())
+    bar = make_progress_bar("find_people")
+    people = find_people(
+        video, networks, settings, allow_nobody=allow_nobody, device=device, progress=bar
+    )
+    return Tracks(people, str(video))
+
+
+def read_files(estimator: EstimateSettings) -> Sources:
+    """Read those of an estimator's sources that are files."""
+    return read_sources(
+        None if "pose" in estimator.models else estimator.pose,
+        None if "keypoints" in estimator.models else estimator.keypoints,
+    )
+
+
+def run_models(
     video: VideoInput,
     estimator: EstimateSettings,
     settings: VideoSettings,
-    find_tracks: Callable[[], Tracks],
     device: Device,
+    track: People | None,
 ) -> Sources:
-    """Read an estimator's files, and run its models. One that gives both outputs runs once."""
-    models, outputs = estimator.models, dict[str, ModelOutput]()
-    files = read_sources(
-        None if "pose" in models else estimator.pose,
-        None if "keypoints" in models else estimator.keypoints,
-    )
+    """Run the models that get the boxes of a track, or with None the others. Each runs once."""
+    models = {kind: keys for kind, keys in estimator.models.items() if keys.boxes == bool(track)}
+    outputs: dict[str, ModelOutput] = {}
     for kind, keys in models.items():
         if kind not in outputs:
             outputs |= run_pose_model(
@@ -328,15 +344,15 @@ def _collect_estimates(
                 keys.model,
                 {name: other.skeleton for name, other in models.items() if other.call == keys.call},
                 weights=keys.weights,
-                track=select_track(find_tracks(), settings.person) if keys.boxes else None,
+                track=track,
                 fps=settings.fps,
                 frames=settings.frames if keys.only_used_frames else None,
                 device=device if keys.gpu else "cpu",
                 progress=make_progress_bar("run_pose_model"),
             )
     return Sources(
-        outputs["pose"].as_joints(models["pose"].axes) if "pose" in models else files.pose,
-        outputs["keypoints"].as_detections() if "keypoints" in models else files.keypoints,
+        outputs["pose"].as_joints(models["pose"].axes) if "pose" in models else None,
+        outputs["keypoints"].as_detections() if "keypoints" in models else None,
     )
 
 

@@ -26,10 +26,12 @@ class OpticalFlow:
         array: The flows in px of the clip's frames, shape (T-1, H, W, 2).
         fb_error: Their forward-backward error in px, on a coarser grid. The pose follows a flow
             less where it is large. It is None for an exact, finetuned or given flow.
+        is_dis: Whether this is plain dense inverse search, which `adapt_flow` improves everywhere.
     """
 
     array: Float[np.ndarray, "pairs H W 2"]
     fb_error: Float[np.ndarray, "pairs rows columns"] | None = None
+    is_dis: bool = False
 
     @classmethod
     def from_pairs(cls, pairs: Iterable[FlowResult]) -> Self:

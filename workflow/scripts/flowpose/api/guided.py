@@ -1,5 +1,7 @@
 """The steps of the guided method (docs/method.md), and the filter that it is compared with."""
 
+from dataclasses import replace
+
 from numpy.typing import ArrayLike
 
 from flowpose.api.clip import Clip
@@ -49,6 +51,11 @@ def estimate_flow(
         >>> flows.shape == (len(clip.frames) - 1, *clip.frames[0].shape[:2], 2)
         True
     """
+    problem, remedy = (
+        f"expected a Clip, found {type(clip).__name__}",
+        "for a video or its frames, call video_flow",
+    )
+    check(isinstance(clip, Clip), "clip", problem, remedy)
     return run_flow(clip, parse_flow("flow", flow, network), network, device)
 
 
@@ -71,7 +78,8 @@ def run_flow(
         with load_network(flow, network, device, clip.frames) as loaded:
             return OpticalFlow.from_pairs(map(FlowResult, loaded.estimate_exactly(clip.frames)))
     with load_estimator(flow, network, device, kept_frames) as estimator:
-        return OpticalFlow.from_pairs(estimate_flow_stage(clip.frames, estimator))
+        flows = OpticalFlow.from_pairs(estimate_flow_stage(clip.frames, estimator))
+    return replace(flows, is_dis=not flow.is_network)
 
 
 def refine_pose(
@@ -142,7 +150,7 @@ def adapt_flow(
         True
     """
     flow = parse_crop_flow(crop_flow, network)
-    pairs = parse_flows(clip, flows).to_pairs()
+    given = parse_flows(clip, flows)
     clip.check_owns(pose)
     extraction = extract_crops(
         clip.video, clip.pose, clip.header, area_px=flow.crop_area_px, fps=clip.settings.fps
@@ -150,7 +158,14 @@ def adapt_flow(
     crops = [crop.copy() for crop in extraction]
     with load_estimator(flow, network, device) as estimator:
         adapted = adapt_flow_stage(
-            pairs, pose, clip.header, crops, extraction.header, estimator, flow.use_pose_motion
+            given.to_pairs(),
+            pose,
+            clip.header,
+            crops,
+            extraction.header,
+            estimator,
+            flow.use_pose_motion,
+            frames=clip.frames if given.is_dis else None,
         )
         return OpticalFlow.from_pairs(adapted)
 

@@ -27,33 +27,15 @@ from flowpose.types.pose import Pose
 LazyFlows = Callable[[], OpticalFlow]
 
 
-@dataclass(frozen=True)
-class Result:
-    """A pose of a clip, with its joint angles and its exports.
+class Motion:
+    """The joint angles and the exports of one person."""
 
-    Attributes:
-        clip: The frames and the initial estimate; see `estimate_pose`.
-        pose: The result of `refine_pose`. `pose.joints_camera` has the shape (T, 14, 3), in m.
-
-    Examples:
-        >>> angles = flowpose.Result(clip, pose).angles
-        >>> bool(0 < angles["left shoulder elevation"].mean() < 90)
-        True
-    """
-
-    clip: Clip
-    pose: Pose
-
-    @cached_property
-    def comparison(self) -> PoseComparison:
-        """The initial estimate and this pose, in px of the video and with feet."""
-        poses = to_single_precision(self.clip.pose), to_single_precision(self.pose)
-        return compare_poses(*poses, self.clip.header, self.clip.track)
+    comparison: PoseComparison
 
     @property
     def time(self) -> Times:
         """The time of each frame, s after the first one of the video."""
-        return self.clip.header.time
+        return self.comparison.header.time
 
     @property
     def angles(self) -> pd.DataFrame:
@@ -77,6 +59,30 @@ class Result:
             InputError: The suffix is unknown, or its format needs joints that are missing.
         """
         export_pose(Path(path), self.comparison)
+
+
+@dataclass(frozen=True)
+class Result(Motion):
+    """A pose of a clip, with its joint angles and its exports.
+
+    Attributes:
+        clip: The frames and the initial estimate; see `estimate_pose`.
+        pose: The result of `refine_pose`. `pose.joints_camera` has the shape (T, 14, 3), in m.
+
+    Examples:
+        >>> angles = flowpose.Result(clip, pose).angles
+        >>> bool(0 < angles["left shoulder elevation"].mean() < 90)
+        True
+    """
+
+    clip: Clip
+    pose: Pose
+
+    @cached_property
+    def comparison(self) -> PoseComparison:  # type: ignore[override]
+        """The initial estimate and this pose, in px of the video and with feet."""
+        poses = to_single_precision(self.clip.pose), to_single_precision(self.pose)
+        return compare_poses(*poses, self.clip.header, self.clip.track)
 
 
 @dataclass(frozen=True)
@@ -109,8 +115,9 @@ def process_video(
     cycles: int = 1,
     device: Device = "auto",
 ) -> VideoResult:
-    """Run the guided method on a video, as `snakemake --config video=...` does.
+    """Run the guided method on one person, as `snakemake --config video=...` does.
 
+    `video_poses` gives everybody's pose, and `video_flow` the flow of the whole image.
     `estimate_pose` explains the keywords from `height` to `estimator`.
 
     Args:

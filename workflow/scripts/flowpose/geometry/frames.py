@@ -4,14 +4,13 @@ Pixel centres are at integer coordinates, both in the video and in the frames.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
-from jaxtyping import Bool, Float, Int
+from jaxtyping import Bool, Float, Int, Shaped
 
 from flowpose.arrays import Box, Frame, Pixels, RgbImage, Size, Times, VideoTimes
-from flowpose.errors import check
 
 
 @dataclass(frozen=True)
@@ -182,6 +181,12 @@ class FramesHeader:
         first, second, last = self.index[[0, 1, -1]].tolist()
         return range(first, last + 1, second - first)
 
+    def scale_to(self, max_side: int | None) -> "FramesHeader":
+        """Describe the same frames as whole images, scaled down to a longer side in px if given."""
+        return replace(
+            self, crop=CropTransform.from_video_size(self.video.size, None, None, max_side)
+        )
+
     @classmethod
     def for_all_frames(cls, video: VideoInfo, times: VideoTimes) -> "FramesHeader":
         """Create the header of a whole video, uncropped and unscaled, from its times in s (F,)."""
@@ -189,17 +194,9 @@ class FramesHeader:
 
 
 def join_headers(headers: Sequence[FramesHeader]) -> FramesHeader:
-    """Make the header that spans several sequences of one video. It has no crop.
-
-    Raises:
-        InputError: Their frames are not parts of one evenly spaced range.
-    """
+    """Make the header that spans several people of one video, whose frames are on one grid."""
     known, rows = np.unique(np.concatenate([item.index for item in headers]), return_index=True)
-    steps = {item.frame_range.step for item in headers}
-    index = np.arange(known[0], known[-1] + 1, min(steps))
-    problem = "the sequences of a scene use different frames"
-    remedy = "give them the same step, and first frames that are a whole number of steps apart"
-    check(len(steps) == 1 and np.isin(known, index).all(), "frames", problem, remedy)
+    index = np.arange(known[0], known[-1] + 1, headers[0].frame_range.step)
     time = np.interp(index, known, np.concatenate([item.time for item in headers])[rows])
     return FramesHeader(
         index, time, headers[0].video, CropTransform((0, 0, *headers[0].video.size))
@@ -222,7 +219,9 @@ def is_in_image(points: Pixels, size: Size) -> Bool[np.ndarray, "*n"]:
     return np.asarray(((points >= -0.5) & (points <= np.array(size) - 0.5)).all(-1))
 
 
-def warp_affine(image: RgbImage, to_image: Float[np.ndarray, "2 3"], size: Size) -> Frame:
+def warp_affine(
+    image: Shaped[np.ndarray, "h w *c"], to_image: Float[np.ndarray, "2 3"], size: Size
+) -> Shaped[np.ndarray, "H W *c"]:
     """Resample an image bilinearly by an affine transform. Its border is replicated.
 
     Args:

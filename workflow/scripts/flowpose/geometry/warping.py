@@ -9,11 +9,14 @@ from jaxtyping import Float, Shaped
 from flowpose.arrays import Flow, Frame
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 
+# The motion of the camera is fitted to a grid with this many rows and columns.
+_CAMERA_GRID = 20
+
 ErrorMap = Float[np.ndarray, "H W"]
 
 
-# The adaptation of one pair needs about eight shapes.
-@lru_cache(maxsize=12)
+# The adaptation of one pair needs about eight shapes, and three more for each further person.
+@lru_cache(maxsize=24)
 def pixel_grid(shape: tuple[int, int]) -> Float[np.ndarray, "H W 2"]:
     """Return x and y in px of every pixel, for a height and a width. The array is read-only."""
     rows, columns = np.indices(shape, np.float32)
@@ -54,6 +57,17 @@ def forward_backward_error(forward: Flow, backward: Flow) -> ErrorMap:
     x, y = cv2.split(forward + warp(backward, forward))
     # cv2.magnitude would round differently from run to run, depending on the memory's alignment.
     return np.sqrt(x * x + y * y)
+
+
+def estimate_camera_flow(flow: Flow) -> Flow:
+    """Fit an affine motion to a flow in px. The middle is left out, as it shows the person."""
+    grid = pixel_grid(flow.shape[:2])
+    rows, columns = (np.linspace(0, side - 1, _CAMERA_GRID).astype(int) for side in flow.shape[:2])
+    is_outer = np.ones((_CAMERA_GRID, _CAMERA_GRID), bool)
+    is_outer[_CAMERA_GRID // 5 : -_CAMERA_GRID // 5, _CAMERA_GRID // 5 : -_CAMERA_GRID // 5] = False
+    starts, motion = (values[np.ix_(rows, columns)][is_outer] for values in (grid, flow))
+    matrix, _ = cv2.estimateAffine2D(starts, starts + motion, method=cv2.LMEDS)
+    return np.zeros_like(grid) if matrix is None else cv2.transform(grid, matrix - np.eye(2, 3))
 
 
 def apply_homography(

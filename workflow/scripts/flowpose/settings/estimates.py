@@ -179,10 +179,15 @@ class EstimateSettings(Model):
         """Whether flowpose's own tracks or the keypoints may have people to choose from."""
         if not self.pose or not self.keypoints or self.pose.get("format") == "people":
             return True
-        if any(model.boxes for model in self.models.values()):
+        if self.has_boxes:
             return True
         of_one_person = ("dcpose", "mediapipe", "npz", "people_3dpw", "videopose3d")
         return self.keypoints.get("format") not in of_one_person
+
+    @property
+    def has_boxes(self) -> bool:
+        """Whether one of its models gets the boxes of flowpose's tracker."""
+        return any(model.boxes for model in self.models.values())
 
     @property
     def has_single_pose(self) -> bool:

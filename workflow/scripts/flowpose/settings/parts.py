@@ -26,6 +26,10 @@ REFINEMENTS: dict[str, dict[str, dict[str, Any]]] = {
 
 # The defaults for a user's own video. Fast motion needs a high rate.
 OWN_VIDEO = {"crop": "person", "frames": {"first": 0, "rate": 30, "max_side": 320}}
+# The poses of this many people are refined, unless the user says otherwise.
+MAX_PEOPLE = 5
+# The flow of a larger video is computed at this longer side.
+WORKING_SIDE_PX = 1024
 # This method is fast, and needs no PyTorch.
 OWN_VIDEO_METHOD = {"algorithm": "guided", "flow": "dis", "refinement": "guided-sparse"}
 # The default parts of the paper's method, in the workflow and in Python.

@@ -4,6 +4,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from flowpose._utils.messages import collect_warnings
 from flowpose._utils.rounding import round_joints
 from flowpose.arrays import Progress
 from flowpose.settings import VideoSettings
@@ -46,7 +47,7 @@ def find_people(
     # A detector may change the working directory.
     if settings.detector != "mediapipe" and isinstance(video, str | Path):
         video = Path(video).absolute()
-    with open_detector(settings.detector, device) as detector:
+    with open_detector(settings.detector, device) as detector, collect_warnings() as warnings:
         search = partial(
             track_people,
             video,
@@ -68,6 +69,7 @@ def find_people(
     # A small confidence must not be rounded to 0, which means that there is no joint.
     return replace(
         people,
+        warnings=tuple(dict.fromkeys(warnings)),
         joints_2d=round_joints(people.joints_2d, "px"),
         joints_3d=round_joints(people.joints_3d, "m"),
     )

@@ -12,7 +12,7 @@ from flowpose._utils.user_models import name_model, open_model
 from flowpose.arrays import Progress
 from flowpose.errors import check
 from flowpose.geometry.skeletons import find_skeleton
-from flowpose.pose.models.inputs import VideoFrames, compute_boxes
+from flowpose.pose.models.inputs import compute_boxes
 from flowpose.pose.models.results import parse_result
 from flowpose.settings import FrameSettings
 from flowpose.types.model_output import ModelOutput, join_results
@@ -20,6 +20,7 @@ from flowpose.types.people import People
 from flowpose.video.decoding import probe_video
 from flowpose.video.frame_selection import select_indices
 from flowpose.video.image_array import VideoInput
+from flowpose.video.source import VideoFrames
 
 # Marks the end of the results. None is a result.
 _END = object()
@@ -36,6 +37,7 @@ def run_pose_model(
     track: People | None = None,
     frames: FrameSettings | None = None,
     fps: float | None = None,
+    allow_nobody: bool = False,
     device: str = "cpu",
     progress: Progress = iter,
 ) -> dict[str, ModelOutput]:
@@ -48,6 +50,7 @@ def run_pose_model(
         track: The person whose boxes the model gets. With None, it gets only the frames.
         frames: Which frames it gets. None is all.
         fps: The frame rate of a folder of images, Hz.
+        allow_nobody: Whether it is no error if the model finds nobody.
         device: "cpu", "cuda" or "auto".
 
     Returns:
@@ -75,7 +78,11 @@ def run_pose_model(
     outputs = join_results(name, joints, results)
     for kind, output in outputs.items():
         array = output.values
-        check(np.isfinite(array).any(), name, f"no {kind} in any of the {len(numbers)} frames")
+        check(
+            allow_nobody or np.isfinite(array).any(),
+            name,
+            f"no {kind} in any of the {len(numbers)} frames",
+        )
         found = np.nan_to_num(array[np.isfinite(array).any((1, 2))])
         if len(found) > 1 and (found == found[0]).all():
             message = "%s: it gives the same %s in all frames (does it look at the images?)"

@@ -10,7 +10,9 @@ from flowpose._utils.rounding import choose_flow_unit
 from flowpose._utils.streams import LazyStream, Stream, prefetch_map
 from flowpose.arrays import FbErrorMap, File, Flow
 from flowpose.errors import check
+from flowpose.geometry.frames import FramesHeader
 from flowpose.storage import hdf5
+from flowpose.storage.frames_file import add_header
 from flowpose.storage.provenance import Provenance
 from flowpose.types.flow import FlowResult
 
@@ -79,6 +81,7 @@ def write_flows(
     lossless: bool = False,
     precision: str = "",
     device: str = "cpu",
+    header: FramesHeader | None = None,
 ) -> None:
     """Write flow_k.h5, one pair of frames at a time.
 
@@ -86,6 +89,7 @@ def write_flows(
         flows: The flows, shape (H, W, 2), px; alone or with their forward-backward errors.
         lossless: Store float32 instead of multiples of 1/128 px (coarser above 255 px).
         precision: See `FlowReader`.
+        header: The frames, if no other file describes them.
 
     Raises:
         InputError: A flow is not finite.
@@ -109,3 +113,5 @@ def write_flows(
         hdf5.add(h5, "flow_unit", units, axes="pair", unit="px")
         hdf5.write_text_attribute(h5, "precision", precision)
         hdf5.write_text_attribute(h5, "device", device)
+        if header:
+            add_header(h5, header)

@@ -18,6 +18,7 @@ from flowpose.geometry.frames import (
 from flowpose.storage.hdf5 import (
     add,
     open_file,
+    open_group,
     read,
     read_bytes_stream,
     read_stream,
@@ -26,7 +27,7 @@ from flowpose.storage.hdf5 import (
 )
 
 
-def add_header(h5: h5py.File, header: FramesHeader) -> None:
+def add_header(h5: h5py.Group, header: FramesHeader) -> None:
     """Store a header for `read_header`.
 
     Other files than frames.h5 also get one, because the pose of an own video needs no frames.
@@ -54,13 +55,13 @@ def add_header(h5: h5py.File, header: FramesHeader) -> None:
         h5.attrs["scale"] = header.crop.scale
 
 
-def read_header(path: File) -> FramesHeader:
+def read_header(path: File, group: str = "/") -> FramesHeader:
     """Read the header of frames.h5, or its copy in another file such as pose_0.h5.
 
     Raises:
         InputError: The file is missing or damaged.
     """
-    with open_file(path) as h5:
+    with open_group(path, group) as h5:
         return FramesHeader(
             index=read(h5, "index"),
             time=read(h5, "time"),
@@ -92,7 +93,7 @@ def decode_jpeg(jpeg: bytes) -> Frame:
     return np.asarray(Image.open(io.BytesIO(jpeg)))
 
 
-def _read_video_info(h5: h5py.File) -> VideoInfo:
+def _read_video_info(h5: h5py.Group) -> VideoInfo:
     """Return the video's properties from a header."""
     filenames = read(h5, "filenames") if "filenames" in h5 else ()
     has_focal_length = "focal_length" in h5.attrs
@@ -109,7 +110,7 @@ def _read_video_info(h5: h5py.File) -> VideoInfo:
     )
 
 
-def _read_crop(h5: h5py.File) -> CropTransform | TrackingCrop:
+def _read_crop(h5: h5py.Group) -> CropTransform | TrackingCrop:
     """Return the crop of a header: a tracking crop is a dataset, a fixed crop an attribute."""
     if "crop_px" in h5:
         return TrackingCrop(read(h5, "crop_px"), tuple(h5.attrs["size_px"].tolist()))

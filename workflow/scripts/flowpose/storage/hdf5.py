@@ -74,6 +74,14 @@ def open_file(path: File) -> Iterator[h5py.File]:
         yield h5
 
 
+@contextmanager
+def open_group(path: File, group: str) -> Iterator[h5py.Group]:
+    """Open a group of a result file, such as "/"; see `open_file`."""
+    with open_file(path) as h5:
+        check(group in h5, path, f"it has no {group}")
+        yield h5[group]
+
+
 def add(
     h5: h5py.Group, name: str, values: Any, axes: str, unit: str = "", joints: Sequence[str] = ()
 ) -> None:

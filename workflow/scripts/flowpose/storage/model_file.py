@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from flowpose.arrays import File
+from flowpose.arrays import File, Person
 from flowpose.errors import check
 from flowpose.geometry.skeletons import Skeleton
 from flowpose.storage import hdf5
@@ -16,26 +16,32 @@ _COLUMNS = {"pose": ("xyz", "m"), "keypoints": ("x_y_confidence", "px, px, 1")}
 def write_model_outputs(
     path: File, outputs: Mapping[str, ModelOutput], provenance: Provenance
 ) -> None:
-    """Write a dataset for the "pose", for the "keypoints", or for both."""
+    """Write a dataset for the "pose", for the "keypoints", or for both.
+
+    If the model has run for several people, each name begins with a number, as in "2/pose".
+    """
     with hdf5.create(path, provenance) as h5:
         for kind, output in outputs.items():
-            axis, unit = _COLUMNS[kind]
+            axis, unit = _COLUMNS[kind.rpartition("/")[2]]
             hdf5.add(h5, kind, output.values, f"row joint {axis}", unit, output.skeleton.joints)
             hdf5.write_text_attribute(h5[kind], "model", output.model)
             if output.centres is not None:
-                hdf5.add(h5, "centres", output.centres, "row xy", "px")
-        hdf5.add(h5, "frame", output.frames, "row")
+                hdf5.add(h5, f"{kind}_centres", output.centres, "row xy", "px")
+            hdf5.add(h5, f"{kind}_frame", output.frames, "row")
 
 
-def read_model_output(path: File, kind: str) -> ModelOutput:
-    """Read the "pose" or the "keypoints".
+def read_model_output(path: File, kind: str, person: Person | None = None) -> ModelOutput:
+    """Read the "pose" or the "keypoints", of one person if the file has several.
 
     Raises:
         InputError: The file is missing or damaged, or does not have them.
     """
+    kind = f"{person}/{kind}" if person else kind
     with hdf5.open_file(path) as h5:
         check(kind in h5, path, f"it has no {kind} of a model")
         skeleton = Skeleton.with_midpoints(hdf5.read_joint_names(h5, kind))
         model = hdf5.read_text_attribute(h5[kind], "model")
-        centres = hdf5.read(h5, "centres") if "centres" in h5 else None
-        return ModelOutput(model, skeleton, hdf5.read(h5, "frame"), hdf5.read(h5, kind), centres)
+        centres = hdf5.read(h5, f"{kind}_centres") if f"{kind}_centres" in h5 else None
+        return ModelOutput(
+            model, skeleton, hdf5.read(h5, f"{kind}_frame"), hdf5.read(h5, kind), centres
+        )

@@ -1,5 +1,7 @@
 """Reading and writing people.h5: everybody in a video, and the flow that their poses need."""
 
+import json
+
 import numpy as np
 
 from flowpose.arrays import File
@@ -29,6 +31,7 @@ def write_people(path: File, people: People, provenance: Provenance) -> None:
         h5.attrs["ending_at_crossing"] = np.array(people.ending_at_crossing, int)
         hdf5.write_text_attribute(h5, "estimator", people.estimator)
         h5.attrs["spectators"] = np.array(people.spectators, int)
+        h5.attrs["warnings"] = json.dumps(people.warnings)
         h5.attrs["doubts"] = people.doubts
 
 
@@ -50,6 +53,7 @@ def read_people(path: File) -> People:
             ending_at_crossing=tuple(map(int, h5.attrs.get("ending_at_crossing", ()))),
             doubts=h5.attrs.get("doubts", ""),
             spectators=tuple(map(int, h5.attrs.get("spectators", ()))),
+            warnings=tuple(json.loads(h5.attrs.get("warnings", "[]"))),
             thumbnails={},
             skeleton=Skeleton.with_midpoints(hdf5.read_joint_names(h5, "joints_2d")),
             estimator=read_text_attribute(h5, "estimator"),

@@ -1,5 +1,6 @@
-"""Reading and writing pose_k.h5 and keypoints.h5. docs/results.md lists their datasets."""
+"""Reading and writing pose_k.h5, keypoints.h5 and poses.h5; see docs/results.md."""
 
+import json
 from dataclasses import asdict
 
 import h5py
@@ -16,6 +17,7 @@ from flowpose.storage.hdf5 import (
     add_joints,
     create,
     open_file,
+    open_group,
     read,
     read_fields,
 )
@@ -31,6 +33,7 @@ from flowpose.types.pose import (
     RefinedPose,
     Repairs,
 )
+from flowpose.types.video_poses import PersonPose, VideoPoses
 
 
 def write_pose(
@@ -49,7 +52,7 @@ def write_pose(
             h5.attrs.update(asdict(track))
 
 
-def _add_pose(h5: h5py.File, refined: RefinedPose) -> None:
+def _add_pose(h5: h5py.Group, refined: RefinedPose) -> None:
     """Store a pose in a file, so that `read_pose` can read it."""
     pose = refined.pose
     for name in ("joints_3d", "joints_2d", "fused_2d", "feet", "confidence"):
@@ -74,13 +77,13 @@ def _add_pose(h5: h5py.File, refined: RefinedPose) -> None:
         _add_repairs(h5, pose.repairs)
 
 
-def read_pose(path: File) -> Pose:
+def read_pose(path: File, group: str = "/") -> Pose:
     """Read the pose of pose_k.h5, with 3D joints in m and 2D joints in px of the frames.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.
     """
-    with open_file(path) as h5:
+    with open_group(path, group) as h5:
         return read_fields(
             h5,
             Pose,
@@ -168,13 +171,13 @@ def read_initial_estimate(pose_path: File, keypoints_path: File) -> InitialEstim
     )
 
 
-def read_track(path: File) -> TrackInfo:
+def read_track(path: File, group: str = "/") -> TrackInfo:
     """Read from pose_0.h5 who the person is.
 
     Raises:
         InputError: The file is missing or damaged.
     """
-    with open_file(path) as h5:
+    with open_group(path, group) as h5:
         if "person" not in h5.attrs:
             return TrackInfo()
         person, n_other_people = (int(h5.attrs[name]) for name in ("person", "n_other_people"))
@@ -183,11 +186,43 @@ def read_track(path: File) -> TrackInfo:
         )
 
 
+def write_video_poses(path: File, poses: VideoPoses, provenance: Provenance) -> None:
+    """Write poses.h5. The group `people/1` has the header of person 1, and their two poses."""
+    with create(path, provenance) as h5:
+        add_header(h5, poses.header)
+        h5.attrs["warnings"] = json.dumps(poses.warnings)
+        for number, person in poses.people.items():
+            add_header(group := h5.create_group(f"people/{number}"), person.header)
+            group.attrs.update(asdict(person.track), has_height=person.has_height)
+            _add_pose(group.create_group("initial"), RefinedPose(person.initial))
+            _add_pose(group.create_group("refined"), RefinedPose(person.refined))
+
+
+def read_video_poses(path: File) -> VideoPoses:
+    """Read poses.h5.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
+    with open_file(path) as h5:
+        people = {}
+        for number in sorted(map(int, h5.get("people", ()))):
+            group = f"people/{number}"
+            people[number] = PersonPose(
+                read_header(path, group),
+                read_track(path, group),
+                read_pose(path, f"{group}/initial"),
+                read_pose(path, f"{group}/refined"),
+                bool(h5[group].attrs["has_height"]),
+            )
+        return VideoPoses(read_header(path), people, tuple(json.loads(h5.attrs["warnings"])))
+
+
 def _list_frames(mask: FrameMask) -> tuple[int, ...]:
     return tuple(np.flatnonzero(mask).tolist())
 
 
-def _add_repairs(h5: h5py.File, repairs: Repairs) -> None:
+def _add_repairs(h5: h5py.Group, repairs: Repairs) -> None:
     """Store the left/right swaps and the outliers."""
     swap_axes = f"frame {'_'.join(LIMB_GROUPS)}"
     add(h5, "repaired", repairs.repaired, axes="frame")
@@ -198,13 +233,13 @@ def _add_repairs(h5: h5py.File, repairs: Repairs) -> None:
         add(h5, "depth_mirrored", repairs.depth_mirrored, axes="frame")
 
 
-def _add_traits(h5: h5py.File, traits: EstimateTraits, n_frames: int) -> None:
+def _add_traits(h5: h5py.Group, traits: EstimateTraits, n_frames: int) -> None:
     h5.attrs.update(in_crop_camera=traits.in_crop_camera, needs_lifting=traits.needs_lifting)
     if traits.bad_frames:
         add(h5, "bad", np.isin(range(n_frames), traits.bad_frames), axes="frame")
 
 
-def _read_traits(h5: h5py.File) -> EstimateTraits:
+def _read_traits(h5: h5py.Group) -> EstimateTraits:
     return EstimateTraits(
         in_crop_camera=bool(h5.attrs["in_crop_camera"]),
         needs_lifting=bool(h5.attrs["needs_lifting"]),
@@ -212,7 +247,7 @@ def _read_traits(h5: h5py.File) -> EstimateTraits:
     )
 
 
-def _add_paper_variables(h5: h5py.File, variables: PaperVariables) -> None:
+def _add_paper_variables(h5: h5py.Group, variables: PaperVariables) -> None:
     if variables.keypoints is not None:
         axes, joints = "frame joint x_y_score", METRO_AND_NOSE.joints
         add(h5, "keypoints_with_confidence", variables.keypoints, axes=axes, joints=joints)
@@ -223,7 +258,7 @@ def _add_paper_variables(h5: h5py.File, variables: PaperVariables) -> None:
         h5["crop"].attrs["size_px"] = camera.crop.size
 
 
-def _read_paper_variables(h5: h5py.File) -> PaperVariables:
+def _read_paper_variables(h5: h5py.Group) -> PaperVariables:
     camera, name = None, "keypoints_with_confidence"
     if "camera" in h5:
         crops, size = read(h5, "crop"), int(h5["crop"].attrs["size_px"])

@@ -12,6 +12,7 @@ import numpy as np
 
 from flowpose.flow.sparse.lucas_kanade import build_pyramid
 from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
+from flowpose.tracking.identity import Identity
 from flowpose.tracking.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.tracking.observation import Observation, is_on_body
@@ -57,7 +58,9 @@ class BackwardTracker:
         tracks, searched_s = dict(tracks), float(np.ptp(self.header.time[self.used]))
         tracklets = [track.to_tracklet(i, self.header, self.used) for i, track in tracks.items()]
         tracklets.sort(key=lambda tracklet: -tracklet.prominence.sum())
-        performers = [t for t in tracklets if not is_spectator([t], tracklets[:1])]
+        performers = [
+            t for t in tracklets if not is_spectator(Identity([t]), Identity(tracklets[:1]))
+        ]
         for tracklet in performers[:_MAX_TRACKS]:
             i = tracklet.track_id
             has_ended = tracks[i].frames[-1] < self.used[-1]

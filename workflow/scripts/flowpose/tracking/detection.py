@@ -30,9 +30,6 @@ _CHANGED_TILE_FRACTION = 0.002
 _MAX_TILES = 2
 # The motion of tracked people is ignored within a mask that is this many times as thick as theirs.
 _MOTION_MASK_SCALE = 4
-# The detector needs a face. So somebody who fills the image is proposed, too: these are the heights
-# of their ROI's two points, as fractions of the image.
-_CENTRAL_ROI = 0.55, 0.05
 
 
 class _Tile(NamedTuple):
@@ -85,16 +82,12 @@ class TiledDetector:
             is_urgent: Whether to search all tiles, and not only two that have changed.
 
         Returns:
-            ROIs in px of the image, the largest first. One person may have several.
+            ROIs in px of the image. One person may have several.
         """
         if frame < self._next_frame:
             return [] if tracked else self._search_tiles(image, frame, [], everywhere=False)
         self._next_frame = frame + round(_DETECTION_INTERVAL_S * self._rate)
         rois = self._search_tiles(image, frame, tracked, everywhere=is_urgent or not tracked)
-        height, width = image.shape[:2]
-        central = np.array([[width / 2, height * fraction] for fraction in _CENTRAL_ROI])
-        if all(norm(person.centre - central[0]) > person.radius for person in tracked):
-            rois.append(central)
         return sorted(rois, key=lambda roi: -norm(roi[1] - roi[0]))
 
     def _search_tiles(

@@ -4,6 +4,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import partial
 
+import numpy as np
+
 from flowpose.arrays import RgbImage
 from flowpose.tracking.boxes import BoundingBox, box_iou, box_size
 from flowpose.tracking.mediapipe_pose import MediaPipe, Roi
@@ -19,6 +21,8 @@ _PRESENCE_STEPS = 0.02, 0.3, 0.9
 _MIN_SIZE = 0.08
 # A pose with this score explains why a region moves.
 _EXPLAINING_SCORE = 0.7
+# The ROI of somebody who fills the image: the heights of its points, as fractions of the image.
+_CENTRAL_ROI = 0.55, 0.05
 
 
 @dataclass
@@ -63,6 +67,16 @@ class FrameSearch:
                 return None
             roi = pose.roi
         return pose if pose and box_size(pose.box) >= _MIN_SIZE * max(self.image.shape) else None
+
+    def guess_middle(self) -> Observation | None:
+        """Look for somebody who fills the image, unless anybody has been found.
+
+        The network would also stretch a smaller person until they fill it.
+        """
+        if any(pose.is_sure for pose in self.people.values()):
+            return None
+        height, width = self.image.shape[:2]
+        return self.verify_detection(np.array([[width / 2, height * y] for y in _CENTRAL_ROI]))
 
     def verify_region(self, box: BoundingBox) -> Observation | None:
         """Find a new person who fills a moving region. Nobody is masked, as they are in front."""

@@ -49,8 +49,10 @@ def track_keypoints(
     tracklets = [
         _make_tracklet(i, keypoints[rows], time[rows], video.size) for i, rows in tracks.items()
     ]
-    people = [person.tracklets for person in select_people(tracklets, float(np.ptp(time)))]
-    rows_by_person = [np.concatenate([tracks[t.track_id][t.rows] for t in own]) for own in people]
+    people = select_people(tracklets, float(np.ptp(time)))
+    rows_by_person = [
+        np.concatenate([tracks[t.track_id][t.rows] for t in own.tracklets]) for own in people
+    ]
     spectators = tuple(n for n, own in enumerate(people, 1) if is_spectator(own, people[0]))
     return list(map(part.select_rows, rows_by_person)), spectators
 
@@ -78,7 +80,11 @@ def follow_person(
 def _associate(keypoints: _Keypoints, time: Values, image_size: Size) -> dict[int, np.ndarray]:
     """Link rows that are in the order of time (s). Return the rows of each track by its ID."""
     boxes, (times, starts) = enclose(keypoints, image_size), np.unique(time, return_index=True)
-    sizes, tracks, history = box_size(boxes), dict[int, BoxTrack](), defaultdict(list)
+    sizes, tracks, history = (
+        box_size(boxes),
+        dict[int, BoxTrack](),
+        defaultdict[int, list[int]](list),
+    )
     frames = np.split(np.arange(len(time)), starts[1:])
     for elapsed_s, frame_rows in zip(np.diff(times, prepend=times[0]), frames, strict=True):
         rows = _drop_duplicates(frame_rows, keypoints, sizes)

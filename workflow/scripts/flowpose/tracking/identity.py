@@ -103,12 +103,11 @@ class Identity(NamedTuple):
     """
 
     tracklets: list[Tracklet]
-    ends_at_crossing: bool
+    ends_at_crossing: bool = False
 
-    @property
-    def prominence(self) -> float:
-        """The sum over all their frames."""
-        return float(sum(tracklet.prominence.sum() for tracklet in self.tracklets))
+    def join(self, name: str) -> np.ndarray:
+        """Join one array of all tracklets, such as "size"."""
+        return np.concatenate([getattr(tracklet, name) for tracklet in self.tracklets])
 
 
 def measure_slip(

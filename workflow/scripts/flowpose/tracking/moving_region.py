@@ -5,14 +5,12 @@ import numpy as np
 
 from flowpose.flow.sparse.lucas_kanade import Pyramid
 from flowpose.geometry.vectors import norm
-from flowpose.geometry.warping import pixel_grid
+from flowpose.geometry.warping import estimate_camera_flow
 from flowpose.tracking.boxes import BoundingBox
 
 # Dense inverse search needs images with at least this side.
 _MIN_SIDE_PX = 32
-# The camera's motion is fitted to a grid with this spacing.
-_GRID_PX = 8
-# A pixel moves if it differs from that by more than this, at the coarsest level of the pyramid.
+# A pixel moves if its flow differs from the camera's by this, at the pyramid's coarsest level.
 _MIN_FLOW_PX = 0.7
 # The region must have at least this fraction of the image.
 _MIN_AREA = 0.01
@@ -25,11 +23,8 @@ def find_moving_region(pyramid: Pyramid, previous: Pyramid) -> BoundingBox | Non
         return None
     search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_ULTRAFAST)
     search.setFinestScale(0)
-    starts = pixel_grid(image.shape)
-    ends = starts + search.calc(image, previous[-1], None)  # type: ignore[call-overload]
-    first, second = (points[::_GRID_PX, ::_GRID_PX].reshape(-1, 2) for points in (starts, ends))
-    camera, _ = cv2.estimateAffine2D(first, second, method=cv2.LMEDS)
-    moves = norm(ends - cv2.transform(starts, camera)) > _MIN_FLOW_PX
+    flow = search.calc(image, previous[-1], None)  # type: ignore[call-overload]
+    moves = norm(flow - estimate_camera_flow(flow)) > _MIN_FLOW_PX
     # The flow bleeds beyond the outline, and joins things that only touch.
     regions = cv2.erode(moves.astype(np.uint8), np.ones((5, 5), np.uint8))
     _, _, stats, _ = cv2.connectedComponentsWithStats(regions)

@@ -16,7 +16,7 @@ from flowpose.types.people import People
 # The layout of people.png.
 _MAX_THUMBNAILS = 6
 _THUMBNAILS_PER_ROW = 3
-_COLOURS = ((0, 114, 178), (213, 94, 0), (0, 158, 115), (204, 121, 167), (230, 159, 0))
+_COLOURS = ((0, 114, 178), (0, 158, 115), (204, 121, 167), (230, 159, 0), (86, 180, 233))
 
 
 def write_people_table(

@@ -129,9 +129,7 @@ def track_people(
         estimator=networks.name,
         ending_at_crossing=tuple(n for n, p in enumerate(people, 1) if p.ends_at_crossing),
         doubts=doubts,
-        spectators=tuple(
-            n for n, p in enumerate(people, 1) if is_spectator(p.tracklets, people[0].tracklets)
-        ),
+        spectators=tuple(n for n, p in enumerate(people, 1) if is_spectator(p, people[0])),
         thumbnails=thumbnails,
     )
 

@@ -34,7 +34,7 @@ def measure_motion(
         The mean speed in sizes of the box per second. It is 0 if no velocity is known.
     """
     is_known = is_finite(velocities)
-    velocities = np.where(is_known.any(-1)[..., None, None], velocities, 0)
+    velocities = np.where(np.expand_dims(is_known.any(-1), (-1, -2)), velocities, 0)
     relative = velocities - np.nanmedian(velocities, axis=-2, keepdims=True)
     speeds = np.minimum(norm(relative) / box_size(boxes)[..., None], _MAX_JOINT_SPEED)
     return np.asarray(np.nanmean(speeds, axis=-1))

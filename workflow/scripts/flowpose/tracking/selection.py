@@ -2,6 +2,8 @@
 
 import numpy as np
 
+from flowpose.geometry.interpolation import resample_linear
+from flowpose.geometry.vectors import norm
 from flowpose.tracking.identity import Identity, Tracklet, identify_people
 from flowpose.tracking.prominence import MIN_MOTION, SMALL
 
@@ -11,6 +13,8 @@ _MIN_TRACK_S = 0.4
 _MIN_TRACK_FRACTION = 0.5
 # Somebody moves if they do so in this fraction of their frames.
 _MOVING_FRACTION = 0.25
+# Within this many sizes of the main person, the flow at somebody's joints may be the main person's.
+_BEHIND = 0.4
 
 
 def select_people(tracks: list[Tracklet], searched_s: float) -> list[Identity]:
@@ -22,7 +26,7 @@ def select_people(tracks: list[Tracklet], searched_s: float) -> list[Identity]:
     """
     main = max(tracks, key=lambda track: track.prominence.sum(), default=None)
     kept = [track for track in tracks if track is main or not is_brief(track, searched_s)]
-    return sorted(identify_people(kept), key=lambda person: -person.prominence)
+    return sorted(identify_people(kept), key=lambda person: -person.join("prominence").sum())
 
 
 def is_brief(track: Tracklet, searched_s: float) -> bool:
@@ -30,8 +34,12 @@ def is_brief(track: Tracklet, searched_s: float) -> bool:
     return track.duration < min(_MIN_TRACK_S, _MIN_TRACK_FRACTION * searched_s)
 
 
-def is_spectator(person: list[Tracklet], main: list[Tracklet]) -> bool:
+def is_spectator(person: Identity, main: Identity) -> bool:
     """Tell whether somebody is small beside the main person, and hardly moves."""
-    size, main_size = (np.median(np.concatenate([t.size for t in own])) for own in (person, main))
-    moves = np.concatenate([tracklet.motion for tracklet in person]) > MIN_MOTION
-    return bool(size < SMALL * main_size and moves.mean() < _MOVING_FRACTION)
+    main_size = np.median(main.join("size"))
+    centre = resample_linear(main.join("centre"), main.join("time"), person.join("time"), np.inf)
+    is_apart = norm(person.join("centre") - centre) > _BEHIND * main_size
+    moves = is_apart & (person.join("motion") > MIN_MOTION)
+    return bool(
+        np.median(person.join("size")) < SMALL * main_size and moves.mean() < _MOVING_FRACTION
+    )

@@ -42,8 +42,10 @@ from flowpose.tracking.shots import ShotCounter
 
 # The interval of a user's detector.
 _DETECTION_INTERVAL_S = 0.5
-# Without one, the largest moving region is tried at this interval.
-_REGION_INTERVAL_S = 0.3
+# Without one, a performer whose face is hidden is sought at this interval.
+_GUESS_INTERVAL_S = 0.3
+# That stops if more than this fraction of the tracked people move.
+_MAX_MOVING_FRACTION = 0.45
 # A spectator's pose is estimated again if their joints have moved by this fraction of their size.
 _SPECTATOR_WAY = 0.03
 # Others who hardly move keep their pose for less than this time.
@@ -111,8 +113,8 @@ class Tracker:
                 self._start_from_box(box)
         elif not self._only:
             self._search_with_mediapipe()
-            if self._is_due(_REGION_INTERVAL_S, elapsed_frames):
-                self._search_moving_region()
+            if self._is_due(_GUESS_INTERVAL_S, elapsed_frames):
+                self._guess_performer()
         elif self._frame == 0:
             self._start_track(self._only.box, self._only)
         people = {i: self._all_tracks[i].report() for i in self._search.people}
@@ -166,7 +168,7 @@ class Tracker:
         if not track.is_seen:
             return np.full_like(joints, np.nan)
         if self._main and self._is_small(track.size):
-            is_hidden = ((joints > self._main.box[:2]) & (joints < self._main.box[2:])).all(1)
+            is_hidden = np.all((joints > self._main.box[:2]) & (joints < self._main.box[2:]), 1)
             joints = mask_points(joints, ~is_hidden)
         moved = track_points(self._pyramid, pyramid, joints, size)
         returned = track_points(pyramid, self._pyramid, moved, size)
@@ -285,8 +287,14 @@ class Tracker:
             if self._is_wanted(enclose_roi(roi)) and (pose := self._search.verify_detection(roi)):
                 self._add_pose(pose)
 
-    def _search_moving_region(self) -> None:
-        """Look for a performer in the largest region that moves, unless a pose explains it."""
+    def _guess_performer(self) -> None:
+        """Look for somebody without a face: in the middle, and in the largest region that moves."""
+        if pose := self._search.guess_middle():
+            self._add_pose(pose)
+        # If the performer has been found, another large region is rather a horse or a car.
+        moves = [track.motion > MIN_MOTION for track in self._tracks.values()]
+        if moves and np.mean(moves) > _MAX_MOVING_FRACTION:
+            return
         box = find_moving_region(self._pyramid, self._previous)
         if box is None or self._is_small(box_size(box)):
             return

@@ -35,6 +35,7 @@ class People:
         ending_at_crossing: The people whose track ends where they cannot be told from another one.
         doubts: Sentences that say why person 1 may be the wrong one; mostly empty.
         spectators: The numbers of those who are small beside person 1, and hardly move.
+        warnings: Those of the search.
         thumbnails: Small copies of a few frames as JPEG, by their numbers. Files do not have them.
     """
 
@@ -54,12 +55,13 @@ class People:
     ending_at_crossing: tuple[int, ...] = ()
     doubts: str = ""
     spectators: tuple[int, ...] = ()
+    warnings: tuple[str, ...] = ()
     thumbnails: dict[int, bytes] = field(default_factory=dict)
 
     @property
-    def performers(self) -> list[int]:
-        """The numbers of all who are no spectators."""
-        return [n for n in np.unique(self.numbers).tolist() if n not in self.spectators]
+    def count(self) -> int:
+        """The number of people, with the spectators."""
+        return int(self.numbers.max(initial=0))
 
     def select_person(self, number: int) -> "People":
         """Copy the rows of one person."""

@@ -19,7 +19,7 @@ from av.sidedata.sidedata import Type
 from av.video.reformatter import Interpolation, VideoReformatter
 
 from flowpose.arrays import File, RgbImage, Size, VideoTimes
-from flowpose.errors import InputError, check
+from flowpose.errors import InputError, advise_key, check
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.storage.atomic import check_readable
 from flowpose.video.image_array import ImageArray, VideoInput
@@ -322,7 +322,7 @@ def open_video(
         yield path
         return
     if Path(path).is_dir():
-        remedy = "set fps, for example: --config fps=30"
+        remedy = f"for 30 frames a second, {advise_key('fps', 30)}"
         check(fps is not None, path, "a folder of images has no frame rate", remedy)
         yield ImageFolder(path, fps or 0)
         return

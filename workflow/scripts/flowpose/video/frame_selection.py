@@ -15,7 +15,7 @@ from flowpose.video.image_array import VideoInput
 # Finds a crop, from the indices of the selected frames and the header of all frames.
 CropFinder = Callable[[range, FramesHeader], Box | TrackingCrop]
 # An acceleration needs three frames.
-_MIN_FRAMES = 3
+MIN_FRAMES = 3
 # RAFT needs at least two cells of 8 px.
 _MIN_SIDE_PX = 16
 # The selected frames reach at least this fraction of the requested rate, if the video allows it.
@@ -93,8 +93,8 @@ def check_frame_count(video: VideoInput, n_frames: int, indices: range) -> None:
         InputError: Fewer than three frames are selected.
     """
     problem = f"of which {len(indices)} are used (one in {indices.step}, from {indices.start})"
-    remedy = f"at least {_MIN_FRAMES} are needed: check frames.first, step, rate, count, start, end"
-    check(len(indices) >= _MIN_FRAMES, video, f"{n_frames} frames, {problem}", remedy)
+    remedy = f"at least {MIN_FRAMES} are needed: check frames.first, step, rate, count, start, end"
+    check(len(indices) >= MIN_FRAMES, video, f"{n_frames} frames, {problem}", remedy)
 
 
 def check_crop(video: VideoInput, size: Size, transform: CropTransform) -> None:

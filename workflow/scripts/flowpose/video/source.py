@@ -48,3 +48,27 @@ class VideoSource:
                 image = next(decoded, None)
                 check(image is not None, self.file, f"it ends before frame {frames[-1]}", remedy)
                 yield np.require(image, requirements=["C", "W"])
+
+
+@dataclass(frozen=True)
+class VideoFrames:
+    """Some RGB frames of a video. Each loop decodes them anew, so they take little memory."""
+
+    video: VideoInput
+    numbers: range
+    fps: float | None = None
+    progress: Progress = iter
+
+    def __len__(self) -> int:
+        return len(self.numbers)
+
+    def __iter__(self) -> Iterator[RgbImage]:
+        with open_video(self.video, fps=self.fps) as video:
+            if self.numbers.start:
+                video.skip_to(self.numbers.start)
+            decoded, image = video.read_images(self.numbers), None
+            for _ in self.progress(self.numbers):
+                # A damaged last frame is replaced by the one before it.
+                _, image = next(decoded, (0, image))
+                # A copy, because a model may draw on it.
+                yield np.array(image, order="C")

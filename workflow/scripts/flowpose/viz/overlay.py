@@ -1,7 +1,7 @@
 """The video with the poses before and after a method, and perhaps with the flows beside it."""
 
 from collections.abc import Iterator
-from itertools import combinations, repeat, tee
+from itertools import combinations, repeat
 from typing import TYPE_CHECKING
 
 import cv2
@@ -18,7 +18,7 @@ from flowpose.pose.kinematics.scene import Scene
 from flowpose.video.encoding import compute_slowdown, create_video
 from flowpose.video.source import VideoSource
 from flowpose.viz import palette
-from flowpose.viz.palette import COLOURS, WHITE, draw_lines, shade, to_rgb
+from flowpose.viz.palette import COLOURS, WHITE, draw_lines, get_person_colour, shade, to_rgb
 
 if TYPE_CHECKING:
     from flowpose.viz.evaluation import Evaluation
@@ -38,11 +38,15 @@ _LINE_WIDTH_FRACTION = 1 / 120
 # Each foot is a triangle.
 _FEET = zip(*map(WITH_FEET.sides, ("ankle", "heel", "toe")), strict=True)
 BONES = np.array([HIPS, *FLOW_BONES, *(bone for foot in _FEET for bone in combinations(foot, 2))])
-# The joints of each side, by its colour. Their names begin with "r_" or "l_".
-_SIDES = {
-    shade(COLOURS["after"], side): np.char.startswith(WITH_FEET.joints, f"{side[0]}_")
-    for side in ("right", "left")
-}
+# The joints of each side. Their names begin with "r_" or "l_".
+_SIDES = {side: np.char.startswith(WITH_FEET.joints, f"{side[0]}_") for side in ("right", "left")}
+
+
+def choose_frames(header: FramesHeader) -> range:
+    """Choose the frames of the video that are shown. There may be more than have a pose."""
+    fps = header.video.fps
+    step = max(1, int(fps / compute_slowdown(fps) / _MIN_PLAYBACK_HZ))
+    return range(int(header.index[0]), int(header.index[-1]) + 1, step)
 
 
 def write_overlay(
@@ -53,10 +57,14 @@ def write_overlay(
     title: str,
     flows: "FlowPanels | None" = None,
     evaluation: "Evaluation | None" = None,
+    is_plain: bool = False,
 ) -> list[Box]:
     """Write overlay.mp4: the video with the initial estimates, and the visible refined joints.
 
     A video with a high frame rate is played in slow motion. An evaluation adds the ground truth.
+
+    Args:
+        is_plain: Whether to leave out the skeletons and the labels. A page draws these itself.
 
     Returns:
         Where the video and each of the flows are in the overlay, px.
@@ -67,13 +75,10 @@ def write_overlay(
     header = scene.header
     info = header.video
     slowdown = compute_slowdown(info.fps)
-    step = max(1, int(info.fps / slowdown / _MIN_PLAYBACK_HZ))
-    if flows and flows.has_background:
-        step = header.frame_range.step
-    frames = range(int(header.index[0]), int(header.index[-1]) + 1, step)
+    frames = choose_frames(header)
     time = np.interp(frames, header.index, header.time)
     # When each frame begins, and when the last one ends.
-    playback_time = slowdown * (np.append(time, time[-1] + step / info.fps) - time[0])
+    playback_time = slowdown * (np.append(time, time[-1] + frames.step / info.fps) - time[0])
     rate = len(time) / playback_time[-1]
 
     size = _choose_size(info)
@@ -81,10 +86,11 @@ def write_overlay(
     panels: Iterator[list[RgbImage]] = repeat([])
     if flows:
         boxes += flows.arrange(size)
-        images, originals = tee(images)
-        panels = flows.colour(frames, originals, boxes[1][2:])
-    people = [_Person(pose, frames, size, evaluation) for pose in scene.poses.values()]
-    legend = dict.fromkeys(series for person in people for series in person.series)
+        panels = flows.colour(frames, boxes[1][2:])
+    poses = {} if is_plain else scene.poses
+    titles = flows.titles if flows and not is_plain else []
+    people = {n: Skeletons(pose, frames, size, evaluation) for n, pose in poses.items()}
+    legend = dict.fromkeys(series for person in people.values() for series in person.series)
     left, top, width, height = boxes[-1]
     total = max(size[0], left + width), max(size[1], top + height)
     total = total[0] + total[0] % 2, total[1] + total[1] % 2
@@ -96,22 +102,26 @@ def write_overlay(
         for t, (image, coloured) in enumerate(zip(images, panels, strict=False)):
             for view, content in zip(views, [image, *coloured], strict=True):
                 view[:] = content
-            for person, label in zip(people, scene.labels, strict=True):
-                person.draw(views[0], t, label if len(people) > 1 else "")
+            for number, person in people.items():
+                label = str(number) if len(people) > 1 else ""
+                person.draw(views[0], t, get_person_colour(number), label)
             for line, series in enumerate(legend, 1):
                 corner = 0, max(0, size[1] - line * _LINE_PX)
                 _draw_label(views[0], _LEGEND[series], COLOURS[series], corner)
-            for view, name in zip(views[1:], flows.titles if flows else [], strict=True):
+            for view, name in zip(views[1:], titles, strict=False):
                 _draw_label(view, name)
             add_frame(canvas, playback_time[t], playback_time[t + 1])
     return boxes
 
 
-class _Person:
+class Skeletons:
     """One person's joints in some frames of the video, in px of an image with this size.
 
     Attributes:
         series: Those of "truth", "before" and "after" that need a legend.
+        joints: The refined ones, shape (n, J, 2).
+        visible: Which of these are drawn, shape (n, J).
+        thin: The joints of "truth" and "before", if there are any, shape (n, 14, 2).
     """
 
     def __init__(
@@ -130,24 +140,24 @@ class _Person:
         if pose.is_refined:
             is_shown = pose.estimated[:, None] & pose.visible.any(0)
             thin["before"] = mask_points(pose.before.joints_2d, is_shown)[:, : len(METRO_14)]
-        self._thin = {name: convert(item) for name, item in thin.items() if np.isfinite(item).any()}
-        self.series = [*self._thin, "after"] if pose.is_refined else list(self._thin)
-        self._joints = convert(pose.after.joints_2d)
+        self.thin = {name: convert(item) for name, item in thin.items() if np.isfinite(item).any()}
+        self.series = [*self.thin, "after"] if pose.is_refined else list(self.thin)
+        self.joints = convert(pose.after.joints_2d)
         time = np.interp(frames, header.index, header.time)
         visible = resample_linear(pose.visible.astype(float), header.time, time) >= 0.5
-        self._visible = visible & is_in_image(self._joints, size)
+        self.visible = visible & is_in_image(self.joints, size)
 
-    def draw(self, image: RgbImage, t: int, label: str) -> None:
+    def draw(self, image: RgbImage, t: int, colour: str, label: str) -> None:
         """Draw the refined pose, the others as thin lines, and any label above them."""
-        joints, visible = self._joints[t], self._visible[t]
+        joints, visible = self.joints[t], self.visible[t]
         if visible.any():
-            _draw_skeleton(image, joints, visible)
-        for series, points in self._thin.items():
+            _draw_skeleton(image, joints, visible, colour)
+        for series, points in self.thin.items():
             draw_lines(image, points[t, [HIPS, *FLOW_BONES]], COLOURS[series], 1)
             draw_lines(image, points[t, :, None], COLOURS[series], 4)
         if label and visible.any():
             x, y = joints[visible][joints[visible, 1].argmin()].astype(int).tolist()
-            _draw_label(image, label, COLOURS["after"], (x, max(0, y - 2 * _LINE_PX)))
+            _draw_label(image, label, colour, (x, max(0, y - 2 * _LINE_PX)))
 
 
 def _resample_joints(
@@ -176,7 +186,9 @@ def _draw_label(
     cv2.putText(image, text, (x + 5, y + _LINE_PX - 6), *_FONT, to_rgb(colour))
 
 
-def _draw_skeleton(image: RgbImage, joints: Pixels, visible: Bool[np.ndarray, "J"]) -> None:
+def _draw_skeleton(
+    image: RgbImage, joints: Pixels, visible: Bool[np.ndarray, "J"], colour: str
+) -> None:
     """Draw the visible joints, and the bones between them in the colour of their side."""
     width = max(2, round(_LINE_WIDTH_FRACTION * np.ptp(joints[visible], axis=0).max()))
     # Not every pose has feet.
@@ -184,6 +196,6 @@ def _draw_skeleton(image: RgbImage, joints: Pixels, visible: Bool[np.ndarray, "J
     bones = bones[visible[bones].all(1)]
     # Without an outline, blue is hard to see on dark clothes. Bones between the sides stay white.
     draw_lines(image, joints[bones], WHITE, width + 2)
-    for colour, is_of_side in _SIDES.items():
-        draw_lines(image, joints[bones[is_of_side[bones].all(1)]], colour, width)
+    for side, is_of_side in _SIDES.items():
+        draw_lines(image, joints[bones[is_of_side[bones].all(1)]], shade(colour, side), width)
     draw_lines(image, joints[visible, None], WHITE, 2 * width)

@@ -22,8 +22,14 @@ from flowpose.pose.kinematics.scene import Scene
 from flowpose.storage.atomic import write_text
 from flowpose.video.encoding import compute_slowdown
 from flowpose.video.source import VideoSource
-from flowpose.viz.overlay import BONES, write_overlay
-from flowpose.viz.palette import COLOURS, format_joint, render_colour_wheel, shade
+from flowpose.viz.overlay import BONES, Skeletons, choose_frames, write_overlay
+from flowpose.viz.palette import (
+    COLOURS,
+    format_joint,
+    get_person_colour,
+    render_colour_wheel,
+    shade,
+)
 from flowpose.viz.summary import summarise, summarise_scene
 
 if TYPE_CHECKING:
@@ -37,7 +43,7 @@ _WHEEL_PX = 72
 
 def draw_page(
     page: File,
-    overlay: File,
+    video_file: File,
     scene: Scene,
     video: VideoSource,
     *,
@@ -46,7 +52,7 @@ def draw_page(
     flows: "FlowPanels | None" = None,
     evaluation: "Evaluation | None" = None,
 ) -> None:
-    """Write overlay.mp4, and then page.html, which needs no network.
+    """Write page.mp4 with the plain video and the flows, and then page.html, which works offline.
 
     Both must be in the same folder. An evaluation adds one person's ground truth and errors.
     `method` is a sentence that says how the pose was computed.
@@ -54,28 +60,33 @@ def draw_page(
     Raises:
         InputError: The video is missing, or is not the one that the pose was estimated from.
     """
-    panels = write_overlay(overlay, video, scene, title=title, flows=flows, evaluation=evaluation)
-    poses = list(scene.poses.values())
+    panels = write_overlay(
+        video_file, video, scene, title=title, flows=flows, evaluation=evaluation, is_plain=True
+    )
+    poses, frames = list(scene.poses.values()), choose_frames(scene.header)
     data = {
         "time": scene.header.time.round(4).tolist(),
         "slowdown": compute_slowdown(scene.header.video.fps),
         "panels": panels,
         "people": [
-            {"label": label, **_collect_person(pose, scene, evaluation)}
-            for label, pose in zip(scene.labels, poses, strict=True)
+            _collect_person(number, scene, evaluation)
+            | _collect_skeletons(Skeletons(pose, frames, panels[0][2:], evaluation))
+            for number, pose in scene.poses.items()
         ],
-        "camera": (100 * poses[0].camera_to_world[:3, 3]).round().tolist(),
+        "videoTime": np.interp(frames, scene.header.index, scene.header.time).round(4).tolist(),
+        "titles": ["video", *(flows.titles if flows else [])],
+        "warnings": scene.warnings,
+        "camera": (100 * poses[0].camera_to_world[:3, 3]).round().tolist() if poses else None,
         "evaluation": _collect_errors(poses[0], evaluation) if evaluation else None,
     }
     wheel = cv2.imencode(".png", render_colour_wheel(_WHEEL_PX)[..., ::-1])[1].tobytes()
     fragments = COLOURS | {
         "title": html.escape(title),
         "version": __version__,
-        "left": shade(COLOURS["after"], "left"),
         "method": html.escape(method),
         # `</` in a text would end the script element.
         "data": json.dumps(data, allow_nan=False, separators=(",", ":")).replace("<", "\\u003c"),
-        "video": _link_video(Path(overlay)),
+        "video": _link_video(Path(video_file)),
         "summary": html.escape(" ".join(summarise_scene(scene))),
         "wheel": "data:image/png;base64," + base64.b64encode(wheel).decode(),
         "magnitude": f"{flows.magnitude_px:.3g}" if flows else "",
@@ -91,8 +102,19 @@ def _link_video(path: Path) -> str:
     return "data:video/mp4;base64," + base64.b64encode(path.read_bytes()).decode()
 
 
-def _collect_person(pose: PoseComparison, scene: Scene, evaluation: "Evaluation | None") -> dict:
+def _collect_skeletons(skeletons: Skeletons) -> dict:
+    """Collect the joints of each series in each frame of page.mp4, as x, y, x, y, ... in its px."""
+    series = {"after": mask_points(skeletons.joints, skeletons.visible), **skeletons.thin}
+    rows = {
+        name: [_to_list(row.ravel(), 1) if np.isfinite(row).any() else [] for row in joints]
+        for name, joints in series.items()
+    }
+    return {"skeletons": rows}
+
+
+def _collect_person(number: int, scene: Scene, evaluation: "Evaluation | None") -> dict:
     """Collect the joints and the angles in a person's own frames. They begin at `first`."""
+    pose, colour = scene.poses[number], get_person_colour(number)
     angles = {"truth": evaluation.compute_true_angles(pose)} if evaluation else {}
     if pose.is_refined:
         angles["before"] = name_angles(pose.angles(pose.before))
@@ -101,12 +123,14 @@ def _collect_person(pose: PoseComparison, scene: Scene, evaluation: "Evaluation 
     # Whole centimetres would make a resting person tremble.
     joints_cm = 100 * mask_points(pose.joints_world, pose.estimated[:, None])
     return {
+        "label": str(number),
+        "colours": [colour, shade(colour, "left")],
         "first": int(np.searchsorted(scene.header.index, pose.header.index[0])),
         "summary": " ".join(summarise(pose)[1:]),
         "joints": _to_list(joints_cm, 1),
         "hidden": [np.flatnonzero(~row).tolist() for row in pose.visible],
         "bones": [[a, b, names[a][:2] == names[b][:2] == "l_"] for a, b in bones],
-        "angles": _group_angles(angles, name_angles(pose.uncertain)),
+        "angles": _group_angles(angles, name_angles(pose.uncertain), colour),
     }
 
 
@@ -135,7 +159,7 @@ def _to_list(values: np.ndarray, digits: int) -> list:
 
 
 def _group_angles(
-    angles: Mapping[str, Mapping[str, Angle]], uncertain: Mapping[str, FrameMask]
+    angles: Mapping[str, Mapping[str, Angle]], uncertain: Mapping[str, FrameMask], own_colour: str
 ) -> dict[str, list[dict]]:
     """Group the curves of all series by chart title. Left and right share a chart."""
     charts: dict[str, list[dict]] = {}
@@ -143,8 +167,9 @@ def _group_angles(
         if np.isfinite(angle := angles[series][name]).any():
             side, _, name_without_side = name.partition(" ")
             title = name_without_side if side in ("right", "left") else name
-            colour = shade(COLOURS[series], side)
+            colour = shade(own_colour if series == "after" else COLOURS[series], side)
             line = {"series": series, "colour": colour, "values": _to_list(angle, 1)}
+            line["side"] = side if title != name else ""
             if series != "truth":
                 line["uncertain"] = uncertain[name].astype(int).tolist()
             charts.setdefault(title.capitalize(), []).append(line)

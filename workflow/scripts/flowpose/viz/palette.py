@@ -52,6 +52,11 @@ def shade(colour: str, side: str) -> str:
     return "#" + bytes((value + 255) // 2 for value in to_rgb(colour)).hex().upper()
 
 
+def get_person_colour(number: int) -> str:
+    """Get the colour of the person with this number, from 1. people.png has the same."""
+    return ESTIMATOR_COLOURS[(number - 1) % len(ESTIMATOR_COLOURS)]
+
+
 def draw_lines(image: RgbImage, lines: Pixels, colour: str, width: float) -> None:
     """Draw anti-aliased lines or dots in place. Those with NaN or huge coordinates are skipped.
 

@@ -3,6 +3,7 @@
 import numpy as np
 
 from flowpose.arrays import FrameMask, Values
+from flowpose.errors import advise_key
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import LIMBS
 from flowpose.pose.kinematics.comparison import PoseComparison
@@ -16,14 +17,16 @@ _MAX_LISTED_GAPS = 2
 
 def summarise_scene(scene: Scene) -> list[str]:
     """Say who is shown. A single person gets the sentences of `summarise`."""
+    if not scene.poses:
+        return ["This page shows only the flow, because nobody has a pose."]
     first, *others = scene.poses.values()
     if not others:
         return summarise(first)
-    *labels, last = scene.labels
+    *labels, last = map(str, scene.poses)
     sentences = [f"This page shows the people {', '.join(labels)} and {last}."]
     if (n_left_out := first.track.n_other_people - len(others)) > 0:
         sentences.append(f"people.png has {n_left_out} more.")
-    return [*sentences, "The distances between them are right only if their heights are."]
+    return [*sentences, "Unless their heights were given, their sizes assume a level ground."]
 
 
 def summarise(pose: PoseComparison) -> list[str]:
@@ -53,7 +56,7 @@ def _name_person(pose: PoseComparison) -> str:
     sentence = f"This page shows person {pose.track.person} in people.png"
     if n := pose.track.n_other_people:
         others = "one other person" if n == 1 else f"{n} other people"
-        sentence += f", which has {others} (choose with person=N)"
+        sentence += f", which has {others} (to choose, {advise_key('person', 2)})"
     return f"{sentence}."
 
 

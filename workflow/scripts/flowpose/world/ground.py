@@ -185,9 +185,13 @@ def estimate_camera_to_world(
     transform = np.eye(4)
     transform[:3, :3] = np.cross(up, right), up, right
     transform[:3, 3] = -transform[:3, :3] @ joints[frames[0], HIPS].mean(0)
-    heights = (joints @ up)[frames] - _CLEARANCE_M[: joints.shape[1]]
-    transform[1, 3] = -_find_lowest_level(np.nanmin(heights, axis=1))
+    transform[1, 3] = -_find_lowest_level(measure_lowest_points(joints[frames], up))
     return transform
+
+
+def measure_lowest_points(joints: Points3D, up: Direction) -> Float[np.ndarray, "T"]:
+    """Measure the height of the body's underside above the origin in each frame, m."""
+    return np.asarray(np.nanmin(joints @ up - _CLEARANCE_M[: joints.shape[1]], axis=1))
 
 
 class _Body:

@@ -13,6 +13,7 @@ from flowpose.geometry.warping import pixel_grid, warp
 
 GreyImage = UInt8[np.ndarray, "H W"]
 
+_WHOLE_IMAGE = np.array([[0.0, 0.0], [1.0, 1.0]])
 # Dense inverse search needs images with at least this side.
 _MIN_BOX_SIDE_PX = 24
 # Block matching tries all offsets up to this distance in x and y.
@@ -24,7 +25,9 @@ _N_BACKGROUND_POINTS, _INLIER_PX = 200, 0.3
 
 
 def search_near(
-    images: list[GreyImage], start: Float[np.ndarray, "h w 2"], box: Float[np.ndarray, "2 2"]
+    images: list[GreyImage],
+    start: Float[np.ndarray, "h w 2"],
+    box: Float[np.ndarray, "2 2"] | None = None,
 ) -> Flow:
     """Warp the second image by a flow, and find the remaining motion by dense inverse search.
 
@@ -39,6 +42,7 @@ def search_near(
     search.setPatchStride(5)
     search.setGradientDescentIterations(8)
     flow = resize_flow(start, images[0].shape).copy()
+    box = _WHOLE_IMAGE if box is None else box
     (top, left), (bottom, right) = np.rint(box * images[0].shape).astype(int)
     window = np.s_[top:bottom, left:right]
     first, second = images[0][window].copy(), warp(images[1], flow)[window].copy()
@@ -54,7 +58,7 @@ def find_box(mask: Mask) -> Float[np.ndarray, "2 2"]:
     """
     left, top, width, height = cv2.boundingRect(mask.astype(np.uint8))
     if min(width, height) < _MIN_BOX_SIDE_PX:
-        return np.array([[0.0, 0.0], [1.0, 1.0]])
+        return _WHOLE_IMAGE
     return np.divide([[top, left], [top + height, left + width]], mask.shape)
 
 
@@ -150,7 +154,11 @@ def take_pixels(flow: Flow, indices: Int[np.ndarray, "*shape"]) -> Float[np.ndar
 
 
 def resize_flow(flow: Float[np.ndarray, "h w 2"], shape: tuple[int, ...]) -> Flow:
-    """Resize a flow and its vectors to a height and a width with the same aspect ratio."""
+    """Resize a flow and its vectors to a height and a width."""
     if flow.shape[:2] == shape:
         return flow
-    return cv2.resize(flow, shape[::-1]) * np.float32(shape[0] / len(flow))
+    y_scale, x_scale = np.divide(shape, flow.shape[:2]).tolist()
+    scaled = (
+        flow * x_scale if x_scale == y_scale else cv2.transform(flow, np.diag([x_scale, y_scale]))
+    )
+    return cv2.resize(scaled, shape[::-1])

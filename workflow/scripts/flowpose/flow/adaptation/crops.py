@@ -12,7 +12,7 @@ from jaxtyping import Float
 from scipy.ndimage import median_filter
 
 from flowpose.arrays import Flow
-from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
+from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, warp_affine
 from flowpose.geometry.interpolation import fill_gaps
 from flowpose.geometry.warping import pixel_grid
 from flowpose.types.pose import Pose
@@ -71,24 +71,6 @@ def follow_person(pose: Pose, header: FramesHeader, area_px: int | None = None) 
     return TrackingCrop(np.hstack([corners, sides]).astype(int), (width, height))
 
 
-def convert_image(
-    image: Float[np.ndarray, "h w *c"],
-    source: CropTransform,
-    target: CropTransform,
-    *,
-    repeat_border: bool = True,
-) -> Float[np.ndarray, "H W *c"]:
-    """Resample an image bilinearly, from px of one crop of a video to px of another one.
-
-    Args:
-        repeat_border: Whether the border is repeated outside the source. If not, 0 is used.
-    """
-    to_source = _affine_map(target, source)
-    flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
-    border = cv2.BORDER_REPLICATE if repeat_border else cv2.BORDER_CONSTANT
-    return cv2.warpAffine(image, to_source, target.size, flags=flags, borderMode=border)
-
-
 def convert_flow(
     flow: Float[np.ndarray, "h w 2"], source: TransformPair, target: TransformPair
 ) -> Flow:
@@ -97,18 +79,18 @@ def convert_flow(
     Each pair has the crop of the first frame, and that of the second.
     """
     starts = pixel_grid(target[0].size[::-1])
-    ends = cv2.transform(starts, _affine_map(target[0], source[0]))
-    ends += convert_image(flow, source[0], target[0])
-    return cv2.transform(ends, _affine_map(source[1], target[1])) - starts
+    ends = cv2.transform(starts, affine_map(target[0], source[0]))
+    ends += warp_affine(flow, affine_map(target[0], source[0]), target[0].size)
+    return cv2.transform(ends, affine_map(source[1], target[1])) - starts
 
 
 def compute_still_flow(crops: TransformPair) -> Flow:
     """Compute the flow between two crops if nothing moves in the video, in their px."""
     grid = pixel_grid(crops[0].size[::-1])
-    return cv2.transform(grid, _affine_map(*crops) - np.eye(2, 3))
+    return cv2.transform(grid, affine_map(*crops) - np.eye(2, 3))
 
 
-def _affine_map(source: CropTransform, target: CropTransform) -> Float[np.ndarray, "2 3"]:
-    """The matrix that takes px of one crop to px of another one."""
+def affine_map(source: CropTransform, target: CropTransform) -> Float[np.ndarray, "2 3"]:
+    """Compute the matrix that takes px of one crop to px of another one."""
     origin, unit = target.to_frame(source.to_video(np.array([[0.0, 0.0], [1.0, 1.0]])))
     return np.column_stack([np.diag(unit - origin), origin])

@@ -51,8 +51,8 @@ class ImagePair:
         """Write the `N_CUES` maps of a candidate to `out`. Both flows are in px of this level."""
         colour_error, texture_error, distance = out
         ends = pixel_grid(self.shape) + candidate
-        colour_error[:] = _compare(self.colour[0], _sample(self.colour[1], ends))
-        a, b, c, d = cv2.split(cv2.absdiff(self._blocks, _sample(self._next_blocks, 2 * ends)))
+        colour_error[:] = compare_colours(self.colour[0], sample(self.colour[1], ends))
+        a, b, c, d = cv2.split(cv2.absdiff(self._blocks, sample(self._next_blocks, 2 * ends)))
         cv2.LUT(cv2.addWeighted(a + b, 0.25, c + d, 0.25, 0), _LOG_OF_DIFFERENCE, texture_error)
         x, y = cv2.split(np.square(candidate - present))
         np.multiply(np.log(1 + 16 * (x + y)), 0.25, out=distance)
@@ -61,7 +61,10 @@ class ImagePair:
         """Compare each colour of the first image with its neighbours, and with the local mean."""
         image = self.colour[0]
         contrast = cv2.subtract(image, cv2.blur(image, (15, 15)), dtype=cv2.CV_32F) / 40
-        return [*(_compare(image, other) for other in list_neighbours(image)), *cv2.split(contrast)]
+        return [
+            *(compare_colours(image, other) for other in list_neighbours(image)),
+            *cv2.split(contrast),
+        ]
 
 
 def list_neighbours(image: Shaped[np.ndarray, "H W c"]) -> list[Shaped[np.ndarray, "H W c"]]:
@@ -106,14 +109,18 @@ def _gather_blocks(image: UInt8[np.ndarray, "H W"]) -> UInt8[np.ndarray, "H W 4"
     return cv2.merge([padded[:-1, :-1], padded[:-1, 1:], padded[1:, :-1], padded[1:, 1:]])
 
 
-def _compare(image: Frame, other: Frame) -> Map:
+def compare_colours(image: Frame, other: Frame) -> Map:
+    """Compute the logarithm of the difference between two RGB images."""
     return cv2.LUT(_to_grey(cv2.absdiff(image, other)), _LOG_OF_DIFFERENCE)
 
 
-def _sample(image: np.ndarray, points: np.ndarray) -> np.ndarray:
+def sample(
+    image: np.ndarray, points: np.ndarray, interpolation: int = cv2.INTER_LINEAR
+) -> np.ndarray:
+    """Read an image at points in px, shape (h, w, 2). Its border is repeated."""
     # OpenCV's types ask for an array, but see findings/opencv-remap-empty-map.sh.
     no_map: Any = None
-    return cv2.remap(image, points, no_map, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    return cv2.remap(image, points, no_map, interpolation, borderMode=cv2.BORDER_REPLICATE)
 
 
 def _to_grey(image: Frame) -> UInt8[np.ndarray, "H W"]:

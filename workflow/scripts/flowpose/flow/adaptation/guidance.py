@@ -3,148 +3,172 @@
 crops.py explains the px of the video, the frames and the crops.
 """
 
-from collections.abc import Callable, Iterator
-from contextlib import closing
+from collections.abc import Callable, Iterable
 from dataclasses import replace
-from functools import partial
-from operator import call
+from typing import NamedTuple
 
 import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose._utils.streams import Stream, prefetch_map
-from flowpose.arrays import Flow, Frames
+from flowpose.arrays import FbErrorMap, Flow, Frame
 from flowpose.flow.adaptation.crops import (
     TransformPair,
+    affine_map,
     compute_still_flow,
     convert_flow,
-    convert_image,
 )
-from flowpose.flow.adaptation.fusion import BODY_REACH_M, Fusion, FusionNetwork
-from flowpose.flow.adaptation.limbs import Body
+from flowpose.flow.adaptation.edges import EDGE_WEIGHTS, sharpen_edges
+from flowpose.flow.adaptation.fusion import FusionNetwork
+from flowpose.flow.adaptation.image_fusion import fuse_image
+from flowpose.flow.adaptation.limbs import Body, RenderedLimbs
+from flowpose.flow.adaptation.person_fusion import BODY_REACH_M, PersonFusion
 from flowpose.flow.estimator import Encoded, Estimator
-from flowpose.geometry.frames import CropTransform, TrackingCrop
+from flowpose.geometry.frames import CropTransform, TrackingCrop, warp_affine
+from flowpose.geometry.warping import pixel_grid
 from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose
 
 # The new flow fades into the old one over this distance at the person.
 _FADE_M = 0.05
+# A real limb is about this much thicker than a drawn one, and hides whoever is behind it.
+_LIMB_MARGIN_M = 0.04
+
+_Map = Float[np.ndarray, "H W"]
 
 
-class PoseGuide:
-    """Guides a flow estimator on the zoomed crops of a person.
+class View(NamedTuple):
+    """Two RGB images, and where they are in the video."""
+
+    images: tuple[Frame, Frame]
+    transforms: TransformPair
+
+
+class PersonView(NamedTuple):
+    """A person's two crops, also as an estimator has encoded them, and their limbs."""
+
+    crops: View
+    encoded: tuple[Encoded, Encoded]
+    limbs: RenderedLimbs
+
+
+class CroppedBody(Body):
+    """A pose at half the size of its crops, at which the fusion needs it.
 
     Args:
-        flows: The T-1 flows to improve, in px of the frames. One without a forward-backward error
-            counts as consistent everywhere.
         pose: The pose in px of the frames.
-        transform: Where the frames are in the video.
-        crops: The T zoomed crops.
-        crop_transform: Where the crops are in the video.
+        frames: Where the frames are in the video.
+        crops: Where the crops are.
     """
 
     def __init__(
-        self,
-        flows: Stream[FlowResult],
-        pose: Pose,
-        transform: CropTransform | TrackingCrop,
-        crops: Frames,
-        crop_transform: TrackingCrop,
+        self, pose: Pose, frames: CropTransform | TrackingCrop, crops: TrackingCrop
     ) -> None:
-        self._crops, self._network = crops, FusionNetwork()
-        self._flows, self._transform, self._crop_transform = flows, transform, crop_transform
-        # The fusion needs the limbs at half the size of the crops.
-        width, height = crop_transform.size
-        self._halved = replace(crop_transform, size=(width // 2, height // 2))
+        halved = replace(crops, size=(crops.size[0] // 2, crops.size[1] // 2))
         keypoints = pose.joints_2d if pose.fused_2d is None else pose.fused_2d
-        pose = replace(
-            pose,
-            joints_2d=self._halved.to_frame(transform.to_video(pose.joints_2d)),
-            fused_2d=self._halved.to_frame(transform.to_video(keypoints)),
+        joints, keypoints = (
+            halved.to_frame(frames.to_video(x)) for x in (pose.joints_2d, keypoints)
         )
-        self._body = Body(pose)
+        super().__init__(replace(pose, joints_2d=joints, fused_2d=keypoints))
+        self.crops, self.shape = crops, halved.size[::-1]
 
-    def adapt(self, estimator: Estimator, use_pose_motion: bool = True) -> Iterator[FlowResult]:
-        """Estimate the flow on the crops, fuse it with the pose's motion, and paste it back.
+
+class FlowGuide:
+    """The guided method for a pair of frames. Several threads can use it at the same time.
+
+    Args:
+        estimator: That of the crops.
+        use_pose_motion: Without it, a pose only says where its person is. That is a control.
+    """
+
+    def __init__(self, estimator: Estimator, use_pose_motion: bool = True) -> None:
+        self._estimator, self._use_pose_motion = estimator, use_pose_motion
+        self._network, self._edge_network = FusionNetwork(), FusionNetwork(EDGE_WEIGHTS)
+
+    def start(
+        self,
+        initial: Flow | tuple[Frame, Frame],
+        frames: TransformPair,
+        people: Iterable[PersonView],
+        fb_error: FbErrorMap | None = None,
+    ) -> Callable[[], FlowResult]:
+        """Do the steps up to the estimator's. A GPU need not wait for the rest.
 
         Args:
-            use_pose_motion: Without it, the pose only says where the person is. That is a control.
+            initial: A flow in px of the frames, which changes only around the people. Or the two
+                RGB frames: then the fusion runs on these first, and their edges are sharpened last.
+            frames: Where the frames are in the video.
+            people: Those with a pose, from the back to the front.
+            fb_error: If given, this forward-backward error is updated around the people, px.
 
-        Yields:
-            The adapted flow of each pair, in px of the frames. Without a pose, it is the old one.
+        Returns:
+            A function that finishes the flow, in px of the frames.
         """
+        old = fuse_image(initial, self._network) if isinstance(initial, tuple) else initial
+        started = []
+        for crops, encoded, limbs in (person for person in people if person.limbs.mask.any()):
+            fusion = PersonFusion(
+                crops.images,
+                limbs,
+                convert_flow(old, frames, crops.transforms),
+                compute_still_flow(crops.transforms),
+                self._network,
+                is_network=bool(self._estimator.precision),
+                use_pose_motion=self._use_pose_motion,
+            )
+            started.append(
+                (crops, fusion, self._estimator.estimate_forward(*encoded, fusion.start))
+            )
 
-        def estimate(t: int, crop: Encoded, next_crop: Encoded) -> Callable[[], FlowResult]:
-            """Run the estimator, and return the step that finishes the pair."""
-            fusion = self._start_fusion(t, bool(estimator.precision), use_pose_motion)
-            if fusion is None:
-                return partial(self._read_old_flow, t)
-            estimated = estimator.estimate_forward(crop, next_crop, fusion.start)
-            return partial(self._fuse_and_paste, t, fusion, estimated)
+        def finish() -> FlowResult:
+            canvas = _Canvas(frames, old, fb_error)
+            for crops, fusion, estimated in started:
+                canvas.paste(crops.transforms, fusion, fusion.fuse(estimated))
+            if isinstance(initial, tuple):
+                canvas.flow = sharpen_edges(initial, canvas.flow, self._edge_network)
+            return FlowResult(canvas.flow, canvas.fb_error)
 
-        def estimate_and_finish(t: int, crop: Encoded, next_crop: Encoded) -> FlowResult:
-            return call(estimate(t, crop, next_crop))
-
-        if estimator.device == "cpu":
-            yield from estimator.map_pairs(estimate_and_finish, self._crops)
-        else:
-            # Other threads finish each pair, so that the GPU need not wait for that.
-            with closing(estimator.map_pairs(estimate, self._crops)) as last_steps:
-                yield from prefetch_map(call, last_steps, estimator.threads)
-
-    def _read_old_flow(self, t: int) -> FlowResult:
-        flow, fb_error = self._flows[t]
-        return FlowResult(flow, np.zeros((1, 1), np.float32) if fb_error is None else fb_error)
-
-    def _locate(self, t: int) -> tuple[TransformPair, TransformPair]:
-        """Say where the two frames and the two crops of pair t are in the video."""
-        frames, crops = self._transform, self._crop_transform
-        return (frames.at(t), frames.at(t + 1)), (crops.at(t), crops.at(t + 1))
-
-    def _start_fusion(self, t: int, is_network: bool, use_pose_motion: bool) -> Fusion | None:
-        """Run the first round for pair t, unless its crop shows no limb."""
-        limbs = self._body.render(t, self._halved.size[::-1])
-        if not limbs.mask.any():
-            return None
-        frames, crops = self._locate(t)
-        return Fusion(
-            (self._crops[t], self._crops[t + 1]),
-            limbs,
-            convert_flow(self._flows[t].flow, frames, crops),
-            compute_still_flow(crops),
-            self._network,
-            is_network=is_network,
-            use_pose_motion=use_pose_motion,
-        )
-
-    def _fuse_and_paste(self, t: int, fusion: Fusion, estimated: Flow) -> FlowResult:
-        """Run the other rounds, and put their result into the old flow of the frames."""
-        flow = fusion.fuse(estimated)
-        (old_flow, old_error), (frames, crops) = self._read_old_flow(t), self._locate(t)
-        assert old_error is not None
-        to_frame = partial(convert_image, source=self._halved.at(t), target=frames[0])
-        weight = to_frame(
-            _weigh_crop(fusion.distance_m, fusion.limbs.px_per_m), repeat_border=False
-        )
-        zoom = crops[0].scale[0] / frames[0].scale[0]
-        error = to_frame(fusion.compute_fb_error(flow) / zoom)
-        return FlowResult(
-            _blend(old_flow, convert_flow(flow, crops, frames), cv2.merge([weight, weight])),
-            _blend(old_error, error, weight),
-        )
+        return finish
 
 
-def _weigh_crop(distance_m: Float[np.ndarray, "H W"], px_per_m: float) -> Float[np.ndarray, "H W"]:
+class _Canvas:
+    """The flow of the frames. Where crops overlap, each pixel gets that of the nearest person."""
+
+    def __init__(self, frames: TransformPair, flow: Flow, fb_error: FbErrorMap | None) -> None:
+        self._frames, self.flow, self.fb_error = frames, flow.copy(), fb_error
+        self._nearest_m = np.full(flow.shape[:2], np.inf, np.float32)
+
+    def paste(self, crops: TransformPair, fusion: PersonFusion, flow: Flow) -> None:
+        """Put in the flow of a person's crops, which is in their px."""
+        frames, grid = self._frames, pixel_grid(flow.shape[:2])
+        starts = cv2.transform(grid, affine_map(crops[0], frames[0]))
+        motion = cv2.transform(grid + flow, affine_map(crops[1], frames[1])) - starts
+        # Only the part of the frame that the crop covers is computed.
+        (x, y), (right, bottom) = np.rint([starts[0, 0], starts[-1, -1] + 1]).astype(int).clip(0)
+        old, nearest_m = self.flow[y:bottom, x:right], self._nearest_m[y:bottom, x:right]
+        if not old.size:
+            return
+        to_crop = affine_map(frames[0], crops[0]) @ [[1, 0, x], [0, 1, y], [0, 0, 1]]
+
+        def to_frame(values: np.ndarray) -> np.ndarray:
+            return warp_affine(cv2.resize(values, crops[0].size), to_crop, old.shape[1::-1])
+
+        distance_m = np.maximum(to_frame(fusion.distance_m) - _LIMB_MARGIN_M, 0)
+        weight = to_frame(_weigh_crop(fusion.distance_m, fusion.limbs.px_per_m))
+        weight *= distance_m <= nearest_m
+        np.copyto(nearest_m, distance_m, where=weight > 0.5)
+        old += cv2.merge([weight, weight]) * (to_frame(motion) - old)
+        if self.fb_error is not None:
+            error = to_frame(fusion.compute_fb_error(flow)) * frames[0].scale[0] / crops[0].scale[0]
+            weighted = np.zeros_like(self.flow)
+            weighted[y:bottom, x:right] = np.dstack([weight, weight * error])
+            cells = cv2.resize(weighted, self.fb_error.shape[::-1], interpolation=cv2.INTER_AREA)
+            self.fb_error = (1 - cells[..., 0]).clip(0) * self.fb_error + cells[..., 1]
+
+
+def _weigh_crop(distance_m: _Map, px_per_m: float) -> _Map:
     """The weight of the new flow: 1 in the crop, and 0 at its edge unless the person is there."""
     from_edges_px = [np.minimum(np.arange(n), np.arange(n)[::-1]) for n in distance_m.shape]
     from_edge_m = np.minimum.outer(*from_edges_px) / px_per_m
     weight = np.maximum(from_edge_m, BODY_REACH_M + _FADE_M - distance_m) / _FADE_M
     return np.asarray(weight.clip(0, 1), np.float32)
-
-
-def _blend(old: np.ndarray, new: np.ndarray, weight: np.ndarray) -> np.ndarray:
-    """Mix two maps of the whole frame, at the resolution of the old one."""
-    size = old.shape[1::-1]
-    new, weight = (cv2.resize(item, size, interpolation=cv2.INTER_AREA) for item in (new, weight))
-    return np.asarray(old + weight * (new - old))

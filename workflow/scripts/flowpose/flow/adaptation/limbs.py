@@ -63,8 +63,8 @@ class Body:
         self._keypoints = mask_points(keypoints, is_finite(self._joints))
         self._joints_3d = pose.in_moving_camera().joints_3d
 
-    def render(self, t: int, shape: tuple[int, int]) -> RenderedLimbs:
-        """Draw the person in frame t, with the motion to frame t + 1.
+    def render(self, t: int, shape: tuple[int, int], step: int = 1) -> RenderedLimbs:
+        """Draw the person in frame t, with the motion to frame t + step.
 
         Args:
             shape: Height and width of the images, px.
@@ -72,7 +72,7 @@ class Body:
         Returns:
             The limbs whose joints are known in both frames.
         """
-        point_motion = _sample_limbs(self._joints[t + 1]) - _sample_limbs(self._joints[t])
+        point_motion = _sample_limbs(self._joints[t + step]) - _sample_limbs(self._joints[t])
         px_per_m = float(self._px_per_m[t])
         points = _rasterize_limbs(self._keypoints[t], self._joints_3d[t, :, 2], shape, px_per_m)
         mask = (points >= 0) & is_finite(point_motion)[points]

@@ -32,6 +32,10 @@ class Sources:
     pose: Joints | Tracks | None = None
     keypoints: Detections | Tracks | None = None
 
+    def __or__(self, other: "Sources") -> "Sources":
+        """Take what is missing here from other sources."""
+        return Sources(self.pose or other.pose, self.keypoints or other.keypoints)
+
     @property
     def has_nobody(self) -> bool:
         """Whether the keypoints come from a search that has found nobody."""
@@ -49,6 +53,20 @@ def read_sources(pose: Source | None, keypoints: Source | None) -> Sources:
         # The tracks of an hour take 100 MB.
         return Sources(detections, detections)
     return Sources(read_source("pose", pose) if pose else None, detections)
+
+
+def choose_people(
+    count: int, spectators: tuple[int, ...], person: Person, max_people: int
+) -> list[int]:
+    """Choose among `count` people: the first ones who are no spectators, or only `person`.
+
+    Raises:
+        InputError: There is no such person.
+    """
+    if person == "largest":
+        return [n for n in range(1, count + 1) if n not in spectators][:max_people]
+    check(int(person) <= count, f"person: {person}", f"the video has {count}", "see people.png")
+    return [int(person)]
 
 
 def select_track(tracks: Tracks, person: Person) -> People:

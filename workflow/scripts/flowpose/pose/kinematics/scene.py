@@ -1,16 +1,26 @@
 """Several people of one video, on one timeline and in one world frame."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
+from statistics import median_low
 
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File, Transform
+from flowpose.arrays import Transform
 from flowpose.geometry.frames import FramesHeader, join_headers
-from flowpose.geometry.vectors import transform_points
-from flowpose.pose.kinematics.comparison import PoseComparison, read_pose_comparison
-from flowpose.world.ground import estimate_camera_to_world
+from flowpose.geometry.skeletons import ANKLES
+from flowpose.geometry.vectors import norm, transform_points
+from flowpose.pose.kinematics.comparison import PoseComparison, compare_poses, to_single_precision
+from flowpose.types.video_poses import VideoPoses
+from flowpose.world.ground import estimate_camera_to_world, measure_lowest_points
+
+# Somebody stands on the ground if an ankle is seen, and is slower than this, for this long.
+_MAX_RESTING_SPEED_M_S, _MIN_RESTING_S = 1.0, 0.2
+# From a lower camera, the ground shows no distances.
+_MIN_CAMERA_HEIGHT_M = 0.3
+# If somebody would have to be scaled by more than this factor, they are on another level.
+_MAX_SCALE = 2.0
 
 
 @dataclass(frozen=True)
@@ -18,29 +28,46 @@ class Scene:
     """The people of one video.
 
     Attributes:
-        poses: Their poses, by the names of their sequences. Each has its own frames.
-        header: The frames from the first to the last that shows anybody, without a crop.
+        poses: Their poses, by their numbers. Each has its own frames.
+        header: Frames that cover all of these.
+        warnings: Those of the steps before.
     """
 
-    poses: Mapping[str, PoseComparison]
+    poses: Mapping[int, PoseComparison]
     header: FramesHeader
+    warnings: tuple[str, ...] = ()
 
-    @property
-    def labels(self) -> list[str]:
-        """Each person's number in people.png, or else the name of their sequence."""
-        return [str(pose.track.person or name) for name, pose in self.poses.items()]
+    @classmethod
+    def of_one(cls, pose: PoseComparison) -> "Scene":
+        """Make the scene of a single person."""
+        return cls({pose.track.person or 1: pose}, pose.header)
 
 
-def make_scene(poses: Mapping[str, PoseComparison]) -> Scene:
+def make_scene(video: VideoPoses) -> Scene:
+    """Compare everybody's poses, in a common world frame; see `place_people`."""
+    poses = {}
+    for number, person in video.people.items():
+        initial, refined = map(to_single_precision, (person.initial, person.refined))
+        poses[number] = compare_poses(initial, refined, person.header, person.track)
+    header = join_headers([pose.header for pose in poses.values()] or [video.header])
+    with_height = [number for number, person in video.people.items() if person.has_height]
+    return Scene(place_people(poses, with_height), header, video.warnings)
+
+
+def place_people(
+    poses: Mapping[int, PoseComparison], with_height: Collection[int] = ()
+) -> dict[int, PoseComparison]:
     """Give the people of one video a common world frame. A single person keeps theirs.
 
-    Raises:
-        InputError: Their sequences have different steps between their frames.
+    One image does not tell a tall person from a near one. So those who stand are scaled about the
+    camera, until their feet are on the same ground.
+
+    Args:
+        with_height: The people whose size is known, and stays.
     """
-    header = join_headers([pose.header for pose in poses.values()])
     found = {name: pose for name, pose in poses.items() if pose.estimated.any()}
     if len(found) < 2:
-        return Scene(poses, header)
+        return dict(poses)
     to_common = _align_cameras(found)
     # Not every pose has feet.
     n_joints = min(len(pose.skeleton) for pose in found.values())
@@ -54,25 +81,50 @@ def make_scene(poses: Mapping[str, PoseComparison]) -> Scene:
         name: replace(pose, camera_to_world=to_world @ to_common[name])
         for name, pose in found.items()
     }
-    return Scene({**poses, **placed}, header)
+    return {**poses, **_put_on_ground(placed, with_height)}
 
 
-def read_scene(names: Sequence[str], before: Sequence[File], after: Sequence[File]) -> Scene:
-    """Read the first and the last pose of each sequence; see `read_pose_comparison`.
+def _put_on_ground(
+    poses: dict[int, PoseComparison], with_height: Collection[int]
+) -> dict[int, PoseComparison]:
+    """Scale the people until the camera has the same height above everybody's feet."""
+    measured = {number: _measure_camera_height(pose) for number, pose in poses.items()}
+    heights = {n: height for n, height in measured.items() if height > _MIN_CAMERA_HEIGHT_M}
+    if not heights:
+        return poses
+    # Everybody starts with the size of an adult. So of two people, the taller one keeps it.
+    common = median_low([heights[n] for n in heights if n in with_height] or heights.values())
+    placed = {}
+    for number, pose in poses.items():
+        scale = common / heights.get(number, common)
+        if number in with_height or not 1 / _MAX_SCALE < scale < _MAX_SCALE:
+            scale = 1
+        before, after = (
+            replace(p, joints_3d=scale * p.joints_3d) for p in (pose.before, pose.after)
+        )
+        to_world = pose.camera_to_world.copy()
+        to_world[1, 3] = common
+        placed[number] = replace(pose, before=before, after=after, camera_to_world=to_world)
+    return placed
 
-    Raises:
-        InputError: A file is missing or damaged, or the frames do not fit together.
-    """
-    return make_scene(dict(zip(names, map(read_pose_comparison, before, after), strict=True)))
+
+def _measure_camera_height(pose: PoseComparison) -> float:
+    """Measure the camera's height above somebody's resting feet, m; 0 if they never rest."""
+    joints, time = pose.after.joints_3d, pose.header.time
+    speeds = norm(np.gradient(joints[:, ANKLES], time, axis=0))
+    rests = (pose.visible[:, ANKLES] & (speeds < _MAX_RESTING_SPEED_M_S)).any(1)
+    if rests.sum() < _MIN_RESTING_S * pose.header.fps:
+        return 0.0
+    return -float(np.median(measure_lowest_points(joints[rests], pose.up)))
 
 
-def _align_cameras(poses: Mapping[str, PoseComparison]) -> dict[str, Transform]:
+def _align_cameras(poses: Mapping[int, PoseComparison]) -> dict[int, Transform]:
     """Find the rotation from each pose's axes to those of the earliest one.
 
     A pose has the axes of its own first frame, and the camera may have turned by then. Those who
     were there before show how far. While nobody is seen, the camera is taken to rest.
     """
-    to_common: dict[str, Transform] = {}
+    to_common: dict[int, Transform] = {}
     for name in sorted(poses, key=lambda name: poses[name].header.index[0]):
         transform = np.eye(4)
         if to_common:

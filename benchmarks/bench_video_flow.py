@@ -1,0 +1,74 @@
+"""Time `video_flow` beside `process_video` and torchvision's RAFT: `make bench VIDEO=my.mp4`.
+
+Each is called as a user would, in turns and in one thread, on the first frames of the video. This
+writes results/bench_video_flow.csv.
+"""
+
+import argparse
+import resource
+import time
+from collections import deque
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+import flowpose
+from benchmarks.measure import make_row, time_alternately, write_rows
+from flowpose.video.decoding import probe_video
+from flowpose.video.source import VideoFrames
+
+N_FRAMES = 24
+# Larger frames are scaled down to this for the timing, as RAFT would need too much memory.
+MAX_SIDE_PX = 854
+# That of DAVIS.
+FOLDER_HZ = 24
+
+
+def time_flows(frames: np.ndarray, fps: float) -> list[float]:
+    """Measure the CPU time per pair of `video_flow`, `process_video` and RAFT, s."""
+    # These are imported late, so that they do not count for the memory.
+    import torch
+    from torchvision.models.optical_flow import raft_large
+
+    from flowpose.flow.networks.padding import pad
+
+    torch.set_num_threads(1)
+    # The speed does not depend on the weights.
+    raft, padded = raft_large().eval(), np.array([pad(frame) for frame in frames[:2]])
+    images = torch.from_numpy(padded).permute(0, 3, 1, 2).contiguous() / 127.5 - 1
+    unscaled = {"crop": None, "frames": {"step": 1, "max_side": None}}
+    *own_s, raft_s = time_alternately(
+        lambda: np.asarray(flowpose.video_flow(frames, fps=fps)),
+        lambda: flowpose.process_video(frames, fps=fps, **unscaled).flows,
+        torch.no_grad()(lambda: raft(images[:1], images[1:])),
+        clock=time.process_time,
+    )
+    return [*(seconds / (len(frames) - 1) for seconds in own_s), raft_s]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("video", type=Path, help="a video, or a folder of images")
+    video = parser.parse_args().video
+    fps = FOLDER_HZ if video.is_dir() else None
+    cv2.setNumThreads(1)
+    deque(flowpose.video_flow(video, fps=fps), maxlen=0)
+    # Linux counts in KiB.
+    memory_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024 / 1e6
+
+    header = probe_video(video, fps=fps).scale_to(MAX_SIDE_PX)
+    images = VideoFrames(video, header.frame_range[:N_FRAMES], fps)
+    own_s, one_person_s, raft_s = time_flows(
+        np.array([*map(header.crop.apply, images)]), header.fps
+    )
+    rows = [
+        make_row("video_flow of a pair, against RAFT", 1e3 * own_s, "ms", 1e3 * raft_s),
+        make_row("the same, against process_video", 1e3 * own_s, "ms", 1e3 * one_person_s),
+        make_row("peak memory of video_flow on the whole video", memory_mb, "MB"),
+    ]
+    write_rows(rows, "bench_video_flow.csv")
+
+
+if __name__ == "__main__":
+    main()

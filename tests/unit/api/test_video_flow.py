@@ -1,0 +1,164 @@
+"""`video_flow` and its stage, on a textured person whose true flow is known."""
+
+import re
+from dataclasses import replace
+from pathlib import Path
+
+import cv2
+import h5py
+import numpy as np
+import pytest
+from guided_scene import make_scene
+from textured_man import JOINTS, draw_frames, project
+from video_files import write_video
+
+import flowpose
+from flowpose.flow.dis import DenseInverseSearch, search_flow
+from flowpose.geometry.vectors import norm
+from flowpose.stages.estimate_video_flow import VideoFlowStage
+from flowpose.types.initial_estimate import TrackInfo
+from flowpose.types.video_poses import PersonPose
+from flowpose.video.decoding import probe_video
+from flowpose.video.image_array import ImageArray
+
+DIS = flowpose.FlowSettings(model="dis")
+TEXTURE = cv2.resize(make_scene(2, (150, 200)).frames[0], None, fx=2, fy=2)
+
+
+@pytest.fixture(autouse=True)
+def networks(downloads, monkeypatch):
+    monkeypatch.setattr("flowpose.api.clip.locate_file", downloads)
+
+
+def pan(n_frames, height=201, width=271):
+    """Everything moves by 3 px to the left, and by 1 px up."""
+    return np.array([TEXTURE[t:, 3 * t :][:height, :width] for t in range(n_frames)])
+
+
+def run_stage(frames, people):
+    video = ImageArray(list(frames), 30.0)
+    stage = VideoFlowStage(video, video.probe(), people, DIS)
+    return stage, np.array(list(stage.run(DenseInverseSearch(2), backward=True)))
+
+
+@pytest.mark.parametrize(("n_frames", "max_side"), [(2, None), (4, 160)])
+def test_a_pan_without_people_has_every_pair_in_px_of_the_video(n_frames, max_side):
+    flows = flowpose.video_flow(pan(n_frames), fps=24, max_side=max_side)
+    array = np.asarray(flows)
+    assert array.shape == flows.shape == (n_frames - 1, 201, 271, 2)
+    assert norm(array - [-3, -1]).mean() < 0.15
+    assert not flows.has_pose.any() and not flows.is_cut.any()
+    np.testing.assert_array_equal(flows[-1], array[-1])
+
+
+def test_a_still_video_with_noise_has_no_motion(rng):
+    frames = (TEXTURE + rng.normal(0, 2, (2, *TEXTURE.shape))).clip(0, 255).astype(np.uint8)
+    assert norm(flowpose.video_flow(frames, fps=24)[0]).mean() < 0.02
+
+
+def test_a_cut_is_found_but_a_change_of_the_light_is_none():
+    frames = pan(4)
+    frames[1:] //= 2
+    frames[3] = frames[3, ::-1]
+    assert flowpose.video_flow(frames, fps=24, people=0).is_cut.tolist() == [False, False, True]
+
+
+def test_without_a_pose_the_outline_is_sharper_than_that_of_dis():
+    scene = make_scene(2, (384, 384), (5, -3))
+    own, dis = flowpose.video_flow(scene.frames, fps=24)[0], search_flow(*scene.frames)
+    assert norm(own - scene.true_flows[0]).mean() < 0.5 * norm(dis - scene.true_flows[0]).mean()
+
+
+def test_two_people_with_overlapping_crops_keep_their_motions_in_both_directions():
+    """They are too fast to be followed without a pose. The second has one only from frame 1 on."""
+    left, right = (make_scene(3, (256, 320), (0, speed)) for speed in (20, -20))
+    masks = np.roll(right.masks, 75, axis=2)
+    frames = np.where(masks[..., None], 255 - np.roll(right.frames, 75, axis=2), left.frames)
+    pose = right.pose
+    late = flowpose.Pose(
+        pose.joints_3d[1:], pose.root_translation[1:], pose.joints_2d[1:] + [75, 0]
+    )
+    header = replace(right.header, index=np.array([1, 2]), time=right.header.time[1:])
+    people = [
+        PersonPose(h, TrackInfo(), p, p) for h, p in ((left.header, left.pose), (header, late))
+    ]
+    _, (_, (forward, backward)) = run_stage(frames, people)
+    for mask, motion in (left.masks, left.motion), (masks, right.motion):
+        assert np.quantile(norm(forward[mask[1]] - motion), 0.75) < 2
+        assert np.quantile(norm(backward[mask[2]] + motion), 0.75) < 2
+    occluded, bodies = flowpose.FlowPair(forward, backward).occluded, masks | left.masks
+    assert occluded[bodies[2] & ~bodies[1]].mean() > 0.8 and occluded[:, :60].mean() < 0.01
+    assert run_stage(frames, people[1:])[0].has_pose.tolist() == [False, True]
+
+
+def test_a_pose_of_every_second_frame_guides_every_pair():
+    scene = make_scene(3, (256, 256), (22, -6))
+    pose = flowpose.Pose(*(values[::2] for values in list(vars(scene.pose).values())[:3]))
+    header = replace(scene.header, index=np.array([0, 2]), time=scene.header.time[::2])
+    _, flows = run_stage(scene.frames, [PersonPose(header, TrackInfo(), pose, pose)])
+    assert np.median(norm(flows[:, 0][scene.masks[:2]] - scene.motion)) < 1
+
+
+def test_a_pose_that_fails_is_a_warning_and_spares_the_other_person(caplog):
+    """The model's second person is five times too large."""
+    frames = draw_frames()[:8]
+    keypoints = project(JOINTS[:8])[:, None] + [[[frames.shape[2], 0]], [[0, 0]]]
+    poses = np.stack([JOINTS[:8], 5 * JOINTS[:8]], 1)
+    estimator = {"model": lambda _: zip(poses, keypoints, strict=True), "skeleton": "metro14"}
+    keys = {"video": np.tile(frames, (1, 1, 3, 1)), "fps": 25, "estimator": estimator}
+    people = flowpose.video_poses(**keys)
+    assert list(people) == [1] and "person 2: left out, because the pose has failed" in caplog.text
+    assert norm(people[1].joints_2d - keypoints[:, 0]).mean() < 3
+    flows = flowpose.video_flow(**keys)
+    assert flows.has_pose.all() and np.isfinite(flows[0]).all()
+
+
+@pytest.mark.slow
+def test_the_page_carries_a_mask_and_saves_all_formats(tmp_path, monkeypatch):
+    page = (Path(__file__).parents[3] / "docs/flow.md").read_text()
+    monkeypatch.chdir(tmp_path)
+    write_video(tmp_path / "my.mp4", pan(4, 200, 272), "libx264")
+    exec("\n".join(re.findall(r"```python\n(.*?)```", page, re.S)), names := {})
+    np.testing.assert_allclose(np.argwhere(names["mask"] > 0.5).mean(0), [116.5, 120.5], atol=0.5)
+    with h5py.File("flow.h5") as h5:
+        np.testing.assert_array_equal(cv2.readOpticalFlow("flo/000002_000003.flo"), h5["flow"][2])
+        assert h5["occluded"][:, :, :2].all() and h5["backward"][..., 0].mean() > 2.8
+    assert probe_video("flow.mp4").video.size == (272, 200)
+
+    part = flowpose.video_flow("my.mp4", frames={"first": 1, "step": 2}, max_side=136)
+    part.save("kitti", "kitti")
+    image = cv2.imread("kitti/000001_000003.png", cv2.IMREAD_UNCHANGED)
+    assert image.shape == (200, 272, 3)
+    assert (np.median(image[..., 2]) - 2**15) / 64 == pytest.approx(-6, abs=0.2)
+
+
+@pytest.mark.slow
+def test_a_network_gives_the_initial_flow():
+    import torch
+
+    class Constant(torch.nn.Module):
+        def forward(self, image, next_image):
+            return torch.ones_like(image[:, :2])
+
+    flows = flowpose.video_flow(pan(2, 128, 256), fps=24, network=Constant(), max_side=128)
+    np.testing.assert_allclose(flows[0], 2)
+
+
+@pytest.mark.parametrize(
+    ("call", "message"),
+    [
+        (lambda: flowpose.video_flow([TEXTURE, TEXTURE[1:]], fps=9), "scale them to one size"),
+        (lambda: flowpose.video_flow(pan(1), fps=9), "a flow needs at least two"),
+        (lambda: flowpose.video_flow(pan(2)), "fps=30"),
+        (lambda: flowpose.video_flow(pan(2), fps=9, people="all"), "people: expected an integer"),
+        (lambda: flowpose.video_flow(pan(2), fps=9, frames={"width": 99}), "keyword max_side"),
+        (lambda: flowpose.video_flow(pan(2), fps=9).save("a.flo"), 'format="flo"'),
+        (lambda: flowpose.video_flow(pan(2), fps=9).save("mine", "flo"), "it exists already"),
+        (lambda: flowpose.estimate_flow(pan(2)), "call video_flow"),
+    ],
+)
+def test_wrong_input_gets_advice(call, message, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "mine/work").mkdir(parents=True)
+    with pytest.raises(flowpose.InputError, match=message):
+        call()

@@ -1,0 +1,75 @@
+"""Train the perceptron for the motion edges, on the results of the trained fusion network."""
+
+import argparse
+from pathlib import Path
+
+import cv2
+import numpy as np
+import torch
+from torch import Tensor
+from tqdm import tqdm, trange
+
+from flowpose.flow.adaptation.candidates import take_pixels
+from flowpose.flow.adaptation.edges import EDGE_WEIGHTS, describe_edges
+from flowpose.flow.adaptation.fusion import FusionNetwork
+from flowpose.flow.adaptation.image_fusion import fuse_image
+from flowpose.flow.dis import DenseInverseSearch
+from training.fusion.fusion_examples import load_pair, make_example
+from training.fusion.fusion_model import EdgeModel, export
+
+N_PAIRS, PIXELS_PER_BLOCK = 600, 400
+STEPS, BATCH_SIZE, LEARNING_RATE = 16_000, 1024, 6e-3
+
+
+def collect_pixels(files: list[Path]) -> list[Tensor]:
+    """Collect the candidates, features and true flows of edge pixels, with a row for each."""
+    rng, network, rows = np.random.default_rng(0), FusionNetwork(), []
+    for file in tqdm(rng.permutation(files)[:N_PAIRS], "collecting edges", unit="pair"):
+        pair = load_pair(rng, file)
+        whole = fuse_image(tuple(pair["images"]), network)
+        example = make_example(rng, pair, whole, "none")
+        for images, flow, truth in (
+            (tuple(pair["images"]), whole, pair["flow"]),
+            (example.images, example.adapt(network, DenseInverseSearch()), example.true_flow),
+        ):
+            for pixels, candidates, features in describe_edges(images, flow):
+                y, x = rng.integers(pixels.shape, size=(PIXELS_PER_BLOCK, 2)).T
+                inputs = (np.moveaxis(item[..., y, x], -1, 0) for item in (candidates, features))
+                rows.append([*inputs, take_pixels(truth, pixels[y, x])])
+    return [
+        torch.from_numpy(np.concatenate(column)).contiguous() for column in zip(*rows, strict=True)
+    ]
+
+
+def train(pixels: list[Tensor], steps: int) -> EdgeModel:
+    """Minimise the logarithm of the end-point error, so that small motions count, too."""
+    torch.manual_seed(0)
+    model = EdgeModel()
+    optimizer = torch.optim.AdamW(model.parameters(), fused=True)
+    schedule = torch.optim.lr_scheduler.OneCycleLR(optimizer, LEARNING_RATE, steps)
+    for _ in trange(steps, desc="training", unit="step", mininterval=5):
+        rows = torch.randint(len(pixels[0]), [BATCH_SIZE])
+        # The batch becomes an image with one column.
+        candidates, features, truth = (
+            item[rows].movedim(0, -1)[None, ..., None] for item in pixels
+        )
+        errors = ((model(candidates, features)[0] - truth).square().sum(1) + 1e-3).sqrt()
+        optimizer.zero_grad()
+        (errors + 2).log().mean().backward()
+        optimizer.step()
+        schedule.step()
+    return model
+
+
+def main() -> None:
+    """Train, and replace the weights in the package."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("folder", type=Path, help="the output of render_pairs.py")
+    files = sorted(parser.parse_args().folder.glob("training/*/*.npz"))
+    cv2.setNumThreads(1)
+    torch.set_flush_denormal(True)
+    export(train(collect_pixels(files), STEPS), EDGE_WEIGHTS)
+
+
+if __name__ == "__main__":
+    main()
