@@ -31,7 +31,7 @@ pose: .venv/pose ## Install only what your own videos need, without PyTorch.
 
 .venv/workflow: ## Install the whole workflow, with PyTorch.
 
-detectors: .venv/detectors ## Add the person detectors of Hugging Face (docs/detectors.md).
+detectors: .venv/detectors ## Add the person detectors of Hugging Face.
 
 ptlflow: .venv/ptlflow ## Add the flow networks of ptlflow (docs/own-network.md).
 

@@ -149,3 +149,9 @@ def provenance():
         code="c0de",
         inputs={"in.h5": "d1gest"},
     )
+
+
+@pytest.fixture(autouse=True)
+def forget_command():
+    """A test that has read the Snakefile must not change the advice in later messages."""
+    os.environ.pop("FLOWPOSE_COMMAND", None)

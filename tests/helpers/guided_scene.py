@@ -48,7 +48,7 @@ class GuidedScene:
         return self.masks[:-1, ..., None] * self.motion
 
     def make_guide(self, flows=None, pose=None):
-        """`adapt_flow` for an estimator: with the exact pose and no flow, unless others are given."""
+        """`adapt_flow` for an estimator. By default, it has the exact pose and no flow."""
         flows = np.zeros_like(self.true_flows) if flows is None else flows
         fb_error = np.zeros((flows.shape[1] // 8, flows.shape[2] // 8), np.float32)
         view = follow_person(self.pose, self.header)

@@ -45,7 +45,7 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
     config["methods"] = [GUIDED | {"flow": "dis", "crop_flow": "small"}]
     project.write_config(config)
     folder = Path("results/toy/right")
-    target = f"{folder}/whole_flow/flo"
+    target = f"{folder}/flow/flo"
     run = project.snakemake(target=target)
     assert run.ok, run.text
 
@@ -58,9 +58,9 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
         assert (initial.precision, flows.precision) == ("", "int8")
         np.testing.assert_array_equal(result.flows, list(flows))
         row = pd.read_csv(f"{target}/pixels.csv").iloc[0]
-        whole = cv2.readOpticalFlow(f"{target}/{row['file']}")
-        assert whole.shape == (128, 128, 2) and (row.x0, row.y0, row.dx, row.dy) == (0, 0, 1, 1)
-        np.testing.assert_allclose(whole[14:114, 18:110], flows[0][10:-10, 10:-10], atol=1e-3)
+        exported = cv2.readOpticalFlow(f"{target}/{row['file']}")
+        assert (row.x0, row.y0, row.dx, row.dy) == (8, 4, 1, 1)
+        np.testing.assert_allclose(exported, flows[0], atol=1e-3)
 
     # A GPU would compute in another precision, but that is no reason to compute it again.
     project.write_config(config | {"device": "cuda"})

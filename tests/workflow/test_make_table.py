@@ -136,7 +136,7 @@ def test_everybody_is_in_the_scene_of_a_video_and_one_failure_spares_the_others(
 
     code, lines = finish(start_make(project, "video", "VIDEO=my clips", keys))
     assert code == 0 and len(lines) <= 15 and lines[-1] == link, lines
-    assert "MB of disk" in lines[1] and "KEYS='exports=[pose.npz]'" in lines[2]
+    assert "MB of disk" in lines[1] and "add exports=[pose.npz] to KEYS" in lines[2]
     assert "shows the people 1 and 2" in (scene / "page.html").read_text()
     annotations = json.loads((scene / "people/pose.coco.json").read_text())["annotations"]
     assert [item["track_id"] for item in annotations] == [1] * 24 + [2] * 18

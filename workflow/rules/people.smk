@@ -26,5 +26,6 @@ rule find_people:
     resources:
         gpu=lambda w: int(has_own_detector(w) and has_gpu(CONFIG.device, uses_conda=USES_CONDA)),
         mem_mb=lambda w, attempt: attempt * (USER_MODEL_MB if has_own_detector(w) else SMALL_JOB_MB),
+        runtime=minutes(30),
     script:
         "../scripts/people/find_people.py"

@@ -23,7 +23,7 @@ os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "20")
 # Pydantic would search all installed packages for plugins.
 os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "1")
 # Messages give advice for the command that the user has typed. The Makefile sets this, too.
-os.environ.setdefault("FLOWPOSE_COMMAND", "snakemake")
+os.environ.setdefault("FLOWPOSE_COMMAND", "workflow")
 # Many containers set this. Then every job would compile the library anew, in up to 0.3 s.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 

@@ -32,13 +32,17 @@ INT8 = f"{RAFT} " + within(
 POSE = """_utils.batches _utils.rounding geometry.camera geometry.frames geometry.skeletons
     geometry.vectors geometry.weak_perspective types.camera types.pose"""
 POSE_FILE = f"{POSE} storage.background_flow storage.pose_file types.initial_estimate"
+POSE_FILE += " types.video_poses"
 FLOW_FILE = """_utils.rounding geometry.frames storage.flow_file storage.frames_file storage.hdf5
     types.flow"""
 FLOW = f"{FLOW_FILE} {INT8} flow.dis flow.networks.opening geometry.warping"
 TRAINING = f"{NETWORK} {POSE} paper.targets stages.finetune " + within(
     "flow.training", "checkpoints finetuning loss_log schedule"
 )
-ADAPTATION = within("flow.adaptation", "candidates crops features fusion guidance limbs")
+ADAPTATION = within(
+    "flow.adaptation",
+    "candidates crops edges features fusion guidance image_fusion limbs person_fusion",
+)
 MODULES = {
     "estimate_flow": f"{FLOW} flow.consistency",
     "adapt_flow": f"{FLOW} {POSE_FILE} {ADAPTATION} geometry.interpolation",

@@ -75,6 +75,7 @@ VALUES = {
     "human36m.labels_3d": "other.npz",
     "human36m.raw": {"S9": "other"},
     "human36m.subjects": ["S11"],
+    "detector": "my.py:other",
     "intrinsics": [500, 500, 100, 100],
     "iterations": 3,
     "keypoints": {"format": "coco", "file": "{sequence}.json"},
@@ -171,7 +172,7 @@ def list_settings_files(values):
     """List those that the real rules need for a table, a page and exports, except for code."""
     dataset = read_dataset(values)
     folder = next(iter(dataset.sequences.values())).folder
-    jobs = plan(values, ["results/table.csv", f"{folder}/page.html", f"{folder}/whole_flow/flo"])
+    jobs = plan(values, ["results/table.csv", f"{folder}/page.html", f"{folder}/flow/flo"])
     return re.findall(r"/\.settings/(?!code/)(.*)\.json", "\n".join(jobs))
 
 
@@ -190,6 +191,9 @@ def try_keys(values, places):
         for key, field in list_keys(model):
             # What the last three change depends on the files.
             if key in (*PARTS, "allow_missing", "people", "heights"):
+                continue
+            # Only the rules of `make video` read these.
+            if key.startswith("whole_flow"):
                 continue
             change = nested(prefix + key, choose_value(key, field, dataset))
             try:

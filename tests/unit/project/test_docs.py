@@ -74,7 +74,7 @@ def test_a_table_of_numbers_is_written_by_a_command_that_stands_beside_it(name):
     page = (ROOT / name).read_text()
     parts = re.findall(r"<!-- (make results-[\w-]+).*? -->(.*?)<!-- end -->", page, re.DOTALL)
     for command, text in parts:
-        assert f"`{command}`" in text
+        assert re.search(f"`{command}[ `]", text)
         assert f"\n{command.removeprefix('make ')}:" in (ROOT / "maintainers.mk").read_text()
     by_hand = re.sub(r"<!-- make .*?<!-- end -->", "", page, flags=re.DOTALL)
     assert not re.findall(r"^\|.*\| \**\d+\.\d+\** \|.*", by_hand, re.MULTILINE)

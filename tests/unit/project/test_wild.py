@@ -37,10 +37,12 @@ def test_a_flow_that_bleeds_has_a_halo_and_one_that_rests_errs_inside():
 
 def test_a_clip_without_a_person_is_scored_with_the_flow_of_dis(monkeypatch):
     video = np.array([np.roll(make_texture(0), 2 * t, axis=1) for t in range(4)])
-    monkeypatch.setattr(flows, "_run_raft", lambda *_: flows.TimedFlows(np.zeros(1), 0.0))
-    results = flows.estimate_flows(video, None, tracking_s=3.0)
-    np.testing.assert_allclose(np.median(results["guided"].flows, (0, 1, 2)), [2, 0], atol=0.05)
-    assert results["guided"].seconds == pytest.approx(results["DIS"].seconds + 1)
+    monkeypatch.setattr(flows, "run_raft", lambda *_: flows.TimedFlows(np.zeros(1), 0.0))
+    monkeypatch.setattr(flows, "OWN_ROWS", {})
+    results = flows.estimate_flows(video, 24, None, tracking_s=3.0)
+    paper = results["the paper's method (fast)"]
+    np.testing.assert_allclose(np.median(paper.flows, (0, 1, 2)), [2, 0], atol=0.05)
+    assert paper.seconds == pytest.approx(results["DIS"].seconds + 1)
 
 
 def test_a_cached_flow_is_reused_only_for_the_same_inputs(tmp_path, monkeypatch):

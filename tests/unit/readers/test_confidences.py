@@ -23,7 +23,9 @@ def read(name, scores, folder, position=50.0):
     if name == "array":
         return parse_keypoints([keypoints], COCO_17, 1).confidence[0, : len(scores)]
     if name == "model":
-        return parse_result(keypoints, {"keypoints": COCO_17}, "m")["keypoints"][: len(scores), 2]
+        return parse_result(keypoints, {"keypoints": COCO_17}, "m")["keypoints"][
+            0, : len(scores), 2
+        ]
     flat = keypoints.ravel().tolist()
     person = {"keypoints": points.tolist(), "keypoint_scores": padded.tolist()}
     x, y, visible = keypoints.T.tolist()

@@ -113,7 +113,9 @@ def test_an_invalid_image_is_named(folder, damage, message):
 
 
 def test_a_folder_needs_a_frame_rate(folder):
-    with pytest.raises(InputError, match=r"has no frame rate \(set fps, for example"):
+    with pytest.raises(
+        InputError, match=r"has no frame rate \(for 30 frames a second, pass fps=30"
+    ):
         open_video(folder).__enter__()
 
 

@@ -134,6 +134,7 @@ def test_the_initial_estimate_is_shown_without_an_evaluation(results, walk, tmp_
     draw_page(page, overlay, Scene.of_one(pose), write_grey_video(tmp_path), title="")
     lines = read_data(page)["people"][0]["angles"]["Trunk lean right"]
     assert [line["series"] for line in lines] == ["before", "after"]
+    write_overlay(overlay, write_grey_video(tmp_path), Scene.of_one(pose), title="")
     x, y = pose.before.joints_2d[0, METRO_14.index["r_wrist"]].round().astype(int)
     np.testing.assert_allclose(
         decode(overlay, range(1))[1][0, y, x], to_rgb(COLOURS["before"]), atol=45

@@ -34,8 +34,8 @@ def test_a_pose_without_gaps_has_two_sentences():
     ("n_others", "end"),
     [
         (0, "people.png."),
-        (1, "people.png, which has one other person (choose with person=N)."),
-        (3, "people.png, which has 3 other people (choose with person=N)."),
+        (1, "people.png, which has one other person (to choose, pass person=1)."),
+        (3, "people.png, which has 3 other people (to choose, pass person=1)."),
     ],
 )
 def test_a_tracked_person_is_named_by_their_number(n_others, end):

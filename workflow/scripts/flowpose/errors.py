@@ -32,8 +32,8 @@ def advise_key(key: str, value: object) -> str:
     """Say how to set a key in what the user has called: make, Snakemake or a function."""
     match os.environ.get("FLOWPOSE_COMMAND"):
         case "make":
-            return f"add KEYS='{key}={value}'"
-        case "snakemake":
+            return f"add {key}={value} to KEYS"
+        case "workflow":
             return f"add {key}={value} to --config"
     return f"pass {key}={value!r}"
 

@@ -1,6 +1,8 @@
 """Assemble and refine the pose of each person."""
 
-from flowpose.pose.assembly.sources import read_sources
+from functools import partial
+
+from flowpose.pose.assembly.sources import read_in_boxes, read_sources
 from flowpose.readers.people import read_tracks
 from flowpose.settings import ESTIMATE_KINDS, PoseSettings
 from flowpose.stages.refine_people import refine_people
@@ -11,12 +13,6 @@ with job(snakemake) as provenance:
     inputs, values = snakemake.input, read_settings(snakemake.input.settings)
     sources = {kind: get_source(inputs, kind, values["formats"]) for kind in ESTIMATE_KINDS}
     boxed = {kind: sources.pop(kind) for kind in values["in_boxes"]}
-
-    def read_in_boxes(number):
-        """Read what a model has found in the boxes of one person."""
-        own = {kind: source | {"person": number} for kind, source in boxed.items()}
-        return read_sources(own.get("pose"), own.get("keypoints"))
-
     poses = refine_people(
         inputs.video,
         read_tracks(inputs.people),
@@ -24,7 +20,7 @@ with job(snakemake) as provenance:
         get_video_settings(values),
         PoseSettings(**read_settings(inputs.refinement)),
         max_people=read_settings(inputs.count_of_people)["people"],
-        in_boxes=read_in_boxes if boxed else None,
+        in_boxes=partial(read_in_boxes, boxed) if boxed else None,
         heights=values["heights"],
         error_mm=values["error_mm"],
         progress=progress(snakemake, "step"),

@@ -55,7 +55,7 @@ def test_the_cameras_motion_ignores_the_person_and_a_moving_object(images):
     true = cv2.perspectiveTransform(grid, homography) - grid
     flow, background = true.copy(), abs(grid[..., 0] - 40) > 25
     flow[~background], flow[:10] = (9, 0), (0, 9)
-    fitted = candidates.fit_camera_motion(images.grey[0], flow, background)
+    fitted = candidates.fit_camera_motion(images.grey[0], flow, background, 0 * flow)
     np.testing.assert_allclose(fitted, true, atol=0.01)
 
 

@@ -44,9 +44,12 @@ def test_people_keep_their_places_on_one_ground_while_the_camera_turns(speed):
 @pytest.mark.parametrize(("with_height", "sizes"), [((), [0.65, 1]), ((1,), [1, 1 / 0.65])])
 def test_the_common_ground_gives_the_size_of_a_child(with_height, sizes):
     """The child looks like an adult who is farther away, and below the ground."""
-    ankles = JOINTS[0, [0, 5]].mean(0)
+    ankles, camera = JOINTS[0, [0, 5]].mean(0), [0, 0, -4]
     child = ankles + 0.65 * (JOINTS - ankles) + [-0.6, 0.025, 0]
-    poses = {1: filmed(child / 0.65, TIME), 2: filmed(JOINTS + [0.6, 0, 0], TIME)}
+    poses = {
+        1: filmed((child - camera) / 0.65 + camera, TIME),
+        2: filmed(JOINTS + [0.6, 0, 0], TIME),
+    }
     heights = np.array([p.joints_world[0, :, 1] for p in place_people(poses, with_height).values()])
     np.testing.assert_allclose(heights[:, 0], 0.07, atol=0.05)
     np.testing.assert_allclose(np.ptp(heights, axis=1) / np.ptp(JOINTS[0, :, 1]), sizes, rtol=0.1)

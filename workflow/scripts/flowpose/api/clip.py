@@ -333,10 +333,14 @@ def run_models(
     settings: VideoSettings,
     device: Device,
     track: People | None,
+    *,
+    allow_nobody: bool = False,
 ) -> Sources:
     """Run the models that get the boxes of a track, or with None the others. Each runs once."""
     models = {kind: keys for kind, keys in estimator.models.items() if keys.boxes == bool(track)}
     outputs: dict[str, ModelOutput] = {}
+    # The frames of a track are counted from where the person enters.
+    frames = settings.frames.model_copy(update={"count": None}) if track else settings.frames
     for kind, keys in models.items():
         if kind not in outputs:
             outputs |= run_pose_model(
@@ -345,8 +349,9 @@ def run_models(
                 {name: other.skeleton for name, other in models.items() if other.call == keys.call},
                 weights=keys.weights,
                 track=track,
+                allow_nobody=allow_nobody,
                 fps=settings.fps,
-                frames=settings.frames if keys.only_used_frames else None,
+                frames=frames if keys.only_used_frames else None,
                 device=device if keys.gpu else "cpu",
                 progress=make_progress_bar("run_pose_model"),
             )

@@ -107,7 +107,7 @@ def estimate_people(
     part = parse_part("estimator", estimator, EstimateSettings)
     refinement = parse_part("refinement", refinement, PoseSettings)
     tracks = find_tracks(video, settings, device, allow_nobody=True)
-    run = partial(run_models, video, part, settings, device)
+    run = partial(run_models, video, part, settings, device, allow_nobody=True)
     tracked = Sources(None if part.pose else tracks, None if part.keypoints else tracks)
     return refine_people(
         video,

@@ -19,7 +19,8 @@ from flowpose.arrays import File, Flow, Indices, Mask
 from flowpose.errors import check
 from flowpose.exports.flow_formats import export_flow
 from flowpose.flow.adaptation.candidates import resize_flow
-from flowpose.flow.consistency import find_occlusions, is_cut
+from flowpose.flow.consistency import find_occlusions
+from flowpose.flow.cuts import is_cut
 from flowpose.flow.networks.opening import Device, Module
 from flowpose.geometry.frames import FramesHeader
 from flowpose.settings import FrameSettings

@@ -7,7 +7,7 @@ from functools import partial
 
 from flowpose._utils.messages import collect_warnings
 from flowpose.arrays import Progress
-from flowpose.errors import InputError, advise_key
+from flowpose.errors import InputError, advise_key, check
 from flowpose.pose.assembly.frame_choice import choose_frames
 from flowpose.pose.assembly.sources import Sources, choose_people
 from flowpose.settings import PoseSettings, VideoSettings
@@ -89,7 +89,7 @@ def _choose(
     has_one_pose = isinstance(pose, Joints) and pose.centres is None
     if isinstance(keypoints, Detections) and not has_boxes:
         found, spectators = [keypoints], tuple[int, ...]()
-        if len(keypoints.crowded_frames) and not has_one_pose:
+        if len(keypoints.crowded_frames):
             video = people.header.video
             found, spectators = track_keypoints(
                 align_to_video(keypoints, video), people.searched, video
@@ -99,6 +99,10 @@ def _choose(
             ]
         everybody = {number: Sources(pose, own) for number, own in enumerate(found, 1)}
     else:
+        # Otherwise, everybody's pose would be fitted to the main person's keypoints.
+        is_ambiguous = isinstance(keypoints, Detections) and people.count > 1
+        problem = "they cannot be matched with the boxes of several people"
+        check(not is_ambiguous, "keypoints", problem, "leave them out, or set boxes: true for both")
         everybody = {n: _select(shared, n) for n in range(1, people.count + 1)}
         spectators = people.spectators
 
@@ -111,6 +115,8 @@ def _choose(
     elif settings.person == "largest" and n_performers > max_people:
         advice = advise_key("people", n_performers)
         _log.warning("only %d of %d people are taken (%s)", max_people, n_performers, advice)
+    elif not numbers and settings.detector != "mediapipe":
+        _log.warning("nobody was found")
     elif not numbers:
         advice = advise_key("detector", "facebook/detr-resnet-50")
         _log.warning("nobody was found (for another detector, %s)", advice)

@@ -86,16 +86,18 @@ def _associate(keypoints: _Keypoints, time: Values, image_size: Size) -> dict[in
         defaultdict[int, list[int]](list),
     )
     frames = np.split(np.arange(len(time)), starts[1:])
-    for elapsed_s, frame_rows in zip(np.diff(times, prepend=times[0]), frames, strict=True):
+    intervals_s = np.diff(times, prepend=times[0])
+    max_lost_s = _MAX_LOST_S + np.median(intervals_s)
+    for elapsed_s, frame_rows in zip(intervals_s, frames, strict=True):
         rows = _drop_duplicates(frame_rows, keypoints, sizes)
         for track in tracks.values():
             track.predict(elapsed_s)
+        tracks = {i: track for i, track in tracks.items() if track.lost_s <= max_lost_s}
         matches = match_boxes(tracks, list(boxes[rows]))
         for n, row in enumerate(rows):
             track_id = matches.get(n, len(history))
             tracks.setdefault(track_id, BoxTrack(boxes[row])).correct(boxes[row])
             history[track_id].append(row)
-        tracks = {i: track for i, track in tracks.items() if track.lost_s <= _MAX_LOST_S}
     return {track_id: np.array(rows) for track_id, rows in history.items()}
 
 

@@ -185,7 +185,8 @@ def _find_switches(track: Tracklet, tracks: list[Tracklet]) -> list[int]:
         change[t] = measure_colour_change(
             track.colours[min(start, t - 1) : t], track.colours[t:stop]
         )
-    twins = [o for o in tracks if compare_colours(o.look, track.look) < MAX_COLOUR_DIFFERENCE]
+    others = [other for other in tracks if _coexist(track, other)]
+    twins = [o for o in others if compare_colours(o.look, track.look) < MAX_COLOUR_DIFFERENCE]
     is_switch = (change > MAX_COLOUR_DIFFERENCE) | ((slip > _MAX_SLIP) & _is_crowded(track, twins))
     return [(run.start + run.stop) // 2 for run in find_runs(is_switch)]
 

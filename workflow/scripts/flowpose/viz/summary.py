@@ -56,7 +56,8 @@ def _name_person(pose: PoseComparison) -> str:
     sentence = f"This page shows person {pose.track.person} in people.png"
     if n := pose.track.n_other_people:
         others = "one other person" if n == 1 else f"{n} other people"
-        sentence += f", which has {others} (to choose, {advise_key('person', 2)})"
+        advice = advise_key("person", 2 if pose.track.person == 1 else 1)
+        sentence += f", which has {others} (to choose, {advice})"
     return f"{sentence}."
 
 

@@ -22,6 +22,8 @@ _SEARCH_RADIUS_PX = 7
 _COLOUR_COST, _TEXTURE_COST, _OFFSET_COST = 8, 6, 2
 # The homography is fitted to this many pixels, and its inliers are this near.
 _N_BACKGROUND_POINTS, _INLIER_PX = 200, 0.3
+# A background is blank if fewer points have this eigenvalue of the structure tensor.
+_MIN_TEXTURED_POINTS, _MIN_TEXTURE = 20, 1e-6
 
 
 def search_near(
@@ -115,8 +117,12 @@ def invert_flow(flow: Flow, foreground: Mask) -> Flow:
     return cv2.merge([cv2.medianBlur(channel, 3) for channel in cv2.split(backward)])
 
 
-def fit_camera_motion(image: GreyImage, flow: Flow, background: Mask) -> Flow:
+def fit_camera_motion(image: GreyImage, flow: Flow, background: Mask, still: Flow) -> Flow:
     """Fit a homography to the flow of the background, where that has the most texture.
+
+    Args:
+        still: The flow of a resting camera, which is returned for a blank background. Any other
+            flow there has spread from the foreground.
 
     Returns:
         The flow of the homography. If none fits, it is the given flow.
@@ -126,6 +132,8 @@ def fit_camera_motion(image: GreyImage, flow: Flow, background: Mask) -> Flow:
         return flow
     pixels = pixels[np.linspace(0, len(pixels) - 1, 3 * _N_BACKGROUND_POINTS).astype(int)]
     texture = cv2.cornerMinEigenVal(image, 5).take(pixels)
+    if np.count_nonzero(texture > _MIN_TEXTURE) < _MIN_TEXTURED_POINTS:
+        return still
     pixels = pixels[np.argsort(texture, kind="stable")[-_N_BACKGROUND_POINTS:]]
     starts = take_pixels(grid, pixels)
     ends = starts + take_pixels(flow, pixels)

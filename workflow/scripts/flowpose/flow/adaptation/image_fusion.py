@@ -64,7 +64,8 @@ def _propose(
     Returns:
         The proposals, and the flow of the nearest background at each pixel.
     """
-    camera = fit_camera_motion(images.grey[0], flow, np.ones(images.shape, bool))
+    still = np.zeros_like(flow)
+    camera = fit_camera_motion(images.grey[0], flow, np.ones(images.shape, bool), still)
     moves = (norm(flow - camera) > _MIN_MOTION_PX).astype(np.uint8)
     things, background = (cv2.erode(mask, _OUTLINE_KERNEL) > 0 for mask in (moves, 1 - moves))
     distance_px, nearest_thing = find_nearest(things)
@@ -72,7 +73,7 @@ def _propose(
     of_background = camera + take_pixels(flow - camera, find_nearest(background)[1])
     smooth = cv2.blur(flow - camera, (9, 9)) + camera
     proposals = Proposals(
-        flows=[initial, of_thing, smooth, matched, camera, np.zeros_like(flow)],
+        flows=[initial, of_thing, smooth, matched, camera, still],
         maps=[
             np.sqrt(distance_px.clip(0, 16) / 4),
             2 * classify_colours(images.colour[0], things, background),

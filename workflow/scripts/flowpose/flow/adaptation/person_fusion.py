@@ -75,7 +75,7 @@ class PersonFusion:
         box = find_box(~background)
         self._search = partial(search_near, box=box)
 
-        old = resize_flow(old_flow, half.shape)
+        old, still = resize_flow(old_flow, half.shape), resize_flow(still_flow, half.shape)
         pose_flow = take_pixels(limbs.flow if use_pose_motion else old, nearest_limb)
         near_pose = self._search(half.grey, pose_flow)
         flows = [
@@ -83,8 +83,8 @@ class PersonFusion:
             pose_flow,
             near_pose,
             self._search(half.grey, old if is_network else match_blocks(quarter, pose_flow)),
-            fit_camera_motion(half.grey[0], old, background),
-            resize_flow(still_flow, half.shape),
+            fit_camera_motion(half.grey[0], old, background, still),
+            still,
         ]
         maps = [
             np.sqrt(10 * self.distance_m.clip(0, 0.4)),

@@ -55,6 +55,12 @@ def read_sources(pose: Source | None, keypoints: Source | None) -> Sources:
     return Sources(read_source("pose", pose) if pose else None, detections)
 
 
+def read_in_boxes(sources: dict[str, dict[str, object]], person: int) -> Sources:
+    """Read the "pose" or the "keypoints" that a model has found in the boxes of one person."""
+    own = {kind: source | {"person": person} for kind, source in sources.items()}
+    return read_sources(own.get("pose"), own.get("keypoints"))
+
+
 def choose_people(
     count: int, spectators: tuple[int, ...], person: Person, max_people: int
 ) -> list[int]:
