@@ -232,6 +232,9 @@ def test_any_other_key_changes_the_files_that_it_concerns_or_is_refused(files):
             is_accepted[prefix + key] |= changed is not None
             if changed is None:
                 continue
+            # With files for all estimates, nobody is searched for.
+            if key == "detector" and name == "a sequence with its own keys":
+                continue
             # A page shows errors if there is a table or a ground truth.
             if key in ("exports", "truth", "true_flow"):
                 changed -= {"pages"}

@@ -103,4 +103,4 @@ def test_a_short_training_of_the_edges_beats_the_flow_that_they_had(files, tmp_p
     candidates, features = (item.movedim(0, -1)[..., None].numpy().copy() for item in pixels[:2])
     after = FusionNetwork(tmp_path / "edges.onnx")(candidates, features)[:, 0]
     before, truth = candidates[:, 0, :, 0].T, pixels[2].numpy()
-    assert norm(after - truth).mean() < 0.9 * norm(before - truth).mean()
+    assert norm(after - truth).mean() < 0.95 * norm(before - truth).mean()

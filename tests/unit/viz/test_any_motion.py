@@ -132,6 +132,11 @@ SOME_FLAWS = st.lists(
 ).map(dict)
 
 
+def skip_overlay(path, *_, **__):
+    path.write_bytes(b"")
+    return [(0, 0, 320, 240)]
+
+
 def write_results(folder, pose, video):
     """Write the page, and check its summary."""
     paths = folder / "page.html", folder / "overlay.mp4"
@@ -145,7 +150,7 @@ def write_results(folder, pose, video):
 @given(joints=MOTIONS, flaws=SOME_FLAWS)
 def test_any_motion_has_a_summary_a_page_and_exports(tmp_path, monkeypatch, joints, flaws):
     pose = film(joints, **flaws)
-    monkeypatch.setattr(page, "write_overlay", lambda path, *_, **__: path.write_bytes(b""))
+    monkeypatch.setattr(page, "write_overlay", skip_overlay)
     write_results(tmp_path, pose, tmp_path / "unused.mp4")
     for name in POSE_WRITERS:
         with suppress(InputError):

@@ -13,6 +13,7 @@ A doubtful pose has a low confidence, and does not end its track.
 """
 
 from collections.abc import Iterator
+from functools import partial
 from itertools import count, product
 
 import numpy as np
@@ -22,7 +23,7 @@ from flowpose.arrays import RgbImage
 from flowpose.flow.sparse.lucas_kanade import Pyramid, build_pyramid, track_points
 from flowpose.geometry.vectors import mask_points, norm
 from flowpose.tracking.association import MAX_LOST_S, match_boxes
-from flowpose.tracking.boxes import BoundingBox, box_size
+from flowpose.tracking.boxes import BoundingBox, box_iou, box_size
 from flowpose.tracking.detection import TiledDetector
 from flowpose.tracking.detectors import Detector, detect_people
 from flowpose.tracking.frame_search import FrameSearch
@@ -53,6 +54,8 @@ _RESTING_S = 0.095
 # Small people get no further tracks if there are this many spectators, or this many tracks.
 _MAX_SPECTATORS = 3
 _MAX_TRACKS = 16
+# A pose may be partly of somebody whose box has this intersection over union with its own.
+_MIXED_IOU = 0.3
 # After what looks like a cut, only the light has changed if somebody's joints are this near.
 _SAME_POSE_RADII = 0.1
 
@@ -242,10 +245,15 @@ class Tracker:
     def _observe_expected(self, track: PersonTrack) -> Observation | None:
         """Run the network where a track's pose has moved."""
         flip_test = track.is_seen and not self._is_small(track.size)
-        pose = track.pose
-        return observe_person(
-            self._networks, self._search.image, pose.roi, [], flip_test=flip_test, prediction=pose
-        )
+        observe = partial(observe_person, self._networks, self._search.image, track.pose.roi)
+        pose = observe([], flip_test=flip_test, prediction=track.pose)
+        if pose is None or self._is_small(track.size) or track.rate(pose) >= GOOD_SCORE:
+            return pose
+        # A small person may be in front after all, and attract the pose. So they are masked.
+        small = (t.pose for t in self._tracks.values() if self._is_small(t.size))
+        in_front = [other for other in small if box_iou(other.box, pose.box) > _MIXED_IOU]
+        masked = observe(in_front, flip_test=flip_test, prediction=track.pose) if in_front else None
+        return max(pose, masked or pose, key=track.rate)
 
     def _try_again(self, track: PersonTrack, pose: Observation | None) -> Observation | None:
         """Look for a better pose from a track's box, unless this one is good. Return the best."""
