@@ -37,7 +37,7 @@ def adapt_flow(
         estimator: The estimator for the crops. It need not be that of `flows`.
         use_pose_motion: Without it, the pose only says where the person is. That is a control.
         frames: Give them if `flows` are those of dense inverse search. The fusion then replaces
-            these in the whole frames.
+            these in the whole frames, unless nobody was found.
 
     Yields:
         For each pair, the flow (H, W, 2) and its forward-backward error, in px of the frames.
@@ -45,12 +45,13 @@ def adapt_flow(
     assert isinstance(crop_header.crop, TrackingCrop)
     body = CroppedBody(pose, header.crop, crop_header.crop)
     guide = FlowGuide(estimator, use_pose_motion)
+    whole = frames if pose.estimated.any() else None
 
     def start(t: int, crop: Encoded, next_crop: Encoded) -> Callable[[], FlowResult]:
         view = View((crops[t], crops[t + 1]), (body.crops.at(t), body.crops.at(t + 1)))
         flow, fb_error = flows[t]
         return guide.start(
-            flow if frames is None else (frames[t], frames[t + 1]),
+            flow if whole is None else (whole[t], whole[t + 1]),
             (header.crop.at(t), header.crop.at(t + 1)),
             [PersonView(view, (crop, next_crop), body.render(t, body.shape))],
             np.zeros((1, 1), np.float32) if fb_error is None else fb_error,
