@@ -222,7 +222,9 @@ class Tracker:
         if not track.is_seen:
             # Only a detection brings a lost spectator back.
             return track.lost_s > 0
-        return track.pose_age_s < MAX_LOST_S and track.pose_age_s * track.motion < _SPECTATOR_WAY
+        # Without texture, the flow measures no motion at all. That does not show that they rest.
+        way = track.pose_age_s * track.motion
+        return track.pose_age_s < MAX_LOST_S and 0 < way < _SPECTATOR_WAY
 
     def _follow(self, tracks: dict[int, PersonTrack]) -> None:
         """Run the network for some tracks."""
