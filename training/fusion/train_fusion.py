@@ -15,7 +15,7 @@ from numpy.random import Generator
 from torch import Tensor
 from tqdm import trange
 
-from flowpose.arrays import Flow, Mask
+from flowpose.arrays import Flow
 from flowpose.flow.adaptation.candidates import resize_flow
 from flowpose.flow.adaptation.fusion import WEIGHTS, Candidates, Chooser, Features
 from flowpose.flow.dis import DenseInverseSearch
@@ -46,6 +46,8 @@ IDEAL_FRACTION = 0.12
 CONTROL_FRACTION = 0.1
 # Compared with the person, the background counts this much in the loss and as a patch's centre.
 BACKGROUND_WEIGHT, BACKGROUND_CHANCE = 0.3, 0.04
+# Both are this in the rounds on the whole image.
+WHOLE_BACKGROUND_WEIGHT = 0.4
 
 
 class ReplayBuffer:
@@ -64,10 +66,8 @@ class ReplayBuffer:
             (initial, on_crops), copies = rng.choice(choices, p=[0.6, 0.2, 0.2]), RAFT_COPIES
         fault = rng.choice(list(FAULTS), p=list(FAULTS.values()))
         pair = load_pair(rng, self.files[rng.integers(len(self.files))])
-        everything = np.ones_like(pair["person"])
-        flow = estimate_initial_flow(
-            rng, pair, initial, self._record(model, pair["flow"], everything)
-        )
+        weights = np.maximum(pair["person"], WHOLE_BACKGROUND_WEIGHT)
+        flow = estimate_initial_flow(rng, pair, initial, self._record(model, pair["flow"], weights))
         example = make_example(rng, pair, flow, fault)
         if initial is on_crops is dis and rng.random() < IDEAL_FRACTION:
             on_crops = IdealNetwork(rng, example.true_flow)
@@ -75,7 +75,9 @@ class ReplayBuffer:
         record = self._record(model, example.true_flow, example.person, copies)
         example.adapt(record, on_crops, use_pose_motion=rng.random() > CONTROL_FRACTION)
 
-    def _record(self, model: FusionModel, truth: Flow, person: Mask, copies: int = 1) -> Chooser:
+    def _record(
+        self, model: FusionModel, truth: Flow, person: np.ndarray, copies: int = 1
+    ) -> Chooser:
         """Make a function that chooses as the model does, and keeps each round."""
 
         def record(candidates: Candidates, features: Features) -> np.ndarray:
@@ -95,7 +97,7 @@ class ReplayBuffer:
         return [torch.stack(items).float() for items in zip(*patches, strict=True)]
 
     def _label(
-        self, true_flow: Flow, mask: Mask, candidates: Candidates, features: Features
+        self, true_flow: Flow, mask: np.ndarray, candidates: Candidates, features: Features
     ) -> tuple[list[Tensor], np.ndarray]:
         """Add the ground truth to a round, and choose corners for its patches."""
         shape = features.shape[1:]

@@ -23,7 +23,7 @@ from flowpose.video.image_array import VideoInput
 from flowpose.video.source import VideoFrames
 
 # A smaller person is zoomed to a crop of this area, unless `crop_area_px` is set.
-_CROP_AREA_PX = 64_000
+_CROP_AREA_PX = 110_000
 # Each pair that is computed at the same time takes about 100 MB.
 _MAX_PARALLEL_PAIRS = 3
 # The key of the whole frame among the crops, whose keys count the people from 0.

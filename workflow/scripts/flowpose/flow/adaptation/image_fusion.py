@@ -41,7 +41,7 @@ def fuse_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
     halved = stretch_contrast((cv2.resize(images[0], size), cv2.resize(images[1], size)))
     quarter = ImagePair(halved)
     eighth = ImagePair(quarter.colour)
-    forward = resize_flow(search_flow(halved[0], halved[1]), quarter.shape)
+    forward = resize_flow(search_flow(*images), quarter.shape)
     # It fails in other places than the forward flow does.
     backward = resize_flow(search_flow(quarter.colour[1], quarter.colour[0]), eighth.shape)
     inverted = invert_flow(backward, np.zeros(eighth.shape, bool))
