@@ -8,14 +8,15 @@ import numpy as np
 
 from flowpose.arrays import RgbImage
 from flowpose.tracking.boxes import BoundingBox, box_iou, box_size
+from flowpose.tracking.colours import compare_colours
 from flowpose.tracking.mediapipe_pose import MediaPipe, Roi
 from flowpose.tracking.observation import Observation, is_on_body
-from flowpose.tracking.person_track import GOOD_SCORE, score_pose
+from flowpose.tracking.person_track import GOOD_SCORE, PersonTrack, score_pose
 from flowpose.tracking.prominence import SMALL
 from flowpose.tracking.roi_crop import enclose_roi, list_rois, observe_person
 
 # MediaPipe's detections are coarse. The landmark network refines one in these steps, after each of
-# which it must be at least this sure.
+# which it must be at least this confident.
 _PRESENCE_STEPS = 0.02, 0.3, 0.9
 # That detector cannot see people below this fraction of the image's longer side, so they are false.
 _MIN_SIZE = 0.08
@@ -37,21 +38,32 @@ class FrameSearch:
     image: RgbImage
     people: dict[int, Observation] = field(default_factory=dict)
 
-    def is_taken(self, pose: Observation) -> bool:
-        """Tell whether a pose lies on somebody who has been found."""
-        return any(
-            is_on_body(pose.main_joints, other.main_joints) for other in self.people.values()
-        )
+    def is_taken(self, pose: Observation, track: PersonTrack | None = None) -> bool:
+        """Tell whether a pose lies on somebody who has been found.
+
+        Args:
+            track: If the pose fits it well, its person may be in front.
+        """
+        fits = track is not None and track.rate(pose) >= GOOD_SCORE
+        for other in self.people.values():
+            difference = compare_colours(pose.colours, other.colours) if fits else 0.0
+            if is_on_body(pose.main_joints, other.main_joints, difference):
+                return True
+        return False
 
     def list_occluders(self, box: BoundingBox) -> list[Observation]:
         """List the people who may be in front of a box. Smaller ones are probably behind it."""
-        near = [pose for pose in self.people.values() if pose.is_sure and box_iou(pose.box, box)]
+        near = [
+            pose for pose in self.people.values() if pose.is_confident and box_iou(pose.box, box)
+        ]
         return [pose for pose in near if box_size(pose.box) > SMALL * box_size(box)]
 
     def observe_box(self, box: BoundingBox, rois: list[Roi]) -> Iterator[Observation]:
         """Yield the poses in ROIs of a box until one is good. Only the first may be doubtful."""
         for n, roi in enumerate(rois):
-            if (pose := self._observe(roi, self.list_occluders(box))) and (n == 0 or pose.is_sure):
+            if (pose := self._observe(roi, self.list_occluders(box))) and (
+                n == 0 or pose.is_confident
+            ):
                 yield pose
                 if score_pose(pose, box) >= GOOD_SCORE:
                     return
@@ -73,7 +85,7 @@ class FrameSearch:
 
         The network would also stretch a smaller person until they fill it.
         """
-        if any(pose.is_sure for pose in self.people.values()):
+        if any(pose.is_confident for pose in self.people.values()):
             return None
         height, width = self.image.shape[:2]
         return self.verify_detection(np.array([[width / 2, height * y] for y in _CENTRAL_ROI]))

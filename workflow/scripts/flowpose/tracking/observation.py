@@ -9,7 +9,7 @@ from flowpose.geometry.skeletons import FLOW_BONES, HIPS, METRO_14, MIRRORED
 from flowpose.geometry.vectors import norm
 from flowpose.tracking.association import is_duplicate
 from flowpose.tracking.boxes import BoundingBox, shift_box
-from flowpose.tracking.colours import Colours
+from flowpose.tracking.colours import MAX_COLOUR_DIFFERENCE, Colours
 from flowpose.tracking.mediapipe_pose import MIN_PRESENCE, Roi
 from flowpose.tracking.prominence import SMALL
 
@@ -58,13 +58,14 @@ class Observation:
         return float(np.hypot(*(self.roi[1] - self.roi[0])))
 
     @property
-    def is_sure(self) -> bool:
+    def is_confident(self) -> bool:
         """Whether the network takes this for a person."""
         return self.presence >= MIN_PRESENCE
 
     def has_roi(self, roi: Roi) -> bool:
-        """Tell whether an ROI is nearly this person's."""
-        return is_duplicate(self.roi, roi, 2 * self.radius)
+        """Tell whether an ROI is nearly this person's, or is only a part of them."""
+        is_part = self.is_confident and bool(np.all((roi > self.box[:2]) & (roi < self.box[2:])))
+        return is_part or is_duplicate(self.roi, roi, 2 * self.radius)
 
     def shift(self, shift: Float[np.ndarray, "2"]) -> "Observation":
         """Move the person by x and y, px."""
@@ -72,8 +73,16 @@ class Observation:
         return replace(self, box=shift_box(self.box, shift), **moved)
 
 
-def is_on_body(pose: Float[np.ndarray, "14 2"], joints: Float[np.ndarray, "14 2"]) -> bool:
-    """Tell whether a pose is of the person with these joints, or behind them. Both are in px."""
+def is_on_body(
+    pose: Float[np.ndarray, "14 2"],
+    joints: Float[np.ndarray, "14 2"],
+    colour_difference: float = 0.0,
+) -> bool:
+    """Tell whether a pose is of the person with these joints, or behind them. Both are in px.
+
+    Args:
+        colour_difference: That of their clothes. Somebody in front has other colours.
+    """
     own_size, size = (float(np.ptp(x, axis=0).max()) for x in (pose, joints))
     if size < SMALL * own_size or norm(joints[0] - pose[0]) > 2 * size:
         return False
@@ -83,6 +92,8 @@ def is_on_body(pose: Float[np.ndarray, "14 2"], joints: Float[np.ndarray, "14 2"
         is_duplicate(pose, other, size) for other in (joints, joints[MIRRORED])
     ):
         return True
+    if MAX_COLOUR_DIFFERENCE < colour_difference < np.inf:
+        return False
     starts, ends = joints[_BODY].swapaxes(0, 1)
     body = np.linspace(starts, ends, 7).reshape(-1, 2)
     distances = norm(pose[:, None] - body).min(1)

@@ -38,7 +38,7 @@ _SLOW_SPEED_RADII_PER_S = 0.8
 
 
 def score_pose(pose: Observation, box: BoundingBox) -> float:
-    """Rate how well a pose fills a box, and how sure the network is of it."""
+    """Rate how well a pose fills a box, and how confident the network is of it."""
     return box_iou(pose.box, box) + _PRESENCE_WEIGHT * pose.presence
 
 
@@ -96,17 +96,17 @@ class PersonTrack(BoxTrack):
         is_visible = not self.lost_s or (self.is_seen and difference < MAX_COLOUR_DIFFERENCE)
         least = MIN_DETECTED_SCORE if self.is_detected and is_visible else MIN_SCORE
         score -= 0 if self.is_seen else _LOST_PENALTY
-        if score < least or not (pose.is_sure or is_visible):
+        if score < least or not (pose.is_confident or is_visible):
             return -np.inf
         return float(score - _COLOUR_WEIGHT * difference / MAX_COLOUR_DIFFERENCE)
 
     def take(self, pose: Observation, *, is_occluded: bool) -> None:
-        """Take the pose of the present frame. If it is sure, it corrects the box."""
+        """Take the pose of the present frame. If it is confident, it corrects the box."""
         way = norm(pose.main_joints - self._estimated.main_joints).mean() / pose.radius
-        self.is_slow = pose.is_sure and bool(way < _SLOW_SPEED_RADII_PER_S * self.pose_age_s)
-        if pose.is_sure and (not self.is_detected or score_pose(pose, self.box) >= MIN_SCORE):
+        self.is_slow = pose.is_confident and bool(way < _SLOW_SPEED_RADII_PER_S * self.pose_age_s)
+        if pose.is_confident and (not self.is_detected or score_pose(pose, self.box) >= MIN_SCORE):
             self.correct(self._blend(self.box, pose.box, _BOX_TIME_CONSTANT_S))
-        if pose.is_sure and not is_occluded:
+        if pose.is_confident and not is_occluded:
             self._colours = self._blend(self._colours, pose.colours, _MEMORY_S)
         self.pose = self._estimated = pose
         self.pose_age_s, self.is_seen = 0.0, True

@@ -12,6 +12,7 @@ from flowpose.flow.sparse.lucas_kanade import JointTracker
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, frame_rate
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, TRUNK, convert_joints
 from flowpose.tracking.boxes import box_centre, box_size, enclose
+from flowpose.tracking.colours import compare_colours
 from flowpose.tracking.identity import Tracklet, measure_slip
 from flowpose.tracking.keyframes import VideoFrame
 from flowpose.tracking.observation import Observation, is_on_body
@@ -104,8 +105,11 @@ def drop_doubles(tracks: dict[int, Track]) -> dict[int, Track]:
         for other in kept.values():
             _, rows, other_rows = np.intersect1d(track.frames, other.frames, return_indices=True)
             if len(rows):
-                pairs = zip(track.keypoints[rows], other.keypoints[other_rows], strict=True)
-                is_own[rows] &= [not is_on_body(*pair) for pair in pairs]
+                colours = track.columns["colours"][rows], other.columns["colours"][other_rows]
+                keypoints = track.keypoints[rows], other.keypoints[other_rows]
+                is_own[rows] &= ~np.array(
+                    [*map(is_on_body, *keypoints, map(compare_colours, *colours))]
+                )
         kept[track_id] = track if is_own.all() else track.select_rows(is_own)
     return kept
 

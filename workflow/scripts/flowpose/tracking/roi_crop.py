@@ -190,6 +190,6 @@ def _correct_knee_visibility(visibility: Float[np.ndarray, "33"]) -> Float[np.nd
     ankles, knees = visibility[_ANKLES].max(), visibility[_KNEES]
     corrected = visibility.copy()
     if ankles < MIN_VISIBILITY:
-        is_sure = knees >= _MIN_HALF_BODY_KNEE_VISIBILITY
-        corrected[_KNEES] = np.where(is_sure, knees, np.minimum(knees, ankles))
+        is_confident = knees >= _MIN_HALF_BODY_KNEE_VISIBILITY
+        corrected[_KNEES] = np.where(is_confident, knees, np.minimum(knees, ankles))
     return corrected

@@ -1,7 +1,7 @@
 """Tracking people in images, with a detector and MediaPipe's landmark network.
 
-A track is a box that persists (association.py). A sure pose or a detection corrects it, so the slow
-detector is needed only a few times a second. In each frame, `Tracker.update`
+A track is a box that persists (association.py). A confident pose or a detection corrects it, so the
+slow detector is needed only a few times a second. In each frame, `Tracker.update`
 
 1. moves the boxes and their poses with the optical flow,
 2. lets the boxes of a user's detector correct them,
@@ -134,7 +134,9 @@ class Tracker:
         """Look for an expected pose in a skipped RGB frame; None if it is not found there."""
         pose = observe_person(self._networks, image, expected.roi, [], prediction=expected)
         return (
-            pose if pose and pose.is_sure and score_pose(pose, expected.box) > MIN_SCORE else None
+            pose
+            if pose and pose.is_confident and score_pose(pose, expected.box) > MIN_SCORE
+            else None
         )
 
     # --- Moving the boxes ---
@@ -211,7 +213,7 @@ class Tracker:
         for i, track in resting.items():
             if track.is_seen and not self._search.is_taken(track.pose):
                 self._search.people[i] = track.pose
-                if track.pose.is_sure:
+                if track.pose.is_confident:
                     track.correct(track.box)
 
     def _may_rest(self, track: PersonTrack) -> bool:
@@ -235,7 +237,7 @@ class Tracker:
             if (
                 rating > -np.inf
                 and i not in self._search.people
-                and not self._search.is_taken(pose)
+                and not self._search.is_taken(pose, tracks[i])
             ):
                 self._search.people[i] = pose
         for i, track in tracks.items():
@@ -259,7 +261,7 @@ class Tracker:
 
     def _try_again(self, track: PersonTrack, pose: Observation | None) -> Observation | None:
         """Look for a better pose from a track's box, unless this one is good. Return the best."""
-        pose = None if pose and self._search.is_taken(pose) else pose
+        pose = None if pose and self._search.is_taken(pose, track) else pose
         if pose and score_pose(pose, track.box) >= GOOD_SCORE:
             return pose
         poses = filter(None, [pose, *self._observe_box(track.box, may_turn=track is self._main)])
@@ -292,8 +294,10 @@ class Tracker:
     def _search_with_mediapipe(self) -> None:
         """Let MediaPipe's detections continue the lost tracks, or start new ones."""
         is_urgent = any(t.lost_s and not self._is_small(t.size) for t in self._tracks.values())
-        sure = [pose for pose in self._search.people.values() if pose.is_sure]
-        for roi in self._tiles.detect(self._search.image, self._frame, sure, is_urgent=is_urgent):
+        confident = [pose for pose in self._search.people.values() if pose.is_confident]
+        for roi in self._tiles.detect(
+            self._search.image, self._frame, confident, is_urgent=is_urgent
+        ):
             if self._is_wanted(enclose_roi(roi)) and (pose := self._search.verify_detection(roi)):
                 self._add_pose(pose)
 
