@@ -176,20 +176,54 @@ def build(device):
 """
 
 
-@pytest.mark.parametrize(("boxes", "sizes"), [(True, [1, 1.1]), (False, [1])])
-def test_a_model_runs_for_each_person_only_if_it_gets_their_boxes(project, boxes, sizes):
+def run_model(project, boxes, model=MODEL, estimator=None, **keys):
+    """Run the target `video` on two spots. Return the run, and the poses."""
     use_spots(project)
     images = np.zeros((12, 240, 320, 3), np.uint8)
     images[:, 100:112, 100:112] = images[:, 100:112, 236:248] = 255
     write_video(project.folder / "two.mkv", images, "ffv1", fps=30)
     np.save(project.folder / "body.npy", BODY)
-    (project.folder / "mine.py").write_text(MODEL)
+    (project.folder / "mine.py").write_text(model)
     pose = {"model": "mine.py:build", "skeleton": "mediapipe33", "axes": "camera", "boxes": boxes}
-    config = {"video": "two.mkv", "people": 5, "exports": ["pose.npz"]}
-    config["estimators"] = {"mine": {"pose": pose}}
+    config = {"video": "two.mkv", "people": 5, "exports": ["pose.npz"]} | keys
+    config["estimators"] = {"mine": {"pose": pose} | (estimator or {})}
     project.write_config(config | {"methods": [{"algorithm": "guided", "estimator": "mine"}]})
     run = project.snakemake(target="video")
-    assert run.ok and "estimate_video_flow" not in run.jobs(), run.text
-    people = read_video_poses(project.folder / "results/video/two/scene/poses.h5").people.values()
+    assert run.ok, run.text
+    return run, read_video_poses(project.folder / "results/video/two/scene/poses.h5")
+
+
+@pytest.mark.parametrize(("boxes", "sizes"), [(True, [1, 1.1]), (False, [1])])
+def test_a_model_runs_for_each_person_only_if_it_gets_their_boxes(project, boxes, sizes):
+    run, poses = run_model(project, boxes)
+    assert "estimate_video_flow" not in run.jobs()
+    people = poses.people.values()
     assert [person.initial.joints_3d[0, 0, 1] / 0.8 for person in people] == pytest.approx(sizes)
     assert ("set boxes: true" in run.text) != boxes
+
+
+def test_a_model_that_fails_for_one_person_spares_the_other_and_the_export(project):
+    keys = {"frames": {"step": 2, "count": 4}, "exports": ["whole_flow/flo"]}
+    _, poses = run_model(project, True, MODEL.replace("1.1", "1 / 0"), **keys)
+    assert list(poses.people) == [1] and poses.people[1].header.index.tolist() == [0, 2, 4, 6]
+    assert re.search("person 2: .*division by zero", " ".join(poses.warnings), re.S)
+    assert len(list(project.folder.glob("results/video/two/scene/whole_flow/flo/*.flo"))) == 6
+
+
+KEYPOINTS = """
+def keypoints(device):
+    rows = 60 * np.load("body.npy")[:, :2] + [[[242, 106]], [[106, 106]]]
+    return lambda frames: (rows for _ in frames)
+"""
+
+
+def test_a_pose_in_boxes_is_matched_with_the_keypoints_of_everybody(project):
+    keypoints = {"model": "mine.py:keypoints", "skeleton": "mediapipe33"}
+    _, poses = run_model(project, True, MODEL + KEYPOINTS, {"keypoints": keypoints})
+    x = [p.header.crop.to_video(p.refined.joints_2d)[..., 0].mean() for p in poses.people.values()]
+    assert x == pytest.approx([106, 242], abs=5), poses.warnings
+
+
+def test_a_model_that_finds_nobody_is_a_warning(project):
+    _, poses = run_model(project, False, MODEL.replace("body *", "np.nan * body *"))
+    assert not poses.people and "left out" in poses.warnings[-1]

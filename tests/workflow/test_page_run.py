@@ -47,7 +47,7 @@ def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_reque
     assert run.ok and len(run.text.splitlines()) < 30, run.text
     # The second time is for the overlay.
     assert (project.folder / "decoded.txt").read_text() == "decoding\n" * 2
-    for_people = "page.html page.mp4 people.png people.tsv pose.csv pose.npz"
+    for_people = "page.html page.mp4 people.png pose.csv pose.npz"
     others = "estimators logs guided people.h5"
     assert {path.name for path in folder.iterdir()} == {*for_people.split(), *others.split()}
     cached = sorted(path.stem for path in folder.rglob("*.h5"))

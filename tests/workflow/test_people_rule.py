@@ -63,7 +63,7 @@ def test_the_frames_begin_and_end_with_a_person_only_if_they_follow_it(project, 
     assert read_header(project.folder / target).index.tolist() == list(visible)
 
 
-def test_everybody_in_a_video_can_be_computed(project, two_people):
+def test_a_study_picks_another_person_without_a_new_search(project, two_people):
     config = project.config
     sequence = {"video": "two.mkv", "truth": {"format": "none"}, "crop": "person"}
     config["sequences"] = {"two": sequence}
@@ -82,17 +82,8 @@ def test_everybody_in_a_video_can_be_computed(project, two_people):
         "assemble_estimates": 1
     }
 
-    project.write_config(config | {"sequences": "results/toy/two/people.tsv", "frames": {}})
-    targets = [f"results/toy/two {number}/{POSE}" for number in (1, 2)]
-    run = project.snakemake(target=targets)
-    assert run.ok and without_settings(run.jobs()) == {"assemble_estimates": 2}, run.text
-    # While somebody is tracked, the detector runs at every fourth keyframe: in frames 0, 12, ...
-    for number, frames in ((1, range(0, 60, 2)), (2, range(12, 40, 2))):
-        header = read_header(project.folder / f"results/toy/two {number}/{POSE}")
-        assert header.index.tolist() == list(frames)
-
     found = {"mediapipe": {"format": "people", "file": "results/toy/two/people.h5"}}
-    config["sequences"] = {"both": sequence | {"person": 2, "estimators": found}}
+    config["sequences"] = {"two": sequence, "both": sequence | {"person": 2, "estimators": found}}
     project.write_config(config)
     run = project.snakemake(target="results/toy/both/frames.h5")
     assert run.ok, run.text
@@ -125,8 +116,7 @@ def test_mediapipe_says_what_the_demo_ships(tmp_path):
     man, woman = two.select_person(1), two.select_person(2)
     # Of 100 frames at 60 Hz, every sixth is used.
     assert set(two.frames) == set(range(0, 97, 6))
-    # In the last two frames, her pose lies on his body. It is then taken for a double, and dropped.
-    assert len(man.frames) == 17 and len(woman.frames) >= 15
+    assert min(len(man.frames), len(woman.frames)) > 15
     for end in (0, -1):
         man_feet, woman_feet = (who.joints_2d[end, 27:29, 1].max() for who in (man, woman))
         assert man_feet > woman_feet + 50

@@ -164,11 +164,6 @@ def missing_files(w):
     return [path for path in dataset.list_missing() if IS_MODULE or dataset.may_have_own_rule(path)]
 
 
-def sequences_but(names):
-    """A constraint for all other sequences. A list of a thousand names would slow down planning."""
-    return f"(?!(?:{any_of(names)})/)[^/.][^/]*"
-
-
 def all_given(paths):
     return {name: given(path) for name, path in paths.items()}
 

@@ -12,13 +12,9 @@ rule find_people:
         landmarks=LANDMARKS,
     output:
         people=f"{SEQUENCE}/people.h5",
-        table=f"{SEQUENCE}/people.tsv",
         picture=f"{SEQUENCE}/people.png",
     log:
         f"{LOGS}/find_people.log",
-    wildcard_constraints:
-        # The sequences in people.tsv read the people.h5 of one that is no longer in the config.
-        sequence=sequences_but(dataset.list_former()),
     priority: INPUT_PRIORITY
     conda:
         environment_of_detector

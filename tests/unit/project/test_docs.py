@@ -94,9 +94,8 @@ def list_configs(page):
 @pytest.mark.parametrize("name", PAGES)
 def test_the_examples_of_configs_are_valid(name, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    touch("results/video/my/people.tsv", "data/h36m/S9/Videos/Walking 1.60457274.mp4")
+    touch("data/h36m/S9/Videos/Walking 1.60457274.mp4")
     touch("clips/jump.mp4", "labels/jump.npz", "my_model.py")
-    Path("results/video/my/people.tsv").write_text("video\nmy.mp4")
     mini_3dpw.write_pickle(Path("data/3dpw/sequenceFiles/test/flat_guitar_01.pkl"), {})
     for files, keys in list_configs((ROOT / name).read_text()):
         values = {}

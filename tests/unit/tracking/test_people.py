@@ -4,7 +4,6 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from plans import read_dataset
 from video_files import all_frames
 
 from flowpose.errors import InputError
@@ -12,13 +11,10 @@ from flowpose.geometry.frames import FramesHeader, TrackingCrop
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
 from flowpose.pose.assembly.sources import match_person, select_detections, select_joints
 from flowpose.readers.people import read_tracks
-from flowpose.settings import VideoSettings
 from flowpose.storage.people_file import read_people, write_people
-from flowpose.tracking.overview import write_people_table
 from flowpose.types.estimates import Detections, joints_from_detections
 from flowpose.types.flow import BackgroundFlow
 from flowpose.types.people import People
-from flowpose.video.frame_selection import select_indices
 
 F, SIZE = 6, (640, 480)
 
@@ -156,18 +152,6 @@ def test_keypoints_of_another_tool_tell_the_person(people, file):
 
 def test_a_person_in_the_source_comes_before_that_of_the_sequence(file):
     assert select_joints(read_tracks(file, 2), "largest").frames.tolist() == [2, 3]
-
-
-def test_the_table_has_a_sequence_for_each_person(people, file, tmp_path):
-    table, tracks = tmp_path / "my" / "people.tsv", "results/video/my/people.h5"
-    write_people_table(table, people, tracks, "my.mp4", VideoSettings(crop=(1, 2, 30, 40)))
-    dataset = read_dataset({"sequences": str(table)})
-    assert list(dataset.sequences) == ["my 1", "my 2"]
-    second = dataset["my 2"].settings
-    estimator = second.estimators["mediapipe"]
-    assert estimator.pose == estimator.keypoints == {"format": "people", "file": tracks}
-    assert (second.person, second.crop, second.fps) == (2, (1, 2, 30, 40), None)
-    assert select_indices(second.frames, people.header.time) == range(2, 4)
 
 
 @pytest.mark.parametrize(

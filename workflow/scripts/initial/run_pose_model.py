@@ -1,5 +1,6 @@
 """Run a user's pose model on the video."""
 
+from flowpose._utils.messages import collect_warnings
 from flowpose.formats import read_source
 from flowpose.pose.assembly.sources import select_track
 from flowpose.settings import FrameSettings
@@ -8,7 +9,7 @@ from flowpose.storage.model_file import write_model_outputs
 from jobs import get_device, get_source, job, print_to_log, progress, read_settings
 
 bar = progress(snakemake, "frame")
-with job(snakemake) as provenance, print_to_log(snakemake):
+with job(snakemake) as provenance, print_to_log(snakemake), collect_warnings() as warnings:
     inputs, values = snakemake.input, read_settings(snakemake.input.settings)
     track = None
     if source := get_source(inputs, "keypoints", values["formats"]):
@@ -21,7 +22,8 @@ with job(snakemake) as provenance, print_to_log(snakemake):
         track=track,
         frames=values["frames"] and FrameSettings(**values["frames"]),
         fps=values["fps"],
+        allow_nobody=values["allow_nobody"],
         device=get_device(snakemake),
         progress=bar,
     )
-    write_model_outputs(snakemake.output[0], outputs, provenance)
+    write_model_outputs(snakemake.output[0], outputs, provenance, warnings)

@@ -3,7 +3,7 @@
 from flowpose.stages.find_people import find_people
 from flowpose.storage.people_file import write_people
 from flowpose.tracking.mediapipe_pose import MediaPipe
-from flowpose.tracking.overview import draw_people, write_people_table
+from flowpose.tracking.overview import draw_people
 from jobs import get_device, get_video_settings, job, print_to_log, progress, read_settings
 
 bar = progress(snakemake, "frame")
@@ -20,5 +20,4 @@ with job(snakemake) as provenance, print_to_log(snakemake):
         progress=bar,
     )
     write_people(output.people, people, provenance)
-    write_people_table(output.table, people, output.people, inputs.video, settings)
     draw_people(output.picture, people)

@@ -90,8 +90,10 @@ def describe_disk_of_scenes(dataset: Dataset) -> str:
                 dataset, sequence, "flow" if "page" in name else "whole_flow"
             )
             size = {"width": None, "max_side": values.get("max_side", values["working_side"])}
-            settings = VideoSettings(fps=values["fps"], frames=values["frames"] | size)
-            is_new = not Path(sequence.folder, name).exists()
+            frames = values["frames"] | values["frame_keys"] | size
+            settings = VideoSettings(fps=values["fps"], frames=frames)
+            # An export that exists may be replaced by a much larger one.
+            is_new = "page" not in name or not Path(sequence.folder, name).exists()
             if is_new and (extent := measure_frames(sequence.video, settings)):
                 n_bytes += extent.n_pairs * extent.frame_px * _SCENE_BYTES[name]
     if not n_bytes:

@@ -111,11 +111,6 @@ class Dataset:
             lines.append(f"{line} (none for {names})" if without else line)
         return lines
 
-    def list_former(self) -> list[str]:
-        """List the sequences that have a people.h5, but are not in this config."""
-        names = {path.parent.name for path in Path(self.folder).glob("*/people.h5")}
-        return sorted(names - self._all.keys())
-
     def list_missing(self) -> list[str]:
         """List the user's files that the methods need, but that do not exist."""
         weights = filter(None, map(locate_weights, self.flows.values()))

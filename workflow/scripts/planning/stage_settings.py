@@ -153,7 +153,7 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
         case ["errors", name]:
             return Content({"error_mm": sequence.get_estimator(name).error_mm})
         case ["models", name]:
-            return _with_video(sequence, _describe_model(sequence, name))
+            return _with_video(sequence, _describe_model(dataset, sequence, name))
         case ["flows", name]:
             folder = sequence.locate_flows(name, dataset.config.flows[name])
             return Content(paths={"folder": folder})
@@ -189,16 +189,17 @@ def _describe_poses(dataset: Dataset, sequence: VideoSequence) -> Content:
 def describe_video_flow(dataset: Dataset, sequence: VideoSequence, extent: str) -> dict[str, Any]:
     """List the frames and the sizes of the page's "flow", or of the exported "whole_flow"."""
     values, export = sequence.select("fps", "frames"), dataset.config.whole_flow
-    values["flow"] = dataset.scene_parts["flow"]
+    values |= {"flow": dataset.scene_parts["flow"], "frame_keys": {}}
     if extent == "flow":
         side = max(_PAGE_SIDE_PX, values["frames"]["max_side"] or WORKING_SIDE_PX)
         return values | {"working_side": side, "flow_keys": {"crop_area_px": _PAGE_CROP_AREA_PX}}
-    values["frames"] |= _UNSCALED | {"step": export.step, "rate": None}
+    values["frames"] |= _UNSCALED
+    values["frame_keys"] = {"step": export.step, "rate": None}
     side = min(export.max_side or WORKING_SIDE_PX, WORKING_SIDE_PX)
     return values | {"working_side": side, "max_side": export.max_side, "flow_keys": {}}
 
 
-def _describe_model(sequence: VideoSequence, name: str) -> Content:
+def _describe_model(dataset: Dataset, sequence: VideoSequence, name: str) -> Content:
     """If a model sees all frames, the choice of the frames does not repeat it."""
     run, frames = sequence.models[name], sequence.select("frames")["frames"] | _UNSCALED
     if sequence.follows_tracker:
@@ -209,6 +210,7 @@ def _describe_model(sequence: VideoSequence, name: str) -> Content:
         model=run.model,
         files=sorted(run.files),
         skeletons=run.skeletons,
+        allow_nobody=bool(dataset.config.people),
         frames=frames if run.only_used_frames else None,
         fps=sequence.settings.fps,
         person=sequence.settings.person if run.boxes else None,

@@ -6,6 +6,7 @@ from flowpose.settings import FlowSettings, FrameSettings
 from flowpose.stages.estimate_video_flow import VideoFlowStage, select_flow_frames
 from flowpose.storage.flow_file import write_flows
 from flowpose.storage.pose_file import read_video_poses
+from flowpose.video.frame_selection import replace_count
 from jobs import (
     digest_network_code,
     get_cache,
@@ -22,7 +23,8 @@ keep_freed_memory()
 with job(snakemake) as provenance:
     values, poses = read_settings(inputs.settings), read_video_poses(inputs.poses)
     flow = FlowSettings(**read_settings(inputs.network) | values["flow_keys"])
-    frames = FrameSettings(**values["frames"])
+    frames = replace_count(FrameSettings(**values["frames"]), poses.header.time)
+    frames = frames.model_copy(update=values["frame_keys"])
     header = select_flow_frames(inputs.video, poses.header, frames, values["working_side"])
     stage = VideoFlowStage(inputs.video, header, poses.people.values(), flow, values["fps"])
     cache = Cache(get_cache(snakemake), digest_network_code(snakemake))

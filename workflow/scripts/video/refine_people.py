@@ -1,17 +1,20 @@
 """Assemble and refine the pose of each person."""
 
+from dataclasses import replace
 from functools import partial
 
 from flowpose.pose.assembly.sources import read_in_boxes, read_sources
 from flowpose.readers.people import read_tracks
 from flowpose.settings import ESTIMATE_KINDS, PoseSettings
 from flowpose.stages.refine_people import refine_people
+from flowpose.storage.model_file import read_model_warnings
 from flowpose.storage.pose_file import write_video_poses
 from jobs import get_source, get_video_settings, job, progress, read_settings
 
 with job(snakemake) as provenance:
     inputs, values = snakemake.input, read_settings(snakemake.input.settings)
     sources = {kind: get_source(inputs, kind, values["formats"]) for kind in ESTIMATE_KINDS}
+    models = {item["file"] for item in sources.values() if item and item["format"] == "model"}
     boxed = {kind: sources.pop(kind) for kind in values["in_boxes"]}
     poses = refine_people(
         inputs.video,
@@ -25,4 +28,6 @@ with job(snakemake) as provenance:
         error_mm=values["error_mm"],
         progress=progress(snakemake, "step"),
     )
+    warnings = [text for file in sorted(models) for text in read_model_warnings(file)]
+    poses = replace(poses, warnings=(*warnings, *poses.warnings))
     write_video_poses(snakemake.output[0], poses, provenance)

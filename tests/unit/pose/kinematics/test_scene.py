@@ -53,3 +53,12 @@ def test_the_common_ground_gives_the_size_of_a_child(with_height, sizes):
     heights = np.array([p.joints_world[0, :, 1] for p in place_people(poses, with_height).values()])
     np.testing.assert_allclose(heights[:, 0], 0.07, atol=0.05)
     np.testing.assert_allclose(np.ptp(heights, axis=1) / np.ptp(JOINTS[0, :, 1]), sizes, rtol=0.1)
+
+
+def test_people_of_two_shots_keep_their_sizes_and_stand_on_the_ground():
+    """The second camera is higher by 0.4 m."""
+    turns = np.tile(np.eye(3), (len(TIME), 1, 1))
+    poses = {1: film(slice(0, 60), [0, 0, 0], turns), 2: film(slice(60, None), [0, 0.4, 0], turns)}
+    for number, pose in place_people(poses).items():
+        np.testing.assert_allclose(pose.after.joints_3d, poses[number].after.joints_3d)
+        assert pose.joints_world[0, 0, 1] == pytest.approx(0.07, abs=0.05)

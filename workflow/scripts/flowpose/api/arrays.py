@@ -1,6 +1,6 @@
 """Checking the arrays and tensors that users give. Their content gets the checks of files."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import numpy as np
@@ -48,6 +48,8 @@ def parse_frames(frames: ArrayLike, fps: float | None) -> ImageArray:
     Raises:
         InputError: They have another shape or dtype, or the rate is missing.
     """
+    remedy = "pass a list, or the path of the video"
+    check(not isinstance(frames, Iterator), "frames", "an iterator can be read only once", remedy)
     if isinstance(frames, list | tuple):
         shapes = sorted({tuple(np.shape(image)) for image in frames})
         problem = f"expected items of one shape, found {' and '.join(map(str, shapes[:2]))}"

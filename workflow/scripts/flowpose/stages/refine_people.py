@@ -7,9 +7,13 @@ from functools import partial
 
 from flowpose._utils.messages import collect_warnings
 from flowpose.arrays import Progress
-from flowpose.errors import InputError, advise_key, check
+from flowpose.errors import InputError, advise_key
 from flowpose.pose.assembly.frame_choice import choose_frames
-from flowpose.pose.assembly.sources import Sources, choose_people
+from flowpose.pose.assembly.sources import (
+    Sources,
+    choose_people,
+    select_keypoint_rows,
+)
 from flowpose.settings import PoseSettings, VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.refine_pose import refine_pose
@@ -18,6 +22,7 @@ from flowpose.types.estimates import Detections, Joints, align_to_video
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.people import Tracks
 from flowpose.types.video_poses import PersonPose, VideoPoses
+from flowpose.video.frame_selection import replace_count
 from flowpose.video.image_array import VideoInput
 
 _log = logging.getLogger(__name__)
@@ -53,6 +58,8 @@ def refine_people(
     """
     with collect_warnings() as messages:
         chosen = _choose(tracks, shared, settings, max_people, has_boxes=in_boxes is not None)
+    frames = replace_count(settings.frames, tracks.people.header.time)
+    settings = settings.model_copy(update={"person": "largest", "frames": frames})
     stated = dict(enumerate(heights, 1))
     if settings.height and chosen:
         stated[min(chosen)] = settings.height
@@ -64,8 +71,8 @@ def refine_people(
                 initial = _assemble(
                     video,
                     replace(tracks, person=number) if in_boxes else tracks,
-                    in_boxes(number) | sources if in_boxes else sources,
-                    settings.model_copy(update={"person": "largest", "height": height}),
+                    in_boxes(number) | _match(sources, tracks, number) if in_boxes else sources,
+                    settings.model_copy(update={"height": height}),
                 )
                 refine = partial(refine_pose, height=height, error_mm=error_mm, progress=progress)
                 pose, track = (
@@ -99,10 +106,6 @@ def _choose(
             ]
         everybody = {number: Sources(pose, own) for number, own in enumerate(found, 1)}
     else:
-        # Otherwise, everybody's pose would be fitted to the main person's keypoints.
-        is_ambiguous = isinstance(keypoints, Detections) and people.count > 1
-        problem = "they cannot be matched with the boxes of several people"
-        check(not is_ambiguous, "keypoints", problem, "leave them out, or set boxes: true for both")
         everybody = {n: _select(shared, n) for n in range(1, people.count + 1)}
         spectators = people.spectators
 
@@ -129,6 +132,14 @@ def _select(sources: Sources, number: int) -> Sources:
     return replace(
         sources, **{kind: replace(item, person=number) for kind, item in tracked.items()}
     )
+
+
+def _match(sources: Sources, tracks: Tracks, number: int) -> Sources:
+    """Keep only those of another tool's keypoints that lie on one tracked person."""
+    if not isinstance(sources.keypoints, Detections) or tracks.people.count == 1:
+        return sources
+    track = tracks.people.select_person(number)
+    return replace(sources, keypoints=select_keypoint_rows(sources.keypoints, track))
 
 
 def _assemble(

@@ -1,6 +1,7 @@
 """Reading and writing the output of a user's pose model."""
 
-from collections.abc import Mapping
+import json
+from collections.abc import Mapping, Sequence
 
 from flowpose.arrays import File, Person
 from flowpose.errors import check
@@ -14,13 +15,17 @@ _COLUMNS = {"pose": ("xyz", "m"), "keypoints": ("x_y_confidence", "px, px, 1")}
 
 
 def write_model_outputs(
-    path: File, outputs: Mapping[str, ModelOutput], provenance: Provenance
+    path: File,
+    outputs: Mapping[str, ModelOutput],
+    provenance: Provenance,
+    warnings: Sequence[str] = (),
 ) -> None:
     """Write a dataset for the "pose", for the "keypoints", or for both.
 
     If the model has run for several people, each name begins with a number, as in "2/pose".
     """
     with hdf5.create(path, provenance) as h5:
+        h5.attrs["warnings"] = json.dumps(warnings)
         for kind, output in outputs.items():
             axis, unit = _COLUMNS[kind.rpartition("/")[2]]
             hdf5.add(h5, kind, output.values, f"row joint {axis}", unit, output.skeleton.joints)
@@ -28,6 +33,12 @@ def write_model_outputs(
             if output.centres is not None:
                 hdf5.add(h5, f"{kind}_centres", output.centres, "row xy", "px")
             hdf5.add(h5, f"{kind}_frame", output.frames, "row")
+
+
+def read_model_warnings(path: File) -> list[str]:
+    """Read the warnings of the run that has written a model's file."""
+    with hdf5.open_file(path) as h5:
+        return list(json.loads(h5.attrs.get("warnings", "[]")))
 
 
 def read_model_output(path: File, kind: str, person: Person | None = None) -> ModelOutput:

@@ -1,15 +1,10 @@
-"""The table and the picture from which a user chooses one of the people in a video."""
-
-import csv
-import math
-from pathlib import Path
+"""The picture from which a user chooses one of the people in a video."""
 
 import cv2
 import numpy as np
 
 from flowpose.arrays import File
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14, NECK, convert_joints
-from flowpose.settings import VideoSettings
 from flowpose.storage.atomic import atomic_write
 from flowpose.types.people import People
 
@@ -17,38 +12,7 @@ from flowpose.types.people import People
 _MAX_THUMBNAILS = 6
 _THUMBNAILS_PER_ROW = 3
 _COLOURS = ((0, 114, 178), (0, 158, 115), (204, 121, 167), (230, 159, 0), (86, 180, 233))
-
-
-def write_people_table(
-    path: File, people: People, file: str, video: str, settings: VideoSettings
-) -> None:
-    """Write people.tsv, a table of sequences for the config, with a row for each person.
-
-    Each sequence lasts from the first to the last frame in which its person is visible.
-
-    Args:
-        file: The people.h5 from which the sequences read their estimates.
-        settings: The settings that `find_people` was given.
-    """
-    crop, fps = None if settings.crop == "person" else settings.crop, settings.fps
-    estimator = "estimators.mediapipe"
-    columns = ["sequence", "video", f"{estimator}.format", f"{estimator}.file", "person"]
-    columns += ["frames.first", "frames.step", "frames.start", "frames.end", "crop", "fps"]
-    step = people.searched.step
-    with (
-        atomic_write(path) as temporary,
-        temporary.open("w", newline="", encoding="utf-8") as stream,
-    ):
-        table = csv.writer(stream, "excel-tab", lineterminator="\n")
-        table.writerow([*columns, "note"])
-        for number in np.unique(people.numbers).tolist():
-            first, last = people.select_person(number).frames[[0, -1]]
-            # The times are rounded outward, so that both frames lie between them.
-            start = max(0, math.floor(1000 * people.header.time[first]) - 1) / 1000
-            end = (math.ceil(1000 * people.header.time[last]) + 1) / 1000
-            name = f"{Path(path).parent.name} {number}"
-            row = [name, video, "people", file, number, 0, step, start, end, crop and list(crop)]
-            table.writerow([*row, fps, "spectator" if number in people.spectators else ""])
+_SPECTATOR_COLOUR = 128, 128, 128
 
 
 def draw_people(path: File, people: People) -> None:
@@ -83,6 +47,7 @@ def _draw_thumbnail(people: People, frame: int) -> np.ndarray:
     _draw_label(thumbnail, f"{people.header.time[frame]:.1f} s", (0, 0), (0, 0, 0))
     for row in np.flatnonzero(people.frames == frame):
         colour = _COLOURS[(people.numbers[row] - 1) % len(_COLOURS)]
+        colour = _SPECTATOR_COLOUR if people.numbers[row] in people.spectators else colour
         joints = convert_joints(people.joints_2d[row], people.skeleton, METRO_14)
         joints = joints * size / people.header.video.size
         bones = joints[np.array(FLOW_BONES)].round().astype(np.int32)

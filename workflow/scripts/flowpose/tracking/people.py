@@ -206,6 +206,8 @@ def _log_people(people: list[Identity], tracks: dict[int, Track], step: int, dou
         first, last = frames[0], frames[-1]
         count = f"{len(frames)} of the {(last - first) // step + 1} frames"
         _log.info("person %d is seen in %s from %d to %d", number, count, first, last)
+        if is_spectator(people[number - 1], people[0]):
+            _log.info("person %d is a spectator", number)
         if ends_at_crossing:
             message = (
                 "person %d cannot be distinguished from somebody else after %.1f s, so the track "
@@ -213,4 +215,4 @@ def _log_people(people: list[Identity], tracks: dict[int, Track], step: int, dou
             )
             _log.warning(message, number, pieces[-1].time[-1])
     if doubts:
-        _log.warning("%s Look at people.png", doubts)
+        _log.warning("%s", doubts)

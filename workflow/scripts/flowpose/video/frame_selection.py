@@ -49,6 +49,16 @@ def select_indices(
     return indices[: settings.count]
 
 
+def replace_count(settings: FrameSettings, times: VideoTimes) -> FrameSettings:
+    """Turn `count` into an `end`, which is the same for any step and for people who enter later."""
+    if settings.count is None or not (indices := select_indices(settings, times)):
+        return settings
+    end = float(np.nextafter(times[indices[-1]], np.inf))
+    return settings.model_copy(
+        update={"count": None, "end": end, "step": indices.step, "rate": None}
+    )
+
+
 def select_frames(
     video: VideoInput,
     whole: FramesHeader,

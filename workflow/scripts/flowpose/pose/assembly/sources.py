@@ -3,14 +3,14 @@
 from dataclasses import dataclass, replace
 
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Float, Int
 
 from flowpose.arrays import Indices, Person
 from flowpose.errors import check
 from flowpose.formats import Source, read_source
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points, measure_person_size, norm
-from flowpose.types.estimates import Detections, Joints, joints_from_detections
+from flowpose.types.estimates import Detections, Joints, align_to_video, joints_from_detections
 from flowpose.types.model_output import find_centres
 from flowpose.types.people import People, Tracks
 
@@ -138,15 +138,40 @@ def select_pose_rows(
     """
     if joints.centres is None:
         return joints
+    rows = _match_rows(joints.frames, joints.centres, frames, keypoints)
+    return replace(joints, frames=joints.frames[rows], points=joints.points[rows], centres=None)
+
+
+def select_keypoint_rows(detections: Detections, track: People) -> Detections:
+    """Among another tool's keypoints, select those that lie on the person of one of our tracks.
+
+    Raises:
+        InputError: There are none.
+    """
+    # A person's rows may end before the video does.
+    aligned = replace(align_to_video(detections, track.header.video), n_frames=None)
+    aligned = aligned.select_rows(np.argsort(aligned.frames, kind="stable"))
+    centres = find_centres(mask_points(aligned.points, aligned.detected))
+    rows = _match_rows(aligned.frames, centres, track.frames, track.joints_2d)
+    check(rows, detections.source, "none of them are of this person")
+    return aligned.select_rows(np.array(rows))
+
+
+def _match_rows(
+    row_frames: Int[np.ndarray, "rows"],
+    row_centres: Float[np.ndarray, "rows 2"],
+    frames: Indices,
+    keypoints: Float[np.ndarray, "n K 2"],
+) -> list[int]:
+    """Find the row that lies on a person's keypoints in each frame, if there is one."""
     is_seen, rows = is_finite(keypoints).any(1), []
     centres, sizes = find_centres(keypoints[is_seen]), measure_person_size(keypoints[is_seen])
     for frame, centre, size in zip(frames[is_seen], centres, sizes, strict=True):
-        start, stop = np.searchsorted(joints.frames, [frame, frame + 1])
-        distances = norm(joints.centres[start:stop] - centre)
+        start, stop = np.searchsorted(row_frames, [frame, frame + 1])
+        distances = norm(row_centres[start:stop] - centre)
         if (distances < _MAX_CENTRE_DISTANCE * size).any():
             rows.append(start + np.nanargmin(distances))
-    rows.sort()
-    return replace(joints, frames=joints.frames[rows], points=joints.points[rows], centres=None)
+    return sorted(rows)
 
 
 def match_person(tracks: Tracks, detections: Detections) -> int:

@@ -81,7 +81,21 @@ def place_people(
         name: replace(pose, camera_to_world=to_world @ to_common[name])
         for name, pose in found.items()
     }
-    return {**poses, **_put_on_ground(placed, with_height)}
+    # Between two groups, there may be a cut.
+    for group in _group_by_time(placed):
+        placed |= _put_on_ground(group, with_height)
+    return {**poses, **placed}
+
+
+def _group_by_time(poses: Mapping[int, PoseComparison]) -> list[dict[int, PoseComparison]]:
+    """Begin a new group with each person who enters after all others have left."""
+    groups: list[dict[int, PoseComparison]] = []
+    end = -1
+    for number, pose in sorted(poses.items(), key=lambda item: item[1].header.index[0]):
+        if pose.header.index[0] > end:
+            groups.append({})
+        groups[-1][number], end = pose, max(end, pose.header.index[-1])
+    return groups
 
 
 def _put_on_ground(
