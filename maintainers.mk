@@ -10,7 +10,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-release test-sweeps test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench scenes fusion-pairs train-fusion results-fusion docs animation lock
-.PHONY: results-wild results-dense results-outline results-demo results-paper results-clips results-h36m results-h36m-cycles results-good-poses results-actions results-sintel results-scenes results-large-scenes results-long-scenes results-limbs
+.PHONY: results-wild results-dense results-outline results-demo results-paper results-clips results-h36m results-good-poses results-actions results-sintel results-long-scenes results-limbs
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -175,11 +175,6 @@ results-h36m: .venv/workflow
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/h36m_sample.yaml
 	$(WRITE_TABLES) h36m
 
-results-h36m-cycles: .venv/workflow
-	$(CONVERT_C2F)
-	$(SNAKEMAKE) results/table.csv --configfile config/h36m_fast.yaml benchmarks/configs/h36m_sample_fast.yaml
-	$(WRITE_TABLES) h36m-cycles
-
 # SA_GCN and CAMERAS are clones of the repositories that docs/benchmarks.md names.
 results-actions: .venv/workflow
 	$(ONE_THREAD) -m benchmarks.h36m_actions \
@@ -189,14 +184,6 @@ results-actions: .venv/workflow
 results-sintel: .venv/workflow
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/sintel_small.yaml
 	$(WRITE_TABLES) sintel
-
-results-scenes: $(RENDERED)
-	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/scenes.yaml
-	$(WRITE_TABLES) scenes
-
-results-large-scenes: $(RENDERED)
-	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/large_scenes.yaml
-	$(WRITE_TABLES) large-scenes
 
 results-long-scenes: $(RENDERED)
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/long_scenes.yaml

@@ -14,6 +14,7 @@ nav:
   - flowpose: README.md
   - Install: docs/install.md
   - Tutorial: docs/tutorial.md
+  - Reproduce the paper: docs/reproduce.md
   - How-to:
       - Your own video: docs/own-video.md
       - The flow of a video: docs/flow.md

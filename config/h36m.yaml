@@ -1,4 +1,4 @@
-# The paper's experiment: Human3.6M, S9 and S11, camera 60457274. docs/benchmarks.md lists the licensed files that it needs.
+# The paper's experiment: Human3.6M, S9 and S11, camera 60457274. docs/reproduce.md lists the licensed files that it needs.
 #     snakemake --cores 2 results/table.csv --configfile config/h36m.yaml
 # With the target `check`, it only scores the initial estimates and states the disk.
 # config/README.md explains all keys.

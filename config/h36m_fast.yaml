@@ -1,4 +1,4 @@
-# Human3.6M without a GPU: the paper's fast mode, the guided method, and their controls. docs/benchmarks.md lists the licensed files.
+# Human3.6M without a GPU: the paper's fast mode, the guided method, and their controls. docs/reproduce.md lists the licensed files.
 #     snakemake --cores 4 results/table.csv --configfile config/h36m_fast.yaml
 # With the target `check`, it only scores the initial estimates and states the disk.
 # This is not the authors' protocol; h36m.yaml is.

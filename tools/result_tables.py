@@ -29,7 +29,6 @@ from tools.pages import make_table, write_results
 Part = tuple[str, str, str]
 
 _POSE_METRICS = ("mpjpe_mm", "pa_mpjpe_mm")
-_FLOW_METRICS = ("epe_person_px", "epe_background_px", "epe_px")
 # These name the file with a method's scores, in this order.
 _ID_COLUMNS = ["algorithm", "estimator", "flow", "finetuning", "refinement", "crop_flow", "cycles"]
 _TIME_HEADING = "CPU time per pair (s)"
@@ -107,26 +106,11 @@ def format_time(row: pd.Series) -> str:
     return "" if np.isnan(row.seconds) else f"{row.seconds:.2f}"
 
 
-def tabulate_metrics(rows: dict[str, pd.Series], names: Sequence[str], timed: bool = False) -> str:
-    """Make a table with a column for each metric, and with one for the time if it is `timed`."""
+def tabulate_metrics(rows: dict[str, pd.Series], names: Sequence[str]) -> str:
+    """Make a table with a column for each metric."""
     heading = ["", *(METRICS_BY_NAME[name].heading for name in names)]
     cells = [[title, *format_metrics(row, names)] for title, row in rows.items()]
-    if timed:
-        heading.append(_TIME_HEADING)
-        for line, row in zip(cells, rows.values(), strict=True):
-            line.append(format_time(row))
     return make_table(heading, cells)
-
-
-def tabulate_scenes(dataset: str) -> str:
-    """Make a table of the error on the person in each rendered scene."""
-    errors = read_table(dataset).epe_person_px.drop("mean", level="sequence")
-    titles = {"initial estimate, raft-int8": "RAFT", **_GUIDED_TITLES}
-    rows = (
-        [scene, *(f"{errors[scene, method]:.3f}" for method in titles)]
-        for scene in errors.index.unique("sequence")
-    )
-    return make_table([METRICS_BY_NAME["epe_person_px"].heading, *titles.values()], rows)
 
 
 def describe_demo() -> Iterator[Part]:
@@ -148,19 +132,6 @@ def describe_paper() -> Iterator[Part]:
     yield "docs/paper.md", "errors", tabulate_metrics(rows, names)
 
 
-def describe_scenes() -> Iterator[Part]:
-    """The flow in the rendered scenes."""
-    titles = {
-        "initial estimate, raft-int8": "RAFT",
-        "paper": "the paper's method (fast)",
-        **_GUIDED_TITLES,
-        **_CONTROL_TITLES,
-        "true flow": "the true flow",
-    }
-    means = tabulate_metrics(read_means("scenes", titles), _FLOW_METRICS, timed=True)
-    yield "docs/method.md", "flow", f"{means}\n\n{tabulate_scenes('scenes')}"
-
-
 def describe_sintel() -> Iterator[Part]:
     """The flow in those scenes of MPI-Sintel that are there."""
     table = read_table("sintel-small").dropna(subset="epe_everywhere_px")
@@ -174,34 +145,13 @@ def describe_sintel() -> Iterator[Part]:
         "pose alone": "control: the pose's motion, drawn over RAFT's flow",
     }
 
-    def tabulate(title: str, names: Sequence[str], titles: dict[str, str]) -> str:
-        def list_errors(method: str) -> list[str]:
-            return [" / ".join(format_metrics(table.loc[name, method], names)) for name in scenes]
-
-        columns = [f"{scene} ({table.loc[scene].n_frames.max() - 1:.0f} pairs)" for scene in scenes]
-        rows = (
-            [label, *list_errors(method), format_time(table.loc["mean", method])]
-            for method, label in titles.items()
-        )
-        return make_table([title, *columns, _TIME_HEADING], rows)
-
-    methods = {name: title for name, title in titles.items() if not title.startswith("control")}
-    yield "README.md", "errors", tabulate("EPE on the person (px)", ["epe_person_px"], methods)
-    names = "epe_person_px", "epe_border_px", "epe_background_px"
-    title = "EPE on the person / boundary / background (px)"
-    yield "docs/benchmarks.md", "errors", tabulate(title, names, titles)
-
-
-def describe_large_scenes() -> Iterator[Part]:
-    """The guided flow in the scenes with large people."""
-    titles = {
-        "initial estimate, raft-int8": "RAFT",
-        **_GUIDED_TITLES,
-        "large crops": "guided, with DIS on crops of 500,000 px",
-        **_CONTROL_TITLES,
-    }
-    means = tabulate_metrics(read_means("large-scenes", titles), _FLOW_METRICS, timed=True)
-    yield "docs/method.md", "errors", f"{means}\n\n{tabulate_scenes('large-scenes')}"
+    names, rows = ("epe_person_px", "epe_border_px", "epe_background_px"), []
+    for method, title in titles.items():
+        errors = [" / ".join(format_metrics(table.loc[scene, method], names)) for scene in scenes]
+        rows.append([title, *errors, format_time(table.loc["mean", method])])
+    columns = [f"{scene} ({table.loc[scene].n_frames.max() - 1:.0f} pairs)" for scene in scenes]
+    heading = ["EPE on the person / boundary / background (px)", *columns, _TIME_HEADING]
+    yield "docs/benchmarks.md", "errors", make_table(heading, rows)
 
 
 def tabulate_cycles(dataset: str, names: Sequence[str]) -> str:
@@ -260,26 +210,6 @@ def describe_h36m() -> Iterator[Part]:
         rows.append([titles[label], *map(format_errors, own), time])
     heading = ["MPJPE / PA-MPJPE (mm)", "C2F", "MediaPipe", "CPU time per frame (ms)"]
     yield "README.md", "errors", make_table(heading, rows)
-
-
-def describe_h36m_cycles() -> Iterator[Part]:
-    """The whole methods in that recording, with their flows."""
-    titles = {
-        "initial estimate, raft-int8": "initial estimate, with RAFT",
-        "Gaussian filter": "Gaussian filter",
-        "paper, 1 cycle": "the paper's method (fast), 1 cycle",
-        "paper, 2 cycles": "the paper's method (fast), 2 cycles",
-        **_GUIDED_TITLES,
-        "initial estimate, dis": "initial estimate, with DIS",
-        "paper without flow": "control: the paper's method without flow",
-        "paper without training": "control: its 2 cycles without training",
-        "guided without flow": "control: the guided method without flow",
-        **_CONTROL_TITLES,
-        "pose alone": "control: the pose's motion, drawn over RAFT's flow",
-    }
-    rows = read_means("h36m-sample-fast", titles)
-    names = *_POSE_METRICS, "epe_px"
-    yield "docs/benchmarks.md", "cycles", tabulate_metrics(rows, names, timed=True)
 
 
 def describe_good_poses() -> Iterator[Part]:
@@ -378,12 +308,9 @@ EXPERIMENTS = {
     "paper": describe_paper,
     "clips": describe_clips,
     "h36m": describe_h36m,
-    "h36m-cycles": describe_h36m_cycles,
     "good-poses": describe_good_poses,
     "actions": describe_actions,
     "sintel": describe_sintel,
-    "scenes": describe_scenes,
-    "large-scenes": describe_large_scenes,
     "long-scenes": describe_long_scenes,
 }
 

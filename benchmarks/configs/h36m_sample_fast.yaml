@@ -1,5 +1,6 @@
 # Add this file to config/h36m_fast.yaml, to run that on the one real recording of h36m_sample.yaml:
-#     make results-h36m-cycles C2F=<folder>
+#     make results-h36m C2F=<folder>
+#     make table CONFIG="config/h36m_fast.yaml benchmarks/configs/h36m_sample_fast.yaml"
 dataset: h36m-sample-fast
 
 human36m: null

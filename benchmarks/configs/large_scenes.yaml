@@ -1,5 +1,5 @@
 # The guided flow on people who are as large as those of Human3.6M: four rendered scenes with exact ground truth.
-#     make results-large-scenes
+#     make scenes table CONFIG=benchmarks/configs/large_scenes.yaml
 # benchmarks/scenes/README.md describes the scenes, config/README.md all keys.
 dataset: large-scenes
 

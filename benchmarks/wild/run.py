@@ -21,7 +21,7 @@ from benchmarks.wild.clips import RESULTS, LabelledClip, list_clips
 from benchmarks.wild.flows import RAFT, Video, choose_pairs, estimate_flows
 from benchmarks.wild.joints import estimate_joints, score_joints
 from benchmarks.wild.outline import Outline
-from benchmarks.wild.tables import PAGE, TABLES
+from benchmarks.wild.tables import PAGE, TABLES, summarise
 from flowpose.api.networks import locate_file
 from flowpose.settings import DETECTOR, LANDMARKS
 from flowpose.tracking.hugging_face import HuggingFaceDetector
@@ -137,6 +137,9 @@ def main() -> None:
         print(table := TABLES[name](pd.DataFrame(rows[name])), end="\n\n")
         if options.half == "development" and options.detector in _COMMANDS:
             write_results(PAGE, _COMMANDS[options.detector], name, table)
+    if options.half == "test" and not suffix and set(options.tables) == TABLES.keys():
+        summary = summarise(*(pd.DataFrame(rows[name]) for name in TABLES))
+        write_results("README.md", "make results-wild HALF=test", "summary", summary)
     print(f"The rows of each clip are in {folder}.")
 
 

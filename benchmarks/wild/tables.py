@@ -69,6 +69,30 @@ def tabulate_flow(rows: pd.DataFrame) -> str:
     return make_table(heading, lines)
 
 
+def summarise(people: pd.DataFrame, joints: pd.DataFrame, flow: pd.DataFrame) -> str:
+    """Make the README's short version of the three tables."""
+    flow = flow[~flow.method.str.contains("before the finetuning|pose's motion")]
+    flows = flow.groupby("method", sort=False)[["inside", "halo", "seconds"]].mean()
+    flows.columns = ["inside (px)", "halo (px)", "CPU time per pair (s)"]
+    videos = joints.groupby(["method", "source"], sort=False)[["position", "motion"]].mean()
+    poses = videos.groupby("method", sort=False).mean().add_suffix(" error (% of the size)")
+    tables = {
+        f"flow, {flow['clip'].nunique()} clips of DAVIS": flows,
+        f"2D joints, {joints['clip'].nunique()} tracked clips of JHMDB": poses.rename(
+            {GUIDED: "flowpose", "guided without flow": "control: flowpose without flow"}
+        ),
+    }
+    found = people.groupby("dataset").mean(numeric_only=True)
+    parts = [
+        f"flowpose follows the performer in {found.person_1['DAVIS']:.0f} % of the frames of "
+        f"DAVIS, and in {found.person_1['JHMDB']:.0f} % of JHMDB's. "
+        f"It finds {found.recall['MOT15']:.0f} % of the pedestrians of MOT15."
+    ]
+    for title, means in tables.items():
+        parts.append(make_table([title, *means], means.map("{:.2f}".format).itertuples()))
+    return "\n\n".join(parts)
+
+
 def _join(values: pd.Series, digits: int = 0) -> str:
     return " / ".join(f"{value:.{digits}f}" for value in values)
 

@@ -1,4 +1,4 @@
-"""The README's commands for Human3.6M, with the configs as they are, on a synthetic dataset.
+"""The documented commands for Human3.6M, with the configs as they are, on a synthetic dataset.
 
 A local server plays Dropbox and Google Drive. It does not have RAFT's real weights, and the whole
 training takes too long on a CPU. So after the weights are refused, the last test changes their
@@ -11,6 +11,7 @@ import os
 import re
 import shlex
 import shutil
+import subprocess
 import zipfile
 
 import mini_human36m as mini
@@ -31,8 +32,9 @@ CHECK = "check --configfile config/h36m.yaml"
 FETCH = "fetch --configfile config/h36m.yaml"
 TRIAL = (
     f'{PAPER} --config dataset=trial "human36m={{subjects: [S9], actions: [Walking 1]}}" '
-    '"frames={count: 5, width: 200}"'
+    '"frames={count: 26}"'
 )
+CLUSTER = f"--profile profiles/slurm {PAPER} --config device=cuda"
 FAST = "--configfile config/h36m_fast.yaml"
 DOWNLOADS = yaml.safe_load((ROOT / "config" / "h36m.yaml").read_text())["downloads"]
 SUBJECTS = ("S9", "S11")
@@ -107,11 +109,11 @@ def serve_random_weights(server) -> str:
 
 
 def test_these_are_the_documented_commands():
-    page = " ".join((ROOT / "docs/benchmarks.md").read_text().replace("\\\n", "").split())
+    page = " ".join((ROOT / "docs/reproduce.md").read_text().replace("\\\n", "").split())
     assert all(f"snakemake --cores 2 {command} " in page for command in (CHECK, TRIAL, PAPER))
     recipe = (ROOT / "Makefile").read_text().partition("\nh36m:")[2].partition("\n\n")[0]
     commands = [f"\t$(SNAKEMAKE) {target} {FAST} $(SET_KEYS)" for target in ("check", TABLE)]
-    assert recipe.splitlines()[1:] == commands and f"{TABLE} {FAST} " in page
+    assert recipe.splitlines()[1:] == commands and f"snakemake {CLUSTER} " in page
 
 
 def test_the_real_recording_runs_the_rows_of_the_whole_data_set():
@@ -131,9 +133,8 @@ def test_all_missing_licensed_files_are_named_by_the_planning(folder):
         "    data/h36m/S11/Videos/*.60457274.mp4\n"
         "    data/h36m/data_3d_h36m.npz\n"
         "    data/h36m/data_2d_h36m_gt.npz\n"
-        "docs/benchmarks.md says"
+        "docs/reproduce.md says"
     ) in failed.text
-    assert "\n## Human3.6M\n" in (ROOT / "docs/benchmarks.md").read_text()
     # Downloads alone need no licensed files.
     assert run(folder, FETCH, "-n").jobs().keys() >= {
         "fetch_download",
@@ -172,6 +173,11 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     paper = run(folder, PAPER, *small, one, "finetunings={exact: {epochs: 1}}", fork_jobs=True)
     assert paper.ok and paper.jobs()["finetune_again"] == 1, paper.text
     results = folder / "results/h36m/S9 Walking 1/paper/metro.raft-exact.exact"
+    # The page's estimate of the hours adds the times of the five jobs with RAFT.
+    seconds = [pd.read_table(file).s[0] for file in folder.glob("results/h36m/*/logs/*.tsv")]
+    awk = re.search("awk .*", (ROOT / "docs/reproduce.md").read_text())[0].replace("trial", "h36m")
+    hours = float(subprocess.check_output(awk, shell=True, cwd=folder).split()[0])
+    assert len(seconds) == 5 and hours == pytest.approx(0.3 * sum(seconds), rel=0.01)
     trained = torch.load(results / "paper/weights_2.pt")
     initial = torch.load(folder / "resources/downloads/raft-things/raft-things.pth")
     first_layer = "feature_encoder.convnormrelu.0.weight"

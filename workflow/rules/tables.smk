@@ -72,6 +72,7 @@ rule make_tables:
             labels={"shows": "means of every method and sequence"},
         ),
         md=f"{DATASET}/table.md",
+        main=f"{DATASET}/main_table.md",
         tex=report(
             f"{DATASET}/table.tex",
             caption="../report/summary.rst",

@@ -970,7 +970,7 @@ $defs:
     properties:
       folder:
         default: data/h36m
-        description: the videos of [Human3.6M](../docs/benchmarks.md#human36m)
+        description: the videos of [Human3.6M](../docs/reproduce.md)
         pattern: ^[^{}]+$
         title: Folder
         type: string

@@ -133,7 +133,7 @@ class Download(Model):
 class Human36m(Model):
     """Where the files of Human3.6M are, and which part is used."""
 
-    folder: File = key("data/h36m", "the videos of [Human3.6M](../docs/benchmarks.md#human36m)")
+    folder: File = key("data/h36m", "the videos of [Human3.6M](../docs/reproduce.md)")
     labels_3d: File = key("data/h36m/data_3d_h36m.npz", "VideoPose3D's 3D labels")
     labels_2d: File = key("data/h36m/data_2d_h36m_gt.npz", "its 2D labels")
     raw: dict[str, File] = key(

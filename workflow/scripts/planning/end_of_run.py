@@ -29,8 +29,9 @@ def describe_results(dataset: Dataset, since: float) -> str:
     if len(dataset.study.list_main()) > 2 and any(map(is_new, exports)):
         name = dataset.study.shown.name
         lines.append(f"The pages and exports are of the row {name!r}. For another, set show=NAME.")
-    if is_new(table := Path(dataset.folder, "table.md")):
-        lines.insert(0, table.read_text("utf-8"))
+    if is_new(table := Path(dataset.folder, "main_table.md")):
+        whole = f"The table with the controls and the differences: {dataset.folder}/table.md"
+        lines = [table.read_text("utf-8"), whole, *lines]
     elif video := config.video or config.videos:
         lines.append(f"For the flow, and for everybody: make video VIDEO={shlex.quote(video)}")
     if is_new(figure := Path(dataset.folder, "figure.png")):

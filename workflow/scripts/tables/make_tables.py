@@ -4,7 +4,7 @@ from flowpose.storage.tables import write_csv
 from flowpose.tables.action_table import write_action_table
 from flowpose.tables.csv_tables import build_summary, build_table
 from flowpose.tables.study import StudyDescription, read_means
-from flowpose.tables.text_tables import write_text_tables
+from flowpose.tables.text_tables import write_main_table, write_text_tables
 from flowpose.viz.differences import draw_differences
 from jobs import job
 from planning.outdated_scores import check_scores
@@ -18,6 +18,7 @@ with job(snakemake):
     write_csv(build_table(study, means), output.csv)
     write_csv(summary, output.summary)
     write_text_tables(study, means, summary, output.md, output.tex)
+    write_main_table(study, means, summary, output.main)
     draw_differences(study, means, output.comparison)
     if output.get("by_action"):
         write_action_table(study, means, *output.by_action)

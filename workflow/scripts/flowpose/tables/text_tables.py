@@ -89,6 +89,26 @@ def write_text_tables(
 ) -> None:
     """Write table.md and table.tex, from the results of `read_means` and `build_summary`."""
     metrics = select_main_metrics(list(means), study.metrics)
+    tables = _tabulate_means(study, means, summary, metrics)
+    if study.compared:
+        tables.append(_tabulate_differences(study, summary, metrics))
+    write_tables(study, tables, markdown, latex)
+
+
+def write_main_table(
+    study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame, markdown: File
+) -> None:
+    """Write the means of table.md, without the rows that are compared with another method."""
+    methods = {row.name for row in study.compared}
+    controls = [row.name for row in study.compared if row.compared_with in methods]
+    main = summary[~summary["method"].isin(controls)]
+    tables = _tabulate_means(study, means, main, select_main_metrics(list(means), study.metrics))
+    _write_markdown(study, [table.to_markdown() for table in tables], markdown)
+
+
+def _tabulate_means(
+    study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame, metrics: Sequence[Metric]
+) -> list[TextTable]:
     texts = _name_rows(study, [study.methods[name] for name in summary["method"]])
     if len(set(summary["precision"]) - {""}) > 1:
         texts["precision"] = list(summary["precision"])
@@ -111,9 +131,7 @@ def write_text_tables(
         caption = " ".join([_ABOUT_POOLED.format(name_sequences(numbers)), *about_partial])
         title = "Errors as the authors' code prints them"
         tables.append(TextTable("pooled", title, texts, numbers, caption))
-    if study.compared:
-        tables.append(_tabulate_differences(study, summary, metrics))
-    write_tables(study, tables, markdown, latex)
+    return tables
 
 
 def write_tables(
@@ -122,22 +140,24 @@ def write_tables(
     """Write tables as Markdown and LaTeX. Both files say if inputs are missing or do not fit."""
     sections = [table.to_markdown() for table in tables]
     sections.append("table.csv has each sequence and all metrics. summary.csv has their means.")
-    notice = ""
-    if study.missing:
-        sections.insert(0, f"**{name_missing(study.missing)}**")
-        notice = f"{name_missing(study.missing)}. "
-    if misfits := study.misfits:
-        sections += misfits[:_MAX_MISFITS]
-        if len(misfits) > _MAX_MISFITS:
-            sections.append(f"The logs have {len(misfits) - _MAX_MISFITS} more such warnings.")
+    _write_markdown(study, sections, markdown)
+    notice = f"{name_missing(study.missing)}. " if study.missing else ""
+    if study.misfits:
         notice += "WARNING: some inputs do not fit their video; see table.md. "
-    write_text(markdown, "\n\n".join(sections) + "\n")
     floats = [f"% {notice}Written by flowpose {__version__}. It needs the package booktabs."]
     for table in tables:
         label = f"tab:{study.dataset}-{table.kind}".lower().replace(" ", "-")
         caption = f"{notice}{table.caption} {table.about_bold}".strip()
         floats.append(format_latex_table(table.texts, table.cells, caption, label))
     write_text(latex, "\n".join(floats))
+
+
+def _write_markdown(study: StudyDescription, sections: list[str], path: File) -> None:
+    missing = [f"**{name_missing(study.missing)}**"] if study.missing else []
+    sections = [*missing, *sections, *study.misfits[:_MAX_MISFITS]]
+    if (n_more := len(study.misfits) - _MAX_MISFITS) > 0:
+        sections.append(f"The logs have {n_more} more such warnings.")
+    write_text(path, "\n\n".join(sections) + "\n")
 
 
 def _name_rows(study: StudyDescription, rows: Sequence[Row]) -> pd.DataFrame:
