@@ -222,8 +222,3 @@ def test_a_pose_in_boxes_is_matched_with_the_keypoints_of_everybody(project):
     _, poses = run_model(project, True, MODEL + KEYPOINTS, {"keypoints": keypoints})
     x = [p.header.crop.to_video(p.refined.joints_2d)[..., 0].mean() for p in poses.people.values()]
     assert x == pytest.approx([106, 242], abs=5), poses.warnings
-
-
-def test_a_model_that_finds_nobody_is_a_warning(project):
-    _, poses = run_model(project, False, MODEL.replace("body *", "np.nan * body *"))
-    assert not poses.people and "left out" in poses.warnings[-1]

@@ -108,7 +108,8 @@ def test_the_tables_show_the_parts_that_differ_and_each_initial_estimate_once(
 
 def test_the_run_prints_its_table_which_names_what_is_excluded(study):
     project, run = study
-    assert (project.folder / "results/table.md").read_text() in run.text
+    assert (project.folder / "results/toy/main_table.md").read_text() in run.text
+    assert "Paired differences" not in run.text and "results/toy/table.md" in run.text
     for file in ("table.md", "table.tex"):
         assert "without Walking 1" in (project.folder / "results/toy" / file).read_text()
     excluded = project.read_table().query("sequence == 'Walking 1'")

@@ -1,5 +1,5 @@
 # The inputs of the paper's experiment, config/h36m.yaml: the labels of Human3.6M, and the estimates
-# of METRO and DCPose. Each rule runs only if you do not have its files.
+# of METRO and DCPose. The first rule runs if `human36m.raw` is set, and the others if you lack their files.
 
 
 rule prepare_videopose3d_npz:

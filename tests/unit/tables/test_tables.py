@@ -16,7 +16,7 @@ from flowpose.storage.tables import read_csv, write_csv
 from flowpose.tables.all_runs import join_runs
 from flowpose.tables.csv_tables import COUNTS, PARTS, build_summary, build_table
 from flowpose.tables.study import read_means
-from flowpose.tables.text_tables import write_text_tables
+from flowpose.tables.text_tables import write_main_table, write_text_tables
 
 ERRORS = np.array([10, 20, 90])
 
@@ -49,6 +49,15 @@ def compare(change, metrics=("mpjpe_mm", "epe_px"), errors=ERRORS):
         (make_row(INITIAL), dict.fromkeys(metrics, errors)),
         (make_row("guided", cycles=2), dict.fromkeys(metrics, np.add(errors, change))),
     ]
+
+
+def test_the_main_table_has_neither_controls_nor_differences(write_study, tmp_path):
+    control = make_row("drawn", compared_with="guided"), {"mpjpe_mm": ERRORS}
+    study, files = write_study([*compare(-6, ["mpjpe_mm"]), control])
+    means = read_means(study, files)
+    write_main_table(study, means, build_summary(study, means), tmp_path / "main.md")
+    (table,) = parse_tables((tmp_path / "main.md").read_text())
+    assert table[1:] == [[INITIAL, "40.0"], ["guided", "34.0"]]
 
 
 def test_the_order_of_the_files_does_not_matter(write_study, tabulate, rng):

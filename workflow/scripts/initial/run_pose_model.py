@@ -22,7 +22,6 @@ with job(snakemake) as provenance, print_to_log(snakemake), collect_warnings() a
         track=track,
         frames=values["frames"] and FrameSettings(**values["frames"]),
         fps=values["fps"],
-        allow_nobody=values["allow_nobody"],
         device=get_device(snakemake),
         progress=bar,
     )

@@ -25,7 +25,7 @@ from planning.sequence import SourceFiles, VideoSequence
 FRAME_KEYS = ("fps", "frames", "crop", "person")
 ESTIMATE_KEYS = (*FRAME_KEYS, "focal_length", "intrinsics")
 # The page needs only a small flow: its longer side, and the area of the crops.
-_PAGE_SIDE_PX, _PAGE_CROP_AREA_PX = 448, 28_000
+_PAGE_SIDE_PX, _PAGE_CROP_AREA_PX = 352, 20_000
 _UNSCALED = {"width": None, "max_side": None, "jpeg": False}
 
 
@@ -153,7 +153,7 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
         case ["errors", name]:
             return Content({"error_mm": sequence.get_estimator(name).error_mm})
         case ["models", name]:
-            return _with_video(sequence, _describe_model(dataset, sequence, name))
+            return _with_video(sequence, _describe_model(sequence, name))
         case ["flows", name]:
             folder = sequence.locate_flows(name, dataset.config.flows[name])
             return Content(paths={"folder": folder})
@@ -199,7 +199,7 @@ def describe_video_flow(dataset: Dataset, sequence: VideoSequence, extent: str) 
     return values | {"working_side": side, "max_side": export.max_side, "flow_keys": {}}
 
 
-def _describe_model(dataset: Dataset, sequence: VideoSequence, name: str) -> Content:
+def _describe_model(sequence: VideoSequence, name: str) -> Content:
     """If a model sees all frames, the choice of the frames does not repeat it."""
     run, frames = sequence.models[name], sequence.select("frames")["frames"] | _UNSCALED
     if sequence.follows_tracker:
@@ -210,7 +210,6 @@ def _describe_model(dataset: Dataset, sequence: VideoSequence, name: str) -> Con
         model=run.model,
         files=sorted(run.files),
         skeletons=run.skeletons,
-        allow_nobody=bool(dataset.config.people),
         frames=frames if run.only_used_frames else None,
         fps=sequence.settings.fps,
         person=sequence.settings.person if run.boxes else None,

@@ -59,13 +59,20 @@ def forward_backward_error(forward: Flow, backward: Flow) -> ErrorMap:
     return np.sqrt(x * x + y * y)
 
 
-def estimate_camera_flow(flow: Flow) -> Flow:
-    """Fit an affine motion to a flow in px. The middle is left out, as it shows the person."""
+def estimate_camera_flow(flow: Flow, *, perspective: bool = False) -> Flow:
+    """Fit an affine motion to a flow in px. The middle is left out, as it shows the person.
+
+    Args:
+        perspective: Whether to fit a homography instead. It also explains a pan with a wide lens.
+    """
     grid = pixel_grid(flow.shape[:2])
     rows, columns = (np.linspace(0, side - 1, _CAMERA_GRID).astype(int) for side in flow.shape[:2])
     is_outer = np.ones((_CAMERA_GRID, _CAMERA_GRID), bool)
     is_outer[_CAMERA_GRID // 5 : -_CAMERA_GRID // 5, _CAMERA_GRID // 5 : -_CAMERA_GRID // 5] = False
     starts, motion = (values[np.ix_(rows, columns)][is_outer] for values in (grid, flow))
+    homography = cv2.findHomography(starts, starts + motion, cv2.LMEDS)[0] if perspective else None
+    if homography is not None:
+        return cv2.perspectiveTransform(grid, homography) - grid
     matrix, _ = cv2.estimateAffine2D(starts, starts + motion, method=cv2.LMEDS)
     return np.zeros_like(grid) if matrix is None else cv2.transform(grid, matrix - np.eye(2, 3))
 

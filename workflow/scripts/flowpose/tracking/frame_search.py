@@ -61,9 +61,9 @@ class FrameSearch:
     def observe_box(self, box: BoundingBox, rois: list[Roi]) -> Iterator[Observation]:
         """Yield the poses in ROIs of a box until one is good. Only the first may be doubtful."""
         for n, roi in enumerate(rois):
-            if (pose := self._observe(roi, self.list_occluders(box))) and (
-                n == 0 or pose.is_confident
-            ):
+            # Only performers get further ROIs, and the people around them may well be behind.
+            pose = self._observe(roi, [] if n else self.list_occluders(box))
+            if pose and (n == 0 or pose.is_confident):
                 yield pose
                 if score_pose(pose, box) >= GOOD_SCORE:
                     return

@@ -208,7 +208,7 @@ def _log_people(people: list[Identity], tracks: dict[int, Track], step: int, dou
         _log.info("person %d is seen in %s from %d to %d", number, count, first, last)
         if is_spectator(people[number - 1], people[0]):
             _log.info("person %d is a spectator", number)
-        if ends_at_crossing:
+        elif ends_at_crossing:
             message = (
                 "person %d cannot be distinguished from somebody else after %.1f s, so the track "
                 "ends there"

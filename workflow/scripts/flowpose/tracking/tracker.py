@@ -43,7 +43,7 @@ from flowpose.tracking.shots import ShotCounter
 
 # The interval of a user's detector.
 _DETECTION_INTERVAL_S = 0.5
-# Without one, a performer whose face is hidden is sought at this interval.
+# A performer whom the detector misses is sought at this interval.
 _GUESS_INTERVAL_S = 0.3
 # That stops if more than this fraction of the tracked people move.
 _MAX_MOVING_FRACTION = 0.45
@@ -111,15 +111,19 @@ class Tracker:
         self._move_tracks(pyramid or build_pyramid(image), elapsed_frames / self._rate)
         new_boxes = self._correct_by_detector(elapsed_frames)
         self._estimate_poses()
+        may_guess = not self._only and self._is_due(_GUESS_INTERVAL_S, elapsed_frames)
         if self._detector:
             for box in filter(self._is_wanted, new_boxes):
                 self._start_from_box(box)
         elif not self._only:
             self._search_with_mediapipe()
-            if self._is_due(_GUESS_INTERVAL_S, elapsed_frames):
-                self._guess_performer()
+            if may_guess and (pose := self._search.guess_middle()):
+                self._add_pose(pose)
         elif self._frame == 0:
             self._start_track(self._only.box, self._only)
+        # If a user's detector finds nobody at all, it is believed.
+        if may_guess and (self._tracks or not self._detector):
+            self._guess_performer()
         people = {i: self._all_tracks[i].report() for i in self._search.people}
         self._all_tracks = {i: t for i, t in self._all_tracks.items() if t.lost_s <= MAX_LOST_S}
         return people
@@ -254,10 +258,11 @@ class Tracker:
         if pose is None or self._is_small(track.size) or track.rate(pose) >= GOOD_SCORE:
             return pose
         # A small person may be in front after all, and attract the pose. So they are masked.
-        small = (t.pose for t in self._tracks.values() if self._is_small(t.size))
+        seen = (t for t in self._tracks.values() if t.is_seen and t.pose.is_confident)
+        small = (t.pose for t in seen if pose.is_confident and self._is_small(t.size))
         in_front = [other for other in small if box_iou(other.box, pose.box) > _MIXED_IOU]
         masked = observe(in_front, flip_test=flip_test, prediction=track.pose) if in_front else None
-        return max(pose, masked or pose, key=track.rate)
+        return masked if masked and track.rate(masked) >= GOOD_SCORE else pose
 
     def _try_again(self, track: PersonTrack, pose: Observation | None) -> Observation | None:
         """Look for a better pose from a track's box, unless this one is good. Return the best."""
@@ -302,9 +307,7 @@ class Tracker:
                 self._add_pose(pose)
 
     def _guess_performer(self) -> None:
-        """Look for somebody without a face: in the middle, and in the largest region that moves."""
-        if pose := self._search.guess_middle():
-            self._add_pose(pose)
+        """Look for somebody whom the detector has missed, in the largest region that moves."""
         # If the performer has been found, another large region is rather a horse or a car.
         moves = [track.motion > MIN_MOTION for track in self._tracks.values()]
         if moves and np.mean(moves) > _MAX_MOVING_FRACTION:

@@ -64,7 +64,8 @@ class FlowPanels:
     def _read(self, t: int) -> list[Flow]:
         """Read a pair's flows in px of the video, without the motions of camera and crop."""
         flows = [version[t] for version in self._versions]
-        camera, to_video = estimate_camera_flow(flows[-1]), np.diag(1 / self._header.scales[t + 1])
+        camera = estimate_camera_flow(flows[-1], perspective=True)
+        to_video = np.diag(1 / self._header.scales[t + 1])
         return [cv2.transform(flow - camera, to_video) for flow in flows]
 
 

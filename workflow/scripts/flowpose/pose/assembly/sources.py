@@ -10,7 +10,8 @@ from flowpose.errors import check
 from flowpose.formats import Source, read_source
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points, measure_person_size, norm
-from flowpose.types.estimates import Detections, Joints, align_to_video, joints_from_detections
+from flowpose.pose.assembly.numbering import convert_detections_to_video
+from flowpose.types.estimates import Detections, Joints, joints_from_detections
 from flowpose.types.model_output import find_centres
 from flowpose.types.people import People, Tracks
 
@@ -148,8 +149,11 @@ def select_keypoint_rows(detections: Detections, track: People) -> Detections:
     Raises:
         InputError: There are none.
     """
+    used = replace(
+        track.header, index=np.array(track.searched), time=track.header.time[track.searched]
+    )
     # A person's rows may end before the video does.
-    aligned = replace(align_to_video(detections, track.header.video), n_frames=None)
+    aligned = replace(convert_detections_to_video(detections, used), n_frames=None)
     aligned = aligned.select_rows(np.argsort(aligned.frames, kind="stable"))
     centres = find_centres(mask_points(aligned.points, aligned.detected))
     rows = _match_rows(aligned.frames, centres, track.frames, track.joints_2d)
