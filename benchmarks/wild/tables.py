@@ -55,42 +55,30 @@ def tabulate_joints(rows: pd.DataFrame) -> str:
 def tabulate_flow(rows: pd.DataFrame) -> str:
     """The errors are means over the pairs. All clips have the same number of them."""
     pairs = rows.drop_duplicates(["clip", "pair"])
-    heading = [
-        "inside / halo (px)",
-        f"all {len(pairs)} pairs",
-        f"the {pairs.has_pose.sum()} pairs with a pose",
-        "CPU time per pair (s)",
-    ]
-    lines = []
-    for method, own in rows.groupby("method", sort=False):
-        errors = own[["inside", "halo"]]
-        means = (_join(part.mean(), digits=2) for part in (errors, errors[own.has_pose]))
-        lines.append([method, *means, f"{own.seconds.mean():.2f}"])
-    return make_table(heading, lines)
+    title = f"flow, {len(pairs)} pairs of DAVIS ({pairs.has_pose.sum()} with a pose)"
+    means = rows.groupby("method", sort=False)[["inside", "halo", "seconds"]].mean()
+    heading = [title, "inside (px)", "halo (px)", "CPU time per pair (s)"]
+    return make_table(heading, means.map("{:.2f}".format).itertuples())
 
 
 def summarise(people: pd.DataFrame, joints: pd.DataFrame, flow: pd.DataFrame) -> str:
     """Make the README's short version of the three tables."""
-    flow = flow[~flow.method.str.contains("before the finetuning|pose's motion")]
-    flows = flow.groupby("method", sort=False)[["inside", "halo", "seconds"]].mean()
-    flows.columns = ["inside (px)", "halo (px)", "CPU time per pair (s)"]
-    videos = joints.groupby(["method", "source"], sort=False)[["position", "motion"]].mean()
-    poses = videos.groupby("method", sort=False).mean().add_suffix(" error (% of the size)")
-    tables = {
-        f"flow, {flow['clip'].nunique()} clips of DAVIS": flows,
-        f"2D joints, {joints['clip'].nunique()} tracked clips of JHMDB": poses.rename(
-            {GUIDED: "flowpose", "guided without flow": "control: flowpose without flow"}
-        ),
-    }
     found = people.groupby("dataset").mean(numeric_only=True)
-    parts = [
+    about_people = (
         f"flowpose follows the performer in {found.person_1['DAVIS']:.0f} % of the frames of "
         f"DAVIS, and in {found.person_1['JHMDB']:.0f} % of JHMDB's. "
         f"It finds {found.recall['MOT15']:.0f} % of the pedestrians of MOT15."
+    )
+    flows = tabulate_flow(flow[~flow.method.str.contains("before the finetuning|pose's motion")])
+    videos = joints.groupby(["method", "source"], sort=False)[["position", "motion"]].mean()
+    means = videos.groupby("method", sort=False).mean()
+    means = means.rename({GUIDED: "flowpose", "guided without flow": "control: without flow"})
+    heading = [
+        f"2D joints, {joints['clip'].nunique()} tracked clips of JHMDB",
+        *(f"{name} error (% of the person's size)" for name in means),
     ]
-    for title, means in tables.items():
-        parts.append(make_table([title, *means], means.map("{:.2f}".format).itertuples()))
-    return "\n\n".join(parts)
+    poses = make_table(heading, means.map("{:.2f}".format).itertuples())
+    return "\n\n".join([about_people, flows, poses])
 
 
 def _join(values: pd.Series, digits: int = 0) -> str:
