@@ -1,5 +1,7 @@
 """Estimate the flow of the whole image, with everybody's pose as a guide."""
 
+import cv2
+
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import open_estimator
 from flowpose.settings import FlowSettings, FrameSettings
@@ -19,6 +21,8 @@ from jobs import (
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
 keep_freed_memory()
+# Large pairs are computed one after the other, so OpenCV gets the threads.
+cv2.setNumThreads(threads if snakemake.wildcards.extent == "whole_flow" else 1)
 
 with job(snakemake) as provenance:
     values, poses = read_settings(inputs.settings), read_video_poses(inputs.poses)

@@ -1,5 +1,6 @@
 """The stage that estimates the flow of a video's whole image, guided by everybody's pose."""
 
+import math
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import pairwise
@@ -24,8 +25,8 @@ from flowpose.video.source import VideoFrames
 
 # A smaller person is zoomed to a crop of this area, unless `crop_area_px` is set.
 _CROP_AREA_PX = 110_000
-# Each pair that is computed at the same time takes about 100 MB.
-_MAX_PARALLEL_PAIRS = 3
+# The frames of the pairs that are computed at the same time have this area, which takes 400 MB.
+_MAX_PARALLEL_AREA_PX, _MAX_PARALLEL_PAIRS = 900_000, 3
 # The key of the whole frame among the crops, whose keys count the people from 0.
 _FRAME = -1
 
@@ -100,8 +101,11 @@ class VideoFlowStage:
         numbers = self.header.frame_range[pairs.start : pairs.stop + 1]
         images = enumerate(VideoFrames(self.video, numbers, self.fps), pairs.start)
         cut = pairwise((t, self._cut(t, image, estimator)) for t, image in images)
+        fitting = min(
+            _MAX_PARALLEL_AREA_PX // math.prod(self.header.crop.size), _MAX_PARALLEL_PAIRS
+        )
         # A network shares the threads within one pair.
-        threads = 1 if estimator.precision else min(estimator.threads, _MAX_PARALLEL_PAIRS)
+        threads = 1 if estimator.precision else min(estimator.threads, fitting)
         yield from prefetch_map(estimate, cut, threads) if threads > 1 else map(estimate, cut)
 
     def _cut(self, t: int, image: RgbImage, estimator: Estimator) -> _Images:

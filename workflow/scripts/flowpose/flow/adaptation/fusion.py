@@ -9,7 +9,6 @@ import threading
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import Enum, auto
-from functools import lru_cache
 from pathlib import Path
 
 import cv2
@@ -32,8 +31,6 @@ WEIGHTS = Path(__file__).with_suffix(".onnx")
 # `run_round` lists them.
 N_CANDIDATES = 11 + len(NEIGHBOURS)
 N_FEATURES = N_CUES * N_CANDIDATES + len(NEIGHBOURS) + 11
-# The whole image and each person need two sizes. Each copy of the network takes memory.
-_MAX_COPIES = 6
 
 Candidates = Float[np.ndarray, "2 K h w"]  # x and y, px
 Features = Float[np.ndarray, "C h w"]
@@ -42,19 +39,17 @@ Chooser = Callable[[Candidates, Features], SmallFlow]
 
 
 class FusionNetwork(threading.local):
-    """The trained network in OpenCV. Each thread has its own copies, because they have a state."""
+    """The trained network in OpenCV. Each thread has its own copy, because it has a state."""
 
     def __init__(self, weights: Path = WEIGHTS) -> None:
-        model = np.fromfile(weights, np.uint8)
-        # One for each size. Otherwise, OpenCV would allocate its buffers again in every round.
-        self._get_network = lru_cache(_MAX_COPIES)(lambda shape: cv2.dnn.readNetFromONNX(model))
+        # A copy for each size of the input would keep all their buffers, and take too much memory.
+        self._network = cv2.dnn.readNetFromONNX(np.fromfile(weights, np.uint8))
 
     def __call__(self, candidates: Candidates, features: Features) -> Float[np.ndarray, "h w 2"]:
         """Compute a weighted mean of the candidates at each pixel and near it, px."""
-        network = self._get_network(features.shape)
-        network.setInput(candidates[None], "candidates")
-        network.setInput(features[None], "features")
-        return cv2.merge(list(network.forward("flow")[0]))
+        self._network.setInput(candidates[None], "candidates")
+        self._network.setInput(features[None], "features")
+        return cv2.merge(list(self._network.forward("flow")[0]))
 
 
 class Source(Enum):
