@@ -174,7 +174,7 @@ def _match_rows(
         start, stop = np.searchsorted(row_frames, [frame, frame + 1])
         distances = norm(row_centres[start:stop] - centre)
         if (distances < _MAX_CENTRE_DISTANCE * size).any():
-            rows.append(start + np.nanargmin(distances))
+            rows.append(int(start + np.nanargmin(distances)))
     return sorted(rows)
 
 
