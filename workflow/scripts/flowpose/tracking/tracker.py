@@ -23,7 +23,7 @@ from flowpose.arrays import RgbImage
 from flowpose.flow.sparse.lucas_kanade import Pyramid, build_pyramid, track_points
 from flowpose.geometry.vectors import mask_points, norm
 from flowpose.tracking.association import MAX_LOST_S, match_boxes
-from flowpose.tracking.boxes import BoundingBox, box_iou, box_size
+from flowpose.tracking.boxes import BoundingBox, box_size
 from flowpose.tracking.detection import TiledDetector
 from flowpose.tracking.detectors import Detector, detect_people
 from flowpose.tracking.frame_search import FrameSearch
@@ -54,8 +54,6 @@ _RESTING_S = 0.095
 # Small people get no further tracks if there are this many spectators, or this many tracks.
 _MAX_SPECTATORS = 3
 _MAX_TRACKS = 16
-# A pose may be partly of somebody whose box has this intersection over union with its own.
-_MIXED_IOU = 0.3
 # After what looks like a cut, only the light has changed if somebody's joints are this near.
 _SAME_POSE_RADII = 0.1
 
@@ -258,11 +256,10 @@ class Tracker:
         if pose is None or self._is_small(track.size) or track.rate(pose) >= GOOD_SCORE:
             return pose
         # A small person may be in front after all, and attract the pose. So they are masked.
-        seen = (t for t in self._tracks.values() if t.is_seen and t.pose.is_confident)
-        small = (t.pose for t in seen if pose.is_confident and self._is_small(t.size))
-        in_front = [other for other in small if box_iou(other.box, pose.box) > _MIXED_IOU]
+        small = (t for t in self._tracks.values() if t.is_seen and self._is_small(t.size))
+        in_front = [t.pose for t in small if pose.is_confident and t.rate(pose) > track.rate(pose)]
         masked = observe(in_front, flip_test=flip_test, prediction=track.pose) if in_front else None
-        return masked if masked and track.rate(masked) >= GOOD_SCORE else pose
+        return max(pose, masked or pose, key=track.rate)
 
     def _try_again(self, track: PersonTrack, pose: Observation | None) -> Observation | None:
         """Look for a better pose from a track's box, unless this one is good. Return the best."""
