@@ -19,6 +19,8 @@ from training.fusion.fusion_model import EdgeModel, export
 
 N_PAIRS, PIXELS_PER_BLOCK = 600, 400
 STEPS, BATCH_SIZE, LEARNING_RATE = 16_000, 1024, 6e-3
+# Without this term in the loss, the weights of some candidates fall to 0, and never recover.
+SMOOTHING = 1e-3
 
 
 def collect_pixels(files: list[Path]) -> list[Tensor]:
@@ -53,9 +55,10 @@ def train(pixels: list[Tensor], steps: int) -> EdgeModel:
         candidates, features, truth = (
             item[rows].movedim(0, -1)[None, ..., None] for item in pixels
         )
-        errors = ((model(candidates, features)[0] - truth).square().sum(1) + 1e-3).sqrt()
+        flow, weights = model(candidates, features)
+        errors = ((flow - truth).square().sum(1) + 1e-3).sqrt()
         optimizer.zero_grad()
-        (errors + 2).log().mean().backward()
+        ((errors + 2).log().mean() - SMOOTHING * (weights + 1e-20).log().mean()).backward()
         optimizer.step()
         schedule.step()
     return model

@@ -125,7 +125,10 @@ class FlowGuide:
             for crops, fusion, estimated in started:
                 canvas.paste(crops.transforms, fusion, fusion.fuse(estimated))
             if isinstance(initial, tuple):
-                canvas.flow = sharpen_edges(initial, canvas.flow, self._edge_network)
+                # This step knows no pose, and would erode thin limbs.
+                sharp = sharpen_edges(initial, canvas.flow, self._edge_network)
+                sharp[canvas.on_limbs] = canvas.flow[canvas.on_limbs]
+                return FlowResult(sharp, canvas.fb_error)
             return FlowResult(canvas.flow, canvas.fb_error)
 
         return finish
@@ -137,6 +140,7 @@ class _Canvas:
     def __init__(self, frames: TransformPair, flow: Flow, fb_error: FbErrorMap | None) -> None:
         self._frames, self.flow, self.fb_error = frames, flow.copy(), fb_error
         self._nearest_m = np.full(flow.shape[:2], np.inf, np.float32)
+        self.on_limbs = np.zeros(flow.shape[:2], bool)
 
     def paste(self, crops: TransformPair, fusion: PersonFusion, flow: Flow) -> None:
         """Put in the flow of a person's crops, which is in their px."""
@@ -153,7 +157,9 @@ class _Canvas:
         def to_frame(values: np.ndarray) -> np.ndarray:
             return warp_affine(cv2.resize(values, crops[0].size), to_crop, old.shape[1::-1])
 
-        distance_m = np.maximum(to_frame(fusion.distance_m) - _LIMB_MARGIN_M, 0)
+        distance_m = to_frame(fusion.distance_m)
+        self.on_limbs[y:bottom, x:right] |= distance_m == 0
+        distance_m = np.maximum(distance_m - _LIMB_MARGIN_M, 0)
         weight = to_frame(_weigh_crop(fusion.distance_m, fusion.limbs.px_per_m))
         weight *= distance_m <= nearest_m
         np.copyto(nearest_m, distance_m, where=weight > 0.5)
