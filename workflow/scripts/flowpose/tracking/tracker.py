@@ -135,11 +135,8 @@ class Tracker:
     def observe(self, image: RgbImage, expected: Observation) -> Observation | None:
         """Look for an expected pose in a skipped RGB frame; None if it is not found there."""
         pose = observe_person(self._networks, image, expected.roi, [], prediction=expected)
-        return (
-            pose
-            if pose and pose.is_confident and score_pose(pose, expected.box) > MIN_SCORE
-            else None
-        )
+        is_found = pose and pose.is_confident and score_pose(pose, expected.box) > MIN_SCORE
+        return pose if is_found else None
 
     # --- Moving the boxes ---
 
@@ -296,10 +293,8 @@ class Tracker:
     def _search_with_mediapipe(self) -> None:
         """Let MediaPipe's detections continue the lost tracks, or start new ones."""
         is_urgent = any(t.lost_s and not self._is_small(t.size) for t in self._tracks.values())
-        confident = [pose for pose in self._search.people.values() if pose.is_confident]
-        for roi in self._tiles.detect(
-            self._search.image, self._frame, confident, is_urgent=is_urgent
-        ):
+        known = [pose for pose in self._search.people.values() if pose.is_confident]
+        for roi in self._tiles.detect(self._search.image, self._frame, known, is_urgent=is_urgent):
             if self._is_wanted(enclose_roi(roi)) and (pose := self._search.verify_detection(roi)):
                 self._add_pose(pose)
 
