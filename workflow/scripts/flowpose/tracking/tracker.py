@@ -301,7 +301,8 @@ class Tracker:
     def _guess_performer(self) -> None:
         """Look for somebody whom the detector has missed, in the largest region that moves."""
         # If the performer has been found, another large region is rather a horse or a car.
-        moves = [track.motion > MIN_MOTION for track in self._tracks.values()]
+        # A motion of 0 has never been measured.
+        moves = [track.motion > MIN_MOTION for track in self._tracks.values() if track.motion]
         if moves and np.mean(moves) > _MAX_MOVING_FRACTION:
             return
         box = find_moving_region(self._pyramid, self._previous)
