@@ -203,6 +203,7 @@ def describe_h36m() -> Iterator[Part]:
     }
     yield "docs/benchmarks.md", "errors", tabulate(titles, list(columns))
 
+    titles["guided"] = "flowpose"
     timed, rows = read_table("h36m-sample", time_poses=True).loc["mean"], []
     for label in ("initial estimate", "Gaussian filter", "paper", "guided"):
         own = [timed.loc[f"{label}, {name}"] for name in ("c2f", "mediapipe")]

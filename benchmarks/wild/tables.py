@@ -67,7 +67,7 @@ def summarise(people: pd.DataFrame, joints: pd.DataFrame, flow: pd.DataFrame) ->
     about_people = (
         f"flowpose follows the performer in {found.person_1['DAVIS']:.0f} % of the frames of "
         f"DAVIS, and in {found.person_1['JHMDB']:.0f} % of JHMDB's. "
-        f"It finds {found.recall['MOT15']:.0f} % of the pedestrians of MOT15."
+        f"It finds {found.recall['MOT15']:.0f} % of the pedestrians in one clip of MOT15."
     )
     flows = tabulate_flow(flow[~flow.method.str.contains("before the finetuning|pose's motion")])
     videos = joints.groupby(["method", "source"], sort=False)[["position", "motion"]].mean()

@@ -31,8 +31,8 @@ PAPER = "results/table.csv --configfile config/h36m.yaml"
 CHECK = "check --configfile config/h36m.yaml"
 FETCH = "fetch --configfile config/h36m.yaml"
 TRIAL = (
-    f'{PAPER} --config dataset=trial "human36m={{subjects: [S9], actions: [Walking 1]}}" '
-    '"frames={count: 26}"'
+    f"{PAPER} --config dataset=trial device=cuda "
+    '"human36m={subjects: [S9], actions: [Walking 1]}" "frames={count: 26}"'
 )
 CLUSTER = f"--profile profiles/slurm {PAPER} --config device=cuda"
 FAST = "--configfile config/h36m_fast.yaml"
