@@ -51,13 +51,15 @@ def compare(change, metrics=("mpjpe_mm", "epe_px"), errors=ERRORS):
     ]
 
 
-def test_the_main_table_has_neither_controls_nor_differences(write_study, tmp_path):
-    control = make_row("drawn", compared_with="guided"), {"mpjpe_mm": ERRORS}
-    study, files = write_study([*compare(-6, ["mpjpe_mm"]), control])
+@pytest.mark.parametrize(("others", "last"), [(["filter"], "filter"), ([], "drawn")])
+def test_the_main_table_has_controls_only_in_an_ablation(write_study, tmp_path, others, last):
+    rows = [*map(make_row, others), make_row("drawn", compared_with="guided")]
+    unchanged = [(row, {"mpjpe_mm": ERRORS}) for row in rows]
+    study, files = write_study([*compare(-6, ["mpjpe_mm"]), *unchanged])
     means = read_means(study, files)
     write_main_table(study, means, build_summary(study, means), tmp_path / "main.md")
     (table,) = parse_tables((tmp_path / "main.md").read_text())
-    assert table[1:] == [[INITIAL, "40.0"], ["guided", "34.0"]]
+    assert table[1:] == [[INITIAL, "40.0"], ["guided", "34.0"], [last, "40.0"]]
 
 
 def test_the_order_of_the_files_does_not_matter(write_study, tabulate, rng):

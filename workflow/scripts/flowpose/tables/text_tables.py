@@ -98,10 +98,14 @@ def write_text_tables(
 def write_main_table(
     study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame, markdown: File
 ) -> None:
-    """Write the means of table.md, without the rows that are compared with another method."""
+    """Write the means of table.md, without the rows that are compared with another method.
+
+    If they are at least half of the methods, as in an ablation, the study is about them. They stay.
+    """
     methods = {row.name for row in study.compared}
     controls = [row.name for row in study.compared if row.compared_with in methods]
-    main = summary[~summary["method"].isin(controls)]
+    is_ablation = 2 * len(controls) >= len(methods)
+    main = summary if is_ablation else summary[~summary["method"].isin(controls)]
     tables = _tabulate_means(study, means, main, select_main_metrics(list(means), study.metrics))
     _write_markdown(study, [table.to_markdown() for table in tables], markdown)
 
