@@ -244,3 +244,13 @@ def test_the_skeletons_can_be_switched_and_the_initial_one_is_off_at_first(opene
     page.uncheck("#show-after")
     page.check("#show-before")
     assert has_blue_and_orange() == [False, True]
+
+
+def test_a_page_without_people_explains_neither_the_3d_view_nor_the_curves(browser, tmp_path):
+    pose, path = filmed(*squats(1)), tmp_path / "page.html"
+    video = VideoSource(black_video(tmp_path, pose))
+    draw_page(path, tmp_path / "a.mp4", Scene({}, pose.header), video, title="empty")
+    page = browser.new_page(offline=True)
+    page.goto(path.as_uri())
+    text = page.inner_text("body")
+    assert "Made by flowpose" in text and "3D" not in text and "curve" not in text
