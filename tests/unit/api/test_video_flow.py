@@ -14,6 +14,7 @@ from textured_man import JOINTS, draw_frames, project
 from video_files import write_video
 
 import flowpose
+from flowpose.api.arrays import parse_frames
 from flowpose.flow.dis import DenseInverseSearch, search_flow
 from flowpose.geometry.vectors import norm
 from flowpose.stages.estimate_video_flow import VideoFlowStage
@@ -159,6 +160,7 @@ def test_a_network_gives_the_initial_flow():
     ("call", "message"),
     [
         (lambda: flowpose.video_flow([TEXTURE, TEXTURE[1:]], fps=9), "scale them to one size"),
+        (lambda: unwrap(parse_frames)(iter(pan(2)), fps=9), "pass a list"),
         (lambda: flowpose.video_flow(pan(1), fps=9), "a flow needs at least two"),
         (lambda: flowpose.video_flow(pan(2)), "fps=30"),
         (lambda: flowpose.video_flow(pan(2), fps=9, people=-1), "people: "),

@@ -9,11 +9,7 @@ from flowpose._utils.messages import collect_warnings
 from flowpose.arrays import Progress
 from flowpose.errors import InputError, advise_key
 from flowpose.pose.assembly.frame_choice import choose_frames
-from flowpose.pose.assembly.sources import (
-    Sources,
-    choose_people,
-    select_keypoint_rows,
-)
+from flowpose.pose.assembly.sources import Sources, choose_people, select_keypoint_rows
 from flowpose.settings import PoseSettings, VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.refine_pose import refine_pose
