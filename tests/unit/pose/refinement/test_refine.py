@@ -29,6 +29,8 @@ FEET, KNEES = ([METRO_14.index[f"{side}_{joint}"] for side in "rl"] for joint in
 def unrounded(monkeypatch):
     """The stage rounds its inputs. That moves the result by 0.3 mm, and hides smaller errors."""
     monkeypatch.setattr("flowpose.stages.refine_pose._round", lambda initial: initial)
+    # It rounds its result, too, so two almost equal values could differ by a whole step.
+    monkeypatch.setattr("flowpose.Pose.round", lambda pose: pose)
 
 
 @pytest.fixture(scope="module")
