@@ -18,6 +18,8 @@ BODY = np.column_stack([_SIDES, _HEIGHTS, np.zeros(33)])
 UP = np.array([0, -1])
 # The radius of a person's ROI, divided by the width of the spot.
 RADIUS = 5
+# A usual score of a real person.
+SCORE = 0.65
 _DARKEST = 100
 
 
@@ -41,9 +43,9 @@ class FakeMediaPipe(MediaPipe):
         rois = self.detect(image)
         if not len(rois):
             # Far outside the image, so that it fits no box.
-            return Landmarks(np.full((33, 6), 1e5), np.array([[0.0, 1], [0, 0]]), presence=0.0)
+            return Landmarks(np.full((33, 7), 1e5), np.array([[0.0, 1], [0, 0]]), score=0.0)
         centre, top = rois[0]
         pixels = centre + np.linalg.norm(top - centre) * BODY[:, :2]
-        values = np.column_stack([pixels, BODY * image.max() / 255, np.full(33, 0.9)])
+        values = np.column_stack([pixels, BODY * image.max() / 255, np.full((33, 2), 0.9)])
         # In the tight crop that it gets, the real network returns a smaller ROI.
-        return Landmarks(values, np.array([centre, centre + 0.965 * (top - centre)]))
+        return Landmarks(values, np.array([centre, centre + 0.965 * (top - centre)]), SCORE)

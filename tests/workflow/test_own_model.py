@@ -6,13 +6,14 @@ import sys
 
 import numpy as np
 import pytest
+from fake_mediapipe import BODY
 from toy import CONFIG, ROOT, new_project, use_spots
 from toy_jobs import without_settings
 from video_files import write_video
 
 from flowpose.storage.model_file import read_model_output
 from flowpose.storage.people_file import read_people
-from flowpose.storage.pose_file import read_pose
+from flowpose.storage.pose_file import read_pose, read_track
 
 # It replays the toy's estimates.
 MODEL = """
@@ -151,6 +152,31 @@ def test_a_model_gets_the_tracked_persons_box_in_every_frame(boxed):
     low, high = corners[people.frames, :1], corners[people.frames, 1:]
     assert ((low < people.joints_2d) & (people.joints_2d < high)).all()
     np.testing.assert_allclose(np.diff(corners[24:79].mean(1)[:, 0]), 2, atol=1)
+
+
+WHOLE_BODY = """
+import numpy as np
+
+def build(device):
+    body = np.load("body.npy")
+    place = lambda box: (body, box.reshape(2, 2).mean(0) + 80 * body[:, :2])
+    return lambda frames, boxes: (box if box is None else place(box) for box in boxes)
+"""
+
+
+@pytest.mark.slow
+def test_a_models_pose_in_the_boxes_of_an_unsure_track_is_unsure(boxed, tmp_path):
+    project = boxed.copy(tmp_path / "project")
+    low_score = "import fake_mediapipe; fake_mediapipe.SCORE = 0.3\nbar ="
+    project.edit("workflow/scripts/people/find_people.py", "bar =", low_score)
+    (project.folder / "whole.py").write_text(WHOLE_BODY)
+    np.save(project.folder / "body.npy", BODY)
+    keys = {"model": "whole.py:build", "skeleton": "mediapipe33", "boxes": True}
+    project.set("estimators", {"mine": keys})
+    run = project.snakemake("--until", "assemble_estimates")
+    assert run.ok and "person 1: this track is unsure" in run.text, run.text
+    (file,) = project.folder.rglob("mine/pose_0.h5")
+    np.testing.assert_allclose(read_track(file).scores, [0.3] * 28, atol=1e-6)
 
 
 @pytest.mark.slow

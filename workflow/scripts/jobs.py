@@ -98,7 +98,7 @@ def get_source(inputs, kind: str, formats) -> dict[str, Any] | None:
 
     Args:
         inputs: The job's `snakemake.input`, with names such as `pose_file`.
-        kind: "pose", "keypoints", "truth" or "true_flow".
+        kind: "pose", "keypoints", "boxes", "truth" or "true_flow".
         formats: The format of each kind, with its other keys.
 
     Returns:

@@ -72,7 +72,7 @@ def test_a_missing_package_and_a_wrong_value_are_explained(monkeypatch):
 
 
 def test_a_small_person_in_a_large_video_is_kept_if_the_detector_finds_them():
-    images, detector = draw_spot(11, width=2000), Mock(return_value=[[86, 84, 114, 160, 1]])
+    images, detector = draw_spot(11, width=5000), Mock(return_value=[[86, 84, 114, 160, 1]])
     with pytest.raises(InputError, match="nobody was found"):
         track(images, FakeMediaPipe())
     assert len(track(images, FakeMediaPipe(), detector=lambda x: detector(x)).frames) == 11
@@ -83,7 +83,7 @@ class Doubtful(FakeMediaPipe):
     """It is sure only of the brightest spots."""
 
     def infer(self, image):
-        return super().infer(image)._replace(presence=float(image.max() > 240))
+        return super().infer(image)._replace(score=0.65 if image.max() > 240 else 0.0)
 
 
 def test_a_doubtful_pose_has_a_low_confidence_and_counts_only_if_the_track_goes_on():
@@ -98,7 +98,7 @@ def test_a_detectors_box_persists_although_the_pose_is_never_sure():
     box = [80, 80, 120, 165]
     people = track(draw_spot(30) // 2, Doubtful(), detector=lambda image: [[*box, 1]])
     np.testing.assert_allclose(people.boxes, [box] * 30, atol=1)
-    assert "doubtful in 100 %" in people.doubts
+    assert people.doubts == {1: "its score is below 0.43"}
 
 
 def test_a_man_upside_down_outranks_his_larger_photograph_and_a_small_one_is_a_spectator(

@@ -31,7 +31,9 @@ def track(start, end, *, x=50.0, shot=0, colour=GREY, radius=20.0):
     hips = np.column_stack([np.broadcast_to(x, n), np.zeros(n)])
     colours = np.tile(colour, (n, 4, 1))
     sizes, zeros = np.full(n, 1.8 * radius), np.zeros(n)
-    return Tracklet(0, range(n), shot, time, hips, sizes, zeros, sizes, colours, zeros.copy())
+    return Tracklet(
+        0, range(n), shot, time, hips, sizes, zeros, sizes, colours, zeros.copy(), zeros + 0.7
+    )
 
 
 def identify(*tracks):
@@ -165,9 +167,9 @@ def test_mediapipe_slides_to_the_next_person_but_the_pose_ends(downloads, tmp_pa
     assert 1 < estimate.header.time[-1] < 1.6
     assert estimate.track == TrackInfo(tracks.person, 1, ends_at_crossing=True)
 
-    first = Tracks(replace(people, doubts="A doubt."), "people.h5", 1)
+    first = Tracks(replace(people, doubts={1: "a doubt"}), "people.h5", 1)
     estimate = assemble_estimates(Sources(first, first), settings)
     write_initial_estimate(tmp_path / "pose_0.h5", tmp_path / "keypoints.h5", estimate, provenance)
     assert (
-        read_track(tmp_path / "pose_0.h5") == estimate.track and estimate.track.doubts == "A doubt."
+        read_track(tmp_path / "pose_0.h5") == estimate.track and estimate.track.doubt == "a doubt"
     )

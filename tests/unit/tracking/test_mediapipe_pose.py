@@ -54,7 +54,7 @@ def test_joints_are_those_of_the_package_mediapipe(networks):
     joints = [MEDIAPIPE_33.index[name] for name in ("nose", "l_eye", "r_shoulder", "l_hip")]
     expected = np.array([NOSE, L_EYE, R_SHOULDER, L_HIP])
     np.testing.assert_allclose(values[joints, :2], expected[:, :2], atol=0.05)
-    np.testing.assert_allclose(values[joints, 2:], expected[:, 2:], atol=0.001)
+    np.testing.assert_allclose(values[joints, 2:6], expected[:, 2:], atol=0.001)
     np.testing.assert_allclose(roi, ROI, atol=0.05)
 
 
@@ -64,7 +64,7 @@ def test_a_person_is_found_and_nobody_where_there_is_none(networks):
     assert roi[0, 1] - roi[1, 1] > 100
     grey = np.full((DETECTOR_INPUT_PX, DETECTOR_INPUT_PX, 3), 127, np.uint8)
     assert networks.detect(grey).shape == (0, 2, 2)
-    assert networks.infer(cv2.resize(grey, (LANDMARK_INPUT_PX, LANDMARK_INPUT_PX))).presence < 0.1
+    assert networks.infer(cv2.resize(grey, (LANDMARK_INPUT_PX, LANDMARK_INPUT_PX))).score < 0.1
 
 
 def test_the_flip_test_gives_the_mirrored_result_for_the_mirrored_image(networks):
@@ -78,7 +78,7 @@ def test_the_flip_test_gives_the_mirrored_result_for_the_mirrored_image(networks
         flipped_values[left, 0], LANDMARK_INPUT_PX - 1 - values[right, 0], atol=0.01
     )
     np.testing.assert_allclose(
-        flipped_values[left, 1:], values[right, 1:] * [1, -1, 1, 1, 1], atol=0.01
+        flipped_values[left, 1:], values[right, 1:] * [1, -1, 1, 1, 1, 1], atol=0.01
     )
     np.testing.assert_allclose(flipped_roi[:, 0], LANDMARK_INPUT_PX - 1 - roi[:, 0], atol=0.01)
     # They differ from a single run, but not by much.
@@ -94,10 +94,10 @@ class ScriptedMediaPipe(MediaPipe):
 
     def infer(self, image):
         if (x := next(self._positions)) is None:
-            return Landmarks(np.zeros((33, 6)), np.zeros((2, 2)), presence=0.0)
-        values, roi = np.zeros((33, 6)), np.zeros((2, 2))
+            return Landmarks(np.zeros((33, 7)), np.zeros((2, 2)), score=0.0)
+        values, roi = np.zeros((33, 7)), np.zeros((2, 2))
         values[:, 0] = roi[:, 0] = x
-        return Landmarks(values, roi)
+        return Landmarks(values, roi, 0.7)
 
 
 @pytest.mark.parametrize(
@@ -109,7 +109,17 @@ def test_the_flip_test_averages_results_that_agree(original, mirrored, x):
     result = ScriptedMediaPipe(original, mirrored).infer_with_flip_test(
         np.zeros((LANDMARK_INPUT_PX, LANDMARK_INPUT_PX, 3), np.uint8)
     )
-    assert (result.roi[0, 0] if result.presence else None) == x
+    assert (result.roi[0, 0] if result.score else None) == x
+
+
+@pytest.mark.parametrize(("scores", "x"), [((0.5, 0.7), 200), ((0.68, 0.7), 100)])
+def test_a_clearly_higher_score_wins_the_flip_test_against_the_prediction(scores, x):
+    class Scored(ScriptedMediaPipe):
+        def infer(self, image):
+            return super().infer(image)._replace(score=next(remaining))
+
+    remaining, image = iter(scores), np.zeros((LANDMARK_INPUT_PX, LANDMARK_INPUT_PX, 3), np.uint8)
+    assert Scored(100, 55).infer_with_flip_test(image, np.full((33, 2), [100.0, 0])).roi[0, 0] == x
 
 
 def test_the_mean_of_the_flip_test_keeps_the_size_of_the_body():
@@ -148,7 +158,7 @@ def test_results_with_swapped_legs_are_not_averaged():
             values, roi, _ = super().infer(image)
             # In the mirrored image, the legs are the wrong way round.
             values[25:, 0] += np.tile([10, -10], 4) * (1 if roi[0, 0] == 100 else -1)
-            return Landmarks(values, roi)
+            return Landmarks(values, roi, 0.7)
 
     for left in (110, 90):
         expected = np.zeros((33, 2))

@@ -64,6 +64,7 @@ def people(rng):
         pixels,
         world,
         confidence,
+        confidence[:, 0],
         flow,
         fb_error,
     )

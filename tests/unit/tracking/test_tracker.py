@@ -48,7 +48,7 @@ def test_a_person_who_stands_still_does_not_zigzag():
 
     class Lopsided(FakeMediaPipe):
         def infer(self, image):
-            if (result := super().infer(image)).presence:
+            if (result := super().infer(image)).score:
                 result.joints_3d[15, 2] += 0.05  # the left wrist
             return result
 
@@ -127,23 +127,6 @@ def test_a_person_whom_the_detector_misses_is_found_again_after_a_gap():
     assert [list(tracker.update(frame)) for frame in (0 * image, 0 * image, image)] == [[], [], [0]]
 
 
-@pytest.mark.parametrize(("motion", "is_searched"), [(0.0, False), (0.001, True)])
-def test_only_people_who_are_known_to_rest_are_an_audience(
-    run_tracker, monkeypatch, motion, is_searched
-):
-    """Without an audience, a moving region is rather an animal, like the dragon in MPI-Sintel."""
-
-    def follow_flow(track, *_):
-        track.motion = 1.0 if track.box[0] < 150 else motion
-
-    monkeypatch.setattr("flowpose.tracking.tracker.PersonTrack.follow_flow", follow_flow)
-    search = Mock(return_value=None)
-    monkeypatch.setattr("flowpose.tracking.tracker.find_moving_region", search)
-    centres = run_tracker([[(x, 240, NEAR) for x in (100, 320, 540)]] * 20)
-    # The first frame is always searched.
-    assert len(centres[-1]) == 3 and (search.call_count > 1) == is_searched
-
-
 def test_only_tiles_in_which_something_new_moves_are_searched_again():
     networks = FakeMediaPipe()
     networks.detect = Mock(wraps=networks.detect)
@@ -175,21 +158,13 @@ def test_beside_the_image_the_network_sees_the_colours_of_its_border():
     assert min(darkest) == 90
 
 
-@pytest.mark.parametrize(("side", "n_people"), [(4, 0), (10, 1)])
-def test_rois_of_less_than_a_twentieth_of_the_image_are_false_positives(side, n_people):
-    """Their radius is five times the side of the spot; 32 px are needed."""
-    image = np.zeros((*SIZE, 3), np.uint8)
-    image[240 : 240 + side, 320 : 320 + side] = NEAR
-    assert len(Tracker(FakeMediaPipe(), rate=30).update(image)) == n_people
-
-
 @pytest.mark.parametrize(
     ("knees", "ankles", "are_seen"), [(0.7, 0.2, False), (0.9, 0.2, True), (0.7, 0.6, True)]
 )
 def test_without_the_ankles_only_clear_knees_count_as_seen(knees, ankles, are_seen):
     class HalfBody(FakeMediaPipe):
         def infer(self, image):
-            if (result := super().infer(image)).presence:
+            if (result := super().infer(image)).score:
                 result.values[25:27, 5], result.values[27:29, 5] = knees, ankles
             return result
 

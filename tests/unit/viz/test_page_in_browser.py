@@ -13,6 +13,7 @@ from puppet import black_video, filmed, squats
 
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.pose.kinematics.scene import Scene, place_people
+from flowpose.types.initial_estimate import TrackInfo
 from flowpose.video.source import VideoSource
 from flowpose.viz.page import draw_page
 
@@ -244,6 +245,22 @@ def test_the_skeletons_can_be_switched_and_the_initial_one_is_off_at_first(opene
     page.uncheck("#show-after")
     page.check("#show-before")
     assert has_blue_and_orange() == [False, True]
+
+
+def test_an_unsure_person_has_a_dashed_skeleton_and_a_question_mark(browser, tmp_path):
+    pose, path, parts = filmed(*squats(1)), tmp_path / "page.html", []
+    video, page = VideoSource(black_video(tmp_path, pose)), browser.new_page(offline=True)
+    for doubt in "", "it is dim":
+        scene = Scene.of_one(replace(pose, track=TrackInfo(1, doubt=doubt)))
+        draw_page(path, tmp_path / "a.mp4", scene, video, title="")
+        page.goto(path.as_uri())
+        page.wait_for_function("video.readyState >= 2")
+        slide_to(page, 1)
+        picture = page.locator("#views canvas").first.screenshot()
+        blue, _, red = cv2.imdecode(np.frombuffer(picture, np.uint8), 1).astype(int).T
+        parts.append(cv2.connectedComponents(np.uint8(blue - red > 40))[0])
+    assert parts[1] > parts[0] + 10
+    assert page.input_value("#person") == "1?" and "it is dim" in page.inner_text("#summary")
 
 
 def test_a_page_without_people_explains_neither_the_3d_view_nor_the_curves(browser, tmp_path):

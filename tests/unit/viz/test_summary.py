@@ -44,7 +44,10 @@ def test_a_tracked_person_is_named_by_their_number(n_others, end):
 
 
 def test_a_doubt_about_the_person_is_the_last_sentence():
-    assert summarise(replace(hide(), track=TrackInfo(doubts="A doubt.")))[-1] == "A doubt."
+    assert (
+        summarise(replace(hide(), track=TrackInfo(doubt="it is dim")))[-1]
+        == "The track is unsure, because it is dim."
+    )
 
 
 def test_a_short_track_has_the_seconds_of_its_video():

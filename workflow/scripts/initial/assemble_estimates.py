@@ -1,5 +1,6 @@
 """Make the initial estimate of the pose, with its keypoints and the flow at these."""
 
+from flowpose.formats import read_source
 from flowpose.pose.assembly.sources import read_sources
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.storage.frames_file import read_header
@@ -9,6 +10,7 @@ from jobs import get_source, get_video_settings, job, progress, read_settings
 with job(snakemake) as provenance:
     inputs, values = snakemake.input, read_settings(snakemake.input.estimator)
     sources = [get_source(inputs, kind, values["formats"]) for kind in ("pose", "keypoints")]
+    boxes = get_source(inputs, "boxes", values["formats"])
     size = values["calibrated_size"]
     estimate = assemble_estimates(
         read_sources(*sources),
@@ -16,6 +18,7 @@ with job(snakemake) as provenance:
         video=inputs.get("video"),
         header=read_header(inputs.frames) if inputs.get("frames") else None,
         calibrated_size=tuple(size) if size else None,
+        boxes=read_source("keypoints", boxes) if boxes else None,
         progress=progress(snakemake, "frame"),
     )
     write_initial_estimate(snakemake.output.pose, snakemake.output.keypoints, estimate, provenance)

@@ -41,8 +41,9 @@ class SourceFiles(dict[str, Source]):
 
     @property
     def readers(self) -> list[Format]:
-        """The reader of each source."""
-        return [FORMATS[kind][source["format"]] for kind, source in self.items()]
+        """The reader of each source. Boxes come from tracks, which are read as keypoints."""
+        formats = FORMATS | {"boxes": FORMATS["keypoints"]}
+        return [formats[kind][source["format"]] for kind, source in self.items()]
 
 
 @dataclass(eq=False)
@@ -117,6 +118,11 @@ class VideoSequence:
             else:
                 sources[kind] = self._tracks
         return sources
+
+    def locate_used_tracks(self, estimator: str) -> SourceFiles:
+        """Locate the tracks as the source "boxes", if a model of this estimator gets boxes."""
+        has_boxes = self.get_estimator(estimator).has_boxes
+        return SourceFiles(boxes=self._tracks) if has_boxes else SourceFiles()
 
     @cached_property
     def models(self) -> dict[str, ModelRun]:

@@ -144,7 +144,7 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
             return _with_video(sequence, content)
         case ["estimators", name]:
             content = _describe_sources(
-                sequence.locate_estimates(name),
+                SourceFiles(sequence.locate_estimates(name) | sequence.locate_used_tracks(name)),
                 **sequence.select(*ESTIMATE_KEYS),
                 chooses_frames=sequence.follows_tracker and sequence.followed == name,
                 calibrated_size=sequence.entry.get("calibrated_size"),

@@ -9,6 +9,7 @@ from scipy.spatial.transform import Rotation
 
 from flowpose.pose.kinematics.scene import place_people
 from flowpose.types.camera import CameraEstimate
+from flowpose.types.initial_estimate import TrackInfo
 
 JOINTS, TIME = squats(2)
 
@@ -53,6 +54,13 @@ def test_the_common_ground_gives_the_size_of_a_child(with_height, sizes):
     heights = np.array([p.joints_world[0, :, 1] for p in place_people(poses, with_height).values()])
     np.testing.assert_allclose(heights[:, 0], 0.07, atol=0.05)
     np.testing.assert_allclose(np.ptp(heights, axis=1) / np.ptp(JOINTS[0, :, 1]), sizes, rtol=0.1)
+
+
+def test_an_unsure_track_neither_tilts_nor_scales_a_sure_one():
+    tilted = JOINTS @ Rotation.from_euler("z", 20, degrees=True).as_matrix() + [1, -0.3, 0]
+    sure, unsure = filmed(JOINTS, TIME), replace(filmed(tilted, TIME), track=TrackInfo(doubt="low"))
+    placed = place_people({1: sure, 2: unsure})[1]
+    np.testing.assert_allclose(placed.joints_world[..., 1], sure.joints_world[..., 1], atol=0.01)
 
 
 def test_people_of_two_shots_keep_their_sizes_and_stand_on_the_ground():

@@ -11,7 +11,7 @@ class _Collector(logging.Handler):
         self.prefix, self.messages = prefix, list[str]()
 
     def emit(self, record: logging.LogRecord) -> None:
-        record.msg, record.args = self.prefix + record.getMessage(), ()
+        record.msg, record.args = self.prefix + record.getMessage().removeprefix(self.prefix), ()
         self.messages.append(record.msg)
         # Python prints a warning by itself only if no handler at all has got it.
         is_alone = logging.getLogger("flowpose").handlers == [self] and not logging.root.handlers

@@ -289,7 +289,11 @@ def _make_clip(
         header = choose_frames().header
     is_searched = are_tracked and not keypoints
     initial = assemble_estimates(
-        sources, settings, video=None if is_searched else video, header=header
+        sources,
+        settings,
+        video=None if is_searched else video,
+        header=header,
+        boxes=get_tracks() if estimator.has_boxes else None,
     )
     if isinstance(pose, Joints):
         in_video = initial.header.crop.to_video(initial.keypoints.detected_joints())

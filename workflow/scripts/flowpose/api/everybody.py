@@ -27,7 +27,7 @@ from flowpose.video.image_array import VideoInput
 
 @dataclass(frozen=True)
 class Person(Motion):
-    """A person of `video_poses`. It has `time`, `angles` and `save`, as a `Result` does."""
+    """A person of `video_poses`. Like a `Result`, it has `angles`, `score`, `sure` and `save`."""
 
     comparison: PoseComparison
 

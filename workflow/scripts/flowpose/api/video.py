@@ -6,7 +6,9 @@ from functools import cache, cached_property, partial
 from pathlib import Path
 from typing import Literal
 
+import numpy as np
 import pandas as pd
+from jaxtyping import Float
 from numpy.typing import ArrayLike
 
 from flowpose.api.clip import Clip, estimate_pose
@@ -36,6 +38,19 @@ class Motion:
     def time(self) -> Times:
         """The time of each frame, s after the first one of the video."""
         return self.comparison.header.time
+
+    @property
+    def score(self) -> Float[np.ndarray, "T"]:
+        """How sure the tracker is of each frame's pose, from 0 to 1 (docs/detectors.md).
+
+        It is 0 in frames without a pose, and NaN if another tool has found the person.
+        """
+        return self.comparison.scores
+
+    @property
+    def sure(self) -> bool:
+        """False if the track may be of an animal or an object. A warning then says why."""
+        return not self.comparison.track.doubt
 
     @property
     def angles(self) -> pd.DataFrame:

@@ -49,6 +49,8 @@ def write_npz(path: File, pose: PoseComparison) -> None:
         "video_size_px": header.video.size,
         "focal_length_px": get_focal_length(pose.camera.apply_focal_length(header).video),
         "estimated": pose.estimated,
+        "score": pose.scores,
+        "sure": not pose.track.doubt,
         "principal_point_px": get_principal_point(header.video),
         "confidence": pose.confidence,
         "seen": pose.visible,
@@ -84,15 +86,17 @@ def write_csv(path: File, pose: PoseComparison) -> None:
     for axis, values in zip("xyz", np.moveaxis(joints_world, -1, 0), strict=True):
         measurements[f"{axis}_world_m"] = values
     column_names = ["frame", "time_s", "joint", "estimated", "confidence", "seen", *measurements]
-    column_names += [f"{name}_uncertain" for name in pose.uncertain]
+    column_names += [f"{name}_uncertain" for name in pose.uncertain] + ["score", "sure"]
     formats = [f"%.{_CSV_DECIMALS[name.rpartition('_')[2]]}f" for name in measurements]
-    formats += ["%d"] * len(pose.uncertain)
+    formats += ["%d"] * len(pose.uncertain) + ["%.3f", "%d"]
     row_format = ",".join(["%d,%.6f,%s,%d,%.3f,%d", *formats]) + "\n"
     joint_columns = [
         pose.confidence,
         pose.visible,
         *measurements.values(),
         *pose.uncertain.values(),
+        np.broadcast_to(pose.scores[:, None], pose.visible.shape),
+        np.broadcast_to(not pose.track.doubt, pose.visible.shape),
     ]
 
     # Write frame by frame, because an hour of video has two million rows.
@@ -148,7 +152,8 @@ def write_coco(path: File, *poses: PoseComparison) -> None:
     """Write the refined 2D joints as COCO keypoint annotations, in px of the video.
 
     It lists only the frames that were used, because an image without an annotation counts as
-    empty. Image ids are frame numbers. Keypoints that are not visible are not labelled.
+    empty. Image ids are frame numbers. Keypoints that are not visible are not labelled. People
+    whom flowpose has tracked also have `score` and `sure`.
 
     Args:
         *poses: The people of one video. `track_id` is their number in people.png, or else counts
@@ -168,6 +173,9 @@ def write_coco(path: File, *poses: PoseComparison) -> None:
             if is_finite(points[t]).any():
                 # COCO's evaluation treats the id 0 as no annotation.
                 annotation = _make_coco_annotation(points[t], len(annotations) + 1, frame)
+                if pose.track.scores is not None:
+                    annotation["score"] = round(float(pose.scores[t]), _JSON_DECIMALS)
+                    annotation["sure"] = not pose.track.doubt
                 annotations.append(annotation | {"track_id": pose.track.person or number})
     names = [joint.replace("l_", "left_").replace("r_", "right_") for joint in COCO_17.joints]
     content = {

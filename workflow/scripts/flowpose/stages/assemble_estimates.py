@@ -3,6 +3,8 @@
 import logging
 from dataclasses import replace
 
+import numpy as np
+
 from flowpose.arrays import Joints2D, Person, Progress, Size
 from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader
@@ -39,6 +41,7 @@ def assemble_estimates(
     video: VideoInput | None = None,
     header: FramesHeader | None = None,
     calibrated_size: Size | None = None,
+    boxes: Tracks | None = None,
     progress: Progress = iter,
 ) -> InitialEstimate:
     """Select the person and the frames from the estimates, and place the pose before the camera.
@@ -50,6 +53,7 @@ def assemble_estimates(
         header: The frames that were extracted. None if all sources are tracks: then the frames are
             chosen here, and none is decoded.
         calibrated_size: The size of the video to which `intrinsics` belong, px, if that is known.
+        boxes: The tracks, if a model has made one of the sources in a person's boxes.
 
     Returns:
         The pose in m and the keypoints in px of the frames, with the flow at these. If nobody was
@@ -66,14 +70,20 @@ def assemble_estimates(
         return InitialEstimate(header, *make_empty_estimates(len(header.index)))
 
     detections = select_detections(sources.keypoints, settings.person)
-    if detections.is_external and not _selects_keypoints(sources.pose):
+    # The boxes have already selected `person`, unless the keypoints are of several people.
+    is_selected = boxes is not None and not len(detections.crowded_frames)
+    if detections.is_external and not (is_selected or _selects_keypoints(sources.pose)):
         detections = _follow_person(detections, header, settings.person)
+    sources = _match_track(sources, detections, header, settings.person)
     joints = _select_joints(sources, detections, header, settings)
     camera = PinholeCamera.from_header(header)
     pose, keypoints = assemble_pose(joints, detections, header, camera, settings.height)
     track = TrackInfo()
-    if isinstance(sources.keypoints, Tracks):
-        track = _describe_track(sources.keypoints, header, settings)
+    if used := [x for x in (sources.keypoints, sources.pose, boxes) if isinstance(x, Tracks)]:
+        track = _describe_track(used[0], settings.person, header)
+    if track.doubt:
+        message = "person %d: this track is unsure, because %s. It may be an animal or an object"
+        _log.warning(message, track.person, track.doubt)
     flow = _find_sparse_flow(
         video, sources, keypoints.detected_joints(), header, settings, progress
     )
@@ -102,16 +112,19 @@ def _choose_tracked_frames(
     return choose_frames(name, whole, sources, settings, only_with_person=True)
 
 
-def _describe_track(tracks: Tracks, header: FramesHeader, settings: VideoSettings) -> TrackInfo:
-    """Collect what the page says about a track: its number, how it ends, and who else was found."""
-    people, track = tracks.people, select_track(tracks, settings.person)
+def _describe_track(tracks: Tracks, person: Person, header: FramesHeader) -> TrackInfo:
+    """Collect what the page and the exports say about a person's track in these frames."""
+    track = select_track(tracks, person)
     number, used = int(track.numbers[0]), header.frame_range
     is_at_end = track.frames[-1] < used[-1] + used.step
+    scores = np.zeros(len(header.index), np.float32)
+    scores[np.isin(header.index, track.frames)] = track.scores[np.isin(track.frames, header.index)]
     return TrackInfo(
-        ends_at_crossing=bool(is_at_end and number in track.ending_at_crossing),
         person=number,
-        n_other_people=len(set(people.numbers.tolist())) - 1,
-        doubts=people.doubts if number == 1 else "",
+        n_other_people=tracks.people.count - 1,
+        ends_at_crossing=bool(is_at_end and number in track.ending_at_crossing),
+        doubt=track.doubts.get(number, ""),
+        scores=scores,
     )
 
 
@@ -150,10 +163,23 @@ def _follow_person(detections: Detections, header: FramesHeader, person: Person)
     return followed if len(in_video.crowded_frames) else detections
 
 
+def _match_track(
+    sources: Sources, detections: Detections, header: FramesHeader, person: Person
+) -> Sources:
+    """If only the pose comes from our tracks, let another tool's keypoints select its person."""
+    tracks = sources.pose
+    if not (isinstance(tracks, Tracks) and detections.is_external):
+        return sources
+    if (tracks.person or person) != "largest":
+        return sources
+    number = match_person(tracks, convert_detections_to_video(detections, header))
+    return replace(sources, pose=replace(tracks, person=number))
+
+
 def _select_joints(
     sources: Sources, detections: Detections, header: FramesHeader, settings: VideoSettings
 ) -> Joints | None:
-    """Get the 3D joints. Among tracks, another tool's keypoints select the person."""
+    """Get the 3D joints of the person who has these keypoints."""
     if isinstance(sources.pose, Joints) and sources.pose.in_image:
         in_video = convert_detections_to_video(detections, header)
         return back_project(sources.pose, in_video, header.video)
@@ -166,11 +192,7 @@ def _select_joints(
         return select_pose_rows(sources.pose, in_video.frames, keypoints)
     if not isinstance(sources.pose, Tracks):
         return sources.pose
-    tracks = sources.pose
-    if (tracks.person or settings.person) == "largest" and detections.is_external:
-        number = match_person(tracks, convert_detections_to_video(detections, header))
-        tracks = replace(tracks, person=number)
-    return select_joints(tracks, settings.person)
+    return select_joints(sources.pose, settings.person)
 
 
 def _find_sparse_flow(

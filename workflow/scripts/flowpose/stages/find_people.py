@@ -32,7 +32,8 @@ def find_people(
     Args:
         video: A video file, or a folder of images.
         settings: Its keys `fps`, `crop`, `frames`, `person` and `detector` are used. With
-            `frames.count`, only the start is searched, if the main person there has enough frames.
+            `frames.count`, only the start is searched, if the main person there is sure and
+            has enough frames.
         allow_nobody: Whether a video without people gives an empty result instead of an error.
         device: Where the detector runs, unless it is MediaPipe's: "cpu", "cuda" or "auto".
 
@@ -61,8 +62,12 @@ def find_people(
         if frames.count and settings.person == "largest":
             first_frames = frames.model_copy(update={"count": frames.count + _MARGIN_FRAMES})
             people = search(frames=first_frames, allow_nobody=True)
-        # Frames are counted from where the person enters, which may be later.
-        if people is None or (people.numbers == 1).sum() < (frames.count or 0):
+        # Frames are counted from where the main person enters, which may be later.
+        if (
+            people is None
+            or 1 in people.doubts
+            or (people.numbers == 1).sum() < (frames.count or 0)
+        ):
             people = search(
                 frames=frames.model_copy(update={"count": None}), allow_nobody=allow_nobody
             )

@@ -144,4 +144,5 @@ def _assemble(
     """Make one person's initial estimate. Its frames follow the tracks if these name a person."""
     followed = Sources(keypoints=tracks if tracks.person else sources.keypoints)
     header = choose_frames(video, tracks.people.header, followed, settings, only_with_person=True)
-    return assemble_estimates(sources, settings, video=video, header=header)
+    boxes = tracks if tracks.person else None
+    return assemble_estimates(sources, settings, video=video, header=header, boxes=boxes)

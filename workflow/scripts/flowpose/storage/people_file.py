@@ -20,6 +20,7 @@ def write_people(path: File, people: People, provenance: Provenance) -> None:
         hdf5.add(h5, "frame", people.frames, axes="row")
         hdf5.add(h5, "person", people.numbers, axes="row")
         hdf5.add(h5, "boxes", people.boxes, axes="row left_top_right_bottom", unit="px")
+        hdf5.add(h5, "scores", people.scores, axes="row")
         for name in ("joints_2d", "joints_3d", "confidence"):
             hdf5.add_joints(h5, name, getattr(people, name), people.skeleton.joints, "row")
         joints = METRO_14.joints
@@ -32,7 +33,7 @@ def write_people(path: File, people: People, provenance: Provenance) -> None:
         hdf5.write_text_attribute(h5, "estimator", people.estimator)
         h5.attrs["spectators"] = np.array(people.spectators, int)
         h5.attrs["warnings"] = json.dumps(people.warnings)
-        h5.attrs["doubts"] = people.doubts
+        h5.attrs["doubts"] = json.dumps(list(people.doubts.items()))
 
 
 def read_people(path: File) -> People:
@@ -47,11 +48,12 @@ def read_people(path: File) -> People:
             People,
             frames=read(h5, "frame"),
             numbers=read(h5, "person"),
+            scores=read(h5, "scores"),
             header=read_header(path),
             searched=range(*h5.attrs["searched"].tolist()),
             background=read_background_flow(h5),
             ending_at_crossing=tuple(map(int, h5.attrs.get("ending_at_crossing", ()))),
-            doubts=h5.attrs.get("doubts", ""),
+            doubts=dict(json.loads(h5.attrs["doubts"])),
             spectators=tuple(map(int, h5.attrs.get("spectators", ()))),
             warnings=tuple(json.loads(h5.attrs.get("warnings", "[]"))),
             thumbnails={},

@@ -1,7 +1,6 @@
 """Reading and writing pose_k.h5, keypoints.h5 and poses.h5; see docs/results.md."""
 
 import json
-from dataclasses import asdict
 
 import h5py
 import numpy as np
@@ -49,7 +48,13 @@ def write_pose(
         if header is not None:
             add_header(h5, header)
         if track and track.person is not None:
-            h5.attrs.update(asdict(track))
+            _add_track(h5, track)
+
+
+def _add_track(h5: h5py.Group, track: TrackInfo) -> None:
+    h5.attrs.update({name: value for name, value in vars(track).items() if name != "scores"})
+    if track.scores is not None:
+        add(h5, "scores", track.scores, axes="frame")
 
 
 def _add_pose(h5: h5py.Group, refined: RefinedPose) -> None:
@@ -182,7 +187,11 @@ def read_track(path: File, group: str = "/") -> TrackInfo:
             return TrackInfo()
         person, n_other_people = (int(h5.attrs[name]) for name in ("person", "n_other_people"))
         return TrackInfo(
-            person, n_other_people, bool(h5.attrs["ends_at_crossing"]), h5.attrs["doubts"]
+            person,
+            n_other_people,
+            bool(h5.attrs["ends_at_crossing"]),
+            h5.attrs.get("doubt", ""),
+            read(h5, "scores") if "scores" in h5 else None,
         )
 
 
@@ -193,7 +202,8 @@ def write_video_poses(path: File, poses: VideoPoses, provenance: Provenance) -> 
         h5.attrs["warnings"] = json.dumps(poses.warnings)
         for number, person in poses.people.items():
             add_header(group := h5.create_group(f"people/{number}"), person.header)
-            group.attrs.update(asdict(person.track), has_height=person.has_height)
+            _add_track(group, person.track)
+            group.attrs["has_height"] = person.has_height
             _add_pose(group.create_group("initial"), RefinedPose(person.initial))
             _add_pose(group.create_group("refined"), RefinedPose(person.refined))
 

@@ -12,23 +12,22 @@ import numpy as np
 
 from flowpose.flow.sparse.lucas_kanade import build_pyramid
 from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
+from flowpose.tracking.association import MAX_LOST_S
 from flowpose.tracking.identity import Identity
 from flowpose.tracking.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.tracking.observation import Observation, is_on_body
 from flowpose.tracking.recorder import Recorder, Track, drop_doubles
-from flowpose.tracking.selection import is_brief, is_spectator
+from flowpose.tracking.selection import find_doubt, is_brief, is_spectator, rank_people
 from flowpose.tracking.tracker import Tracker
 from flowpose.types.flow import TRACK_STEPS
 from flowpose.video.decoding import open_video
 from flowpose.video.image_array import VideoInput
 
 # The video is read again for this. So only the most prominent tracks are extended,
-_MAX_TRACKS = 8
+_MAX_TRACKS = 16
 # and by no more than this time.
 _MAX_BACKWARD_S = 10
-# The tracking ends if the person is not found for this long.
-_MAX_GAP_S = 0.5
 # A video can be decoded only forward. So it is read in parts of at most this size and duration.
 _MAX_PART_BYTES, _MAX_PART_S = 150e6, 2
 
@@ -54,24 +53,24 @@ class BackwardTracker:
     used: range
 
     def extend_tracks(self, tracks: dict[int, Track]) -> dict[int, Track]:
-        """Let the most prominent tracks begin where their people can first be seen."""
+        """Drop the tracks with low scores, and extend the most prominent ones of the others."""
         tracks, searched_s = dict(tracks), float(np.ptp(self.header.time[self.used]))
         tracklets = [track.to_tracklet(i, self.header, self.used) for i, track in tracks.items()]
-        tracklets.sort(key=lambda tracklet: -tracklet.prominence.sum())
-        performers = [
-            t for t in tracklets if not is_spectator(Identity([t]), Identity(tracklets[:1]))
-        ]
-        for tracklet in performers[:_MAX_TRACKS]:
-            i = tracklet.track_id
+        ranked = rank_people([Identity([tracklet]) for tracklet in tracklets], searched_s)
+        people = {person.tracklets[0].track_id: person for person in ranked}
+        sure = [i for i, person in people.items() if not find_doubt(person, searched_s)]
+        performers = [i for i, person in people.items() if not is_spectator(person, ranked[0])]
+        for i in performers[:_MAX_TRACKS]:
             has_ended = tracks[i].frames[-1] < self.used[-1]
-            if has_ended and is_brief(tracklet, searched_s) and tracklet is not tracklets[0]:
+            if has_ended and is_brief(people[i], searched_s) and i != performers[0]:
                 continue
-            lasting = [tracks[t.track_id] for t in tracklets if not is_brief(t, searched_s)]
-            observations = self._observe_earlier(tracks[i], lasting)
+            # An unsure track must not stop a sure one.
+            others = [tracks[k] for k in (sure if i in sure else people)]
+            observations = self._observe_earlier(tracks[i], others)
             if any(number in self.used for number in observations):
                 tracks[i] = tracks[i].prepend(self._record(observations))
         # Each was extended without regard to the smaller people.
-        return drop_doubles({t.track_id: tracks[t.track_id] for t in tracklets})
+        return drop_doubles({i: tracks[i] for i in people})
 
     def _observe_earlier(self, track: Track, others: list[Track]) -> dict[int, Observation]:
         """Find a track's person in earlier frames, until they are lost or in another track."""
@@ -87,7 +86,7 @@ class BackwardTracker:
                     person, shot=track.first.shot, is_confirmed=True
                 )
                 earliest = frame.number if person.is_confirmed else earliest
-            if time[earliest] - time[frame.number] > _MAX_GAP_S:
+            if time[earliest] - time[frame.number] > MAX_LOST_S:
                 return {n: person for n, person in observations.items() if n >= earliest}
         return observations
 

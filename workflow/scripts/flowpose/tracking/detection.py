@@ -85,7 +85,7 @@ class TiledDetector:
             ROIs in px of the image. One person may have several.
         """
         if frame < self._next_frame:
-            return [] if tracked else self._search_tiles(image, frame, [], everywhere=False)
+            return []
         self._next_frame = frame + round(_DETECTION_INTERVAL_S * self._rate)
         rois = self._search_tiles(image, frame, tracked, everywhere=is_urgent or not tracked)
         return sorted(rois, key=lambda roi: -norm(roi[1] - roi[0]))

@@ -1,7 +1,7 @@
 """Looking for people in one frame, so that nobody is found twice."""
 
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 import numpy as np
@@ -11,17 +11,16 @@ from flowpose.tracking.boxes import BoundingBox, box_iou, box_size
 from flowpose.tracking.colours import compare_colours
 from flowpose.tracking.mediapipe_pose import MediaPipe, Roi
 from flowpose.tracking.observation import Observation, is_on_body
-from flowpose.tracking.person_track import GOOD_SCORE, PersonTrack, score_pose
+from flowpose.tracking.person_track import GOOD_FIT, PersonTrack, measure_fit
 from flowpose.tracking.prominence import SMALL
 from flowpose.tracking.roi_crop import enclose_roi, list_rois, observe_person
+from flowpose.tracking.scores import TRACK_SCORE
 
 # MediaPipe's detections are coarse. The landmark network refines one in these steps, after each of
-# which it must be at least this confident.
-_PRESENCE_STEPS = 0.02, 0.3, 0.9
-# That detector cannot see people below this fraction of the image's longer side, so they are false.
-_MIN_SIZE = 0.08
-# A pose with this score explains why a region moves.
-_EXPLAINING_SCORE = 0.7
+# which it must have at least this score.
+_SCORE_STEPS = 0.005, 0.2, TRACK_SCORE
+# A pose with this fit explains why a region moves.
+_EXPLAINING_FIT = 0.7
 # The ROI of somebody who fills the image: the heights of its points, as fractions of the image.
 _CENTRAL_ROI = 0.55, 0.05
 
@@ -38,13 +37,17 @@ class FrameSearch:
     image: RgbImage
     people: dict[int, Observation] = field(default_factory=dict)
 
+    def select_sure(self) -> "FrameSearch":
+        """Make a search that knows only the sure poses, so that the others can hide nobody."""
+        return replace(self, people={i: pose for i, pose in self.people.items() if pose.is_sure})
+
     def is_taken(self, pose: Observation, track: PersonTrack | None = None) -> bool:
         """Tell whether a pose lies on somebody who has been found.
 
         Args:
             track: If the pose fits it well, its person may be in front.
         """
-        fits = track is not None and track.rate(pose) >= GOOD_SCORE
+        fits = track is not None and track.rate(pose) >= GOOD_FIT
         for other in self.people.values():
             difference = compare_colours(pose.colours, other.colours) if fits else 0.0
             if is_on_body(pose.main_joints, other.main_joints, difference):
@@ -65,40 +68,42 @@ class FrameSearch:
             pose = self._observe(roi, [] if n else self.list_occluders(box))
             if pose and (n == 0 or pose.is_confident):
                 yield pose
-                if score_pose(pose, box) >= GOOD_SCORE:
+                if measure_fit(pose, box) >= GOOD_FIT:
                     return
 
     def verify_detection(self, roi: Roi) -> Observation | None:
         """Find the pose of one of MediaPipe's detections; None if it is false or a known person."""
         if any(other.has_roi(roi) for other in self.people.values()):
             return None
-        for least in _PRESENCE_STEPS:
+        for least in _SCORE_STEPS:
             occluders = self.list_occluders(enclose_roi(roi))
-            pose = self._observe(roi, occluders, flip_test=least == _PRESENCE_STEPS[-1])
-            if pose is None or pose.presence < least:
+            pose = self._observe(roi, occluders, flip_test=least == _SCORE_STEPS[-1])
+            if pose is None or pose.score < least:
                 return None
             roi = pose.roi
-        return pose if pose and box_size(pose.box) >= _MIN_SIZE * max(self.image.shape) else None
+        return pose
 
     def guess_middle(self) -> Observation | None:
         """Look for somebody who fills the image, unless anybody has been found.
 
         The network would also stretch a smaller person until they fill it.
         """
-        if any(pose.is_confident for pose in self.people.values()):
+        if self.people:
             return None
         height, width = self.image.shape[:2]
         return self.verify_detection(np.array([[width / 2, height * y] for y in _CENTRAL_ROI]))
 
     def verify_region(self, box: BoundingBox) -> Observation | None:
         """Find a new person who fills a moving region. Nobody is masked, as they are in front."""
-        score = partial(score_pose, box=box)
-        if any(score(pose) > _EXPLAINING_SCORE for pose in self.people.values()):
+        fit = partial(measure_fit, box=box)
+        if any(fit(pose) > _EXPLAINING_FIT for pose in self.people.values()):
             return None
         poses = filter(None, (self._observe(roi, []) for roi in list_rois(box)))
-        best = max(poses, key=score, default=None)
-        pose = best and self._observe(best.roi, [], flip_test=True)
-        is_found = pose and pose.presence >= _PRESENCE_STEPS[-1] and score(pose) > _EXPLAINING_SCORE
+        best = max(poses, key=fit, default=None)
+        if best is None or best.score < _SCORE_STEPS[1]:
+            return None
+        pose = self._observe(best.roi, [], flip_test=True)
+        is_found = pose and pose.score >= TRACK_SCORE and fit(pose) > _EXPLAINING_FIT
         return pose if is_found else None
 
     def _observe(

@@ -126,4 +126,5 @@ def _make_tracklet(track_id: int, keypoints: _Keypoints, time: Values, size: Siz
         prominence=measure_prominence(boxes, motion, size),
         colours=np.full((n, len(BODY_PARTS), 3), np.nan),
         slip=np.zeros(n),
+        scores=np.ones(n),
     )

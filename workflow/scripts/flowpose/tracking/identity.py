@@ -28,6 +28,7 @@ from flowpose.tracking.colours import (
     measure_colour_change,
     summarise_colours,
 )
+from flowpose.tracking.scores import score_track
 
 # Of two people who look like a track, one is chosen only if the other differs by this much more.
 _COLOUR_MARGIN = 5
@@ -47,6 +48,7 @@ _NEAR = 0.4
 # Two people who have crossed come out again within this time, and twice that distance.
 _CROSSING_S = 4.0
 
+_PER_FRAME = "rows", "time", "centre", "size", "motion", "prominence", "colours", "slip", "scores"
 _Mask = Bool[np.ndarray, "n"]  # of the frames of a tracklet
 
 
@@ -65,6 +67,9 @@ class Tracklet:
         prominence: The result of `measure_prominence`, shape (n,).
         colours: The result of `sample_colours`, shape (n, 4, 3).
         slip: The result of `measure_slip`, px, shape (n,).
+        scores: How sure each pose is, shape (n,); see scores.py.
+        is_detected: Whether a user's detector has found this person.
+        max_interval_s: A longer time between two of its frames is a gap.
     """
 
     track_id: int
@@ -77,11 +82,19 @@ class Tracklet:
     prominence: Values
     colours: Float[np.ndarray, "n 4 3"]
     slip: Values
+    scores: Values
+    is_detected: bool = False
+    max_interval_s: float = np.inf
 
     @property
     def duration(self) -> float:
         """The time from its first frame to its last, s."""
         return float(self.time[-1] - self.time[0])
+
+    @property
+    def seen_s(self) -> float:
+        """The duration without the gaps, s."""
+        return float(np.minimum(np.diff(self.time), self.max_interval_s).sum())
 
     @cached_property
     def look(self) -> Colours:
@@ -90,8 +103,8 @@ class Tracklet:
 
     def select_frames(self, frames: slice) -> "Tracklet":
         """Cut out the piece with these frames."""
-        names = "rows", "time", "centre", "size", "motion", "prominence", "colours", "slip"
-        return replace(self, **{name: getattr(self, name)[frames] for name in names})
+        arrays = {name: x[frames] for name, x in vars(self).items() if name in _PER_FRAME}
+        return replace(self, **arrays)
 
 
 class Identity(NamedTuple):
@@ -104,6 +117,16 @@ class Identity(NamedTuple):
 
     tracklets: list[Tracklet]
     ends_at_crossing: bool = False
+
+    @property
+    def score(self) -> float:
+        """The result of `score_track` for all their frames."""
+        return score_track(self.join("scores"))
+
+    @property
+    def is_detected(self) -> bool:
+        """Whether a user's detector has found them."""
+        return any(tracklet.is_detected for tracklet in self.tracklets)
 
     def join(self, name: str) -> np.ndarray:
         """Join one array of all tracklets, such as "size"."""

@@ -21,6 +21,7 @@ from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
 from flowpose.geometry.vectors import norm
 from flowpose.tracking.mediapipe_pose import MIN_VISIBILITY
 from flowpose.tracking.observation import Observation
+from flowpose.tracking.scores import LIMB_JOINTS
 from flowpose.tracking.tracker import Tracker
 
 # The regular rate of keyframes. Within 0.1 s, limbs keep their look, and move almost straight.
@@ -28,12 +29,7 @@ _KEYFRAME_RATE_HZ = 10
 # The flow has failed if it misses a visible joint by more than this, in radii of the person's ROI.
 _MAX_DRIFT_RADII = 0.1
 # Only the joints of the limbs count. Face, fingers and feet are small, and often lost.
-_IS_LIMB = np.array(
-    [
-        name.endswith(("shoulder", "elbow", "wrist", "hip", "knee", "ankle"))
-        for name in MEDIAPIPE_33.joints
-    ]
-)
+_IS_LIMB = np.isin(range(len(MEDIAPIPE_33)), LIMB_JOINTS)
 
 
 class VideoFrame(NamedTuple):
@@ -141,8 +137,8 @@ class KeyframeTracker:
 
 
 def _interpolate(first: Observation, last: Observation, fraction: float) -> Observation:
-    """Interpolate all arrays of two observations linearly."""
-    names = ("joints_2d", "joints_3d", "confidence", "roi", "main_joints", "box")
+    """Interpolate the arrays and the scores of two observations linearly."""
+    names = ("joints_2d", "joints_3d", "confidence", "roi", "main_joints", "box", "score")
     arrays = {
         name: (1 - fraction) * getattr(first, name) + fraction * getattr(last, name)
         for name in names

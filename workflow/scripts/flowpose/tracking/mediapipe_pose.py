@@ -24,14 +24,13 @@ from flowpose.arrays import File, Pixels
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
 from flowpose.geometry.vectors import bone_lengths, norm
+from flowpose.tracking.scores import score_pose
 
 # The sides of the networks' square inputs.
 DETECTOR_INPUT_PX = 224
 LANDMARK_INPUT_PX = 256
 # A landmark with a lower visibility is hidden.
 MIN_VISIBILITY = 0.5
-# A pose with a lower presence is doubtful.
-MIN_PRESENCE = 0.5
 # The detector's grids of anchors: the stride in px, and the number of anchors in each cell.
 _ANCHOR_GRIDS = ((8, 2), (16, 2), (32, 6))
 # Non-maximum suppression drops one of two boxes whose intersection over union is larger.
@@ -45,6 +44,8 @@ _LANDMARK_OUTPUT_SIZES = (39 * 5, 1, 64 * 64 * 39, 39 * 3)
 _HEATMAP_RADIUS_CELLS = 3
 # The two results of the flip test are of the same pose if they differ by less on average.
 _MAX_FLIP_DIFFERENCE_PX = 10
+# If their scores differ by more than this, only the better one is used.
+_MAX_FLIP_SCORE_DIFFERENCE = 0.1
 # Where the table of a graph lists its outputs and its layers, in the schema of TensorFlow Lite.
 _OUTPUTS_SLOT, _LAYERS_SLOT = 8, 10
 _MIRRORED = MEDIAPIPE_33.mirror_permutation()
@@ -59,14 +60,15 @@ class Landmarks(NamedTuple):
     """The result of the landmark network for one person.
 
     Attributes:
-        values: A row for each of MEDIAPIPE_33, with `joints_2d`, `joints_3d` and `visibility`.
+        values: A row for each of MEDIAPIPE_33, with `joints_2d`, `joints_3d`, `visibility` and
+            `peaks`.
         roi: The region of interest around the person, px of the network's input.
-        presence: The probability that there is a person.
+        score: The result of `score_pose`.
     """
 
-    values: Float[np.ndarray, "33 6"]
+    values: Float[np.ndarray, "33 7"]
     roi: Roi
-    presence: float = 1.0
+    score: float
 
     @property
     def joints_2d(self) -> Float[np.ndarray, "33 2"]:
@@ -82,6 +84,11 @@ class Landmarks(NamedTuple):
     def visibility(self) -> Float[np.ndarray, "33"]:
         """The probability that each landmark is visible."""
         return self.values[:, 5]
+
+    @property
+    def peaks(self) -> Float[np.ndarray, "33"]:
+        """The highest value of each landmark's heatmap near it, from 0 to 1."""
+        return self.values[:, 6]
 
 
 class MediaPipe:
@@ -124,10 +131,11 @@ class MediaPipe:
         """Estimate the landmarks in the upright RGB crop of an ROI."""
         points, presence, heatmaps, points_3d = self._landmarks(image / np.float32(255))
         points = points.reshape(39, 5)
-        points_2d = _refine_with_heatmaps(points[:35, :2], heatmaps[..., :35])
+        points_2d, peaks = _refine_with_heatmaps(points[:35, :2], heatmaps[..., :35])
         visibility = _sigmoid(points[:33, 3])
-        values = np.column_stack([points_2d[:33], points_3d.reshape(39, 3)[:33], visibility])
-        return Landmarks(values, roi=points_2d[33:], presence=float(presence[0]))
+        columns = [points_2d[:33], points_3d.reshape(39, 3)[:33], visibility, peaks[:33]]
+        score = score_pose(float(presence[0]), peaks)
+        return Landmarks(np.column_stack(columns), roi=points_2d[33:], score=score)
 
     def infer_with_flip_test(
         self, image: UInt8[np.ndarray, "256 256 3"], expected: Pixels | None = None
@@ -140,8 +148,8 @@ class MediaPipe:
 
         Args:
             image: The upright crop of the person's ROI; RGB, 256 x 256 px.
-            expected: The predicted landmarks, px, shape (33, 2). Of two results that disagree, the
-                one nearer to these is used. If None, that of the original image is used.
+            expected: The predicted landmarks, px, shape (33, 2). Of two results that disagree but
+                have similar scores, the one nearer to these is used. If None, the score decides.
         """
         original, flipped = self.map(self._infer_flipped, [image, image], [False, True])
         return _combine(original, flipped, expected)
@@ -237,19 +245,21 @@ def _is_same_pose(first: Pixels, second: Pixels) -> bool:
 
 
 def _combine(first: Landmarks, second: Landmarks, expected: Pixels | None) -> Landmarks:
-    """Average two results. If they disagree, take the one nearer to `expected`, or the first."""
-    if min(first.presence, second.presence) < MIN_PRESENCE:
-        return max(first, second, key=lambda result: result.presence)
+    """Average two results, or choose one of them by its score or by its distance to `expected`."""
+    better = max(first, second, key=lambda result: result.score)
+    if abs(first.score - second.score) > _MAX_FLIP_SCORE_DIFFERENCE:
+        return better
     if _is_same_pose(first.joints_2d, second.joints_2d):
         return _average(first, second)
-    target = first.joints_2d if expected is None else expected
-    return min(first, second, key=lambda result: norm(result.joints_2d - target).sum())
+    if expected is None:
+        return better
+    return min(first, second, key=lambda result: norm(result.joints_2d - expected).sum())
 
 
 def _average(first: Landmarks, second: Landmarks) -> Landmarks:
     """Average two results, and keep the size of the body."""
-    presence = max(first.presence, second.presence)
-    mean = Landmarks((first.values + second.values) / 2, (first.roi + second.roi) / 2, presence)
+    score = max(first.score, second.score)
+    mean = Landmarks((first.values + second.values) / 2, (first.roi + second.roi) / 2, score)
     # The mean of two bones with different directions is shorter than they are.
     poses = np.array([first.joints_3d, second.joints_3d, mean.joints_3d])
     *sizes, mean_size = bone_lengths(convert_joints(poses, MEDIAPIPE_33, METRO_14)).sum(1)
@@ -265,7 +275,7 @@ def _flip_back(landmarks: Landmarks) -> Landmarks:
     values[:, 2] *= -1  # x in 3D
     roi = landmarks.roi.copy()
     roi[:, 0] = LANDMARK_INPUT_PX - 1 - roi[:, 0]
-    return Landmarks(values, roi, landmarks.presence)
+    return Landmarks(values, roi, landmarks.score)
 
 
 def _sigmoid(x: Float[np.ndarray, "*shape"]) -> Float[np.ndarray, "*shape"]:
@@ -275,8 +285,12 @@ def _sigmoid(x: Float[np.ndarray, "*shape"]) -> Float[np.ndarray, "*shape"]:
 
 def _refine_with_heatmaps(
     points: Float[np.ndarray, "n 2"], heatmaps: Float[np.ndarray, "side side n"]
-) -> Float[np.ndarray, "n 2"]:
-    """Move each point (px) to the centroid of its heatmap nearby, if that has a confident peak."""
+) -> tuple[Float[np.ndarray, "n 2"], Float[np.ndarray, "n"]]:
+    """Move each point (px) to the centroid of its heatmap nearby, if that has a confident peak.
+
+    Returns:
+        The points, and the heights of these peaks from 0 to 1.
+    """
     side = len(heatmaps)
     cells = np.floor(points / LANDMARK_INPUT_PX * side).astype(int)
     is_inside = ((cells >= 0) & (cells < side)).all(-1)
@@ -289,5 +303,6 @@ def _refine_with_heatmaps(
     weights *= (rows % side == rows) & (columns % side == columns)
     weighted_sums = np.column_stack([(weights.sum(1) * x).sum(1), (weights.sum(2) * y).sum(1)])
     centroids = weighted_sums / weights.sum((1, 2))[:, None]
-    is_confident = is_inside & (weights.max((1, 2)) >= 0.5)
-    return np.where(is_confident[:, None], centroids / side * LANDMARK_INPUT_PX, points)
+    peaks = weights.max((1, 2))
+    is_confident = is_inside & (peaks >= 0.5)
+    return np.where(is_confident[:, None], centroids / side * LANDMARK_INPUT_PX, points), peaks

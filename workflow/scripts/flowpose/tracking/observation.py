@@ -5,13 +5,14 @@ from dataclasses import dataclass, replace
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.geometry.skeletons import FLOW_BONES, HIPS, METRO_14, MIRRORED
+from flowpose.geometry.skeletons import FLOW_BONES, HEAD, HIPS, METRO_14, MIRRORED, NECK
 from flowpose.geometry.vectors import norm
 from flowpose.tracking.association import is_duplicate
 from flowpose.tracking.boxes import BoundingBox, shift_box
 from flowpose.tracking.colours import MAX_COLOUR_DIFFERENCE, Colours
-from flowpose.tracking.mediapipe_pose import MIN_PRESENCE, Roi
+from flowpose.tracking.mediapipe_pose import Roi
 from flowpose.tracking.prominence import SMALL
+from flowpose.tracking.scores import MIN_SCORE, SURE_SCORE
 
 # A body is what lies within this fraction of its size from these lines.
 _BODY = np.array([*FLOW_BONES, *METRO_14.bones("r_shoulder l_hip", "l_shoulder r_hip")])
@@ -27,12 +28,14 @@ class Observation:
     Attributes:
         joints_2d: The landmarks, shape (J, 2).
         joints_3d: The landmarks in m from the middle of the hips; x right, y down, z forward.
-        confidence: The visibility of each landmark, 0 to 1; 0 if it lies on a masked occluder.
+        confidence: That of each landmark, 0 to 1, from its visibility and its heatmap's peak. It
+            is 0 on a masked occluder.
         roi: The region of interest: the middle of the hips and a point above the head.
         main_joints: The 14 joints of METRO_14. They are used to compare and to mask people.
         box: The box around them.
-        presence: The network's probability that this is a person.
-        is_confirmed: Whether the pose or a detection has corrected its track in this frame.
+        score: How sure the pose is; see scores.py.
+        is_confirmed: Whether its score or a detection keeps its track alive in this frame.
+        is_detected: Whether a user's detector has ever found its track.
         shot: The number of scene cuts before the frame.
     """
 
@@ -43,8 +46,9 @@ class Observation:
     main_joints: Float[np.ndarray, "14 2"]
     box: BoundingBox
     colours: Colours
-    presence: float
+    score: float
     is_confirmed: bool = True
+    is_detected: bool = False
     shot: int = 0
 
     @property
@@ -59,13 +63,24 @@ class Observation:
 
     @property
     def is_confident(self) -> bool:
-        """Whether the network takes this for a person."""
-        return self.presence >= MIN_PRESENCE
+        """Whether a track may follow this pose. Otherwise, it is doubtful."""
+        return self.score >= MIN_SCORE
+
+    @property
+    def is_sure(self) -> bool:
+        """Whether this pose alone shows that there is a person."""
+        return self.score >= SURE_SCORE
 
     def has_roi(self, roi: Roi) -> bool:
         """Tell whether an ROI is nearly this person's, or is only a part of them."""
-        is_part = self.is_confident and bool(np.all((roi > self.box[:2]) & (roi < self.box[2:])))
+        is_part = bool(np.all((roi > self.box[:2]) & (roi < self.box[2:])))
         return is_part or is_duplicate(self.roi, roi, 2 * self.radius)
+
+    def has_same_head(self, other: "Observation") -> bool:
+        """Tell whether two poses share a head. In a close-up, their bodies are only guessed."""
+        poses = np.array([self.main_joints, other.main_joints])
+        heads, necks = poses[:, HEAD], poses[:, NECK]
+        return bool(norm(heads[0] - heads[1]) < norm(heads - necks).mean() / 2)
 
     def shift(self, shift: Float[np.ndarray, "2"]) -> "Observation":
         """Move the person by x and y, px."""

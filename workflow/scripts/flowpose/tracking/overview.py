@@ -46,14 +46,16 @@ def _draw_thumbnail(people: People, frame: int) -> np.ndarray:
     size = thumbnail.shape[1::-1]
     _draw_label(thumbnail, f"{people.header.time[frame]:.1f} s", (0, 0), (0, 0, 0))
     for row in np.flatnonzero(people.frames == frame):
-        colour = _COLOURS[(people.numbers[row] - 1) % len(_COLOURS)]
-        colour = _SPECTATOR_COLOUR if people.numbers[row] in people.spectators else colour
+        number = int(people.numbers[row])
+        colour = _COLOURS[(number - 1) % len(_COLOURS)]
+        colour = _SPECTATOR_COLOUR if number in people.spectators else colour
         joints = convert_joints(people.joints_2d[row], people.skeleton, METRO_14)
         joints = joints * size / people.header.video.size
         bones = joints[np.array(FLOW_BONES)].round().astype(np.int32)
         cv2.polylines(thumbnail, list(bones), False, colour, 2, cv2.LINE_AA)
         x, y = np.clip(joints[NECK] - 10, 0, np.subtract(size, 30))
-        _draw_label(thumbnail, str(people.numbers[row]), (int(x), int(y)), colour)
+        label = f"{number}?" if number in people.doubts else str(number)
+        _draw_label(thumbnail, label, (int(x), int(y)), colour)
     return thumbnail
 
 

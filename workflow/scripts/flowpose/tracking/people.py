@@ -18,11 +18,11 @@ from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
 from flowpose.settings import FrameSettings
 from flowpose.tracking.backward import BackwardTracker
 from flowpose.tracking.detectors import Detector
-from flowpose.tracking.identity import Identity, Tracklet
+from flowpose.tracking.identity import Identity
 from flowpose.tracking.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
-from flowpose.tracking.mediapipe_pose import MIN_PRESENCE, MediaPipe
+from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.tracking.recorder import Recorder, Track, encode_thumbnail
-from flowpose.tracking.selection import is_brief, is_spectator, select_people
+from flowpose.tracking.selection import find_doubt, is_spectator, select_people
 from flowpose.tracking.tracker import Tracker
 from flowpose.types.flow import TRACK_STEPS, BackgroundFlow
 from flowpose.types.people import People
@@ -41,14 +41,13 @@ _REMEDY_FOR_NOBODY = (
 )
 # The joints of a living person move against each other by more than this, in sizes/s.
 _MIN_LIVING_MOTION = 0.005
-# A warning says if more than this fraction of person 1's poses is doubtful.
-_MAX_DOUBTFUL_FRACTION = 0.25
 # The arrays of `People` that come from the tracks, without any rows.
 _EMPTY_COLUMNS = {
     "joints_2d": np.empty((0, len(MEDIAPIPE_33), 2), np.float32),
     "boxes": np.empty((0, 4), np.float32),
     "joints_3d": np.empty((0, len(MEDIAPIPE_33), 3), np.float32),
     "confidence": np.empty((0, len(MEDIAPIPE_33)), np.float32),
+    "scores": np.empty(0, np.float32),
     "flow": np.empty((0, TRACK_STEPS, len(METRO_14), 2), np.float16),
     "fb_error": np.empty((0, len(METRO_14)), np.float16),
 }
@@ -112,12 +111,12 @@ def track_people(
     tracklets = [t.to_tracklet(i, header, used) for i, t in tracks.items() if len(t.frames) > 1]
     searched_s = float(np.ptp(header.time[used]))
     people = select_people(tracklets, searched_s)
-    doubts = _find_doubt(people[0].tracklets, tracks, searched_s) if people else ""
+    doubts = {n: doubt for n, p in enumerate(people, 1) if (doubt := find_doubt(p, searched_s))}
     remedy = (
         "try another value of the key detector, or set crop" if detector else _REMEDY_FOR_NOBODY
     )
     check(people or allow_nobody, video, f"nobody was found in {len(used)} frames", remedy)
-    _log_people(people, tracks, used.step, doubts)
+    _log_people(people, tracks, used.step)
     for piece in (piece for person in people for piece in person.tracklets):
         thumbnails |= tracks[piece.track_id].thumbnails
     return People(
@@ -187,20 +186,8 @@ def _join_rows(people: list[Identity], tracks: dict[int, Track]) -> dict[str, An
     return {name: columns.pop(name)[order] for name in list(columns)}
 
 
-def _find_doubt(pieces: list[Tracklet], tracks: dict[int, Track], searched_s: float) -> str:
-    """Say why person 1 may be no person. Mostly, this is empty."""
-    presence = np.concatenate([tracks[p.track_id].columns["presence"][p.rows] for p in pieces])
-    if all(is_brief(piece, searched_s) for piece in pieces):
-        return "Person 1 is seen only briefly, so it may be something else."
-    if (fraction := np.mean(presence < MIN_PRESENCE)) > _MAX_DOUBTFUL_FRACTION:
-        return f"MediaPipe's pose of person 1 is doubtful in {100 * fraction:.0f} % of the frames."
-    if np.concatenate([piece.motion for piece in pieces]).mean() < _MIN_LIVING_MOTION:
-        return "Person 1 does not move at all, so it may be a picture or an object."
-    return ""
-
-
-def _log_people(people: list[Identity], tracks: dict[int, Track], step: int, doubts: str) -> None:
-    """Say when each person is seen, why they are lost, and what is doubtful about the first."""
+def _log_people(people: list[Identity], tracks: dict[int, Track], step: int) -> None:
+    """Say when each person is seen, why they are lost, and who may be a picture."""
     for number, (pieces, ends_at_crossing) in enumerate(people, 1):
         frames = [tracks[piece.track_id].frames[row] for piece in pieces for row in piece.rows]
         first, last = frames[0], frames[-1]
@@ -208,11 +195,14 @@ def _log_people(people: list[Identity], tracks: dict[int, Track], step: int, dou
         _log.info("person %d is seen in %s from %d to %d", number, count, first, last)
         if is_spectator(people[number - 1], people[0]):
             _log.info("person %d is a spectator", number)
-        elif ends_at_crossing:
+            continue
+        if people[number - 1].join("motion").mean() < _MIN_LIVING_MOTION:
+            _log.warning(
+                "person %d does not move at all, and may be a picture or an object", number
+            )
+        if ends_at_crossing:
             message = (
                 "person %d cannot be distinguished from somebody else after %.1f s, so the track "
                 "ends there"
             )
             _log.warning(message, number, pieces[-1].time[-1])
-    if doubts:
-        _log.warning("%s", doubts)

@@ -7,19 +7,20 @@ from jaxtyping import Float
 
 from flowpose.arrays import Size
 from flowpose.geometry.vectors import is_finite, norm
-from flowpose.tracking.association import BoxTrack
+from flowpose.tracking.association import MAX_LOST_S, BoxTrack
 from flowpose.tracking.boxes import BoundingBox, box_iou, box_size, clip_boxes
 from flowpose.tracking.colours import MAX_COLOUR_DIFFERENCE, compare_colours
 from flowpose.tracking.observation import Observation
 from flowpose.tracking.prominence import measure_motion, measure_prominence
+from flowpose.tracking.scores import BODY_JOINTS, MIN_SCORE, TRACK_SCORE
 
-# A pose's score is the intersection over union with its box, plus its presence with this weight.
-_PRESENCE_WEIGHT = 0.3
-# Below the first score, the pose is not of this person. Below the second, a better one is sought.
-MIN_SCORE = 0.45
-GOOD_SCORE = 0.85
+# A pose's fit is the intersection over union with its box, plus its score with this weight.
+_SCORE_WEIGHT = 0.5
+# Below the first fit, the pose is not of this person. Below the second, a better one is sought.
+MIN_FIT = 0.45
+GOOD_FIT = 0.85
 # Less is enough if a detector vouches for the person. A better model can then use the box.
-MIN_DETECTED_SCORE = 0.3
+MIN_DETECTED_FIT = 0.3
 # Between poses that fit, the colours decide with this weight.
 _COLOUR_WEIGHT = 0.3
 # A lost track must not take the pose of the person behind whom it is hidden.
@@ -30,6 +31,10 @@ _BOX_TIME_CONSTANT_S = 0.08
 _MEMORY_S = 0.5
 # The same for the size, if the box gets smaller.
 _SHRINKING_S = 4
+# A track ends if no pose has confirmed it for this long. It may have slid onto a thing.
+_MAX_UNCONFIRMED_S = 2.0
+# Somebody who has had no pose for this long is hidden.
+_HIDDEN_S = 0.15
 # With fewer joints, the flow does not show how the person moves.
 _MIN_FLOW_JOINTS = 4
 # Frames are skipped only while the joints are slower than this on average. Twice as much costs up
@@ -37,9 +42,9 @@ _MIN_FLOW_JOINTS = 4
 _SLOW_SPEED_RADII_PER_S = 0.8
 
 
-def score_pose(pose: Observation, box: BoundingBox) -> float:
+def measure_fit(pose: Observation, box: BoundingBox) -> float:
     """Rate how well a pose fills a box, and how confident the network is of it."""
-    return box_iou(pose.box, box) + _PRESENCE_WEIGHT * pose.presence
+    return box_iou(pose.box, box) + _SCORE_WEIGHT * pose.score
 
 
 class PersonTrack(BoxTrack):
@@ -56,6 +61,7 @@ class PersonTrack(BoxTrack):
         is_seen: Whether the latest frame has a pose, even a doubtful one.
         is_slow: Whether the person moved so little that the next frame may be skipped.
         is_detected: Whether the latest run of a user's detector has found them, and they are large.
+        is_sure: Whether the track has had a sure pose, or a user's detection.
     """
 
     def __init__(self, box: BoundingBox, pose: Observation, shot: int) -> None:
@@ -64,7 +70,20 @@ class PersonTrack(BoxTrack):
         self.pose = self._estimated = pose
         self.pose_age_s = self.age_s = self.motion = self.prominence = 0.0
         self.is_seen, self.is_slow, self.is_detected = True, False, False
+        self.is_sure = pose.is_sure
+        self._detection_age_s = np.inf
+        self._unconfirmed_s = 0.0
         self._colours = pose.colours
+
+    @property
+    def has_ended(self) -> bool:
+        """Whether the person has been lost, or has had only low scores, for too long."""
+        return self.lost_s > MAX_LOST_S or self._unconfirmed_s > _MAX_UNCONFIRMED_S
+
+    @property
+    def is_hidden(self) -> bool:
+        """Whether the person has had neither a pose nor a detection for some time."""
+        return not self.is_seen and min(self.pose_age_s, self._detection_age_s) > _HIDDEN_S
 
     def follow_flow(self, flow: Float[np.ndarray, "14 2"], elapsed_s: float, size: Size) -> None:
         """Move on to the next frame, with the flow at the joints (px) unless it is NaN.
@@ -73,6 +92,8 @@ class PersonTrack(BoxTrack):
             size: The width and height of the image, px.
         """
         self.age_s += elapsed_s
+        self._detection_age_s += elapsed_s
+        self._unconfirmed_s += elapsed_s
         self.pose_age_s += elapsed_s
         shift = self.velocity * elapsed_s
         if is_finite(flow).sum() >= _MIN_FLOW_JOINTS:
@@ -90,32 +111,67 @@ class PersonTrack(BoxTrack):
 
     def rate(self, pose: Observation) -> float:
         """Rate how likely a pose is this person's; -inf if it cannot be."""
-        score = score_pose(pose, self.box)
+        if self.is_hidden and not self._is_confirmed_by(pose):
+            return -np.inf
+        fit = measure_fit(pose, self.box)
         difference = np.nan_to_num(compare_colours(pose.colours, self._colours), posinf=0)
         # The network is also doubtful of a pillar behind which the person has gone.
         is_visible = not self.lost_s or (self.is_seen and difference < MAX_COLOUR_DIFFERENCE)
-        least = MIN_DETECTED_SCORE if self.is_detected and is_visible else MIN_SCORE
-        score -= 0 if self.is_seen else _LOST_PENALTY
-        if score < least or not (pose.is_confident or is_visible):
+        least = MIN_DETECTED_FIT if self.is_detected and is_visible else MIN_FIT
+        fit -= 0 if self.is_seen else _LOST_PENALTY
+        if fit < least or not (pose.is_confident or is_visible):
             return -np.inf
-        return float(score - _COLOUR_WEIGHT * difference / MAX_COLOUR_DIFFERENCE)
+        return float(fit - _COLOUR_WEIGHT * difference / MAX_COLOUR_DIFFERENCE)
 
     def take(self, pose: Observation, *, is_occluded: bool) -> None:
         """Take the pose of the present frame. If it is confident, it corrects the box."""
-        way = norm(pose.main_joints - self._estimated.main_joints).mean() / pose.radius
+        # Hidden joints jitter, like the legs of a close-up. That is no motion.
+        distances = norm(pose.joints_2d - self._estimated.joints_2d)[BODY_JOINTS]
+        way = np.average(distances, weights=pose.confidence[BODY_JOINTS] + 1e-6) / pose.radius
         self.is_slow = pose.is_confident and bool(way < _SLOW_SPEED_RADII_PER_S * self.pose_age_s)
-        if pose.is_confident and (not self.is_detected or score_pose(pose, self.box) >= MIN_SCORE):
+        if pose.is_confident and (not self.is_detected or measure_fit(pose, self.box) >= MIN_FIT):
             self.correct(self._blend(self.box, pose.box, _BOX_TIME_CONSTANT_S))
         if pose.is_confident and not is_occluded:
             self._colours = self._blend(self._colours, pose.colours, _MEMORY_S)
         self.pose = self._estimated = pose
         self.pose_age_s, self.is_seen = 0.0, True
+        self.is_sure |= pose.is_sure
+        if self._is_confirmed_by(pose):
+            self._unconfirmed_s = 0.0
+
+    def replace_pose(self, pose: Observation) -> None:
+        """Take a better pose for the present frame, and start again from its box."""
+        self.take(pose, is_occluded=False)
+        self.correct(pose.box)
+
+    def rest(self) -> None:
+        """Let the latest pose count for the present frame, too."""
+        if self.pose.is_confident:
+            self.correct(self.box)
+        if self._is_confirmed_by(self.pose):
+            self._unconfirmed_s = 0.0
+
+    def take_detection(self, box: BoundingBox) -> None:
+        """Take the box of a user's detector. It shows that this is a person, whatever the score."""
+        self.correct(box)
+        self.is_sure = True
+        self._unconfirmed_s = self._detection_age_s = 0.0
 
     def report(self) -> Observation:
         """Give the present pose, in a box that has both the pose and the track's own box."""
         boxes = np.array([self.box, self.pose.box])
         box = np.concatenate([boxes.min(0)[:2], boxes.max(0)[2:]])
-        return replace(self.pose, box=box, shot=self.shot, is_confirmed=not self.lost_s)
+        return replace(
+            self.pose,
+            box=box,
+            shot=self.shot,
+            is_confirmed=not self._unconfirmed_s,
+            is_detected=self._detection_age_s < np.inf,
+        )
+
+    def _is_confirmed_by(self, pose: Observation) -> bool:
+        """Tell whether a pose shows the person. Less is enough soon after a user's detection."""
+        return pose.score >= (MIN_SCORE if self._detection_age_s < MAX_LOST_S else TRACK_SCORE)
 
     def _blend(self, old: np.ndarray, new: np.ndarray, time_constant_s: float) -> np.ndarray:
         """Update a moving average. Where one of the two is NaN, the other counts."""

@@ -32,7 +32,7 @@ class Track:
         start: The number of the first frame in which it was observed.
         first: Its first observation.
         frames: The numbers of the used frames in which it was observed, shape (n,).
-        columns: Arrays with a row for each of these: those of `People`, and `presence` and
+        columns: Arrays with a row for each of these: those of `People`, and `is_detected` and
             `colours` as in `Observation`. Positions are in px of the video.
         thumbnails: A few of these frames as JPEG, by their numbers.
     """
@@ -64,8 +64,9 @@ class Track:
         boxes = enclose(keypoints, image_size)
         is_reliable = self.columns["fb_error"] < MAX_FB_ERROR * box_size(boxes)[:, None]
         flow = np.where(is_reliable[:, None, :, None], self.columns["flow"], np.nan)
+        rate = frame_rate(header.time[used])
         # Over two frames, because some videos show each image twice.
-        velocities = flow[:, 1].astype(np.float32) * frame_rate(header.time[used]) / 2
+        velocities = flow[:, 1].astype(np.float32) * rate / 2
         motion = measure_motion(velocities, boxes)
         steps = np.diff(self.frames) // used.step
         return Tracklet(
@@ -79,6 +80,9 @@ class Track:
             prominence=measure_prominence(boxes, motion, image_size),
             colours=self.columns["colours"],
             slip=measure_slip(keypoints[:, TRUNK], flow[:, :, TRUNK], steps),
+            scores=self.columns["scores"],
+            is_detected=bool(self.columns["is_detected"].any()),
+            max_interval_s=1.5 / rate,
         )
 
     def prepend(self, earlier: "Track") -> "Track":
@@ -140,7 +144,7 @@ class _Recording:
         self.joint_tracker.update(frame.pyramid, keypoints)
 
     def finish(self, *, has_ended: bool) -> Track:
-        """Turn the rows into arrays. A track that has ended loses its last doubtful poses."""
+        """Turn the rows into arrays. A track that has ended loses its last unconfirmed poses."""
         columns = {
             name: np.frombuffer(rows, np.float32).reshape(-1, *self._shapes[name])
             for name, rows in self._columns.items()
@@ -204,7 +208,8 @@ class Recorder:
             joints_3d=person.joints_3d,
             confidence=person.confidence,
             colours=person.colours,
-            presence=np.array(person.presence),
+            scores=np.array(person.score),
+            is_detected=np.array(person.is_detected),
         )
         # At each power of two, and a recent one: the track may turn out to be of two people.
         n_frames, thumbnails = len(recording.frames), recording.thumbnails

@@ -18,13 +18,13 @@ from flowpose.tracking.colours import sample_colours
 from flowpose.tracking.masks import draw_person, is_unmasked, paint_over
 from flowpose.tracking.mediapipe_pose import (
     LANDMARK_INPUT_PX,
-    MIN_PRESENCE,
     MIN_VISIBILITY,
     Landmarks,
     MediaPipe,
     Roi,
 )
 from flowpose.tracking.observation import Observation
+from flowpose.tracking.scores import MIN_SCORE, weigh_tilt
 
 # MediaPipe's crop has a side of 1.25 diameters of the ROI. Ours is tighter by this factor, which
 # gives more accurate 3D joints.
@@ -48,6 +48,8 @@ _DARK_LEVEL = 60
 _MAX_GAIN = 6
 # The radius of an ROI, as a fraction of the size of the person's box.
 _RADIUS_PER_SIZE = 0.55
+# A joint's confidence falls in proportion if its heatmap's peak is below this.
+_CLEAR_PEAK = 0.65
 # The confidence of a doubtful pose is multiplied by this.
 _DOUBTFUL_CONFIDENCE = 0.2
 
@@ -162,15 +164,17 @@ def _make_observation(
     joints_3d[:, :2] = joints_3d[:, :2] @ crop.rotation.T
     joints_2d = crop.to_image(result.joints_2d)
     confidence = _correct_knee_visibility(result.visibility) * is_unmasked(mask, result.joints_2d)
+    confidence *= np.minimum(result.peaks / _CLEAR_PEAK, 1)
+    score = result.score * weigh_tilt(new_roi[1] - new_roi[0])
     return Observation(
         joints_2d=joints_2d,
         joints_3d=joints_3d,
-        confidence=confidence * (1 if result.presence >= MIN_PRESENCE else _DOUBTFUL_CONFIDENCE),
+        confidence=confidence * (1 if score >= MIN_SCORE else _DOUBTFUL_CONFIDENCE),
         roi=new_roi,
         main_joints=main_joints,
         box=enclose(main_joints, size),
         colours=sample_colours(image, main_joints),
-        presence=result.presence,
+        score=score,
     )
 
 

@@ -6,9 +6,10 @@ from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.vectors import norm
 from flowpose.tracking.identity import Identity, Tracklet, identify_people
 from flowpose.tracking.prominence import MIN_MOTION, SMALL
+from flowpose.tracking.scores import SURE_SCORE, TRACK_SCORE
 
-# Shorter tracks are mostly false positives.
-_MIN_TRACK_S = 0.4
+# Shorter tracks are mostly false positives. One with a low score has to last longer.
+_MIN_TRACK_S, _MIN_UNSURE_TRACK_S = 0.4, 1.0
 # In a very short video, it is enough if a track lasts for this fraction of it.
 _MIN_TRACK_FRACTION = 0.5
 # Somebody moves if they do so in this fraction of their frames.
@@ -18,20 +19,57 @@ _BEHIND = 0.4
 
 
 def select_people(tracks: list[Tracklet], searched_s: float) -> list[Identity]:
-    """Drop the brief tracks, group the others by person, and sort these by their prominence.
+    """Drop the false tracks, group the others by person, and sort these as `rank_people` does.
 
     Args:
-        tracks: All tracks of a video. The most prominent one is kept in any case.
-        searched_s: The length of the part of the video that was searched.
+        tracks: All tracks of a video.
+        searched_s: The length of the part of the video that was searched, s.
     """
-    main = max(tracks, key=lambda track: track.prominence.sum(), default=None)
-    kept = [track for track in tracks if track is main or not is_brief(track, searched_s)]
-    return sorted(identify_people(kept), key=lambda person: -person.join("prominence").sum())
+    kept = _drop_false([Identity([track]) for track in tracks], searched_s)
+    sure = [person.tracklets[0] for person in kept if not find_doubt(person, searched_s)]
+    unsure = [person.tracklets[0] for person in kept if find_doubt(person, searched_s)]
+    # Apart, so that a thing cannot become a part of a person who has similar colours.
+    people = identify_people(sure) + identify_people(unsure)
+    # A track that was cut may leave pieces that are brief, or that are on a thing.
+    return _drop_false(people, searched_s)
 
 
-def is_brief(track: Tracklet, searched_s: float) -> bool:
-    """Tell whether a track is as short as most false positives."""
-    return track.duration < min(_MIN_TRACK_S, _MIN_TRACK_FRACTION * searched_s)
+def _drop_false(people: list[Identity], searched_s: float) -> list[Identity]:
+    """Rank people, and drop the brief ones. The first one with a high score may be brief."""
+    ranked = rank_people(people, searched_s)
+    main = next((person for person in ranked if person.score >= SURE_SCORE), None)
+    return [p for p in ranked if p is main or p.is_detected or not is_brief(p, searched_s)]
+
+
+def _may_be_person(person: Identity) -> bool:
+    """Tell whether the score is high enough, or else a detector or some sure poses show them."""
+    sure_s = sum(track.seen_s * np.mean(track.scores >= SURE_SCORE) for track in person.tracklets)
+    return bool(person.score >= TRACK_SCORE or person.is_detected or sure_s >= _MIN_TRACK_S)
+
+
+def rank_people(people: list[Identity], searched_s: float) -> list[Identity]:
+    """Drop those with a low score. Put the sure ones first, and sort both kinds by prominence."""
+    kept = filter(_may_be_person, people)
+    return sorted(
+        kept, key=lambda p: (bool(find_doubt(p, searched_s)), -p.join("prominence").sum())
+    )
+
+
+def find_doubt(person: Identity, searched_s: float) -> str:
+    """Say why a track is unsure, in a clause. For a sure one, this is empty."""
+    least = TRACK_SCORE if person.is_detected else SURE_SCORE
+    if person.score < least:
+        return f"its score is below {least}"
+    if is_brief(person, searched_s):
+        return "it is seen only briefly"
+    return ""
+
+
+def is_brief(person: Identity, searched_s: float) -> bool:
+    """Tell whether somebody is seen as briefly as most false positives."""
+    seen_s = sum(track.seen_s for track in person.tracklets)
+    least_s = _MIN_TRACK_S if person.score >= SURE_SCORE else _MIN_UNSURE_TRACK_S
+    return seen_s < min(least_s, _MIN_TRACK_FRACTION * searched_s)
 
 
 def is_spectator(person: Identity, main: Identity) -> bool:

@@ -9,11 +9,12 @@ slow detector is needed only a few times a second. In each frame, `Tracker.updat
 4. tries again from the box if a pose does not fit it, or is that of somebody else,
 5. and starts tracks for the people who are newly detected, or who fill a moving region.
 
-A doubtful pose has a low confidence, and does not end its track.
+A pose's score (scores.py) starts a track and keeps it alive. Sure tracks get their poses first, and
+only sure poses are masked for the detector. So an unsure track does not hide a person.
 """
 
 from collections.abc import Iterator
-from functools import partial
+from dataclasses import replace
 from itertools import count, product
 
 import numpy as np
@@ -23,19 +24,19 @@ from flowpose.arrays import RgbImage
 from flowpose.flow.sparse.lucas_kanade import Pyramid, build_pyramid, track_points
 from flowpose.geometry.vectors import mask_points, norm
 from flowpose.tracking.association import MAX_LOST_S, match_boxes
-from flowpose.tracking.boxes import BoundingBox, box_size
+from flowpose.tracking.boxes import BoundingBox, box_iou, box_size
 from flowpose.tracking.detection import TiledDetector
 from flowpose.tracking.detectors import Detector, detect_people
 from flowpose.tracking.frame_search import FrameSearch
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.tracking.moving_region import find_moving_region
-from flowpose.tracking.observation import Observation
+from flowpose.tracking.observation import Observation, is_on_body
 from flowpose.tracking.person_track import (
-    GOOD_SCORE,
-    MIN_DETECTED_SCORE,
-    MIN_SCORE,
+    GOOD_FIT,
+    MIN_DETECTED_FIT,
+    MIN_FIT,
     PersonTrack,
-    score_pose,
+    measure_fit,
 )
 from flowpose.tracking.prominence import MAX_FB_ERROR, MIN_MOTION, SMALL
 from flowpose.tracking.roi_crop import enclose_roi, list_rois, observe_person
@@ -45,13 +46,17 @@ from flowpose.tracking.shots import ShotCounter
 _DETECTION_INTERVAL_S = 0.5
 # A performer whom the detector misses is sought at this interval.
 _GUESS_INTERVAL_S = 0.3
-# That stops if more than this fraction of the tracked people move.
-_MAX_MOVING_FRACTION = 0.45
+# Somebody who is hidden is sought at this interval.
+_RETRY_INTERVAL_S = 0.1
+# A detection and a pose are of the same person if their boxes have this intersection over union.
+_SAME_PERSON_IOU = 0.4
+# A detection replaces a pose if its score is higher by this much.
+_MIN_SCORE_GAIN = 0.05
 # A spectator's pose is estimated again if their joints have moved by this fraction of their size.
 _SPECTATOR_WAY = 0.03
 # Others who hardly move keep their pose for less than this time.
 _RESTING_S = 0.095
-# Small people get no further tracks if there are this many spectators, or this many tracks.
+# Small people get no further tracks if there are this many sure spectators, or sure tracks.
 _MAX_SPECTATORS = 3
 _MAX_TRACKS = 16
 # After what looks like a cut, only the light has changed if somebody's joints are this near.
@@ -108,14 +113,17 @@ class Tracker:
         self._detect_cut(elapsed_frames / self._rate)
         self._move_tracks(pyramid or build_pyramid(image), elapsed_frames / self._rate)
         new_boxes = self._correct_by_detector(elapsed_frames)
-        self._estimate_poses()
+        may_retry = self._is_due(_RETRY_INTERVAL_S, elapsed_frames)
+        sought = {i: t for i, t in self._tracks.items() if may_retry or not t.is_hidden}
+        self._estimate_poses({i: track for i, track in sought.items() if track.is_sure})
+        self._estimate_poses({i: track for i, track in sought.items() if not track.is_sure})
         may_guess = not self._only and self._is_due(_GUESS_INTERVAL_S, elapsed_frames)
         if self._detector:
             for box in filter(self._is_wanted, new_boxes):
                 self._start_from_box(box)
         elif not self._only:
             self._search_with_mediapipe()
-            if may_guess and (pose := self._search.guess_middle()):
+            if may_guess and (pose := self._search.select_sure().guess_middle()):
                 self._add_pose(pose)
         elif self._frame == 0:
             self._start_track(self._only.box, self._only)
@@ -123,20 +131,21 @@ class Tracker:
         if may_guess and (self._tracks or not self._detector):
             self._guess_performer()
         people = {i: self._all_tracks[i].report() for i in self._search.people}
-        self._all_tracks = {i: t for i, t in self._all_tracks.items() if t.lost_s <= MAX_LOST_S}
+        self._all_tracks = {i: t for i, t in self._all_tracks.items() if not t.has_ended}
         return people
 
     @property
     def needs_next_frame(self) -> bool:
         """Whether a track could be lost if frames were skipped now."""
         performers = (track for track in self._tracks.values() if not self._is_spectator(track))
-        return not all(track.is_seen and track.is_slow for track in performers)
+        return not all(track.is_hidden or (track.is_seen and track.is_slow) for track in performers)
 
     def observe(self, image: RgbImage, expected: Observation) -> Observation | None:
         """Look for an expected pose in a skipped RGB frame; None if it is not found there."""
         pose = observe_person(self._networks, image, expected.roi, [], prediction=expected)
-        is_found = pose and pose.is_confident and score_pose(pose, expected.box) > MIN_SCORE
-        return pose if is_found else None
+        if pose and pose.is_confident and measure_fit(pose, expected.box) > MIN_FIT:
+            return replace(pose, is_confirmed=expected.is_confirmed)
+        return None
 
     # --- Moving the boxes ---
 
@@ -158,13 +167,14 @@ class Tracker:
                     return
 
     def _move_tracks(self, pyramid: Pyramid, elapsed_s: float) -> None:
-        """Predict where everybody is, and choose the most prominent track."""
+        """Predict where everybody is, and choose the most prominent sure track."""
         size = self._search.image.shape[1], self._search.image.shape[0]
         for track in self._all_tracks.values():
             track.is_seen &= track.shot == self._shots.shot
             track.follow_flow(self._measure_flow(track, pyramid), elapsed_s, size)
         self._previous, self._pyramid = self._pyramid, pyramid
-        self._main = max(self._tracks.values(), key=lambda track: track.prominence, default=None)
+        sure = (track for track in self._tracks.values() if track.is_sure)
+        self._main = max(sure, key=lambda track: track.prominence, default=None)
 
     def _measure_flow(self, track: PersonTrack, pyramid: Pyramid) -> Float[np.ndarray, "14 2"]:
         """Measure the flow at a track's joints into this frame, px; NaN where it is unreliable."""
@@ -185,7 +195,7 @@ class Tracker:
         boxes = detect_people(self._detector, self._search.image)
         matches = match_boxes(self._tracks, boxes)
         for n, track_id in matches.items():
-            self._all_tracks[track_id].correct(boxes[n])
+            self._all_tracks[track_id].take_detection(boxes[n])
         for track in self._tracks.values():
             track.is_detected = not track.lost_s and not self._is_small(track.size)
         return [box for n, box in enumerate(boxes) if n not in matches]
@@ -201,10 +211,10 @@ class Tracker:
 
     # --- The poses in the boxes ---
 
-    def _estimate_poses(self) -> None:
+    def _estimate_poses(self, tracks: dict[int, PersonTrack]) -> None:
         """Give each track its pose in the present frame, if it has one."""
-        resting = {i: track for i, track in self._tracks.items() if self._may_rest(track)}
-        active = {i: track for i, track in self._tracks.items() if i not in resting}
+        resting = {i: track for i, track in tracks.items() if self._may_rest(track)}
+        active = {i: track for i, track in tracks.items() if i not in resting}
         # Small people come last, so that they can neither take nor hide a performer's pose.
         small = {i: track for i, track in active.items() if self._is_small(track.size)}
         self._follow({i: track for i, track in active.items() if i not in small})
@@ -212,8 +222,7 @@ class Tracker:
         for i, track in resting.items():
             if track.is_seen and not self._search.is_taken(track.pose):
                 self._search.people[i] = track.pose
-                if track.pose.is_confident:
-                    track.correct(track.box)
+                track.rest()
 
     def _may_rest(self, track: PersonTrack) -> bool:
         """Tell whether somebody has moved so little that their latest pose still holds."""
@@ -248,20 +257,15 @@ class Tracker:
     def _observe_expected(self, track: PersonTrack) -> Observation | None:
         """Run the network where a track's pose has moved."""
         flip_test = track.is_seen and not self._is_small(track.size)
-        observe = partial(observe_person, self._networks, self._search.image, track.pose.roi)
-        pose = observe([], flip_test=flip_test, prediction=track.pose)
-        if pose is None or self._is_small(track.size) or track.rate(pose) >= GOOD_SCORE:
-            return pose
-        # A small person may be in front after all, and attract the pose. So they are masked.
-        small = (t for t in self._tracks.values() if t.is_seen and self._is_small(t.size))
-        in_front = [t.pose for t in small if pose.is_confident and t.rate(pose) > track.rate(pose)]
-        masked = observe(in_front, flip_test=flip_test, prediction=track.pose) if in_front else None
-        return max(pose, masked or pose, key=track.rate)
+        image, expected = self._search.image, track.pose
+        return observe_person(
+            self._networks, image, expected.roi, [], flip_test=flip_test, prediction=expected
+        )
 
     def _try_again(self, track: PersonTrack, pose: Observation | None) -> Observation | None:
         """Look for a better pose from a track's box, unless this one is good. Return the best."""
         pose = None if pose and self._search.is_taken(pose, track) else pose
-        if pose and score_pose(pose, track.box) >= GOOD_SCORE:
+        if pose and measure_fit(pose, track.box) >= GOOD_FIT:
             return pose
         poses = filter(None, [pose, *self._observe_box(track.box, may_turn=track is self._main)])
         return max((p for p in poses if track.rate(p) > -np.inf), key=track.rate, default=None)
@@ -275,7 +279,7 @@ class Tracker:
 
     def _is_wanted(self, box: BoundingBox) -> bool:
         """Tell whether a detection is worth its time. Most of a crowd is not."""
-        tracks = self._tracks.values()
+        tracks = [track for track in self._tracks.values() if track.is_sure]
         main = self._main
         # While the main person rests, the performer may still be missing.
         is_open = self._detector or (main and main.age_s and main.motion < MIN_MOTION)
@@ -283,36 +287,48 @@ class Tracker:
         return not (self._is_small(box_size(box)) and (has_audience or len(tracks) >= _MAX_TRACKS))
 
     def _start_from_box(self, box: BoundingBox) -> None:
-        """Start a track for a user's detection. Only a small person needs a good pose for that."""
+        """Start a track for a user's detection. A small person's pose must fit their box."""
         is_large = not self._is_small(box_size(box))
         poses = self._observe_box(box, may_turn=is_large)
-        pose = max(poses, key=lambda pose: score_pose(pose, box), default=None)
-        if pose and score_pose(pose, box) >= (MIN_DETECTED_SCORE if is_large else GOOD_SCORE):
-            self._start_track(box, pose).is_detected = is_large
+        pose = max(poses, key=lambda pose: measure_fit(pose, box), default=None)
+        if pose is None or measure_fit(pose, box) < MIN_DETECTED_FIT:
+            return
+        if is_large or box_iou(pose.box, box) > _SAME_PERSON_IOU:
+            track = self._start_track(box, pose)
+            track.take_detection(box)
+            track.is_detected = is_large
 
     def _search_with_mediapipe(self) -> None:
         """Let MediaPipe's detections continue the lost tracks, or start new ones."""
         is_urgent = any(t.lost_s and not self._is_small(t.size) for t in self._tracks.values())
-        known = [pose for pose in self._search.people.values() if pose.is_confident]
+        known = list(self._search.select_sure().people.values())
         for roi in self._tiles.detect(self._search.image, self._frame, known, is_urgent=is_urgent):
-            if self._is_wanted(enclose_roi(roi)) and (pose := self._search.verify_detection(roi)):
+            if not self._is_wanted(enclose_roi(roi)):
+                continue
+            if pose := self._search.select_sure().verify_detection(roi):
                 self._add_pose(pose)
 
     def _guess_performer(self) -> None:
         """Look for somebody whom the detector has missed, in the largest region that moves."""
-        # If the performer has been found, another large region is rather a horse or a car.
-        # A motion of 0 has never been measured.
-        moves = [track.motion > MIN_MOTION for track in self._tracks.values() if track.motion]
-        if moves and np.mean(moves) > _MAX_MOVING_FRACTION:
-            return
         box = find_moving_region(self._pyramid, self._previous)
         if box is None or self._is_small(box_size(box)):
             return
-        if pose := self._search.verify_region(box):
+        if pose := self._search.select_sure().verify_region(box):
             self._add_pose(pose)
 
     def _add_pose(self, pose: Observation) -> None:
-        """Let a newly found person continue a lost track, or start a new one."""
+        """Let a new pose replace a worse one, continue a lost track, or start a track."""
+        for i, known in self._search.people.items():
+            is_covered = is_on_body(pose.main_joints, known.main_joints)
+            has_same_body = is_covered and box_iou(pose.box, known.box) > _SAME_PERSON_IOU
+            if has_same_body or pose.has_same_head(known):
+                if pose.score >= known.score + _MIN_SCORE_GAIN:
+                    self._all_tracks[i].replace_pose(pose)
+                    self._search.people[i] = pose
+                return
+            # The pose is a part of that person, or is behind them.
+            if is_covered and (self._all_tracks[i].is_sure or not pose.is_sure):
+                return
         lost = {i: track for i, track in self._tracks.items() if track.lost_s}
         if matches := match_boxes(lost, [pose.box]):
             lost[matches[0]].take(pose, is_occluded=True)
@@ -326,5 +342,6 @@ class Tracker:
     def _start_track(self, box: BoundingBox, pose: Observation) -> PersonTrack:
         track_id, track = next(self._ids), PersonTrack(box, pose, self._shots.shot)
         self._all_tracks[track_id], self._search.people[track_id] = track, pose
-        self._main = self._main or track
+        if self._main is None and (pose.is_sure or self._detector):
+            self._main = track
         return track

@@ -2,6 +2,9 @@
 
 from dataclasses import dataclass, field
 
+import numpy as np
+from jaxtyping import Float
+
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader
 from flowpose.types.flow import BackgroundFlow, JointFlow
@@ -13,16 +16,19 @@ class TrackInfo:
     """Who somebody is among the people whom flowpose has tracked in a video.
 
     Attributes:
-        person: Their number in people.png. None if another tool has found the keypoints.
+        person: Their number in people.png. None if another tool has found them.
         n_other_people: How many other people were tracked.
         ends_at_crossing: Whether they cannot be told from another person after the last frame.
-        doubts: Sentences that say why this may be no person; mostly empty.
+        doubt: Why the track is unsure, as a clause. It is empty for a sure one.
+        scores: How sure the tracker's pose is in each frame, from 0 to 1, shape (T,). It is 0
+            where there is none. None if another tool has found the person.
     """
 
     person: int | None = None
     n_other_people: int = 0
     ends_at_crossing: bool = False
-    doubts: str = ""
+    doubt: str = ""
+    scores: Float[np.ndarray, "T"] | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True)

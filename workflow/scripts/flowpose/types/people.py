@@ -24,6 +24,7 @@ class People:
         joints_3d: Positions relative to the middle of the hips in m, shape (n, J, 3). The axes are
             x right, y down and z forward.
         confidence: From 0 to 1, shape (n, J). It is 0 where another person occludes the joint.
+        scores: How sure each pose is, from 0 to 1, shape (n,); see docs/detectors.md.
         flow: How far the optical flow has moved the METRO_14 joints after 1, 2, ... of the frames
             that were searched, px of the video, shape (n, steps, 14, 2); NaN where unknown.
         fb_error: The forward-backward error of its first step, px of the video, shape (n, 14).
@@ -33,7 +34,7 @@ class People:
         background: The flow of the background, with a row for each of these frames.
         estimator: The name, version and licence of the pose estimator.
         ending_at_crossing: The people whose track ends where they cannot be told from another one.
-        doubts: Sentences that say why person 1 may be the wrong one; mostly empty.
+        doubts: Why a track may be no person, by the numbers of the unsure ones. These come last.
         spectators: The numbers of those who are small beside person 1, and hardly move.
         warnings: Those of the search.
         thumbnails: Small copies of a few frames as JPEG, by their numbers. Files do not have them.
@@ -45,6 +46,7 @@ class People:
     joints_2d: Float[np.ndarray, "n J 2"]
     joints_3d: Float[np.ndarray, "n J 3"]
     confidence: Float[np.ndarray, "n J"]
+    scores: Float[np.ndarray, "n"]
     flow: Float[np.ndarray, "n steps 14 2"]
     fb_error: Float[np.ndarray, "n 14"]
     skeleton: Skeleton
@@ -53,7 +55,7 @@ class People:
     background: BackgroundFlow
     estimator: str
     ending_at_crossing: tuple[int, ...] = ()
-    doubts: str = ""
+    doubts: dict[int, str] = field(default_factory=dict)
     spectators: tuple[int, ...] = ()
     warnings: tuple[str, ...] = ()
     thumbnails: dict[int, bytes] = field(default_factory=dict)

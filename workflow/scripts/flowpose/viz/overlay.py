@@ -103,7 +103,8 @@ def write_overlay(
             for view, content in zip(views, [image, *coloured], strict=True):
                 view[:] = content
             for number, person in people.items():
-                label = str(number) if len(people) > 1 else ""
+                has_label = len(people) > 1 or poses[number].track.doubt
+                label = scene.get_label(number) if has_label else ""
                 person.draw(views[0], t, get_person_colour(number), label)
             for line, series in enumerate(legend, 1):
                 corner = 0, max(0, size[1] - line * _LINE_PX)

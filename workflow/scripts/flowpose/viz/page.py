@@ -123,7 +123,8 @@ def _collect_person(number: int, scene: Scene, evaluation: "Evaluation | None") 
     # Whole centimetres would make a resting person tremble.
     joints_cm = 100 * mask_points(pose.joints_world, pose.estimated[:, None])
     return {
-        "label": str(number),
+        "label": scene.get_label(number),
+        "unsure": bool(pose.track.doubt),
         "colours": [colour, shade(colour, "left")],
         "first": int(np.searchsorted(scene.header.index, pose.header.index[0])),
         "summary": " ".join(summarise(pose)[1:]),

@@ -24,6 +24,8 @@ def summarise_scene(scene: Scene) -> list[str]:
         return summarise(first)
     *labels, last = map(str, scene.poses)
     sentences = [f"This page shows the people {', '.join(labels)} and {last}."]
+    if any(pose.track.doubt for pose in scene.poses.values()):
+        sentences.append("A question mark shows that a track is unsure.")
     if (n_left_out := first.track.n_other_people - len(others)) > 0:
         sentences.append(f"people.png has {n_left_out} more.")
     return [*sentences, "Unless their heights were given, their sizes assume a level ground."]
@@ -44,8 +46,8 @@ def summarise(pose: PoseComparison) -> list[str]:
     sentences = [_name_person(pose), f"{seconds}."]
     if gaps := "; ".join(_list_gaps(pose, edges)):
         sentences.append(f"{gaps.capitalize()}.")
-    if pose.track.doubts:
-        sentences.append(pose.track.doubts)
+    if pose.track.doubt:
+        sentences.append(f"The track is unsure, because {pose.track.doubt}.")
     return sentences
 
 

@@ -97,6 +97,12 @@ class PoseComparison:
         return self.before is not self.after
 
     @property
+    def scores(self) -> Float[np.ndarray, "T"]:
+        """The scores of the track; NaN if another tool has found the person."""
+        scores = self.track.scores
+        return np.full(len(self.estimated), np.nan, np.float32) if scores is None else scores
+
+    @property
     def joints_world(self) -> Points3D:
         """The refined joints in m, with y up and the ground at y = 0, shape (T, J, 3)."""
         return transform_points(self.after.joints_3d, self.camera_to_world)

@@ -42,6 +42,10 @@ class Scene:
         """Make the scene of a single person."""
         return cls({pose.track.person or 1: pose}, pose.header)
 
+    def get_label(self, number: int) -> str:
+        """Get a person's number as text, with a question mark if their track is unsure."""
+        return f"{number}?" if self.poses[number].track.doubt else str(number)
+
 
 def make_scene(video: VideoPoses) -> Scene:
     """Compare everybody's poses, in a common world frame; see `place_people`."""
@@ -72,7 +76,7 @@ def place_people(
     # Not every pose has feet.
     n_joints = min(len(pose.skeleton) for pose in found.values())
     joints, confidence = [], []
-    for name, pose in found.items():
+    for name, pose in _prefer_sure(found).items():
         own = pose.after.joints_3d[pose.estimated, :n_joints]
         joints.append(transform_points(own, to_common[name]))
         confidence.append(pose.confidence[pose.estimated, :n_joints])
@@ -85,6 +89,11 @@ def place_people(
     for group in _group_by_time(placed):
         placed |= _put_on_ground(group, with_height)
     return {**poses, **placed}
+
+
+def _prefer_sure(poses: Mapping[int, PoseComparison]) -> Mapping[int, PoseComparison]:
+    """Select the sure people, if there are any. A false one must not tilt or scale them."""
+    return {number: pose for number, pose in poses.items() if not pose.track.doubt} or poses
 
 
 def _group_by_time(poses: Mapping[int, PoseComparison]) -> list[dict[int, PoseComparison]]:
@@ -107,7 +116,9 @@ def _put_on_ground(
     if not heights:
         return poses
     # Everybody starts with the size of an adult. So of two people, the taller one keeps it.
-    common = median_low([heights[n] for n in heights if n in with_height] or heights.values())
+    standing = {number: poses[number] for number in heights}
+    references = [n for n in standing if n in with_height] or _prefer_sure(standing)
+    common = median_low(heights[n] for n in references)
     placed = {}
     for number, pose in poses.items():
         scale = common / heights.get(number, common)
