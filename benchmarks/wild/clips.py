@@ -11,7 +11,7 @@ from tools import ROOT
 
 DATA = ROOT / "data/wild"
 RESULTS = ROOT / "results/wild"
-# Only the start of each clip is used.
+# The flow is scored only in this many frames at the start of a clip. PETS09 is cut to them.
 N_FRAMES = 40
 
 DAVIS = {
@@ -21,6 +21,12 @@ DAVIS = {
         "swing",
     ],
 }
+# Clips of DAVIS with animals and vehicles. They belong to the development half.
+WITHOUT_PEOPLE = [
+    *("bear", "blackswan", "boat", "camel", "car-turn", "cows", "dog", "elephant", "flamingo"),
+    *("goat", "libby", "mallard-fly", "mallard-water", "rhino"),
+]
+NOBODY = "DAVIS without people"
 # Each with its frame rate, Hz.
 MOT15 = {"development": {"TUD-Campus": 25, "TUD-Stadtmitte": 25}, "test": {"PETS09-S2L1": 7}}
 # JHMDB's actions are split in the order of the alphabet.
@@ -59,6 +65,8 @@ def list_clips(half: str) -> list[LabelledClip]:
     """List the clips of the half "development" or "test", the slowest first."""
     clips = [LabelledClip("DAVIS", DATA / "DAVIS" / name, _DAVIS_HZ) for name in DAVIS[half]]
     clips += [LabelledClip("MOT15", DATA / "MOT15" / name, hz) for name, hz in MOT15[half].items()]
+    if half == "development":
+        clips += [LabelledClip(NOBODY, DATA / "nobody" / n, _DAVIS_HZ) for n in WITHOUT_PEOPLE]
     for folder in sorted(DATA.glob("JHMDB/*/*")):
         if (folder.parent.name >= _FIRST_TEST_ACTION) == (half == "test"):
             clips.append(LabelledClip("JHMDB", folder, _JHMDB_HZ))

@@ -9,10 +9,10 @@ import cv2
 import numpy as np
 from jaxtyping import Bool, Float, Int
 
-import flowpose
 from flowpose.geometry.frames import is_in_image
 from flowpose.geometry.skeletons import METRO_14, MIRRORED, convert_joints
 from flowpose.geometry.vectors import norm
+from flowpose.types.people import People
 
 N_LIMB_JOINTS = 12
 # A pose is on a mask if this fraction of its joints in the image is within the margin of it.
@@ -37,11 +37,8 @@ class Poses(NamedTuple):
     joints: Float[np.ndarray, "n 14 2"]
 
 
-def list_poses(clip: flowpose.Clip | None) -> Poses:
-    """List the poses of everybody who was tracked. Without a clip, there are none."""
-    if clip is None:
-        return Poses(np.empty(0, int), np.empty(0, int), np.empty((0, 14, 2)))
-    people = clip.tracks.people
+def list_poses(people: People) -> Poses:
+    """List the poses of everybody who was tracked."""
     joints = convert_joints(people.joints_2d, people.skeleton, METRO_14)
     return Poses(people.frames, people.numbers, joints)
 

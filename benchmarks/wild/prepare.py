@@ -20,7 +20,7 @@ import numpy as np
 from scipy.io import loadmat
 from tqdm import tqdm
 
-from benchmarks.wild.clips import DATA, DAVIS, N_FRAMES
+from benchmarks.wild.clips import DATA, DAVIS, N_FRAMES, WITHOUT_PEOPLE
 
 # A repository on GitHub, and its commit.
 SOURCES = {
@@ -55,10 +55,10 @@ class Repository:
         names = self._run_git("ls-tree", "-z", "--name-only", f"{self.commit}:{folder}")
         return sorted(name for name in names.decode().split("\0") if name and name[0] != ".")
 
-    def copy_images(self, folder: str, target: Path) -> None:
+    def copy_images(self, folder: str, target: Path, count: int | None = None) -> None:
         target.mkdir(parents=True)
         images = [name for name in self.list_folder(folder) if name.endswith((".jpg", ".png"))]
-        for name in images[:N_FRAMES]:
+        for name in images[:count]:
             (target / name).write_bytes(self.read(f"{folder}/{name}"))
 
     def _run_git(self, *arguments: str) -> bytes:
@@ -86,17 +86,23 @@ def write_davis(repository: Repository, folder: Path) -> None:
         repository.copy_images(f"DAVIS/Annotations/480p/{name}", folder / name / "persons")
 
 
-def write_mot(tud: Repository, pets: Repository, folder: Path) -> None:
-    for name, repository, images, labels in (
-        ("TUD-Campus", tud, "data/TUD-Campus/img1", "data/TUD-Campus/gt"),
-        ("TUD-Stadtmitte", tud, "data/TUD-Stadtmitte/img1", "data/TUD-Stadtmitte/gt"),
-        ("PETS09-S2L1", pets, "PutImageDatasetHere/View_001", "PutTheGroundTruthHere"),
-    ):
-        repository.copy_images(images, folder / name / "frames")
-        lines = repository.read(f"{labels}/gt.txt").decode().split()
-        # A line begins with its frame, counted from 1.
-        kept = [line for line in lines if int(line.partition(",")[0]) <= N_FRAMES]
-        (folder / name / "gt.txt").write_text("\n".join(kept))
+def write_clips_without_people(repository: Repository, folder: Path) -> None:
+    for name in WITHOUT_PEOPLE:
+        repository.copy_images(f"DAVIS/JPEGImages/480p/{name}", folder / name / "frames")
+
+
+def write_tud(repository: Repository, folder: Path) -> None:
+    for name in ("TUD-Campus", "TUD-Stadtmitte"):
+        repository.copy_images(f"data/{name}/img1", folder / name / "frames")
+        (folder / name / "gt.txt").write_bytes(repository.read(f"data/{name}/gt/gt.txt"))
+
+
+def write_pets(repository: Repository, folder: Path) -> None:
+    repository.copy_images("PutImageDatasetHere/View_001", folder / "frames", N_FRAMES)
+    lines = repository.read("PutTheGroundTruthHere/gt.txt").decode().split()
+    # A line begins with its frame, counted from 1.
+    kept = [line for line in lines if int(line.partition(",")[0]) <= N_FRAMES]
+    (folder / "gt.txt").write_text("\n".join(kept))
 
 
 def read_jhmdb_joints(masks: Repository, joints: Repository) -> Iterator[tuple[str, np.ndarray]]:
@@ -136,9 +142,12 @@ def main(clones: str) -> None:
     folder = DATA.with_suffix(".part")
     shutil.rmtree(folder, ignore_errors=True)
     write_davis(sources["DAVIS"], folder / "DAVIS")
-    write_mot(sources["TUD"], sources["PETS"], folder / "MOT15")
+    write_clips_without_people(sources["DAVIS"], folder / "nobody")
+    write_tud(sources["TUD"], folder / "MOT15")
+    write_pets(sources["PETS"], folder / "MOT15/PETS09-S2L1")
     jhmdb = (sources[f"JHMDB {part}"] for part in ("videos", "masks", "joints"))
     write_jhmdb(*jhmdb, folder / "JHMDB")
+    shutil.rmtree(DATA, ignore_errors=True)
     folder.rename(DATA)
 
 

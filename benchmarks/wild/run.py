@@ -17,12 +17,16 @@ from tqdm import tqdm
 
 import flowpose
 from benchmarks.wild import people
-from benchmarks.wild.clips import RESULTS, LabelledClip, list_clips
+from benchmarks.wild.clips import N_FRAMES, NOBODY, RESULTS, LabelledClip, list_clips
 from benchmarks.wild.flows import RAFT, Video, choose_pairs, estimate_flows
 from benchmarks.wild.joints import estimate_joints, score_joints
 from benchmarks.wild.outline import Outline
 from benchmarks.wild.tables import PAGE, TABLES, summarise
+from flowpose.api.arrays import parse_source
+from flowpose.api.clip import find_tracks
 from flowpose.api.networks import locate_file
+from flowpose.api.settings import parse_video
+from flowpose.geometry.vectors import mask_points
 from flowpose.settings import DETECTOR, LANDMARKS
 from flowpose.tracking.hugging_face import HuggingFaceDetector
 from tools.pages import write_results
@@ -43,56 +47,82 @@ def load_detector(name: str) -> str | HuggingFaceDetector:
     return name if name == "mediapipe" else HuggingFaceDetector(name, "cpu")
 
 
-def find_person_1(
-    video: Video, fps: int, detector: str = "mediapipe"
-) -> tuple[flowpose.Clip | None, float]:
+def find_person_1(video: Video, fps: int) -> tuple[flowpose.Clip | None, float]:
     """Track everybody. Return person 1, or None for nobody, and the processor time in s."""
-    loaded, start = load_detector(detector), time.process_time()
+    start = time.process_time()
+    return _estimate_pose(video, fps, 1), time.process_time() - start
+
+
+def _estimate_pose(video: Video, fps: int, person: int) -> flowpose.Clip | None:
     try:
-        clip = flowpose.estimate_pose(video, fps=fps, detector=loaded)
+        return flowpose.estimate_pose(video, fps=fps, person=person)
     except flowpose.InputError as error:
         if "nobody" not in str(error):
             tqdm.write(f"A clip counts as missed: {error}")
-        clip = None
-    return clip, time.process_time() - start
+        return None
 
 
 def score_clip(labelled: LabelledClip, tables: list[str], detector: str = "mediapipe") -> Rows:
     """Compute a clip's rows of some tables, by the names of these."""
     video, rows = labelled.read_frames(), {}
-    clip, seconds = find_person_1(video, labelled.fps, detector)
-    poses = people.list_poses(clip)
-    if labelled.dataset == "MOT15":
-        found = people.score_pedestrians(poses, labelled.folder, len(video))
+    settings = parse_video(None, fps=labelled.fps, detector=load_detector(detector))
+    source, start = parse_source(video, labelled.fps), time.process_time()
+    tracked = find_tracks(source, settings, "cpu", allow_nobody=True).people
+    poses = people.list_poses(tracked)
+    found = {
+        "seconds": (time.process_time() - start) / len(video),
+        "tracks": tracked.count,
+        "sure_tracks": tracked.count - len(tracked.doubts),
+        "doubled_tracks": people.count_doubled_tracks(poses),
+    }
+    if labelled.dataset == NOBODY:
+        found["unmatched_tracks"] = tracked.count
+    elif labelled.dataset == "MOT15":
+        found |= people.score_pedestrians(poses, labelled.folder, len(video))
     elif labelled.dataset == "JHMDB":
         is_on = people.is_on_joints(poses, labelled.read_joints())
-        found = people.score_performer(poses, is_on, len(video))
-        if "joints" in tables and is_on.any():
-            performer = int(np.bincount(poses.numbers[is_on]).argmax())
-            if performer != 1:
-                clip = flowpose.estimate_pose(video, fps=labelled.fps, person=performer)
-            rows["joints"] = list(_score_joints(labelled, clip))
+        found |= people.score_performer(poses, is_on, len(video))
+        if "joints" in tables:
+            rows["joints"] = _score_joints(labelled, poses, is_on)
     else:
         is_on = people.is_on_mask(poses, labelled.read_masks())
-        found = people.score_performer(poses, is_on, len(video))
+        found |= people.score_performer(poses, is_on, len(video))
         if "flow" in tables:
-            with_pose = set(poses.frames[is_on & (poses.numbers == 1)])
-            rows["flow"] = list(_score_flows(labelled, clip, seconds, with_pose))
-    found["doubled_tracks"] = people.count_doubled_tracks(poses)
-    return rows | {"people": [found | {"seconds": seconds / len(video)}]}
+            rows["flow"] = list(_score_flows(labelled))
+    return rows | {"people": [found]}
 
 
-def _score_joints(labelled: LabelledClip, clip: flowpose.Clip) -> Iterator[dict]:
-    if len(clip.frames) >= _MIN_TRACK_FRAMES:
-        labels = labelled.read_joints()[clip.header.index]
-        for method, joints in estimate_joints(clip).items():
-            yield {"source": labelled.source, "method": method, **score_joints(joints, labels)}
+def _score_joints(labelled: LabelledClip, poses: people.Poses, is_on: np.ndarray) -> list[dict]:
+    """Score all methods in the frames in which the performer's main track is on the labels.
+
+    A clip with too few of these has one row without a method, so that it counts as missed.
+    """
+    labels = labelled.read_joints()
+    row = {"source": labelled.source, "frames": len(labels), "scored_frames": 0}
+    performer = int(np.bincount(poses.numbers[is_on], minlength=1).argmax())
+    frames = poses.frames[is_on & (poses.numbers == performer)]
+    if len(frames) < _MIN_TRACK_FRAMES:
+        return [row]
+    if (clip := _estimate_pose(labelled.read_frames(), labelled.fps, performer)) is None:
+        return [row]
+    index = clip.header.index
+    is_scored = np.isin(index, frames) & clip.keypoints.confidence.any(1)
+    row["scored_frames"] = is_scored.sum()
+    return [
+        row
+        | {"method": name}
+        | score_joints(mask_points(joints, is_scored[:, None]), labels[index])
+        for name, joints in estimate_joints(clip).items()
+    ]
 
 
-def _score_flows(
-    labelled: LabelledClip, clip: flowpose.Clip | None, tracking_s: float, with_pose: set[int]
-) -> Iterator[dict]:
-    video, masks = labelled.read_frames(), labelled.read_masks()
+def _score_flows(labelled: LabelledClip) -> Iterator[dict]:
+    video, masks = labelled.read_frames()[:N_FRAMES], labelled.read_masks()
+    clip, tracking_s = find_person_1(video, labelled.fps)
+    with_pose = set()
+    if clip is not None:
+        poses = people.list_poses(clip.tracks.people.select_person(1))
+        with_pose = set(poses.frames[people.is_on_mask(poses, masks)])
     results = estimate_flows(video, labelled.fps, clip, tracking_s)
     for n, t in enumerate(choose_pairs(video)):
         outline = Outline(masks[t : t + 2], results[RAFT].flows[n])
@@ -120,8 +150,10 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--half", choices=["development", "test"], default="development")
     parser.add_argument("--tables", nargs="+", choices=list(TABLES), default=list(TABLES))
-    parser.add_argument("--detector", default="mediapipe", help="a name on Hugging Face")
+    parser.add_argument("--detector", default="mediapipe", help="another one scores only people")
     options = parser.parse_args()
+    if options.detector != "mediapipe":
+        options.tables = ["people"]
     suffix = "" if options.detector == "mediapipe" else f"-{Path(options.detector).name}"
     clips, rows = list_clips(options.half), defaultdict(list)
     results = map_clips(

@@ -2,6 +2,7 @@
 
 import pandas as pd
 
+from benchmarks.wild.clips import NOBODY
 from benchmarks.wild.joints import GUIDED, PCK_THRESHOLDS
 from flowpose.tables.study import mean_with_interval
 from tools.pages import make_table
@@ -13,6 +14,7 @@ def tabulate_people(rows: pd.DataFrame) -> str:
     """Percentages and times are means over the clips. Clips and tracks are counted."""
     heading = [
         "",
+        "clips with any / a sure track",
         "frames with person 1 / anybody on the performer (%)",
         "clips without the performer",
         "recall / precision / IDF1 (%)",
@@ -21,14 +23,17 @@ def tabulate_people(rows: pd.DataFrame) -> str:
     ]
     lines = []
     for dataset, clips in rows.groupby("dataset"):
-        if dataset == "MOT15":
+        with_tracks = _join((clips[["tracks", "sure_tracks"]] > 0).sum())
+        if dataset == NOBODY:
+            found = ["", "", ""]
+        elif dataset == "MOT15":
             found = ["", "", _join(clips[["recall", "precision", "idf1"]].mean())]
         else:
             n_missed = (clips.anybody == 0).sum()
             found = [_join(clips[["person_1", "anybody"]].mean()), str(n_missed), ""]
         tracks = _join(clips[["unmatched_tracks", "doubled_tracks"]].sum())
         seconds = f"{clips.seconds.mean():.2f}"
-        lines.append([f"{dataset} ({len(clips)} clips)", *found, tracks, seconds])
+        lines.append([f"{dataset} ({len(clips)} clips)", with_tracks, *found, tracks, seconds])
     return make_table(heading, lines)
 
 
@@ -36,12 +41,12 @@ def tabulate_joints(rows: pd.DataFrame) -> str:
     """Each source video counts once, because its clips are not independent."""
     videos = rows.groupby(["method", "source"]).mean(numeric_only=True)
     heading = [
-        f"{rows['clip'].nunique()} clips of {rows.source.nunique()} videos",
+        _describe_scored(rows),
         f"PCK at {' / '.join(map(str, PCK_THRESHOLDS))} (%)",
         *("position error (%)", "minus guided", "motion error (%)", "minus guided"),
     ]
     lines = []
-    for method in rows.method.unique():
+    for method in rows.method.dropna().unique():
         scores = videos.loc[method]
         line = [method, _join(scores.filter(like="pck").mean(), digits=1)]
         for error in ("position", "motion"):
@@ -74,11 +79,19 @@ def summarise(people: pd.DataFrame, joints: pd.DataFrame, flow: pd.DataFrame) ->
     means = videos.groupby("method", sort=False).mean()
     means = means.rename({GUIDED: "flowpose", "guided without flow": "control: without flow"})
     heading = [
-        f"2D joints, {joints['clip'].nunique()} tracked clips of JHMDB",
+        f"2D joints of JHMDB, {_describe_scored(joints)}",
         *(f"{name} error (% of the person's size)" for name in means),
     ]
     poses = make_table(heading, means.map("{:.2f}".format).itertuples())
     return "\n\n".join([about_people, flows, poses])
+
+
+def _describe_scored(joints: pd.DataFrame) -> str:
+    """Say how many clips have errors of the joints, and how many of all frames have none."""
+    clips = joints.drop_duplicates("clip")
+    missed = 100 * (1 - clips.scored_frames.sum() / clips.frames.sum())
+    n_scored = (clips.scored_frames > 0).sum()
+    return f"{n_scored} of {len(clips)} clips ({missed:.0f} % of all frames are missed)"
 
 
 def _join(values: pd.Series, digits: int = 0) -> str:

@@ -1,17 +1,18 @@
 """The measures of `make results-wild`, on inputs whose answers are known."""
 
 from pathlib import Path
+from unittest.mock import Mock
 
 import numpy as np
 import pandas as pd
 import pytest
 from textured_man import JOINTS, make_texture, project
 
-from benchmarks.wild import flows, people
-from benchmarks.wild.clips import LabelledClip
+from benchmarks.wild import flows, people, run
+from benchmarks.wild.clips import NOBODY, LabelledClip
 from benchmarks.wild.joints import score_joints, smooth
 from benchmarks.wild.outline import Outline
-from benchmarks.wild.tables import tabulate_joints
+from benchmarks.wild.tables import tabulate_joints, tabulate_people
 from flowpose.geometry.skeletons import MIRRORED
 
 T = 10
@@ -72,7 +73,9 @@ def test_trackeval_sees_misses_a_false_track_and_a_change_of_identity(tmp_path):
     poses = make_poses((range(4), PIXELS), (range(4, 6), PIXELS), (range(2), PIXELS + [90, 0]))
     expected = {"recall": 60, "precision": 75, "idf1": 100 * 8 / 18, "unmatched_tracks": 1}
     assert people.score_pedestrians(poses, tmp_path, T) == pytest.approx(expected)
-    assert people.score_pedestrians(people.list_poses(None), tmp_path, T)["recall"] == 0
+    assert (
+        people.score_pedestrians(people.Poses(*(x[:0] for x in poses)), tmp_path, T)["recall"] == 0
+    )
 
 
 def test_an_offset_is_an_error_of_the_position_and_a_drift_one_of_the_motion():
@@ -87,6 +90,27 @@ def test_an_offset_is_an_error_of_the_position_and_a_drift_one_of_the_motion():
     assert score_joints(drifting, labels)["motion"] == pytest.approx(3)
 
 
+def test_frames_with_a_false_skeleton_are_missed_and_have_no_error(monkeypatch):
+    labels = np.tile(PIXELS, (2, 1, 1))
+    keypoints = labels + 500 * (np.arange(20) >= 12)[:, None, None]
+    clip = Mock(header=Mock(index=np.arange(20)), keypoints=Mock(confidence=np.ones((20, 14))))
+    monkeypatch.setattr(run, "_estimate_pose", lambda *_: clip)
+    monkeypatch.setattr(run, "estimate_joints", lambda _: {"guided": keypoints})
+    labelled, rows = Mock(source="film", read_joints=lambda: labels[:, :12]), []
+    for name, joints in {"partly false": keypoints, "false": labels + 500}.items():
+        poses = make_poses((range(20), joints))
+        is_on = people.is_on_joints(poses, labels[:, :12])
+        rows += [row | {"clip": name} for row in run._score_joints(labelled, poses, is_on)]
+    assert rows[0]["position"] == rows[0]["motion"] == 0
+    assert "1 of 2 clips (70 % of all frames are missed)" in tabulate_joints(pd.DataFrame(rows))
+
+
+def test_clips_without_people_are_counted_if_they_have_a_track():
+    counts = {"tracks": [0, 2, 3], "sure_tracks": [0, 0, 2], "unmatched_tracks": [0, 2, 3]}
+    rows = pd.DataFrame(counts).assign(dataset=NOBODY, doubled_tracks=0, seconds=1)
+    assert "(3 clips) | 2 / 1 |" in tabulate_people(rows)
+
+
 def test_the_interval_is_over_source_videos_and_not_over_their_clips():
     """The videos differ by 1 to 5. Student's t gives 3 +- 1.96."""
     rows = []
@@ -95,4 +119,4 @@ def test_the_interval_is_over_source_videos_and_not_over_their_clips():
         for method, error in (("other", 10 * n + loss), ("guided", 10 * n)):
             rows.append([n, source, method, error, error])
     table = pd.DataFrame(rows, columns=["clip", "source", "method", "position", "motion"])
-    assert "+3.00 [+1.04, +4.96]" in tabulate_joints(table)
+    assert "+3.00 [+1.04, +4.96]" in tabulate_joints(table.assign(frames=T, scored_frames=T))
