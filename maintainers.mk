@@ -8,7 +8,7 @@ ONE_THREAD := OMP_NUM_THREADS=1 $(BIN)/python
 # The last file that the renderer writes.
 RENDERED := data/scenes/whirl/joints.npz
 
-.PHONY: test test-shapes test-slow test-release test-sweeps test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
+.PHONY: test test-shapes test-slow test-footage test-release test-sweeps test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench scenes fusion-pairs train-fusion results-fusion docs animation lock
 .PHONY: results-wild results-dense results-outline results-demo results-paper results-clips results-h36m results-good-poses results-actions results-sintel results-long-scenes results-limbs
 
@@ -21,10 +21,15 @@ test-shapes: .venv/dev
 
 # Most runs of the workflow, the large RAFT, ptlflow, failing jobs, and a training of our network.
 test-slow: .venv/dev .venv/ptlflow .venv/detectors .venv/trackeval
-	$(BIN)/python -m pytest $(PARALLEL) -m "slow and not sweep and not histories"
+	$(BIN)/python -m pytest $(PARALLEL) -m "slow and not sweep and not histories and not footage"
+
+# The tracker's hard cases whose footage is in no package. They download it from GitHub,
+# unless the folder FOOTAGE has files with the same SHA-256.
+test-footage: .venv/dev
+	FLOWPOSE_FOOTAGE="$(FOOTAGE)" $(BIN)/python -m pytest -m footage tests/unit/tracking
 
 # The sweeps over networks, versions and random inputs. They take hours, so CI leaves them out.
-test-release: test-sweeps test-histories test-architectures test-pythons golden
+test-release: test-footage test-sweeps test-histories test-architectures test-pythons golden
 
 test-sweeps: .venv/dev .venv/ptlflow
 	$(BIN)/python -m pytest $(PARALLEL) -m sweep
@@ -132,12 +137,12 @@ WRITE_TABLES := $(BIN)/python -m tools.result_tables
 
 # TABLES=people leaves out the joints and the flow. HALF=test is only for the README of a release.
 # DETECTOR=facebook/detr-resnet-50 writes the table of people for that detector.
-results-wild: .venv/trackeval $(if $(DETECTOR),.venv/detectors) | data/wild
+results-wild: .venv/trackeval $(if $(DETECTOR),.venv/detectors) | data/wild/nobody
 	$(ONE_THREAD) -m benchmarks.wild.run $(if $(HALF),--half $(HALF)) $(if $(TABLES),--tables $(TABLES)) \
-	  $(if $(DETECTOR),--detector $(DETECTOR) --tables people)
+	  $(if $(DETECTOR),--detector $(DETECTOR))
 
 CLONES ?= data/clones
-data/wild: | .venv/workflow
+data/wild/nobody: | .venv/workflow
 	$(BIN)/python -m benchmarks.wild.prepare "$(CLONES)"
 
 results-dense: $(RENDERED)
