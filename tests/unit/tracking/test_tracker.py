@@ -127,6 +127,23 @@ def test_a_person_whom_the_detector_misses_is_found_again_after_a_gap():
     assert [list(tracker.update(frame)) for frame in (0 * image, 0 * image, image)] == [[], [], [0]]
 
 
+@pytest.mark.parametrize(("motion", "is_searched"), [(0.0, False), (0.001, True)])
+def test_only_people_who_are_known_to_rest_are_an_audience(
+    run_tracker, monkeypatch, motion, is_searched
+):
+    """Without an audience, a moving region is rather an animal, like the dragon in MPI-Sintel."""
+
+    def follow_flow(track, *_):
+        track.motion = 1.0 if track.box[0] < 150 else motion
+
+    monkeypatch.setattr("flowpose.tracking.tracker.PersonTrack.follow_flow", follow_flow)
+    search = Mock(return_value=None)
+    monkeypatch.setattr("flowpose.tracking.tracker.find_moving_region", search)
+    centres = run_tracker([[(x, 240, NEAR) for x in (100, 320, 540)]] * 20)
+    # The first frame is always searched.
+    assert len(centres[-1]) == 3 and (search.call_count > 1) == is_searched
+
+
 def test_only_tiles_in_which_something_new_moves_are_searched_again():
     networks = FakeMediaPipe()
     networks.detect = Mock(wraps=networks.detect)

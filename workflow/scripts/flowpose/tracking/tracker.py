@@ -46,6 +46,8 @@ from flowpose.tracking.shots import ShotCounter
 _DETECTION_INTERVAL_S = 0.5
 # A performer whom the detector misses is sought at this interval.
 _GUESS_INTERVAL_S = 0.3
+# That stops if more than this fraction of the sure people move.
+_MAX_MOVING_FRACTION = 0.45
 # Somebody who is hidden is sought at this interval.
 _RETRY_INTERVAL_S = 0.1
 # A detection and a pose are of the same person if their boxes have this intersection over union.
@@ -310,6 +312,11 @@ class Tracker:
 
     def _guess_performer(self) -> None:
         """Look for somebody whom the detector has missed, in the largest region that moves."""
+        # If the performer has been found, another large region is rather a horse or a car.
+        # A motion of 0 has never been measured.
+        moves = [t.motion > MIN_MOTION for t in self._tracks.values() if t.motion and t.is_sure]
+        if moves and np.mean(moves) > _MAX_MOVING_FRACTION:
+            return
         box = find_moving_region(self._pyramid, self._previous)
         if box is None or self._is_small(box_size(box)):
             return
