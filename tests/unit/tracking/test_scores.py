@@ -94,7 +94,7 @@ def run_with_a_stuck_pose(change):
     (image,), tracker = draw((240, 6, [SURE])), Tracker(Scored(), rate=3)
     stuck = change(tracker.update(image)[0])
     first = tracker._all_tracks[0]
-    first.is_sure = False
+    first._n_sure_poses = 0
     first.replace_pose(stuck)
     tracker._observe_expected = lambda track: stuck
     return tracker.update(image)

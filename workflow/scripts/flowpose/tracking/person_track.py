@@ -12,7 +12,7 @@ from flowpose.tracking.boxes import BoundingBox, box_iou, box_size, clip_boxes
 from flowpose.tracking.colours import MAX_COLOUR_DIFFERENCE, compare_colours
 from flowpose.tracking.observation import Observation
 from flowpose.tracking.prominence import measure_motion, measure_prominence
-from flowpose.tracking.scores import BODY_JOINTS, MIN_SCORE, TRACK_SCORE
+from flowpose.tracking.scores import BEST_FRACTION, BODY_JOINTS, MIN_SCORE, TRACK_SCORE
 
 # A pose's fit is the intersection over union with its box, plus its score with this weight.
 _SCORE_WEIGHT = 0.5
@@ -61,7 +61,6 @@ class PersonTrack(BoxTrack):
         is_seen: Whether the latest frame has a pose, even a doubtful one.
         is_slow: Whether the person moved so little that the next frame may be skipped.
         is_detected: Whether the latest run of a user's detector has found them, and they are large.
-        is_sure: Whether the track has had a sure pose, or a user's detection.
     """
 
     def __init__(self, box: BoundingBox, pose: Observation, shot: int) -> None:
@@ -70,10 +69,16 @@ class PersonTrack(BoxTrack):
         self.pose = self._estimated = pose
         self.pose_age_s = self.age_s = self.motion = self.prominence = 0.0
         self.is_seen, self.is_slow, self.is_detected = True, False, False
-        self.is_sure = pose.is_sure
+        self._n_poses, self._n_sure_poses = 1, int(pose.is_sure)
         self._detection_age_s = np.inf
         self._unconfirmed_s = 0.0
         self._colours = pose.colours
+
+    @property
+    def is_sure(self) -> bool:
+        """Whether enough of the poses so far were sure, or a user's detector has found them."""
+        has_sure_poses = self._n_sure_poses >= BEST_FRACTION * self._n_poses
+        return has_sure_poses or self._detection_age_s < np.inf
 
     @property
     def has_ended(self) -> bool:
@@ -135,7 +140,8 @@ class PersonTrack(BoxTrack):
             self._colours = self._blend(self._colours, pose.colours, _MEMORY_S)
         self.pose = self._estimated = pose
         self.pose_age_s, self.is_seen = 0.0, True
-        self.is_sure |= pose.is_sure
+        self._n_poses += 1
+        self._n_sure_poses += pose.is_sure
         if self._is_confirmed_by(pose):
             self._unconfirmed_s = 0.0
 
@@ -154,7 +160,6 @@ class PersonTrack(BoxTrack):
     def take_detection(self, box: BoundingBox) -> None:
         """Take the box of a user's detector. It shows that this is a person, whatever the score."""
         self.correct(box)
-        self.is_sure = True
         self._unconfirmed_s = self._detection_age_s = 0.0
 
     def report(self) -> Observation:

@@ -30,8 +30,8 @@ _N_BEST_JOINTS = 6
 # Most false poses lie on their side. So the score falls by a tenth as the cosine of the trunk's
 # angle from the vertical goes from 0.8 to 0.3.
 _TILT_COSINES, _TILT_WEIGHTS = (0.3, 0.8), (0.9, 1)
-# People turn away and are occluded, so a track is judged by its better frames.
-_TRACK_QUANTILE = 0.75
+# People turn away and are occluded, so a track is judged by this best fraction of its frames.
+BEST_FRACTION = 0.25
 
 
 def score_pose(presence: float, peaks: Float[np.ndarray, "35"]) -> float:
@@ -54,4 +54,4 @@ def weigh_tilt(up: Float[np.ndarray, "2"]) -> float:
 
 def score_track(scores: Values) -> float:
     """Compute the score of a track from those of its poses: their upper quartile."""
-    return float(np.quantile(scores, _TRACK_QUANTILE))
+    return float(np.quantile(scores, 1 - BEST_FRACTION))

@@ -117,8 +117,9 @@ class Tracker:
         new_boxes = self._correct_by_detector(elapsed_frames)
         may_retry = self._is_due(_RETRY_INTERVAL_S, elapsed_frames)
         sought = {i: t for i, t in self._tracks.items() if may_retry or not t.is_hidden}
-        self._estimate_poses({i: track for i, track in sought.items() if track.is_sure})
-        self._estimate_poses({i: track for i, track in sought.items() if not track.is_sure})
+        sure = {i: track for i, track in sought.items() if track.is_sure}
+        self._estimate_poses(sure)
+        self._estimate_poses({i: track for i, track in sought.items() if i not in sure})
         may_guess = not self._only and self._is_due(_GUESS_INTERVAL_S, elapsed_frames)
         if self._detector:
             for box in filter(self._is_wanted, new_boxes):
