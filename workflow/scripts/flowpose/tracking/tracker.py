@@ -15,6 +15,7 @@ only sure poses are masked for the detector. So an unsure track does not hide a 
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 from itertools import count, product
 
 import numpy as np
@@ -260,10 +261,15 @@ class Tracker:
     def _observe_expected(self, track: PersonTrack) -> Observation | None:
         """Run the network where a track's pose has moved."""
         flip_test = track.is_seen and not self._is_small(track.size)
-        image, expected = self._search.image, track.pose
-        return observe_person(
-            self._networks, image, expected.roi, [], flip_test=flip_test, prediction=expected
-        )
+        observe = partial(observe_person, self._networks, self._search.image, track.pose.roi)
+        pose = observe([], flip_test=flip_test, prediction=track.pose)
+        if pose is None or self._is_small(track.size):
+            return pose
+        # A small person may be in front after all, and attract the pose. So they are masked.
+        small = (t for t in self._tracks.values() if t.is_seen and self._is_small(t.size))
+        in_front = [t.pose for t in small if t.pose.is_sure and pose.has_same_head(t.pose)]
+        masked = observe(in_front, flip_test=flip_test, prediction=track.pose) if in_front else None
+        return max(pose, masked or pose, key=track.rate)
 
     def _try_again(self, track: PersonTrack, pose: Observation | None) -> Observation | None:
         """Look for a better pose from a track's box, unless this one is good. Return the best."""
