@@ -19,7 +19,7 @@ from flowpose._utils.devices import resolve_precision
 from flowpose._utils.streams import LazyStream
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.raft.network import RaftNetwork
-from flowpose.flow.training.checkpoints import TrainingOptions
+from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 from flowpose.stages.finetune import finetune

@@ -20,8 +20,8 @@ from benchmarks.mocap import Recording, read_recordings
 from flowpose.arrays import Points3D
 from flowpose.geometry.skeletons import ANKLE_OF, HEAD, HIPS, LIMBS, MIRRORED, NECK, WITH_FEET
 from flowpose.geometry.vectors import norm, root_relative
-from flowpose.pose.refinement.flips import find_flipped_frames, undo_depth_flips
-from flowpose.world.ground import estimate_camera_to_world
+from flowpose.guided.refinement.flips import find_flipped_frames, undo_depth_flips
+from flowpose.guided.world.ground import estimate_camera_to_world
 
 FPS = 30
 # The drift is white noise that is smoothed by this much.

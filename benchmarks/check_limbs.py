@@ -24,8 +24,8 @@ from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import HEAD, HIPS, LIMBS, NECK
 from flowpose.geometry.vectors import norm, root_relative
-from flowpose.pose.kinematics.comparison import compare_poses
-from flowpose.pose.refinement.initialisation import compute_height_scale
+from flowpose.guided.refinement.initialisation import compute_height_scale
+from flowpose.kinematics.comparison import compare_poses
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.types.flow import TRACK_STEPS, JointFlow

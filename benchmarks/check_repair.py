@@ -18,7 +18,7 @@ from benchmarks.mocap import Recording, read_recordings
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Times, Values
 from flowpose.geometry.skeletons import HEIGHT_M, HIPS, LIMB_GROUPS, MIRRORED, swap_permutations
 from flowpose.geometry.vectors import norm, person_height, root_relative
-from flowpose.pose.refinement.repair import detect_swaps_and_outliers, undo_pose_swaps
+from flowpose.guided.refinement.repair import detect_swaps_and_outliers, undo_pose_swaps
 from flowpose.types.flow import Tracks
 from flowpose.types.initial_estimate import InitialEstimate
 

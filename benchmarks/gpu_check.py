@@ -24,7 +24,7 @@ from toy import CONFIG, new_project, write_inputs
 from benchmarks.bench_flow import flow_rows, make_model, moving_frames, run_inference, train_step
 from flowpose._utils.devices import configure_torch
 from flowpose.flow.networks.raft.network import RaftNetwork
-from flowpose.flow.training.checkpoints import TrainingOptions
+from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings
 from flowpose.stages.finetune import finetune
 from tools import ROOT
@@ -43,7 +43,9 @@ def at_most(description: str, value: float, limit: float) -> Check:
 
 def tests(device: torch.device) -> Iterator[Check]:
     """The unit tests that can use the device; tests/unit/conftest.py selects them."""
-    files = "tests/unit" if device.type == "cuda" else "tests/unit/flow/training/test_finetuning.py"
+    files = (
+        "tests/unit" if device.type == "cuda" else "tests/unit/paper/training/test_finetuning.py"
+    )
     environment = os.environ | {"FLOWPOSE_DEVICE": device.type}
     run = subprocess.run([sys.executable, "-m", "pytest", "-q", files], cwd=ROOT, env=environment)
     yield files, run.returncode == 0

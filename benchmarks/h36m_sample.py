@@ -26,8 +26,8 @@ from scipy.io import loadmat
 from scipy.optimize import minimize_scalar
 
 from flowpose.arrays import Joints2D, Joints3D
-from flowpose.datasets.h36m_cameras import H36mCamera
 from flowpose.geometry.skeletons import HEAD, METRO_14, NECK
+from flowpose.io.datasets.h36m_cameras import H36mCamera
 
 # Where the joints of METRO_14 are among C2F's 17. Its left leg comes first.
 ORDER = [6, 5, 4, 1, 2, 3, 16, 15, 14, 11, 12, 13, 8, 10]

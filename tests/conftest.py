@@ -26,10 +26,10 @@ from jaxtyping import install_import_hook
 if os.environ.get("FLOWPOSE_SHAPES"):
     install_import_hook("flowpose", "shapes.checked")
 
+from flowpose.io.storage.download import fetch
+from flowpose.io.storage.manifest import unpack_download, write_manifest
+from flowpose.io.storage.provenance import Provenance
 from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS
-from flowpose.storage.download import fetch
-from flowpose.storage.manifest import unpack_download, write_manifest
-from flowpose.storage.provenance import Provenance
 from jobs import keep_freed_memory
 
 keep_freed_memory()

@@ -14,7 +14,7 @@ from benchmarks.wild.flows import RAFT, run_raft
 from flowpose.flow.dis import search_flow
 from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.skeletons import FLOW_BONES
-from flowpose.video.source import VideoFrames
+from flowpose.io.video.source import VideoFrames
 from flowpose.viz.palette import COLOURS, draw_lines, estimate_max_magnitude, flow_to_rgb
 from flowpose.viz.panels import draw_image
 from tools import ROOT

@@ -22,12 +22,12 @@ from pydantic import BaseModel
 from snakemake.api import SnakemakeApi
 from snakemake.settings.types import ConfigSettings, OutputSettings, ResourceSettings
 
+from flowpose.evaluation.metrics.sequence import METRICS
+from flowpose.evaluation.tables.csv_tables import COUNTS
 from flowpose.formats import FORMATS
-from flowpose.metrics.sequence import METRICS
 from flowpose.settings import EstimateSettings, FinetuningSettings, FlowSettings, PoseModelSettings
 from flowpose.settings.merging import flatten
 from flowpose.settings.parts import FINETUNINGS, FLOWS, REFINEMENTS
-from flowpose.tables.csv_tables import COUNTS
 from planning.configuration import (
     OWN_VIDEO_CONFIG,
     Config,

@@ -14,13 +14,13 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
+from flowpose.evaluation.metrics.pose import mpjpe
+from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
 from flowpose.geometry.camera import rotate_from_crop_camera
 from flowpose.geometry.joint_angles import angle_differences, joint_angles
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.metrics.pose import mpjpe
-from flowpose.metrics.sequence import METRICS_BY_NAME
-from flowpose.storage.pose_file import read_pose
-from flowpose.storage.truth_file import read_truth
+from flowpose.io.storage.pose_file import read_pose
+from flowpose.io.storage.truth_file import read_truth
 from planning.records import read_record
 from tools import ROOT
 from tools.pages import make_table, write_results

@@ -12,9 +12,9 @@ from jaxtyping import Float, UInt8
 import flowpose
 from benchmarks.wild.clips import RESULTS
 from flowpose.api.networks import load_estimator
-from flowpose.flow.adaptation.crops import convert_flow
 from flowpose.flow.dis import search_flow
 from flowpose.geometry.frames import CropTransform
+from flowpose.guided.adaptation.crops import convert_flow
 from flowpose.settings.parts import FLOWS
 from planning.code_digest import digest_modules
 from planning.networks import digest_library_code

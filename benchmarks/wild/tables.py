@@ -4,7 +4,7 @@ import pandas as pd
 
 from benchmarks.wild.clips import NOBODY
 from benchmarks.wild.joints import GUIDED, PCK_THRESHOLDS
-from flowpose.tables.study import mean_with_interval
+from flowpose.evaluation.tables.study import mean_with_interval
 from tools.pages import make_table
 
 PAGE = "docs/benchmarks.md"

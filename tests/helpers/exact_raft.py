@@ -2,8 +2,8 @@
 
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.training import ExactPass
-from flowpose.flow.training.checkpoints import TrainingOptions
-from flowpose.flow.training.finetuning import plan_steps, train
+from flowpose.paper.training.checkpoints import TrainingOptions
+from flowpose.paper.training.finetuning import plan_steps, train
 from flowpose.settings import FinetuningSettings
 
 

@@ -7,11 +7,11 @@ import numpy as np
 import torch
 from refining import refine_as_authors
 
-from flowpose.datasets.h36m_labels import H36M_32
+from flowpose.evaluation.metrics.flow import PAPER_N_JOINTS, paper_end_point_errors
+from flowpose.evaluation.metrics.pose import mpjpe
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14, convert_joints
-from flowpose.metrics.flow import PAPER_N_JOINTS, paper_end_point_errors
-from flowpose.metrics.pose import mpjpe
+from flowpose.io.datasets.h36m_labels import H36M_32
 from flowpose.paper.targets import draw_skeleton_target
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 

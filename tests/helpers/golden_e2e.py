@@ -30,13 +30,13 @@ from golden_compare import (
 )
 from video_files import decode
 
+from flowpose.estimates.assembly.initial_estimate import assemble_pose
 from flowpose.flow.networks.raft.weights import load_raft
 from flowpose.geometry.camera import PinholeCamera
-from flowpose.pose.assembly.initial_estimate import assemble_pose
-from flowpose.readers.npz import read_pickled
-from flowpose.readers.paper import read_dcpose, read_metro
+from flowpose.io.readers.npz import read_pickled
+from flowpose.io.readers.paper import read_dcpose, read_metro
+from flowpose.io.video.frame_extraction import jpeg_round_trip
 from flowpose.types.pose import Pose, RefinedPose
-from flowpose.video.frame_extraction import jpeg_round_trip
 
 ITERATIONS = 20
 # Human3.6M's camera 60457274 in VideoPose3D's order.

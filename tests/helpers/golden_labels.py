@@ -6,9 +6,9 @@ from pathlib import Path
 import numpy as np
 from golden_compare import LABEL_M, LABEL_PX, Row, absolute
 
-from flowpose.datasets.h36m_cameras import H36mCamera
-from flowpose.datasets.h36m_labels import H36M_17, H36M_32
-from flowpose.datasets.h36m_names import CAMERAS
+from flowpose.io.datasets.h36m_cameras import H36mCamera
+from flowpose.io.datasets.h36m_labels import H36M_17, H36M_32
+from flowpose.io.datasets.h36m_names import CAMERAS
 
 
 def check_labels(path: Path) -> Iterator[Row]:

@@ -7,9 +7,9 @@ import cv2
 import numpy as np
 from far_poses import far_pose
 
-from flowpose.flow.adaptation.crops import follow_person
-from flowpose.flow.adaptation.limbs import Body
 from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.guided.adaptation.crops import follow_person
+from flowpose.guided.adaptation.limbs import Body
 from flowpose.stages.adapt_flow import adapt_flow
 from flowpose.types.flow import FlowResult
 from flowpose.types.initial_estimate import InitialEstimate

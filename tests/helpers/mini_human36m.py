@@ -29,7 +29,7 @@ import numpy as np
 import yaml
 from jaxtyping import Float
 
-from flowpose.datasets.h36m_cameras import H36mCamera
+from flowpose.io.datasets.h36m_cameras import H36mCamera
 from flowpose.settings.parts import OWN_VIDEO, OWN_VIDEO_METHOD
 from planning.human36m import PAPER_ESTIMATES
 

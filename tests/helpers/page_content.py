@@ -6,19 +6,19 @@ import numpy as np
 from far_poses import far_pose
 from video_files import write_video
 
+from flowpose.evaluation.metrics.metric import MetricValues
+from flowpose.evaluation.metrics.pose import score_pose
+from flowpose.evaluation.metrics.sequence import write_scores
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.metrics.metric import MetricValues
-from flowpose.metrics.pose import score_pose
-from flowpose.metrics.sequence import write_scores
-from flowpose.pose.kinematics.comparison import read_pose_comparison
-from flowpose.pose.kinematics.scene import Scene
-from flowpose.storage.flow_file import read_pairs, write_flows
-from flowpose.storage.pose_file import write_pose
-from flowpose.storage.truth_file import write_truth
+from flowpose.io.storage.flow_file import read_pairs, write_flows
+from flowpose.io.storage.pose_file import write_pose
+from flowpose.io.storage.truth_file import write_truth
+from flowpose.io.video.source import VideoSource
+from flowpose.kinematics.comparison import read_pose_comparison
+from flowpose.kinematics.scene import Scene
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, RefinedPose, Repairs
-from flowpose.video.source import VideoSource
 from flowpose.viz.evaluation import read_evaluation
 from flowpose.viz.flow_panels import FlowPanels
 from flowpose.viz.overlay import write_overlay

@@ -5,7 +5,7 @@ from dataclasses import replace
 import numpy as np
 
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
-from flowpose.storage.pose_file import write_pose
+from flowpose.io.storage.pose_file import write_pose
 from flowpose.types.pose import Pose, RefinedPose
 
 INDEX = np.array([1, 6, 11, 16, 21, 26])

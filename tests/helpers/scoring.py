@@ -3,9 +3,9 @@
 import numpy as np
 from far_poses import UNSCALED
 
-from flowpose.metrics.flow import FLOW_METRICS, FlowCase
-from flowpose.metrics.metric import MetricValues
-from flowpose.metrics.pose import POSE_METRICS, PoseCase
+from flowpose.evaluation.metrics.flow import FLOW_METRICS, FlowCase
+from flowpose.evaluation.metrics.metric import MetricValues
+from flowpose.evaluation.metrics.pose import POSE_METRICS, PoseCase
 
 # The metrics that need a true flow.
 DENSE_METRICS = [m for m in FLOW_METRICS if m.span is None]

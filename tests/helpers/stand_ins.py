@@ -27,14 +27,14 @@ def prepare(scripts: Path) -> None:
     sys.path.insert(0, str(scripts))
     sys.dont_write_bytecode = False
     _cache_by_content("planning.code_digest", "_digest_module")
-    _cache_by_content("flowpose.storage.pose_file", "read_initial_estimate")
-    _cache_by_content("flowpose.storage.pose_file", "read_pose")
+    _cache_by_content("flowpose.io.storage.pose_file", "read_initial_estimate")
+    _cache_by_content("flowpose.io.storage.pose_file", "read_pose")
     _prepare_planning(scripts)
     import_module("flowpose.stages.refine_pose").refine_pose = _refine_pose
     import_module("flowpose.stages.refine_pose_paper").refine_pose_paper = _refine_pose_paper
     import_module("flowpose.stages.adapt_flow").adapt_flow = _adapt_flow
     import_module("flowpose.viz.differences").draw_differences = _draw_differences
-    provenance = import_module("flowpose.storage.provenance")
+    provenance = import_module("flowpose.io.storage.provenance")
     provenance.get_software_versions = cache(provenance.get_software_versions)
     os.fsync = lambda _: None
     _note_trainings()
@@ -101,7 +101,7 @@ def _draw_differences(study, means, path) -> None:
 
 def _note_trainings() -> None:
     """Each training that takes its last step adds a hash of its result to `trainings.txt`."""
-    from flowpose.flow.training.checkpoints import CheckpointFile
+    from flowpose.paper.training.checkpoints import CheckpointFile
 
     write = CheckpointFile.write
 

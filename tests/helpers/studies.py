@@ -4,10 +4,10 @@ from itertools import product
 
 import numpy as np
 
-from flowpose.metrics.metric import MetricValues, Scores
-from flowpose.metrics.pose import FRAME_FLAGS
-from flowpose.metrics.sequence import METRICS_BY_NAME
-from flowpose.tables.study import Row
+from flowpose.evaluation.metrics.metric import MetricValues, Scores
+from flowpose.evaluation.metrics.pose import FRAME_FLAGS
+from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
+from flowpose.evaluation.tables.study import Row
 
 INITIAL = "initial estimate"
 SIGMAS = {"usual": 0.03, "close": 0.01, "loose": 0.1}

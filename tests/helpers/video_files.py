@@ -9,10 +9,10 @@ import av
 import numpy as np
 
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, frame_rate
+from flowpose.io.video.decoding import open_video, probe_video
+from flowpose.io.video.frame_extraction import FrameExtraction, write_frames
+from flowpose.io.video.frame_selection import select_frames
 from flowpose.settings import FrameSettings
-from flowpose.video.decoding import open_video, probe_video
-from flowpose.video.frame_extraction import FrameExtraction, write_frames
-from flowpose.video.frame_selection import select_frames
 
 # Some frames are predicted from later ones, and every twelfth is a key frame.
 B_FRAMES = {"bf": "3", "g": "12"}

@@ -13,9 +13,9 @@ from studies import make_scores
 from web import redirect_https, serving
 
 from flowpose._utils.devices import configure_torch
+from flowpose.evaluation.metrics.sequence import write_scores
+from flowpose.evaluation.tables.study import StudyDescription
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.metrics.sequence import write_scores
-from flowpose.tables.study import StudyDescription
 
 DEVICE = os.environ.get("FLOWPOSE_DEVICE")
 

@@ -11,7 +11,7 @@ import yaml
 from plans import read_dataset
 from toy import PAPER, ROOT, Project, copy_sources, new_project
 
-from flowpose.datasets.h36m_names import ACTIVITIES
+from flowpose.io.datasets.h36m_names import ACTIVITIES
 from planning.cost import describe_disk, estimate_flow_bytes
 
 # Human3.6M's test set has 59 sequences with 27,100 pairs. The longest has about 1,200.

@@ -7,14 +7,14 @@ from refining import refine_pose
 from toy import ONE_THREAD, ROOT, Project, copy_sources
 
 import flowpose
-from flowpose.datasets.joint_labels import read_multiview
+from flowpose.evaluation.metrics.flow import end_point_errors
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.sampling import sample_flow_at_joints
-from flowpose.metrics.flow import end_point_errors
+from flowpose.io.datasets.joint_labels import read_multiview
+from flowpose.io.storage.flow_file import open_flows
+from flowpose.io.storage.frames_file import read_header
+from flowpose.io.storage.pose_file import read_keypoints, read_pose
 from flowpose.settings import DEFAULT_DOWNLOADS, FlowSettings
-from flowpose.storage.flow_file import open_flows
-from flowpose.storage.frames_file import read_header
-from flowpose.storage.pose_file import read_keypoints, read_pose
 
 IMPROVED = ["mpjpe_mm", "pa_mpjpe_mm", "accel_mm", "epe_px"]
 

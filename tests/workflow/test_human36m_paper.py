@@ -24,8 +24,8 @@ from torchvision.models.optical_flow import raft_large
 from toy import ONE_THREAD, ROOT, TABLE, Run, copy_sources
 from web import serving
 
-from flowpose.datasets.h36m_labels import H36M_17
-from flowpose.datasets.h36m_raw import read_raw, write_labels
+from flowpose.io.datasets.h36m_labels import H36M_17
+from flowpose.io.datasets.h36m_raw import read_raw, write_labels
 
 PAPER = "results/table.csv --configfile config/h36m.yaml"
 CHECK = "check --configfile config/h36m.yaml"

@@ -11,7 +11,7 @@ from toy import CONFIG, ESTIMATES, GUIDED, PAPER
 from toy_jobs import without_settings
 
 import flowpose
-from flowpose.storage.flow_file import open_flows
+from flowpose.io.storage.flow_file import open_flows
 
 pytestmark = pytest.mark.slow
 

@@ -18,7 +18,7 @@ from forked_snakemake import run_snakemake
 from toy import ROOT, use_spots
 from video_files import write_video
 
-from flowpose.storage.pose_file import read_video_poses
+from flowpose.io.storage.pose_file import read_video_poses
 
 pytestmark = pytest.mark.slow
 

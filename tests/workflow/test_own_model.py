@@ -11,9 +11,9 @@ from toy import CONFIG, ROOT, new_project, use_spots
 from toy_jobs import without_settings
 from video_files import write_video
 
-from flowpose.storage.model_file import read_model_output
-from flowpose.storage.people_file import read_people
-from flowpose.storage.pose_file import read_pose, read_track
+from flowpose.io.storage.model_file import read_model_output
+from flowpose.io.storage.people_file import read_people
+from flowpose.io.storage.pose_file import read_pose, read_track
 
 # It replays the toy's estimates.
 MODEL = """

@@ -13,7 +13,7 @@ import yaml
 from toy import CONFIG, ESTIMATES, ROOT, SIDE
 from toy_jobs import without_settings
 
-from flowpose.storage.flow_file import open_flows, read_pairs
+from flowpose.io.storage.flow_file import open_flows, read_pairs
 
 PAGE = (ROOT / "docs" / "own-network.md").read_text()
 NETWORK, COMPARISON = (

@@ -38,7 +38,7 @@ def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_reque
     pictures[:, 102:118, 150:166] = 255
     write_video(project.folder / "a.mp4", pictures, "libx264", fps=30)
     counting = 'print("decoding", file=open("decoded.txt", "a")); damaged = []'
-    project.edit("workflow/scripts/flowpose/video/decoding.py", "damaged = []", counting)
+    project.edit("workflow/scripts/flowpose/io/video/decoding.py", "damaged = []", counting)
     project, folder = replace(project, configfile=None), project.folder / "results/video/a"
     per_video = ["find_people", "assemble_estimates", "refine_pose", "draw_page"]
     planned = project.planned("--config", "video=a.mp4", target="all")

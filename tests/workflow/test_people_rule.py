@@ -8,9 +8,9 @@ from toy_jobs import without_settings
 from video_files import write_video
 
 from flowpose.geometry.skeletons import MEDIAPIPE_33
-from flowpose.storage.frames_file import read_header
-from flowpose.storage.people_file import read_people
-from flowpose.storage.pose_file import read_pose
+from flowpose.io.storage.frames_file import read_header
+from flowpose.io.storage.people_file import read_people
+from flowpose.io.storage.pose_file import read_pose
 
 pytestmark = pytest.mark.slow
 

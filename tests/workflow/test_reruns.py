@@ -42,11 +42,11 @@ CHANGES = [
     ("inputs/right.avi", None, FROM_VIDEO),
     ("inputs/truth.npz", None, 2 * FROM_TRUTH),
     ("inputs/raft.pth", None, 2 * FROM_FLOW),
-    (f"{LIBRARY}/pose/refinement/energy.py", None, 2 * FROM_GUIDED_POSE),
-    (f"{LIBRARY}/flow/adaptation/fusion.onnx", None, 2 * FROM_GUIDED_FLOW),
+    (f"{LIBRARY}/guided/refinement/energy.py", None, 2 * FROM_GUIDED_POSE),
+    (f"{LIBRARY}/guided/adaptation/fusion.onnx", None, 2 * FROM_GUIDED_FLOW),
     (f"{LIBRARY}/paper/targets.py", None, 2 * FROM_WEIGHTS),
     # Only one sequence has this reader.
-    (f"{LIBRARY}/readers/paper.py", None, FROM_ESTIMATE),
+    (f"{LIBRARY}/io/readers/paper.py", None, FROM_ESTIMATE),
 ]
 
 
@@ -81,7 +81,7 @@ def test_a_change_reruns_what_depends_on_it(project, name, value, jobs):
 def test_edits_of_other_code_repeat_no_job_of_the_papers_method(project):
     append_to(project.folder / LIBRARY / "viz/methods_figure.py")
     assert stages(project.planned(target=[TABLE, "results/toy/figure.png"])) == {"draw_methods": 1}
-    for folder in ("viz", "exports", "metrics", "tables", "world", "pose/refinement", "api"):
+    for folder in ("viz", "exports", "evaluation", "guided/world", "guided/refinement", "api"):
         files = list(project.folder.glob(f"{LIBRARY}/{folder}/*.py"))
         assert files, folder
         for file in files:
@@ -97,7 +97,7 @@ def test_edits_of_other_code_repeat_no_job_of_the_papers_method(project):
     [
         ("flow/networks/raft/estimator.py", "CONTINUED_ITERATIONS = 3", "CONTINUED_ITERATIONS = 1"),
         (
-            "flow/training/schedule.py",
+            "paper/training/schedule.py",
             "settings.epochs * n_pairs",
             "settings.epochs * n_pairs // 2",
         ),
@@ -152,26 +152,26 @@ def test_edits_that_change_no_result(project):
     """
     for file, old, new in (
         # Comments and docstrings.
-        ("flow/adaptation/guidance.py", "_FADE_M = 0.05", "_FADE_M = 0.05  # 5 cm"),
+        ("guided/adaptation/guidance.py", "_FADE_M = 0.05", "_FADE_M = 0.05  # 5 cm"),
         # A new key, which is in no settings file.
         ("../planning/configuration.py", "    show: Text", "    new: int = 1\n    show: Text"),
-        ("metrics/pose.py", '"""Metrics of', '"""The metrics of'),
+        ("evaluation/metrics/pose.py", '"""Metrics of', '"""The metrics of'),
         # Code of pictures, on which the table does not depend.
         ("viz/methods_figure.py", "_TITLE_WIDTH = 20", "_TITLE_WIDTH = 30"),
         # Readers of estimates and ground truth that no sequence uses.
-        ("readers/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
-        ("datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),
+        ("io/readers/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
+        ("io/datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),
         # Code that does not affect results.
         ("../planning/memory.py", "_GPU_JOB_MB = 4000", "_GPU_JOB_MB = 9000"),
         ("errors.py", ": {problem}", " has {problem}"),
-        ("storage/atomic.py", "the disk is full", "no space is left"),
+        ("io/storage/atomic.py", "the disk is full", "no space is left"),
         ("geometry/sampling.py", "import numpy as np", "import numpy as np  # arrays"),
         ("__init__.py", '__version__ = "', '__version__ = "1'),
         ("../jobs.py", "_LOG_INTERVAL_S = 15", "_LOG_INTERVAL_S = 16"),
     ):
         project.edit(f"{LIBRARY}/{file}", old, new)
-    project.edit(f"{LIBRARY}/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 100")
-    project.edit(f"{LIBRARY}/metrics/pose.py", "_PCK_MM = 100", "_PCK_MM = 150")
+    project.edit(f"{LIBRARY}/evaluation/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 100")
+    project.edit(f"{LIBRARY}/evaluation/metrics/pose.py", "_PCK_MM = 100", "_PCK_MM = 150")
     (project.folder / "inputs/right.avi").rename(project.folder / "moved.avi")
     project.set("sequences.right.video", "moved.avi")
     project.set("refinements.unused.repair", False)

@@ -16,17 +16,17 @@ from scoring import DENSE_METRICS
 from toy import CONFIG, ROOT
 
 from flowpose import __version__
+from flowpose.evaluation.metrics.flow import end_point_errors
+from flowpose.evaluation.metrics.pose import mpjpe
+from flowpose.evaluation.metrics.sequence import METRICS
 from flowpose.flow.networks.network import open_network
-from flowpose.metrics.flow import end_point_errors
-from flowpose.metrics.pose import mpjpe
-from flowpose.metrics.sequence import METRICS
+from flowpose.io.storage.flow_file import open_flows
+from flowpose.io.storage.frames_file import open_frames
+from flowpose.io.storage.hdf5 import read_text_attribute
+from flowpose.io.storage.pose_file import read_initial_estimate, read_pose
+from flowpose.io.storage.truth_file import read_truth
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
-from flowpose.storage.flow_file import open_flows
-from flowpose.storage.frames_file import open_frames
-from flowpose.storage.hdf5 import read_text_attribute
-from flowpose.storage.pose_file import read_initial_estimate, read_pose
-from flowpose.storage.truth_file import read_truth
 
 PAPER = "paper/toy.small.fast"
 STAGES = [

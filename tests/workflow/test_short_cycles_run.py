@@ -11,7 +11,7 @@ from toy import CONFIG, PAPER, new_project, write_inputs
 from toy_jobs import LAST_CYCLE, without_settings
 
 from flowpose.flow.networks.raft.weights import load_raft
-from flowpose.storage.flow_file import read_pairs
+from flowpose.io.storage.flow_file import read_pairs
 
 pytestmark = pytest.mark.slow
 

@@ -14,9 +14,9 @@ from snakemake.utils import update_config
 from torchvision.models.optical_flow import raft_small
 from toy import Project, new_project
 
-from flowpose.flow.adaptation.limbs import draw_person_masks
-from flowpose.storage.flow_file import open_flows
-from flowpose.storage.pose_file import read_initial_estimate, read_pose
+from flowpose.guided.adaptation.limbs import draw_person_masks
+from flowpose.io.storage.flow_file import open_flows
+from flowpose.io.storage.pose_file import read_initial_estimate, read_pose
 
 pytestmark = pytest.mark.slow
 

@@ -8,12 +8,12 @@ import pytest
 from toy import ESTIMATES, GUIDED, N_FRAMES, PAPER, SIDE, STEP, TABLE, Project, copy_sources
 from toy_jobs import TABLES, without_settings
 
+from flowpose.evaluation.metrics.flow import end_point_errors
+from flowpose.evaluation.metrics.pose import mpjpe
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.metrics.flow import end_point_errors
-from flowpose.metrics.pose import mpjpe
-from flowpose.storage.flow_file import open_flows
-from flowpose.storage.pose_file import read_pose
-from flowpose.storage.truth_file import read_truth
+from flowpose.io.storage.flow_file import open_flows
+from flowpose.io.storage.pose_file import read_pose
+from flowpose.io.storage.truth_file import read_truth
 
 pytestmark = pytest.mark.slow
 

@@ -6,8 +6,8 @@ import pytest
 from toy import Project, copy_sources, use_spots
 
 from flowpose.geometry.skeletons import METRO_14
+from flowpose.io.storage.frames_file import read_header
 from flowpose.settings.parts import OWN_VIDEO_METHOD
-from flowpose.storage.frames_file import read_header
 
 pytestmark = pytest.mark.slow
 

@@ -6,7 +6,7 @@ import pytest
 from toy import N_FRAMES, SIDE, STEP
 from toy_jobs import TABLES, without_settings
 
-from flowpose.storage.truth_file import read_truth
+from flowpose.io.storage.truth_file import read_truth
 
 pytestmark = pytest.mark.slow
 

@@ -6,11 +6,11 @@ import pytest
 from toy import GUIDED, PAPER
 from toy_jobs import TABLES, without_settings
 
+from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import root_relative
-from flowpose.metrics.sequence import METRICS_BY_NAME
-from flowpose.storage.frames_file import read_header
-from flowpose.storage.pose_file import read_pose
+from flowpose.io.storage.frames_file import read_header
+from flowpose.io.storage.pose_file import read_pose
 
 pytestmark = pytest.mark.slow
 

@@ -11,8 +11,8 @@ import numpy as np
 from jaxtyping import Float, UInt8
 from numpy.random import Generator
 
-from flowpose.flow.adaptation.candidates import find_nearest, take_pixels
 from flowpose.geometry.warping import pixel_grid, warp
+from flowpose.guided.adaptation.candidates import find_nearest, take_pixels
 
 SIZE_PX = 320, 384
 GRID = pixel_grid(SIZE_PX[::-1])

@@ -14,17 +14,17 @@ from numpy.random import Generator
 
 from flowpose.api.networks import load_estimator
 from flowpose.arrays import Flow, Frame, Mask
-from flowpose.flow.adaptation.candidates import resize_flow
-from flowpose.flow.adaptation.crops import compute_still_flow, convert_flow
-from flowpose.flow.adaptation.fusion import Chooser
-from flowpose.flow.adaptation.image_fusion import fuse_image
-from flowpose.flow.adaptation.limbs import Body, RenderedLimbs
-from flowpose.flow.adaptation.person_fusion import PersonFusion
 from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.estimator import Estimator
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.vectors import norm
 from flowpose.geometry.warping import warp
+from flowpose.guided.adaptation.candidates import resize_flow
+from flowpose.guided.adaptation.crops import compute_still_flow, convert_flow
+from flowpose.guided.adaptation.fusion import Chooser
+from flowpose.guided.adaptation.image_fusion import fuse_image
+from flowpose.guided.adaptation.limbs import Body, RenderedLimbs
+from flowpose.guided.adaptation.person_fusion import PersonFusion
 from flowpose.settings import FlowSettings
 from flowpose.settings.parts import FLOWS
 from flowpose.types.pose import Pose

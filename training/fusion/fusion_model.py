@@ -10,9 +10,9 @@ from jaxtyping import Float
 from torch import Tensor, nn
 from torch.nn.functional import interpolate, pad, relu
 
-from flowpose.flow.adaptation.edges import N_EDGE_FEATURES, OFFSETS
-from flowpose.flow.adaptation.features import N_CUES
-from flowpose.flow.adaptation.fusion import N_CANDIDATES, N_FEATURES, Candidates, Features
+from flowpose.guided.adaptation.edges import N_EDGE_FEATURES, OFFSETS
+from flowpose.guided.adaptation.features import N_CUES
+from flowpose.guided.adaptation.fusion import N_CANDIDATES, N_FEATURES, Candidates, Features
 
 WIDTHS = 24, 32, 48, 64
 EDGE_WIDTHS = 64, 48

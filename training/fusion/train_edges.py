@@ -9,11 +9,11 @@ import torch
 from torch import Tensor
 from tqdm import tqdm, trange
 
-from flowpose.flow.adaptation.candidates import take_pixels
-from flowpose.flow.adaptation.edges import EDGE_WEIGHTS, describe_edges
-from flowpose.flow.adaptation.fusion import FusionNetwork
-from flowpose.flow.adaptation.image_fusion import fuse_image
 from flowpose.flow.dis import DenseInverseSearch
+from flowpose.guided.adaptation.candidates import take_pixels
+from flowpose.guided.adaptation.edges import EDGE_WEIGHTS, describe_edges
+from flowpose.guided.adaptation.fusion import FusionNetwork
+from flowpose.guided.adaptation.image_fusion import fuse_image
 from training.fusion.fusion_examples import load_pair, make_example
 from training.fusion.fusion_model import EdgeModel, export
 

@@ -16,10 +16,10 @@ from torch import Tensor
 from tqdm import trange
 
 from flowpose.arrays import Flow
-from flowpose.flow.adaptation.candidates import resize_flow
-from flowpose.flow.adaptation.fusion import WEIGHTS, Candidates, Chooser, Features
 from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.estimator import Estimator
+from flowpose.guided.adaptation.candidates import resize_flow
+from flowpose.guided.adaptation.fusion import WEIGHTS, Candidates, Chooser, Features
 from jobs import keep_freed_memory
 from training.fusion.fusion_examples import (
     FAULTS,

@@ -7,10 +7,10 @@ import cv2
 import numpy as np
 from tqdm import tqdm
 
-from flowpose.flow.adaptation.fusion import FusionNetwork
 from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.estimator import Estimator
 from flowpose.geometry.vectors import norm
+from flowpose.guided.adaptation.fusion import FusionNetwork
 from tools import ROOT
 from tools.pages import make_table, replace_part
 from training.fusion.fusion_examples import (

@@ -6,7 +6,7 @@ from functools import cache
 
 from flowpose.errors import check
 from flowpose.settings.parts import NONE
-from flowpose.storage.manifest import has_other_source
+from flowpose.io.storage.manifest import has_other_source
 from planning.dataset import any_of
 from planning.gpus import has_gpu
 from planning.human36m import compare_with_test_set

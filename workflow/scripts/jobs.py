@@ -17,10 +17,10 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.errors import DOES_NOT_FIT, FlowposeError, check
+from flowpose.io.storage.locks import exclusive
+from flowpose.io.storage.manifest import FOLDER_MANIFEST, check_folder
+from flowpose.io.storage.provenance import Provenance, get_software_versions
 from flowpose.settings import VideoSettings
-from flowpose.storage.locks import exclusive
-from flowpose.storage.manifest import FOLDER_MANIFEST, check_folder
-from flowpose.storage.provenance import Provenance, get_software_versions
 from planning.code_digest import digest_value, list_edited
 from planning.given_files import digest_file
 from planning.later_results import backdate_later_results

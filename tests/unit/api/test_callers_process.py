@@ -47,7 +47,7 @@ sys.addaudithook(lambda event, values: event == "ctypes.dlsym" and c_functions.a
 before = read_state()
 
 import flowpose
-from flowpose.storage.manifest import unzip
+from flowpose.io.storage.manifest import unzip
 from textured_man import JOINTS, draw_frames, project
 
 for module in pkgutil.walk_packages(flowpose.__path__, "flowpose."):

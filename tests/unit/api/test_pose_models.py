@@ -13,8 +13,8 @@ from textured_man import FOCAL_PX, JOINTS, draw_frames, project
 import flowpose
 from flowpose.formats import SkeletonName
 from flowpose.geometry.skeletons import COCO_17, METRO_14, SKELETONS, convert_joints
+from flowpose.io.video.image_array import ImageArray
 from flowpose.stages.run_pose_model import run_pose_model
-from flowpose.video.image_array import ImageArray
 
 T = 12
 FRAMES = draw_frames()[:T]

@@ -17,11 +17,11 @@ import flowpose
 from flowpose.api.arrays import parse_frames
 from flowpose.flow.dis import DenseInverseSearch, search_flow
 from flowpose.geometry.vectors import norm
+from flowpose.io.video.decoding import probe_video
+from flowpose.io.video.image_array import ImageArray
 from flowpose.stages.estimate_video_flow import VideoFlowStage
 from flowpose.types.initial_estimate import TrackInfo
 from flowpose.types.video_poses import PersonPose
-from flowpose.video.decoding import probe_video
-from flowpose.video.image_array import ImageArray
 
 DIS = flowpose.FlowSettings(model="dis")
 TEXTURE = cv2.resize(make_scene(2, (150, 200)).frames[0], None, fx=2, fy=2)

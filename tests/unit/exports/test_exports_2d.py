@@ -9,7 +9,6 @@ import pytest
 from pose_files import INDEX, write_pose_files
 from pose_format.utils.openpose import load_openpose_directory
 
-from flowpose.datasets.flow_files import read_true_flow
 from flowpose.exports.flow_formats import _FORMATS, _encode_kitti, export_flow
 from flowpose.exports.pose_formats import (
     write_coco,
@@ -17,10 +16,11 @@ from flowpose.exports.pose_formats import (
 )
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, convert_joints
-from flowpose.pose.kinematics.comparison import read_pose_comparison
-from flowpose.readers.keypoints import BODY_25, read_coco, read_openpose
-from flowpose.storage.atomic import sha256
-from flowpose.storage.flow_file import open_flows, write_flows
+from flowpose.io.datasets.flow_files import read_true_flow
+from flowpose.io.readers.keypoints import BODY_25, read_coco, read_openpose
+from flowpose.io.storage.atomic import sha256
+from flowpose.io.storage.flow_file import open_flows, write_flows
+from flowpose.kinematics.comparison import read_pose_comparison
 from flowpose.types.estimates import align_to_video
 
 HEIGHT = 12

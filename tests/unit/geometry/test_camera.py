@@ -8,7 +8,6 @@ from refining import refine_pose
 from video_files import write_video
 from walker import JointFlow, walker
 
-from flowpose.datasets.h36m_intrinsics import INTRINSICS
 from flowpose.errors import InputError
 from flowpose.geometry.camera import (
     PinholeCamera,
@@ -19,9 +18,10 @@ from flowpose.geometry.camera import (
 )
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, VideoInfo
 from flowpose.geometry.vectors import root_relative
-from flowpose.storage.frames_file import add_header, read_header
+from flowpose.io.datasets.h36m_intrinsics import INTRINSICS
+from flowpose.io.storage.frames_file import add_header, read_header
+from flowpose.io.video.decoding import open_video
 from flowpose.types.pose import EstimateTraits, Keypoints, Pose
-from flowpose.video.decoding import open_video
 
 SIZE = (1920, 1080)
 

@@ -5,14 +5,14 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from flowpose.estimates.assembly.initial_estimate import assemble_pose
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.interpolation import fill_gaps
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
-from flowpose.pose.assembly.initial_estimate import assemble_pose
-from flowpose.storage import hdf5
-from flowpose.storage.pose_file import read_pose, write_pose
+from flowpose.io.storage import hdf5
+from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.types.estimates import Detections, Joints
 from flowpose.types.pose import RefinedPose
 

@@ -3,7 +3,6 @@ from itertools import chain
 import numpy as np
 import pytest
 
-from flowpose.datasets.h36m_labels import H36M_17, H36M_32
 from flowpose.geometry.skeletons import (
     LIMB_GROUPS,
     MEDIAPIPE_33,
@@ -13,7 +12,8 @@ from flowpose.geometry.skeletons import (
     convert_joints,
     find_sources,
 )
-from flowpose.readers.paper import DCPOSE_17
+from flowpose.io.datasets.h36m_labels import H36M_17, H36M_32
+from flowpose.io.readers.paper import DCPOSE_17
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 from video_files import all_frames
 
+from flowpose.evaluation.metrics.flow import score_flow
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.metrics.flow import score_flow
 from flowpose.paper.near_person import round_far_from_person
 from flowpose.paper.refine import refine_joints_3d
 from flowpose.settings import PaperSettings

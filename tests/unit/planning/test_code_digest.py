@@ -236,4 +236,4 @@ def test_a_file_is_parsed_once_for_all_scripts_that_import_it(scripts, monkeypat
 def test_a_name_of_the_api_stands_for_all_its_modules(tmp_path):
     """The package imports them only when the name is used."""
     (script := tmp_path / "mine.py").write_text("from flowpose import refine_pose")
-    assert "flowpose/pose/refinement/energy.py" in code_digest.digest_code(str(script))
+    assert "flowpose/guided/refinement/energy.py" in code_digest.digest_code(str(script))

@@ -31,22 +31,22 @@ INT8 = f"{RAFT} " + within(
 )
 POSE = """_utils.batches _utils.rounding geometry.camera geometry.frames geometry.skeletons
     geometry.vectors geometry.weak_perspective types.camera types.pose"""
-POSE_FILE = f"{POSE} storage.background_flow storage.pose_file types.initial_estimate"
+POSE_FILE = f"{POSE} io.storage.background_flow io.storage.pose_file types.initial_estimate"
 POSE_FILE += " types.video_poses"
-FLOW_FILE = """_utils.rounding geometry.frames storage.flow_file storage.frames_file storage.hdf5
-    types.flow"""
+FLOW_FILE = """_utils.rounding geometry.frames io.storage.flow_file io.storage.frames_file
+    io.storage.hdf5 types.flow"""
 FLOW = f"{FLOW_FILE} {INT8} flow.dis flow.networks.opening geometry.warping"
 TRAINING = f"{NETWORK} {POSE} paper.targets stages.finetune " + within(
-    "flow.training", "checkpoints finetuning loss_log schedule"
+    "paper.training", "checkpoints finetuning loss_log schedule"
 )
 ADAPTATION = within(
-    "flow.adaptation",
+    "guided.adaptation",
     "candidates crops edges features fusion guidance image_fusion limbs person_fusion",
 )
 MODULES = {
     "estimate_flow": f"{FLOW} flow.consistency",
     "adapt_flow": f"{FLOW} {POSE_FILE} {ADAPTATION} geometry.interpolation",
-    "finetune": f"{TRAINING} {FLOW_FILE} {POSE_FILE} stages._fingerprint storage.loss_file",
+    "finetune": f"{TRAINING} {FLOW_FILE} {POSE_FILE} stages._fingerprint io.storage.loss_file",
     "estimate_finetuned_flow": f"""{NETWORK} {FLOW_FILE} {POSE_FILE} flow.consistency
         geometry.warping paper.near_person stages.estimate_flow""",
 }
@@ -73,7 +73,7 @@ def test_the_modules_of_a_stage_with_a_network(script):
 
 def test_the_modules_that_repeat_a_training():
     code = digest_training(digest_library_code(FlowSettings(), uses_conda=True))
-    step = "_utils.streams stages.finetune flow.training.finetuning"
+    step = "_utils.streams stages.finetune paper.training.finetuning"
     network = within("flow.networks", "forward_pass network padding tensors")
     raft = {name for name in RAFT.split() if ".raft." in name}
     assert name_modules(code) == {*step.split(), *network.split(), *raft}
@@ -96,22 +96,27 @@ def test_another_network_counts_with_its_adapters(model, adapters):
 
 def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_refinement():
     modules = list_modules("extract_frames", "assemble_estimates", "refine_pose_paper")
-    others = ("metrics.", "flow.adaptation.guidance", "tracking.tracker", "pose.refinement.")
-    others += ("world.camera_motion",)
+    others = (
+        "evaluation.metrics.",
+        "guided.adaptation.guidance",
+        "tracking.tracker",
+        "guided.refinement.",
+    )
+    others += ("guided.world.camera_motion",)
     assert "paper.energy" in modules and not [name for name in modules if name.startswith(others)]
 
 
 def test_pictures_and_exports_do_not_reach_a_network_through_the_pose():
     modules = list_modules("extract_frames", "assemble_estimates", "extract_crops")
     modules |= list_modules("refine_pose", "refine_pose_paper")
-    late = ("viz.", "exports.", "video.encoding")
-    assert "pose.lifting.network" in modules and not [
+    late = ("viz.", "exports.", "io.video.encoding")
+    assert "estimates.lifting.network" in modules and not [
         name for name in modules if name.startswith(late)
     ]
 
 
 def test_code_that_is_imported_on_demand_counts():
-    assert "pose.assembly.person_crop" in list_modules("extract_frames")
+    assert "estimates.assembly.person_crop" in list_modules("extract_frames")
     assert "flow.sparse.measurement" in list_modules("assemble_estimates")
 
 

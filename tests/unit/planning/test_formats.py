@@ -2,9 +2,9 @@
 
 import inspect
 
+from flowpose.evaluation.metrics.names import METRIC_NAMES
+from flowpose.evaluation.metrics.sequence import METRICS
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS
-from flowpose.metrics.names import METRIC_NAMES
-from flowpose.metrics.sequence import METRICS
 
 
 def test_a_reader_takes_the_keys_of_its_format():

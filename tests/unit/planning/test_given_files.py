@@ -6,7 +6,7 @@ import pytest
 from plans import read_dataset, touch
 
 from flowpose.errors import InputError
-from flowpose.storage.atomic import sha256
+from flowpose.io.storage.atomic import sha256
 from planning import given_files
 from planning.given_files import digest_file, suggest_path
 from planning.stage_settings import format_settings, is_current, locate_settings

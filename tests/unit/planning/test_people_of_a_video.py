@@ -4,7 +4,7 @@ import pytest
 from plans import read_dataset
 
 from flowpose.errors import InputError
-from flowpose.pose.assembly.sources import choose_people
+from flowpose.estimates.assembly.sources import choose_people
 
 KEYS = {"video": "my.mp4", "people": 2}
 

@@ -55,7 +55,7 @@ def test_messages_and_other_modules_cost_no_training(trains_again, edit):
     [
         ("stages/finetune", 'batch_norm == "train"', 'batch_norm == "frozen"'),
         ("stages/finetune", "check(has_person", "check(not has_person"),
-        ("flow/training/finetuning", '"l1": l1_loss', '"l1": mse_loss'),
+        ("paper/training/finetuning", '"l1": l1_loss', '"l1": mse_loss'),
         ("flow/networks/padding", '"edge"', '"reflect"'),
         ("flow/networks/raft/training", "_MARGIN_CELLS = ", "_MARGIN_CELLS = 1 + "),
         ("flow/networks/int8/quantization", "_MAX_WEIGHT = ", "_MAX_WEIGHT = 1 + "),

@@ -8,10 +8,10 @@ import pytest
 import torch
 from guided_scene import make_scene
 
-from flowpose.flow.adaptation.fusion import N_CANDIDATES, N_FEATURES, WEIGHTS, FusionNetwork
 from flowpose.flow.dis import DenseInverseSearch
 from flowpose.geometry.vectors import norm
 from flowpose.geometry.warping import photometric_error
+from flowpose.guided.adaptation.fusion import N_CANDIDATES, N_FEATURES, WEIGHTS, FusionNetwork
 from training.fusion import compositing, render_pairs, train_edges, train_fusion
 from training.fusion.fusion_examples import load_pair, make_example
 from training.fusion.fusion_model import FusionModel, export

@@ -22,12 +22,12 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
     modules = [
         *(
             "jobs",
-            "flowpose.storage.frames_file",
-            "flowpose.pose.assembly",
-            "flowpose.storage.truth_file",
+            "flowpose.io.storage.frames_file",
+            "flowpose.estimates.assembly",
+            "flowpose.io.storage.truth_file",
         ),
-        *(f"flowpose.readers.{name}" for name in ("keypoints", "paper", "people", "poses")),
-        *("flowpose.datasets.joint_labels", "flowpose.datasets.flow_files"),
+        *(f"flowpose.io.readers.{name}" for name in ("keypoints", "paper", "people", "poses")),
+        *("flowpose.io.datasets.joint_labels", "flowpose.io.datasets.flow_files"),
         "flowpose.stages.refine_pose",
         # Who needs only poses can do without PyTorch: `make pose`.
         *("flowpose.stages.find_people", "flowpose.stages.assemble_estimates"),
@@ -39,8 +39,8 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         ),
         # Nor does RAFT in int8 wait for PyTorch.
         *("flowpose.flow.networks.int8.cache", "flowpose.flow.networks.int8.estimator"),
-        *("flowpose.metrics.pose", "flowpose.metrics.flow"),
-        *("flowpose.tables.csv_tables", "flowpose.tables.text_tables"),
+        *("flowpose.evaluation.metrics.pose", "flowpose.evaluation.metrics.flow"),
+        *("flowpose.evaluation.tables.csv_tables", "flowpose.evaluation.tables.text_tables"),
         "flowpose.viz.evaluation",
     ]
     slow = {"torch", "openvino", "scipy.signal", "scipy.stats"}

@@ -9,8 +9,8 @@ from fake_mediapipe import FakeMediaPipe
 from video_files import write_video
 
 from flowpose.errors import InputError
-from flowpose.pose.assembly.sources import Sources
-from flowpose.readers.keypoints import read_coco
+from flowpose.estimates.assembly.sources import Sources
+from flowpose.io.readers.keypoints import read_coco
 from flowpose.settings import VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.extract_frames import extract_frames

@@ -3,10 +3,10 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from flowpose.datasets.joint_labels import read_no_labels
 from flowpose.errors import InputError
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, Skeleton
+from flowpose.io.datasets.joint_labels import read_no_labels
 from flowpose.stages.assemble_truth import assemble_truth
 from flowpose.types.ground_truth import Labels
 

@@ -7,13 +7,13 @@ import pytest
 from guided_scene import make_pose
 from one_convolution import make_network
 
-from flowpose.flow.training.checkpoints import TrainingOptions
+from flowpose.evaluation.metrics.flow import score_flow
+from flowpose.evaluation.metrics.pose import score_pose
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.warping import pixel_grid
-from flowpose.metrics.flow import score_flow
-from flowpose.metrics.pose import score_pose
 from flowpose.paper.targets import draw_target
+from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, PaperSettings
 from flowpose.stages.finetune import finetune
 from flowpose.stages.refine_pose_paper import refine_pose_paper

@@ -9,11 +9,11 @@ from fake_mediapipe import FakeMediaPipe
 
 import flowpose
 from flowpose.errors import InputError
+from flowpose.io.video.image_array import ImageArray
 from flowpose.settings import VideoSettings
 from flowpose.stages.find_people import find_people
 from flowpose.tracking import hugging_face
 from flowpose.tracking.detectors import detect_people, open_detector
-from flowpose.video.image_array import ImageArray
 
 DEMO = "resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam03.mp4"
 DETR = "facebook/detr-resnet-50"

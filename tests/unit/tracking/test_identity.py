@@ -7,14 +7,14 @@ import numpy as np
 import pytest
 from video_files import write_video
 
+from flowpose.estimates.assembly.sources import Sources
 from flowpose.geometry.skeletons import HIPS, METRO_14, convert_joints
-from flowpose.pose.assembly.sources import Sources
+from flowpose.io.storage.people_file import read_people, write_people
+from flowpose.io.storage.pose_file import read_track, write_initial_estimate
 from flowpose.settings import DETECTOR, LANDMARKS, VideoSettings
 from flowpose.settings.parts import OWN_VIDEO
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.find_people import find_people
-from flowpose.storage.people_file import read_people, write_people
-from flowpose.storage.pose_file import read_track, write_initial_estimate
 from flowpose.tracking.identity import Tracklet, identify_people, measure_slip
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.types.initial_estimate import TrackInfo

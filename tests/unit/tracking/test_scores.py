@@ -10,12 +10,12 @@ from fake_mediapipe import BODY, FakeMediaPipe
 
 import flowpose
 from flowpose.geometry.skeletons import METRO_14
+from flowpose.io.storage.people_file import read_people, write_people
+from flowpose.io.video.image_array import ImageArray
 from flowpose.settings import VideoSettings
 from flowpose.stages.find_people import find_people
-from flowpose.storage.people_file import read_people, write_people
 from flowpose.tracking.scores import score_pose, weigh_tilt
 from flowpose.tracking.tracker import Tracker
-from flowpose.video.image_array import ImageArray
 
 SURE, UNSURE, FALSE = 0.7, 0.5, 0.38
 GREY_PER_SCORE = 350

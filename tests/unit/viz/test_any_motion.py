@@ -16,10 +16,10 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, METRO_14
-from flowpose.pose.kinematics.comparison import compare_poses, to_single_precision
-from flowpose.pose.kinematics.scene import Scene
+from flowpose.io.video.source import VideoSource
+from flowpose.kinematics.comparison import compare_poses, to_single_precision
+from flowpose.kinematics.scene import Scene
 from flowpose.types.pose import Pose
-from flowpose.video.source import VideoSource
 from flowpose.viz import page
 from flowpose.viz.summary import summarise
 

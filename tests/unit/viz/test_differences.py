@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from studies import INITIAL, make_row, make_two_factors
 
-from flowpose.tables.study import read_means
+from flowpose.evaluation.tables.study import read_means
 from flowpose.viz.differences import draw_differences
 
 # Student's interval for three values that are 1 apart.

@@ -30,11 +30,11 @@ import flowpose
 from flowpose.errors import InputError
 from flowpose.geometry.frames import TrackingCrop
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.pose.kinematics.comparison import read_pose_comparison
-from flowpose.pose.kinematics.scene import Scene
+from flowpose.io.video.source import VideoSource
+from flowpose.kinematics.comparison import read_pose_comparison
+from flowpose.kinematics.scene import Scene
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
-from flowpose.video.source import VideoSource
 from flowpose.viz.overlay import write_overlay
 from flowpose.viz.page import draw_page
 from flowpose.viz.palette import COLOURS, to_rgb
@@ -217,6 +217,11 @@ def test_another_video_is_refused(results, walk, tmp_path, shape, message):
 
 
 def test_the_page_alone_imports_nothing_of_the_evaluation():
-    slow = ("matplotlib", "flowpose.metrics", "flowpose.flow", "flowpose.storage.flow_file")
+    slow = (
+        "matplotlib",
+        "flowpose.evaluation.metrics",
+        "flowpose.flow",
+        "flowpose.io.storage.flow_file",
+    )
     code = f"import sys, flowpose.viz.page; assert not set({slow}) & set(sys.modules)"
     subprocess.run([sys.executable, "-c", code], cwd=Path(flowpose.__file__).parents[1], check=True)

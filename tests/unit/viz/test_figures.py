@@ -7,7 +7,7 @@ import pandas as pd
 import pytest
 from matplotlib.figure import Figure
 
-from flowpose.tables.study import INITIAL, Row, StudyDescription
+from flowpose.evaluation.tables.study import INITIAL, Row, StudyDescription
 from flowpose.viz.methods_figure import Estimate, Example, draw_methods
 from flowpose.viz.palette import COLOURS
 from flowpose.viz.panels import _save_figure, draw_losses

@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 
 from flowpose.geometry.warping import pixel_grid
-from flowpose.video.image_array import ImageArray
+from flowpose.io.video.image_array import ImageArray
 from flowpose.viz.flow_panels import FlowPanels
 
 

@@ -4,7 +4,7 @@ import numpy as np
 from matplotlib.figure import Figure
 from studies import INITIAL, make_row
 
-from flowpose.tables.study import read_means
+from flowpose.evaluation.tables.study import read_means
 from flowpose.viz.methods_figure import _draw_means
 
 

@@ -12,9 +12,9 @@ from page_content import EPE, GREY, TITLE, draw_results, write_results
 from puppet import black_video, filmed, squats
 
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.pose.kinematics.scene import Scene, place_people
+from flowpose.io.video.source import VideoSource
+from flowpose.kinematics.scene import Scene, place_people
 from flowpose.types.initial_estimate import TrackInfo
-from flowpose.video.source import VideoSource
 from flowpose.viz.page import draw_page
 
 WRIST = METRO_14.index["l_wrist"]

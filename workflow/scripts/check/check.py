@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from flowpose.tables.check_table import show_check
+from flowpose.evaluation.tables.check_table import show_check
 from jobs import job
 from planning.cost import describe_disk
 

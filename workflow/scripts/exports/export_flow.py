@@ -1,8 +1,8 @@
 """Write the flow after the method in a format of other tools."""
 
 from flowpose.exports.flow_formats import export_flow
-from flowpose.storage.flow_file import open_flows
-from flowpose.storage.frames_file import read_header
+from flowpose.io.storage.flow_file import open_flows
+from flowpose.io.storage.frames_file import read_header
 from jobs import job, progress
 
 with job(snakemake), open_flows(snakemake.input.flow) as flows:

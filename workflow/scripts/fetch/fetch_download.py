@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from flowpose.storage.download import fetch_download
+from flowpose.io.storage.download import fetch_download
 from jobs import job
 
 with job(snakemake):

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from flowpose.storage.manifest import unpack_download
+from flowpose.io.storage.manifest import unpack_download
 from jobs import job
 
 with job(snakemake):

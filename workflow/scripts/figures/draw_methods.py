@@ -1,7 +1,7 @@
 """Draw an example of some methods, and the mean errors of all, in one figure."""
 
-from flowpose.storage.loss_file import read_loss
-from flowpose.tables.study import StudyDescription, read_means
+from flowpose.evaluation.tables.study import StudyDescription, read_means
+from flowpose.io.storage.loss_file import read_loss
 from flowpose.viz.methods_figure import draw_methods, read_example
 from jobs import job
 

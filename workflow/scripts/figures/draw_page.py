@@ -2,10 +2,10 @@
 
 from contextlib import ExitStack
 
-from flowpose.pose.kinematics.comparison import read_pose_comparison
-from flowpose.pose.kinematics.scene import Scene
-from flowpose.storage.flow_file import open_flows
-from flowpose.video.source import VideoSource
+from flowpose.io.storage.flow_file import open_flows
+from flowpose.io.video.source import VideoSource
+from flowpose.kinematics.comparison import read_pose_comparison
+from flowpose.kinematics.scene import Scene
 from flowpose.viz.overlay import write_overlay
 from flowpose.viz.page import draw_page
 from jobs import job, keep_freed_memory, progress, read_settings

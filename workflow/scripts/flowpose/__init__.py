@@ -35,8 +35,8 @@ if TYPE_CHECKING:
         video_poses,
     )
     from flowpose.errors import InputError
+    from flowpose.evaluation.metrics.pose import mpjpe, pa_mpjpe
     from flowpose.flow.networks.raft.weights import load_raft
-    from flowpose.metrics.pose import mpjpe, pa_mpjpe
     from flowpose.settings import (
         EstimateSettings,
         FilterSettings,
@@ -90,8 +90,8 @@ _MODULES = {
     "InputError": "errors",
     "Pose": "types.pose",
     "load_raft": "flow.networks.raft.weights",
-    "mpjpe": "metrics.pose",
-    "pa_mpjpe": "metrics.pose",
+    "mpjpe": "evaluation.metrics.pose",
+    "pa_mpjpe": "evaluation.metrics.pose",
 }
 
 

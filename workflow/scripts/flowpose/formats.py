@@ -51,53 +51,55 @@ class Format:
 
 FORMATS: dict[str, dict[str, Format]] = {
     "pose": {
-        "mediapipe": Format("readers.poses:read_mediapipe_joints", ("file", "camera")),
-        "metro": Format("readers.paper:read_metro", needs_torch=True),
-        "mmpose_3d": Format("readers.lifters:read_mmpose_3d"),
-        "model": Format("readers.models:read_model_joints", optional=("axes", "person")),
-        "motionbert": Format("readers.lifters:read_motionbert"),
-        "none": Format("readers.poses:read_no_pose", ()),
-        "npz": Format("readers.poses:read_npz_joints", optional=("axes",)),
-        "people": Format("readers.people:read_tracks", optional=("person",)),
+        "mediapipe": Format("io.readers.poses:read_mediapipe_joints", ("file", "camera")),
+        "metro": Format("io.readers.paper:read_metro", needs_torch=True),
+        "mmpose_3d": Format("io.readers.lifters:read_mmpose_3d"),
+        "model": Format("io.readers.models:read_model_joints", optional=("axes", "person")),
+        "motionbert": Format("io.readers.lifters:read_motionbert"),
+        "none": Format("io.readers.poses:read_no_pose", ()),
+        "npz": Format("io.readers.poses:read_npz_joints", optional=("axes",)),
+        "people": Format("io.readers.people:read_tracks", optional=("person",)),
         "people_3dpw": Format(
-            "datasets.threedpw:read_labelled_track", ("file", "labels", "person_id")
+            "io.datasets.threedpw:read_labelled_track", ("file", "labels", "person_id")
         ),
-        "phalp": Format("readers.poses:read_phalp_joints", optional=("axes",), needs_torch=True),
-        "trc": Format("readers.poses:read_trc", optional=("axes",)),
-        "videopose3d": Format("readers.lifters:read_videopose3d_joints", optional=("axes",)),
+        "phalp": Format("io.readers.poses:read_phalp_joints", optional=("axes",), needs_torch=True),
+        "trc": Format("io.readers.poses:read_trc", optional=("axes",)),
+        "videopose3d": Format("io.readers.lifters:read_videopose3d_joints", optional=("axes",)),
     },
     "keypoints": {
-        "coco": Format("readers.keypoints:read_coco", optional=("idx",)),
-        "dcpose": Format("readers.paper:read_dcpose", optional=("numbering",)),
-        "mediapipe": Format("readers.poses:read_mediapipe_detections", ("file", "camera")),
-        "mmpose": Format("readers.keypoints:read_mmpose"),
-        "model": Format("readers.models:read_model_detections", optional=("person",)),
-        "movement": Format("readers.keypoints:read_movement"),
-        "npz": Format("readers.poses:read_npz_detections"),
-        "openpose": Format("readers.keypoints:read_openpose", ("folder",)),
-        "people": Format("readers.people:read_tracks", optional=("person",)),
+        "coco": Format("io.readers.keypoints:read_coco", optional=("idx",)),
+        "dcpose": Format("io.readers.paper:read_dcpose", optional=("numbering",)),
+        "mediapipe": Format("io.readers.poses:read_mediapipe_detections", ("file", "camera")),
+        "mmpose": Format("io.readers.keypoints:read_mmpose"),
+        "model": Format("io.readers.models:read_model_detections", optional=("person",)),
+        "movement": Format("io.readers.keypoints:read_movement"),
+        "npz": Format("io.readers.poses:read_npz_detections"),
+        "openpose": Format("io.readers.keypoints:read_openpose", ("folder",)),
+        "people": Format("io.readers.people:read_tracks", optional=("person",)),
         "people_3dpw": Format(
-            "datasets.threedpw:read_labelled_track", ("file", "labels", "person_id")
+            "io.datasets.threedpw:read_labelled_track", ("file", "labels", "person_id")
         ),
-        "phalp": Format("readers.poses:read_phalp_detections", needs_torch=True),
-        "ultralytics": Format("readers.keypoints:read_ultralytics", ("folder",)),
-        "videopose3d": Format("readers.videopose3d:read_videopose3d", optional=("video",)),
+        "phalp": Format("io.readers.poses:read_phalp_detections", needs_torch=True),
+        "ultralytics": Format("io.readers.keypoints:read_ultralytics", ("folder",)),
+        "videopose3d": Format("io.readers.videopose3d:read_videopose3d", optional=("video",)),
     },
     "truth": {
-        "3dpw": Format("datasets.threedpw:read_labels", ("file", "person_id")),
+        "3dpw": Format("io.datasets.threedpw:read_labels", ("file", "person_id")),
         "human36m": Format(
-            "datasets.h36m_labels:read_labels",
+            "io.datasets.h36m_labels:read_labels",
             ("file", "file_2d", "subject", "action", "camera"),
             needs_torch=True,
         ),
-        "multiview": Format("datasets.joint_labels:read_multiview", ("file", "camera")),
-        "none": Format("datasets.joint_labels:read_no_labels", ()),
-        "npz": Format("datasets.joint_labels:read_npz_labels"),
-        "opencap": Format("datasets.joint_labels:read_opencap", ("file", "calibration", "camera")),
+        "multiview": Format("io.datasets.joint_labels:read_multiview", ("file", "camera")),
+        "none": Format("io.datasets.joint_labels:read_no_labels", ()),
+        "npz": Format("io.datasets.joint_labels:read_npz_labels"),
+        "opencap": Format(
+            "io.datasets.joint_labels:read_opencap", ("file", "calibration", "camera")
+        ),
     },
     "true_flow": {
         "files": Format(
-            "datasets.flow_files:read_true_flow", ("folder",), optional=("persons", "occlusions")
+            "io.datasets.flow_files:read_true_flow", ("folder",), optional=("persons", "occlusions")
         ),
     },
 }

@@ -2,11 +2,11 @@
 
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import open_estimator
+from flowpose.io.storage.flow_file import open_flows, write_flows
+from flowpose.io.storage.frames_file import open_frames, read_header
+from flowpose.io.storage.pose_file import read_pose
 from flowpose.settings import FlowSettings
 from flowpose.stages.adapt_flow import adapt_flow
-from flowpose.storage.flow_file import open_flows, write_flows
-from flowpose.storage.frames_file import open_frames, read_header
-from flowpose.storage.pose_file import read_pose
 from jobs import (
     digest_network_code,
     get_cache,

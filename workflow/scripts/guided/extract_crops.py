@@ -1,10 +1,10 @@
 """Cut zoomed crops of the person out of the video."""
 
+from flowpose.io.storage.atomic import write_text
+from flowpose.io.storage.frames_file import read_header
+from flowpose.io.storage.pose_file import read_pose
+from flowpose.io.video.frame_extraction import write_frames
 from flowpose.stages.extract_crops import extract_crops
-from flowpose.storage.atomic import write_text
-from flowpose.storage.frames_file import read_header
-from flowpose.storage.pose_file import read_pose
-from flowpose.video.frame_extraction import write_frames
 from jobs import job, progress, read_settings, timed
 
 with job(snakemake) as provenance, timed():

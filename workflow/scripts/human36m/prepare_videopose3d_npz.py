@@ -1,6 +1,6 @@
 """Make the labels of Human3.6M from its original files."""
 
-from flowpose.datasets.h36m_raw import make_labels
+from flowpose.io.datasets.h36m_raw import make_labels
 from jobs import job, read_settings
 
 with job(snakemake):

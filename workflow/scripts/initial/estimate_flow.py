@@ -4,10 +4,10 @@ from contextlib import ExitStack
 
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import open_estimator
+from flowpose.io.storage.flow_file import write_flows
+from flowpose.io.storage.frames_file import open_frames
 from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
-from flowpose.storage.flow_file import write_flows
-from flowpose.storage.frames_file import open_frames
 from jobs import (
     digest_network_code,
     get_cache,

@@ -2,11 +2,11 @@
 
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.network import open_network
+from flowpose.io.storage.flow_file import open_flows, write_flows
+from flowpose.io.storage.frames_file import open_frames
+from flowpose.io.storage.pose_file import read_initial_estimate
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
-from flowpose.storage.flow_file import open_flows, write_flows
-from flowpose.storage.frames_file import open_frames
-from flowpose.storage.pose_file import read_initial_estimate
 from jobs import (
     digest_network_code,
     get_cache,

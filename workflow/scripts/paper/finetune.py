@@ -7,14 +7,14 @@ from pathlib import Path
 
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.network import open_network
-from flowpose.flow.training.checkpoints import CheckpointFile, resumable_training
+from flowpose.io.storage.flow_file import open_flows
+from flowpose.io.storage.frames_file import open_frames, read_header
+from flowpose.io.storage.loss_file import write_loss
+from flowpose.io.storage.pose_file import read_pose
+from flowpose.paper.training.checkpoints import CheckpointFile, resumable_training
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages._fingerprint import compute_fingerprint
 from flowpose.stages.finetune import configure_for_training, finetune
-from flowpose.storage.flow_file import open_flows
-from flowpose.storage.frames_file import open_frames, read_header
-from flowpose.storage.loss_file import write_loss
-from flowpose.storage.pose_file import read_pose
 from jobs import (
     digest_network_code,
     digest_training_code,

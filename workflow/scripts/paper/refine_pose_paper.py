@@ -1,9 +1,9 @@
 """Minimise the paper's energy of the pose."""
 
+from flowpose.io.storage.flow_file import open_flows
+from flowpose.io.storage.pose_file import read_initial_estimate, write_pose
 from flowpose.settings import PaperSettings
 from flowpose.stages.refine_pose_paper import refine_pose_paper
-from flowpose.storage.flow_file import open_flows
-from flowpose.storage.pose_file import read_initial_estimate, write_pose
 from jobs import job, progress, read_settings, timed
 
 with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows, timed():

@@ -19,9 +19,9 @@ _IGNORED_FILES = (
     "flowpose/__init__.py",
     "flowpose/formats.py",
     "flowpose/settings/*.py",
-    "flowpose/storage/provenance.py",
-    "flowpose/storage/atomic.py",
-    "flowpose/storage/locks.py",
+    "flowpose/io/storage/provenance.py",
+    "flowpose/io/storage/atomic.py",
+    "flowpose/io/storage/locks.py",
     "planning/*.py",
     # A new look of people.png is not worth repeating all that follows.
     "flowpose/tracking/overview.py",

@@ -10,7 +10,7 @@ from typing import Any
 
 from flowpose._utils.memory import MAX_CACHE_BYTES
 from flowpose.errors import FlowposeError, advise_key, check
-from flowpose.flow.training.schedule import count_steps
+from flowpose.paper.training.schedule import count_steps
 from flowpose.settings import FinetuningSettings, VideoSettings
 from planning.dataset import Dataset
 from planning.stage_settings import describe_video_flow
@@ -133,8 +133,8 @@ def measure_frames(video: str, settings: VideoSettings) -> Extent | None:
         that.
     """
     with suppress(ModuleNotFoundError, FlowposeError):
-        from flowpose.video.decoding import probe_video
-        from flowpose.video.frame_selection import select_frames
+        from flowpose.io.video.decoding import probe_video
+        from flowpose.io.video.frame_selection import select_frames
 
         whole = probe_video(video, fps=settings.fps)
         crop = None if settings.crop == "person" else settings.crop

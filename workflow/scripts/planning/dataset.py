@@ -138,7 +138,7 @@ class Dataset:
         ]
 
     def describe_tables(self) -> dict[str, Any]:
-        """List what the tables show apart from the scores; see `flowpose.tables.study`."""
+        """List what the tables show apart from the scores; see `evaluation.tables.study`."""
         rows = list(map(self.study.describe, self.study.methods))
         if any(sequence.true_flow for sequence in self.sequences.values()):
             names = {"id": "truth", "name": TRUE_FLOW_ROW, "label": TRUE_FLOW_ROW}

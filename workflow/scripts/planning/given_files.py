@@ -11,7 +11,7 @@ from difflib import get_close_matches
 from pathlib import Path
 
 from flowpose.errors import InputError
-from flowpose.storage.atomic import sha256
+from flowpose.io.storage.atomic import sha256
 
 # The digests of earlier runs. They can be deleted at any time.
 _DIGESTS = ".snakemake/flowpose/sha256"

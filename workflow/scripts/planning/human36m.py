@@ -5,8 +5,8 @@ from itertools import product
 from pathlib import Path
 from typing import Any
 
-from flowpose.datasets.h36m_intrinsics import INTRINSICS
-from flowpose.datasets.h36m_names import (
+from flowpose.io.datasets.h36m_intrinsics import INTRINSICS
+from flowpose.io.datasets.h36m_names import (
     RAW_FOLDERS,
     RAW_SUFFIXES,
     SHIFTED_RECORDINGS,

@@ -10,7 +10,7 @@ from typing import Any
 from snakemake.utils import update_config
 
 from flowpose.errors import InputError, advise_key, check
-from flowpose.video.file_names import VIDEO_SUFFIXES, is_image_file, natural_sort_key
+from flowpose.io.video.file_names import VIDEO_SUFFIXES, is_image_file, natural_sort_key
 from planning.given_files import suggest_path
 
 

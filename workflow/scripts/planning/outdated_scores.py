@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.errors import InputError
-from flowpose.storage.atomic import sha256
+from flowpose.io.storage.atomic import sha256
 from planning.given_files import digest_file
 from planning.records import Record, find_owner, read_provenance, read_record
 

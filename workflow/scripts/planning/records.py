@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from flowpose.storage.atomic import wrap_disk_full
+from flowpose.io.storage.atomic import wrap_disk_full
 from planning.given_files import digest_file
 
 _RECORDS = "logs/.records"
@@ -71,7 +71,7 @@ def read_record(dataset: str, path: str) -> Record | None:
 def read_provenance(dataset: str, path: str) -> Record | None:
     """Make a record from the attributes of an HDF5 file. Any other file gives None."""
     # Snakemake's own environment may lack h5py.
-    from flowpose.storage.hdf5 import open_unlocked, read_text_attribute
+    from flowpose.io.storage.hdf5 import open_unlocked, read_text_attribute
 
     with suppress(OSError, KeyError, ValueError), open_unlocked(path) as h5:
         inputs = json.loads(read_text_attribute(h5, "inputs"))

@@ -8,8 +8,8 @@ from typing import Any
 
 from flowpose.errors import check
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS, Format, Source
+from flowpose.io.storage.manifest import FOLDER_MANIFEST
 from flowpose.settings import DOWNLOADS, ESTIMATE_KINDS, EstimateSettings, FlowSettings
-from flowpose.storage.manifest import FOLDER_MANIFEST
 from planning.configuration import SequenceSettings
 from planning.placeholders import fill_placeholders
 from planning.pose_models import ModelRun, list_runs, name_run

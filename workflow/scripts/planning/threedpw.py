@@ -54,7 +54,7 @@ def threedpw_sequences(threedpw: Mapping[str, Any], *, results: str) -> dict[str
 def _read_outline(labels: Path) -> tuple[int, tuple[float, ...] | None]:
     """Read the number of people and the camera's intrinsics, px."""
     try:
-        from flowpose.datasets.threedpw import read_recording
+        from flowpose.io.datasets.threedpw import read_recording
     except ModuleNotFoundError as error:
         problem = f"Snakemake needs the package {error.name} to list the people of 3DPW"
         raise InputError(f"threedpw: {problem} (run make pose, and use .venv)") from error

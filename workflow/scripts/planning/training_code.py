@@ -9,10 +9,10 @@ from planning.code_digest import SCRIPTS, digest_modules, digest_tree
 # Of the library's modules that the stage and the network import, these do not count.
 _IGNORED_MODULES = (
     # The fingerprint hashes their results: the targets, the steps and the starting weights.
-    *("geometry/*", "types/*", "paper/*", "_utils/batches", "_utils/rounding"),
-    *("flow/training/schedule", "flow/networks/weight_files"),
+    *("geometry/*", "types/*", "paper/targets", "_utils/batches", "_utils/rounding"),
+    *("paper/training/schedule", "flow/networks/weight_files"),
     # Hardware, files and logs.
-    *("_utils/devices", "_utils/memory", "flow/training/checkpoints", "flow/training/loss_log"),
+    *("_utils/devices", "_utils/memory", "paper/training/checkpoints", "paper/training/loss_log"),
     *("flow/networks/disk_cache", "flow/networks/int8/cache", "flow/networks/int8/compiled"),
     # A training does not run them.
     *("flow/dis", "flow/estimator"),

@@ -1,6 +1,6 @@
 """Join the table of this config with those of the other datasets in the results."""
 
-from flowpose.tables.all_runs import join_runs
+from flowpose.evaluation.tables.all_runs import join_runs
 from jobs import job
 
 with job(snakemake):

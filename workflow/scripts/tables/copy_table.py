@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from flowpose.storage.atomic import write_text
+from flowpose.io.storage.atomic import write_text
 from jobs import job
 
 with job(snakemake):

@@ -1,10 +1,10 @@
 """Write the tables of a dataset, and plot the errors of its methods and their differences."""
 
-from flowpose.storage.tables import write_csv
-from flowpose.tables.action_table import write_action_table
-from flowpose.tables.csv_tables import build_summary, build_table
-from flowpose.tables.study import StudyDescription, read_means
-from flowpose.tables.text_tables import write_main_table, write_text_tables
+from flowpose.evaluation.tables.action_table import write_action_table
+from flowpose.evaluation.tables.csv_tables import build_summary, build_table
+from flowpose.evaluation.tables.study import StudyDescription, read_means
+from flowpose.evaluation.tables.text_tables import write_main_table, write_text_tables
+from flowpose.io.storage.tables import write_csv
 from flowpose.viz.differences import draw_differences
 from jobs import job
 from planning.outdated_scores import check_scores

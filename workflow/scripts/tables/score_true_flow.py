@@ -2,13 +2,13 @@
 
 from dataclasses import replace
 
-from flowpose.metrics.flow import FLOW_METRICS
-from flowpose.metrics.sequence import write_scores
+from flowpose.evaluation.metrics.flow import FLOW_METRICS
+from flowpose.evaluation.metrics.sequence import write_scores
+from flowpose.io.storage.frames_file import open_frames
+from flowpose.io.storage.pose_file import read_initial_estimate
+from flowpose.io.storage.true_flow_file import open_true_flow
+from flowpose.io.storage.truth_file import read_truth
 from flowpose.stages.score import score
-from flowpose.storage.frames_file import open_frames
-from flowpose.storage.pose_file import read_initial_estimate
-from flowpose.storage.true_flow_file import open_true_flow
-from flowpose.storage.truth_file import read_truth
 from flowpose.types.ground_truth import without_masks
 from jobs import job
 

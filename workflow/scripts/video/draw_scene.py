@@ -2,11 +2,11 @@
 
 from dataclasses import replace
 
-from flowpose.pose.kinematics.scene import make_scene
-from flowpose.storage.flow_file import open_flows
-from flowpose.storage.frames_file import read_header
-from flowpose.storage.pose_file import read_video_poses
-from flowpose.video.source import VideoSource
+from flowpose.io.storage.flow_file import open_flows
+from flowpose.io.storage.frames_file import read_header
+from flowpose.io.storage.pose_file import read_video_poses
+from flowpose.io.video.source import VideoSource
+from flowpose.kinematics.scene import make_scene
 from flowpose.viz.flow_panels import FlowPanels
 from flowpose.viz.overlay import write_overlay
 from flowpose.viz.page import draw_page

@@ -4,11 +4,11 @@ import cv2
 
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import open_estimator
+from flowpose.io.storage.flow_file import write_flows
+from flowpose.io.storage.pose_file import read_video_poses
+from flowpose.io.video.frame_selection import replace_count
 from flowpose.settings import FlowSettings, FrameSettings
 from flowpose.stages.estimate_video_flow import VideoFlowStage, select_flow_frames
-from flowpose.storage.flow_file import write_flows
-from flowpose.storage.pose_file import read_video_poses
-from flowpose.video.frame_selection import replace_count
 from jobs import (
     digest_network_code,
     get_cache,

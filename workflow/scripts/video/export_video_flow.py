@@ -1,9 +1,9 @@
 """Write the flow of the whole image in a format of other tools."""
 
 from flowpose.exports.flow_formats import export_flow
-from flowpose.flow.adaptation.candidates import resize_flow
-from flowpose.storage.flow_file import open_flows
-from flowpose.storage.frames_file import read_header
+from flowpose.guided.adaptation.candidates import resize_flow
+from flowpose.io.storage.flow_file import open_flows
+from flowpose.io.storage.frames_file import read_header
 from jobs import job, progress, read_settings
 
 inputs = snakemake.input

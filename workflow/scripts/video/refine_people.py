@@ -3,12 +3,12 @@
 from dataclasses import replace
 from functools import partial
 
-from flowpose.pose.assembly.sources import read_in_boxes, read_sources
-from flowpose.readers.people import read_tracks
+from flowpose.estimates.assembly.sources import read_in_boxes, read_sources
+from flowpose.io.readers.people import read_tracks
+from flowpose.io.storage.model_file import read_model_warnings
+from flowpose.io.storage.pose_file import write_video_poses
 from flowpose.settings import ESTIMATE_KINDS, PoseSettings
 from flowpose.stages.refine_people import refine_people
-from flowpose.storage.model_file import read_model_warnings
-from flowpose.storage.pose_file import write_video_poses
 from jobs import get_source, get_video_settings, job, progress, read_settings
 
 with job(snakemake) as provenance:

@@ -3,11 +3,11 @@
 from functools import partial
 
 from flowpose._utils.messages import collect_warnings
-from flowpose.pose.assembly.sources import choose_people
+from flowpose.estimates.assembly.sources import choose_people
+from flowpose.io.storage.model_file import write_model_outputs
+from flowpose.io.storage.people_file import read_people
 from flowpose.settings import FrameSettings
 from flowpose.stages.run_pose_model import run_on_people, run_pose_model
-from flowpose.storage.model_file import write_model_outputs
-from flowpose.storage.people_file import read_people
 from jobs import get_device, job, print_to_log, progress, read_settings
 
 inputs, bar = snakemake.input, progress(snakemake, "frame")

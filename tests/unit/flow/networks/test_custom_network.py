@@ -9,7 +9,7 @@ from torch import nn
 from flowpose.errors import InputError
 from flowpose.flow.networks.custom_network import CustomNetwork
 from flowpose.flow.networks.network import open_network
-from flowpose.flow.training.checkpoints import TrainingOptions
+from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.finetune import finetune
 

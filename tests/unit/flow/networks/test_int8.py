@@ -28,7 +28,7 @@ from flowpose.flow.networks.opening import open_estimator
 from flowpose.flow.networks.raft.encoders import Encoders
 from flowpose.flow.networks.raft.estimator import RaftEstimator
 from flowpose.flow.networks.raft.weights import load_raft
-from flowpose.flow.training.checkpoints import TrainingOptions
+from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 from flowpose.stages.estimate_flow import estimate_flow

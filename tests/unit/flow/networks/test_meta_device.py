@@ -20,8 +20,8 @@ from flowpose.flow.networks.raft.recomputation import should_recompute
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.training import predict_flow
 from flowpose.flow.networks.tensors import upload
-from flowpose.flow.training import finetuning
-from flowpose.flow.training.checkpoints import TrainingOptions
+from flowpose.paper.training import finetuning
+from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings
 from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.stages.finetune import finetune

@@ -10,11 +10,11 @@ from guided_scene import make_scene
 from toy import write_inputs
 
 import flowpose
-from flowpose.datasets.joint_labels import read_multiview
 from flowpose.errors import InputError
+from flowpose.evaluation.metrics.flow import end_point_errors
 from flowpose.flow.networks.network import open_network
-from flowpose.flow.training.checkpoints import TrainingOptions
-from flowpose.metrics.flow import end_point_errors
+from flowpose.io.datasets.joint_labels import read_multiview
+from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.finetune import finetune
 

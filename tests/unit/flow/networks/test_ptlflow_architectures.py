@@ -15,7 +15,7 @@ from flowpose.errors import InputError
 from flowpose.flow.networks.network import open_network
 from flowpose.flow.networks.ptlflow_models import build_model
 from flowpose.flow.networks.weight_files import copy_module
-from flowpose.flow.training.checkpoints import TrainingOptions
+from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.finetune import finetune
 

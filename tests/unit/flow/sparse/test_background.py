@@ -7,7 +7,7 @@ import pytest
 
 from flowpose.flow.sparse.background import BackgroundTracker
 from flowpose.geometry.warping import apply_homography
-from flowpose.storage.background_flow import add_background_flow, read_background_flow
+from flowpose.io.storage.background_flow import add_background_flow, read_background_flow
 
 VIDEO_SIZE = (1280, 960)  # four times the size of the images
 NOBODY = np.empty((0, 4))

@@ -10,9 +10,9 @@ from flowpose._utils.tensors import to_numpy
 from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.geometry.skeletons import Skeleton, find_skeleton
-from flowpose.readers.npz import as_float_array
+from flowpose.io.readers.npz import as_float_array
+from flowpose.io.video.image_array import ImageArray, VideoInput
 from flowpose.types.estimates import Detections, make_detections
-from flowpose.video.image_array import ImageArray, VideoInput
 
 # The name of a known skeleton, or the names of the joints.
 SkeletonLike = str | Sequence[str]

@@ -24,11 +24,18 @@ from flowpose.api.networks import check_device, count_threads, locate_file
 from flowpose.api.settings import EstimatorPart, Keys, parse_part, parse_video
 from flowpose.arrays import File, Frames, Points3D, Progress
 from flowpose.errors import check
+from flowpose.estimates.assembly.numbering import index_in_used_frames
+from flowpose.estimates.assembly.sources import (
+    Sources,
+    read_sources,
+    select_pose_rows,
+    select_track,
+)
 from flowpose.flow.networks.opening import Device
 from flowpose.formats import PoseAxes
-from flowpose.pose.assembly.numbering import index_in_used_frames
-from flowpose.pose.assembly.sources import Sources, read_sources, select_pose_rows, select_track
-from flowpose.pose.kinematics.retargeting import retarget_pose
+from flowpose.io.video.frame_extraction import FrameExtraction
+from flowpose.io.video.image_array import VideoInput
+from flowpose.kinematics.retargeting import retarget_pose
 from flowpose.settings import DETECTOR, LANDMARKS, EstimateSettings, FrameSettings, VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.extract_frames import extract_frames
@@ -41,8 +48,6 @@ from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.model_output import ModelOutput
 from flowpose.types.people import People, Tracks
 from flowpose.types.pose import Pose
-from flowpose.video.frame_extraction import FrameExtraction
-from flowpose.video.image_array import VideoInput
 
 _log = logging.getLogger(__name__)
 

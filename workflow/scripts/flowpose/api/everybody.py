@@ -13,16 +13,16 @@ from flowpose.api.settings import EstimatorPart, Keys, parse_part, parse_video
 from flowpose.api.video import Motion
 from flowpose.arrays import File, Points2D, Points3D
 from flowpose.errors import check
+from flowpose.estimates.assembly.sources import Sources
 from flowpose.flow.networks.opening import Device
-from flowpose.pose.assembly.sources import Sources
-from flowpose.pose.kinematics.comparison import PoseComparison
-from flowpose.pose.kinematics.scene import make_scene
+from flowpose.io.video.image_array import VideoInput
+from flowpose.kinematics.comparison import PoseComparison
+from flowpose.kinematics.scene import make_scene
 from flowpose.settings import EstimateSettings, FrameSettings, PoseSettings, VideoSettings
 from flowpose.settings.parts import MAX_PEOPLE
 from flowpose.stages.refine_people import refine_people
 from flowpose.tracking.detectors import Detector
 from flowpose.types.video_poses import VideoPoses
-from flowpose.video.image_array import VideoInput
 
 
 @dataclass(frozen=True)

@@ -16,9 +16,9 @@ from flowpose.errors import check
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import Device, Module, open_estimator
+from flowpose.io.storage.download import fetch
+from flowpose.io.storage.manifest import extract_member, write_manifest
 from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS, FlowSettings
-from flowpose.storage.download import fetch
-from flowpose.storage.manifest import extract_member, write_manifest
 
 # The rules use at most this many threads, too.
 _MAX_THREADS = 4

@@ -128,7 +128,7 @@ def finetune(
     settings = parse_part("finetuning", finetuning, FinetuningSettings)
     flow = _parse_network(flow, network)
     clip.check_owns(pose)
-    from flowpose.flow.training.checkpoints import TrainingOptions
+    from flowpose.paper.training.checkpoints import TrainingOptions
     from flowpose.stages.finetune import configure_for_training
     from flowpose.stages.finetune import finetune as finetune_stage
 

@@ -20,7 +20,7 @@ from flowpose.errors import check
 from flowpose.exports.writers import export_pose
 from flowpose.flow.networks.opening import Device
 from flowpose.geometry.joint_angles import name_angles
-from flowpose.pose.kinematics.comparison import PoseComparison, compare_poses, to_single_precision
+from flowpose.kinematics.comparison import PoseComparison, compare_poses, to_single_precision
 from flowpose.settings import FlowSettings, FrameSettings, PoseSettings
 from flowpose.settings.parts import NONE, OWN_VIDEO_METHOD
 from flowpose.tracking.detectors import Detector

@@ -18,20 +18,20 @@ from flowpose.api.settings import EstimatorPart, FlowPart, Keys, parse_flow, par
 from flowpose.arrays import File, Flow, Indices, Mask
 from flowpose.errors import check
 from flowpose.exports.flow_formats import export_flow
-from flowpose.flow.adaptation.candidates import resize_flow
 from flowpose.flow.consistency import find_occlusions
 from flowpose.flow.cuts import is_cut
 from flowpose.flow.networks.opening import Device, Module
 from flowpose.geometry.frames import FramesHeader
+from flowpose.guided.adaptation.candidates import resize_flow
+from flowpose.io.storage import hdf5
+from flowpose.io.storage.provenance import Provenance, get_software_versions
+from flowpose.io.video.decoding import probe_video
+from flowpose.io.video.frame_selection import MIN_FRAMES
+from flowpose.io.video.source import VideoFrames
 from flowpose.settings import FrameSettings
 from flowpose.settings.parts import MAX_PEOPLE, WORKING_SIDE_PX
 from flowpose.stages.estimate_video_flow import VideoFlowStage, select_flow_frames
-from flowpose.storage import hdf5
-from flowpose.storage.provenance import Provenance, get_software_versions
 from flowpose.tracking.detectors import Detector
-from flowpose.video.decoding import probe_video
-from flowpose.video.frame_selection import MIN_FRAMES
-from flowpose.video.source import VideoFrames
 from flowpose.viz.flow_panels import write_flow_video
 from flowpose.viz.palette import estimate_max_magnitude
 

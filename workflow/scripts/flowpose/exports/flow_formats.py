@@ -9,7 +9,7 @@ import numpy as np
 from flowpose.arrays import File, Flow
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.sampling import compensate_crop_motion
-from flowpose.storage.atomic import atomic_write
+from flowpose.io.storage.atomic import atomic_write
 
 # A .flo file begins with these bytes, the float 202021.25.
 _FLO_MAGIC = b"PIEH"

@@ -10,8 +10,8 @@ from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.exports.trajectories import make_markers, uniform_times
 from flowpose.geometry.vectors import is_finite
-from flowpose.pose.kinematics.comparison import PoseComparison
-from flowpose.storage.atomic import atomic_write, write_text
+from flowpose.io.storage.atomic import atomic_write, write_text
+from flowpose.kinematics.comparison import PoseComparison
 
 # C3D has 16 bits for the number of a frame. Readers ignore or misread its extensions for more.
 _MAX_C3D_FRAME = 2**16 - 2

@@ -7,7 +7,7 @@ from flowpose.errors import InputError
 from flowpose.exports.bvh import write_bvh
 from flowpose.exports.pose_formats import write_coco
 from flowpose.exports.writers import export_pose
-from flowpose.pose.kinematics.scene import Scene
+from flowpose.kinematics.scene import Scene
 
 _COCO = "pose.coco.json"
 

@@ -10,8 +10,8 @@ import numpy as np
 
 from flowpose.arrays import Flow, Flows, Frames
 from flowpose.flow.networks.network import Network, request_precision
-from flowpose.flow.training.finetuning import plan_steps
 from flowpose.geometry.frames import FramesHeader
+from flowpose.paper.training.finetuning import plan_steps
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.finetune import draw_targets
 from flowpose.types.pose import Pose

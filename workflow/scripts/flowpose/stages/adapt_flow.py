@@ -8,9 +8,9 @@ import numpy as np
 
 from flowpose._utils.streams import Stream, prefetch_map
 from flowpose.arrays import Frames
-from flowpose.flow.adaptation.guidance import CroppedBody, FlowGuide, PersonView, View
 from flowpose.flow.estimator import Encoded, Estimator
 from flowpose.geometry.frames import FramesHeader, TrackingCrop
+from flowpose.guided.adaptation.guidance import CroppedBody, FlowGuide, PersonView, View
 from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose
 

@@ -6,16 +6,13 @@ from dataclasses import replace
 import numpy as np
 
 from flowpose.arrays import Joints2D, Person, Progress, Size
-from flowpose.geometry.camera import PinholeCamera, set_intrinsics
-from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.vectors import mask_points
-from flowpose.pose.assembly.agreement import check_keypoints
-from flowpose.pose.assembly.back_projection import back_project, back_project_boxes
-from flowpose.pose.assembly.frame_choice import choose_frames
-from flowpose.pose.assembly.initial_estimate import assemble_pose, make_empty_estimates
-from flowpose.pose.assembly.numbering import convert_detections_to_video
-from flowpose.pose.assembly.placement import warn_of_turning_camera
-from flowpose.pose.assembly.sources import (
+from flowpose.estimates.assembly.agreement import check_keypoints
+from flowpose.estimates.assembly.back_projection import back_project, back_project_boxes
+from flowpose.estimates.assembly.frame_choice import choose_frames
+from flowpose.estimates.assembly.initial_estimate import assemble_pose, make_empty_estimates
+from flowpose.estimates.assembly.numbering import convert_detections_to_video
+from flowpose.estimates.assembly.placement import warn_of_turning_camera
+from flowpose.estimates.assembly.sources import (
     Sources,
     match_person,
     select_detections,
@@ -23,13 +20,16 @@ from flowpose.pose.assembly.sources import (
     select_pose_rows,
     select_track,
 )
+from flowpose.geometry.camera import PinholeCamera, set_intrinsics
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.vectors import mask_points
+from flowpose.io.video.image_array import VideoInput
 from flowpose.settings import VideoSettings
 from flowpose.tracking.given_keypoints import follow_person
 from flowpose.types.estimates import Detections, Joints
 from flowpose.types.flow import SparseFlow
 from flowpose.types.initial_estimate import InitialEstimate, TrackInfo
 from flowpose.types.people import Tracks
-from flowpose.video.image_array import VideoInput
 
 _log = logging.getLogger(__name__)
 
@@ -104,7 +104,7 @@ def _choose_tracked_frames(
     whole = tracks.people.header
     if video is not None:
         # The tracks of an earlier run may be of another video, or of another `fps`.
-        from flowpose.video.decoding import probe_video
+        from flowpose.io.video.decoding import probe_video
 
         probed = probe_video(video, fps=settings.fps)
         whole = replace(probed, video=replace(probed.video, bars=whole.video.bars))

@@ -6,10 +6,10 @@ import numpy as np
 
 from flowpose._utils.streams import LazyStream
 from flowpose.arrays import Flows, Frames
-from flowpose.datasets.flow_files import FlowFiles
 from flowpose.flow.photometric_check import check_flows
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.warping import flow_to_frames
+from flowpose.io.datasets.flow_files import FlowFiles
 from flowpose.types.ground_truth import GroundTruthFlow
 
 

@@ -5,10 +5,10 @@ from dataclasses import dataclass
 
 from flowpose.arrays import File, Progress, Size
 from flowpose.errors import FlowposeError
+from flowpose.estimates.assembly.sources import read_sources
+from flowpose.evaluation.metrics.metric import Scores
+from flowpose.evaluation.metrics.pose import score_pose
 from flowpose.formats import Source, read_source
-from flowpose.metrics.metric import Scores
-from flowpose.metrics.pose import score_pose
-from flowpose.pose.assembly.sources import read_sources
 from flowpose.settings import VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.assemble_truth import assemble_truth

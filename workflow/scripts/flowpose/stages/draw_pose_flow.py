@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import numpy as np
 
 from flowpose.arrays import Flows
-from flowpose.flow.adaptation.limbs import Body
+from flowpose.guided.adaptation.limbs import Body
 from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose
 

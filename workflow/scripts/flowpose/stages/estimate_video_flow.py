@@ -11,17 +11,17 @@ from jaxtyping import Bool
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flow, Frame, RgbImage
 from flowpose.errors import check
-from flowpose.flow.adaptation.crops import follow_person
-from flowpose.flow.adaptation.guidance import CroppedBody, FlowGuide, PersonView, View
 from flowpose.flow.estimator import Encoded, Estimator
 from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.geometry.interpolation import resample_linear
+from flowpose.guided.adaptation.crops import follow_person
+from flowpose.guided.adaptation.guidance import CroppedBody, FlowGuide, PersonView, View
+from flowpose.io.video.frame_selection import check_crop, select_indices
+from flowpose.io.video.image_array import VideoInput
+from flowpose.io.video.source import VideoFrames
 from flowpose.settings import FlowSettings, FrameSettings
 from flowpose.types.pose import Pose
 from flowpose.types.video_poses import PersonPose
-from flowpose.video.frame_selection import check_crop, select_indices
-from flowpose.video.image_array import VideoInput
-from flowpose.video.source import VideoFrames
 
 # A smaller person is zoomed to a crop of this area, unless `crop_area_px` is set.
 _CROP_AREA_PX = 110_000

@@ -3,11 +3,11 @@
 from dataclasses import replace
 
 from flowpose.arrays import Progress
-from flowpose.flow.adaptation.crops import follow_person
 from flowpose.geometry.frames import FramesHeader
+from flowpose.guided.adaptation.crops import follow_person
+from flowpose.io.video.frame_extraction import FrameExtraction
+from flowpose.io.video.image_array import VideoInput
 from flowpose.types.pose import Pose
-from flowpose.video.frame_extraction import FrameExtraction
-from flowpose.video.image_array import VideoInput
 
 
 def extract_crops(

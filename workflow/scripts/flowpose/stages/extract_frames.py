@@ -1,12 +1,12 @@
 """The stage that decodes the frames that are used."""
 
 from flowpose.arrays import Progress
-from flowpose.pose.assembly.frame_choice import choose_frames
-from flowpose.pose.assembly.sources import Sources
+from flowpose.estimates.assembly.frame_choice import choose_frames
+from flowpose.estimates.assembly.sources import Sources
+from flowpose.io.video.decoding import probe_video
+from flowpose.io.video.frame_extraction import FrameExtraction
+from flowpose.io.video.image_array import VideoInput
 from flowpose.settings import VideoSettings
-from flowpose.video.decoding import probe_video
-from flowpose.video.frame_extraction import FrameExtraction
-from flowpose.video.image_array import VideoInput
 
 
 def extract_frames(

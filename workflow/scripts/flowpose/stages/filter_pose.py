@@ -3,7 +3,7 @@
 import numpy as np
 
 from flowpose.errors import check
-from flowpose.pose.refinement.smoothing import bridge_bad_frames, smooth_pose
+from flowpose.guided.refinement.smoothing import bridge_bad_frames, smooth_pose
 from flowpose.settings import FilterSettings
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import RefinedPose

@@ -7,12 +7,12 @@ from pathlib import Path
 from flowpose._utils.messages import collect_warnings
 from flowpose._utils.rounding import round_joints
 from flowpose.arrays import Progress
+from flowpose.io.video.image_array import VideoInput
 from flowpose.settings import VideoSettings
 from flowpose.tracking.detectors import open_detector
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.tracking.people import track_people
 from flowpose.types.people import People
-from flowpose.video.image_array import VideoInput
 
 # With `frames.count`, this many further frames are searched. A very short track would be dropped.
 _MARGIN_FRAMES = 30

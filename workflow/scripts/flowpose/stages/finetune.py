@@ -15,12 +15,12 @@ from flowpose._utils.streams import LazyStream
 from flowpose.arrays import File, Flow, Flows, Frames, Losses
 from flowpose.errors import check
 from flowpose.flow.networks.network import Network
-from flowpose.flow.training.checkpoints import TrainingOptions
-from flowpose.flow.training.finetuning import plan_steps, train
 from flowpose.geometry.frames import FramesHeader
+from flowpose.io.storage.atomic import wrap_disk_full
 from flowpose.paper.targets import draw_target
+from flowpose.paper.training.checkpoints import TrainingOptions
+from flowpose.paper.training.finetuning import plan_steps, train
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.storage.atomic import wrap_disk_full
 from flowpose.types.pose import Pose
 
 

@@ -7,11 +7,11 @@ from jaxtyping import Float
 
 from flowpose._utils.streams import LazyStream
 from flowpose.arrays import Flow, Flows, Folder, Frames
-from flowpose.datasets.flow_files import list_flows, read_flow, select_pair_files
 from flowpose.errors import check
-from flowpose.flow.adaptation.crops import convert_flow
 from flowpose.flow.photometric_check import check_flows
 from flowpose.geometry.frames import CropTransform, FramesHeader
+from flowpose.guided.adaptation.crops import convert_flow
+from flowpose.io.datasets.flow_files import list_flows, read_flow, select_pair_files
 
 
 def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:

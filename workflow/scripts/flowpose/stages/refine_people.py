@@ -8,8 +8,10 @@ from functools import partial
 from flowpose._utils.messages import collect_warnings
 from flowpose.arrays import Progress
 from flowpose.errors import InputError, advise_key
-from flowpose.pose.assembly.frame_choice import choose_frames
-from flowpose.pose.assembly.sources import Sources, choose_people, select_keypoint_rows
+from flowpose.estimates.assembly.frame_choice import choose_frames
+from flowpose.estimates.assembly.sources import Sources, choose_people, select_keypoint_rows
+from flowpose.io.video.frame_selection import replace_count
+from flowpose.io.video.image_array import VideoInput
 from flowpose.settings import PoseSettings, VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.refine_pose import refine_pose
@@ -18,8 +20,6 @@ from flowpose.types.estimates import Detections, Joints, align_to_video
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.people import Tracks
 from flowpose.types.video_poses import PersonPose, VideoPoses
-from flowpose.video.frame_selection import replace_count
-from flowpose.video.image_array import VideoInput
 
 _log = logging.getLogger(__name__)
 

@@ -9,31 +9,31 @@ from flowpose._utils.rounding import round_joints
 from flowpose._utils.streams import Stream
 from flowpose.arrays import FbErrorMap, Flows, Joints3D, Progress, Values, Vectors, Weights
 from flowpose.errors import check
+from flowpose.estimates.lifting.feet import add_feet
+from flowpose.estimates.lifting.foreshortening import straighten_limbs
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.vectors import norm
-from flowpose.pose.lifting.feet import add_feet
-from flowpose.pose.lifting.foreshortening import straighten_limbs
-from flowpose.pose.refinement.energy import Observations
-from flowpose.pose.refinement.flow_weights import sample_joint_flow
-from flowpose.pose.refinement.initialisation import initialise_pose
-from flowpose.pose.refinement.other_tools import (
+from flowpose.guided.refinement.energy import Observations
+from flowpose.guided.refinement.flow_weights import sample_joint_flow
+from flowpose.guided.refinement.initialisation import initialise_pose
+from flowpose.guided.refinement.other_tools import (
     remove_keypoint_offsets,
     weigh_pose_and_keypoints,
 )
-from flowpose.pose.refinement.preparation import (
+from flowpose.guided.refinement.preparation import (
     add_foot_contact,
     compute_prior_weights,
     repair_estimate,
 )
-from flowpose.pose.refinement.smoothing import bridge_bad_frames
-from flowpose.pose.refinement.stabilisation import minimise_stabilised_energy
+from flowpose.guided.refinement.smoothing import bridge_bad_frames
+from flowpose.guided.refinement.stabilisation import minimise_stabilised_energy
+from flowpose.guided.world.camera_motion import estimate_camera
+from flowpose.guided.world.ground import add_world_frame
 from flowpose.settings import PoseSettings
 from flowpose.types.camera import Rotations
 from flowpose.types.flow import JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import EstimateTraits, Pose, RefinedPose
-from flowpose.world.camera_motion import estimate_camera
-from flowpose.world.ground import add_world_frame
 
 # The default MPJPE of an estimator, and that of MediaPipe.
 _DEFAULT_ERROR_MM, _MEDIAPIPE_ERROR_MM = 60.0, 110.0

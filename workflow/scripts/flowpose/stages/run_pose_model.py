@@ -11,16 +11,16 @@ from flowpose._utils.user_code import explain_errors
 from flowpose._utils.user_models import name_model, open_model
 from flowpose.arrays import Progress
 from flowpose.errors import InputError, check
+from flowpose.estimates.models.inputs import compute_boxes
+from flowpose.estimates.models.results import parse_result
 from flowpose.geometry.skeletons import find_skeleton
-from flowpose.pose.models.inputs import compute_boxes
-from flowpose.pose.models.results import parse_result
+from flowpose.io.video.decoding import probe_video
+from flowpose.io.video.frame_selection import select_indices
+from flowpose.io.video.image_array import VideoInput
+from flowpose.io.video.source import VideoFrames
 from flowpose.settings import FrameSettings
 from flowpose.types.model_output import ModelOutput, join_results
 from flowpose.types.people import People
-from flowpose.video.decoding import probe_video
-from flowpose.video.frame_selection import select_indices
-from flowpose.video.image_array import VideoInput
-from flowpose.video.source import VideoFrames
 
 # Marks the end of the results. None is a result.
 _END = object()

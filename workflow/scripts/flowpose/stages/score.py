@@ -4,9 +4,9 @@ from dataclasses import replace
 
 from flowpose._utils.streams import Stream
 from flowpose.arrays import Flows, Frames
-from flowpose.metrics.flow import score_flow
-from flowpose.metrics.metric import Scores
-from flowpose.metrics.pose import score_pose
+from flowpose.evaluation.metrics.flow import score_flow
+from flowpose.evaluation.metrics.metric import Scores
+from flowpose.evaluation.metrics.pose import score_pose
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose

@@ -12,6 +12,8 @@ import numpy as np
 
 from flowpose.flow.sparse.lucas_kanade import build_pyramid
 from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
+from flowpose.io.video.decoding import open_video
+from flowpose.io.video.image_array import VideoInput
 from flowpose.tracking.association import MAX_LOST_S
 from flowpose.tracking.identity import Identity
 from flowpose.tracking.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
@@ -21,8 +23,6 @@ from flowpose.tracking.recorder import Recorder, Track, drop_doubles
 from flowpose.tracking.selection import find_doubt, is_brief, is_spectator, rank_people
 from flowpose.tracking.tracker import Tracker
 from flowpose.types.flow import TRACK_STEPS
-from flowpose.video.decoding import open_video
-from flowpose.video.image_array import VideoInput
 
 # The video is read again for this. So only the most prominent tracks are extended,
 _MAX_TRACKS = 16

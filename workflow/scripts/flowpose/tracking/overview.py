@@ -5,7 +5,7 @@ import numpy as np
 
 from flowpose.arrays import File
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14, NECK, convert_joints
-from flowpose.storage.atomic import atomic_write
+from flowpose.io.storage.atomic import atomic_write
 from flowpose.types.people import People
 
 # The layout of people.png.

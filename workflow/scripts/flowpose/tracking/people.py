@@ -15,6 +15,10 @@ from flowpose.flow.sparse.lucas_kanade import build_pyramid
 from flowpose.flow.sparse.measurement import update_background
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, frame_rate
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
+from flowpose.io.video.black_bars import BlackBarDetector
+from flowpose.io.video.decoding import open_video
+from flowpose.io.video.frame_selection import check_crop, check_frame_count, select_indices
+from flowpose.io.video.image_array import VideoInput
 from flowpose.settings import FrameSettings
 from flowpose.tracking.backward import BackwardTracker
 from flowpose.tracking.detectors import Detector
@@ -26,10 +30,6 @@ from flowpose.tracking.selection import find_doubt, is_spectator, select_people
 from flowpose.tracking.tracker import Tracker
 from flowpose.types.flow import TRACK_STEPS, BackgroundFlow
 from flowpose.types.people import People
-from flowpose.video.black_bars import BlackBarDetector
-from flowpose.video.decoding import open_video
-from flowpose.video.frame_selection import check_crop, check_frame_count, select_indices
-from flowpose.video.image_array import VideoInput
 
 # At a lower frame rate, the tracker would lose people who move fast.
 _MIN_TRACKING_RATE_HZ = 18

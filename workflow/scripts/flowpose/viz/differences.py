@@ -15,10 +15,10 @@ from matplotlib.patches import Patch
 from matplotlib.transforms import ScaledTranslation
 
 from flowpose.arrays import File
-from flowpose.metrics.metric import Metric
-from flowpose.metrics.sequence import select_main_metrics
-from flowpose.tables.columns import PARTIAL, count_sequences, mark_mean
-from flowpose.tables.study import (
+from flowpose.evaluation.metrics.metric import Metric
+from flowpose.evaluation.metrics.sequence import select_main_metrics
+from flowpose.evaluation.tables.columns import PARTIAL, count_sequences, mark_mean
+from flowpose.evaluation.tables.study import (
     MIN_SEQUENCES,
     Row,
     StudyDescription,

@@ -7,13 +7,13 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import Angle, File, FrameMask
+from flowpose.evaluation.metrics.metric import Metric, MetricValues, Scores
+from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, read_scores, select_series
 from flowpose.geometry.joint_angles import joint_angles, name_angles, unwrap_degrees
 from flowpose.geometry.skeletons import LIMB_GROUPS, METRO_14, Skeleton, convert_joints
-from flowpose.metrics.metric import Metric, MetricValues, Scores
-from flowpose.metrics.sequence import METRICS_BY_NAME, read_scores, select_series
-from flowpose.pose.kinematics.comparison import PoseComparison
-from flowpose.storage.pose_file import read_pose
-from flowpose.storage.truth_file import read_truth
+from flowpose.io.storage.pose_file import read_pose
+from flowpose.io.storage.truth_file import read_truth
+from flowpose.kinematics.comparison import PoseComparison
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
 

@@ -13,16 +13,21 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 
 from flowpose.arrays import File, Flow, Frame, Losses, Pixels
+from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
+from flowpose.evaluation.tables.columns import (
+    ABOUT_PARTIAL_MEANS,
+    PARTIAL,
+    count_sequences,
+    mark_mean,
+)
+from flowpose.evaluation.tables.study import INITIAL, TRUTH, StudyDescription, average_sequences
 from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.geometry.vectors import norm
-from flowpose.metrics.sequence import METRICS_BY_NAME
-from flowpose.storage.flow_file import read_pairs
-from flowpose.storage.frames_file import open_frames, read_header
-from flowpose.storage.pose_file import read_pose
-from flowpose.storage.true_flow_file import open_true_flow
-from flowpose.storage.truth_file import read_truth
-from flowpose.tables.columns import ABOUT_PARTIAL_MEANS, PARTIAL, count_sequences, mark_mean
-from flowpose.tables.study import INITIAL, TRUTH, StudyDescription, average_sequences
+from flowpose.io.storage.flow_file import read_pairs
+from flowpose.io.storage.frames_file import open_frames, read_header
+from flowpose.io.storage.pose_file import read_pose
+from flowpose.io.storage.true_flow_file import open_true_flow
+from flowpose.io.storage.truth_file import read_truth
 from flowpose.viz.palette import COLOURS, WHITE
 from flowpose.viz.panels import (
     PANEL_METRICS,
@@ -112,7 +117,7 @@ def draw_methods(
 
     Args:
         example: A pair of frames of the first sequence.
-        means: The result of `flowpose.tables.study.read_means`.
+        means: The result of `flowpose.evaluation.tables.study.read_means`.
         losses: The losses of the finetunings in the first sequence, if it has any.
     """
     title = f"{study.dataset}: {means.index[0][1]} at {example.time:.2f} s"

@@ -13,10 +13,10 @@ from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, is_
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import FLOW_BONES, HIPS, METRO_14, WITH_FEET
 from flowpose.geometry.vectors import mask_points
-from flowpose.pose.kinematics.comparison import PoseComparison
-from flowpose.pose.kinematics.scene import Scene
-from flowpose.video.encoding import compute_slowdown, create_video
-from flowpose.video.source import VideoSource
+from flowpose.io.video.encoding import compute_slowdown, create_video
+from flowpose.io.video.source import VideoSource
+from flowpose.kinematics.comparison import PoseComparison
+from flowpose.kinematics.scene import Scene
 from flowpose.viz import palette
 from flowpose.viz.palette import COLOURS, WHITE, draw_lines, get_person_colour, shade, to_rgb
 

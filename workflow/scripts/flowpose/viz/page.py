@@ -17,11 +17,11 @@ from flowpose.arrays import Angle, File, FrameMask
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import mask_points
-from flowpose.pose.kinematics.comparison import PoseComparison
-from flowpose.pose.kinematics.scene import Scene
-from flowpose.storage.atomic import write_text
-from flowpose.video.encoding import compute_slowdown
-from flowpose.video.source import VideoSource
+from flowpose.io.storage.atomic import write_text
+from flowpose.io.video.encoding import compute_slowdown
+from flowpose.io.video.source import VideoSource
+from flowpose.kinematics.comparison import PoseComparison
+from flowpose.kinematics.scene import Scene
 from flowpose.viz.overlay import BONES, Skeletons, choose_frames, write_overlay
 from flowpose.viz.palette import (
     COLOURS,

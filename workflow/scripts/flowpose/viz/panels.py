@@ -16,7 +16,7 @@ from matplotlib.ticker import MaxNLocator
 from flowpose.arrays import File, Flow, Frame, Losses, Pixels
 from flowpose.geometry.skeletons import FLOW_BONES, HIPS
 from flowpose.geometry.vectors import is_finite, norm
-from flowpose.storage.atomic import atomic_write
+from flowpose.io.storage.atomic import atomic_write
 from flowpose.viz import palette
 from flowpose.viz.palette import COLOURS, LOSS_COLOUR
 

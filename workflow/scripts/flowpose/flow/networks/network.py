@@ -26,8 +26,8 @@ from flowpose.flow.estimator import Estimator
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.weight_files import copy_module
+from flowpose.io.storage.atomic import atomic_write
 from flowpose.settings import FlowSettings
-from flowpose.storage.atomic import atomic_write
 
 
 @dataclass

@@ -14,9 +14,9 @@ from flowpose.flow.sparse.background import BACKGROUND_SIDE_PX, BackgroundTracke
 from flowpose.flow.sparse.lucas_kanade import JointTracker, Pyramid, build_pyramid
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite
+from flowpose.io.video.image_array import VideoInput
+from flowpose.io.video.source import VideoSource
 from flowpose.types.flow import JointFlow, SparseFlow
-from flowpose.video.image_array import VideoInput
-from flowpose.video.source import VideoSource
 
 
 def track_sparse_flow(

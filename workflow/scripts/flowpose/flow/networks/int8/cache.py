@@ -13,8 +13,8 @@ from flowpose.arrays import File
 from flowpose.errors import FlowposeError, InputError, wrap_parse_errors
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.int8.compiled import Int8Raft, read_int8_raft, write_int8_raft
-from flowpose.storage.atomic import sha256
-from flowpose.storage.locks import exclusive
+from flowpose.io.storage.atomic import sha256
+from flowpose.io.storage.locks import exclusive
 
 _log = logging.getLogger(__name__)
 

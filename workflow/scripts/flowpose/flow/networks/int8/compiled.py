@@ -7,7 +7,7 @@ from zipfile import ZipFile
 
 from flowpose.arrays import File
 from flowpose.errors import wrap_parse_errors
-from flowpose.storage.atomic import atomic_write
+from flowpose.io.storage.atomic import atomic_write
 
 
 class OpenVinoModel(NamedTuple):

@@ -1,0 +1,386 @@
+"""What table.csv, summary.csv, table.md and table.tex say."""
+
+import re
+from dataclasses import replace
+from types import SimpleNamespace
+
+import numpy as np
+import pandas as pd
+import pytest
+from scipy.stats import ttest_1samp, ttest_rel
+from studies import INITIAL, SIGMAS, make_row, make_scores, make_two_factors, parse_tables
+
+from flowpose.errors import InputError
+from flowpose.evaluation.metrics.sequence import METRICS, WITHOUT_TRUTH, read_scores, write_scores
+from flowpose.evaluation.tables.all_runs import join_runs
+from flowpose.evaluation.tables.csv_tables import COUNTS, PARTS, build_summary, build_table
+from flowpose.evaluation.tables.study import read_means
+from flowpose.evaluation.tables.text_tables import write_main_table, write_text_tables
+from flowpose.io.storage.tables import read_csv, write_csv
+
+ERRORS = np.array([10, 20, 90])
+
+
+@pytest.fixture
+def tabulate(tmp_path):
+    """Write the tables of a study, and read them."""
+
+    def run(study, files):
+        csv, md, tex = (tmp_path / f"{study.dataset}.{kind}" for kind in ("csv", "md", "tex"))
+        means = read_means(study, files)
+        summary = build_summary(study, means)
+        write_csv(build_table(study, means), csv)
+        write_text_tables(study, means, summary, md, tex)
+        return SimpleNamespace(
+            csv=csv,
+            table=pd.read_csv(csv),
+            summary=summary.set_index("method"),
+            md=md.read_text(),
+            prose=" ".join(md.read_text().split()),
+            tex=tex.read_text(),
+        )
+
+    return run
+
+
+def compare(change, metrics=("mpjpe_mm", "epe_px"), errors=ERRORS):
+    """An initial estimate, and a method that adds something to its errors."""
+    return [
+        (make_row(INITIAL), dict.fromkeys(metrics, errors)),
+        (make_row("guided", cycles=2), dict.fromkeys(metrics, np.add(errors, change))),
+    ]
+
+
+@pytest.mark.parametrize(("others", "last"), [(["filter"], "filter"), ([], "drawn")])
+def test_the_main_table_has_controls_only_in_an_ablation(write_study, tmp_path, others, last):
+    rows = [*map(make_row, others), make_row("drawn", compared_with="guided")]
+    unchanged = [(row, {"mpjpe_mm": ERRORS}) for row in rows]
+    study, files = write_study([*compare(-6, ["mpjpe_mm"]), *unchanged])
+    means = read_means(study, files)
+    write_main_table(study, means, build_summary(study, means), tmp_path / "main.md")
+    (table,) = parse_tables((tmp_path / "main.md").read_text())
+    assert table[1:] == [[INITIAL, "40.0"], ["guided", "34.0"], [last, "40.0"]]
+
+
+def test_the_order_of_the_files_does_not_matter(write_study, tabulate, rng):
+    study, files = write_study(make_two_factors())
+    ordered, shuffled = tabulate(study, files), tabulate(study, list(rng.permutation(files)))
+    assert ordered.table["mpjpe_mm"][:9].tolist() == [60, 70, 110, 90, 100, 140, 57, 64, 101]
+    assert ordered.table.equals(shuffled.table) and ordered.summary.equals(shuffled.summary)
+    assert (ordered.md, ordered.tex) == (shuffled.md, shuffled.tex)
+
+
+def test_a_file_is_read_once_even_if_two_rows_share_it(write_study, tabulate, monkeypatch):
+    (study, files), read = write_study(compare(-6)), []
+    twin = replace(study.methods["guided"], name="twin")
+    monkeypatch.setattr(
+        "flowpose.evaluation.tables.study.read_scores",
+        lambda path: read.append(path) or read_scores(path),
+    )
+    result = tabulate(replace(study, methods=study.methods | {"twin": twin}), files + files[3:])
+    assert sorted(read) == files and result.summary["mpjpe_mm"].tolist() == [40, 34, 34]
+
+
+def test_a_study_of_two_factors_has_the_right_labels(write_study, tabulate):
+    result = tabulate(*write_study(make_two_factors()))
+    means, differences = parse_tables(result.md)
+    assert means == [
+        ["method", "estimator", "refinement", "sigma_flow_m", "MPJPE"],
+        [INITIAL, "mine", "", "", "80.0"],
+        [INITIAL, "lifter", "", "", "110.0"],
+        ["guided", "mine", "usual", "0.03", "74.0"],
+        ["guided", "mine", "close", "0.01", "78.0"],
+        ["guided", "mine", "loose", "0.1", "60.0"],
+        ["guided", "lifter", "usual", "0.03", "98.0"],
+        ["guided", "lifter", "close", "0.01", "106.0"],
+        ["guided", "lifter", "loose", "0.1", "70.0"],
+        ["filter", "mine", "gaussian", "", "79.0"],
+    ]
+    assert differences[5] == ["guided, lifter, close", "its initial estimate", "−4.0 [−9.0, +1.0]"]
+    assert "flow dis" in result.prose and result.tex.count(f"\n{INITIAL} &") == 2
+    assert r"guided & mine & loose & 0.1 & \textbf{60.0} \\" in result.tex
+    labels = ["dataset", "method", "algorithm", *PARTS, "refinement.sigma_flow_m", "sequence"]
+    assert list(result.table) == [*labels, "precision", *COUNTS, "mpjpe_mm", "partial", "missing"]
+    guided = result.table.query("algorithm == 'guided'")
+    assert guided["refinement"].map(SIGMAS).equals(guided["refinement.sigma_flow_m"])
+
+
+def test_only_the_parts_that_tell_rows_apart_have_columns(write_study, tabulate):
+    rows = [make_row(INITIAL), make_row("control", refinement="other")]
+    rows += [make_row(f"guided, {x}", flow=x, crop_flow=x, refinement="guided") for x in ("a", "b")]
+    result = tabulate(*write_study([(row, {"mpjpe_mm": [1]}) for row in rows]))
+    assert parse_tables(result.md)[0][0] == ["method", "flow", "MPJPE"]
+
+
+def test_the_intervals_are_scipys_over_the_sequences_with_values(write_study, tabulate, rng):
+    before, change = rng.normal(100, 30, 7), np.append(np.nan, rng.normal(-3, 1, 6))
+    row = tabulate(*write_study(compare(change, errors=before))).summary.loc["guided"]
+    after = (before + change)[1:]
+    for column, mean, test in (
+        ("mpjpe_mm", after.mean(), ttest_1samp(after, 0)),
+        ("mpjpe_mm_difference", change[1:].mean(), ttest_rel(after, before[1:])),
+    ):
+        found = [row[column + end] for end in ("", "_low", "_high")]
+        assert found == pytest.approx([mean, *test.confidence_interval(0.95)])
+
+
+@pytest.mark.parametrize(
+    ("metric", "change", "cell"),
+    [
+        ("mpjpe_mm", 0, "0"),
+        ("mpjpe_mm", [-1, 0, 1], "+0.0 [-2.5, +2.5]"),
+        ("mpjpe_mm", [-0.4, -0.2, -0.3], r"\textbf{-0.3} [-0.5, -0.1]"),
+        ("mpjpe_mm", [0.4, 0.2, 0.3], "+0.3 [+0.1, +0.5]"),
+        ("pck_150_percent", [0.4, 0.2, 0.3], r"\textbf{+0.3} [+0.1, +0.5]"),
+        ("mpjpe_mm", -0.02, "+0.0 [+0.0, +0.0]"),
+        ("mpjpe_mm", [-9, 0, 0], "-3.0 [-15.9, +9.9]"),
+        ("mpjpe_mm", [-1, np.nan, -3], "-2.0"),
+    ],
+)
+def test_a_gain_is_bold_if_its_interval_excludes_0(write_study, tabulate, metric, change, cell):
+    tex = tabulate(*write_study(compare(change, [metric]))).tex
+    assert rf"guided & its initial estimate & {cell} \\" in tex.replace("$-$", "-")
+
+
+def test_the_best_mean_is_bold_even_if_it_is_the_initial_estimate(write_study, tabulate):
+    metrics = ["mpjpe_mm", "pck_150_percent"]
+    tex = tabulate(*write_study(compare(4, [*metrics, "epe_px"]), metrics=metrics)).tex
+    assert r"estimate & \textbf{40.0} & 40.0 \\" in tex and r"guided & 44.0 & \textbf{44.0}" in tex
+    assert re.findall(r"\\label{(.*)}", tex) == ["tab:my-set-means", "tab:my-set-differences"]
+
+
+def test_a_control_without_flow_is_compared_with_the_row_that_it_names(write_study, tabulate):
+    control = make_row("control", "guided"), {"mpjpe_mm": ERRORS - 2}
+    means, differences = parse_tables(tabulate(*write_study([*compare(-6), control])).md)
+    assert means[-1] == ["control", "38.0", ""]
+    assert differences[-1] == ["control", "guided", "+4.0 [+4.0, +4.0]", ""]
+
+
+def test_a_comparison_with_a_row_that_lacks_the_metric_is_not_dropped(write_study, tabulate):
+    results = [
+        (make_row(INITIAL), {"epe_px": ERRORS}),
+        (make_row("filter"), {"mpjpe_mm": ERRORS}),
+        (make_row("guided", "filter"), {"epe_px": ERRORS}),
+    ]
+    result = tabulate(*write_study(results, metrics=["epe_px"]))
+    differences = parse_tables(result.md)[1][1:]
+    assert differences == [["filter", "its initial estimate", ""], ["guided", "filter", "n/a"]]
+    assert "n/a: the other row has no values" in result.prose
+
+
+def test_a_baseline_of_another_estimator_is_named_with_it(write_study, tabulate):
+    rows = make_row(INITIAL, estimator="metro"), make_row("guided", estimator="mine")
+    result = tabulate(*write_study([(row, {"mpjpe_mm": [1]}) for row in rows]))
+    assert parse_tables(result.md)[1][1][:2] == ["guided", "initial estimate, metro"]
+
+
+def label_three_of_five():
+    """Only three sequences have an MPJPE. All have the metric that needs no labels."""
+    errors = np.array([10, np.nan, 20, np.nan, 90])
+    return [
+        (make_row(name), {"mpjpe_mm": errors - change, "bone_sd_mm": np.full(5, 9 - change)})
+        for name, change in ((INITIAL, 0), ("guided", 2))
+    ]
+
+
+def test_nothing_counts_the_sequences_without_labels(write_study, tabulate, tmp_path):
+    result = tabulate(*write_study(label_three_of_five()))
+    join_runs(result.csv, [], tmp_path / "all.csv", tmp_path / "all.md")
+    for text in (result.prose, result.tex, (tmp_path / "all.md").read_text()):
+        assert set(re.findall(r"(?:over|in) (\d+|n) sequences", text)) == {"3"}
+        assert "n =" not in text and "†" not in text
+    assert "30 frames in total" in result.prose and "no value in 2 other" in result.prose
+    counts = result.summary.filter(like="n_sequences").loc["guided"].to_dict()
+    assert counts == {
+        "mpjpe_mm_n_sequences": 3,
+        "mpjpe_mm_difference_n_sequences": 3,
+        "bone_sd_mm_n_sequences": 5,
+        "bone_sd_mm_difference_n_sequences": 5,
+    }
+
+
+def test_columns_over_different_sequences_state_their_numbers(write_study, tabulate):
+    result = tabulate(*write_study(label_three_of_five(), metrics=["mpjpe_mm", "bone_sd_mm"]))
+    assert len(re.findall(r"n = 3 \| +n = 5 \|", result.md)) == 2
+    assert result.tex.count("n = 3 & n = 5") == 2 and result.prose.count(" n sequences") == 2
+    assert r"guided & \textbf{38.0} & \textbf{7.0}" in result.tex
+
+
+def test_a_row_that_lacks_the_hard_sequence_does_not_win(write_study, tabulate, tmp_path):
+    metrics = ["mpjpe_mm", "epe_px", "epe_reference"]
+    result = tabulate(*write_study(compare([1, 1, np.nan], metrics), metrics=metrics))
+    join_runs(result.csv, [], tmp_path / "all.csv", tmp_path / "all.md")
+    means, pooled, differences = parse_tables(result.md)[:3]
+    (joined,) = parse_tables((tmp_path / "all.md").read_text())
+    assert means[-1][:2] == joined[-1][:2] == ["guided", "16.0† (n = 2)"]
+    assert pooled[-1][1] == "16.00† (n = 2)" and differences[-1][2] == "+1.0"
+    assert "textbf" not in result.tex and r"16.0$^\dagger$ (n = 2)" in result.tex
+    assert "compared with, in 2 sequences" in result.prose and "brackets" not in result.prose
+
+
+def test_as_many_but_other_sequences_are_not_comparable(write_study, tabulate):
+    results = [
+        (make_row(INITIAL), {"mpjpe_mm": [np.nan, 20, 90]}),
+        (make_row("guided"), {"mpjpe_mm": [10, 21, np.nan]}),
+    ]
+    result = tabulate(*write_study(results))
+    assert parse_tables(result.md)[0][1:] == [[INITIAL, "55.0†"], ["guided", "15.5†"]]
+    assert "textbf" not in result.tex and "compared with, in 1 sequence of" in result.prose
+
+
+@pytest.mark.parametrize("hard", [np.s_[:, -1], np.s_[:5]], ids=["head", "frames"])
+def test_a_row_gains_nothing_by_lacking_joints_or_frames(write_study, tabulate, tmp_path, hard):
+    before = np.full((10, 14), 10.0)
+    before[hard] = 150
+    after = np.where(before > 10, np.nan, 9.0)
+    results = [
+        (make_row(INITIAL), {"mpjpe_mm": [before] * 3, "epe_px": ERRORS}),
+        (make_row("guided"), {"mpjpe_mm": [after] * 3, "epe_px": ERRORS - 1}),
+    ]
+    result = tabulate(*write_study(results))
+    join_runs(result.csv, [], tmp_path / "all.csv", tmp_path / "all.md")
+    means, differences = parse_tables(result.md)
+    assert means[-1] == parse_tables((tmp_path / "all.md").read_text())[0][-1]
+    assert means[-1] == ["guided", "9.0†", "39.000"]
+    assert differences[-1][2] == "−1.0† [−1.0, −1.0]"
+    assert re.findall(r"textbf{(.*?)}", result.tex) == ["39.000", "$-$1.000"]
+    assert "lacks sequences, frames or joints" in result.prose and "common ones" in result.prose
+    assert result.table["partial"].fillna("").tolist() == [""] * 3 + ["mpjpe_mm"] * 3
+
+
+def test_scores_of_other_frames_are_refused(write_study, provenance):
+    study, files = write_study(compare(-6))
+    names = {"method": "id of guided", "sequence": "a"}
+    write_scores(files[3], make_scores({"mpjpe_mm": 1}, 7, **names), (), provenance)
+    with pytest.raises(InputError, match=r"a: .* different numbers of frames"):
+        read_means(study, files)
+
+
+@pytest.mark.parametrize(
+    ("asked", "ran", "column", "sentence"),
+    [
+        ("int8", ["int8"] * 4, None, "The flow networks ran in int8."),
+        ("auto", ["float32"] * 4, None, "The flow networks ran in float32."),
+        ("int8", ["float32"] * 4, None, "quick ran in float32, although its settings ask for int8"),
+        ("int8", ["int8"] * 2 + ["tf32"] * 2, ["int8", "tf32"], "quick partly ran in tf32, alth"),
+        ("auto", ["tf32"] * 3 + ["int8"], ["tf32", "int8 and tf32"], "in different precisions"),
+        ("float32", [""] * 4, None, ""),
+    ],
+)
+def test_the_tables_say_which_precision_ran(
+    write_study, tabulate, provenance, asked, ran, column, sentence
+):
+    """The final flow of the guided method is that of its crops."""
+    settings = {"flow.precision": "bfloat16", "crop_flow.precision": asked}
+    rows = [
+        make_row(INITIAL, settings={"flow.precision": asked}, flow="quick"),
+        make_row("guided", settings=settings, flow="quick", crop_flow="quick"),
+    ]
+    study, files = write_study([(row, {"mpjpe_mm": [1, 2]}) for row in rows])
+    for file, precision in zip(files, ran, strict=True):
+        write_scores(file, replace(read_scores(file), precision=precision), (), provenance)
+    result = tabulate(study, files)
+    assert read_csv(result.csv, ["precision"])["precision"].tolist() == ran
+    heading, *cells = parse_tables(result.md)[0]
+    assert ([row[1] for row in cells] if "precision" in heading else None) == column
+    assert sentence in result.prose and sentence in result.tex
+    assert ("although" in result.prose) == ("alth" in sentence)
+    assert ("ran in" in result.prose or "differs" in result.prose) == bool(sentence)
+
+
+def test_the_authors_means_are_over_all_frames(write_study, tabulate):
+    metrics = ["mpjpe_mm", "epe_px", "epe_reference"]
+    result = tabulate(*write_study(compare(-3, metrics), n_frames=ERRORS, metrics=metrics))
+    means, authors, *_ = parse_tables(result.md)
+    assert means[2] == ["guided", "37.0", "37.000", "37.000"]
+    assert authors[2] == ["guided", "68.67", "68.667", "68.667"]
+    assert result.summary["mpjpe_mm_pooled"][INITIAL] == pytest.approx(
+        (10**2 + 20**2 + 90**2) / 120
+    )
+    assert "120 frames in total. " in result.prose and "over 14 joints" in result.prose
+
+
+@pytest.mark.parametrize(("rate_hz", "text"), [(12.5, "12.5"), (29.97, "30"), (0.4, "0.4")])
+def test_the_caption_states_the_frame_rate(write_study, tabulate, rate_hz, text):
+    result = tabulate(*write_study(compare(-3, ["mpjpe_mm"]), fields={"rate_hz": rate_hz}))
+    assert f"The frame rate is {text} Hz." in result.prose
+
+
+def test_the_csv_has_all_metrics_with_values_and_markdown_fits_a_terminal(write_study, tabulate):
+    names = [metric.name for metric in METRICS]
+    results = compare([-1, -2, -4], names)
+    for _, values in results:
+        values[names[0]] = np.nan * ERRORS
+    result = tabulate(*write_study(results, metrics=names))
+    assert list(result.table.loc[:, "n_masked":])[1:-2] == names[1:]
+    assert max(map(len, result.md.splitlines())) <= 120
+    assert result.md.count("]") == len(names) - 1
+
+
+def test_the_true_flow_is_a_row_that_does_not_compete(write_study, tabulate):
+    true = make_row("true flow"), {"epe_px": [0.5, 0.5], "epe_person_px": [0, 0]}
+    results = [*compare(-6, ["mpjpe_mm", "epe_px", "epe_person_px"]), true]
+    result = tabulate(*write_study(results))
+    assert parse_tables(result.md)[0][-1] == ["true flow", "0.000† (n = 2)", "", "0.500† (n = 2)"]
+    assert r"\textbf{34.000}" in result.tex and r"\textbf{0.500}" not in result.tex
+
+
+def test_one_sequence_without_ground_truth(write_study, tabulate):
+    result = tabulate(*write_study(compare(-2, WITHOUT_TRUTH, [5])))
+    assert parse_tables(result.md)[0][2] == ["guided", "3.00", "3.0", "3.00", "3.000", "3.00"]
+    assert "only how plausible" in result.prose and "−2.000" in result.md
+    assert "nan" not in result.md + result.tex and "[" not in result.md
+
+
+def test_a_initial_estimate_alone_with_labels_in_2d(write_study, tabulate):
+    result = tabulate(*write_study(compare(0, ["error_2d_px", "pose_flow_px"])[:1]))
+    assert parse_tables(result.md) == [[["method", "2D error"], [INITIAL, "40.00"]]]
+
+
+def test_sequences_without_scores_are_rows_with_their_reason(write_study, tabulate):
+    absent = {"missing": {"run": 'is "bad", very'}, "left_out": {"sit": "no labels"}}
+    result = tabulate(*write_study(compare(-6), **absent, recordings={"run": ["S9", "Run"]}))
+    assert (
+        result.table["missing"].fillna("").tolist()
+        == [*[""] * 3, "no labels", 'is "bad", very'] * 2
+    )
+    assert result.table.groupby("method", sort=False)["mpjpe_mm"].mean().tolist() == [40, 34]
+    assert list(result.table)[-1] == "missing" and ",2,run,S9,Run," in result.csv.read_text()
+    assert result.md.startswith("**INCOMPLETE, without run**\n") and "out sit." in result.prose
+    assert result.tex.count(r"\caption{INCOMPLETE, without run.") == 2
+
+
+def test_frames_are_counted_and_a_sequence_without_a_person_is_named(write_study, tabulate):
+    counts = {"scored": 8, "interpolated": 1, "repaired": 3}
+    fields = {"flags": {flag: np.arange(10) < n for flag, n in counts.items()}, "has_person": False}
+    result = tabulate(*write_study(compare(0, errors=[4.1234567]), fields=fields))
+    assert ',a,,10,8,1,3,0,4.12346,4.12346,,"nobody was found' in result.csv.read_text()
+    assert re.search("scored in 8 .* not usable in 1 .* Nobody was found in a", result.prose)
+
+
+def test_scores_that_are_missing_are_an_error(write_study, tmp_path):
+    study, files = write_study(compare(np.nan, errors=[np.nan]))
+    for arguments, message in (
+        ((study, files), "no metric has a value"),
+        ((study, files[:1]), "a: no file has the scores of id of guided"),
+        ((study, [tmp_path / "none.h5"]), "none.h5: no such file"),
+        ((replace(study, sequences=[]), []), "my set: no sequences"),
+    ):
+        with pytest.raises(InputError, match=message):
+            read_means(*arguments)
+
+
+def test_all_runs_joins_the_tables_that_it_can_read(write_study, tabulate, tmp_path, caplog):
+    known = tabulate(*write_study(make_two_factors(), missing={"007": "excluded", "NA": "too"}))
+    study, files = write_study(compare(-2, WITHOUT_TRUTH))
+    unknown = tabulate(replace(study, dataset="unknown"), files)
+    bad, gone, csv, md = (tmp_path / name for name in ("bad.csv", "gone.csv", "all.csv", "all.md"))
+    bad.write_text("a,b\n1,2\n")
+    join_runs(unknown.csv, [bad, gone, known.csv], csv, md)
+    assert f"{bad}: not a flowpose table" in caplog.text and str(gone) in caplog.text
+    for (_, rows), alone in zip(pd.read_csv(csv).groupby("dataset"), (known, unknown), strict=True):
+        rows = rows[alone.table.columns].reset_index(drop=True)
+        pd.testing.assert_frame_equal(rows, alone.table, check_dtype=False)
+    first, second = parse_tables(md.read_text())
+    assert first[-1] == ["filter", "79.0"] and second[-1][:3] == ["guided", "38.00", "38.0"]
+    assert "no scores of 007, NA." in md.read_text()

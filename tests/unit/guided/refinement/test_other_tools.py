@@ -1,0 +1,126 @@
+"""The pose of one tool with the keypoints of another, and with a few impossible frames."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from scipy.ndimage import gaussian_filter1d
+from scipy.spatial.transform import Rotation
+from walker import captured, film_joints
+
+from flowpose.estimates.lifting.network import WEIGHTS_FILE
+from flowpose.geometry.skeletons import HEAD, HIPS, METRO_14, NECK
+from flowpose.geometry.vectors import norm, root_relative
+from flowpose.guided.refinement.initialisation import _compute_correction
+from flowpose.types.pose import EstimateTraits, Keypoints
+
+T = 60
+
+
+@pytest.fixture
+def turns():
+    """One whole turn in six seconds."""
+    return Rotation.from_rotvec(np.linspace(0, 2 * np.pi, T)[:, None] * [0, 1, 0]).as_matrix()
+
+
+@pytest.fixture
+def scene(body, turns):
+    return film_joints(body @ turns.mT + [0, 0, 4], np.arange(T) / 10)
+
+
+@pytest.fixture
+def other_keypoints(scene, body, turns):
+    """Their hips are 7 cm lower and 4 cm narrower, and their neck and head are elsewhere, too."""
+    other = body.copy()
+    other[HIPS] += [0, 0.07, 0] - 0.04 * np.sign(body[HIPS]) * [1, 0, 0]
+    other[NECK] += [0, 0.06, 0]
+    other[HEAD] += [0, 0.05, -0.08]
+    return Keypoints(scene.camera.project(other @ turns.mT + [0, 0, 4]), np.ones((T, 14)))
+
+
+def test_other_definitions_of_the_joints_hardly_move_a_right_pose(scene, other_keypoints):
+    error, _ = scene.errors(scene.refined(scene.estimate(), other_keypoints).pose)
+    assert error < 0.018
+
+
+def test_such_keypoints_still_correct_a_tilt(scene, other_keypoints):
+    tilt = Rotation.from_rotvec([0, 0, np.radians(10)]).as_matrix()
+    estimate = scene.estimate(lambda joints: joints @ tilt.T)
+    error, _ = scene.errors(scene.refined(estimate, other_keypoints).pose)
+    assert scene.errors(estimate)[0] > 0.08 and error < 0.02
+
+
+def test_an_error_of_one_side_in_some_frames_is_no_offset(scene):
+    estimate = scene.estimate()
+    estimate.joints_3d[20:35, 6, 1] += 0.15
+    refined = scene.refined(estimate).pose
+    assert np.abs(refined.joints_camera - scene.joints)[22:33, 6, 1].mean() < 0.04
+
+
+def test_bad_frames_are_interpolated_and_marked(scene):
+    estimate = scene.estimate()
+    estimate.joints_3d[20:23] *= 0.3
+    traits = EstimateTraits(bad_frames=(20, 21, 22))
+    refined = scene.refined(replace(estimate, missing=traits.bad_frames, traits=traits)).pose
+    expected = scene.refined(scene.estimate()).pose
+    assert np.abs(refined.joints_camera - expected.joints_camera).max() < 0.02
+    assert refined.missing == (20, 21, 22) and not refined.traits.bad_frames
+
+
+def test_an_error_of_both_wrists_is_no_offset(body):
+    """No two tools define a wrist 15 cm apart, so exact keypoints correct it."""
+    scene = film_joints(np.tile(body + [0, 0, 4], (T, 1, 1)), np.arange(T) / 10)
+    estimate, wrists = scene.estimate(), METRO_14.sides("wrist")
+    estimate.joints_3d[:, wrists, 1] -= 0.15
+    errors = norm(scene.refined(estimate).pose.joints_camera - scene.joints)
+    assert errors[:, wrists].mean() < 0.075
+
+
+def test_keypoints_that_are_worse_than_the_pose_hardly_spoil_it(scene, rng):
+    """They err by 25 mm in each direction, and their errors last for a second."""
+    errors = gaussian_filter1d(rng.normal(0, 1, (T, 14, 3)), 5, axis=0)
+    joints = scene.joints + 0.025 * errors / errors.std()
+    keypoints = Keypoints(scene.camera.project(joints), np.ones((T, 14)))
+    error, _ = scene.errors(scene.refined(scene.estimate(), keypoints).pose)
+    assert error < 0.02
+
+
+def test_the_smaller_the_stated_error_the_less_wrong_keypoints_move_a_pose(scene, rng):
+    joints = scene.joints + 0.1 * gaussian_filter1d(rng.normal(0, 1, (T, 14, 3)), 5, axis=0)
+    keypoints = Keypoints(scene.camera.project(joints), np.ones((T, 14)))
+    poses = (
+        scene.refined(scene.estimate(), keypoints, error_mm=error_mm, network=False).pose
+        for error_mm in (15, None, 60, 120)
+    )
+    small, default, usual, large = (scene.errors(pose)[0] for pose in poses)
+    assert 3 * small < default == usual < large / 1.2
+
+
+@pytest.mark.parametrize("n_frames", [20, 500])
+def test_tilted_keypoints_do_not_tilt_a_good_pose_however_long_the_video_is(body, n_frames):
+    scene = film_joints(np.tile(body + [0, 0, 4], (n_frames, 1, 1)), np.arange(n_frames) / 10)
+    tilted = np.tile(Rotation.from_euler("z", 3, degrees=True).apply(body), (n_frames, 1, 1))
+    keypoints = Keypoints(scene.camera.project(tilted + [0, 0, 4]), np.ones((n_frames, 14)))
+    pose = scene.refined(scene.estimate(), keypoints, error_mm=15).pose
+    assert scene.errors(pose)[0] < 0.3 * norm(tilted - body).mean()
+
+
+def test_the_network_corrects_a_lasting_error_of_the_depths_far_from_the_axis(rng):
+    """Neither keypoints nor smoothing can see it, as the joints move along their rays."""
+    joints, time = captured("07_01")
+    scene = film_joints((joints - joints.mean((0, 1))) * [1, -1, -1] + [3, 0, 6], time)
+    moved = root_relative(scene.joints * rng.normal(1, 0.015, (14, 1)))
+    estimate = scene.estimate(lambda _: moved)
+    lifted, plain = (
+        scene.errors(scene.refined(estimate, error_mm=110, network=network).pose)[0]
+        for network in (True, False)
+    )
+    assert lifted < 0.8 * plain
+
+
+def test_the_correction_does_not_turn_a_right_pose_at_the_side_of_the_image():
+    joints, time = captured("07_01")
+    scene = film_joints((joints - joints.mean((0, 1))) * [1, -1, -1] + [3, 3, 6], time)
+    pose = scene.estimate()
+    inputs = pose.joints_3d, pose.root_translation, scene.camera, time
+    assert norm(_compute_correction(*inputs, WEIGHTS_FILE)).mean() < 0.06

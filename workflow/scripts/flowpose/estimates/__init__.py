@@ -1,0 +1,1 @@
+"""The initial estimate of a pose, from any tool or model."""

@@ -1,0 +1,1 @@
+"""The errors of poses and flows, and their tables."""

@@ -1,0 +1,106 @@
+"""All metrics, and the file with the scores of one method in one sequence."""
+
+from collections.abc import Collection, Sequence
+
+import h5py
+
+from flowpose.arrays import File
+from flowpose.evaluation.metrics.flow import FLOW_METRICS
+from flowpose.evaluation.metrics.metric import Metric, MetricValues, Scores
+from flowpose.evaluation.metrics.pose import FRAME_FLAGS, POSE_METRICS
+from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
+from flowpose.io.storage import hdf5
+from flowpose.io.storage.provenance import Provenance
+
+# In the order of the table's columns.
+METRICS = (*POSE_METRICS, *FLOW_METRICS)
+METRICS_BY_NAME = {metric.name: metric for metric in METRICS}
+# The main metrics, unless the key `metrics` has others. The dense errors come first, because they
+# say more than the error at the joints.
+_WITH_TRUTH = (
+    "epe_person_px",
+    "epe_background_px",
+    "mpjpe_mm",
+    "pa_mpjpe_mm",
+    "error_2d_px",
+    "accel_mm",
+    "epe_px",
+)
+# The main metrics if none of those has a value.
+WITHOUT_TRUTH = (
+    "pose_detections_px",
+    "bone_sd_mm",
+    "pose_accel_m_s2",
+    "pose_flow_px",
+    "photometric_error",
+)
+_BONE_NAMES = tuple(f"{METRO_14.joints[a]}-{METRO_14.joints[b]}" for a, b in LENGTH_BONES)
+
+
+def select_main_metrics(available: Collection[str], chosen: Sequence[str] | None) -> list[Metric]:
+    """Select the user's metrics if one of them is available, or else ours."""
+    with_truth = list(_WITH_TRUTH)
+    if "mpjpe_mm" in available:
+        with_truth.remove("error_2d_px")
+    for names in (chosen or (), with_truth, WITHOUT_TRUTH, METRICS_BY_NAME):
+        if main := [METRICS_BY_NAME[name] for name in names if name in available]:
+            break
+    return main
+
+
+def select_series(scores: Sequence[Scores], name: str) -> dict[str, MetricValues]:
+    """Select a metric "before" and, with two scores, "after"; nothing if one has no values."""
+    if not all(item.has_values(name) for item in scores):
+        return {}
+    return dict(zip(("before", "after"), (item.metrics[name] for item in scores), strict=False))
+
+
+def write_scores(
+    path: File, scores: Scores, true_joints: Sequence[str], provenance: Provenance
+) -> None:
+    """Write a file of scores. `true_joints` are the names of the 2D ground truth's joints."""
+    with hdf5.create(path, provenance) as h5:
+        hdf5.write_text_attribute(h5, "method", scores.method)
+        hdf5.write_text_attribute(h5, "sequence", scores.sequence)
+        hdf5.write_text_attribute(h5, "precision", scores.precision)
+        for name in ("rate_hz", "has_person", "width_px"):
+            h5.attrs[name] = getattr(scores, name)
+        for flag, frames in scores.flags.items():
+            hdf5.add(h5, flag, frames, axes="frame")
+        for name, values in scores.metrics.items():
+            _add_metric(h5, METRICS_BY_NAME[name], values, true_joints)
+
+
+def read_scores(path: File) -> Scores:
+    """Read what `write_scores` has written.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
+    with hdf5.open_file(path) as h5:
+        names = [name for name in METRICS_BY_NAME if name in h5]
+        return Scores(
+            metrics={name: MetricValues(hdf5.read(h5, name)) for name in names},
+            flags={flag: hdf5.read(h5, flag) for flag in FRAME_FLAGS},
+            rate_hz=float(h5.attrs["rate_hz"]),
+            has_person=bool(h5.attrs["has_person"]),
+            width_px=float(h5.attrs["width_px"]),
+            method=hdf5.read_text_attribute(h5, "method"),
+            sequence=hdf5.read_text_attribute(h5, "sequence"),
+            precision=hdf5.read_text_attribute(h5, "precision"),
+        )
+
+
+def _add_metric(
+    h5: h5py.File, metric: Metric, values: MetricValues, true_joints: Sequence[str]
+) -> None:
+    """Store the values of a metric, with the names of their axes and columns."""
+    axes = ["pair" if metric in FLOW_METRICS else "frame", "joint"]
+    columns = true_joints if metric.at_true_joints else METRO_14.joints
+    if metric.span is None:
+        axes, columns = ["sequence", "bone"], _BONE_NAMES
+    if values.values.ndim == 1:
+        axes, columns = axes[:1], ()
+    problem = f"{metric.name} must have a column for each {axes[-1]}"
+    assert not columns or values.values.shape[1] == len(columns), problem
+    hdf5.add(h5, metric.name, values.values, " ".join(axes), metric.unit, columns)

@@ -1,0 +1,88 @@
+"""by_action.csv, .md and .tex: the means of each action, as papers on Human3.6M show them."""
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+import pandas as pd
+
+from flowpose.arrays import File
+from flowpose.evaluation.metrics.metric import Metric
+from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, select_main_metrics
+from flowpose.evaluation.tables.columns import (
+    ABOUT_PARTIAL_MEANS,
+    Column,
+    explain_partial,
+    format_means,
+    name_sequences,
+)
+from flowpose.evaluation.tables.csv_tables import summarise
+from flowpose.evaluation.tables.study import StudyDescription, mean_with_interval, pool
+from flowpose.evaluation.tables.text_tables import TextTable, write_tables
+from flowpose.io.datasets.h36m_names import ACTIVITIES, get_activity
+from flowpose.io.storage.tables import write_csv
+
+_OVER_FRAMES, _OVER_ACTIONS = "mean over frames", "mean over actions"
+
+
+def write_action_table(
+    study: StudyDescription, means: pd.DataFrame, csv: File, markdown: File, latex: File
+) -> None:
+    """Write the result of `read_means` by action: all metrics as CSV, and the main ones as text.
+
+    The column of an action is the mean over all its frames. "mean over frames" is what METRO and
+    the authors' code report. `low` and `high` bound the 95 % interval of "mean over actions".
+    The last columns count the actions and the sequences behind these means.
+    """
+    groups = dict(list(means.groupby(lambda index: get_activity(study.recordings[index[1]][1]))))
+    actions = {action: groups[action] for action in ACTIVITIES if action in groups}
+    tables = {
+        name: _tabulate(study, means, actions, name) for name in means.filter(METRICS_BY_NAME)
+    }
+    write_csv(pd.concat(tables.values()), csv)
+    metrics = select_main_metrics(list(means), study.metrics)
+    texts = [_format(study, tables[item.name], means, actions, item) for item in metrics]
+    write_tables(study, texts, markdown, latex)
+
+
+def _tabulate(
+    study: StudyDescription, means: pd.DataFrame, actions: Mapping[str, pd.DataFrame], metric: str
+) -> pd.DataFrame:
+    """Average a metric by action and over all actions, for each method that has it."""
+    overall, rows = summarise(means, metric), []
+    for name in overall[metric].dropna().index:
+        own = {key: item[item.index.isin([name], "method")] for key, item in actions.items()}
+        by_action = pd.Series({action: pool(item, metric) for action, item in own.items()})
+        mean, low, high = mean_with_interval(by_action)
+        rows.append(
+            {"method": name, "algorithm": study.methods[name].algorithm, "metric": metric}
+            | {**by_action, _OVER_FRAMES: pool(means.loc[name], metric), _OVER_ACTIONS: mean}
+            | {"low": low, "high": high, "partial": overall[f"{metric}_partial"][name]}
+            | {"n_actions": by_action.count(), "n_sequences": means.loc[name][metric].count()}
+            | {f"n_sequences {action}": item[metric].count() for action, item in own.items()}
+        )
+    return pd.DataFrame(rows)
+
+
+def _format(
+    study: StudyDescription,
+    table: pd.DataFrame,
+    means: pd.DataFrame,
+    actions: Mapping[str, pd.DataFrame],
+    metric: Metric,
+) -> TextTable:
+    """Format the result of `_tabulate`. Only the mean over actions gets its interval."""
+    numbers: list[Column] = []
+    for column, sequences in {**actions, _OVER_FRAMES: means, _OVER_ACTIONS: means}.items():
+        summary = table.join(summarise(sequences, metric.name), on="method")
+        numbers.append(replace(format_means(summary, metric, column), heading=(column,)))
+    sentences = [f"{metric.heading} on {study.dataset} by action, over {name_sequences(numbers)}."]
+    if table["low"].count():
+        halves = list(map(metric.format, table["high"] - table[_OVER_ACTIONS]))
+        numbers.append(Column(("±",), halves, [0] * len(table)))
+        counts = " or ".join(map(str, sorted(set(table["n_actions"][table["low"].notna()]))))
+        sentences.append(
+            f"± is half the width of the 95 % interval of the mean over {counts} actions."
+        )
+    caption = " ".join([*sentences, *explain_partial(numbers, ABOUT_PARTIAL_MEANS)])
+    kind = f"by-action-{metric.name}"
+    return TextTable(kind, metric.heading, table[["method"]], numbers, caption)

@@ -1,0 +1,1 @@
+"""The guided method: refining the pose, placing it in the world, and adapting the flow."""

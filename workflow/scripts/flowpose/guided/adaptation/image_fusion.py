@@ -1,0 +1,83 @@
+"""The fusion on the whole image, from coarse to fine. It needs no pose."""
+
+import cv2
+import numpy as np
+
+from flowpose.arrays import Flow, Frame
+from flowpose.flow.dis import search_flow
+from flowpose.geometry.vectors import norm
+from flowpose.guided.adaptation.candidates import (
+    find_nearest,
+    fit_camera_motion,
+    invert_flow,
+    match_blocks,
+    resize_flow,
+    search_near,
+    take_pixels,
+)
+from flowpose.guided.adaptation.features import ImagePair, classify_colours, stretch_contrast
+from flowpose.guided.adaptation.fusion import Chooser, Proposals, SmallFlow, Source, run_round
+
+# The halved images have sides that are multiples of the first, and at least the second.
+_SIDE_STEP_PX, _MIN_SIDE_PX = 8, 64
+# A pixel moves if its flow differs from the camera's by more than this, in px of its round.
+_MIN_MOTION_PX = 0.4
+# The flow of a thing is mixed with that of its background within this distance of its outline.
+_OUTLINE_KERNEL = np.ones((5, 5), np.uint8)
+
+
+def fuse_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
+    """Estimate a flow by dense inverse search, and improve it at 1/8 and at 1/4 of the size.
+
+    Args:
+        images: Two RGB frames of any size.
+        choose: A `FusionNetwork`, or a network that is being trained.
+
+    Returns:
+        The flow from the first frame to the second, in their px.
+    """
+    shape = images[0].shape[:2]
+    size = [max(_SIDE_STEP_PX * round(n / 2 / _SIDE_STEP_PX), _MIN_SIDE_PX) for n in shape[::-1]]
+    halved = stretch_contrast((cv2.resize(images[0], size), cv2.resize(images[1], size)))
+    quarter = ImagePair(halved)
+    eighth = ImagePair(quarter.colour)
+    forward = resize_flow(search_flow(*images), quarter.shape)
+    # It fails in other places than the forward flow does.
+    backward = resize_flow(search_flow(quarter.colour[1], quarter.colour[0]), eighth.shape)
+    inverted = invert_flow(backward, np.zeros(eighth.shape, bool))
+    matched = search_near(quarter.grey, match_blocks(eighth, forward))
+
+    flow = forward
+    for level in eighth, quarter:
+        flow = resize_flow(flow, level.shape)
+        proposals, background = _propose(level, flow, forward, matched)
+        estimates = [inverted, background]
+        flow = run_round(level, flow, estimates, proposals, Source.IMAGE, level is eighth, choose)
+    return resize_flow(flow, shape)
+
+
+def _propose(
+    images: ImagePair, flow: Flow, initial: SmallFlow, matched: SmallFlow
+) -> tuple[Proposals, Flow]:
+    """Let whatever moves against the camera take the place of a person's limbs.
+
+    Returns:
+        The proposals, and the flow of the nearest background at each pixel.
+    """
+    still = np.zeros_like(flow)
+    camera = fit_camera_motion(images.grey[0], flow, np.ones(images.shape, bool), still)
+    moves = (norm(flow - camera) > _MIN_MOTION_PX).astype(np.uint8)
+    things, background = (cv2.erode(mask, _OUTLINE_KERNEL) > 0 for mask in (moves, 1 - moves))
+    distance_px, nearest_thing = find_nearest(things)
+    of_thing = take_pixels(flow, nearest_thing) if things.any() else flow
+    of_background = camera + take_pixels(flow - camera, find_nearest(background)[1])
+    smooth = cv2.blur(flow - camera, (9, 9)) + camera
+    proposals = Proposals(
+        flows=[initial, of_thing, smooth, matched, camera, still],
+        maps=[
+            np.sqrt(distance_px.clip(0, 16) / 4),
+            2 * classify_colours(images.colour[0], things, background),
+        ],
+        doubt=2 * float(moves.mean()),
+    )
+    return proposals, of_background

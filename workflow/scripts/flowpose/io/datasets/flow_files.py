@@ -1,0 +1,248 @@
+"""Reader of folders with a flow file or a mask for each pair of frames."""
+
+import struct
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+import cv2
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import File, Flow, Folder, Mask
+from flowpose.errors import check
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.warping import flow_to_frames
+from flowpose.io.video.file_names import natural_sort_key
+
+# The header of Middlebury's .flo format: magic bytes, width and height.
+_FLO_HEADER = struct.Struct("<4sii")
+_FLO_MAGIC = b"PIEH"
+# In that format, components of at least this magnitude mark invalid flow.
+_FLO_INVALID_PX = 1e9
+# In KITTI's format, flow = (value - 2^15) / 64.
+_KITTI_ZERO = 2**15
+_KITTI_STEP_PX = 1 / 64
+
+
+@dataclass(frozen=True)
+class FlowFiles:
+    """The files with a video's ground-truth flow, ordered by the numbers in their names.
+
+    Attributes:
+        flows: One flow per pair of frames.
+        persons: One mask of the person per frame, or None.
+        occlusions: One mask of the occluded pixels per pair of frames, or None.
+    """
+
+    flows: Sequence[Path]
+    persons: Sequence[Path] | None
+    occlusions: Sequence[Path] | None
+
+    def iter_pairs(self, header: FramesHeader) -> Iterator[tuple[Flow, Mask | None, Mask | None]]:
+        """Read the ground truth of each pair of frames, cropped and scaled like the frames.
+
+        If the video is a folder of images, only some pairs need to have files. Each file then has
+        the name of its pair's first image.
+
+        Yields:
+            For each of the T-1 pairs of the header: the flow in px of the frames, shape (H, W, 2),
+            the mask of the person, and the mask of the occluded pixels. The flow is NaN where it is
+            invalid, and everywhere for a pair without a file. A mask is None if it has no folder.
+
+        Raises:
+            InputError: The number or size of the files does not fit the video, a file is damaged,
+                or a flow lacks its mask.
+        """
+        flow_paths = select_pair_files(self.flows, header)
+        person_paths = _select_first_frame_files(self.persons, header) if self.persons else None
+        occlusion_paths = select_pair_files(self.occlusions, header) if self.occlusions else None
+        for t, flow_path in enumerate(flow_paths):
+            flow = _load_flow(flow_path, header, t)
+            person, occluded = (
+                None if paths is None else _load_mask(paths[t], flow_path, header, t)
+                for paths in (person_paths, occlusion_paths)
+            )
+            yield flow, person, occluded
+
+
+def read_true_flow(
+    folder: Folder, persons: Folder | None = None, occlusions: Folder | None = None
+) -> FlowFiles:
+    """Read a `.flo` or KITTI `.png` for each pair of frames, and perhaps folders of masks.
+
+    All files have the size of the video. They are only listed here, and `FlowFiles.iter_pairs`
+    reads them.
+
+    Args:
+        folder: Has `.flo` files (Middlebury, MPI-Sintel) or 16-bit `.png` files (KITTI).
+        persons: A folder of `.png` masks that are black except for the person.
+        occlusions: A folder of `.png` masks that are black except for occluded pixels.
+
+    Raises:
+        InputError: A folder has no such files, or the flows have both formats.
+    """
+    return FlowFiles(
+        list_flows(folder),
+        persons=_list_files(persons, ("*.png",), "mask files (.png)") if persons else None,
+        occlusions=_list_files(occlusions, ("*.png",), "mask files (.png)") if occlusions else None,
+    )
+
+
+def list_flows(folder: Folder) -> list[Path]:
+    """List the flows in a folder, ordered by the numbers in their names.
+
+    Args:
+        folder: Has `.flo` files (Middlebury, MPI-Sintel) or 16-bit `.png` files (KITTI).
+
+    Raises:
+        InputError: There are none, or they have both formats.
+    """
+    flows = _list_files(folder, ("*.flo", "*.png"), "flow files (.flo or .png)")
+    suffixes = {path.suffix for path in flows}
+    check(len(suffixes) == 1, folder, "flows both as .flo and as .png", "keep those of one format")
+    return flows
+
+
+def read_flow(path: Path) -> Flow:
+    """Read a file of `list_flows`, in px and with NaN where it is invalid."""
+    return _read_flo(path) if path.suffix == ".flo" else _read_kitti(path)
+
+
+def _list_files(folder: File, patterns: Sequence[str], description: str) -> list[Path]:
+    """List the files that match any pattern, in natural order."""
+    paths = [path for pattern in patterns for path in Path(folder).glob(pattern)]
+    check(paths, folder, f"no {description} in this folder")
+    return sorted(paths, key=natural_sort_key)
+
+
+def _is_consecutive(header: FramesHeader) -> bool:
+    """Tell whether no frame of the video is skipped between the frames that are used."""
+    return bool((np.diff(header.index) == 1).all())
+
+
+def _match_by_name(files: Sequence[Path], header: FramesHeader) -> list[Path | None]:
+    """Give each pair the file named like its first image, or None; [] if names do not apply."""
+    image_names = header.video.filenames
+    by_name = {path.stem: path for path in files}
+    if not _is_consecutive(header) or not by_name.keys() <= set(image_names):
+        return []
+    return [by_name.get(image_names[frame]) for frame in header.index[:-1]]
+
+
+def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
+    """Select the file of each pair of frames that is used; None if a pair has no file."""
+    if matched := _match_by_name(files, header):
+        return matched
+    n_pairs = len(header.index) - 1
+    if len(files) == n_pairs:
+        return files
+    n_video_pairs = header.video.n_frames - 1
+    check(
+        # Some datasets also have a file for the last frame.
+        _is_consecutive(header) and len(files) in (n_video_pairs, n_video_pairs + 1),
+        files[0].parent,
+        f"{len(files)} files for {n_pairs} pairs of frames that are used",
+        f"provide one file per pair, or one for each of the video's {n_video_pairs} pairs with "
+        "frames.step: 1. If only some pairs have a file, use a folder of images and name each "
+        "file after its image",
+    )
+    return [files[frame] for frame in header.index[:-1].tolist()]
+
+
+def _select_first_frame_files(masks: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
+    """Select, from one mask per frame, that of each pair's first frame; None if it has no mask."""
+    if matched := _match_by_name(masks, header):
+        return matched
+    n_used = len(header.index)
+    if len(masks) == n_used:
+        return masks[:-1]
+    n_video = header.video.n_frames
+    check(
+        len(masks) == n_video,
+        masks[0].parent,
+        f"{len(masks)} masks for {n_used} frames that are used",
+        f"give one for each of these, or one for each of the video's {n_video} frames",
+    )
+    return [masks[frame] for frame in header.index[:-1]]
+
+
+def convert_true_flow(
+    flow: Float[np.ndarray, "h w 2"], header: FramesHeader, t: int, where: File
+) -> Flow:
+    """Convert the true flow of pair t from the size and the px of the video to those of the frames.
+
+    Raises:
+        InputError: It does not have the size of the video.
+    """
+    return flow_to_frames(_crop_and_resize(flow, header, t, where), header.crop, t)
+
+
+def _load_flow(path: Path | None, header: FramesHeader, t: int) -> Flow:
+    """Read the flow of pair t in px of the frames. Without a file, it is NaN."""
+    if path is None:
+        return np.full((*header.crop.size[::-1], 2), np.nan, np.float32)
+    return convert_true_flow(read_flow(path), header, t, path)
+
+
+def _load_mask(path: Path | None, flow_path: Path | None, header: FramesHeader, t: int) -> Mask:
+    """Read a mask at the size of frame t. Only a pair without a flow may lack its mask."""
+    if path is None:
+        check(
+            flow_path is None, flow_path, "no mask with the same name", "give a mask for every flow"
+        )
+        return np.zeros(header.crop.size[::-1], bool)
+    return _crop_and_resize(_read_image(path, cv2.IMREAD_GRAYSCALE), header, t, path) > 0
+
+
+def _crop_and_resize(image: np.ndarray, header: FramesHeader, t: int, where: File) -> np.ndarray:
+    """Resample an image of the video's size like frame t, by nearest neighbour."""
+    height, width = image.shape[:2]
+    video_width, video_height = header.video.size
+    check(
+        (width, height) == (video_width, video_height),
+        where,
+        f"{width} x {height} px, the video has {video_width} x {video_height}",
+        "give files of the video's own size; crop and frames.width apply to them, too",
+    )
+    transform = header.crop.at(t)
+    # Interpolation would mix the motions on both sides of a motion boundary.
+    columns, rows = (
+        start + ((np.arange(length) + 0.5) / scale).astype(int)
+        for start, length, scale in zip(
+            transform.box[:2], transform.size, transform.scale, strict=True
+        )
+    )
+    return image[rows[:, None], columns]
+
+
+def _read_flo(path: Path) -> Flow:
+    """Read Middlebury's format. OpenCV's reader would not check the size of a damaged file."""
+    content = path.read_bytes()
+    header_size = _FLO_HEADER.size
+    magic, width, height = _FLO_HEADER.unpack(content[:header_size].ljust(header_size, b"\0"))
+    # Each pixel has two float32.
+    is_complete = min(width, height) > 0 and len(content) == header_size + 8 * width * height
+    problem = "not a flow file in Middlebury's format, or truncated"
+    check(magic == _FLO_MAGIC and is_complete, path, problem)
+    flow = np.frombuffer(content, "<f4", offset=header_size).reshape(height, width, 2)
+    valid = (np.abs(flow) < _FLO_INVALID_PX).all(-1, keepdims=True)
+    return np.where(valid, flow, np.float32(np.nan))
+
+
+def _read_kitti(path: Path) -> Flow:
+    """Read KITTI's 16-bit PNG."""
+    image = _read_image(path, cv2.IMREAD_UNCHANGED)
+    problem = "not a flow file in KITTI's format, a PNG of three channels of 16 bits"
+    check(image.dtype == np.uint16 and image.shape[2:] == (3,), path, problem)
+    # The PNG's channels are u, v and valid. OpenCV returns them in reverse order.
+    valid, v, u = np.moveaxis(image.astype(np.float32), -1, 0)
+    flow = (np.stack([u, v], -1) - _KITTI_ZERO) * np.float32(_KITTI_STEP_PX)
+    return np.where(valid[..., None] > 0, flow, np.float32(np.nan))
+
+
+def _read_image(path: Path, flags: int) -> np.ndarray:
+    """Read an image with OpenCV, which returns None for a damaged file."""
+    image = cv2.imread(str(path), flags)
+    check(image is not None, path, "not a readable image")
+    return np.asarray(image)

@@ -1,0 +1,270 @@
+"""Readers of VideoPose3D's two label files for Human3.6M (docs/paper.md, 11 and B16).
+
+`data_3d_h36m.npz` has `positions_3d`: for each subject and action, joints of shape (F, 32, 3) in m.
+They are in world coordinates. The authors of the paper had them in camera coordinates instead,
+under the keys `"<action>.<camera>"`. Both forms are accepted.
+
+`data_2d_h36m_gt.npz` has `positions_2d`: for each subject and action, a list with the joints in
+each camera, of shape (F, 17 or 32, 2), in px.
+"""
+
+from typing import Any, Literal
+
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import File, Points2D
+from flowpose.errors import check
+from flowpose.geometry.skeletons import Skeleton, convert_joints
+from flowpose.geometry.vectors import is_finite, norm
+from flowpose.io.datasets.h36m_cameras import H36mCamera
+from flowpose.io.datasets.h36m_names import (
+    CAMERAS,
+    SHIFTED_RECORDINGS,
+    UNLABELLED_RECORDINGS,
+    canonical_action,
+)
+from flowpose.io.readers.npz import as_float_array, read_pickled
+from flowpose.types.ground_truth import Labels
+
+# Names as in Human3.6M's files. A star marks a joint that coincides with an earlier one.
+H36M_32 = Skeleton.from_names(
+    "pelvis r_hip r_knee r_ankle r_toe_base r_toe l_hip l_knee l_ankle l_toe_base l_toe pelvis* "
+    "spine neck nose head neck* l_shoulder l_elbow l_wrist l_wrist* l_thumb l_hand l_hand* "
+    "neck** r_shoulder r_elbow r_wrist r_wrist* r_thumb r_hand r_hand*"
+)
+# The 17 joints that VideoPose3D uses.
+_H36M_17_INDICES = (0, 1, 2, 3, 6, 7, 8, 12, 13, 14, 15, 17, 18, 19, 25, 26, 27)
+H36M_17 = Skeleton(tuple(H36M_32.joints[i] for i in _H36M_17_INDICES))
+# The label files do not name their joints, so the number of joints identifies the skeleton.
+SKELETONS = {len(skeleton): skeleton for skeleton in (H36M_17, H36M_32)}
+
+_PELVIS = H36M_32.index["pelvis"]
+# In world coordinates, the pelvis is within this horizontal distance of the room's centre,
+_MAX_WORLD_RADIUS_M = 4.0
+# and between these heights above the floor.
+_MIN_WORLD_HEIGHT_M = -0.1
+_MAX_WORLD_HEIGHT_M = 1.5
+# In camera coordinates, it is between these depths.
+_MIN_CAMERA_DEPTH_M = 2.0
+_MAX_CAMERA_DEPTH_M = 9.0
+# The longest side of a person's bounding box. Other values indicate a wrong unit.
+_MIN_EXTENT_M = 0.4
+_MAX_EXTENT_M = 3.0
+# If the pelvis never moves farther from the origin, the labels are root-relative.
+_ROOT_RELATIVE_TOLERANCE_M = 1e-3
+# With the right camera, the projected 3D labels agree with the 2D labels to 0.001 px. With another
+# one, the error is hundreds of px.
+_MAX_REPROJECTION_ERROR_PX = 3.0
+# About this many frames are enough to identify the camera.
+_N_FRAMES_COMPARED = 100
+
+Positions = Float[np.ndarray, "F 32 3"]  # m
+CoordinateFrame = Literal["world", "camera"]
+
+
+def read_labels(file: File, file_2d: File, *, subject: str, action: str, camera: str) -> Labels:
+    """Read a recording of Human3.6M from VideoPose3D's two label files.
+
+    This also verifies that the 2D labels are those of the camera.
+
+    Args:
+        file: The 3D labels, `data_3d_h36m.npz`.
+        file_2d: The 2D labels, `data_2d_h36m_gt.npz`.
+        subject: Such as "S9".
+        action: A canonical name, such as "Walking 1".
+        camera: One of `CAMERAS`.
+
+    Returns:
+        The H36M_32 joints in camera coordinates, m, and the 2D joints in px of the video.
+
+    Raises:
+        InputError: A file is malformed or lacks the recording, or the files do not fit each other.
+    """
+    calibration = H36mCamera(subject, camera)
+    joints_3d, coordinates = _read_labels_3d(file, subject, action, camera)
+    joints_2d = _read_labels_2d(file_2d, subject, action)[camera]
+    source = f"{file} and {file_2d}: {subject} {action}"
+    check(
+        len(joints_3d) == len(joints_2d),
+        source,
+        f"3D labels of {len(joints_3d)} frames, 2D labels of {len(joints_2d)}",
+        "make both files from the same data",
+    )
+    if coordinates == "world":
+        joints_world = joints_3d
+        joints_camera = calibration.from_world(joints_3d)
+    else:
+        joints_world = calibration.to_world(joints_3d)
+        joints_camera = joints_3d
+
+    remarks = [f"the 3D labels are in {coordinates} coordinates"]
+    matching_camera = _identify_camera(joints_world, joints_2d, subject, camera)
+    _check_camera(matching_camera, camera, coordinates, f"{file_2d}: {subject} {action}")
+    if matching_camera is None:
+        remarks.append("no camera of Human3.6M projects the 3D labels to the 2D labels")
+    if (subject, action) in SHIFTED_RECORDINGS:
+        remarks.append(SHIFTED_RECORDINGS[subject, action])
+    return Labels(
+        source=source,
+        joints_3d=joints_camera,
+        skeleton_3d=H36M_32,
+        joints_2d=joints_2d,
+        skeleton_2d=SKELETONS[joints_2d.shape[1]],
+        video_size=None if matching_camera is None else matching_camera.size,
+        # Most videos are some frames longer; that of S9's "Waiting 1" is more than twice as long.
+        may_end_early=True,
+        remarks=tuple(remarks),
+    )
+
+
+def _check_camera(
+    matching: H36mCamera | None, camera: str, coordinates: CoordinateFrame, where: str
+) -> None:
+    """Raise an InputError unless the camera that explains the 2D labels is the expected one."""
+    if matching is None:
+        problem = f"neither camera {camera} nor another one projects the 3D labels to the 2D labels"
+        remedy = "are they from another subject, or in px of a different resolution?"
+        # Labels in camera coordinates need no calibration, so they remain usable.
+        check(coordinates == "camera", where, problem, remedy)
+    else:
+        problem = f"the 2D labels listed for camera {camera} belong to {matching.name}"
+        remedy = f"put the cameras in the order {', '.join(CAMERAS)}"
+        check(matching.name == camera, where, problem, remedy)
+
+
+def read_motions(path: File, subject: str) -> list[Float[np.ndarray, "_ 32 3"]]:
+    """Read all recordings of a subject such as "S1" from `data_3d_h36m.npz`, as training data.
+
+    Returns:
+        For each action, the H36M_32 joints in world coordinates with z up, m, shape (F, 32, 3).
+
+    Raises:
+        InputError: The file is malformed, lacks the subject, or is in camera coordinates.
+    """
+    motions = []
+    for action, value in _read_subject(path, "positions_3d", subject).items():
+        where = f"{path}: {subject} {action}"
+        joints = _validate_joints(value, (len(H36M_32), 3), where)
+        is_world = infer_coordinate_frame(joints, where) == "world"
+        check(is_world, where, "world coordinates are needed", "make the file from human36m.raw")
+        motions.append(joints)
+    return motions
+
+
+def infer_coordinate_frame(joints: Positions, where: object) -> CoordinateFrame:
+    """Tell world from camera coordinates: the pelvis's z is either a height or a depth.
+
+    Args:
+        joints: H36M_32 joints in m, shape (F, 32, 3); NaN where missing.
+        where: Names the joints in error messages.
+
+    Raises:
+        InputError: The joints are root-relative, not in m, or implausible in both systems.
+    """
+    joints = joints[is_finite(joints[:, _PELVIS])]
+    pelvis = joints[:, _PELVIS]
+    check(len(pelvis) > 0, where, "the pelvis is missing in every frame")
+    check(
+        float(np.abs(pelvis).max()) > _ROOT_RELATIVE_TOLERANCE_M,
+        where,
+        "the pelvis is at the origin in all frames: the labels are relative to it",
+        "labels in world or camera coordinates are needed",
+    )
+    box_sizes = np.nanmax(joints, axis=1) - np.nanmin(joints, axis=1)
+    extent = np.median(box_sizes.max(-1))
+    check(
+        _MIN_EXTENT_M <= extent <= _MAX_EXTENT_M,
+        where,
+        f"the joints span {extent:.3g} m",
+        "labels in metres are needed, raw files in mm",
+    )
+    x, y, z = np.median(pelvis, axis=0)
+    if _MIN_CAMERA_DEPTH_M <= z <= _MAX_CAMERA_DEPTH_M:
+        return "camera"
+    check(
+        _MIN_WORLD_HEIGHT_M <= z <= _MAX_WORLD_HEIGHT_M and np.hypot(x, y) <= _MAX_WORLD_RADIUS_M,
+        where,
+        f"the pelvis is mostly at ({x:.3g}, {y:.3g}, {z:.3g}), "
+        "which is neither in the middle of the room nor a few metres in front of a camera",
+    )
+    return "world"
+
+
+def _read_labels_3d(
+    path: File, subject: str, action: str, camera: str
+) -> tuple[Positions, CoordinateFrame]:
+    """Read the joints of an action as they are stored, m, and tell their coordinate system."""
+    actions = _read_subject(path, "positions_3d", subject)
+    expected: CoordinateFrame = "camera" if any("." in key for key in actions) else "world"
+    key = f"{action}.{camera}" if expected == "camera" else action
+    where = f"{path}: {subject} {key}"
+    joints = _validate_joints(_get_action(actions, key, path, subject), (len(H36M_32), 3), where)
+    actual = infer_coordinate_frame(joints, where)
+    check(
+        actual == expected,
+        where,
+        f"expected {expected} coordinates for this key, but the pelvis is in {actual} coordinates",
+        "make the file again",
+    )
+    return joints, expected
+
+
+def _read_labels_2d(path: File, subject: str, action: str) -> dict[str, Points2D]:
+    """Read the 2D joints of an action in px, by camera id."""
+    entry = _get_action(_read_subject(path, "positions_2d", subject), action, path, subject)
+    where = f"{path}: {subject} {action}"
+    is_array = isinstance(entry, np.ndarray) and entry.ndim > 0
+    views = list(entry) if is_array or isinstance(entry, list | tuple) else []
+    problem = f"expected labels of {len(CAMERAS)} cameras, {', '.join(CAMERAS)}, found {len(views)}"
+    check(len(views) == len(CAMERAS), where, problem)
+    n_joints = views[0].shape[1] if isinstance(views[0], np.ndarray) and views[0].ndim == 3 else 0
+    check(n_joints in SKELETONS, where, f"expected 17 or 32 joints, found {n_joints}")
+    return {
+        camera: _validate_joints(view, (n_joints, 2), f"{where}, camera {camera}")
+        for camera, view in zip(CAMERAS, views, strict=True)
+    }
+
+
+def _identify_camera(
+    joints_world: Positions, joints_2d: Points2D, subject: str, expected: str
+) -> H36mCamera | None:
+    """Find the camera that projects the 3D joints to the 2D joints, trying `expected` first."""
+    step = max(1, len(joints_world) // _N_FRAMES_COMPARED)
+    joints = convert_joints(joints_world[::step], H36M_32, SKELETONS[joints_2d.shape[1]])
+    for name in (expected, *(other for other in CAMERAS if other != expected)):
+        camera = H36mCamera(subject, name)
+        errors = norm(camera.project(camera.from_world(joints)) - joints_2d[::step])
+        if np.median(errors[np.isfinite(errors)]) < _MAX_REPROJECTION_ERROR_PX:
+            return camera
+    return None
+
+
+def _read_subject(path: File, entry_name: str, subject: str) -> dict[str, object]:
+    """Read the labels of a subject, by the canonical names of the actions."""
+    subjects = read_pickled(path, entry_name)
+    where = f"{path}: {entry_name}"
+    check(isinstance(subjects, dict), where, "expected labels by subject and action")
+    available = ", ".join(map(str, subjects))
+    problem = f"expected labels of subject {subject}, found those of {available}"
+    check(isinstance(subjects.get(subject), dict), where, problem)
+    return {canonical_action(str(key)): value for key, value in subjects[subject].items()}
+
+
+def _get_action(actions: dict[str, object], key: str, path: File, subject: str) -> Any:
+    """Look up the labels of an action, or explain why there are none."""
+    reason = UNLABELLED_RECORDINGS.get((subject, key.partition(".")[0]))
+    explanation = f": {reason} (leave the sequence out)" if reason else ""
+    available = ", ".join(sorted(actions))
+    problem = f"no labels of {subject} {key}{explanation}; found those of {available}"
+    check(key in actions, path, problem)
+    return actions[key]
+
+
+def _validate_joints(
+    value: object, frame_shape: tuple[int, int], where: str
+) -> Float[np.ndarray, "F K d"]:
+    """Require an array of shape (F, *frame_shape) with at least one finite value."""
+    joints = as_float_array(value, where, "frames", *frame_shape)
+    check(np.isfinite(joints).any(), where, "all joints are missing")
+    return joints

@@ -1,0 +1,253 @@
+"""Conversion of Human3.6M's raw 3D positions to VideoPose3D's label files (docs/paper.md, 11).
+
+Each raw file has one action of a subject: x, y, z of 32 joints in every frame, in world
+coordinates, in mm.
+"""
+
+import logging
+import re
+import shutil
+import tarfile
+from collections.abc import Callable, Iterator, Mapping
+from pathlib import Path, PurePosixPath
+from tempfile import TemporaryDirectory
+from typing import NamedTuple
+
+import cdflib
+import numpy as np
+from jaxtyping import Float, Float32
+from scipy.io import loadmat
+
+from flowpose.arrays import File
+from flowpose.errors import InputError, check, wrap_parse_errors
+from flowpose.geometry.skeletons import Skeleton
+from flowpose.io.datasets.h36m_cameras import H36mCamera
+from flowpose.io.datasets.h36m_labels import H36M_32, SKELETONS, Positions, infer_coordinate_frame
+from flowpose.io.datasets.h36m_names import (
+    CAMERAS,
+    RAW_FOLDERS,
+    RAW_SUFFIXES,
+    UNLABELLED_RECORDINGS,
+    canonical_action,
+)
+from flowpose.io.storage.atomic import atomic_write
+from flowpose.io.storage.hdf5 import open_unlocked
+
+# VideoPose3D requires exactly this number of actions per subject. Here, fewer are allowed.
+ACTIONS_PER_SUBJECT = 30
+
+_N_COLUMNS = 3 * len(H36M_32)
+# Other downloads of Human3.6M that users may give by mistake, by their number of columns.
+_OTHER_FEATURES = {64: "positions in the image (D2_Positions)", 78: "joint angles (D3_Angles)"}
+# Protects against decompression bombs. Real recordings have a few MB.
+_MAX_MEMBER_BYTES = 100 * 1024**2
+_DAMAGED_REMEDY = "truncated or damaged? download it again"
+_WRONG_FEATURE_REMEDY = "D3_Positions are needed, not D2_Positions, D3_Positions_mono or angles"
+
+# By the canonical name of the action: joints in world coordinates, m.
+Actions = dict[str, Positions]
+
+_log = logging.getLogger(__name__)
+
+
+class _RawFile(NamedTuple):
+    """The file of one action."""
+
+    action: str  # as in the file's name
+    path: Path
+    where: str  # names the file in error messages
+
+
+def make_labels(raw: Mapping[str, File], path_3d: File, path_2d: File, n_joints: int) -> None:
+    """Make both label files from the original files. An action with a bad file is left out.
+
+    Args:
+        raw: For each subject, the argument of `read_raw`.
+        path_3d: The file for the joints in world coordinates, m.
+        path_2d: The file for their projections into the four cameras, px.
+        n_joints: The number of joints of the 2D labels: 17 or 32.
+
+    Raises:
+        InputError: A subject has no 3D positions, or an archive is damaged or unsafe.
+    """
+    subjects = {name: read_raw(path, name, on_bad_file=_log.warning) for name, path in raw.items()}
+    for name, actions in subjects.items():
+        names = ", ".join(sorted(actions))
+        _log.info("%s: %d of %d actions: %s", name, len(actions), ACTIONS_PER_SUBJECT, names)
+    write_labels(path_3d, path_2d, subjects, SKELETONS[n_joints])
+
+
+def read_raw(path: File, subject: str, on_bad_file: Callable | None = None) -> Actions:
+    """Read the 3D positions of all actions of a subject.
+
+    Args:
+        path: The subject's folder, its subfolder with the positions, or the official
+            `Poses_D3_Positions_<subject>.tgz`.
+        subject: Such as "S9".
+        on_bad_file: Is called with the InputError of a wrong or damaged file, whose action is then
+            left out. If None, the error is raised.
+
+    Returns:
+        By canonical action, the H36M_32 joints in world coordinates, m, shape (F, 32, 3).
+
+    Raises:
+        InputError: There are no 3D positions of this subject, an action exists twice, the archive
+            is damaged or unsafe, or a file is bad and `on_bad_file` is None.
+    """
+    path = Path(path)
+    check(path.exists(), path, "no such file or folder", "see the config's human36m.raw")
+    files = _iter_folder(path, subject) if path.is_dir() else _iter_archive(path, subject)
+    positions: Actions = {}
+    for file in files:
+        action = canonical_action(file.action)
+        check(action not in positions, path, f"{action} exists twice")
+        try:
+            positions[action] = _read_positions(file)
+        except InputError as error:
+            if on_bad_file is None:
+                raise
+            on_bad_file(error)
+    return positions
+
+
+def write_labels(
+    path_3d: File, path_2d: File, subjects: Mapping[str, Actions], skeleton: Skeleton
+) -> None:
+    """Write both label files as VideoPose3D does, without `UNLABELLED_RECORDINGS`.
+
+    Args:
+        path_3d: The file for the joints in world coordinates, m.
+        path_2d: The file for their projections into the four cameras, px.
+        subjects: By subject, the result of `read_raw`.
+        skeleton: The joints of the 2D labels: H36M_17 or H36M_32.
+    """
+    joint_indices = [H36M_32.index[joint] for joint in skeleton.joints]
+    labels_3d = {}
+    labels_2d = {}
+    for subject, actions in subjects.items():
+        cameras = [H36mCamera(subject, name) for name in CAMERAS]
+        labels_3d[subject] = {
+            action: joints
+            for action, joints in actions.items()
+            if (subject, action) not in UNLABELLED_RECORDINGS
+        }
+        labels_2d[subject] = {
+            action: [
+                camera.project(camera.from_world(joints[:, joint_indices])) for camera in cameras
+            ]
+            for action, joints in labels_3d[subject].items()
+        }
+    left = [i for i, name in enumerate(skeleton.joints) if name.startswith("l_")]
+    right = [i for i, name in enumerate(skeleton.joints) if name.startswith("r_")]
+    metadata = {"num_joints": len(skeleton), "keypoints_symmetry": [left, right]}
+    with atomic_write(path_3d) as temporary, temporary.open("wb") as stream:
+        np.savez_compressed(stream, positions_3d=np.array(labels_3d))
+    with atomic_write(path_2d) as temporary, temporary.open("wb") as stream:
+        np.savez_compressed(stream, positions_2d=np.array(labels_2d), metadata=np.array(metadata))
+
+
+def _iter_folder(folder: Path, subject: str) -> Iterator[_RawFile]:
+    """Yield the files of the first format and subfolder that has any."""
+    root = folder.resolve()
+    for subfolder in RAW_FOLDERS:
+        if subfolder != "." and root.match(subfolder):
+            root = root.parents[subfolder.count("/")]
+    _check_subject(root.name, subject, folder)
+    for suffix in RAW_SUFFIXES:
+        for subfolder in RAW_FOLDERS:
+            if paths := sorted((folder / subfolder).glob(f"*{suffix}")):
+                for path in paths:
+                    yield _RawFile(path.name.removesuffix(suffix), path, str(path))
+                return
+    patterns = ", ".join(f"*{suffix}" for suffix in RAW_SUFFIXES)
+    subfolders = " or in ".join(name for name in RAW_FOLDERS if name != ".")
+    raise InputError(f"{folder}: no 3D positions: expected {patterns} in it, in {subfolders}")
+
+
+def _iter_archive(path: Path, subject: str) -> Iterator[_RawFile]:
+    """Extract the files of an archive one by one. Each overwrites the previous one."""
+    n_files = 0
+    with (
+        wrap_parse_errors(path, "a readable file", _DAMAGED_REMEDY),
+        TemporaryDirectory() as folder,
+        tarfile.open(path) as archive,
+    ):
+        for member in archive:
+            name = PurePosixPath(member.name)
+            if name.parent.name != "D3_Positions" or name.suffix != ".cdf":
+                continue
+            where = f"{path}: {member.name}"
+            _check_member(member, where)
+            _check_subject(name.parts[0], subject, where)
+            extracted = Path(folder) / "pose.cdf"
+            with archive.extractfile(member) as source, extracted.open("wb") as target:  # type: ignore
+                shutil.copyfileobj(source, target)
+            n_files += 1
+            yield _RawFile(name.stem, extracted, where)
+    check(
+        n_files > 0,
+        path,
+        f"expected {subject}/MyPoseFeatures/D3_Positions/*.cdf in it, found none",
+        f"the dataset's archive is called Poses_D3_Positions_{subject}.tgz",
+    )
+
+
+def _check_member(member: tarfile.TarInfo, where: str) -> None:
+    """Refuse links, path traversal and huge files in an archive."""
+    name = PurePosixPath(member.name)
+    check(
+        member.isfile() and not name.is_absolute() and ".." not in name.parts,
+        where,
+        "refused: a link, or a path that leads out of the archive",
+        "download the archive from the dataset's site",
+    )
+    check(member.size <= _MAX_MEMBER_BYTES, where, f"refused: {member.size} bytes, too large")
+
+
+def _check_subject(folder_name: str, subject: str, where: object) -> None:
+    """Refuse a folder that is named after another subject, whose cameras differ."""
+    is_other_subject = re.fullmatch(r"S\d+", folder_name) and folder_name != subject
+    check(not is_other_subject, where, f"expected files of {subject}, found files of {folder_name}")
+
+
+def _read_positions(file: _RawFile) -> Float32[np.ndarray, "F 32 3"]:
+    """Read the joints of one action in m, and verify that they are in world coordinates."""
+    where = file.where
+    with wrap_parse_errors(file.path, "a readable file", _DAMAGED_REMEDY, name=where):
+        table = np.asarray(_read_table(file.path, where))
+    n_columns = table.shape[-1] if table.ndim > 0 else 0
+    problem = f"expected {_N_COLUMNS} columns, x y z of {len(H36M_32)} joints, found {n_columns}"
+    if n_columns in _OTHER_FEATURES:
+        problem += f": {_OTHER_FEATURES[n_columns]}"
+    check(n_columns == _N_COLUMNS, where, problem, _WRONG_FEATURE_REMEDY)
+    # The files of D3_Positions_mono are named `<action>.<camera>`.
+    camera = file.action.rpartition(".")[2] if "." in file.action else ""
+    problem = f"positions in the coordinates of camera {camera}"
+    check(not camera, where, problem, _WRONG_FEATURE_REMEDY)
+    check(table.size > 0 and np.isfinite(table).all(), where, "values that are not finite")
+
+    joints = (table.reshape(-1, len(H36M_32), 3) / 1000).astype(np.float32)
+    is_world = infer_coordinate_frame(joints, where) == "world"
+    check(is_world, where, "positions in camera coordinates", _WRONG_FEATURE_REMEDY)
+    return joints
+
+
+def _read_table(path: Path, where: str) -> Float[np.ndarray, "*batch F columns"]:
+    """Read a CDF file, or its conversion by VideoPose3D (.mat) or by Martinez et al. (.h5)."""
+    if path.suffix == ".mat":
+        variables = loadmat(path)
+        check("data" in variables, where, "expected a variable data", "convert the .cdf again")
+        return variables["data"][0, 0]
+    if path.suffix == ".h5":
+        with open_unlocked(path) as h5:
+            problem = f"expected a dataset 3D_positions, found {', '.join(h5)}"
+            check("3D_positions" in h5, where, problem)
+            return h5["3D_positions"][()].T
+    cdf = cdflib.CDF(path, validate=True)
+    info = cdf.cdf_info()
+    names = [name for name in (*info.zVariables, *info.rVariables) if name]
+    if not names:
+        raise ValueError("it has no variables")
+    problem = f"expected a variable Pose, found {', '.join(names)}"
+    check("Pose" in names, where, problem, _WRONG_FEATURE_REMEDY)
+    return cdf["Pose"]

@@ -1,0 +1,183 @@
+"""Readers of 3DPW (von Marcard et al., ECCV 2018); see docs/benchmarks.md.
+
+`sequenceFiles/<split>/<name>.pkl` is a dictionary that Python 2 has pickled. Its lists have an item
+for each of one or two people, and their arrays a row for each image. No real file was at hand: the
+format is that which the dataset's README and public loaders describe.
+"""
+
+from dataclasses import dataclass, replace
+from typing import Any
+
+import numpy as np
+from jaxtyping import Float
+from scipy.ndimage import uniform_filter1d
+
+from flowpose.arrays import File, Joints2D, Values
+from flowpose.errors import check, wrap_parse_errors
+from flowpose.geometry.skeletons import METRO_14, MIRRORED, SMPL_24, convert_joints
+from flowpose.geometry.vectors import is_finite, mask_points, norm
+from flowpose.io.readers.keypoints import OPENPOSE_18
+from flowpose.io.readers.npz import as_float_array, read_pickle
+from flowpose.io.storage.people_file import read_people
+from flowpose.types.estimates import check_row_count
+from flowpose.types.ground_truth import Labels
+from flowpose.types.people import People, Tracks
+
+_KEYS = ("jointPositions", "poses2d", "campose_valid", "cam_poses", "cam_intrinsics")
+# A track shows a labelled person if its joints are nearer than this, as a fraction of the diagonal
+# of the person's box.
+_MAX_DISTANCE_FRACTION = 0.2
+# Fewer joints do not show how large the person is.
+_MIN_JOINTS = 6
+# The majority of this many frames decides, one second. Frame by frame, the labels would also
+# remove our worst estimates from the scores.
+_VOTING_FRAMES = 31
+
+
+@dataclass(frozen=True)
+class Recording:
+    """The labels of P people in F images, as METRO_14 joints. Missing joints are NaN.
+
+    Attributes:
+        joints_3d: In the axes of each image's camera, m, shape (P, F, 14, 3). They are missing
+            where `campose_valid` is 0.
+        joints_2d: Their projections, px, shape (P, F, 14, 2).
+        keypoints: The dataset's detections of the same people, px, shape (P, F, 14, 2).
+        intrinsics: fx, fy, cx, cy in px.
+    """
+
+    joints_3d: Float[np.ndarray, "P F 14 3"]
+    joints_2d: Float[np.ndarray, "P F 14 2"]
+    keypoints: Float[np.ndarray, "P F 14 2"]
+    intrinsics: tuple[float, ...]
+
+
+def read_recording(file: File) -> Recording:
+    """Read the labels of all people from the `.pkl` of a sequence of 3DPW.
+
+    Raises:
+        InputError: The file is damaged, or an array is missing or has a wrong shape.
+    """
+    data: Any = read_pickle(file)
+    lacking = [key for key in _KEYS if not isinstance(data, dict) or key not in data]
+    check(not lacking, file, f"not a sequence of 3DPW: it lacks {', '.join(lacking)}")
+    matrix = as_float_array(data["cam_intrinsics"], f"{file}: cam_intrinsics", 3, 3)
+    intrinsics = matrix[[0, 1, 0, 1], [0, 1, 2, 2]]
+    problem = f"expected fx, fy, cx and cy above 0, found {intrinsics}"
+    check((np.isfinite(intrinsics) & (intrinsics > 0)).all(), f"{file}: cam_intrinsics", problem)
+    to_camera = as_float_array(data["cam_poses"], f"{file}: cam_poses", "frames", 4, 4)
+
+    def read_people_array(key: str, people: int | str, *shape: int) -> np.ndarray:
+        with wrap_parse_errors(file, "a list with an array for each person", name=f"{file}: {key}"):
+            arrays = np.stack(data[key])
+        return as_float_array(arrays, f"{file}: {key}", people, len(to_camera), *shape)
+
+    world = read_people_array("jointPositions", "people", 3 * len(SMPL_24))
+    is_valid = read_people_array("campose_valid", len(world)) > 0
+    detections = read_people_array("poses2d", len(world), 3, len(OPENPOSE_18)).mT
+
+    world = convert_joints(world.reshape(len(world), -1, len(SMPL_24), 3), SMPL_24, METRO_14)
+    joints_3d = world @ to_camera[:, :3, :3].mT + to_camera[:, None, :3, 3]
+    joints_3d = mask_points(joints_3d, is_valid[..., None])
+    in_front = mask_points(joints_3d, joints_3d[..., 2] > 0)
+    joints_2d = in_front[..., :2] / in_front[..., 2:] * intrinsics[:2] + intrinsics[2:]
+    keypoints = mask_points(detections[..., :2], detections[..., 2] > 0)
+    keypoints = convert_joints(keypoints, OPENPOSE_18, METRO_14)
+    return Recording(joints_3d, joints_2d, keypoints, tuple(intrinsics.tolist()))
+
+
+def read_labels(file: File, person_id: int) -> Labels:
+    """Read SMPL's joints of one person from a `.pkl` of 3DPW.
+
+    Args:
+        person_id: The place of the person in the file's lists, from 0.
+
+    Returns:
+        The METRO_14 joints in the axes of each image's camera, m, and their projections in px.
+        Both are NaN where `campose_valid` is 0.
+
+    Raises:
+        InputError: The file is malformed, or has no such person.
+    """
+    recording = _read_with_person(file, person_id)
+    return Labels(
+        source=f"{file}: jointPositions",
+        joints_3d=recording.joints_3d[person_id],
+        skeleton_3d=METRO_14,
+        joints_2d=recording.joints_2d[person_id],
+        skeleton_2d=METRO_14,
+    )
+
+
+def read_labelled_track(file: File, labels: File, person_id: int) -> Tracks:
+    """Read those tracks of a `people.h5` that show a labelled person of 3DPW.
+
+    A person who was hidden for a while has several tracks. They are joined.
+
+    Args:
+        file: The `people.h5` of the sequence's images.
+        labels: The `.pkl` of the sequence.
+        person_id: The place of the person in its lists, from 0.
+
+    Returns:
+        One track. It has MediaPipe's joints; the labels only select them.
+
+    Raises:
+        InputError: A file is malformed, the labels are of other images, or no track shows the
+            person.
+    """
+    people, recording = read_people(file), _read_with_person(labels, person_id)
+    check_row_count(str(labels), recording.keypoints.shape[1], people.header.video.n_frames)
+    rows = select_labelled_rows(people, recording, person_id)
+    problem = f"nobody in {file} matches the position of labelled person {person_id}"
+    check(len(rows), labels, problem, "people.png shows the people that MediaPipe detected")
+    track = replace(people.select_rows(rows), numbers=np.ones(len(rows), int))
+    return Tracks(track, str(file), person=1)
+
+
+def select_labelled_rows(people: People, recording: Recording, person_id: int) -> np.ndarray:
+    """Find the rows of tracks that show a labelled person.
+
+    Returns:
+        The indices of the rows, in the order of their frames. Each frame has at most one.
+    """
+    # The detections are also there where the camera's pose is not known.
+    is_detected = is_finite(recording.keypoints).sum(-1) >= _MIN_JOINTS
+    labelled = np.where(is_detected[..., None, None], recording.keypoints, recording.joints_2d)
+    joints = convert_joints(people.joints_2d, people.skeleton, METRO_14)
+    at_rows = labelled.take(people.frames, axis=1, mode="clip")
+    distances = np.stack([_measure_distance(joints, person) for person in at_rows])
+    own = distances[person_id]
+    is_match = (own < _MAX_DISTANCE_FRACTION) & (own == distances.min(0))
+
+    shares = np.zeros(len(joints))
+    for number in np.unique(people.numbers[np.isfinite(own)]):
+        rows = np.flatnonzero(people.numbers == number)
+        known = rows[np.isfinite(own[rows])]
+        votes = np.interp(people.frames[rows], people.frames[known], is_match[known])
+        shares[rows] = uniform_filter1d(votes, _VOTING_FRAMES)
+    rows = np.flatnonzero(shares > 0.5)
+    rows = rows[np.argsort(-shares[rows], kind="stable")]
+    return rows[np.unique(people.frames[rows], return_index=True)[1]]
+
+
+def _measure_distance(joints: Joints2D, labelled: Joints2D) -> Values:
+    """The mean distance in each row, per size of the labelled person; infinite without labels."""
+    distances = np.full(len(joints), np.inf)
+    rows = is_finite(joints + labelled).sum(1) >= _MIN_JOINTS
+    joints, labelled = joints[rows], labelled[rows]
+    size = norm(np.nanmax(labelled, axis=1) - np.nanmin(labelled, axis=1))
+    # A track that confuses left and right still shows this person.
+    both = [np.nanmean(norm(pose - labelled), axis=1) for pose in (joints, joints[:, MIRRORED])]
+    distances[rows] = np.fmin(*both) / np.maximum(size, 1)
+    return distances
+
+
+def _read_with_person(file: File, person_id: int) -> Recording:
+    """Read a recording, and check that it has a person."""
+    recording = read_recording(file)
+    n_people = len(recording.joints_3d)
+    check(
+        person_id < n_people, file, f"no person_id {person_id}: it has {n_people}, numbered from 0"
+    )
+    return recording

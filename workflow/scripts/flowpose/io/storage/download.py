@@ -1,0 +1,183 @@
+"""Downloading a file, a Python package or a folder of Google Drive."""
+
+import json
+import logging
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+from urllib.parse import unquote, urlsplit
+
+import gdown
+import pooch
+
+from flowpose.errors import FlowposeError
+from flowpose.io.storage import atomic
+from flowpose.io.storage.manifest import (
+    has_other_source,
+    locate_source,
+    silence_pooch,
+    unzip,
+    write_manifest,
+)
+
+# A server that is silent for this long has failed.
+_TIMEOUT_S = 60
+_REMEDY = (
+    "check the network and the config's downloads; or download it in another way, save it as {}, "
+    "and run the same command again"
+)
+# Packages are downloaded for their data. All machines get the same file, which has a known SHA-256.
+_WHEEL_OPTIONS = ("--python-version=3.12", "--platform=manylinux_2_28_x86_64")
+
+_log = logging.getLogger(__name__)
+
+
+def fetch_download(manifest: Path, download: Mapping[str, str]) -> None:
+    """Download the files of a package, and list them in a manifest.
+
+    Args:
+        manifest: The file to write. The downloaded files are beside it.
+        download: The arguments of `fetch`.
+
+    Raises:
+        FlowposeError: The download failed, or has another SHA-256.
+    """
+    source = locate_source(manifest)
+    earlier = json.loads(source.read_bytes()) if source.exists() else None
+    if has_other_source(manifest, download):
+        # Delete the files of the old address. Newer files stay: the user may have put them here,
+        # because the new address cannot be reached.
+        for file in manifest.parent.iterdir():
+            if file.stat().st_ctime > source.stat().st_ctime:
+                continue
+            if file.is_dir():
+                shutil.rmtree(file)
+            else:
+                file.unlink()
+        earlier = None
+    write_manifest(manifest, fetch(manifest.parent, **download))
+    digest = atomic.sha256(manifest)
+    if earlier and digest != earlier["manifest"]:
+        _log.warning("its files have changed since the first download")
+    atomic.write_text(source, json.dumps({"download": download, "manifest": digest}))
+
+
+def fetch(
+    folder: Path,
+    *,
+    url: str | None = None,
+    requirement: str | None = None,
+    gdrive: str | None = None,
+    sha256: str | None = None,
+    file: str | None = None,
+) -> list[Path]:
+    """Download files to a folder, unless they are already there, and return their paths.
+
+    Give exactly one of `url`, `requirement` and `gdrive`. With `file`, the first two can be
+    combined.
+
+    Args:
+        url: Address of a file, http or https.
+        requirement: A Python package, `name==version`, without its dependencies. If it has several
+            wheels, the one for Python 3.12 and Linux on x86-64 is used.
+        gdrive: ID of a public folder on Google Drive.
+        sha256: Expected SHA-256 of the file or package. A local file with another one is replaced.
+        file: Keep only the file with this name and `sha256`. It is extracted from the zip archive
+            at `url`, or from the package if that fails.
+
+    Raises:
+        FlowposeError: The download failed, or has another SHA-256.
+    """
+    if file:
+        sources = [{"url": url}, {"requirement": requirement}]
+        return [_fetch_from_archives(folder / file, sha256, sources)]
+    if gdrive:
+        return _fetch_drive_folder(folder, gdrive)
+    if requirement:
+        return [_retrieve(folder / f"{requirement}.whl", requirement, sha256, _download_package)]
+    assert url is not None
+    name = Path(unquote(urlsplit(url).path)).name
+    download = pooch.HTTPDownloader(progressbar=sys.stderr.isatty(), timeout=_TIMEOUT_S)
+    return [_retrieve(folder / name, url, sha256, download)]
+
+
+def _fetch_from_archives(
+    path: Path, sha256: str | None, sources: list[dict[str, str | None]]
+) -> Path:
+    """Return `path`, after extracting it from the first archive that has it, if necessary."""
+    if path.is_file() and atomic.sha256(path) == sha256:
+        return path
+    path.parent.mkdir(parents=True, exist_ok=True)
+    failures: list[str] = []
+    for source in sources:
+        if not all(source.values()):
+            continue
+        try:
+            with TemporaryDirectory(dir=path.parent) as folder:
+                (archive,) = fetch(Path(folder), **source)
+                for file in unzip(archive, Path(folder, "extracted")):
+                    if file.name == path.name and atomic.sha256(file) == sha256:
+                        if failures:
+                            _report_second_source(path, *source.values())
+                        return file.replace(path)
+            failures.append(f"{source}: no {path.name} with the SHA-256 {sha256}")
+        except FlowposeError as error:
+            failures.append(f"{source}: {error.__cause__ or error}")
+        _log.info(failures[-1])
+    raise FlowposeError(f"{'; '.join(failures)} ({_REMEDY.format(path)})")
+
+
+def _report_second_source(path: Path, address: str | None) -> None:
+    _log.warning("%s comes from its second source, %s, with the same SHA-256", path.name, address)
+
+
+def _retrieve(path: Path, address: str, sha256: str | None, download: Callable) -> Path:
+    """Return `path`, after downloading it unless it exists and has the right SHA-256."""
+    try:
+        with silence_pooch():
+            pooch.retrieve(address, sha256, path.name, path.parent, downloader=download)
+    except (FlowposeError, gdown.exceptions.DownloadError, ValueError, OSError) as error:
+        raise FlowposeError(f"{address}: {error} ({_REMEDY.format(path)})") from error
+    return path
+
+
+def _download_package(requirement: str, path: str, _: object) -> None:
+    """Download a package to a path, with pip's own settings."""
+    with TemporaryDirectory(dir=Path(path).parent) as folder:
+        options = ["--no-deps", "--only-binary=:all:", *_WHEEL_OPTIONS, "--dest", folder]
+        command = [sys.executable, "-m", "pip", "download", *options, requirement]
+        process = subprocess.run(command, capture_output=True, text=True, check=False)
+        if process.returncode:
+            raise FlowposeError(f"{' '.join(command)} failed:\n{process.stderr.strip()}")
+        (wheel,) = Path(folder).iterdir()
+        wheel.replace(path)
+
+
+def _download_drive_file(url: str, path: str, _: object) -> None:
+    """Download one file from Google Drive. The signature is that of a Pooch downloader."""
+    quiet = not sys.stderr.isatty()
+    gdown.download(url, path, quiet=quiet, use_cookies=False, timeout=_TIMEOUT_S)
+
+
+def _fetch_drive_folder(folder: Path, folder_id: str) -> list[Path]:
+    """Return local copies of the files in a Google Drive folder and its subfolders."""
+    try:
+        files: list[Any] = gdown.download_folder(
+            id=folder_id, skip_download=True, quiet=True, use_cookies=False, timeout=_TIMEOUT_S
+        )
+    except (gdown.exceptions.DownloadError, OSError) as error:
+        url = f"https://drive.google.com/drive/folders/{folder_id}"
+        raise FlowposeError(
+            f"{url}: {error} (check the network; or download the folder in a browser, and name "
+            "your copy in the config. For Human3.6M, just save it as metro_estimates_h36m or "
+            "dcpose_estimates_h36m, with S9 and S11 in it)"
+        ) from error
+    address = "https://drive.google.com/uc?id="
+    return [
+        _retrieve(folder / file.path, address + file.id, None, _download_drive_file)
+        for file in files
+    ]

@@ -1,0 +1,117 @@
+"""frames.h5: the selected frames, and a header with their crop, scale and times in the video."""
+
+import io
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import h5py
+import numpy as np
+
+from flowpose._utils.streams import LazyStream
+from flowpose.arrays import File, Frame, Frames
+from flowpose.geometry.frames import (
+    CropTransform,
+    FramesHeader,
+    TrackingCrop,
+    VideoInfo,
+)
+from flowpose.io.storage.hdf5 import (
+    add,
+    open_file,
+    open_group,
+    read,
+    read_bytes_stream,
+    read_stream,
+    read_text_attribute,
+    write_text_attribute,
+)
+
+
+def add_header(h5: h5py.Group, header: FramesHeader) -> None:
+    """Store a header for `read_header`.
+
+    Other files than frames.h5 also get one, because the pose of an own video needs no frames.
+    """
+    add(h5, "index", header.index, axes="frame")
+    add(h5, "time", header.time, axes="frame", unit="s")
+    h5.attrs["video_size_px"] = header.video.size
+    h5.attrs["video_frames"] = header.video.n_frames
+    h5.attrs["video_fps"] = header.video.fps
+    h5.attrs["video_px_aspect"] = header.video.aspect
+    if header.video.focal_length:
+        write_text_attribute(h5, "focal_length", header.video.focal_length)
+    if header.video.intrinsics:
+        h5.attrs["intrinsics_px"] = header.video.intrinsics
+    if any(header.video.bars):
+        h5.attrs["black_bars_px"] = header.video.bars
+    if header.video.filenames:
+        names = np.char.encode(header.video.filenames, "utf-8")
+        add(h5, "filenames", names, axes="image")
+    if isinstance(header.crop, TrackingCrop):
+        add(h5, "crop_px", header.crop.boxes, axes="frame x_y_width_height", unit="px")
+        h5.attrs["size_px"] = header.crop.size
+    else:
+        h5.attrs["crop_px"] = header.crop.box
+        h5.attrs["scale"] = header.crop.scale
+
+
+def read_header(path: File, group: str = "/") -> FramesHeader:
+    """Read the header of frames.h5, or its copy in another file such as pose_0.h5.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
+    with open_group(path, group) as h5:
+        return FramesHeader(
+            index=read(h5, "index"),
+            time=read(h5, "time"),
+            video=_read_video_info(h5),
+            crop=_read_crop(h5),
+        )
+
+
+@contextmanager
+def open_frames(path: File) -> Iterator[Frames]:
+    """Open frames.h5 or a file of crops, to load its T RGB frames one at a time, shape (H, W, 3).
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
+    with open_file(path) as h5:
+        if "jpeg" in h5:
+            jpegs = read_bytes_stream(h5, "jpeg")
+            yield LazyStream(lambda t: decode_jpeg(jpegs[t]), range(len(jpegs)))
+        else:
+            yield read_stream(h5, "frames")
+
+
+def decode_jpeg(jpeg: bytes) -> Frame:
+    """Decode a JPEG to RGB, shape (H, W, 3). Like the authors' code, this uses Pillow."""
+    # Only here, because most jobs read no more than the header.
+    from PIL import Image
+
+    return np.asarray(Image.open(io.BytesIO(jpeg)))
+
+
+def _read_video_info(h5: h5py.Group) -> VideoInfo:
+    """Return the video's properties from a header."""
+    filenames = read(h5, "filenames") if "filenames" in h5 else ()
+    has_focal_length = "focal_length" in h5.attrs
+    bar_width, bar_height = map(int, h5.attrs.get("black_bars_px", (0, 0)))
+    return VideoInfo(
+        size=tuple(h5.attrs["video_size_px"].tolist()),
+        fps=float(h5.attrs["video_fps"]),
+        n_frames=int(h5.attrs["video_frames"]),
+        aspect=float(h5.attrs["video_px_aspect"]),
+        filenames=tuple(name.decode() for name in filenames),
+        focal_length=read_text_attribute(h5, "focal_length") if has_focal_length else None,
+        intrinsics=tuple(map(float, h5.attrs.get("intrinsics_px", ()))) or None,
+        bars=(bar_width, bar_height),
+    )
+
+
+def _read_crop(h5: h5py.Group) -> CropTransform | TrackingCrop:
+    """Return the crop of a header: a tracking crop is a dataset, a fixed crop an attribute."""
+    if "crop_px" in h5:
+        return TrackingCrop(read(h5, "crop_px"), tuple(h5.attrs["size_px"].tolist()))
+    return CropTransform(tuple(h5.attrs["crop_px"].tolist()), tuple(h5.attrs["scale"].tolist()))

@@ -1,0 +1,253 @@
+"""Reading and writing the HDF5 files that pass between the rules.
+
+Each dataset stores its axes and unit as attributes, and each file its provenance. Datasets are
+chunked, with gzip and checksums. The format is that of HDF5 1.8, which all readers support.
+"""
+
+import json
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import MISSING, asdict, fields
+from pathlib import Path
+from typing import Any, get_args
+
+import h5py
+import numpy as np
+from jaxtyping import jaxtyped
+
+from flowpose import __version__
+from flowpose._utils.streams import LazyStream, Stream
+from flowpose.arrays import File
+from flowpose.errors import check
+from flowpose.io.storage.atomic import DeferredErrorFile, atomic_write, wrap_read_errors
+from flowpose.io.storage.provenance import Provenance
+
+# Small rows share a chunk of about this size, because tiny chunks are slow and compress badly.
+_CHUNK_BYTES = 2**16
+_FILTERS = {"compression": "gzip", "shuffle": True, "fletcher32": True}
+
+
+@contextmanager
+def create(path: File, provenance: Provenance) -> Iterator[h5py.File]:
+    """Create an HDF5 file with its provenance. It appears only if the block succeeds.
+
+    Raises:
+        FlowposeError: The disk is full.
+    """
+    with (
+        atomic_write(path) as temporary,
+        DeferredErrorFile(temporary, "w+") as stream,
+        h5py.File(stream, "w", libver=("v108", "v108")) as h5,
+    ):
+        write_text_attribute(h5, "flowpose_version", __version__)
+        for name, value in asdict(provenance).items():
+            is_text = isinstance(value, str)
+            write_text_attribute(h5, name, value if is_text else json.dumps(value, sort_keys=True))
+        yield h5
+
+
+def open_unlocked(path: Path | str) -> h5py.File:
+    """Open any HDF5 file for reading, without a lock: some network disks support none.
+
+    The caller must close it.
+    """
+    return h5py.File(path, "r", locking=False)
+
+
+@contextmanager
+def open_file(path: File) -> Iterator[h5py.File]:
+    """Open a result file for reading, and verify its metadata.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
+    check(Path(path).is_file(), path, "no such file", "run the workflow to make it")
+    with wrap_read_errors(path):
+        h5 = open_unlocked(path)
+    with h5:
+        # HDF5 checks the metadata of an item only when it is read, so read all of them now.
+        with wrap_read_errors(path):
+            names = ["/"]
+            h5.visit(names.append)
+            for name in names:
+                list(h5[name].attrs)
+        yield h5
+
+
+@contextmanager
+def open_group(path: File, group: str) -> Iterator[h5py.Group]:
+    """Open a group of a result file, such as "/"; see `open_file`."""
+    with open_file(path) as h5:
+        check(group in h5, path, f"it has no {group}")
+        yield h5[group]
+
+
+def add(
+    h5: h5py.Group, name: str, values: Any, axes: str, unit: str = "", joints: Sequence[str] = ()
+) -> None:
+    """Store an array as a dataset.
+
+    Args:
+        axes: One name for each axis, separated by spaces, such as "frame joint xy".
+        joints: The names along the joint axis, if there is one.
+
+    Raises:
+        ValueError: The number of axes does not match the array.
+    """
+    values = np.asarray(values)
+    if len(axes.split()) != values.ndim:
+        raise ValueError(f"{name}: the axes {axes} for an array of shape {values.shape}")
+    storage = {}
+    row_shape = values.shape[1:]
+    # HDF5 cannot chunk scalars or empty rows.
+    if values.ndim and 0 not in row_shape:
+        chunk_rows = min(len(values), 1 + _CHUNK_BYTES // values[0].nbytes) if len(values) else 1
+        storage = {"chunks": (chunk_rows, *row_shape), "maxshape": (None, *row_shape), **_FILTERS}
+    dataset = h5.create_dataset(name, data=values, **storage)
+    write_text_attribute(dataset, "axes", axes)
+    write_text_attribute(dataset, "unit", unit)
+    if joints:
+        write_text_attribute(dataset, "joints", " ".join(joints))
+
+
+def append(h5: h5py.Group, name: str, image: np.ndarray, axes: str, unit: str = "") -> None:
+    """Append a frame, a flow or a mask to a dataset, which is created at the first call.
+
+    Each image is one chunk. It is compressed here, five times as fast as by HDF5's own filters.
+
+    Args:
+        axes: The axes of the whole dataset, such as "frame row column rgb".
+
+    Raises:
+        ValueError: The image has another shape than the previous ones.
+    """
+    # Imported here, so that other jobs start faster.
+    from isal.isal_zlib import compress
+    from numcodecs import Fletcher32, Shuffle
+
+    if name not in h5:
+        add(h5, name, image[None][:0], axes, unit)
+    dataset = h5[name]
+    if image.shape != dataset.shape[1:]:
+        raise ValueError(f"{dataset.name}: shape {image.shape}, expected {dataset.shape[1:]}")
+    dataset.resize(len(dataset) + 1, axis=0)
+    image = np.ascontiguousarray(image, dataset.dtype)
+    chunk = Fletcher32().encode(compress(Shuffle(image.itemsize).encode(image)))
+    dataset.id.write_direct_chunk((len(dataset) - 1, *[0] * image.ndim), chunk)
+
+
+def append_bytes(h5: h5py.Group, name: str, content: bytes) -> None:
+    """Append the content of a compressed file, such as a JPEG, to a dataset of bytes.
+
+    The dataset `<name>_end` says where each file ends. Both are created at the first call.
+
+    Args:
+        content: At least one byte.
+    """
+    if name not in h5:
+        storage = {"maxshape": (None,), "chunks": (_CHUNK_BYTES,), "fletcher32": True}
+        h5.create_dataset(name, (0,), "uint8", **storage)
+        add(h5, f"{name}_end", np.empty(0, np.int64), axes="file", unit="bytes")
+    for dataset, values in (
+        (h5[f"{name}_end"], [len(h5[name]) + len(content)]),
+        (h5[name], np.frombuffer(content, np.uint8)),
+    ):
+        dataset.resize(len(dataset) + len(values), axis=0)
+        dataset[-len(values) :] = values
+
+
+def read(h5: h5py.Group, name: str) -> np.ndarray:
+    """Read a whole dataset.
+
+    Raises:
+        InputError: The dataset is missing or damaged.
+    """
+    remedy = "delete the file, and run the workflow again"
+    check(name in h5, h5.file.filename, f"{name}: no such dataset", remedy)
+    with wrap_read_errors(h5.file.filename):
+        return np.asarray(h5[name][()])
+
+
+def read_text_attribute(item: h5py.Group | h5py.Dataset, name: str) -> str:
+    """Read an attribute that `write_text_attribute` wrote."""
+    return item.attrs[name].decode()
+
+
+def write_text_attribute(item: h5py.Group | h5py.Dataset, name: str, value: str) -> None:
+    """Store a text as an attribute, in UTF-8."""
+    # The length is fixed, because HDF5 has no checksums for strings of variable length.
+    encoded = value.encode()
+    dtype = h5py.string_dtype("utf-8", max(1, len(encoded)))
+    item.attrs.create(name, np.array(encoded, dtype))
+
+
+def read_joint_names(h5: h5py.Group, name: str) -> tuple[str, ...]:
+    """Read the joint names of a dataset, in the order of its joint axis."""
+    return tuple(read_text_attribute(h5[name], "joints").split())
+
+
+def add_joints(
+    h5: h5py.Group, name: str, values: np.ndarray, joints: Sequence[str], rows: str = "frame"
+) -> None:
+    """Store an array of joints. Its shape determines the axes and the unit.
+
+    Args:
+        values: Shape (T, J, 3) in m, (T, J, 2) in px, or (T, J) without a unit.
+        rows: The name of the first axis.
+    """
+    axis, unit = {(3,): (" xyz", "m"), (2,): (" xy", "px"), (): ("", "")}[values.shape[2:]]
+    add(h5, name, values, axes=f"{rows} joint{axis}", unit=unit, joints=joints)
+
+
+def read_fields(h5: h5py.Group, cls: Any, **values: Any) -> Any:
+    """Read a dataclass whose fields are stored as datasets of the same names.
+
+    Each array is validated against the jaxtyping annotation of its field. Fields with a default
+    may be missing from the file.
+
+    Args:
+        **values: Fields that are not read from the file.
+
+    Raises:
+        InputError: A dataset is missing or damaged, or has the wrong shape or dtype.
+    """
+    # In one context, an axis such as T must have the same length in all arrays.
+    with jaxtyped("context"):
+        for field in fields(cls):
+            name = field.name
+            is_required = field.default is MISSING
+            if name in values or not (is_required or name in h5):
+                continue
+            values[name] = read(h5, name)
+            # For an optional type such as `Flow | None`, this is `Flow`.
+            array_type: Any = next(iter(get_args(field.type)), field.type)
+            expected = f"{array_type.dtype.__name__} ({array_type.dim_str})"
+            problem = f"{name}: expected {expected}, found {h5[name].shape} of {h5[name].dtype}"
+            check(isinstance(values[name], array_type), h5.file.filename, problem)
+    return cls(**values)
+
+
+def read_stream(h5: h5py.Group, name: str) -> Stream[np.ndarray]:
+    """Access a dataset row by row, while its file is open. A damaged row raises an InputError."""
+    dataset = h5[name]
+    path = h5.file.filename
+
+    def read_row(t: int) -> np.ndarray:
+        with wrap_read_errors(path):
+            return dataset[t]
+
+    return LazyStream(read_row, range(len(dataset)))
+
+
+def read_bytes_stream(h5: h5py.Group, name: str) -> Stream[bytes]:
+    """Access what `append_bytes` has stored, one content at a time, while the file is open.
+
+    Loading a damaged one raises an InputError.
+    """
+    dataset, bounds, path = h5[name], [0, *read(h5, f"{name}_end")], h5.file.filename
+
+    def read_content(n: int) -> bytes:
+        with wrap_read_errors(path):
+            return bytes(dataset[bounds[n] : bounds[n + 1]])
+
+    return LazyStream(read_content, range(len(bounds) - 1))

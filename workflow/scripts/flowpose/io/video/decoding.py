@@ -1,0 +1,412 @@
+"""Decoding videos with PyAV: upright RGB images, exact frame times, and checks for damage."""
+
+import logging
+import re
+import struct
+from collections import deque
+from collections.abc import Container, Iterator
+from contextlib import contextmanager, suppress
+from fractions import Fraction
+from functools import cached_property, partial
+from itertools import chain
+from pathlib import Path
+
+import av
+import cv2
+import numpy as np
+from av.container import InputContainer
+from av.sidedata.sidedata import Type
+from av.video.reformatter import Interpolation, VideoReformatter
+
+from flowpose.arrays import File, RgbImage, Size, VideoTimes
+from flowpose.errors import InputError, advise_key, check
+from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.io.storage.atomic import check_readable
+from flowpose.io.video.image_array import ImageArray, VideoInput
+from flowpose.io.video.image_folder import ImageFolder
+
+# Containers may count a frame or two that no decoder returns.
+_MAX_MISSING_FRAMES = 2
+# A frame may depend on others that are shown up to 16 frames before or after it.
+_SEEK_MARGIN_FRAMES = 32
+# Aspect ratios such as 1280:1281 come from scaling to whole px, and count as 1.
+_ASPECT_TOLERANCE = 0.01
+_NO_TIMES_REMEDY = (
+    "put it into a container, with its frame rate: ffmpeg -r RATE -i IN -c copy OUT.mp4"
+)
+# iPhones write this tag since iOS 26.
+_FOCAL_LENGTH_TAG = "com.apple.quicktime.camera.focal_length.35mm_equivalent"
+
+_log = logging.getLogger(__name__)
+
+
+class Video:
+    """An open video, which can be decoded once, in display order. Use `open_video` to get one.
+
+    `times` and `info` are available after `read_images` has finished, and `probe` before that.
+
+    Args:
+        fps: The frame rate of the recording, Hz. None trusts the file's timestamps.
+
+    Attributes:
+        size: Width and height after the rotation that the file specifies, px.
+        aspect: The pixel aspect ratio after that rotation, width by height.
+        focal_length: The 35 mm equivalent, such as "26 mm"; None if unknown.
+
+    Raises:
+        InputError: The file has no video stream, or no frame can be decoded.
+    """
+
+    def __init__(
+        self, path: File, container: InputContainer, threads: int, fps: float | None
+    ) -> None:
+        check(bool(container.streams.video), path, "the file has no video stream")
+        self._path = path
+        self._container = container
+        self._threads = threads
+        self._fps = fps
+        self._stream = container.streams.video[0]
+        self._stream.thread_type = "AUTO"
+        self._stream.codec_context.thread_count = threads
+        self._is_avi = container.format.name == "avi"
+        self._n_discarded = 0
+        self._undecodable_timestamps: list[int] = []
+        # Timestamps and durations are in ticks of `_time_base` s.
+        self._time_base = self._stream.time_base or Fraction(1)
+        self._timestamps: list[int] = []
+        self._last_duration = 0
+
+        # Peek at the first frame, which has the size and the rotation.
+        self._frames = self._decode_frames()
+        first = next(self._frames, None)
+        if first is None:
+            raise InputError(f"{path}: no frame of the video can be decoded")
+        self._first = first
+        self._frames = chain([first], self._frames)
+        self.size = _rotate_size((first.width, first.height), first)
+        # Like players, prefer the ratio of the container to that of the codec.
+        ratio = self._stream.sample_aspect_ratio or self._stream.codec_context.sample_aspect_ratio
+        aspect = float(ratio) if ratio and abs(ratio - 1) >= _ASPECT_TOLERANCE else 1.0
+        self.aspect = 1 / aspect if first.rotation % 180 == 90 else aspect
+        tags = container.metadata | self._stream.metadata
+        match = re.fullmatch(r"([\d.]+)( ?mm)?", tags.get(_FOCAL_LENGTH_TAG, ""))
+        self.focal_length = f"{match[1]} mm" if match and float(match[1]) > 0 else None
+
+    def read_images(
+        self, indices: Container[int], size: Size | None = None
+    ) -> Iterator[tuple[int, RgbImage]]:
+        """Decode selected frames, and convert them to RGB.
+
+        If the packets give all timestamps, decoding stops after the last selected frame.
+        Otherwise, the whole video is decoded.
+
+        Args:
+            size: Width and height to scale them to, px. None keeps their size.
+
+        Yields:
+            The index and the upright RGB image of each frame, in order.
+
+        Raises:
+            InputError: The video is truncated or damaged, changes its size, or has no timestamps.
+        """
+        # Setting these up anew for each frame would take a third of the conversion's time.
+        scaler, converter = VideoReformatter(), VideoReformatter()
+        damaged = []
+        select = self._decode_selected if self._packet_timestamps else self._decode_all
+        for index, frame in select(indices):
+            width, height = _rotate_size((frame.width, frame.height), frame)
+            problem = (
+                f"frame {index} is {width} x {height} px, but the first is {self.size[0]} x "
+                f"{self.size[1]}"
+            )
+            remedy = "cut the video where its size changes"
+            check((width, height) == self.size, self._path, problem, remedy)
+            if frame.is_corrupt:
+                damaged.append(index)
+            yield index, _to_upright_rgb(frame, size, scaler, converter)
+        if damaged:
+            _log.warning("%s: damaged frames: %s", self._path, damaged)
+        # Some containers store the times of packets, which may have another order.
+        self._timestamps.sort()
+        self._check_complete()
+
+    def skip_to(self, index: int) -> None:
+        """Seek to a key frame before this frame if possible, so that `read_images` decodes less."""
+        if self._packet_timestamps and index > _SEEK_MARGIN_FRAMES:
+            timestamp = self._packet_timestamps[index - _SEEK_MARGIN_FRAMES]
+            self._container.seek(timestamp, stream=self._stream)
+            self._frames = self._decode_frames()
+
+    def probe(self) -> FramesHeader:
+        """Return the result of `probe_video`. The images can still be read afterwards."""
+        if self._packet_timestamps:
+            self._timestamps = self._packet_timestamps
+            return FramesHeader.for_all_frames(self.info, self.times)
+        with open_video(self._path, self._threads, self._fps) as video:
+            # Decode everything, but convert no frame to RGB.
+            deque(video.read_images(range(0)), maxlen=0)
+            return FramesHeader.for_all_frames(video.info, video.times)
+
+    @property
+    def times(self) -> VideoTimes:
+        """The time of each frame since the first, shape (F,), s; strictly increasing."""
+        time_base = self._real_time_base()
+        start = self._timestamps[0]
+        times = np.array([float((timestamp - start) * time_base) for timestamp in self._timestamps])
+        distinct = np.flatnonzero(np.diff(times, prepend=-1) > 0)
+        if len(distinct) == len(times):
+            return times
+        # Some cameras repeat a timestamp. Spread such frames evenly up to the next timestamp.
+        check(len(distinct) > 1, self._path, "the stream has no timestamps", _NO_TIMES_REMEDY)
+        end = times[-1] + np.median(np.diff(times[distinct]))
+        return np.interp(np.arange(len(times)), [*distinct, len(times)], [*times[distinct], end])
+
+    @property
+    def info(self) -> VideoInfo:
+        """The properties of the video, after it has been decoded."""
+        n_frames = len(self._timestamps)
+        # Fractions keep the rate exact: 60 Hz gives 60.0.
+        span_s = (self._timestamps[-1] - self._timestamps[0]) * self._real_time_base()
+        fps = float((n_frames - 1) / span_s) if span_s else 0.0
+        return VideoInfo(self.size, fps, n_frames, self.aspect, focal_length=self.focal_length)
+
+    @cached_property
+    def _packet_timestamps(self) -> list[int]:
+        """The sorted timestamps of all frames, without decoding; empty if that is not possible.
+
+        It works if the file is complete and each packet is one frame, as in videos from phones.
+        """
+        is_mp4 = "mp4" in self._container.format.name
+        is_known_codec = self._stream.codec_context.name in ("h264", "hevc")
+        if not is_mp4 or not is_known_codec or self._first.interlaced_frame:
+            return []
+        n_packets, timestamps = 0, []
+        with suppress(av.error.FFmpegError), _open_container(self._path) as container:
+            for packet in container.demux(video=0):
+                if packet.pts is not None and packet.size and not packet.is_corrupt:
+                    n_packets += 1
+                    if not packet.is_discard:
+                        timestamps.append(packet.pts)
+        timestamps.sort()
+        is_complete = n_packets == self._stream.frames and timestamps[:1] == [self._first.pts]
+        return timestamps if is_complete and len(set(timestamps)) == len(timestamps) else []
+
+    def _decode_all(self, indices: Container[int]) -> Iterator[tuple[int, av.VideoFrame]]:
+        """Decode all frames for their timestamps, and yield the selected ones."""
+        for index, frame in enumerate(self._frames):
+            self._timestamps.append(self._get_timestamp(frame))
+            self._last_duration = frame.duration
+            if index in indices:
+                yield index, frame
+
+    def _decode_selected(self, indices: Container[int]) -> Iterator[tuple[int, av.VideoFrame]]:
+        """Yield the selected frames, which are known by their timestamps, and stop at the last."""
+        timestamps = self._packet_timestamps
+        wanted = {timestamp: n for n, timestamp in enumerate(timestamps) if n in indices}
+        while wanted and (frame := next(self._frames, None)):
+            if frame.pts in wanted:
+                yield wanted.pop(frame.pts), frame
+        lost = {*wanted, *self._undecodable_timestamps}
+        self._undecodable_timestamps = list(lost)
+        self._timestamps = [timestamp for timestamp in timestamps if timestamp not in lost]
+
+    def _get_timestamp(self, frame: av.VideoFrame) -> int:
+        """Return the time of a frame in ticks.
+
+        AVI has only decoding times (dts), and the display times that FFmpeg computes from them may
+        be wrong. The last frames may have none; then the previous interval is repeated.
+        """
+        if self._is_avi and frame.dts is not None:
+            return frame.dts
+        if self._is_avi and self._timestamps:
+            last = self._timestamps[-1]
+            interval = last - self._timestamps[-2] if len(self._timestamps) > 1 else 0
+            return last + (interval or self._last_duration)
+        check(frame.pts is not None, self._path, "the stream has no timestamps", _NO_TIMES_REMEDY)
+        return frame.pts or 0
+
+    def _real_time_base(self) -> Fraction:
+        """Return the real duration of a tick, s. In slow motion, it is less than the time base."""
+        span = self._timestamps[-1] - self._timestamps[0]
+        if not self._fps or not span:
+            return self._time_base
+        return (len(self._timestamps) - 1) / (span * Fraction(self._fps))
+
+    def _decode_frames(self) -> Iterator[av.VideoFrame]:
+        """Yield all decodable frames, and keep count of the packets that give none."""
+        try:
+            for packet in self._container.demux(self._stream):
+                # An edit list may trim the video. The packets before its start are discarded.
+                if packet.is_discard:
+                    self._n_discarded += 1
+                try:
+                    yield from packet.decode()
+                except av.error.InvalidDataError:
+                    timestamp = packet.dts if packet.pts is None else packet.pts
+                    if timestamp is not None:
+                        self._undecodable_timestamps.append(timestamp)
+        except av.error.FFmpegError as error:
+            check_readable(self._path)
+            raise InputError(f"{self._path}: the video is damaged ({error.strerror})") from error
+
+    def _check_complete(self) -> None:
+        """Raise an InputError if frames are missing at the end, or cannot be decoded."""
+        remedy = "the video is truncated or damaged: copy or download it again"
+        first, last = self._timestamps[0], self._timestamps[-1]
+        # A frame that is lost in the middle would shift the indices of all later ones.
+        lost = [timestamp for timestamp in self._undecodable_timestamps if first < timestamp < last]
+        check(not lost, self._path, f"{len(lost)} frames cannot be decoded", remedy)
+
+        n_decoded = len(self._timestamps)
+        n_declared = self._stream.frames - self._n_discarded
+        has_all_frames = n_decoded >= n_declared - _MAX_MISSING_FRAMES
+        problem = f"expected {n_declared} frames, only {n_decoded} can be decoded"
+        check(has_all_frames or self._only_empty_frames_missing(), self._path, problem, remedy)
+
+        # Matroska and WebM have a duration, but no number of frames.
+        declared_s = self._declared_duration()
+        if not self._stream.frames and declared_s is not None and n_decoded > 1:
+            decoded_s = (last + self._last_duration) * self._time_base
+            max_interval_s = int(np.diff(self._timestamps).max()) * self._time_base
+            tolerance_s = (_MAX_MISSING_FRAMES + 1) * max_interval_s
+            problem = (
+                f"expected {float(declared_s):.3f} s, only {float(decoded_s):.3f} s can be decoded"
+            )
+            check(decoded_s >= declared_s - tolerance_s, self._path, problem, remedy)
+
+    def _only_empty_frames_missing(self) -> bool:
+        """Return whether the video is complete, although fewer frames were decoded than declared.
+
+        Containers also count empty frames, which cameras write if they have no new image. Such a
+        video still reaches its declared end, whereas a truncated one does not.
+        """
+        if self._is_avi:
+            # It may end with empty frames, and FFmpeg corrects the duration of truncated files.
+            return not self._undecodable_timestamps and _is_complete_avi(self._path)
+        declared_s = self._declared_duration()
+        if declared_s is None or len(self._timestamps) < 2:
+            return False
+        start = self._stream.start_time or 0
+        decoded_end = self._timestamps[-1] + self._last_duration
+        tolerance = _MAX_MISSING_FRAMES * int(np.median(np.diff(self._timestamps)))
+        return (decoded_end + tolerance - start) * self._time_base >= declared_s
+
+    def _declared_duration(self) -> Fraction | None:
+        """Return the duration that the file declares for the video, s; None if unknown."""
+        if self._stream.duration is not None:
+            return self._stream.duration * self._time_base
+        tag = self._stream.metadata.get("DURATION", "")
+        if match := re.fullmatch(r"(\d+):(\d+):(\d+\.?\d*)", tag):
+            hours, minutes, seconds = map(Fraction, match.groups())
+            return 3600 * hours + 60 * minutes + seconds
+        # The duration of the container may be that of the sound.
+        duration = self._container.duration if len(self._container.streams) == 1 else None
+        return None if duration is None else Fraction(duration, av.time_base)
+
+
+@contextmanager
+def open_video(
+    path: VideoInput, threads: int = 1, fps: float | None = None
+) -> Iterator[Video | ImageFolder | ImageArray]:
+    """Open a video or a folder of images.
+
+    Args:
+        fps: The frame rate of the recording, Hz. A folder needs it. The times of a video are scaled
+            to match it, for example for slow motion.
+
+    Raises:
+        InputError: The path is missing or is not a video, or it is a folder and `fps` is None.
+        FlowposeError: The file cannot be read.
+    """
+    if isinstance(path, ImageArray):
+        yield path
+        return
+    if Path(path).is_dir():
+        remedy = f"for 30 frames a second, {advise_key('fps', 30)}"
+        check(fps is not None, path, "a folder of images has no frame rate", remedy)
+        yield ImageFolder(path, fps or 0)
+        return
+    check(Path(path).is_file(), path, "no such video")
+    try:
+        container = _open_container(path)
+    except av.error.FFmpegError as error:
+        check_readable(path)
+        raise InputError(
+            f"{path}: not a video that can be opened (truncated, or of an unknown format)"
+        ) from error
+    with container:
+        yield Video(path, container, threads, fps)
+
+
+def _open_container(path: File) -> InputContainer:
+    """Open a video file with PyAV. The caller must close it."""
+    # Without `file:`, a name with a colon would be taken for a protocol.
+    return av.open(f"file:{path}", metadata_errors="replace")
+
+
+def probe_video(path: VideoInput, threads: int = 1, fps: float | None = None) -> FramesHeader:
+    """Find the size of a video or a folder of images, and the times of all its frames.
+
+    H.264 and HEVC in MP4 are usually not decoded for this, so their last frame may later turn out
+    to be damaged. Other videos are decoded completely.
+
+    Args:
+        fps: The frame rate of the recording, Hz; see `open_video`.
+
+    Returns:
+        A header for all frames, without a crop.
+
+    Raises:
+        InputError: The video is missing, truncated or damaged, or has no timestamps.
+    """
+    with open_video(path, threads, fps) as video:
+        return video.probe()
+
+
+def _is_complete_avi(path: File) -> bool:
+    """Return whether an AVI file is as long as its RIFF chunks declare."""
+    size = Path(path).stat().st_size
+    end = 0
+    with Path(path).open("rb") as file:
+        while end < size:
+            file.seek(end)
+            name, length = struct.unpack("<4sI", file.read(8).ljust(8, b"\0"))
+            if name != b"RIFF":
+                break
+            end += 8 + length
+    # An unfinished recording has length 0.
+    return 8 < end <= size
+
+
+def _rotate_size(size: Size, frame: av.VideoFrame) -> Size:
+    """Return a size with width and height swapped if the frame is rotated by 90 or 270 degrees."""
+    return size[::-1] if frame.rotation % 180 == 90 else size
+
+
+def _to_upright_rgb(
+    frame: av.VideoFrame, size: Size | None, scaler: VideoReformatter, converter: VideoReformatter
+) -> RgbImage:
+    """Return a frame as RGB: scaled, then rotated and mirrored as its file specifies."""
+    scaled = (
+        frame if size is None else scaler.reformat(frame, *_rotate_size(size, frame), threads=1)
+    )
+    convert = partial(converter.reformat, scaled, interpolation=Interpolation.BICUBIC, threads=1)
+    if scaled.format.name == "yuv420p" and scaled.height % 2 == 0:
+        rgb: RgbImage = np.ascontiguousarray(convert(format="rgb24").to_ndarray())
+    else:
+        # Other frames match OpenCV's decoder only if converted via BGR, which is twice as slow.
+        rgb = cv2.cvtColor(convert(format="bgr24").to_ndarray(), cv2.COLOR_BGR2RGB)
+    matrix = frame.side_data.get(Type.DISPLAYMATRIX)
+    if matrix is None or frame.rotation % 90:
+        return rgb
+    # The rows of the matrix are the directions on the display of the frame's x and y axes.
+    x_axis, y_axis = np.sign(np.frombuffer(bytes(matrix), np.int32).reshape(3, 3)[:2, :2])
+    if frame.rotation % 180:
+        rgb = cv2.transpose(rgb)
+        x_axis, y_axis = y_axis, x_axis
+    # NumPy's views would be copied by every function of OpenCV, which is slow.
+    if y_axis[1] < 0:
+        rgb = cv2.flip(rgb, 0)
+    if x_axis[0] < 0:
+        rgb = cv2.flip(rgb, 1)
+    return rgb

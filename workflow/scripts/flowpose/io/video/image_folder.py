@@ -1,0 +1,96 @@
+"""A folder of images instead of a video."""
+
+from collections.abc import Container, Iterator
+from pathlib import Path
+
+import numpy as np
+from PIL import ExifTags, Image, ImageOps
+
+from flowpose.arrays import File, RgbImage, Size
+from flowpose.errors import InputError, check
+from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.io.storage.atomic import check_readable
+from flowpose.io.video.file_names import IMAGE_SUFFIXES, is_image_file, natural_sort_key
+
+_FOCAL_LENGTH_TAG = ExifTags.Base.FocalLengthIn35mmFilm
+
+
+class ImageFolder:
+    """A folder of images, with the interface of a `Video`.
+
+    The frames are ordered by the numbers in their file names. Hidden files are ignored.
+
+    Args:
+        fps: The frame rate of the recording, Hz.
+
+    Attributes:
+        size: Width and height of the images, px.
+        aspect: The pixel aspect ratio, always 1.
+        focal_length: The 35 mm equivalent from EXIF, such as "26 mm"; None if unknown.
+        times: The time of each frame, shape (F,), s.
+
+    Raises:
+        InputError: The folder has no images, or the first one cannot be read.
+    """
+
+    aspect = 1.0
+
+    def __init__(self, folder: File, fps: float) -> None:
+        files = [path for path in Path(folder).iterdir() if not path.name.startswith(".")]
+        self._files = sorted((path for path in files if is_image_file(path)), key=natural_sort_key)
+        check(bool(self._files), folder, f"a folder without images ({', '.join(IMAGE_SUFFIXES)})")
+        self.size = _read_image(self._files[0]).shape[1::-1]
+        names = tuple(path.stem for path in self._files)
+        with Image.open(self._files[0]) as first:
+            focal_length_mm = first.getexif().get_ifd(ExifTags.IFD.Exif).get(_FOCAL_LENGTH_TAG)
+        self.focal_length = f"{focal_length_mm} mm" if focal_length_mm else None
+        self.times = np.arange(len(names)) / fps
+        self.info = VideoInfo(self.size, fps, len(names), 1.0, names, self.focal_length)
+
+    def probe(self) -> FramesHeader:
+        """Return a header for all frames, without a crop."""
+        return FramesHeader.for_all_frames(self.info, self.times)
+
+    def skip_to(self, index: int) -> None:
+        """Do nothing: `read_images` opens only the files that it needs."""
+
+    def read_images(
+        self, indices: Container[int], size: Size | None = None
+    ) -> Iterator[tuple[int, RgbImage]]:
+        """Read selected images.
+
+        Args:
+            size: Width and height to scale them to, px. None keeps their size.
+
+        Yields:
+            The index and the upright RGB image of each frame, in order.
+
+        Raises:
+            InputError: An image is damaged, or has another size than the first.
+        """
+        for index, file in enumerate(self._files):
+            if index not in indices:
+                continue
+            image = _read_image(file)
+            height, width = image.shape[:2]
+            problem = (
+                f"{width} x {height} px, {self._files[0].name} has {self.size[0]} x {self.size[1]}"
+            )
+            remedy = "all images of a folder must have the same size"
+            check((width, height) == self.size, file, problem, remedy)
+            if size:
+                image = np.array(Image.fromarray(image).resize(size))
+            yield index, image
+
+
+def _read_image(path: Path) -> RgbImage:
+    """Return an image as RGB, with its EXIF orientation applied."""
+    try:
+        with Image.open(path) as image:
+            problem = f"grey levels of more than 8 bits (mode {image.mode})"
+            remedy = "convert the images to 8 bits per channel"
+            check(not image.mode.startswith(("I", "F")), path, problem, remedy)
+            return np.asarray(ImageOps.exif_transpose(image).convert("RGB"))
+    except (OSError, SyntaxError, ValueError) as error:
+        check_readable(path)
+        raise InputError(f"{path}: not a readable image ({error})") from error
