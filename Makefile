@@ -18,7 +18,8 @@ table: .venv/workflow ## Install flowpose and run the demo, or CONFIG=study.yaml
 
 video: .venv/pose ## Show the flow and the poses in VIDEO=my.mp4 or a folder.
 	$(if $(VIDEO),,$(error name a video or a folder: make video VIDEO=my.mp4))
-	@$(CALM) video $(CONFIGFILE) --config "video=$$VIDEO" people=5 $(ALL_KEYS)
+	$(if $(KEYS),$(error a video takes options, such as OPTIONS='--height 1.7', and no KEYS))
+	@$(BIN)/flowpose "$$VIDEO" $(if $(CONFIG),--config "$$CONFIG") $(OPTIONS)
 
 paper: .venv/workflow ## Compare the paper's exact finetuning with the fast one.
 	$(SNAKEMAKE) results/table.csv --configfile config/demo_paper.yaml $(SET_KEYS)
@@ -46,7 +47,8 @@ help: ## Show this list.
 	@awk -F ':.* ## ' '/^[a-z.].* ## / { printf "make %-16s%s\n", $$1, $$2 }' Makefile
 	@echo
 	@echo "Options: CORES=4, PYTHON=python3.12, DEVICE=cpu or DEVICE=cuda."
-	@echo "KEYS='height=1.8 people=2' changes keys of the config."
+	@echo "KEYS='height=1.8' changes keys of a study's config."
+	@echo "OPTIONS='--export bvh' passes options to the command of make video."
 	@echo "maintainers.mk has the targets for tests, linters, benchmarks and docs."
 
 include envs/install.mk maintainers.mk

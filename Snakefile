@@ -41,9 +41,8 @@ include: "workflow/rules/drawn.smk"
 # Stage 5: score the config's methods, and aggregate their errors into tables.
 include: "workflow/rules/methods.smk"
 include: "workflow/rules/tables.smk"
-# For videos without estimates: the tracker, and the steps of `make video`.
+# The tracker, for videos without estimates.
 include: "workflow/rules/people.smk"
-include: "workflow/rules/video.smk"
 # Figures, exports, the checks before a long run, and the messages of a run.
 include: "workflow/rules/figures.smk"
 include: "workflow/rules/exports.smk"

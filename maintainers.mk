@@ -82,7 +82,8 @@ wheel: .venv/dev
 	$(BIN)/uv build --quiet --wheel
 	$(BIN)/uv venv --quiet --python $(BIN)/python dist/venv
 	$(BIN)/uv pip install --quiet --python dist/venv dist/*.whl
-	dist/venv/bin/python -I -c "from flowpose import process_video"
+	dist/venv/bin/python -I -c "import flowpose.steps"
+	dist/venv/bin/flowpose --version
 	rm -r dist/venv
 
 # Compare the paper's method with results of the authors' code in tests/golden.

@@ -4,8 +4,7 @@ Both run in turns on two cores, with the same downloads; results/bench.csv has t
 working tree includes uncommitted changes, but not untracked files. They compute one of these:
 
 * By default, the demo's table, as `make table` does.
-* With VIDEO=my.mp4, your video with the default settings. VIDEO may also be a folder of videos.
-  Two more rows are for planning a run on 1,000 links to the video, or to the folder's largest file.
+* With VIDEO=my.mp4, what `make video` does. VIDEO may also be a folder of videos.
 * With STUDY=benchmarks/configs/long_scenes.yaml, the table of this config. Each version reads its
   own copy. STUDY may have several files. BASELINE_STUDY gives the baseline other ones.
 
@@ -17,7 +16,6 @@ import argparse
 import compileall
 import io
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -25,28 +23,22 @@ import tarfile
 import tempfile
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from statistics import median
-
-import av
 
 from benchmarks.measure import REPEATS, make_row, write_rows
 from tools import ROOT
 
-# The time for a further minute comes from the whole video and this part of it.
-PART_FRACTION = 0.25
-N_LINKS = 1000
+SNAKEMAKE = [sys.executable, "-m", "snakemake", "--cores", "2"]
 UNITS = {
     "until pose.csv": "s",
     "whole run": "s",
-    "each further minute until pose.csv": "s",
     "CPU time of all processes": "s",
     "time of the jobs that estimate flows": "s",
     "disk": "MB",
     "peak memory of a process": "MB",
     "terminal": "lines",
-    "snakemake -n for 1,000 videos": "s",
-    "jobs for 1,000 videos": "jobs",
 }
 
 Measurement = dict[str, float]  # by the names in UNITS
@@ -55,42 +47,11 @@ Row = dict[str, object]
 
 def compare_on_video(folders: list[Path], video: Path) -> Iterator[Row]:
     """Yield the rows for a video with the default settings."""
-    part = folders[0].with_name(f"part{video.suffix}")
-    further_s = cut_video(video, part)
-
-    def measure(folder: Path) -> Measurement:
-        whole = measure_run(folder, ["--config", f"video={video}"])
-        short = measure_run(folder, ["results/video/part/pose.csv", "--config", f"video={part}"])
-        per_second = (whole["until pose.csv"] - short["until pose.csv"]) / further_s
-        return whole | {"each further minute until pose.csv": 60 * per_second}
-
+    command = ["make", "video", f"VIDEO={video}", f"BIN={Path(sys.executable).parent}"]
+    measure = partial(measure_run, command=[*command, "--old-file=.venv/pose"])
+    # This downloads the networks.
     for folder in folders:
-        measure_run(folder, ["fetch", "--config", f"video={video}"])
-    yield from compare_in_turns(folders, measure)
-
-
-def compare_on_folder(folders: list[Path], videos: Path) -> Iterator[Row]:
-    """Yield the rows for a folder of videos with the default settings."""
-    config = ["--config", f"videos={videos}"]
-    for folder in folders:
-        measure_run(folder, ["fetch", *config])
-    yield from compare_in_turns(folders, lambda folder: measure_run(folder, config))
-
-
-def compare_dry_runs(folders: list[Path], video: Path) -> Iterator[Row]:
-    """Yield the rows for `snakemake -n` on many links to a video."""
-    links = folders[0].with_name("links")
-    links.mkdir()
-    for n in range(N_LINKS):
-        (links / f"video{n}{video.suffix}").symlink_to(video)
-
-    def measure(folder: Path) -> Measurement:
-        run = measure_run(folder, ["-n", "--config", f"videos={links}"])
-        return {
-            "snakemake -n for 1,000 videos": run["whole run"],
-            "jobs for 1,000 videos": run["jobs"],
-        }
-
+        measure(folder)
     yield from compare_in_turns(folders, measure)
 
 
@@ -110,12 +71,12 @@ def compare_on_study(folders: list[Path], precision: str, studies: list[str]) ->
         flow = {"precision": precision}
         keys = f"flows={{raft: {flow}}}" if has_parts else f"flow={flow}"
         return measure_run(
-            folder, [*targets, "--max-threads", "1", *configs[folder], "--config", keys]
+            folder, [*SNAKEMAKE, *targets, "--max-threads", "1", *configs[folder], "--config", keys]
         )
 
     for folder in folders:
         (folder / "data").symlink_to(ROOT / "data")
-        measure_run(folder, ["fetch", *configs[folder]])
+        measure_run(folder, [*SNAKEMAKE, "fetch", *configs[folder]])
     yield from compare_in_turns(folders, measure)
     for folder in folders:
         print(f"\n{folder.name}:\n{(folder / 'results/table.md').read_text()}")
@@ -129,14 +90,14 @@ def compare_in_turns(folders: list[Path], measure: Callable[[Path], Measurement]
         yield make_row(name, value, UNITS[name], baseline)
 
 
-def measure_run(folder: Path, arguments: list[str]) -> Measurement:
-    """Run Snakemake without earlier results."""
+def measure_run(folder: Path, command: list[str]) -> Measurement:
+    """Run a version without earlier results."""
     results = folder / "results"
     shutil.rmtree(results, ignore_errors=True)
-    command = [sys.executable, "-m", "snakemake", "--cores", "2", *arguments]
+    environment = os.environ | {"PYTHONPATH": str(folder / "workflow/scripts")}
     start = time.time()
     with subprocess.Popen(
-        command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+        command, cwd=folder, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
     ) as process:
         terminal = process.stdout.read() if process.stdout else b""
         # Unlike `process.wait`, this tells what the process and its children have used.
@@ -144,12 +105,10 @@ def measure_run(folder: Path, arguments: list[str]) -> Measurement:
     seconds = time.time() - start
     if status:
         sys.exit(f"{terminal.decode()}\nThe {folder.name} version has failed.")
-    print(f"{folder.name}: {' '.join(arguments)}: {seconds:.1f} s", flush=True)
+    print(f"{folder.name}: {seconds:.1f} s", flush=True)
     files = [(path.name, path.lstat()) for path in results.rglob("*") if path.is_file()]
     pose_times = [info.st_mtime for name, info in files if name == "pose.csv"]
     until_pose = {"until pose.csv": max(pose_times) - start} if pose_times else {}
-    # The last line of Snakemake's table of jobs.
-    total = re.search(rb"^total +(\d+)", terminal, re.MULTILINE)
     # Snakemake's benchmark files begin with the seconds that a job has taken.
     flow_jobs = [path.read_text() for path in results.glob("*/*/logs/*flow[._]*tsv")]
     return until_pose | {
@@ -157,7 +116,6 @@ def measure_run(folder: Path, arguments: list[str]) -> Measurement:
             float(text.splitlines()[1].split()[0]) for text in flow_jobs
         )
         or float("nan"),
-        "jobs": int(total[1]) if total else float("nan"),
         "whole run": seconds,
         "CPU time of all processes": usage.ru_utime + usage.ru_stime,
         "disk": sum(info.st_size for _, info in files) / 1e6,
@@ -165,28 +123,6 @@ def measure_run(folder: Path, arguments: list[str]) -> Measurement:
         "peak memory of a process": usage.ru_maxrss * 1024 / 1e6,
         "terminal": terminal.count(b"\n"),
     }
-
-
-def cut_video(video: Path, part: Path) -> float:
-    """Copy the first part of a video without encoding it again. Return the rest's length, s.
-
-    With `frames.end` instead, the whole video would still be decoded.
-    """
-    with av.open(str(video)) as source:
-        shown = (packet.pts for packet in source.demux(video=0) if not packet.is_discard)
-        times = sorted(pts for pts in shown if pts is not None)
-    end = times[round(PART_FRACTION * len(times))]
-    with av.open(str(video)) as source, av.open(str(part), "w") as target:
-        stream = source.streams.video[0]
-        copy, last = target.add_stream_from_template(stream), times[0]
-        for packet in source.demux(stream):
-            # The packets that follow may need this one.
-            if packet.pts is None or packet.pts >= end:
-                break
-            last = max(last, packet.pts)
-            packet.stream = copy
-            target.mux(packet)
-        return float((times[-1] - last) * (stream.time_base or 0))
 
 
 def unpack(commit: str, folder: Path) -> None:
@@ -217,10 +153,7 @@ def main() -> None:
         unpack(arguments.baseline, folders[0])
         unpack(git("stash", "create").decode().strip() or "HEAD", folders[1])
         if arguments.video:
-            path = Path(arguments.video).resolve()
-            compare = compare_on_folder if path.is_dir() else compare_on_video
-            video = max(path.iterdir(), key=os.path.getsize) if path.is_dir() else path
-            write_rows([*compare(folders, path), *compare_dry_runs(folders, video)])
+            write_rows(compare_on_video(folders, Path(arguments.video).resolve()))
         else:
             studies = [arguments.baseline_study or arguments.study, arguments.study]
             write_rows(compare_on_study(folders, arguments.precision, studies))

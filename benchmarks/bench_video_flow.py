@@ -1,4 +1,4 @@
-"""Time `video_flow` beside `process_video` and torchvision's RAFT: `make bench VIDEO=my.mp4`.
+"""Time `video_flow` beside torchvision's RAFT: `make bench VIDEO=my.mp4`.
 
 Each is called as a user would, in turns and in one thread, on the first frames of the video. This
 writes results/bench_video_flow.csv.
@@ -26,7 +26,7 @@ FOLDER_HZ = 24
 
 
 def time_flows(frames: np.ndarray, fps: float) -> list[float]:
-    """Measure the CPU time per pair of `video_flow`, `process_video` and RAFT, s."""
+    """Measure the CPU time per pair of `video_flow` and RAFT, s."""
     # These are imported late, so that they do not count for the memory.
     import torch
     from torchvision.models.optical_flow import raft_large
@@ -37,14 +37,12 @@ def time_flows(frames: np.ndarray, fps: float) -> list[float]:
     # The speed does not depend on the weights.
     raft, padded = raft_large().eval(), np.array([pad(frame) for frame in frames[:2]])
     images = torch.from_numpy(padded).permute(0, 3, 1, 2).contiguous() / 127.5 - 1
-    unscaled = {"crop": None, "frames": {"step": 1, "max_side": None}}
-    *own_s, raft_s = time_alternately(
+    own_s, raft_s = time_alternately(
         lambda: np.asarray(flowpose.video_flow(frames, fps=fps)),
-        lambda: flowpose.process_video(frames, fps=fps, **unscaled).flows,
         torch.no_grad()(lambda: raft(images[:1], images[1:])),
         clock=time.process_time,
     )
-    return [*(seconds / (len(frames) - 1) for seconds in own_s), raft_s]
+    return [own_s / (len(frames) - 1), raft_s]
 
 
 def main() -> None:
@@ -59,12 +57,9 @@ def main() -> None:
 
     header = probe_video(video, fps=fps).scale_to(MAX_SIDE_PX)
     images = VideoFrames(video, header.frame_range[:N_FRAMES], fps)
-    own_s, one_person_s, raft_s = time_flows(
-        np.array([*map(header.crop.apply, images)]), header.fps
-    )
+    own_s, raft_s = time_flows(np.array([*map(header.crop.apply, images)]), header.fps)
     rows = [
         make_row("video_flow of a pair, against RAFT", 1e3 * own_s, "ms", 1e3 * raft_s),
-        make_row("the same, against process_video", 1e3 * own_s, "ms", 1e3 * one_person_s),
         make_row("peak memory of video_flow on the whole video", memory_mb, "MB"),
     ]
     write_rows(rows, "bench_video_flow.csv")

@@ -127,7 +127,7 @@ def score(recording: Recording, network: nn.Module) -> Iterator[dict[str, object
         recording.keypoints / SHRINK,
         intrinsics=recording.intrinsics / SHRINK,
     )
-    poses = {"initial estimate": clip.pose, "Gaussian filter": flowpose.filter_pose(clip)}
+    poses = {"initial estimate": clip.pose, "Gaussian filter": flowpose.steps.filter_pose(clip)}
     for error_mm in ERRORS_MM:
         name = f"guided, `error_mm: {error_mm}`"
         poses[name] = flowpose.refine_pose(replace(clip, error_mm=error_mm))
@@ -141,8 +141,8 @@ def score(recording: Recording, network: nn.Module) -> Iterator[dict[str, object
             "subject": recording.subject,
             "action": recording.action,
             "method": method,
-            "mpjpe_mm": np.nanmean(flowpose.mpjpe(pose.joints_3d, limbs)),
-            "pa_mpjpe_mm": np.nanmean(flowpose.pa_mpjpe(pose.joints_3d, limbs)),
+            "mpjpe_mm": np.nanmean(flowpose.steps.mpjpe(pose.joints_3d, limbs)),
+            "pa_mpjpe_mm": np.nanmean(flowpose.steps.pa_mpjpe(pose.joints_3d, limbs)),
         }
 
 

@@ -41,12 +41,13 @@ def main() -> None:
     whole = list(VideoFrames(view["video"], FRAMES, None))
     crop = CropTransform.from_video_size(whole[0].shape[1::-1], view["crop"], SIDE_PX)
     video, pairs = np.array([crop.apply(image) for image in whole]), range(len(whole) - 1)
+    people = flowpose.video_poses(video, fps=RATE_HZ)
     flows = {
         "DIS": [search_flow(video[t], video[t + 1]) for t in pairs],
-        "flowpose": list(flowpose.video_flow(video, fps=RATE_HZ)),
+        "flowpose": list(flowpose.video_flow(video, people=people)),
         RAFT: run_raft(video, pairs).flows,
     }
-    joints = flowpose.video_poses(video, fps=RATE_HZ)[1].joints_2d
+    joints = people[1].joints_2d
     magnitude, images = estimate_max_magnitude(flows[RAFT]), []
     for t in pairs:
         draw_lines(video[t], joints[t][np.array(FLOW_BONES)], COLOURS["after"], 4)

@@ -56,7 +56,7 @@ _KEY_HEADING = ["key", "default", "meaning"]
 def load_algorithms() -> dict[str, Algorithm]:
     """Read the algorithms from the rules. Their paths are those of the dataset `video`."""
     config, output = (
-        ConfigSettings(config={"video": "a.mp4"}),
+        ConfigSettings(config={"videos": "a.mp4"}),
         OutputSettings(enable_file_logging=False),
     )
     with tempfile.TemporaryDirectory() as folder, chdir(folder), SnakemakeApi(output) as api:

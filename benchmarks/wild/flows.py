@@ -27,9 +27,9 @@ OWN_ROWS = {
     "control: without any pose": {"people": 0},
 }
 # As torchvision runs it.
-_RAFT = flowpose.FlowSettings(iterations=12, precision="float32")
+_RAFT = flowpose.settings.FlowSettings(iterations=12, precision="float32")
 # As in config/h36m_fast.yaml.
-_PAPER_FLOW = flowpose.FlowSettings(**FLOWS["raft-int8"])
+_PAPER_FLOW = flowpose.settings.FlowSettings(**FLOWS["raft-int8"])
 _PAPER_STAGES = ("estimate_flow", "finetune", "estimate_finetuned_flow", "refine_pose_paper")
 
 Video = UInt8[np.ndarray, "T H W 3"]
@@ -107,14 +107,18 @@ def run_raft(video: Video, pairs: range) -> TimedFlows:
 
 def _run_initial_raft(clip: flowpose.Clip) -> TimedFlows:
     return _time_or_load(
-        lambda: flowpose.estimate_flow(clip, flow=_PAPER_FLOW, device="cpu"),
+        lambda: flowpose.steps.estimate_flow(clip, flow=_PAPER_FLOW, device="cpu"),
         [*clip.frames, _PAPER_FLOW, digest_library_code(_PAPER_FLOW, uses_conda=False)],
     )
 
 
 def _run_paper(clip: flowpose.Clip) -> TimedFlows:
     arrays = [*clip.frames, clip.pose.joints_3d, clip.pose.joints_2d, clip.keypoints.confidence]
-    settings = [_PAPER_FLOW, flowpose.FinetuningSettings(), flowpose.PaperSettings()]
+    settings = [
+        _PAPER_FLOW,
+        flowpose.settings.FinetuningSettings(),
+        flowpose.settings.PaperSettings(),
+    ]
     code = digest_modules(*(f"flowpose.stages.{name}" for name in _PAPER_STAGES))
     return _time_or_load(
         lambda: flowpose.bootstrap(clip, flow=_PAPER_FLOW, device="cpu").flows[-1],

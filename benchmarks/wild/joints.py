@@ -20,7 +20,9 @@ def estimate_joints(clip: flowpose.Clip) -> dict[str, Joints2D]:
     """Run each method. Its joints are in px of the video, and NaN where there is no keypoint."""
     keypoints = clip.header.crop.to_video(clip.keypoints.detected_joints())
     poses = {
-        "the paper's refinement": flowpose.refine_pose_paper(clip, flowpose.estimate_flow(clip)),
+        "the paper's refinement": flowpose.steps.refine_pose_paper(
+            clip, flowpose.steps.estimate_flow(clip)
+        ),
         "guided without flow": flowpose.refine_pose(clip, refinement="guided-without-flow"),
         GUIDED: flowpose.refine_pose(clip),
     }

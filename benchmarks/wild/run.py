@@ -22,7 +22,7 @@ from benchmarks.wild.flows import RAFT, Video, choose_pairs, estimate_flows
 from benchmarks.wild.joints import estimate_joints, score_joints
 from benchmarks.wild.outline import Outline
 from benchmarks.wild.tables import PAGE, TABLES, summarise
-from flowpose.api.arrays import parse_source
+from flowpose.api.arrays import parse_frames
 from flowpose.api.clip import find_tracks
 from flowpose.api.networks import locate_file
 from flowpose.api.settings import parse_video
@@ -55,7 +55,7 @@ def find_person_1(video: Video, fps: int) -> tuple[flowpose.Clip | None, float]:
 
 def _estimate_pose(video: Video, fps: int, person: int) -> flowpose.Clip | None:
     try:
-        return flowpose.estimate_pose(video, fps=fps, person=person)
+        return flowpose.Clip.from_video(video, fps=fps, person=person)
     except flowpose.InputError as error:
         if "nobody" not in str(error):
             tqdm.write(f"A clip counts as missed: {error}")
@@ -66,7 +66,7 @@ def score_clip(labelled: LabelledClip, tables: list[str], detector: str = "media
     """Compute a clip's rows of some tables, by the names of these."""
     video, rows = labelled.read_frames(), {}
     settings = parse_video(None, fps=labelled.fps, detector=load_detector(detector))
-    source, start = parse_source(video, labelled.fps), time.process_time()
+    source, start = parse_frames(video, labelled.fps), time.process_time()
     tracked = find_tracks(source, settings, "cpu", allow_nobody=True).people
     poses = people.list_poses(tracked)
     found = {
@@ -134,7 +134,7 @@ def _score_flows(labelled: LabelledClip) -> Iterator[dict]:
 def map_clips(function: Callable, clips: list[LabelledClip]) -> list:
     """Call a function on each clip, in processes with one thread each."""
     # Otherwise, all processes would download these at the same time.
-    for path in (DETECTOR, LANDMARKS, flowpose.FlowSettings().weights):
+    for path in (DETECTOR, LANDMARKS, flowpose.settings.FlowSettings().weights):
         locate_file(path)
     n_processes = min(os.cpu_count(), _MAX_PROCESSES)
     with ProcessPoolExecutor(n_processes, initializer=_prepare_process) as pool:

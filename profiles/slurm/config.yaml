@@ -18,14 +18,12 @@ set-threads:
   find_people: 4
   run_pose_model: 4
   draw_page: 4
-  estimate_video_flow: 4
 
 # The short steps before the flows of a sequence are one cluster job. So are all its scores.
 # find_people must stay outside, because a pose model may run between it and the others.
 groups:
   extract_frames: prepare
   assemble_estimates: prepare
-  extract_crops: prepare
   assemble_truth: prepare
   assemble_true_flow: prepare
   filter_pose: prepare

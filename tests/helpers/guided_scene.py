@@ -1,16 +1,16 @@
 """A textured person who slides over a textured background, so that the true flow is known."""
 
-from dataclasses import dataclass, replace
-from functools import partial
+from dataclasses import dataclass
 
 import cv2
 import numpy as np
 from far_poses import far_pose
 
 from flowpose.geometry.frames import FramesHeader, VideoInfo
-from flowpose.guided.adaptation.crops import follow_person
 from flowpose.guided.adaptation.limbs import Body
-from flowpose.stages.adapt_flow import adapt_flow
+from flowpose.io.video.image_array import ImageArray
+from flowpose.settings import FlowSettings
+from flowpose.stages.adapt_flow import GuidedFlow
 from flowpose.types.flow import FlowResult
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, Pose
@@ -51,17 +51,15 @@ class GuidedScene:
         """`adapt_flow` for an estimator. By default, it has the exact pose and no flow."""
         flows = np.zeros_like(self.true_flows) if flows is None else flows
         fb_error = np.zeros((flows.shape[1] // 8, flows.shape[2] // 8), np.float32)
-        view = follow_person(self.pose, self.header)
-        crops = [view.at(t).apply(frame) for t, frame in enumerate(self.frames)]
-        checked = [FlowResult(flow, fb_error) for flow in flows]
-        return partial(
-            adapt_flow,
-            checked,
-            pose or self.pose,
-            self.header,
-            crops,
-            replace(self.header, crop=view),
-        )
+        initial = [FlowResult(flow, fb_error) for flow in flows]
+        video, poses = ImageArray(list(self.frames), 30.0), [(self.header, pose or self.pose)]
+
+        def run(estimator, use_pose_motion=True, is_dis=False):
+            settings = FlowSettings(use_pose_motion=use_pose_motion)
+            stage = GuidedFlow(video, self.header, poses, settings, initial=initial, is_dis=is_dis)
+            return (forward for (forward,) in stage.run(estimator))
+
+        return run
 
 
 def make_pose(n_frames: int, shape: tuple[int, int], motion: tuple[float, float]) -> Pose:

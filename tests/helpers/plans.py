@@ -52,6 +52,8 @@ def make_settings(dataset: Dataset, key: str) -> dict:
 
 def plan(config: dict, targets: Iterable[str]) -> dict[str, Job]:
     """List all jobs that lead to some targets, by their first outputs."""
+    # All workflows of a process share their globals, so this one changes the algorithms' paths.
+    load_algorithms.cache_clear()
     with (
         patch("snakemake.workflow.parse", _parse_once),
         SnakemakeApi(OutputSettings(quiet={Quietness.ALL}, enable_file_logging=False)) as api,

@@ -32,7 +32,7 @@ def prepare(scripts: Path) -> None:
     _prepare_planning(scripts)
     import_module("flowpose.stages.refine_pose").refine_pose = _refine_pose
     import_module("flowpose.stages.refine_pose_paper").refine_pose_paper = _refine_pose_paper
-    import_module("flowpose.stages.adapt_flow").adapt_flow = _adapt_flow
+    import_module("flowpose.stages.adapt_flow").GuidedFlow = _GuidedFlow
     import_module("flowpose.viz.differences").draw_differences = _draw_differences
     provenance = import_module("flowpose.io.storage.provenance")
     provenance.get_software_versions = cache(provenance.get_software_versions)
@@ -89,10 +89,18 @@ def _refine_pose_paper(initial, flows, settings, _):
     return _refine_pose(initial, settings, flows=flows)
 
 
-def _adapt_flow(flows, pose, header, crops, crop_header, estimator, use_pose_motion):
-    probe = estimator.estimate_forward(*(crops[t][::4, ::4].copy() for t in (0, 1)))
-    seed = _hash(pose.joints_3d, header.time, use_pose_motion, probe, *crops)
-    return [result._replace(flow=_add_noise(result.flow, 1, seed)) for result in flows]
+class _GuidedFlow:
+    def __init__(self, video, header, poses, settings, *, fps, initial, is_dis):
+        from flowpose.io.video.source import VideoFrames
+
+        self.images, self.initial = list(VideoFrames(video, header.frame_range, fps)), initial
+        keys = settings.use_pose_motion, settings.crop_area_px, is_dis
+        self.seed = _hash(poses[0][1].joints_3d, header.time, keys, *self.images)
+
+    def run(self, estimator):
+        probe = estimator.estimate_forward(*(image[::4, ::4].copy() for image in self.images[:2]))
+        seed = _hash(self.seed, probe)
+        return [[item._replace(flow=_add_noise(item.flow, 1, seed))] for item in self.initial]
 
 
 def _draw_differences(study, means, path) -> None:

@@ -92,14 +92,12 @@ def test_the_signatures_name_every_keyword():
         ({"flow": {"model": "dis", "weights": "a.pth"}}, "flow.weights: no effect with dis"),
         ({"flow": {"model": "raft_small"}}, "flow.weights: must be set for raft_small"),
         ({"flow": {"inference": "exact", "precision": "int8"}}, "flow.precision: int8 needs"),
-        ({"crop_flow": {"model": "raft_small"}}, "crop_flow.weights: must be set for"),
-        ({"crop_flow": {"model": "folder:flows"}}, "crop_flow: cannot be a folder"),
-        ({"cycles": 0}, "cycles: expected an integer of at least 1"),
+        ({"flow": {"model": "folder:flows"}}, "flow: only a Clip or a study"),
     ],
 )
 def test_a_wrong_part_is_refused_before_the_video_is_read(keys, line):
     with pytest.raises(InputError, match=f"^{line}[^\n]*$"):
-        flowpose.process_video("missing.mp4", **keys)
+        flowpose.steps.extract_video("missing.mp4", "out", keys)
 
 
 @pytest.mark.parametrize(

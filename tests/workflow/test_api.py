@@ -44,15 +44,24 @@ def demo(tmp_path_factory, downloads, shared_folder):
     torch.save(raft_small().state_dict(), folder / "raft.pth")
     with pytest.MonkeyPatch.context() as patch:
         patch.chdir(folder)
-        clip = flowpose.estimate_pose(video, frames=FRAMES)
-        flows = flowpose.estimate_flow(clip)
+        clip = flowpose.Clip.from_video(video, frames=FRAMES)
+        flows = flowpose.steps.estimate_flow(clip)
         names = {"flowpose": flowpose, "video": video, "weights": folder / "raft.pth"}
         yield names | {"clip": clip, "flows": flows, "pose": flowpose.refine_pose(clip, flows)}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "name", ["api.clip", "api.evaluation", "api.guided", "api.paper", "api.video"]
+    "name",
+    [
+        "api.clip",
+        "api.evaluation",
+        "api.guided",
+        "api.paper",
+        "api.people",
+        "api.video_poses",
+        "api.video_flow",
+    ],
 )
 def test_the_examples_run(demo, name):
     module = import_module(f"flowpose.{name}")
@@ -90,11 +99,15 @@ def test_the_workflow_finds_the_same_in_an_own_video(demo):
     Path("my.mp4").symlink_to(demo["video"])
     project = Project(Path.cwd(), configfile=None)
     folder = Path("results/video/my/guided/mediapipe.dis.guided-sparse")
-    keys = ["video=my.mp4", "height=1.7", f"frames={FRAMES}"]
+    keys = ["videos=my.mp4", "height=1.7", f"frames={FRAMES}"]
     run = project.snakemake("--config", *keys, target=f"{folder}/dis/flow_1.h5")
     assert run.ok, run.text
-    result = flowpose.process_video("my.mp4", height=1.7, frames=FRAMES)
-    assert_same(result.pose, result.flows, folder, "pose_1.h5", "dis/flow_1.h5")
+    clip = flowpose.Clip.from_video("my.mp4", height=1.7, frames=FRAMES)
+    pose = flowpose.refine_pose(clip)
+    flows = flowpose.steps.adapt_flow(clip, flowpose.steps.estimate_flow(clip), pose)
+    assert_same(pose, flows, folder, "pose_1.h5", "dis/flow_1.h5")
+    person = flowpose.video_poses("my.mp4", heights=[1.7], frames=FRAMES)[1]
+    np.testing.assert_allclose(person.joints_camera[:, :14], pose.joints_camera, atol=1e-5)
 
 
 TOY_VIDEO = {
@@ -159,7 +172,7 @@ def toy(tmp_path_factory):
 def test_each_algorithm_agrees_with_the_workflow(toy, monkeypatch, method, folder, pose, flow):
     monkeypatch.chdir(toy.folder)
     method, folder = method | {"estimator": "own"}, Path("results/video/images", folder)
-    keys = {"video": "images", "follow": "own", "device": "cpu", "methods": [method]}
+    keys = {"videos": "images", "follow": "own", "device": "cpu", "methods": [method]}
     toy.write_config(TOY_VIDEO | PARTS | keys)
     run = toy.snakemake(target=[f"{folder}/{file}" for file in (pose, flow) if file])
     assert run.ok, run.text
@@ -174,38 +187,44 @@ def test_each_algorithm_agrees_with_the_workflow(toy, monkeypatch, method, folde
 
 def run_in_python(algorithm, estimator, **parts):
     """Run a method on the toy's images. Return its pose, its flows and its network."""
-    if algorithm == "guided":
-        keys = TOY_VIDEO | parts | {"estimator": estimator, "device": "cpu"}
-        result = flowpose.process_video("images", **keys)
-        return result.pose, result.flows, None
-    clip = flowpose.estimate_pose("images", **TOY_VIDEO, estimator=estimator)
+    clip = flowpose.Clip.from_video("images", **TOY_VIDEO, estimator=estimator)
     assert clip.frames[0].shape == (120, 112, 3)
+    if algorithm == "guided":
+        flows = flowpose.steps.estimate_flow(clip, flow=parts["flow"], device="cpu")
+        for _ in range(parts["cycles"]):
+            pose = flowpose.refine_pose(clip, flows)
+            flows = flowpose.steps.adapt_flow(
+                clip, flows, pose, crop_flow=parts["flow"], device="cpu"
+            )
+        return pose, flows, None
     if algorithm == "filter":
-        return flowpose.filter_pose(clip), None, None
+        return flowpose.steps.filter_pose(clip), None, None
     if parts["finetuning"] == "none":
-        flows = flowpose.estimate_flow(clip, flow=parts["flow"])
-        return flowpose.refine_pose_paper(clip, flows, refinement=parts["refinement"]), flows, None
+        flows = flowpose.steps.estimate_flow(clip, flow=parts["flow"])
+        return (
+            flowpose.steps.refine_pose_paper(clip, flows, refinement=parts["refinement"]),
+            flows,
+            None,
+        )
     flows, poses, network = flowpose.bootstrap(clip, **parts, device="cpu")
     return poses[-1], flows[-1], network
 
 
 @pytest.mark.slow
-def test_the_pose_of_an_own_video_needs_no_dense_flow_and_no_pytorch(demo):
-    code = f"""if True:
-        import sys
-        sys.path.insert(0, "workflow/scripts")
-        import flowpose
-        from flowpose.api import video
-        calls, estimate = [], video.estimate_flow
-        video.estimate_flow = lambda clip, **keys: calls.append(1) or estimate(clip, **keys)
-        result = flowpose.process_video(sys.argv[1], height=1.7, frames={FRAMES})
-        print(len(calls), len([*result.flows, *result.flows]), len(calls), "torch" in sys.modules)
-    """
-    assert subprocess.check_output([sys.executable, "-c", code, demo["video"]]) == b"0 8 1 False\n"
+def test_the_command_gives_the_results_of_the_api_without_pytorch_and_snakemake(demo):
+    code = "import sys; from flowpose.__main__ import command; command(standalone_mode=False); "
+    code += "assert not {'torch', 'snakemake'} & sys.modules.keys()"
+    options = "-o out --end 0.1 --height 1.7 --export flo --max-side 320"
+    subprocess.run([sys.executable, "-c", code, demo["video"], *options.split()], check=True)
+    people = flowpose.video_poses(demo["video"], frames={"end": 0.1}, heights=[1.7])
+    flows = flowpose.video_flow(demo["video"], people=people, frames={"end": 0.1}, max_side=320)
+    stored = np.load("out/cam01/people/1/pose.npz")["joints_2d_after"]
+    np.testing.assert_array_equal(stored, people[1].joints_2d)
+    np.testing.assert_array_equal(cv2.readOpticalFlow("out/cam01/flo/000002_000003.flo"), flows[2])
 
 
 def test_the_uncertain_angles_are_those_of_the_exported_file(demo, tmp_path):
-    result = flowpose.Result(demo["clip"], demo["pose"])
+    result = flowpose.Person(demo["clip"], demo["pose"])
     result.save(tmp_path / "pose.npz")
     with np.load(tmp_path / "pose.npz") as file:
         expected = name_angles({name: file[f"{name}_uncertain"] for name in ANGLES})
@@ -221,8 +240,8 @@ def test_the_adapted_flow_follows_the_true_joints_better(demo):
     truth = read_multiview(ROOT / "resources/demo/multiview.npz", "cam01")
     joints = clip.header.crop.to_frame(truth.joints_2d[clip.header.index])
     before, after = (
-        np.nanmean(end_point_errors(item.array, joints).values)
-        for item in (flows, flowpose.adapt_flow(clip, flows, demo["pose"]))
+        np.nanmean(end_point_errors(np.asarray(item), joints).values)
+        for item in (flows, flowpose.steps.adapt_flow(clip, flows, demo["pose"]))
     )
     assert after < 0.7 * before
 
@@ -231,15 +250,15 @@ def test_flows_of_another_estimator_need_no_forward_backward_errors(demo):
     flows = np.asarray(demo["flows"])
     pose = flowpose.refine_pose(demo["clip"], flows)
     assert np.abs(pose.joints_camera - demo["pose"].joints_camera).mean() < 0.01
-    assert len(flowpose.adapt_flow(demo["clip"], flows, pose)) == len(flows)
+    assert len(flowpose.steps.adapt_flow(demo["clip"], flows, pose)) == len(flows)
 
 
 def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
-    result = flowpose.Result(demo["clip"], demo["pose"])
+    result = flowpose.Person(demo["clip"], demo["pose"])
     result.save("pose.npz")
     with np.load("pose.npz") as saved:
         np.testing.assert_allclose(
-            saved["joints_3d_after"][:, :14], result.pose.joints_camera, atol=1e-5
+            saved["joints_3d_after"][:, :14], demo["pose"].joints_camera, atol=1e-5
         )
     result.save(Path("my.csv"))
     assert len(pd.read_csv("my.csv")) >= len(result.time)
@@ -250,18 +269,16 @@ def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
 @pytest.mark.parametrize(
     ("call", "message"),
     [
-        (lambda demo: flowpose.process_video("none.mp4", height=170), "height"),
-        (lambda demo: flowpose.process_video("none.mp4", frames={"hz": 9}), "hz: unknown key"),
+        (lambda demo: flowpose.Clip.from_video("none.mp4", height=170), "height"),
+        (lambda demo: flowpose.Clip.from_video("none.mp4", frames={"hz": 9}), "hz: unknown key"),
         (
-            lambda demo: flowpose.estimate_flow(
+            lambda demo: flowpose.steps.estimate_flow(
                 demo["clip"], flow={"model": "dis", "iterations": 3}
             ),
             "flow.iterations: no effect",
         ),
         (
-            lambda demo: flowpose.refine_pose(
-                demo["clip"], flowpose.OpticalFlow(demo["flows"][1:])
-            ),
+            lambda demo: flowpose.refine_pose(demo["clip"], demo["flows"][1:]),
             r"flows: expected the shape \(4, ",
         ),
         (lambda demo: flowpose.bootstrap(demo["clip"], cycles=0), "cycles: expected an integer"),
@@ -272,17 +289,11 @@ def test_wrong_arguments_are_named(demo, call, message):
         call(demo)
 
 
-@pytest.mark.slow
-def test_only_load_raft_imports_pytorch():
-    names = [name for name in flowpose.__all__ if name != "load_raft"]
-    code = f"import sys; from flowpose import {', '.join(names)}; sys.exit('torch' in sys.modules)"
-    subprocess.run([sys.executable, "-c", code], cwd=ROOT / "workflow" / "scripts", check=True)
-
-
 def test_the_reference_has_every_name():
     page = (ROOT / "docs" / "api" / "index.md").read_text()
-    for name in flowpose.__all__:
-        assert (f"`{name}`" if name.endswith("Settings") else f"::: flowpose.{name}\n") in page
+    for module in flowpose, flowpose.steps:
+        for name in module.__all__:
+            assert f"::: {module.__name__}.{name}\n" in page and getattr(module, name)
 
 
 @pytest.mark.slow
@@ -298,7 +309,7 @@ def test_mediapipes_landmarks_give_the_same_as_arrays_as_files_and_from_a_model(
         {"model": lambda _: zip(joints, keypoints, strict=True), "skeleton": "mediapipe33"},
     ]
     keys = {"crop": None, "frames": {"step": 1, "count": 20, "max_side": None}}
-    clips = [flowpose.estimate_pose(demo["video"], estimator=item, **keys) for item in estimators]
+    clips = [flowpose.Clip.from_video(demo["video"], estimator=item, **keys) for item in estimators]
     inputs = list(clips[0].frames), clips[0].header.video.fps, joints[:20], keypoints[:20]
     clips.append(flowpose.Clip.from_arrays(*inputs, skeleton="mediapipe33"))
     expected, *others = (flowpose.refine_pose(clip).joints_3d for clip in clips)

@@ -89,7 +89,7 @@ def test_messages_come_last(spoilt):
     _, _, end = run.text.rpartition("Error in rule")
     for name, message in MESSAGES.items():
         assert re.search(f"^results/toy/{name}/logs/.*{re.escape(message)}", end, re.M), end
-    assert "(delete it, and run the workflow to make it again)" in end
+    assert "(delete it, and run the same command again)" in end
     # A job without a log has only Snakemake's own message.
     assert re.search(r"Error in rule extract_frames:\n(    .*\n)*.*no_log/frames.h5", run.text)
 

@@ -75,7 +75,7 @@ def test_the_fast_finetuning_lowers_the_error_of_rafts_flow(downloads):
     """One view of the demo at 192 px. With BatchNorm in training mode, this view got worse."""
     demo = yaml.safe_load((ROOT / "config" / "config.yaml").read_text())
     view = demo["sequences"]["cam04"]
-    clip = flowpose.estimate_pose(
+    clip = flowpose.Clip.from_video(
         downloads(view["video"]),
         crop=view["crop"],
         frames=demo["frames"] | {"width": 192},
@@ -83,11 +83,11 @@ def test_the_fast_finetuning_lowers_the_error_of_rafts_flow(downloads):
     )
     flow = {"weights": downloads(FlowSettings().weights)}
     joints = read_multiview(ROOT / view["truth"]["file"], "cam04").joints_2d[clip.header.index]
-    initial = flowpose.estimate_flow(clip, flow=flow)
-    network = flowpose.finetune(clip, clip.pose, flows=initial, flow=flow)
-    finetuned = flowpose.estimate_finetuned_flow(clip, network, initial, flow=flow)
+    initial = flowpose.steps.estimate_flow(clip, flow=flow)
+    network = flowpose.steps.finetune(clip, clip.pose, flows=initial, flow=flow)
+    finetuned = flowpose.steps.estimate_finetuned_flow(clip, network, initial, flow=flow)
     before, after = (
-        end_point_errors(flows.array, clip.header.crop.to_frame(joints)).mean()
+        end_point_errors(np.asarray(flows), clip.header.crop.to_frame(joints)).mean()
         for flows in (initial, finetuned)
     )
     assert after < 0.95 * before

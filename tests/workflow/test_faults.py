@@ -208,7 +208,7 @@ def test_full_disk(project, small_disk):
         # The first file that a finetuning writes is weights_2.loss.csv.
         stem = re.escape(target.removesuffix(".pt"))
         assert re.search(rf"{stem}(\.loss\.csv)?: the disk is full", run.text), target
-        assert "free some space, or set results to a folder on another disk" in run.text
+        assert "free some space, or put the results on another disk" in run.text
     assert not [path for path in small_disk.rglob("*") if path.suffix == ".part"]
     (small_disk / "filler").unlink()
     again = project.snakemake(target=targets)

@@ -49,14 +49,16 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
     run = project.snakemake(target=target)
     assert run.ok, run.text
 
-    parts = {"estimator": ESTIMATES["right"], "crop_flow": INT8, "refinement": "guided"}
-    result = flowpose.process_video("inputs/right.avi", device="cpu", **settings, **parts)
+    clip = flowpose.Clip.from_video("inputs/right.avi", estimator=ESTIMATES["right"], **settings)
+    dis = flowpose.steps.estimate_flow(clip)
+    pose = flowpose.refine_pose(clip, dis)
+    adapted = flowpose.steps.adapt_flow(clip, dis, pose, crop_flow=INT8, device="cpu")
     with (
         open_flows(folder / "flows/dis/flow_0.h5") as initial,
         open_flows(folder / "guided/toy.dis.guided/small/flow_1.h5") as flows,
     ):
         assert (initial.precision, flows.precision) == ("", "int8")
-        np.testing.assert_array_equal(result.flows, list(flows))
+        np.testing.assert_array_equal(adapted, list(flows))
         row = pd.read_csv(f"{target}/pixels.csv").iloc[0]
         exported = cv2.readOpticalFlow(f"{target}/{row['file']}")
         assert (row.x0, row.y0, row.dx, row.dy) == (8, 4, 1, 1)

@@ -206,7 +206,7 @@ class Field(torch.nn.Module):
 
 def test_the_limbs_of_a_finetuning_have_their_width_in_px_of_the_video(clip):
     first_pair = {"mode": "exact", "max_steps": 1, "limb_width": "20 px"}
-    network = flowpose.finetune(clip, clip.pose, Field(), finetuning=first_pair)
+    network = flowpose.steps.finetune(clip, clip.pose, Field(), finetuning=first_pair)
     _, columns = np.nonzero(network.flow[0].detach().numpy().any(0))
     width_px = np.ptp(columns) / clip.header.scales[0, 0] - np.ptp(PIXELS[0, :14, 0])
     assert width_px == pytest.approx(20, abs=3)

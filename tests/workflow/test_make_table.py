@@ -1,6 +1,5 @@
 """`make table` and `make video` are calm, and each failure ends with its reason."""
 
-import json
 import os
 import re
 import shutil
@@ -10,15 +9,11 @@ import sys
 import time
 from pathlib import Path
 
-import cv2
-import numpy as np
 import pytest
-from fake_mediapipe import BODY
 from forked_snakemake import run_snakemake
-from toy import ROOT, use_spots
-from video_files import write_video
+from toy import ROOT
 
-from flowpose.io.storage.pose_file import read_video_poses
+from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 
 pytestmark = pytest.mark.slow
 
@@ -123,102 +118,18 @@ def test_ctrl_c_while_a_job_starts_prints_one_line(project):
     assert code and len(lines) <= 4 and lines[-2].startswith("Interrupted. Run the same"), lines
 
 
-def test_everybody_is_in_the_scene_of_a_video_and_one_failure_spares_the_others(project):
-    """One spot rests. A second one enters 2.6 m to its right, in frame 6."""
-    use_spots(project)
-    images = np.zeros((24, 240, 320, 3), np.uint8)
-    images[:, 100:112, 80:92] = images[6:, 100:112, 236:248] = 255
-    (project.folder / "my clips").mkdir()
-    write_video(project.folder / "my clips/two.mkv", images, "ffv1", fps=30)
-    keys = "KEYS='exports=[page.html, pose.coco.json, pose.bvh, pose.trc, whole_flow/flo]'"
-    scene = project.folder / "results/video/two/scene"
-    link = f"Open in a browser: {(scene / 'page.html').resolve().as_uri()}"
-
-    code, lines = finish(start_make(project, "video", "VIDEO=my clips", keys))
-    assert code == 0 and len(lines) <= 15 and lines[-1] == link, lines
-    assert "MB of disk" in lines[1] and "add exports=[pose.npz] to KEYS" in lines[2]
-    assert "shows the people 1 and 2" in (scene / "page.html").read_text()
-    annotations = json.loads((scene / "people/pose.coco.json").read_text())["annotations"]
-    assert [item["track_id"] for item in annotations] == [1] * 24 + [2] * 18
-    for suffix, columns in (("bvh", slice(0, 3)), ("trc", slice(8, 11))):
-        texts = [(scene / f"people/{n}/pose.{suffix}").read_text() for n in (1, 2)]
-        hips = np.array([text.splitlines()[-1].split()[columns] for text in texts], float)
-        assert np.linalg.norm(hips[0] - hips[1]) == pytest.approx(2.6, abs=0.3)
-    assert "Frames: 24" in (scene / "people/2/pose.bvh").read_text()
-    flows = sorted(scene.glob("whole_flow/flo/*.flo"))
-    assert len(flows) == 23 and cv2.readOpticalFlow(str(flows[0])).shape == (240, 320, 2)
-    kept = {path.stem: path.stat().st_mtime for path in scene.parent.rglob("*.h5")}
-    assert kept.keys() == {"people", "poses", "flow", "whole_flow"}
-    assert kept["poses"] < kept["flow"]
-
-    code, lines = finish(start_make(project, "video", "VIDEO=my clips", keys))
-    assert code == 0 and lines[-1] == link and " 1/1 steps" in "".join(lines), lines
-
-    (project.folder / "my clips/bad.mp4").write_text("no video")
-    fault = "            try:\n                1 / (number - 1)\n"
-    project.edit("workflow/scripts/flowpose/stages/refine_people.py", "            try:\n", fault)
-    code, lines = finish(start_make(project, "video", "VIDEO=my clips", "KEYS=heights=[1.7,1.8]"))
-    assert code and lines[-3] == link and re.match("bad: .*not a video", lines[-2]), lines
-    warning, page = "person 1: left out", (scene / "page.html").read_text()
-    assert f"Warning: two: {warning}" in "".join(lines) and warning in page
-    assert "This page shows person 2" in page
-    assert sorted(path.name for path in scene.glob("people/*/*")) == ["pose.csv", "pose.npz"]
-    assert (scene.parent / "people.h5").stat().st_mtime == kept["people"]
-
-
-# The pose of the person on the right is larger by a tenth.
-MODEL = """
-import numpy as np
-
-def build(device):
-    body = np.load("body.npy")
-    return lambda frames, boxes=[[0]] * 12: (body * (1.1 if box[0] > 160 else 1) for box in boxes)
-"""
-
-
-def run_model(project, boxes, model=MODEL, estimator=None, **keys):
-    """Run the target `video` on two spots. Return the run, and the poses."""
-    use_spots(project)
-    images = np.zeros((12, 240, 320, 3), np.uint8)
-    images[:, 100:112, 100:112] = images[:, 100:112, 236:248] = 255
-    write_video(project.folder / "two.mkv", images, "ffv1", fps=30)
-    np.save(project.folder / "body.npy", BODY)
-    (project.folder / "mine.py").write_text(model)
-    pose = {"model": "mine.py:build", "skeleton": "mediapipe33", "axes": "camera", "boxes": boxes}
-    config = {"video": "two.mkv", "people": 5, "exports": ["pose.npz"]} | keys
-    config["estimators"] = {"mine": {"pose": pose} | (estimator or {})}
-    project.write_config(config | {"methods": [{"algorithm": "guided", "estimator": "mine"}]})
-    run = project.snakemake(target="video")
-    assert run.ok, run.text
-    return run, read_video_poses(project.folder / "results/video/two/scene/poses.h5")
-
-
-@pytest.mark.parametrize(("boxes", "sizes"), [(True, [1, 1.1]), (False, [1])])
-def test_a_model_runs_for_each_person_only_if_it_gets_their_boxes(project, boxes, sizes):
-    run, poses = run_model(project, boxes)
-    assert "estimate_video_flow" not in run.jobs()
-    people = poses.people.values()
-    assert [person.initial.joints_3d[0, 0, 1] / 0.8 for person in people] == pytest.approx(sizes)
-    assert ("set boxes: true" in run.text) != boxes
-
-
-def test_a_model_that_fails_for_one_person_spares_the_other_and_the_export(project):
-    keys = {"frames": {"step": 2, "count": 4}, "exports": ["whole_flow/flo"]}
-    _, poses = run_model(project, True, MODEL.replace("1.1", "1 / 0"), **keys)
-    assert list(poses.people) == [1] and poses.people[1].header.index.tolist() == [0, 2, 4, 6]
-    assert re.search("person 2: .*division by zero", " ".join(poses.warnings), re.S)
-    assert len(list(project.folder.glob("results/video/two/scene/whole_flow/flo/*.flo"))) == 6
-
-
-KEYPOINTS = """
-def keypoints(device):
-    rows = 60 * np.load("body.npy")[:, :2] + [[[242, 106]], [[106, 106]]]
-    return lambda frames: (rows for _ in frames)
-"""
-
-
-def test_a_pose_in_boxes_is_matched_with_the_keypoints_of_everybody(project):
-    keypoints = {"model": "mine.py:keypoints", "skeleton": "mediapipe33"}
-    _, poses = run_model(project, True, MODEL + KEYPOINTS, {"keypoints": keypoints})
-    x = [p.header.crop.to_video(p.refined.joints_2d)[..., 0].mean() for p in poses.people.values()]
-    assert x == pytest.approx([106, 242], abs=5), poses.warnings
+def test_make_video_keeps_the_poses_after_ctrl_c_and_continues(project, downloads):
+    for path in DETECTOR, LANDMARKS:
+        (project.folder / path).parent.mkdir(parents=True)
+        shutil.copy(downloads(path), project.folder / path)
+    clip = downloads(f"{DOWNLOADS}/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4")
+    shutil.copy(clip, project.folder / "my clip.mp4")
+    arguments = "video", "VIDEO=my clip.mp4", "OPTIONS=--end 1"
+    process = start_make(project, *arguments)
+    assert any(b"pose.csv" in line for line in process.stdout)
+    os.killpg(process.pid, signal.SIGINT)
+    code, lines = finish(process)
+    assert code and len(lines) < 4 and "Interrupted. Run the same" in "".join(lines), lines
+    code, lines = finish(start_make(project, *arguments))
+    assert code == 0 and "Up to date: results/my clip/tracks.h5" in lines, lines
+    assert lines[-1].endswith("/results/my%20clip/page.html")

@@ -32,7 +32,7 @@ def adopt(history: History) -> None:
 
 
 def delete_large_files(history: History) -> None:
-    for pattern in ("flow_*.h5", "frames.h5", "crops.*.h5"):
+    for pattern in ("flow_*.h5", "frames.h5"):
         for path in history.folder.glob(f"results/a/**/{pattern}"):
             path.unlink()
 

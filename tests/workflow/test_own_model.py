@@ -106,7 +106,7 @@ def test_its_code_weights_and_files_repeat_a_model_but_other_frames_do_not(study
 def boxed(tmp_path_factory):
     """A spot enters a video of 60 Hz in frame 24. A model has got its boxes."""
     keys = {"model": "mine.py:build", "skeleton": ["l_hip", "r_hip"], "boxes": True}
-    config = {"video": "spot.mkv", "estimators": {"mine": {"keypoints": keys}}}
+    config = {"videos": "spot.mkv", "estimators": {"mine": {"keypoints": keys}}}
     config["detector"] = "mine.py:build_detector"
     config["methods"] = [METHOD | {"estimator": "mine"}]
     project = new_project(tmp_path_factory.mktemp("boxed") / "project", config)

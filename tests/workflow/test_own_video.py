@@ -113,18 +113,18 @@ def test_videos_on_the_command_line_take_the_place_of_the_demo(project, named, n
 def test_the_pose_does_not_wait_for_raft(project):
     project = replace(project, configfile=None)
     methods = "methods=[{algorithm: guided, flow: raft, refinement: guided-sparse}]"
-    config = ["--config", "video=inputs/right.avi", methods]
+    config = ["--config", "videos=inputs/right.avi", methods]
     pose, flow = (
         project.planned(*config, target=f"results/video/right/{name}")
         for name in ("pose.csv", "flow/flo")
     )
-    assert [rule for rule in pose if "flow" in rule] == [] and "extract_frames" not in pose
+    assert [rule for rule in pose if "flow" in rule] == []
     assert flow["estimate_flow"] == 1
 
 
 def test_the_crop_of_a_video_can_follow_an_own_estimator_in_place_of_the_tracker(project, tmp_path):
     project, target = project.copy(tmp_path / "project"), "results/video/right/pose.npz"
-    config = {"video": "inputs/right.avi", "estimators": {"mine": ESTIMATES["right"]}}
+    config = {"videos": "inputs/right.avi", "estimators": {"mine": ESTIMATES["right"]}}
     project.write_config(config | {"methods": [{"algorithm": "filter", "estimator": "mine"}]})
     assert project.planned(target=target)["find_people"] == 1
     assert "for that, set follow: mine" in project.snakemake(target="check").text
@@ -139,8 +139,8 @@ def test_the_crop_of_a_video_can_follow_an_own_estimator_in_place_of_the_tracker
 
 
 def test_a_video_means_the_same_in_a_file_as_on_the_command_line(project):
-    (project.folder / "mine.yaml").write_text("video: inputs/right.avi\nheight: 1.7\n")
-    keys = ["--config", "video=inputs/right.avi", "height=1.7"]
+    (project.folder / "mine.yaml").write_text("videos: inputs/right.avi\nheight: 1.7\n")
+    keys = ["--config", "videos=inputs/right.avi", "height=1.7"]
     plans = [
         replace(project, configfile=None).snakemake("--summary", *arguments, target="all").text
         for arguments in (["--configfile", "mine.yaml"], keys)

@@ -70,17 +70,14 @@ def test_a_study_picks_another_person_without_a_new_search(project, two_people):
     config["follow"] = "mediapipe"
     project.write_config(config)
     run = project.snakemake(target=f"results/toy/two/{POSE}")
-    assert run.ok and without_settings(run.jobs()) == {"find_people": 1, "assemble_estimates": 1}, (
-        run.text
-    )
+    of_person = {"extract_frames": 1, "assemble_estimates": 1}
+    assert run.ok and without_settings(run.jobs()) == of_person | {"find_people": 1}, run.text
     assert (project.folder / "results/toy/two/people.png").stat().st_size > 1000
 
     # To choose the other person, the people need not be found again.
     config["sequences"]["two"] = sequence | {"person": 2}
     project.write_config(config)
-    assert without_settings(project.planned(target=f"results/toy/two/{POSE}")) == {
-        "assemble_estimates": 1
-    }
+    assert without_settings(project.planned(target=f"results/toy/two/{POSE}")) == of_person
 
     found = {"mediapipe": {"format": "people", "file": "results/toy/two/people.h5"}}
     config["sequences"] = {"two": sequence, "both": sequence | {"person": 2, "estimators": found}}

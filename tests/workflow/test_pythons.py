@@ -34,26 +34,33 @@ def clone(request, tmp_path_factory):
     run(folder, "micromamba", "create", *options, f"python={request.param}")
     run(folder, sys.executable, "-m", "snakemake", "--cores", "1", CLIP)
     shutil.copy(folder / CLIP, folder / "my.mp4")
-    run(folder, "make", "video", "VIDEO=my.mp4", "KEYS=height=1.7", "PYTHON=../python/bin/python")
+    run(
+        folder,
+        "make",
+        "video",
+        "VIDEO=my.mp4",
+        "OPTIONS=--height=1.7",
+        "PYTHON=../python/bin/python",
+    )
     assert not list(folder.glob(".venv/lib/*/site-packages/torch"))
     yield folder
     # PyTorch takes several GB.
     shutil.rmtree(folder.parent)
 
 
-def test_the_library_alone_finds_the_same_as_the_workflow(clone):
+def test_the_library_alone_finds_the_same_as_the_command(clone):
     """The Python code of the README and of the example, after `pip install .`."""
     run(clone, "../python/bin/python", "-m", "pip", "install", ".")
     readme, example = (
         re.findall(r"```python\n(.*?)```", (clone / name).read_text(), re.DOTALL)
         for name in ("README.md", "docs/example.md")
     )
-    save = "import numpy; numpy.save('joints.npy', result.pose.joints_camera)"
+    save = "import numpy; numpy.save('joints.npy', people[1].joints_camera)"
     run(clone, "../python/bin/python", "-c", readme[-1] + save)
-    with np.load(clone / "results/video/my/pose.npz") as pose:
+    with np.load(clone / "results/my/people/1/pose.npz") as pose:
         joints = pose["joints_3d_after"]
     assert joints.shape == (50, 18, 3) and np.isfinite(joints).all()
-    np.testing.assert_allclose(np.load(clone / "joints.npy"), joints[:, :14], atol=1e-4)
+    np.testing.assert_allclose(np.load(clone / "joints.npy"), joints, atol=1e-4)
 
     shutil.rmtree(clone / "docs/example")
     run(clone, "../python/bin/python", "-c", "".join(example))
@@ -65,6 +72,6 @@ def test_the_unit_tests_pass(clone):
     """`make test` runs them with the Python of this process, so that one only imports the API."""
     version = run(clone, ".venv/bin/python", "-c", "import sys; print(sys.version_info[:2])")
     if version.strip() == str(sys.version_info[:2]):
-        run(clone, "../python/bin/python", "-c", "import flowpose; flowpose.process_video")
+        run(clone, "../python/bin/python", "-c", "import flowpose; flowpose.video_poses")
     else:
         subprocess.run(["make", "unit"], cwd=clone, check=True)

@@ -34,7 +34,6 @@ STAGES = [
     "truth",
     "estimators/toy/keypoints",
     "estimators/toy/pose_0",
-    "estimators/toy/crops.default",
     "flows/small/flow_0",
     "filter/toy.gaussian/pose",
     f"{PAPER}/weights_1",

@@ -162,7 +162,7 @@ def test_the_ablation_that_comes_with_the_workflow_can_be_added_to_a_config(proj
     project.keep_only("right")
     project.set("estimators.mediapipe", ESTIMATES["right"])
     project.configfile = ["config/toy.yaml", "config/ablation.yaml"]
-    once = dict.fromkeys(["assemble_estimates", "estimate_flow", "extract_crops", "adapt_flow"], 1)
+    once = dict.fromkeys(["assemble_estimates", "estimate_flow", "adapt_flow"], 1)
     rows = {"filter_pose": 2, "refine_pose": 5, "score": 8}
     assert without_settings(project.planned()) == once | rows | TABLES
 

@@ -1,6 +1,7 @@
 # The paths and functions that the rules share. README.md shows how to add an algorithm or a rule.
 # `w` stands for the wildcards of a job. methods.smk defines `study` and `dataset`.
 import inspect
+import math
 import time
 from functools import cache
 
@@ -192,15 +193,6 @@ def pose_model(w):
     return dataset[w.sequence].models[w.model]
 
 
-def images_for_estimates(w):
-    """If the frames follow this estimator's people.h5, that has all that is needed of them."""
-    sequence = dataset[w.sequence]
-    if not (sequence.follows_tracker and sequence.followed == w.estimator):
-        return {"frames": FRAMES.format(**w), "video": video(w)}
-    # The tracks of an earlier run may be of another video.
-    return {"video": video(w)} if sequence.get_estimator(w.estimator).keypoints else {}
-
-
 def pretrained(flow):
     """The input `weights` of a flow. Only a network has it, and an own one may leave it empty."""
     network = CONFIG.flows[flow]
@@ -211,11 +203,6 @@ def true_flow_if_exact(w):
     """Whether the sequence has a true flow. That changes only the flows of an exact inference."""
     is_exact = CONFIG.flows[w.flow].inference == "exact"
     return settings(f"sequences/{w.sequence}/has_true_flow") if is_exact else []
-
-
-def crops(w):
-    area = CONFIG.flows[w.crop_flow].crop_area_px or "default"
-    return CROPS.format(**w, area=area)
 
 
 def lifter(refinement):
@@ -263,11 +250,18 @@ def gpus_of_flow(flow):
     return int(CONFIG.flows[flow].is_network and has_gpu(CONFIG.device, uses_conda=USES_CONDA))
 
 
+def shape_of_images(w, input):
+    """That of the frames, or of the crops if these are larger, px."""
+    crop_area_px = w.get("crop_flow") and CONFIG.flows[w.crop_flow].crop_area_px
+    side = math.isqrt(crop_area_px or 0)
+    return max(read_shape(input.frames), (side, side), key=math.prod)
+
+
 def memory_of_flow(w, input, threads, attempt):
-    """It follows from the size of the frames or of the crops, MB."""
+    """It follows from the size of the images, MB."""
     flow = w.get("crop_flow") or w.flow
     return attempt * flow_job_mb(
-        read_shape(input.get("crops") or input.frames),
+        shape_of_images(w, input),
         CONFIG.flows[flow],
         CONFIG.finetunings.get(w.get("finetuning")),
         threads=threads,
@@ -277,7 +271,7 @@ def memory_of_flow(w, input, threads, attempt):
 
 
 def memory_of_adaptation(w, input, threads, attempt):
-    fusion = attempt * fusion_mb(read_shape(input.crops), threads)
+    fusion = attempt * fusion_mb(shape_of_images(w, input), threads)
     return memory_of_flow(w, input, threads, attempt) + fusion
 
 
@@ -407,17 +401,15 @@ def exported_estimator(w):
 
 
 def flows_of_page(w):
-    """The flows before and after a method, if its page shows them."""
-    if not (exported(w).has("flow") and dataset.evaluates_pages):
+    """The flows before and after a method, if it has any."""
+    if not exported(w).has("flow"):
         return {}
     initial = study.get_initial_estimate(exported(w))
     return {"initial_flow": study.locate(initial, "flow", w.sequence), "flow": exported_flow(w)}
 
 
 def evaluation(w):
-    """The scores before and after a method, if its page shows them."""
-    if not dataset.evaluates_pages:
-        return {}
+    """The scores before and after a method, for its page."""
     rows = study.get_initial_estimate(exported(w)), exported(w)
     return {
         "truth": TRUTH.format(**w),
@@ -444,22 +436,6 @@ def example_results(w):
         "losses": [path for item in methods for path in study.locate(item, "losses", sequence)],
         **true_flow_for(methods[0], sequence),
     }
-
-
-# --- Everybody in a video ---
-
-
-def part_of_scene(kind):
-    with exit_on_input_error():
-        return dataset.scene_parts[kind]
-
-
-def estimates_of_scene(w):
-    return dataset[w.sequence].locate_estimates(part_of_scene("estimator"), of_everybody=True)
-
-
-def memory_of_video_flow():
-    return USER_MODEL_MB if CONFIG.flows[part_of_scene("flow")].is_network else 1000
 
 
 # --- The check ---

@@ -9,7 +9,6 @@ rule draw_page:
         unpack(evaluation),
         code=code("draw_page"),
         method=settings("{row}method"),
-        pages=settings("pages"),
         estimator=exported_estimator,
         video=video,
     output:

@@ -14,8 +14,7 @@ rule extract_frames:
         f"{LOGS}/extract_frames.log",
         # The memory that flow jobs reserve depends on it.
         size_px=locate_size(FRAMES),
-    # The pose of an own video needs no frames, and comes first.
-    priority: INPUT_PRIORITY - 1
+    priority: INPUT_PRIORITY
     conda:
         lambda w: environment_of_readers(dataset[w.sequence].followed_sources)
     resources:

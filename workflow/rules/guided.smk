@@ -4,7 +4,6 @@
 #     pose_0, flow_0 -> pose_1 -> flow_1
 from flowpose.settings import PoseSettings
 
-CROPS = f"{SEQUENCE}/estimators/{{estimator}}/crops.{{area}}.h5"
 # The first refinement comes before any flow on the crops, so all of these share it.
 GUIDED_1 = f"{SEQUENCE}/guided/{{estimator}}.{{flow}}.{{refinement}}"
 GUIDED = f"{GUIDED_1}/{{crop_flow}}"
@@ -51,35 +50,15 @@ rule refine_pose:
         "../scripts/guided/refine_pose.py"
 
 
-rule extract_crops:
-    """Zoomed crops of the person, from the video's own pixels. All cycles have the same ones."""
-    input:
-        code=code("extract_crops"),
-        estimator=settings("sequences/{sequence}/estimators/{estimator}"),
-        video=video,
-        estimate=INITIAL_POSE,
-    output:
-        CROPS,
-    log:
-        f"{LOGS}/extract_crops.{{estimator}}.{{area}}.log",
-        size_px=locate_size(CROPS),
-    wildcard_constraints:
-        area=r"default|\d+",
-    conda:
-        ENVIRONMENT
-    script:
-        "../scripts/guided/extract_crops.py"
-
-
 rule adapt_flow:
-    """Estimate the flow again on the crops, with the pose as a guide."""
+    """Estimate the flow again on zoomed crops of the video, with the pose as a guide."""
     input:
         unpack(lambda w: pretrained(w.crop_flow)),
         code=code("adapt_flow"),
         network=settings("flows/{crop_flow}"),
+        estimator=settings("sequences/{sequence}/estimators/{estimator}"),
+        video=video,
         frames=FRAMES,
-        crops=crops,
-        estimate=INITIAL_POSE,
         pose=GUIDED_POSE.current,
         flow=GUIDED_FLOW.previous,
     output:

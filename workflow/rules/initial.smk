@@ -35,9 +35,10 @@ rule assemble_estimates:
     input:
         unpack(lambda w: all_given(estimates(w).files)),
         unpack(lambda w: all_given(dataset[w.sequence].locate_used_tracks(w.estimator).files)),
-        unpack(images_for_estimates),
         code=code("assemble_estimates"),
         estimator=settings("sequences/{sequence}/estimators/{estimator}"),
+        frames=FRAMES,
+        video=video,
         # A given height only silences this job's warning about the person's size. The results are
         # the same, so a new height does not repeat the job.
         ancient_height=lambda w: ancient(settings("sequences/{sequence}/height").format(**w)),

@@ -1,7 +1,6 @@
 # What a run says before its first job and after its last one. A module leaves that to its user.
 import atexit
 
-from planning.cost import describe_disk_of_scenes
 from planning.end_of_run import describe_results, report_failures, tidy_openpose_folders
 from planning.start_of_run import NO_GPU_ON_CLUSTER, check_exact_finetunings, list_warnings
 
@@ -13,7 +12,6 @@ if not IS_MODULE:
 
 
 onstart:
-    print(describe_disk_of_scenes(dataset), end="", file=sys.stderr)
     for warning in list_warnings(dataset, KEYS_WITH_METHODS or USER_KEYS):
         print(warning, file=sys.stderr)
     models = [run for item in dataset.sequences.values() for run in item.models.values()]

@@ -9,6 +9,8 @@ from pathlib import Path
 HOME = Path(str(workflow.current_basedir)).resolve().parents[1]
 IS_MODULE = Path(workflow.basedir).resolve() not in (HOME, HOME / "workflow")
 sys.path.insert(0, str(HOME / "workflow" / "scripts"))
+# Otherwise, the jobs would prefer an installed flowpose, which may have other code.
+os.environ.update(PYTHONPATH=os.pathsep.join(filter(None, [sys.path[0], os.getenv("PYTHONPATH")])))
 
 from planning.configuration import Config, locate_demo_files
 from planning.given_files import exit_on_input_error

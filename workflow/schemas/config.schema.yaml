@@ -119,15 +119,6 @@ $defs:
                 - type: 'null'
                 default: null
                 title: Axes
-              person:
-                anyOf:
-                - minimum: 1
-                  type: integer
-                - const: largest
-                  type: string
-                - type: 'null'
-                default: null
-                title: Person
             required:
             - format
             - file
@@ -482,15 +473,6 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
-              person:
-                anyOf:
-                - minimum: 1
-                  type: integer
-                - const: largest
-                  type: string
-                - type: 'null'
-                default: null
-                title: Person
             required:
             - format
             - file
@@ -879,7 +861,7 @@ $defs:
         - type: 'null'
         default: null
         description: 'if this is the `crop_flow` of `guided`: the area to which [the crop of the person](../docs/method.md#adapting-the-flow)
-          is zoomed. The time grows with it. `null` is the area of a frame, but at most 200,000'
+          is zoomed. The time grows with it. `null` is the area of a frame, but at most 110,000'
         title: Crop Area Px
       use_pose_motion:
         default: true
@@ -1503,26 +1485,6 @@ $defs:
         title: Videos
     title: ThreeDpw
     type: object
-  WholeFlow:
-    additionalProperties: false
-    description: How much of a video the exports `whole_flow/flo` and `whole_flow/kitti` have.
-    properties:
-      step:
-        default: 1
-        description: export the flow between every n-th frame
-        minimum: 1
-        title: Step
-        type: integer
-      max_side:
-        anyOf:
-        - minimum: 16
-          type: integer
-        - type: 'null'
-        default: null
-        description: scale it down to this longer side, px
-        title: Max Side
-    title: WholeFlow
-    type: object
   PaperWeights:
     additionalProperties: false
     description: The weights of the terms of the paper's energy. The defaults are the authors'.
@@ -1677,21 +1639,13 @@ properties:
     pattern: ^[A-Za-z0-9_][A-Za-z0-9_ -]*$
     title: Dataset
     type: string
-  video:
-    anyOf:
-    - pattern: ^[^{}]+$
-      type: string
-    - type: 'null'
-    default: null
-    description: one video, or a folder of images. A folder of videos counts as `videos`
-    title: Video
   videos:
     anyOf:
     - pattern: ^[^{}]+$
       type: string
     - type: 'null'
     default: null
-    description: a folder of videos
+    description: a folder of videos, one video, or a folder of images
     title: Videos
   sequences:
     anyOf:
@@ -1871,24 +1825,6 @@ properties:
     default: null
     description: the same for the ground-truth flow
     title: True Flow
-  people:
-    anyOf:
-    - minimum: 1
-      type: integer
-    - type: 'null'
-    default: null
-    description: take [up to this many people](../docs/own-video.md#several-people) of each video, and
-      show them in one scene. `make video` sets it to 5
-    title: People
-  heights:
-    default: []
-    description: 'with `people`: the `height` of person 1, of person 2, and so on'
-    items:
-      maximum: 2.6
-      minimum: 0.4
-      type: number
-    title: Heights
-    type: array
   exclude:
     default: []
     description: sequences to leave out. The tables name them
@@ -2122,13 +2058,9 @@ properties:
       - openpose
       - flow/flo
       - flow/kitti
-      - whole_flow/flo
-      - whole_flow/kitti
       type: string
     title: Exports
     type: array
-  whole_flow:
-    $ref: '#/$defs/WholeFlow'
   allow_missing:
     default: false
     description: '`true` skips sequences whose files are missing'

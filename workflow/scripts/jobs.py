@@ -20,11 +20,11 @@ from flowpose.errors import DOES_NOT_FIT, FlowposeError, check
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.io.storage.provenance import Provenance, get_software_versions
+from flowpose.io.storage.user_files import delete_bytecode, digest_network
 from flowpose.settings import VideoSettings
 from planning.code_digest import digest_value, list_edited
 from planning.given_files import digest_file
 from planning.later_results import backdate_later_results
-from planning.network_code import delete_bytecode, digest_network
 from planning.records import write_records
 from planning.training_code import digest_training
 
@@ -164,12 +164,6 @@ def keep_freed_memory() -> None:
         mallopt(_M_TRIM_THRESHOLD, _TRIM_THRESHOLD_BYTES)
 
 
-def _name_for_messages(snakemake) -> str:
-    """Name a job. Somebody who runs `make video` knows their video, but not the rules."""
-    video = snakemake.config.get("people") and snakemake.wildcards.get("sequence")
-    return video or _describe_job(snakemake)
-
-
 def _describe_job(snakemake) -> str:
     """The rule of a job and its wildcards."""
     return " ".join([snakemake.rule, *filter(None, map(str, snakemake.wildcards))])
@@ -248,8 +242,8 @@ def _log_result(snakemake, log: Path) -> Iterator[None]:
         if not isinstance(error, FlowposeError):
             logging.error(traceback.format_exc())
             message = f"{type(error).__name__}: {error} (traceback: {log})"
-        logging.error("failed: %s: %s", _name_for_messages(snakemake), message)
-        sys.exit(f"\n{_name_for_messages(snakemake)}: {message}\n")
+        logging.error("failed: %s: %s", _describe_job(snakemake), message)
+        sys.exit(f"\n{_describe_job(snakemake)}: {message}\n")
     logging.info("finished")
 
 
@@ -261,7 +255,7 @@ def _start_log(snakemake, log: Path) -> None:
     # Warnings are also for the screen. An error is shown when the job ends.
     screen = logging.StreamHandler()
     screen.addFilter(lambda record: record.levelno == logging.WARNING)
-    name = _name_for_messages(snakemake).replace("%", "%%")
+    name = _describe_job(snakemake).replace("%", "%%")
     screen.setFormatter(
         logging.Formatter(f"\nWarning: {name}: %(message).{_MAX_WARNING_CHARACTERS}s\n")
     )
@@ -327,7 +321,9 @@ def _list_changed_files(snakemake, content: Mapping[str, Any]) -> list[str]:
     """List the code and the user's files that differ from their digests in a settings file."""
     changed = list_edited(content["code"])
     if content["network"]:
-        network = digest_network(content["values"]["model"], content["values"]["files"])
+        network = digest_network(
+            content["values"]["model"], content["values"]["files"], digest_file
+        )
         changed += dict(network.items() ^ content["network"].items())
     for name, file in content["files"].items():
         path = snakemake.input.get(name)

@@ -46,14 +46,14 @@ def pose(clip):
 
 @pytest.fixture(scope="module")
 def flows(clip):
-    return np.asarray(flowpose.estimate_flow(clip))
+    return np.asarray(flowpose.steps.estimate_flow(clip))
 
 
 def test_three_calls_give_a_better_pose_and_its_errors_without_any_file(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     clip = make_clip()
-    pose = flowpose.refine_pose(clip, flowpose.estimate_flow(clip))
+    pose = flowpose.refine_pose(clip, flowpose.steps.estimate_flow(clip))
     errors = flowpose.evaluate(clip, pose, truth=TRUE)["mpjpe_mm"]
     expected = norm(root_relative(NOISY[:, MAIN]) - root_relative(JOINTS[:T])).mean()
     assert errors["initial estimate"] == pytest.approx(1000 * expected)
@@ -76,7 +76,7 @@ def test_arrays_and_files_give_the_same(clip, flows, tmp_path):
         kind: {"format": "npz", "file": f"{tmp_path}/{kind}.npz"} for kind in ("pose", "keypoints")
     }
     for crop, max_side in ((None, None), ("person", 128)):
-        from_files = flowpose.estimate_pose(
+        from_files = flowpose.Clip.from_video(
             tmp_path / "images",
             fps=25,
             crop=crop,
@@ -85,7 +85,9 @@ def test_arrays_and_files_give_the_same(clip, flows, tmp_path):
             **CAMERA,
         )
         clip = make_clip(crop=crop, max_side=max_side)
-        imported = flowpose.estimate_flow(from_files, flow={"model": f"folder:{tmp_path}/flows"})
+        imported = flowpose.steps.estimate_flow(
+            from_files, flow={"model": f"folder:{tmp_path}/flows"}
+        )
         for given, read in ((None, None), (flows, imported)):
             poses = flowpose.refine_pose(clip, given), flowpose.refine_pose(from_files, read)
             np.testing.assert_array_equal(*(pose.joints_camera for pose in poses))
@@ -164,7 +166,7 @@ def test_a_large_rotation_against_the_stated_axes_gets_a_warning(axes, degrees, 
 def test_a_lifted_pose_has_the_axes_of_the_camera():
     """The principal point is at the right edge, so the camera sees the man far to its left."""
     keys = {"estimator": {"pose": {"format": "none"}}, "intrinsics": [FOCAL_PX, FOCAL_PX, 399, 120]}
-    clip = make_clip(joints=None, **keys)
+    clip = make_clip(joints=None, focal_length=None, **keys)
     initial, refined = (
         root_relative(pose.joints_3d).reshape(-1, 3)
         for pose in (clip.pose, flowpose.refine_pose(clip))
@@ -230,7 +232,7 @@ def test_a_truth_is_in_the_axes_of_each_frame(clip, pose):
 def test_torchscript_and_float64_are_trained_even_without_gradients(convert):
     clip, network = make_clip(FRAMES[:3], NOISY[:3], KEYPOINTS[:3]), convert(Shift())
     with torch.no_grad():
-        finetuned = flowpose.finetune(clip, clip.pose, network)
+        finetuned = flowpose.steps.finetune(clip, clip.pose, network)
     assert finetuned.motion[0, 0] > 0 and not network.motion.any()
 
 
@@ -250,6 +252,7 @@ def test_the_papers_cycles_take_any_module():
 class Recorder(Shift):
     """It notes the area of its images, and its iterations."""
 
+    stride = 8
     calls: ClassVar[set] = set()
 
     def forward(self, images, next_images, iterations=32):
@@ -259,43 +262,43 @@ class Recorder(Shift):
 
 def test_an_own_module_gets_the_keys_of_the_flow():
     clip = make_clip(FRAMES[:3], NOISY[:3], KEYPOINTS[:3])
-    pose, still = flowpose.refine_pose(clip), flowpose.estimate_flow(clip, Shift())
+    pose, still = flowpose.refine_pose(clip), flowpose.steps.estimate_flow(clip, Shift())
 
     def record(function, *arguments, **keys):
         Recorder.calls.clear()
         function(clip, *arguments, Recorder(), **keys)
         return list(map(set, zip(*Recorder.calls, strict=True)))
 
-    assert record(flowpose.estimate_flow)[1] == {32}
+    assert record(flowpose.steps.estimate_flow)[1] == {32}
     short = {"cycles": 1, "finetuning": {"epochs": 1}, "refinement": {"steps": 2}}
-    for flow in ({"iterations": 2}, flowpose.FlowSettings(iterations=2)):
+    for flow in ({"iterations": 2}, flowpose.settings.FlowSettings(iterations=2)):
         assert record(flowpose.bootstrap, flow=flow, **short)[1] == {2}
-    (area,), _ = record(flowpose.adapt_flow, still, pose)
+    (area,), _ = record(flowpose.steps.adapt_flow, still, pose)
     keys = {"crop_area_px": area // 2, "iterations": 3}
-    (smaller,), iterations = record(flowpose.adapt_flow, still, pose, crop_flow=keys)
+    (smaller,), iterations = record(flowpose.steps.adapt_flow, still, pose, crop_flow=keys)
     assert smaller == pytest.approx(area / 2, rel=0.1) and iterations == {3}
     method, control = (
-        flowpose.adapt_flow(clip, still, pose, Shift(), crop_flow={"use_pose_motion": use})
+        flowpose.steps.adapt_flow(clip, still, pose, Shift(), crop_flow={"use_pose_motion": use})
         for use in (True, False)
     )
-    assert np.abs(method.array - control.array).max() > 1
+    assert np.abs(np.asarray(method) - np.asarray(control)).max() > 1
 
 
 def test_flows_come_out_as_they_go_in():
     clip = make_clip(FRAMES[:3], NOISY[:3], KEYPOINTS[:3])
-    flows, pose = flowpose.estimate_flow(clip), flowpose.refine_pose(clip)
+    flows, pose = flowpose.steps.estimate_flow(clip), flowpose.refine_pose(clip)
     assert flows.shape == np.asarray(flows).shape == (2, *SIZE[::-1], 2)
-    assert len(flows.fb_error) == len(flows) and np.shares_memory(flows[1], flows.array)
-    for given in (flows, np.asarray(flows), torch.tensor(flows.array)):
-        adapted = flowpose.adapt_flow(clip, given, pose)
+    assert len(flows.fb_error) == len(flows)
+    for given in (flows, np.asarray(flows), torch.tensor(np.asarray(flows))):
+        adapted = flowpose.steps.adapt_flow(clip, given, pose)
         assert type(adapted) is type(flows) and adapted.shape == flows.shape
 
 
 @pytest.mark.parametrize(
     ("change", "message"),
     [
-        ({"frames": FRAMES / 255}, r"frames: expected uint8 .* found float64 .* 0 to 255"),
-        ({"frames": FRAMES.transpose(0, 3, 1, 2)}, r"found uint8 of shape \(20, 3, 240, 400\)"),
+        ({"frames": FRAMES * 257.0}, r"frames: expected values from 0 to 255"),
+        ({"frames": FRAMES.transpose(0, 3, 1, 2)}, r"found \(20, 3, 240, 400\)"),
         ({"frames": [FRAMES[0], FRAMES[1, :9]]}, "frames: expected items of one shape"),
         ({"joints": NOISY[1:]}, r"joints_3d: expected .* \(20, 17, 3\), found .* \(19, 17, 3\)"),
         ({"joints": 1000 * NOISY}, "joints_3d: .* in mm instead of m"),

@@ -57,7 +57,7 @@ joints = JOINTS[:3]
 clip = flowpose.Clip.from_arrays(
     draw_frames()[:3], joints_3d=joints, keypoints=project(joints), skeleton="metro14", fps=25
 )
-flowpose.refine_pose(clip, flowpose.estimate_flow(clip))
+flowpose.refine_pose(clip, flowpose.steps.estimate_flow(clip))
 short = {"cycles": 1, "finetuning": {"epochs": 1}, "refinement": {"steps": 2}}
 raft = {"model": "raft_small", "weights": "raft.pth", "iterations": 1, "precision": "int8"}
 for flow in (raft, {"model": "mine/my_network.py:build"}):

@@ -38,20 +38,20 @@ def test_a_model_of_both_runs_once_and_gives_the_same_as_arrays():
         seen.extend(frames)
         return zip(torch.tensor(POSES, requires_grad=True), in_coco, strict=True)
 
-    estimator = flowpose.EstimateSettings(
+    estimator = flowpose.settings.EstimateSettings(
         pose={"model": model, "skeleton": "metro14", "axes": "crop"},
         keypoints={"model": model, "skeleton": "coco17"},
         error_mm=35,
     )
     keys = {"fps": 25, "crop": None, "focal_length": f"{FOCAL_PX} px"}
-    result = flowpose.process_video(FRAMES, estimator=estimator, frames={"max_side": None}, **keys)
+    clip = flowpose.Clip.from_video(FRAMES, estimator=estimator, frames={"max_side": None}, **keys)
     np.testing.assert_array_equal(seen, FRAMES)
     keys |= {"joints_3d": POSES, "keypoints": in_coco, "keypoint_skeleton": "coco17"}
     same, other = (
         flowpose.refine_pose(flowpose.Clip.from_arrays(FRAMES, axes="crop", error_mm=error, **keys))
         for error in (35, None)
     )
-    np.testing.assert_array_equal(result.pose.joints_camera, same.joints_camera)
+    np.testing.assert_array_equal(flowpose.refine_pose(clip).joints_camera, same.joints_camera)
     assert np.abs(other.joints_camera - same.joints_camera).max() > 0.01
 
 
@@ -160,7 +160,7 @@ def test_a_result_that_does_not_follow_the_video_gets_a_warning(
         {"format": "none"} if poses is None else {"model": lambda _: poses, "skeleton": "metro14"}
     )
     estimator = {"pose": pose, "keypoints": {"model": lambda _: keypoints, "skeleton": "metro14"}}
-    flowpose.estimate_pose(frames, fps=25, focal_length=f"{FOCAL_PX} px", estimator=estimator)
+    flowpose.Clip.from_video(frames, fps=25, focal_length=f"{FOCAL_PX} px", estimator=estimator)
     assert re.search(message, caplog.text) if message else not caplog.text
 
 
@@ -177,7 +177,7 @@ def test_a_model_may_yield_a_row_for_each_person_in_any_order(person):
 
     estimator = {"model": model, "skeleton": "metro14", "axes": "crop"}
     frames = np.tile(FRAMES, (1, 1, 3, 1))
-    clip = flowpose.estimate_pose(frames, fps=25, estimator=estimator, person=person)
+    clip = flowpose.Clip.from_video(frames, fps=25, estimator=estimator, person=person)
     assert clip.pose.missing == (5,)
     is_seen = np.arange(T) != 5
     found = clip.header.crop.to_video(clip.keypoints.joints_2d)
@@ -192,7 +192,7 @@ def test_a_model_may_ask_for_only_the_frames_that_are_used():
         np.testing.assert_array_equal(list(frames), FRAMES[1::4])
         return POSES[1::4]
 
-    output = run(model, {"pose": "metro14"}, frames=flowpose.FrameSettings(step=4))["pose"]
+    output = run(model, {"pose": "metro14"}, frames=flowpose.settings.FrameSettings(step=4))["pose"]
     assert np.flatnonzero(np.isfinite(output.values[:, 0, 0])).tolist() == [1, 5, 9]
 
 

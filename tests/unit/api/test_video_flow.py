@@ -15,15 +15,15 @@ from video_files import write_video
 
 import flowpose
 from flowpose.api.arrays import parse_frames
+from flowpose.api.flows import FlowPair
+from flowpose.api.video_flow import parse_video_flow
 from flowpose.flow.dis import DenseInverseSearch, search_flow
 from flowpose.geometry.vectors import norm
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.image_array import ImageArray
-from flowpose.stages.estimate_video_flow import VideoFlowStage
-from flowpose.types.initial_estimate import TrackInfo
-from flowpose.types.video_poses import PersonPose
+from flowpose.stages.adapt_flow import GuidedFlow
 
-DIS = flowpose.FlowSettings(model="dis")
+DIS = flowpose.settings.FlowSettings(model="dis")
 TEXTURE = cv2.resize(make_scene(2, (150, 200)).frames[0], None, fx=2, fy=2)
 
 
@@ -37,10 +37,11 @@ def pan(n_frames, height=201, width=271):
     return np.array([TEXTURE[t:, 3 * t :][:height, :width] for t in range(n_frames)])
 
 
-def run_stage(frames, people):
+def run_stage(frames, people, pairs=None):
     video = ImageArray(list(frames), 30.0)
-    stage = VideoFlowStage(video, video.probe(), people, DIS)
-    return stage, np.array(list(stage.run(DenseInverseSearch(2), backward=True)))
+    stage = GuidedFlow(video, video.probe(), people, DIS)
+    results = stage.run(DenseInverseSearch(2), pairs, backward=True)
+    return stage, np.array([[result.flow for result in pair] for pair in results])
 
 
 @pytest.mark.parametrize(("n_frames", "max_side"), [(2, None), (4, 160)])
@@ -51,6 +52,13 @@ def test_a_pan_without_people_has_every_pair_in_px_of_the_video(n_frames, max_si
     assert norm(array - [-3, -1]).mean() < 0.15
     assert not flows.has_pose.any() and not flows.is_cut.any()
     np.testing.assert_array_equal(flows[-1], array[-1])
+
+
+def test_the_keys_of_the_crops_keep_the_default_flow():
+    assert parse_video_flow({"use_pose_motion": False}).model == "dis"
+    assert (
+        parse_video_flow({"iterations": 4}).model == parse_video_flow("raft").model == "raft_large"
+    )
 
 
 def test_a_still_video_with_noise_has_almost_no_motion(rng):
@@ -91,23 +99,44 @@ def test_two_people_with_overlapping_crops_keep_their_motions_in_both_directions
         pose.joints_3d[1:], pose.root_translation[1:], pose.joints_2d[1:] + [75, 0]
     )
     header = replace(right.header, index=np.array([1, 2]), time=right.header.time[1:])
-    people = [
-        PersonPose(h, TrackInfo(), p, p) for h, p in ((left.header, left.pose), (header, late))
-    ]
+    people = [(left.header, left.pose), (header, late)]
     _, (_, (forward, backward)) = run_stage(frames, people)
     for mask, motion in (left.masks, left.motion), (masks, right.motion):
         assert np.quantile(norm(forward[mask[1]] - motion), 0.75) < 2
         assert np.quantile(norm(backward[mask[2]] + motion), 0.75) < 2
-    occluded, bodies = flowpose.FlowPair(forward, backward).occluded, masks | left.masks
+    occluded, bodies = FlowPair(forward, backward).occluded, masks | left.masks
     assert occluded[bodies[2] & ~bodies[1]].mean() > 0.8 and occluded[:, :60].mean() < 0.01
     assert run_stage(frames, people[1:])[0].has_pose.tolist() == [False, True]
+
+
+def test_a_single_pair_has_the_pose_of_its_own_frames():
+    scene = make_scene(4, (192, 256), (22, -6))
+    people = [(scene.header, scene.pose)]
+    _, whole = run_stage(scene.frames, people)
+    np.testing.assert_array_equal(run_stage(scene.frames, people, range(2, 3))[1], whole[2:])
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_where_two_people_overlap_the_flow_is_that_of_the_nearer_one(order):
+    near, far = (make_scene(2, (256, 256), (speed, 0)) for speed in (22, -22))
+    frames = np.where((far.masks & ~near.masks)[..., None], 255 - far.frames, near.frames)
+    behind = replace(far.pose, root_translation=2 * far.pose.root_translation)
+    _, flows = run_stage(frames, [(near.header, near.pose), (far.header, behind)][::order])
+    assert np.quantile(norm(flows[0, 0][near.masks[0]] - near.motion), 0.75) < 2
+
+
+def test_a_study_has_the_same_flow_at_the_same_size():
+    scene = make_scene(2, (192, 256), (22, -6))
+    (in_study,) = scene.make_guide()(DenseInverseSearch(), is_dis=True)
+    _, flows = run_stage(scene.frames, [(scene.header, scene.pose)])
+    np.testing.assert_array_equal(in_study.flow, flows[0, 0])
 
 
 def test_a_pose_of_every_second_frame_guides_every_pair():
     scene = make_scene(3, (256, 256), (22, -6))
     pose = flowpose.Pose(*(values[::2] for values in list(vars(scene.pose).values())[:3]))
     header = replace(scene.header, index=np.array([0, 2]), time=scene.header.time[::2])
-    _, flows = run_stage(scene.frames, [PersonPose(header, TrackInfo(), pose, pose)])
+    _, flows = run_stage(scene.frames, [(header, pose)])
     assert np.median(norm(flows[:, 0][scene.masks[:2]] - scene.motion)) < 1
 
 
@@ -121,7 +150,7 @@ def test_a_pose_that_fails_is_a_warning_and_spares_the_other_person(caplog):
     people = flowpose.video_poses(**keys)
     assert list(people) == [1] and "person 2: left out, because the pose has failed" in caplog.text
     assert norm(people[1].joints_2d - keypoints[:, 0]).mean() < 3
-    flows = flowpose.video_flow(**keys)
+    flows = flowpose.video_flow(keys["video"], people=people)
     assert flows.has_pose.all() and np.isfinite(flows[0]).all()
 
 
@@ -163,11 +192,15 @@ def test_a_network_gives_the_initial_flow():
         (lambda: unwrap(parse_frames)(iter(pan(2)), fps=9), "pass a list"),
         (lambda: flowpose.video_flow(pan(1), fps=9), "a flow needs at least two"),
         (lambda: flowpose.video_flow(pan(2)), "fps=30"),
+        (lambda: flowpose.video_flow(pan(2) / 127.5 - 1, fps=9), "undo any normalisation"),
+        (lambda: flowpose.video_flow(pan(2) * np.nan, fps=9), "found nan"),
+        (lambda: flowpose.video_flow(TEXTURE, fps=9), "put the time first"),
+        (lambda: flowpose.video_flow(pan(2), fps=9, device="cuda"), "device: no effect"),
         (lambda: flowpose.video_flow(pan(2), fps=9, people=-1), "people: "),
-        (lambda: flowpose.video_flow(pan(2), fps=9, frames={"width": 99}), "keyword max_side"),
+        (lambda: flowpose.video_flow(pan(2), fps=9, frames={"width": 99}), "a max_side outside"),
         (lambda: flowpose.video_flow(pan(2), fps=9).save("a.flo"), 'format="flo"'),
         (lambda: flowpose.video_flow(pan(2), fps=9).save("mine", "flo"), "it exists already"),
-        (lambda: unwrap(flowpose.estimate_flow)(pan(2)), "call video_flow"),
+        (lambda: unwrap(flowpose.steps.estimate_flow)(pan(2)), "call video_flow"),
     ],
 )
 def test_wrong_input_gets_advice(call, message, tmp_path, monkeypatch):

@@ -82,7 +82,7 @@ def test_the_example_of_the_documents_prints_the_angle_of_the_knee(tmp_path, wal
     joints = walk.copy()
     for name, position in {"hip": (0, 0, 0), "knee": (0, 0.4, 0), "ankle": (0, 0.4, 0.4)}.items():
         joints[:, METRO_14.index[f"l_{name}"]] = walk[:, METRO_14.index["l_hip"]] + position
-    path = tmp_path / "results/video/my/scene/people/1/pose.npz"
+    path = tmp_path / "results/my/people/1/pose.npz"
     path.parent.mkdir(parents=True)
     write_npz(
         path, read_pose_comparison(*write_pose_files(tmp_path, joints, provenance, missing=()))

@@ -59,8 +59,8 @@ def test_an_export_that_no_method_has_is_refused(target, message):
 
 def test_a_folder_needs_images_or_videos():
     Path("empty").mkdir()
-    with pytest.raises(SystemExit, match="video: empty: a folder without images or videos"):
-        plan({"video": "empty"})
+    with pytest.raises(SystemExit, match="empty: a folder without images or videos"):
+        plan({"videos": "empty"})
 
 
 def test_weights_among_the_results_are_refused():

@@ -32,7 +32,6 @@ INT8 = f"{RAFT} " + within(
 POSE = """_utils.batches _utils.rounding geometry.camera geometry.frames geometry.skeletons
     geometry.vectors geometry.weak_perspective types.camera types.pose"""
 POSE_FILE = f"{POSE} io.storage.background_flow io.storage.pose_file types.initial_estimate"
-POSE_FILE += " types.video_poses"
 FLOW_FILE = """_utils.rounding geometry.frames io.storage.flow_file io.storage.frames_file
     io.storage.hdf5 types.flow"""
 FLOW = f"{FLOW_FILE} {INT8} flow.dis flow.networks.opening geometry.warping"
@@ -43,9 +42,10 @@ ADAPTATION = within(
     "guided.adaptation",
     "candidates crops edges features fusion guidance image_fusion limbs person_fusion",
 )
+VIDEO = within("io.video", "decoding file_names image_array image_folder source")
 MODULES = {
     "estimate_flow": f"{FLOW} flow.consistency",
-    "adapt_flow": f"{FLOW} {POSE_FILE} {ADAPTATION} geometry.interpolation",
+    "adapt_flow": f"{FLOW} {POSE_FILE} {ADAPTATION} {VIDEO} geometry.interpolation",
     "finetune": f"{TRAINING} {FLOW_FILE} {POSE_FILE} stages._fingerprint io.storage.loss_file",
     "estimate_finetuned_flow": f"""{NETWORK} {FLOW_FILE} {POSE_FILE} flow.consistency
         geometry.warping paper.near_person stages.estimate_flow""",
@@ -107,7 +107,7 @@ def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_refinement():
 
 
 def test_pictures_and_exports_do_not_reach_a_network_through_the_pose():
-    modules = list_modules("extract_frames", "assemble_estimates", "extract_crops")
+    modules = list_modules("extract_frames", "assemble_estimates")
     modules |= list_modules("refine_pose", "refine_pose_paper")
     late = ("viz.", "exports.", "io.video.encoding")
     assert "estimates.lifting.network" in modules and not [

@@ -95,16 +95,19 @@ def test_the_remedy_for_a_missing_pytorch_works(name):
 @pytest.mark.parametrize("more", [{}, {"dataset": "mine"}])
 def test_a_video_has_the_same_settings_in_any_config_and_in_python(more):
     height = {"height": 1.7}
-    dataset = read_dataset({"video": "my.mp4"} | height | more)
-    parameters = inspect.signature(flowpose.process_video).parameters
-    defaults = {name: parameter.default for name, parameter in parameters.items()}
+    dataset = read_dataset({"videos": "my.mp4"} | height | more)
+    defaults = {
+        name: parameter.default
+        for function in (flowpose.video_flow, flowpose.video_poses, flowpose.Clip.from_video)
+        for name, parameter in inspect.signature(function).parameters.items()
+    }
     video = parse_video(**{name: defaults[name] for name in VideoSettings.model_fields} | height)
     assert dataset["my"].select(*VideoSettings.model_fields) == video.model_dump(mode="json")
     flow = parse_flow("flow", defaults["flow"]).model_dump(mode="json")
     refinement = parse_part("refinement", defaults["refinement"], PoseSettings).model_dump()
     parts = dataset.study.list_settings(dataset.study.shown)
     assert parts == {"flow": flow, "crop_flow": flow, "refinement": refinement}
-    assert dataset.study.shown.parts["cycles"] == defaults["cycles"]
+    assert dataset.study.shown.parts["cycles"] == 1
 
 
 def test_sequences_have_the_defaults_for_own_videos_only_without_a_dataset(config):
@@ -228,10 +231,10 @@ def test_datasets_that_cannot_be_folders_are_refused(config, name):
     assert line.startswith("dataset: ")
 
 
-@pytest.mark.parametrize("others", [{"human36m": {}}, {"video": "a.mp4"}])
+@pytest.mark.parametrize("others", [{"human36m": {}}, {"threedpw": {}}])
 def test_only_one_thing_says_what_to_work_on(config, others):
-    (other,), sources = others, "video, videos, sequences, human36m, threedpw"
-    both = "sequences and human36m" if other == "human36m" else f"{other} and sequences"
+    (other,), sources = others, "videos, sequences, human36m, threedpw"
+    both = f"sequences and {other}"
     assert problems(config | others) == [f"{both}: only one of {sources} may be set"]
     del config["sequences"]
     (line,) = problems(config)

@@ -33,7 +33,7 @@ DATA_SETS = {
             }
         }
     },
-    "video": {"video": "a.mp4"},
+    "video": {"videos": "a.mp4"},
     "videos": {"videos": "videos"},
     "Human3.6M": {"human36m": {}},
     "Human3.6M from raw files": {"human36m": {"raw": {"S9": "raw"}}},
@@ -189,11 +189,8 @@ def try_keys(values, places):
     before = {file: describe(dataset, file) for file in list_settings_files(values)}
     for prefix, model in places.items():
         for key, field in list_keys(model):
-            # What the last three change depends on the files.
-            if key in (*PARTS, "allow_missing", "people", "heights"):
-                continue
-            # Only the rules of `make video` read these.
-            if key.startswith("whole_flow"):
+            # What the last one changes depends on the files.
+            if key in (*PARTS, "allow_missing"):
                 continue
             change = nested(prefix + key, choose_value(key, field, dataset))
             try:
@@ -235,9 +232,6 @@ def test_any_other_key_changes_the_files_that_it_concerns_or_is_refused(files):
             # With files for all estimates, nobody is searched for.
             if key == "detector" and name == "a sequence with its own keys":
                 continue
-            # A page shows errors if there is a table or a ground truth.
-            if key in ("exports", "truth", "true_flow"):
-                changed -= {"pages"}
             allowed = "tables|" + CONCERNS.get(key, "sequences/.*|labels")
             is_within = all(re.fullmatch(allowed, file) for file in changed)
             if not is_within or bool(changed) == (key in WITHOUT_EFFECT):

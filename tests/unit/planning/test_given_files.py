@@ -7,8 +7,9 @@ from plans import read_dataset, touch
 
 from flowpose.errors import InputError
 from flowpose.io.storage.atomic import sha256
+from flowpose.io.storage.user_files import suggest_path
 from planning import given_files
-from planning.given_files import digest_file, suggest_path
+from planning.given_files import digest_file
 from planning.stage_settings import format_settings, is_current, locate_settings
 
 
@@ -72,7 +73,7 @@ def test_a_video_does_not_replace_the_results_of_another_of_its_name():
     def describe(video, content):
         touch(video)
         Path(video).write_text(content)
-        dataset = read_dataset({"video": video})
+        dataset = read_dataset({"videos": video})
         return dataset, key, format_settings(dataset, key, uses_conda=False)
 
     settings = locate_settings("results/video", key)

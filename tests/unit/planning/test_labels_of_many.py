@@ -34,7 +34,7 @@ def test_a_new_file_changes_only_the_settings_of_its_truth():
     def describe():
         dataset = read_dataset(CONFIG)
         ends = "people", "frames", "estimators/mediapipe", "truth", "has_true_flow"
-        keys = ["tables", "pages", *(f"sequences/{name}/{end}" for name in "abc" for end in ends)]
+        keys = ["tables", *(f"sequences/{name}/{end}" for name in "abc" for end in ends)]
         return {key: make_settings(dataset, key) for key in keys}
 
     before = describe()

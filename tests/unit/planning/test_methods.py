@@ -77,7 +77,6 @@ def test_methods_share_their_common_results():
         "refine_pose_paper": 2,
         "finetune_again": 2,
         "estimate_finetuned_flow_again": 2,
-        "extract_crops": 2,
         "refine_pose": 4,
         "adapt_flow": 4,
         "score": 10,

@@ -14,7 +14,7 @@ FLOW = "results/video/a/flows/own/flow_0.h5"
 
 def configure(flow, **method):
     methods = [{"algorithm": "guided", "flow": "own"} | method]
-    return {"video": "a.mp4", "flows": {"own": flow}, "methods": methods}
+    return {"videos": "a.mp4", "flows": {"own": flow}, "methods": methods}
 
 
 def parse(flow, **method):
@@ -66,7 +66,7 @@ def test_what_a_model_cannot_do_is_refused_by_name(flow, others, message):
 
 
 def test_two_sequences_cannot_have_one_folder_of_flows():
-    two = {"video": None, "sequences": {"a": {"video": "a.mp4"}, "b": {"video": "b.mp4"}}}
+    two = {"videos": None, "sequences": {"a": {"video": "a.mp4"}, "b": {"video": "b.mp4"}}}
     dataset = read_dataset(configure({"model": FOLDER}) | two)
     assert make_settings(dataset, "sequences/b/flows/own")["paths"] == {"folder": "flows/b"}
     with pytest.raises(InputError, match=r"^flows.own.model: several sequences .*\{sequence\}"):

@@ -4,7 +4,7 @@ import pytest
 from plans import read_dataset
 
 from flowpose.errors import InputError
-from planning.named_videos import sequence_name
+from planning.named_videos import name_video
 
 REST = {"dataset": "mine"}
 MADE = {"format": "people", "file": "results/mine/{}/people.h5"}
@@ -38,7 +38,7 @@ NAMES = {
     "clips/Walking 1.60457274.MOV": "Walking 1.60457274",
     "../clips/a.b.mp4": "a.b",
     "pictures.v2/": "pictures.v2",
-    "..": "video",
+    "/": "video",
     "-take 1-.avi": "take 1-",
     ".hidden.mp4": "hidden",
     'it\'s "it" [take] #3: 50%.mp4': "it_s _it_ _take_ _3_ 50_",
@@ -50,20 +50,20 @@ NAMES = {
 
 
 def test_a_video_gives_its_sequence_a_name_that_a_folder_can_have():
-    assert {video: sequence_name(video) for video in NAMES} == NAMES
+    assert {video: name_video(video) for video in NAMES} == NAMES
     sequences = {name: {"video": video} for video, name in NAMES.items()}
     assert len(read_dataset(REST | {"sequences": sequences}).sequences) == len(NAMES)
 
 
 def test_a_video_is_a_sequence_whose_estimates_are_made():
-    dataset = read_dataset(REST | {"video": "clips/-take 1.mp4"})
+    dataset = read_dataset(REST | {"videos": "clips/-take 1.mp4"})
     assert list(dataset.sequences) == ["take 1"] and dataset["take 1"].video == "clips/-take 1.mp4"
     assert list(dataset["take 1"].locate_estimates("mediapipe").values()) == [made("take 1")] * 2
 
 
 def test_the_home_folder_may_be_written_in_short(monkeypatch):
     monkeypatch.setenv("HOME", "/home/ada")
-    assert read_dataset({"video": "~/my.mp4"})["my"].video == "/home/ada/my.mp4"
+    assert read_dataset({"videos": "~/my.mp4"})["my"].video == "/home/ada/my.mp4"
 
 
 @pytest.mark.parametrize(
@@ -72,17 +72,17 @@ def test_the_home_folder_may_be_written_in_short(monkeypatch):
     [{"videos": 202405}, {"sequences": {False: {"video": "a.mp4"}}}],
 )
 def test_a_text_that_is_read_as_something_else_says_how_to_write_it(config):
-    (line,) = problems(REST | {"video": None} | config)
+    (line,) = problems(REST | {"videos": None} | config)
     assert ": expected a " in line and "in quotes" in line
 
 
 def test_errors_name_the_key_that_was_typed(tmp_path, monkeypatch):
     # After the README, the repository may have a my.mp4.
     monkeypatch.chdir(tmp_path)
-    expected = "video: expected a path without braces, found '{take}.mp4'"
-    assert expected in problems(REST | {"video": "{take}.mp4"})
+    expected = "videos: expected a path without braces, found '{take}.mp4'"
+    assert expected in problems(REST | {"videos": "{take}.mp4"})
     for config, key in (
-        ({"video": "my.mp4"}, "video"),
+        ({"videos": "my.mp4"}, "videos"),
         ({"sequences": {"walk": {"video": "my.mp4"}}}, "sequences.walk.video"),
     ):
         message = read_dataset(REST | config).describe_missing("my.mp4")
@@ -102,19 +102,12 @@ def test_two_videos_of_one_name_are_refused(tmp_path):
     for name in ("take?.mp4", "take!.mp4"):
         (tmp_path / name).touch()
     (line,) = problems(REST | {"videos": str(tmp_path)})
-    assert line.startswith(
-        f"videos: {tmp_path}/take!.mp4 and {tmp_path}/take?.mp4: both would have"
-    )
+    assert line.startswith(f"{tmp_path}/take!.mp4 and {tmp_path}/take?.mp4: both would have")
 
 
 def test_a_folder_without_videos_is_refused(tmp_path):
     (line,) = problems(REST | {"videos": str(tmp_path)})
-    assert line.startswith(f"videos: {tmp_path}: no videos in it (.3gp, .avi,")
-    (line,) = problems(REST | {"videos": f"{tmp_path}/none"})
-    assert line == f"videos: {tmp_path}/none: no such folder (not in {tmp_path})"
-    (tmp_path / "nine.mp4").touch()
-    (line,) = problems(REST | {"videos": f"{tmp_path}/nine.mp4"})
-    assert line.endswith(f": a file, not a folder (for one video: video={tmp_path}/nine.mp4)")
+    assert line == f"{tmp_path}: a folder without images or videos"
 
 
 COLUMNS = [

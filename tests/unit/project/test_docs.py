@@ -11,7 +11,9 @@ from plans import read_dataset, touch
 from snakemake.cli import parse_config
 from snakemake.utils import update_config
 
-from flowpose.settings import EnergySettings
+from flowpose.api.pose_steps import PoseSteps
+from flowpose.api.video_flow import parse_video_flow
+from flowpose.settings import EnergySettings, ExtractionSettings
 from planning.configuration import Config
 from tools import generate
 
@@ -87,7 +89,7 @@ def list_configs(page):
     for block in blocks:
         yield ["config/h36m.yaml"] * ("{subject}" in block), yaml.safe_load(block)
     page = page.replace("\\\n", "")
-    for before, keys in re.findall(r"([^`\n]*)--config ([^`#\n]+)", page):
+    for before, keys in re.findall(r"([^`\n]*)--config (\S+=[^`#\n]+)", page):
         yield re.findall(r"config/\w+\.yaml", before), parse_config(shlex.split(keys))
 
 
@@ -98,6 +100,9 @@ def test_the_examples_of_configs_are_valid(name, tmp_path, monkeypatch):
     touch("clips/jump.mp4", "labels/jump.npz", "my_model.py")
     mini_3dpw.write_pickle(Path("data/3dpw/sequenceFiles/test/flat_guitar_01.pkl"), {})
     for files, keys in list_configs((ROOT / name).read_text()):
+        if "estimator" in keys:
+            assert PoseSteps(ExtractionSettings.parse(keys)) and parse_video_flow(keys["flow"])
+            continue
         values = {}
         for file in files or ([] if Config.names_videos(keys) else ["config/config.yaml"]):
             update_config(values, yaml.safe_load((ROOT / file).read_text()))

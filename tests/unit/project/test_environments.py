@@ -16,6 +16,7 @@ CONTAINER = (ENVS / "Containerfile").read_text()
 # Snakemake makes the environment for the scripts of rules: itself it runs outside of it.
 EXECUTORS = {f"snakemake-executor-plugin-{name}" for name in ("slurm", "cluster-generic")}
 SNAKEMAKE = {"snakemake", "pygments", *EXECUTORS}
+COMMAND = {"click", "pyyaml"}
 
 
 def requirements(path: Path) -> dict[str, Requirement]:
@@ -41,7 +42,7 @@ REQUIRED = requirements(ENVS / "requirements-pose.in") | requirements(ENVS / "re
 def test_conda_environments_have_what_scripts_need(file, without):
     *_, pip = yaml.safe_load((ENVS / file).read_text())["dependencies"]
     pins = {tuple(line.split("==")) for line in pip["pip"]}
-    assert {name for name, _ in pins} == set(REQUIRED) - SNAKEMAKE - without
+    assert {name for name, _ in pins} == set(REQUIRED) - SNAKEMAKE - COMMAND - without
     assert pins <= ALL
 
 

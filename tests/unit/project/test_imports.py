@@ -34,7 +34,7 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         *("flowpose.stages.estimate_flow", "flowpose.stages.adapt_flow", "flowpose.flow.dis"),
         *(
             "flowpose.flow.networks.opening",
-            "flowpose.stages.estimate_video_flow",
+            "flowpose.api.video_flow",
             "flowpose.viz.overlay",
         ),
         # Nor does RAFT in int8 wait for PyTorch.

@@ -6,13 +6,13 @@ import cv2
 import numpy as np
 import pytest
 from fake_mediapipe import FakeMediaPipe
+from first_stages import assemble_tracks
 from video_files import write_video
 
 from flowpose.errors import InputError
 from flowpose.estimates.assembly.sources import Sources
 from flowpose.io.readers.keypoints import read_coco
 from flowpose.settings import VideoSettings
-from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.extract_frames import extract_frames
 from flowpose.stages.find_people import find_people
 from flowpose.types.people import Tracks
@@ -44,7 +44,7 @@ def tracks(video):
 @pytest.mark.parametrize(("person", "used"), [(1, range(0, 60, 2)), (2, range(12, 40, 2))])
 def test_both_stages_choose_the_frames_that_have_the_person(video, tracks, person, used):
     sources, chosen = Sources(tracks, tracks), settings(person=person)
-    initial = assemble_estimates(sources, chosen)
+    initial = assemble_tracks(tracks, chosen)
     frames = extract_frames(video, sources, chosen, only_with_person=True)
     assert len(list(frames)) == len(initial.pose.joints_3d) == len(used)
     assert initial.header.frame_range == frames.header.frame_range == used
@@ -54,12 +54,7 @@ def test_both_stages_choose_the_frames_that_have_the_person(video, tracks, perso
 def test_the_count_of_frames_begins_where_the_person_enters(video):
     chosen = settings(person=2, frames={"first": 0, "step": 2, "count": 4})
     tracks = Tracks(find_people(video, FakeMediaPipe(), chosen), "people.h5")
-    assert assemble_estimates(Sources(tracks, tracks), chosen).header.index.tolist() == [
-        12,
-        14,
-        16,
-        18,
-    ]
+    assert assemble_tracks(tracks, chosen).header.index.tolist() == [12, 14, 16, 18]
 
 
 def test_another_tools_pose_keeps_all_frames(video, tracks):
@@ -83,7 +78,7 @@ def test_in_a_crowd_the_crop_is_around_the_one_whose_pose_is_used(video, tracks,
 
 def test_tracks_of_other_frames_get_their_flow_from_the_video(video, tracks):
     chosen = settings(frames={"first": 0, "step": 4})
-    initial = assemble_estimates(Sources(tracks, tracks), chosen, video=video)
+    initial = assemble_tracks(tracks, chosen, video=video)
     # The person stands still.
     moved = initial.joint_flow.tracks[0] - initial.keypoints.joints_2d
     assert moved.shape == (15, 14, 2) and np.nanmax(np.abs(moved)) < 0.5
@@ -92,7 +87,7 @@ def test_tracks_of_other_frames_get_their_flow_from_the_video(video, tracks):
 
 def test_the_initial_estimate_has_a_sparse_flow_and_is_not_rounded(tracks):
     """The guided method needs that flow, and the paper's needs every digit."""
-    initial = assemble_estimates(Sources(tracks, tracks), settings())
+    initial = assemble_tracks(tracks, settings())
     assert initial.joint_flow is not None
     assert 0 < np.abs(initial.pose.round().joints_2d - initial.pose.joints_2d).max() <= 2**-8
 
@@ -100,9 +95,7 @@ def test_the_initial_estimate_has_a_sparse_flow_and_is_not_rounded(tracks):
 def test_intrinsics_are_used_only_for_a_video_of_their_size(tracks, caplog):
     chosen = settings(intrinsics=[300, 300, 160, 120], focal_length="26 mm")
     for size, expected in (((320, 240), (300, 300, 160, 120)), ((640, 480), None)):
-        video = assemble_estimates(
-            Sources(tracks, tracks), chosen, calibrated_size=size
-        ).header.video
+        video = assemble_tracks(tracks, chosen, calibrated_size=size).header.video
         assert (video.intrinsics, video.focal_length) == (expected, "26 mm")
     assert "intrinsics are not used: they are for (640, 480) px" in caplog.text
 
@@ -113,10 +106,10 @@ def test_nobody_is_an_error_unless_the_flow_can_be_scored_without_a_person(tmp_p
     with pytest.raises(InputError, match="nobody was found"):
         find_people(*search)
     tracks = Tracks(find_people(*search, allow_nobody=True), "people.h5")
-    initial = assemble_estimates(Sources(tracks, tracks), settings(crop=None))
+    initial = assemble_tracks(tracks, settings(crop=None))
     assert initial.pose.missing == (0, 1, 2)
     with pytest.raises(InputError, match=r"people.h5: nobody was found"):
-        assemble_estimates(Sources(tracks, tracks), settings())
+        assemble_tracks(tracks, settings())
 
 
 @pytest.mark.parametrize(
@@ -129,15 +122,13 @@ def test_nobody_is_an_error_unless_the_flow_can_be_scored_without_a_person(tmp_p
 )
 def test_settings_that_do_not_fit_the_video_are_refused(tracks, change, message):
     with pytest.raises(InputError, match=message):
-        assemble_estimates(Sources(tracks, tracks), settings(**change))
+        assemble_tracks(tracks, settings(**change))
 
 
 def test_tracks_of_another_video_are_refused(tracks, tmp_path):
     write_video(tmp_path / "other.mkv", np.zeros((60, 480, 480, 3), np.uint8), "ffv1", fps=30)
     with pytest.raises(InputError, match=r"people\.h5"):
-        assemble_estimates(
-            Sources(tracks, tracks), settings(crop=None), video=tmp_path / "other.mkv"
-        )
+        assemble_tracks(tracks, settings(crop=None), video=tmp_path / "other.mkv")
 
 
 def test_a_file_that_is_no_video_is_refused(tmp_path):

@@ -109,7 +109,7 @@ def test_a_man_upside_down_outranks_his_larger_photograph_and_a_small_one_is_a_s
     large = cv2.resize(video[0, 20:-20, 11:-11], (270, 480))
     small = np.pad(cv2.resize(video[0], (180, 320)), ((80, 80), (0, 0), (0, 0)), "edge")
     frames = [np.hstack([large, image[::-1], small]) for image in video]
-    people = flowpose.estimate_pose(frames, fps=10).tracks.people
+    people = flowpose.Clip.from_video(frames, fps=10).tracks.people
     man = people.select_person(1).joints_2d
     assert len(man) == 8 and 270 < man[..., 0].mean() < 540
     assert (man[:, 0, 1] > man[:, 27, 1]).all()  # The nose is below the ankle.
@@ -123,9 +123,9 @@ def test_detr_finds_a_man_who_is_too_small_for_mediapipe(downloads, monkeypatch)
     video = read_demo(downloads, range(0, 24, 6))
     frames = np.pad(video, ((0, 0), (0, 0), (300, 4000), (0, 0)), constant_values=128)
     with pytest.raises(InputError, match=r"nobody was found .*the key detector"):
-        flowpose.estimate_pose(frames, fps=10)
+        flowpose.Clip.from_video(frames, fps=10)
     near, far = (
-        flowpose.estimate_pose(images, fps=10, detector=detector).tracks.people.select_person(1)
+        flowpose.Clip.from_video(images, fps=10, detector=detector).tracks.people.select_person(1)
         for images, detector in ((video, "mediapipe"), (frames, DETR))
     )
     assert np.median(np.abs(far.joints_2d - [300, 0] - near.joints_2d)) < 3

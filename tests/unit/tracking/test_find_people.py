@@ -227,7 +227,7 @@ def test_somebody_who_is_away_for_most_of_the_time_gets_a_pose(tmp_path):
 
 
 def test_a_start_beyond_the_end_is_refused(video):
-    message = r"walk.mkv: 30 frames, of which 0 are used .*: check frames.first, step, .* start"
+    message = r"walk.mkv: 30 frames, of which 0 are used .*: check the start"
     with pytest.raises(InputError, match=message):
         track_people(video(WALK, fps=10), NETWORKS, frames=FrameSettings(first=0, start=5))
 

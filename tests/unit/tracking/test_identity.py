@@ -5,15 +5,14 @@ from dataclasses import replace
 import cv2
 import numpy as np
 import pytest
+from first_stages import assemble_tracks
 from video_files import write_video
 
-from flowpose.estimates.assembly.sources import Sources
 from flowpose.geometry.skeletons import HIPS, METRO_14, convert_joints
 from flowpose.io.storage.people_file import read_people, write_people
 from flowpose.io.storage.pose_file import read_track, write_initial_estimate
 from flowpose.settings import DETECTOR, LANDMARKS, VideoSettings
 from flowpose.settings.parts import OWN_VIDEO
-from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.find_people import find_people
 from flowpose.tracking.identity import Tracklet, identify_people, measure_slip
 from flowpose.tracking.mediapipe_pose import MediaPipe
@@ -163,12 +162,12 @@ def test_mediapipe_slides_to_the_next_person_but_the_pose_ends(downloads, tmp_pa
     man, copy = (people.numbers == people.numbers[row] for row in (0, -1))
     assert x[copy].min() - x[man].max() > 30 and min(man.sum(), copy.sum()) > 12
     tracks = Tracks(people, "people.h5", int(people.numbers[0]))
-    estimate = assemble_estimates(Sources(tracks, tracks), settings)
+    estimate = assemble_tracks(tracks, settings)
     assert 1 < estimate.header.time[-1] < 1.6
     assert estimate.track == TrackInfo(tracks.person, 1, ends_at_crossing=True)
 
     first = Tracks(replace(people, doubts={1: "a doubt"}), "people.h5", 1)
-    estimate = assemble_estimates(Sources(first, first), settings)
+    estimate = assemble_tracks(first, settings)
     write_initial_estimate(tmp_path / "pose_0.h5", tmp_path / "keypoints.h5", estimate, provenance)
     assert (
         read_track(tmp_path / "pose_0.h5") == estimate.track and estimate.track.doubt == "a doubt"

@@ -154,7 +154,7 @@ def test_a_warning_names_an_unsure_person_if_they_are_used(video, estimator, cap
     assert flowpose.video_poses(video, fps=10, people=1, estimator=estimator)[1].sure
     assert not list_doubted(caplog)
     assert not flowpose.video_poses(video, fps=10, estimator=estimator)[2].sure
-    assert not flowpose.process_video(video, fps=10, person=2, estimator=estimator).sure
+    assert not flowpose.video_poses(video, fps=10, person=2, estimator=estimator)[2].sure
     assert list_doubted(caplog) == ["person 2"] * 2
 
 

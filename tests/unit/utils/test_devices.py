@@ -1,11 +1,12 @@
 import multiprocessing
 import os
 import time
-from contextlib import nullcontext
+from contextlib import ExitStack, nullcontext
 from types import SimpleNamespace
 
 import pytest
 import torch
+from filelock import FileLock, Timeout
 
 from flowpose._utils.devices import (
     compute_device,
@@ -32,11 +33,18 @@ def two_gpus(monkeypatch, tmp_path):
     return gpus
 
 
-def test_every_job_gets_a_gpu_of_its_own(two_gpus):
-    with compute_device("auto") as first, compute_device("cuda") as second:
-        assert {first, second} == {torch.device("cuda", 0), torch.device("cuda", 1)}
-    with compute_device("auto") as again:
-        assert again == torch.device("cuda", 0)
+def test_a_process_shares_its_gpu_until_the_last_use_ends(two_gpus, tmp_path):
+    first, second = ExitStack(), ExitStack()
+    assert [stack.enter_context(compute_device("cuda")).index for stack in (first, second)] == [
+        0,
+        0,
+    ]
+    first.close()
+    (path,) = tmp_path.glob("*.lock")
+    with pytest.raises(Timeout):
+        FileLock(path).acquire(timeout=0)
+    second.close()
+    FileLock(path).acquire(timeout=0)
 
 
 def test_the_cpu_is_used_if_the_config_says_so(two_gpus):
@@ -84,25 +92,27 @@ def test_a_gpu_without_kernels_is_an_error_unless_the_device_is_auto(two_gpus, n
         assert device == torch.device("cpu")
 
 
-def hold_both(held):
-    with compute_device("cuda"), compute_device("cuda"):
-        held.set()
-        time.sleep(600)
+def hold(indices):
+    with compute_device("cuda") as device:
+        indices.put(device.index)
+        time.sleep(30)
 
 
-def test_a_job_waits_until_a_killed_job_gives_its_gpu_back(two_gpus, monkeypatch):
+def test_each_job_has_its_own_gpu_or_waits_until_a_killed_job_gives_one_back(two_gpus, monkeypatch):
     context = multiprocessing.get_context("fork")
-    held = context.Event()
-    job = context.Process(target=hold_both, args=(held,), daemon=True)
-    job.start()
-    assert held.wait(30)
+    indices = context.Queue()
+    job, other = (context.Process(target=hold, args=(indices,), daemon=True) for _ in range(2))
+    for index, process in enumerate([job, other]):
+        process.start()
+        assert indices.get(timeout=30) == index
     monkeypatch.setattr(time, "sleep", lambda _: job.kill() or job.join())
     with compute_device("cuda") as device:
         assert device == torch.device("cuda", 0) and not job.is_alive()
+    other.kill()
 
 
 def test_the_error_for_a_small_gpu_says_what_to_do(two_gpus):
-    message = r"out of GPU memory: Tried to allocate 9 GiB \(lower frames.width"
+    message = r"out of GPU memory: Tried to allocate 9 GiB \(use smaller frames"
     with pytest.raises(FlowposeError, match=message), compute_device("cuda"):
         raise torch.OutOfMemoryError("Tried to allocate 9 GiB\nand more")
 

@@ -97,7 +97,7 @@ def chart_values(page, panel):
 
 def test_the_errors_follow_the_video_and_the_selected_joint(opened, walk):
     page = opened(walk, walk)
-    assert page.title() == TITLE and page.is_hidden("#hint")
+    assert page.title() == TITLE
     errors, angles = (page.locator(name).bounding_box() for name in ("#errors", "#curves"))
     assert errors["y"] < angles["y"]
     click_on_frame(page, 3)
@@ -137,7 +137,7 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
     page.goto(path.as_uri())
     page.wait_for_function("video.readyState >= 2")
     assert page.inner_text("h1") == "<b>"
-    assert "It covers 0.0 to 4.0 s" in page.inner_text("#summary") and page.is_visible("#hint")
+    assert "It covers 0.0 to 4.0 s" in page.inner_text("#summary")
     assert "Errors" not in page.inner_text("body")
     assert page.evaluate("document.documentElement.scrollWidth") <= width
     knee = page.locator("#curves canvas").first

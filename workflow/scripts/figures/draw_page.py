@@ -6,6 +6,8 @@ from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.video.source import VideoSource
 from flowpose.kinematics.comparison import read_pose_comparison
 from flowpose.kinematics.scene import Scene
+from flowpose.viz.evaluation import read_evaluation
+from flowpose.viz.flow_panels import FlowPanels
 from flowpose.viz.overlay import write_overlay
 from flowpose.viz.page import draw_page
 from jobs import job, keep_freed_memory, progress, read_settings
@@ -17,19 +19,13 @@ with job(snakemake), ExitStack() as stack:
     scene = Scene.of_one(read_pose_comparison(inputs.before, inputs.after))
     fps = read_settings(inputs.estimator)["fps"]
     video = VideoSource(inputs.video, snakemake.threads, fps, progress(snakemake, "frame"))
-    # A page with the pose alone does not wait for the following imports.
     if inputs.get("flow"):
-        from flowpose.viz.flow_panels import FlowPanels
-
         files = {"flow before": inputs.initial_flow, "flow after": inputs.flow}
         if inputs.initial_flow == inputs.flow:
             files = {"flow": inputs.flow}
         flows = {title: stack.enter_context(open_flows(file)) for title, file in files.items()}
         contents["flows"] = FlowPanels(scene.header, flows)
-    if inputs.get("scores"):
-        from flowpose.viz.evaluation import read_evaluation
-
-        contents["evaluation"] = read_evaluation(inputs.after, inputs.truth, inputs.scores)
+    contents["evaluation"] = read_evaluation(inputs.after, inputs.truth, inputs.scores)
     if snakemake.output[0].endswith(".html"):
         parts = ", ".join(f"{part} {name}" for part, name in snakemake.params.parts.items())
         draw_page(*snakemake.output, scene, video, method=f"Method: {parts}.", **contents)

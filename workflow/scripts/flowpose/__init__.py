@@ -1,8 +1,8 @@
 """flowpose: optical flow and 3D human pose from one video, each improved by the other.
 
-`video_flow` gives the flow of a video, and `video_poses` everybody's pose. `process_video` runs the
-method on one person. `Clip.from_arrays` takes frames and joints that are in memory, and the other
-functions are the steps from there.
+`video_poses` gives everybody's pose, and `video_flow` the flow. Both need little memory. A `Clip`
+is one person, for experiments with the methods. Its frames and flows take about 2 GB a minute.
+`flowpose.steps` has the single steps, and `flowpose.settings` the classes of the settings.
 """
 
 from importlib import import_module
@@ -11,95 +11,46 @@ from typing import TYPE_CHECKING, Any
 __version__ = "0.1.0"
 
 if TYPE_CHECKING:
-    from flowpose.api import (
-        Clip,
-        Cycles,
-        FlowPair,
-        OpticalFlow,
-        Person,
-        Result,
-        VideoFlow,
-        VideoResult,
-        adapt_flow,
-        bootstrap,
-        estimate_finetuned_flow,
-        estimate_flow,
-        estimate_pose,
-        evaluate,
-        filter_pose,
-        finetune,
-        process_video,
-        refine_pose,
-        refine_pose_paper,
-        video_flow,
-        video_poses,
-    )
-    from flowpose.errors import InputError
-    from flowpose.evaluation.metrics.pose import mpjpe, pa_mpjpe
-    from flowpose.flow.networks.raft.weights import load_raft
-    from flowpose.settings import (
-        EstimateSettings,
-        FilterSettings,
-        FinetuningSettings,
-        FlowSettings,
-        FrameSettings,
-        PaperSettings,
-        PoseSettings,
-    )
-    from flowpose.types.pose import Pose
+    from flowpose import settings as settings
+    from flowpose import steps as steps
+    from flowpose.api.clip import Clip as Clip
+    from flowpose.api.evaluation import evaluate as evaluate
+    from flowpose.api.flows import OpticalFlow as OpticalFlow
+    from flowpose.api.guided import refine_pose as refine_pose
+    from flowpose.api.paper import Cycles as Cycles
+    from flowpose.api.paper import bootstrap as bootstrap
+    from flowpose.api.people import Person as Person
+    from flowpose.api.people import VideoPoses as VideoPoses
+    from flowpose.api.video_flow import video_flow as video_flow
+    from flowpose.api.video_poses import video_poses as video_poses
+    from flowpose.errors import InputError as InputError
+    from flowpose.types.pose import Pose as Pose
 
-__all__ = [
-    "Clip",
-    "Cycles",
-    "EstimateSettings",
-    "FilterSettings",
-    "FinetuningSettings",
-    "FlowPair",
-    "FlowSettings",
-    "FrameSettings",
-    "InputError",
-    "OpticalFlow",
-    "PaperSettings",
-    "Person",
-    "Pose",
-    "PoseSettings",
-    "Result",
-    "VideoFlow",
-    "VideoResult",
-    "adapt_flow",
-    "bootstrap",
-    "estimate_finetuned_flow",
-    "estimate_flow",
-    "estimate_pose",
-    "evaluate",
-    "filter_pose",
-    "finetune",
-    "load_raft",
-    "mpjpe",
-    "pa_mpjpe",
-    "process_video",
-    "refine_pose",
-    "refine_pose_paper",
-    "video_flow",
-    "video_poses",
-]
-# Names are imported on first use: PyTorch takes seconds, and Snakemake plans without NumPy.
-# Those that are not listed here are in `flowpose.api`.
+# Names are imported on first use, because Snakemake plans without NumPy.
 _MODULES = {
-    **{name: "settings" for name in __all__ if name.endswith("Settings")},
-    "InputError": "errors",
+    "video_poses": "api.video_poses",
+    "VideoPoses": "api.people",
+    "Person": "api.people",
+    "video_flow": "api.video_flow",
+    "OpticalFlow": "api.flows",
+    "Clip": "api.clip",
+    "refine_pose": "api.guided",
     "Pose": "types.pose",
-    "load_raft": "flow.networks.raft.weights",
-    "mpjpe": "evaluation.metrics.pose",
-    "pa_mpjpe": "evaluation.metrics.pose",
+    "bootstrap": "api.paper",
+    "Cycles": "api.paper",
+    "evaluate": "api.evaluation",
+    "InputError": "errors",
 }
+__all__ = list(_MODULES)
 
 
 def __getattr__(name: str) -> Any:
-    if name not in __all__:
+    if name in ("settings", "steps"):
+        return import_module(f"flowpose.{name}")
+    if name not in _MODULES:
         raise AttributeError(f"module 'flowpose' has no attribute {name!r}")
-    return getattr(import_module(f"flowpose.{_MODULES.get(name, 'api')}"), name)
+    return getattr(import_module(f"flowpose.{_MODULES[name]}"), name)
 
 
 def __dir__() -> list[str]:
-    return __all__
+    return [*__all__, "settings", "steps"]

@@ -29,8 +29,10 @@ def check(condition: object, where: object, problem: str, remedy: str = "") -> N
 
 
 def advise_key(key: str, value: object) -> str:
-    """Say how to set a key in what the user has called: make, Snakemake or a function."""
+    """Say how to set a key in what the user has called: a command or a function."""
     match os.environ.get("FLOWPOSE_COMMAND"):
+        case "flowpose":
+            return f"add --{key}" if value is True else f"add --{key} {value}"
         case "make":
             return f"add {key}={value} to KEYS"
         case "workflow":

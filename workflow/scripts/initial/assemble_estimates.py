@@ -15,8 +15,8 @@ with job(snakemake) as provenance:
     estimate = assemble_estimates(
         read_sources(*sources),
         get_video_settings(values | read_settings(inputs.ancient_height)),
-        video=inputs.get("video"),
-        header=read_header(inputs.frames) if inputs.get("frames") else None,
+        video=inputs.video,
+        header=read_header(inputs.frames),
         calibrated_size=tuple(size) if size else None,
         boxes=read_source("keypoints", boxes) if boxes else None,
         progress=progress(snakemake, "frame"),

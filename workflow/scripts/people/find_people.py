@@ -20,4 +20,4 @@ with job(snakemake) as provenance, print_to_log(snakemake):
         progress=bar,
     )
     write_people(output.people, people, provenance)
-    draw_people(output.picture, people)
+    draw_people(output.picture, people, inputs.video, settings.fps)

@@ -29,7 +29,6 @@ from flowpose.settings import (
     key,
     merge,
 )
-from flowpose.settings.fields import Height, Side
 from flowpose.settings.merging import get_value
 from flowpose.settings.parts import (
     ESTIMATORS,
@@ -42,18 +41,16 @@ from flowpose.settings.parts import (
 from planning.human36m import locate_paper_estimates, locate_raw_positions
 from planning.named_videos import (
     add_keys,
-    is_folder_of_videos,
-    sequence_from_video,
-    sequences_from_folder,
     sequences_from_table,
+    sequences_from_videos,
 )
 
 # The keys that name videos. A config has one of them.
-SOURCES = ("video", "videos", "sequences", "human36m", "threedpw")
+SOURCES = ("videos", "sequences", "human36m", "threedpw")
 # The keys of ground truth. Both the config and each of its sequences may have them.
 TRUTH_KEYS = ("truth", "true_flow")
 _DEMO_FILES = "resources/demo"
-# The defaults of a config with `video` or `videos`, or without `dataset`.
+# The defaults of a config with `videos`, or without `dataset`.
 OWN_VIDEO_CONFIG = OWN_VIDEO | {
     "dataset": "video",
     "follow": "mediapipe",
@@ -100,8 +97,6 @@ Export = Literal[
     *POSE_WRITERS,
     "flow/flo",
     "flow/kitti",
-    "whole_flow/flo",
-    "whole_flow/kitti",
 ]
 MetricName = _matching(
     f"^({'|'.join(METRIC_NAMES)})$", "the name of a metric in docs/results.md, such as mpjpe_mm"
@@ -167,13 +162,6 @@ class ThreeDpw(Model):
     videos: Annotated[list[Text], Field(min_length=1)] | None = key(
         None, "videos to use, if not all, such as `[flat_guitar_01]`"
     )
-
-
-class WholeFlow(Model):
-    """How much of a video the exports `whole_flow/flo` and `whole_flow/kitti` have."""
-
-    step: Count = key(1, "export the flow between every n-th frame")
-    max_side: Side | None = key(None, "scale it down to this longer side, px")
 
 
 class SequenceSettings(VideoSettings):
@@ -252,10 +240,7 @@ class Config(SequenceSettings):
     """A config of flowpose. config/README.md explains its keys."""
 
     dataset: DatasetName = key(..., "name of the dataset; results are in `results/<dataset>/`")
-    video: File | None = key(
-        None, "one video, or a folder of images. A folder of videos counts as `videos`"
-    )
-    videos: File | None = key(None, "a folder of videos")
+    videos: File | None = key(None, "a folder of videos, one video, or a folder of images")
     # By now, a table has been replaced by its sequences.
     sequences: dict[SequenceName, SequenceEntry] = key(
         {},
@@ -269,14 +254,6 @@ class Config(SequenceSettings):
     )
     true_flow: Annotated[dict[str, Any], SourceOf("true_flow", "files", is_for_all=True)] | None = (
         key(None, "the same for the ground-truth flow")
-    )
-    people: Count | None = key(
-        None,
-        "take [up to this many people](../docs/own-video.md#several-people) of each video, and "
-        "show them in one scene. `make video` sets it to 5",
-    )
-    heights: list[Height] = key(
-        [], "with `people`: the `height` of person 1, of person 2, and so on"
     )
     exclude: list[Text] = key([], "sequences to leave out. The tables name them")
     flows: dict[PartName, FlowSettings] = key({}, "[flow estimators](#flows) by their names")
@@ -306,7 +283,6 @@ class Config(SequenceSettings):
         ["table.csv"],
         "the [files](../docs/exports.md) that a run without a target makes",
     )
-    whole_flow: WholeFlow = Field(default_factory=WholeFlow)
     allow_missing: bool = key(False, "`true` skips sequences whose files are missing")
     allow_outdated: bool = key(
         False,
@@ -338,7 +314,7 @@ class Config(SequenceSettings):
             values: The keys as a user has written them, in files or after --config.
 
         Returns:
-            The config. `video`, `videos` or a table have been turned into `sequences`.
+            The config. `videos` or a table has been turned into `sequences`.
 
         Raises:
             InputError: Keys are unknown, missing or have no effect, or values are not allowed. Each
@@ -347,11 +323,7 @@ class Config(SequenceSettings):
         config = cls.parse(_spell_out(values))
         problem = f"one of {', '.join(SOURCES)} must be set"
         has_videos = config.sequences or config.human36m or config.threedpw
-        check(has_videos, "config", problem, "such as --config video=my.mp4")
-        check(config.people or not config.heights, "heights", "no effect without the key people")
-        is_used = config.person == "largest" or not config.heights
-        check(is_used, "heights", "no effect with the key person", "use height")
-        check(not (config.height and config.heights), "height", "no effect with the key heights")
+        check(has_videos, "config", problem, "such as --config videos=my.mp4")
         for name, flow in config.flows.items():
             flow.check_keys(f"flows.{name}")
         unused = config._find_unused_in_benchmark() | config._find_replaced_by_sequences()
@@ -372,7 +344,6 @@ class Config(SequenceSettings):
             names = ["intrinsics", "focal_length"]
             unused |= dict.fromkeys(names, "no effect, as the dataset has its own intrinsics")
             unused |= dict.fromkeys(TRUTH_KEYS, "no effect, as the dataset has its own labels")
-            unused["people"] = "no effect, as the dataset says who is in it"
         if self.threedpw and self.person != "largest":
             unused["person"] = "no effect with threedpw, whose labels select the person"
         if self.human36m:
@@ -422,8 +393,6 @@ def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
     Raises:
         InputError: Several of SOURCES are set, or the videos cannot be listed.
     """
-    if is_folder_of_videos(values.get("video")) and not values.get("videos"):
-        values = {**values, "video": None, "videos": values["video"]}
     # `human36m: {}` is valid: all its keys have defaults.
     sections = [name for name in ("human36m", "threedpw") if values.get(name) is not None]
     sources = [name for name in SOURCES if values.get(name) or name in sections]
@@ -432,18 +401,14 @@ def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
     problem = f"only one of {', '.join(SOURCES)} may be set"
     check(len(sources) < 2, " and ".join(sources), problem)
     defaults = {"estimators": ESTIMATORS, "flows": FLOWS, "finetunings": FINETUNINGS}
-    if {"video", "videos"} & set(sources) or "dataset" not in values:
+    if "videos" in sources or "dataset" not in values:
         defaults |= OWN_VIDEO_CONFIG
     if "human36m" in sources and get_value(values, "estimators.metro") is None:
         metro = locate_paper_estimates(values.get("downloads") or ())
         defaults["estimators"] = ESTIMATORS | {"metro": metro}
     spelled_out = fill_in_step(merge(defaults, values))
 
-    readers = {
-        "video": sequence_from_video,
-        "videos": sequences_from_folder,
-        "sequences": sequences_from_table,
-    }
+    readers = {"videos": sequences_from_videos, "sequences": sequences_from_table}
     for name in sources:
         # The model checks values that are not text.
         if name in readers and isinstance(values[name], str):

@@ -1,25 +1,21 @@
 """The disk that a run takes, and a guard against exact finetunings of hours on a CPU."""
 
 import math
-import shutil
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from pathlib import Path
 from typing import Any
 
 from flowpose._utils.memory import MAX_CACHE_BYTES
-from flowpose.errors import FlowposeError, advise_key, check
+from flowpose.errors import FlowposeError, check
+from flowpose.io.storage.atomic import format_size, measure_free
 from flowpose.paper.training.schedule import count_steps
 from flowpose.settings import FinetuningSettings, VideoSettings
 from planning.dataset import Dataset
-from planning.stage_settings import describe_video_flow
 
 # Typical bytes for each pixel. The demo's frames take 1.7 to 2.1, and its flows 1.1 to 1.5.
 _FRAME_BYTES, _JPEG_BYTES = 1.7, 0.08
 _FLOW_BYTES, _EXACT_FLOW_BYTES = 1.3, 6.3
-# The same for the files of a whole video, with the HDF5 file from which they are made.
-_SCENE_BYTES = {"scene/page.html": 1.3, "scene/whole_flow/flo": 9, "scene/whole_flow/kitti": 2.5}
 # A step that trains a whole network on a CPU, for each million pixels.
 _WHOLE_STEP_S = 120
 # With `device: auto`, exact finetunings may take this long without a GPU.
@@ -71,38 +67,13 @@ def describe_disk(sequences: Mapping[str, Mapping[str, Any]], folder: str) -> st
         else:
             unknown.append(name)
     lines = [
-        f"{n_pairs:,} pairs of frames and their flows take about {_format_size(n_bytes)}.",
-        "The zoomed crops and the finetuned weights take more, "
-        f"and RAFT's cache up to {_format_size(MAX_CACHE_BYTES)}.",
-        f"The disk has {_format_size(_measure_free(folder))} free.",
+        f"{n_pairs:,} pairs of frames and their flows take about {format_size(n_bytes)}.",
+        f"The finetuned weights take more, and RAFT's cache up to {format_size(MAX_CACHE_BYTES)}.",
+        f"The disk has {format_size(measure_free(folder))} free.",
     ]
     if unknown:
         lines.append(f"Left out, as their videos cannot be measured: {', '.join(unknown)}.")
     return "\n".join(lines)
-
-
-def describe_disk_of_scenes(dataset: Dataset) -> str:
-    """Say how much disk the flows of whole videos take, in lines. It is empty without them."""
-    n_bytes = 0.0
-    for sequence in dataset.sequences.values():
-        for name in dataset.export_names & _SCENE_BYTES.keys():
-            values = describe_video_flow(
-                dataset, sequence, "flow" if "page" in name else "whole_flow"
-            )
-            size = {"width": None, "max_side": values.get("max_side", values["working_side"])}
-            frames = values["frames"] | values["frame_keys"] | size
-            settings = VideoSettings(fps=values["fps"], frames=frames)
-            # An export that exists may be replaced by a much larger one.
-            is_new = "page" not in name or not Path(sequence.folder, name).exists()
-            if is_new and (extent := measure_frames(sequence.video, settings)):
-                n_bytes += extent.n_pairs * extent.frame_px * _SCENE_BYTES[name]
-    if not n_bytes:
-        return ""
-    return (
-        f"The flow takes about {_format_size(n_bytes)} of disk, and "
-        f"{_format_size(_measure_free(dataset.folder))} are free.\n"
-        f"The poses are written first. For them alone, {advise_key('exports', '[pose.npz]')}.\n"
-    )
 
 
 def guess_exact_finetuning(finetuning: FinetuningSettings, extent: Extent) -> float:
@@ -143,13 +114,3 @@ def measure_frames(video: str, settings: VideoSettings) -> Extent | None:
         return Extent(len(used.time) - 1, math.prod(used.crop.size), is_jpeg)
     # The job that reads the video will say what is wrong with it.
     return None
-
-
-def _measure_free(folder: str) -> int:
-    """Measure the free bytes of the disk on which a folder is, or will be."""
-    path = Path(folder).resolve()
-    return shutil.disk_usage(next(filter(Path.exists, [path, *path.parents]))).free
-
-
-def _format_size(n_bytes: float) -> str:
-    return f"{n_bytes / 1e6:.0f} MB" if n_bytes < 1e9 else f"{n_bytes / 1e9:,.1f} GB"

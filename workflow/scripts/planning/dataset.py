@@ -3,22 +3,19 @@
 import os
 import re
 from collections.abc import Iterable, Iterator, Mapping
-from functools import cached_property
 from itertools import product
 from pathlib import Path
 from typing import Any
 
 from flowpose.errors import InputError, check
-from flowpose.exports.writers import POSE_WRITERS
+from flowpose.io.storage.user_files import check_function, suggest_path
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 from flowpose.settings.fields import is_function
 from flowpose.settings.merging import flatten
 from planning.configuration import SOURCES, TRUTH_KEYS, Config
-from planning.given_files import suggest_path
 from planning.human36m import find_missing_videos, find_unknown_actions, human36m_sequences
 from planning.labels import find_labels
 from planning.methods import TRUE_FLOW_ROW, Study
-from planning.network_code import check_function
 from planning.networks import CHECKPOINTS, locate_weights
 from planning.placeholders import is_named_by
 from planning.pose_models import check_models
@@ -61,7 +58,6 @@ class Dataset:
         self.missing = self._find_excluded()
         unused = self.missing | self.left_out
         self.sequences = {name: item for name, item in self._all.items() if name not in unused}
-        check(self.sequences or not config.people, "exclude", "no video is left")
         self._check_estimators()
         self._check_single_poses()
         self._check_flows()
@@ -92,9 +88,10 @@ class Dataset:
         texts = ((key, text.removeprefix("folder:")) for key, text in _iter_texts(config))
         keys = {text: key for key, text in texts if is_named_by(path, text)}
         key = keys[max(keys, key=len)] if keys else "input"
-        # `video` and the like have been turned into sequences.
+        # `videos` and the like have been turned into sequences.
         sources = [name for name in SOURCES if config[name]]
-        if key.startswith("sequences.") and sources[0] not in ("videos", "sequences"):
+        is_generated = sources[0] not in ("videos", "sequences") or path == config["videos"]
+        if key.startswith("sequences.") and is_generated:
             key = sources[0]
         return f"{key}: {path}: no such file or folder ({suggest_path(path)})"
 
@@ -162,42 +159,10 @@ class Dataset:
             "metrics": self.config.metrics,
         }
 
-    @cached_property
-    def evaluates_pages(self) -> bool:
-        """Whether pages wait for the dense flow and the scores. That needs a table or a truth."""
-        has_truth = any(item.entry.get("truth") or item.true_flow for item in self._all.values())
-        return has_truth or "table.csv" in self.config.exports
-
-    @cached_property
-    def scene_parts(self) -> Mapping[str, Any]:
-        """The parts of the method that runs on everybody in a video: that of the row `show`.
-
-        Raises:
-            InputError: It is not the plain guided method.
-        """
-        method, where = self.study.shown, "people" if self.config.people else "whole_flow"
-        parts, problem = method.parts, f"it cannot run the method {method.name!r}"
-        is_plain = method.algorithm == "guided" and parts["cycles"] == 1
-        remedy = "use the algorithm guided with one cycle, no crop_flow, and no folder of flows"
-        check(is_plain and parts["crop_flow"] == parts["flow"], where, problem, remedy)
-        return parts
-
     def list_exports(self) -> list[str]:
         """List the paths of the config's `exports`, apart from the table."""
-        names = sorted(self.export_names)
+        names = sorted(set(self.config.exports) - {"table.csv"})
         return [f"{item.folder}/{name}" for item in self.sequences.values() for name in names]
-
-    @property
-    def export_names(self) -> set[str]:
-        """The same paths within the folder of a sequence."""
-        return set(map(self._locate_export, self.config.exports)) - {"table.csv"}
-
-    def _locate_export(self, name: str) -> str:
-        """With the key `people`, pages and poses are of everybody. The whole flow always is."""
-        if self.config.people and name in POSE_WRITERS:
-            return "scene/people"
-        is_shared = self.config.people and name in ("page.html", "overlay.mp4")
-        return f"scene/{name}" if is_shared or name.startswith("whole_flow") else name
 
     def choose_mask_estimator(self, name: str) -> str:
         """Choose the estimator from whose keypoints the person is drawn in a sequence.

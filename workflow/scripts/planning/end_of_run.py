@@ -2,7 +2,6 @@
 
 import re
 import shlex
-from collections.abc import Iterable
 from pathlib import Path
 
 from flowpose.settings import DOWNLOADS
@@ -21,9 +20,7 @@ def describe_results(dataset: Dataset, since: float) -> str:
     def is_new(path: Path) -> bool:
         return path.exists() and path.stat().st_mtime >= since
 
-    if dataset.config.people and "table.csv" not in dataset.config.exports:
-        return "\n".join(_describe_scenes(dataset, dataset.sequences))
-    config, folder = dataset.config, Path(dataset.folder, next(iter(dataset.sequences), ""))
+    folder = Path(dataset.folder, next(iter(dataset.sequences), ""))
     lines = [*dataset.describe_labels(), f"Results: {dataset.folder} (see docs/results.md)"]
     exports = list(map(Path, dataset.list_exports()))
     if len(dataset.study.list_main()) > 2 and any(map(is_new, exports)):
@@ -32,26 +29,12 @@ def describe_results(dataset: Dataset, since: float) -> str:
     if is_new(table := Path(dataset.folder, "main_table.md")):
         whole = f"The table with the controls and the differences: {dataset.folder}/table.md"
         lines = [table.read_text("utf-8"), whole, *lines]
-    elif video := config.video or config.videos:
-        lines.append(f"For the flow, and for everybody: make video VIDEO={shlex.quote(video)}")
     if is_new(figure := Path(dataset.folder, "figure.png")):
         lines.append(f"Figure: {figure}")
     pages = [path for path in exports if path.name == "page.html" and path.exists()]
     return "\n".join(
         [*lines, *map(_link, list(filter(is_new, pages or [folder / "page.html"]))[:1])]
     )
-
-
-def _describe_scenes(dataset: Dataset, sequences: Iterable[str]) -> list[str]:
-    """Name the files of some videos, with their pages last."""
-    paths = [
-        Path(dataset[name].folder, file)
-        for name in sequences
-        for file in sorted(dataset.export_names)
-    ]
-    paths = list(filter(Path.exists, paths))
-    files = [f"Written: {path}" for path in paths if path.suffix != ".html"]
-    return files + [_link(path) for path in paths if path.suffix == ".html"]
 
 
 def _link(page: Path) -> str:
@@ -81,11 +64,6 @@ def report_failures(dataset: Dataset, since: float) -> str:
     errors = {log: error for log in sorted(logs) if (error := _read_error(log, since))}
     folders = {folder for log in errors for folder in log.parents}
     failed = [name for name, item in dataset.sequences.items() if Path(item.folder) in folders]
-    if dataset.config.people:
-        pages = _describe_scenes(
-            dataset, (name for name in dataset.sequences if name not in failed)
-        )
-        return "\n".join([*pages, *(f"{error} (log: {log})" for log, error in errors.items())])
     lines = [f"{log}: {error}" for log, error in errors.items()]
     if 0 < len(failed) < len(dataset.sequences):
         option = shlex.quote(f"exclude=[{', '.join([*dataset.config.exclude, *failed])}]")

@@ -7,7 +7,6 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from difflib import get_close_matches
 from pathlib import Path
 
 from flowpose.errors import InputError
@@ -29,17 +28,6 @@ def exit_on_input_error() -> Iterator[None]:
         sys.exit(str(error))
     except (SyntaxError, OSError) as error:
         sys.exit(f"{type(error).__name__}: {error}")
-
-
-def suggest_path(path: str) -> str:
-    """Suggest a similar name for a missing path, or else name the folder that was searched."""
-    missing = Path(path)
-    while not missing.parent.exists():
-        missing = missing.parent
-    folder = missing.parent
-    names = [other.name for other in folder.iterdir()] if folder.is_dir() else []
-    similar = get_close_matches(missing.name, names, n=1, cutoff=0.5)
-    return f"did you mean {folder / similar[0]}?" if similar else f"not in {folder.absolute()}"
 
 
 def _describe_state(path: Path | str) -> str:

@@ -7,8 +7,8 @@ from typing import Any
 
 from flowpose.errors import check
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS, Source
+from flowpose.io.storage.user_files import suggest_path
 from flowpose.settings import DOWNLOADS
-from planning.given_files import suggest_path
 from planning.placeholders import fill_placeholders
 
 

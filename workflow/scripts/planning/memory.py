@@ -85,7 +85,7 @@ def has_compiled_raft(results: str) -> bool:
 
 
 def read_shape(images: str) -> tuple[int, int]:
-    """Read the height and width in px of frames.h5 or of crops. Snakemake may lack h5py.
+    """Read the height and width in px of frames.h5. Snakemake may lack h5py.
 
     Raises:
         FileNotFoundError: The images are not there yet. Snakemake then asks again later.

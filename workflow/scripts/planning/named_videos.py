@@ -1,8 +1,6 @@
 """The sequences of a config that gives a video, a folder of videos, or a table."""
 
 import csv
-import re
-import unicodedata
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -10,16 +8,8 @@ from typing import Any
 from snakemake.utils import update_config
 
 from flowpose.errors import InputError, advise_key, check
-from flowpose.io.video.file_names import VIDEO_SUFFIXES, is_image_file, natural_sort_key
-from planning.given_files import suggest_path
-
-
-def sequence_name(video: str) -> str:
-    """Name a sequence after its video or folder, without the suffix and unsafe characters."""
-    path = Path(video)
-    name = path.stem if path.suffix.lower() in VIDEO_SUFFIXES else path.name
-    name = re.sub(r"[^\w. -]", "_", unicodedata.normalize("NFC", name)).lstrip(". -")
-    return name or "video"
+from flowpose.io.storage.user_files import suggest_path
+from flowpose.io.video.file_names import list_videos, name_video
 
 
 def check_same_video(video: str, earlier: str, results: str) -> None:
@@ -28,43 +18,16 @@ def check_same_video(video: str, earlier: str, results: str) -> None:
     Raises:
         InputError: The results of the earlier video would be replaced.
     """
-    names = {sequence_name(video), sequence_name(earlier), Path(results).name}
+    names = {name_video(video), name_video(earlier), Path(results).name}
     if video != earlier and len(names) == 1 and any(Path(results).glob("*.h5")):
         problem = f"its results would replace those of {earlier} in {results}"
         remedy = f"rename the file, {advise_key('dataset', 'NAME')}, or delete the folder"
         raise InputError(f"{video}: {problem}: both videos have the same name ({remedy})")
 
 
-def is_folder_of_videos(path: object) -> bool:
-    """Tell whether the key `video` names a folder that has videos, and not mostly images."""
-    if not (isinstance(path, str) and path and (folder := Path(path).expanduser()).is_dir()):
-        return False
-    n_videos = sum(file.suffix.lower() in VIDEO_SUFFIXES for file in folder.iterdir())
-    return n_videos > 0 and n_videos >= sum(map(is_image_file, folder.iterdir()))
-
-
-def sequence_from_video(video: str) -> dict[str, dict[str, Any]]:
-    """The sequence of a video, or of a folder of images."""
-    is_video = not Path(video).is_dir() or any(map(is_image_file, Path(video).iterdir()))
-    check(is_video, f"video: {video}", "a folder without images or videos")
-    return {sequence_name(video): {"video": video}}
-
-
-def sequences_from_folder(folder: str) -> dict[str, dict[str, Any]]:
-    """A sequence for each video in a folder."""
-    remedy = f"for one video: video={folder}"
-    check(not Path(folder).is_file(), f"videos: {folder}", "a file, not a folder", remedy)
-    check(Path(folder).is_dir(), f"videos: {folder}", "no such folder", suggest_path(folder))
-    sequences: dict[str, dict[str, Any]] = {}
-    for path in sorted(Path(folder).iterdir(), key=natural_sort_key):
-        if path.name.startswith(".") or path.suffix.lower() not in VIDEO_SUFFIXES:
-            continue
-        name = sequence_name(str(path))
-        where = f"videos: {sequences.get(name, {}).get('video')} and {path}"
-        check(name not in sequences, where, f"both would have the name {name!r}", "rename one")
-        sequences[name] = {"video": str(path)}
-    check(bool(sequences), f"videos: {folder}", f"no videos in it ({', '.join(VIDEO_SUFFIXES)})")
-    return sequences
+def sequences_from_videos(path: str) -> dict[str, dict[str, Any]]:
+    """Make a sequence for each video in a folder, or for one video."""
+    return {name: {"video": video} for name, video in list_videos(path).items()}
 
 
 def add_keys(videos: Mapping[str, dict[str, Any]], keys: Mapping[str, Any]) -> dict[str, Any]:
@@ -105,7 +68,7 @@ def sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
             cells.pop("note", None)
             if not cells:
                 continue
-            name = cells.pop("sequence", "") or sequence_name(cells.get("video", ""))
+            name = cells.pop("sequence", "") or name_video(cells.get("video", ""))
             check(name not in sequences, where, f"duplicate sequence {name!r}", "rename one")
             sequences[name] = {}
             for column, cell in cells.items():

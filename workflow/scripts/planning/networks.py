@@ -7,9 +7,9 @@ from importlib.metadata import version
 from importlib.util import find_spec
 
 from flowpose.errors import check
+from flowpose.io.storage.user_files import check_user_code
 from flowpose.settings import DOWNLOADS, FlowSettings
 from planning.code_digest import SCRIPTS, digest_modules
-from planning.network_code import check_user_code
 
 # The downloads of ptlflow's named checkpoints. No download of a config can have this name.
 CHECKPOINTS = f"{DOWNLOADS}/ptlflow.checkpoints"

@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from flowpose.errors import check
+from flowpose.io.storage.user_files import check_user_code
 from flowpose.settings import EstimateSettings, PoseModelSettings
 from planning.code_digest import digest_value
-from planning.network_code import check_user_code
 
 
 @dataclass

@@ -94,11 +94,8 @@ class VideoSequence:
         check(name in estimators, where, f"there is no {name}", remedy)
         return estimators[name]
 
-    def locate_estimates(self, estimator: str, *, of_everybody: bool = False) -> SourceFiles:
+    def locate_estimates(self, estimator: str) -> SourceFiles:
         """Locate an estimator's pose and keypoints. What it leaves out comes from `find_people`.
-
-        Args:
-            of_everybody: Whether a model gets the boxes of each person, and not only of `person`.
 
         Raises:
             InputError: There is no such estimator, or no value for one of its placeholders.
@@ -106,8 +103,7 @@ class VideoSequence:
         settings, sources = self.get_estimator(estimator), SourceFiles()
         for kind in ESTIMATE_KINDS:
             if model := settings.models.get(kind):
-                folder = "scene/models" if of_everybody and model.boxes else "models"
-                file = f"{self.folder}/{folder}/{name_run(model)}.h5"
+                file = f"{self.folder}/models/{name_run(model)}.h5"
                 axes = {"axes": model.axes} if kind == "pose" else {}
                 sources[kind] = {"format": "model", "file": file, **axes}
             elif source := getattr(settings, kind):

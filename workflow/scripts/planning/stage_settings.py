@@ -7,16 +7,14 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.errors import InputError
-from flowpose.exports.writers import POSE_WRITERS
+from flowpose.io.storage.user_files import digest_network
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 from flowpose.settings.fields import is_function
-from flowpose.settings.parts import MAX_PEOPLE, WORKING_SIDE_PX
 from planning.code_digest import digest_modules, digest_value
 from planning.dataset import Dataset
 from planning.given_files import digest_file
 from planning.methods import Method, Study
 from planning.named_videos import check_same_video
-from planning.network_code import digest_network
 from planning.networks import digest_library_code, locate_weights
 from planning.rule_digest import digest_rule
 from planning.sequence import SourceFiles, VideoSequence
@@ -24,8 +22,6 @@ from planning.sequence import SourceFiles, VideoSequence
 # The settings on which the frames depend, and those of the initial estimate.
 FRAME_KEYS = ("fps", "frames", "crop", "person")
 ESTIMATE_KEYS = (*FRAME_KEYS, "focal_length", "intrinsics")
-# The page needs only a small flow: its longer side, and the area of the crops.
-_PAGE_SIDE_PX, _PAGE_CROP_AREA_PX = 352, 20_000
 _UNSCALED = {"width": None, "max_side": None, "jpeg": False}
 
 
@@ -92,7 +88,7 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
                 flow.model_dump(mode="json") | {"weights": None},
                 paths={"weights": weights} if weights else {},
                 code=digest_library_code(flow, uses_conda),
-                network=digest_network(flow.model, flow.files) if flow.file else {},
+                network=digest_network(flow.model, flow.files, digest_file) if flow.file else {},
             )
         case ["finetunings", name]:
             return Content(config.finetunings[name].model_dump(mode="json"))
@@ -112,12 +108,6 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
             return Content(
                 {"method": method.id, "name": method.name, **_locate_results(study, method)}
             )
-        case ["people"]:
-            return Content({"people": config.people or MAX_PEOPLE})
-        case ["pose_exports"]:
-            return Content({"exports": [name for name in POSE_WRITERS if name in config.exports]})
-        case ["pages"]:
-            return Content({"are_evaluated": dataset.evaluates_pages})
         case ["custom"]:
             return Content(config.custom)
     raise InputError(f"{key}: no such settings (does an entry of methods pick this part?)")
@@ -146,7 +136,6 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
             content = _describe_sources(
                 SourceFiles(sequence.locate_estimates(name) | sequence.locate_used_tracks(name)),
                 **sequence.select(*ESTIMATE_KEYS),
-                chooses_frames=sequence.follows_tracker and sequence.followed == name,
                 calibrated_size=sequence.entry.get("calibrated_size"),
             )
             return _with_video(sequence, content)
@@ -165,38 +154,9 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
             return Content({"has_true_flow": bool(sequence.true_flow)})
         case ["mask"]:
             return Content({"estimator": dataset.choose_mask_estimator(sequence.name)})
-        case ["scene", "poses"]:
-            return _with_video(sequence, _describe_poses(dataset, sequence))
-        case ["scene", extent]:
-            return _with_video(sequence, Content(describe_video_flow(dataset, sequence, extent)))
         case ["height"]:
             return Content(sequence.select("height"))
     raise LookupError(f"A sequence has no settings {'/'.join(key)!r}.")
-
-
-def _describe_poses(dataset: Dataset, sequence: VideoSequence) -> Content:
-    estimator = sequence.get_estimator(name := dataset.scene_parts["estimator"])
-    return _describe_sources(
-        sequence.locate_estimates(name, of_everybody=True),
-        **sequence.select(*ESTIMATE_KEYS, "height"),
-        heights=dataset.config.heights,
-        error_mm=estimator.error_mm,
-        in_boxes=[kind for kind, model in estimator.models.items() if model.boxes],
-        refinement=dataset.scene_parts["refinement"],
-    )
-
-
-def describe_video_flow(dataset: Dataset, sequence: VideoSequence, extent: str) -> dict[str, Any]:
-    """List the frames and the sizes of the page's "flow", or of the exported "whole_flow"."""
-    values, export = sequence.select("fps", "frames"), dataset.config.whole_flow
-    values |= {"flow": dataset.scene_parts["flow"], "frame_keys": {}}
-    if extent == "flow":
-        side = max(_PAGE_SIDE_PX, values["frames"]["max_side"] or WORKING_SIDE_PX)
-        return values | {"working_side": side, "flow_keys": {"crop_area_px": _PAGE_CROP_AREA_PX}}
-    values["frames"] |= _UNSCALED
-    values["frame_keys"] = {"step": export.step, "rate": None}
-    side = min(export.max_side or WORKING_SIDE_PX, WORKING_SIDE_PX)
-    return values | {"working_side": side, "max_side": export.max_side, "flow_keys": {}}
 
 
 def _describe_model(sequence: VideoSequence, name: str) -> Content:
@@ -215,7 +175,7 @@ def _describe_model(sequence: VideoSequence, name: str) -> Content:
         person=sequence.settings.person if run.boxes else None,
     )
     paths = {**content.paths, "weights": run.weights} if run.weights else content.paths
-    return replace(content, paths=paths, network=digest_network(run.model, run.files))
+    return replace(content, paths=paths, network=digest_network(run.model, run.files, digest_file))
 
 
 def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:
@@ -230,9 +190,8 @@ def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:
         values["frames"]["count"] = None
     if crops_to_person:
         values["crop"] = None
-    # With a true flow, a sequence can be scored even if nobody is found. A scene still has a flow.
-    is_scored = bool(sequence.true_flow) and not crops_to_person
-    values["allow_nobody"] = is_scored or bool(dataset.config.people)
+    # With a true flow, a sequence can be scored even if nobody is found.
+    values["allow_nobody"] = bool(sequence.true_flow) and not crops_to_person
     paths, detector = {"detector": DETECTOR, "landmarks": LANDMARKS}, values["detector"]
     if not is_function(detector):
         return Content(values, paths)

@@ -34,9 +34,7 @@ def list_warnings(dataset: Dataset, values: Mapping[str, Any]) -> list[str]:
     """Name the parts that no method picks, although the user's keys define them or follow them."""
     study, sequences = dataset.study, dataset.sequences.values()
     estimators = study.list_names("estimator")
-    followed = {
-        item.followed for item in sequences if item.followed_sources and not dataset.config.people
-    }
+    followed = {item.followed for item in sequences if item.followed_sources}
     warnings = [
         f"follow: the frames follow the person of {name}, which no method uses "
         f"(to use your own estimates for that, set follow: {estimators[0]})"

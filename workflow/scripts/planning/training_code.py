@@ -4,7 +4,8 @@ import ast
 from collections.abc import Mapping
 from fnmatch import fnmatch
 
-from planning.code_digest import SCRIPTS, digest_modules, digest_tree
+from flowpose._utils.syntax import digest_tree
+from planning.code_digest import SCRIPTS, digest_modules
 
 # Of the library's modules that the stage and the network import, these do not count.
 _IGNORED_MODULES = (

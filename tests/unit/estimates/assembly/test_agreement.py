@@ -7,7 +7,7 @@ import pytest
 from scipy.spatial.transform import Rotation
 from textured_man import FOCAL_PX, JOINTS, N_FRAMES, draw_frames, project
 
-from flowpose import Clip, estimate_pose, refine_pose
+from flowpose import Clip, refine_pose
 from flowpose.errors import InputError
 from flowpose.geometry.camera import look_at_rotation
 from flowpose.geometry.skeletons import COCO_17, HIPS, HUMAN36M_17, METRO_14
@@ -32,7 +32,7 @@ def estimate(tmp_path):
             "keypoints": keypoints or {"format": "npz", "file": str(tmp_path / "exact.npz")},
         }
         keys = {"fps": 25, "frames": {"step": STEP}} | keys
-        return estimate_pose(FRAMES, estimator=estimator, focal_length=f"{FOCAL_PX} px", **keys)
+        return Clip.from_video(FRAMES, estimator=estimator, focal_length=f"{FOCAL_PX} px", **keys)
 
     return run
 

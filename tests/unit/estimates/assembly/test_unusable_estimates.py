@@ -45,11 +45,11 @@ def test_legs_that_are_pressed_against_the_edge_do_not_bend_the_pose(source, tmp
     else:
         np.savez(tmp_path / "a.npz", joints=METRO_14.joints, joints_3d=TRUE, joints_2d=keypoints)
         estimator = {"format": "npz", "file": str(tmp_path / "a.npz")}
-        clip = flowpose.estimate_pose(frames, fps=25, estimator=estimator, **camera)
+        clip = flowpose.Clip.from_video(frames, fps=25, estimator=estimator, **camera)
     assert not caplog.text
     np.testing.assert_allclose(clip.pose.joints_camera, TRUE, atol=1e-3)
-    result = flowpose.Result(clip, flowpose.refine_pose(clip))
-    assert norm(root_relative(result.pose.joints_3d) - root_relative(TRUE))[:, 6:].mean() < 0.02
+    result = flowpose.Person(clip, flowpose.refine_pose(clip))
+    assert norm(root_relative(result.joints_camera) - root_relative(TRUE))[:, 6:].mean() < 0.02
     assert result.angles.mask(result.uncertain).filter(like="knee flexion").isna().all(axis=None)
 
 
@@ -63,7 +63,7 @@ def shrunk():
     return flowpose.Clip.from_arrays(FRAMES, 25, joints, project(true), **keys), true
 
 
-@pytest.mark.parametrize("refine", [flowpose.refine_pose, flowpose.filter_pose])
+@pytest.mark.parametrize("refine", [flowpose.refine_pose, flowpose.steps.filter_pose])
 def test_an_impossible_frame_is_interpolated_and_flagged(shrunk, refine, tmp_path):
     clip, true = shrunk
     pose = refine(clip)
@@ -72,7 +72,7 @@ def test_an_impossible_frame_is_interpolated_and_flagged(shrunk, refine, tmp_pat
     assert norm(clip.to_skeleton(pose) - true)[BAD].mean() < 0.035
 
     assert flowpose.evaluate(clip, pose, true)["n_interpolated"].tolist() == [1, 1]
-    flowpose.Result(clip, pose).save(tmp_path / "pose.npz")
+    flowpose.Person(clip, pose).save(tmp_path / "pose.npz")
     with np.load(tmp_path / "pose.npz") as exported:
         assert np.flatnonzero(~exported["estimated"]).tolist() == [BAD]
 
@@ -89,5 +89,5 @@ def test_a_pose_that_is_lifted_from_keypoints_that_jump_is_interpolated():
     keys = {"estimator": {"pose": {"format": "none"}}, **CAMERA}
     clip = flowpose.Clip.from_arrays(FRAMES, 25, None, keypoints, **keys)
     assert clip.pose.missing == (BAD,)
-    pose = flowpose.filter_pose(clip)
+    pose = flowpose.steps.filter_pose(clip)
     assert norm(pose.joints_2d - project(TRUE))[BAD].mean() < 5

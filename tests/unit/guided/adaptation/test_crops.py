@@ -23,7 +23,7 @@ def test_crops_follow_the_person_in_the_pixels_of_the_video():
     view = follow_person(make_pose(T, (320, 480), (5, 0)), header)
     np.testing.assert_allclose(view.boxes[:, 2:], [[400 * 1.7, 400 * 2.17]] * T, atol=1)
     np.testing.assert_allclose(np.diff(view.boxes[:, :2], axis=0), [[20, 0]] * (T - 1), atol=1)
-    assert np.prod(view.size) == pytest.approx(320 * 480, rel=0.05)
+    assert np.prod(view.size) == pytest.approx(110_000, rel=0.05)
     assert view.scale[0, 0] == pytest.approx(view.scale[0, 1], rel=0.03)
 
 
@@ -77,9 +77,9 @@ def test_the_backward_flow_is_read_where_the_forward_flow_ends():
     np.testing.assert_array_equal(error[:, 5:10], 0)
 
 
-@pytest.mark.parametrize(("area_px", "expected"), [(None, 200_000), (500_000, 500_000)])
+@pytest.mark.parametrize(("area_px", "expected"), [(None, 148_000), (500_000, 500_000)])
 def test_the_crop_has_the_area_that_is_asked_for(area_px, expected):
-    """Without any zoom, it has 144,000 px."""
+    """It is never smaller than without any zoom, which is 340 x 434 px."""
     header = make_header(CropTransform((0, 0, 1000, 640)), (1000, 640))
     view = follow_person(make_pose(T, (640, 1000), (0, 0)), header, area_px)
     assert np.prod(view.size) == pytest.approx(expected, rel=0.04)

@@ -18,6 +18,7 @@ from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.weights import load_raft
 from flowpose.geometry.warping import pixel_grid
+from flowpose.guided.adaptation.crops import follow_person
 from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
 
@@ -50,8 +51,10 @@ def test_the_pose_finds_limbs_that_the_estimator_has_lost(scene):
     assert after[0] < 0.3 * before[0]
 
 
-def test_the_control_does_not_use_the_motion_of_the_pose(scene):
-    """The pose of its first frame says where the person is, and the later ones change nothing."""
+def test_the_control_does_not_use_the_motion_of_the_pose(scene, monkeypatch):
+    """The pose of its first frame says where the person is. The later ones only place crops."""
+    crops = follow_person(scene.pose, scene.header)
+    monkeypatch.setattr("flowpose.stages.adapt_flow.follow_person", lambda *_: crops)
     initial = np.stack([search_flow(*pair) for pair in pairwise(scene.frames)])
     guides = [scene.make_guide(initial, pose) for pose in (None, make_pose(3, SHAPE, (-9, 4)))]
     right, wrong = (next(guide(DIS, False)).flow for guide in guides)
@@ -148,7 +151,7 @@ def test_a_wrong_pose_does_little_harm(fault, wall_contrast, estimator):
     else:
         joints_2d[..., 0] += int(fault[:2])
     scene.pose = replace(scene.pose, joints_3d=joints_3d, joints_2d=joints_2d)
-    # DIS must not get worse at all. RAFT does, by up to 0.5 px: docs/fusion.md says so.
+    # DIS must not get worse at all. RAFT does: docs/fusion.md says by how much.
     allowed_px = 0 if estimator is DIS else 0.6
     for before, after in compare_with_initial_flow(scene, true_flows, estimator):
         assert after <= before + allowed_px

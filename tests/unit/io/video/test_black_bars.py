@@ -4,18 +4,17 @@ import cv2
 import numpy as np
 import pytest
 from fake_mediapipe import FakeMediaPipe
+from first_stages import assemble_tracks
 from textured_man import JOINTS, make_texture, project
 from video_files import write_video
 
 import flowpose
-from flowpose.estimates.assembly.sources import Sources
 from flowpose.geometry.camera import get_focal_length
 from flowpose.geometry.frames import VideoInfo
 from flowpose.io.storage.people_file import read_people, write_people
 from flowpose.io.video.black_bars import BlackBarDetector
 from flowpose.io.video.frame_extraction import jpeg_round_trip
 from flowpose.settings import VideoSettings
-from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.find_people import find_people
 from flowpose.types.people import Tracks
 
@@ -77,6 +76,5 @@ def test_the_bars_reach_the_camera_through_the_file_of_the_tracks(tmp_path, prov
     settings = VideoSettings.parse({"frames": {"first": 0, "step": 1}})
     write_people(tmp_path / "a.h5", find_people(video, FakeMediaPipe(), settings), provenance)
     tracks = Tracks(read_people(tmp_path / "a.h5"), "a.h5")
-    for given in (None, video):
-        header = assemble_estimates(Sources(tracks, tracks), settings, video=given).header
-        assert get_focal_length(header.video) == pytest.approx(0.85 * 240)
+    header = assemble_tracks(tracks, settings).header
+    assert get_focal_length(header.video) == pytest.approx(0.85 * 240)

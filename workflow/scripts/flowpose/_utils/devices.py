@@ -5,13 +5,14 @@ import os
 import re
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager, nullcontext, suppress
+from functools import cache
 from pathlib import Path
 from tempfile import gettempdir
 from typing import Any, Literal
 
 import torch
-from filelock import FileLock, Timeout
+from filelock import BaseFileLock, FileLock, Timeout
 
 from flowpose.errors import FlowposeError
 
@@ -28,17 +29,23 @@ _log = logging.getLogger(__name__)
 
 @contextmanager
 def compute_device(device: Device) -> Iterator[torch.device]:
+    """Reserve a device, and select it within a `with`; see `reserve_device`."""
+    with reserve_device(device) as reserved, select_device(reserved):
+        yield reserved
+
+
+@contextmanager
+def reserve_device(device: Device) -> Iterator[torch.device]:
     """Reserve a device within a `with`.
 
-    Each GPU is used by one process at a time; others wait here. CUDA_VISIBLE_DEVICES, which
-    clusters set, limits the choice.
+    Each GPU is used by one process at a time; others wait here. A process never waits for itself.
+    CUDA_VISIBLE_DEVICES, which clusters set, limits the choice.
 
     Args:
         device: `auto` is a GPU if PyTorch can use it.
 
     Raises:
-        FlowposeError: PyTorch finds no GPU for `cuda`, or has no kernels for the GPU, or the GPU's
-            memory is too small.
+        FlowposeError: PyTorch finds no GPU for `cuda`, or has no kernels for the GPU.
     """
     problem = "" if device == "cpu" else find_gpu_problem()
     if device == "cuda" and problem:
@@ -47,15 +54,18 @@ def compute_device(device: Device) -> Iterator[torch.device]:
         yield torch.device("cpu")
         return
     with ExitStack() as locks:
-        index = _reserve_gpu(locks)
-        try:
-            with torch.cuda.device(index):
-                yield torch.device("cuda", index)
-        except torch.OutOfMemoryError as error:
-            raise FlowposeError(
-                f"out of GPU memory: {str(error).splitlines()[0]} (lower frames.width, or crop "
-                "the sequence)"
-            ) from error
+        yield torch.device("cuda", _reserve_gpu(locks))
+
+
+@contextmanager
+def select_device(device: torch.device) -> Iterator[None]:
+    """Make a GPU the current one within a `with`, and raise a FlowposeError if it is too small."""
+    try:
+        with torch.cuda.device(device.index) if device.type == "cuda" else nullcontext():
+            yield
+    except torch.OutOfMemoryError as error:
+        problem = str(error).splitlines()[0]
+        raise FlowposeError(f"out of GPU memory: {problem} (use smaller frames)") from error
 
 
 def find_gpu_problem() -> str:
@@ -95,13 +105,19 @@ def _reserve_gpu(locks: ExitStack) -> int:
             # Some file systems have no locks.
             with suppress(OSError):
                 try:
-                    locks.enter_context(FileLock(path, timeout=0, fallback_to_soft=False))
+                    locks.enter_context(_get_lock(path, os.getpid()))
                 except Timeout:
                     continue
             _log.info("on GPU %s", uuid)
             return index
         _log.info("waiting for a free GPU")
         time.sleep(_POLL_INTERVAL_S)
+
+
+@cache
+def _get_lock(path: Path, process_id: int) -> BaseFileLock:
+    """Get the lock that all users in a process share. It is free when the last one releases it."""
+    return FileLock(path, timeout=0, thread_local=False, fallback_to_soft=False)
 
 
 @contextmanager

@@ -8,23 +8,25 @@ from contextlib import contextmanager
 class _Collector(logging.Handler):
     def __init__(self, prefix: str) -> None:
         super().__init__(logging.WARNING)
-        self.prefix, self.messages = prefix, list[str]()
+        self.prefix, self.records = prefix, list[logging.LogRecord]()
 
     def emit(self, record: logging.LogRecord) -> None:
         record.msg, record.args = self.prefix + record.getMessage().removeprefix(self.prefix), ()
-        self.messages.append(record.msg)
+        self.records.append(record)
         # Python prints a warning by itself only if no handler at all has got it.
-        is_alone = logging.getLogger("flowpose").handlers == [self] and not logging.root.handlers
-        if is_alone and logging.lastResort:
+        handlers = logging.getLogger("flowpose").handlers
+        is_alone = all(isinstance(item, _Collector) for item in handlers + logging.root.handlers)
+        if is_alone and self is handlers[-1] and logging.lastResort:
             logging.lastResort.handle(record)
 
 
 @contextmanager
 def collect_warnings(prefix: str = "") -> Iterator[list[str]]:
-    """List the warnings within a `with`. They are logged as usual, but begin with the prefix."""
-    logger, collector = logging.getLogger("flowpose"), _Collector(prefix)
+    """Fill a list with the warnings of a `with` when it ends. They are logged with the prefix."""
+    logger, collector, messages = logging.getLogger("flowpose"), _Collector(prefix), list[str]()
     logger.addHandler(collector)
     try:
-        yield collector.messages
+        yield messages
     finally:
         logger.removeHandler(collector)
+        messages += [record.msg for record in collector.records]

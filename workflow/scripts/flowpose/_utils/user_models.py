@@ -37,7 +37,7 @@ def open_model(
         # Research code often changes the working directory. This changes it back at the end.
         stack.enter_context(chdir("."))
         paths = [str(Path(weights).absolute())] if weights else []
-        device = reserve_device(device, stack)
+        device = choose_device(device, stack)
         with explain_errors(model):
             built = load_function(model, model)(device, *paths)
         problem = f"expected it to return a function of images, found {type(built).__name__}"
@@ -45,7 +45,7 @@ def open_model(
         yield built
 
 
-def reserve_device(device: Any, stack: ExitStack) -> str:
+def choose_device(device: Any, stack: ExitStack) -> str:
     """Reserve a GPU until the stack closes. Return its name, such as "cuda:3", or "cpu"."""
     if device == "cpu" or not find_spec("torch"):
         # Only PyTorch can tell us which GPU is free.

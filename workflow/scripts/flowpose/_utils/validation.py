@@ -90,7 +90,11 @@ def expects(allowed: str) -> WrapValidator:
             return validate(value)
         except ValidationError as error:
             is_text = {problem["type"] for problem in error.errors()} == {"string_type"}
-            hint = _NUMBER_HINT if is_text and isinstance(value, int | float) else ""
+            hint = (
+                _NUMBER_HINT
+                if is_text and isinstance(value, int | float) and "unit" not in allowed
+                else ""
+            )
             raise make_error([((), f"expected {allowed}, found {_show(value)}{hint}")]) from None
 
     return WrapValidator(check)

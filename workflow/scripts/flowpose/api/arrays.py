@@ -11,11 +11,14 @@ from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.geometry.skeletons import Skeleton, find_skeleton
 from flowpose.io.readers.npz import as_float_array
-from flowpose.io.video.image_array import ImageArray, VideoInput
+from flowpose.io.video.image_array import ImageArray
+from flowpose.io.video.snapshot import Snapshot
 from flowpose.types.estimates import Detections, make_detections
 
 # The name of a known skeleton, or the names of the joints.
 SkeletonLike = str | Sequence[str]
+# A bicubic resizing leaves the range of the colours by up to this fraction.
+_OVERSHOOT = 0.2
 
 
 def to_floats(value: ArrayLike, name: str, *shape: int | str) -> np.ndarray:
@@ -37,16 +40,18 @@ def parse_skeleton(skeleton: SkeletonLike, name: str) -> Skeleton:
     return find_skeleton([str(joint) for joint in names], name)
 
 
-def parse_source(video: File | ArrayLike, fps: float | None) -> VideoInput:
+def parse_source(video: File | ArrayLike, fps: float | None) -> Snapshot:
     """Take the path of a video or a folder as it is, and anything else as `parse_frames` does."""
-    return video if isinstance(video, str | Path) else parse_frames(video, fps)
+    return Snapshot(video if isinstance(video, str | Path) else parse_frames(video, fps), fps)
 
 
 def parse_frames(frames: ArrayLike, fps: float | None) -> ImageArray:
-    """Take RGB images with the shape (T, H, W, 3) as a video with this rate, Hz.
+    """Copy RGB or grey images into a video with this rate, Hz.
+
+    Floats are from 0 to 1. If any is above 2, they are from 0 to 255, like integers.
 
     Raises:
-        InputError: They have another shape or dtype, or the rate is missing.
+        InputError: They have another shape or range, or the rate is missing.
     """
     remedy = "pass a list, or the path of the video"
     check(not isinstance(frames, Iterator), "frames", "an iterator can be read only once", remedy)
@@ -55,12 +60,22 @@ def parse_frames(frames: ArrayLike, fps: float | None) -> ImageArray:
         problem = f"expected items of one shape, found {' and '.join(map(str, shapes[:2]))}"
         check(len(shapes) < 2, "frames", problem, "scale them to one size")
     images = to_numpy(frames, "frames")
-    is_rgb = images.ndim == 4 and images.shape[-1] == 3 and images.size > 0
-    problem = f"expected uint8 of shape (T, H, W, 3), found {images.dtype} of shape {images.shape}"
-    check(is_rgb, "frames", problem, "put the colours last")
-    check(images.dtype == np.uint8, "frames", problem, "use values from 0 to 255")
+    shape = images.shape
+    images = images[..., None] if images.ndim == 3 else images
+    is_video = images.ndim == 4 and images.shape[3] in (1, 3) and images.shape[2] > 4
+    problem = f"expected the shape (T, H, W, 3) or (T, H, W), found {shape}"
+    check(is_video and images.size, "frames", problem, "put the time first, and the colours last")
+    check(images.dtype.kind in "uif", "frames", f"expected numbers, found {images.dtype}")
+    low, high = images.min(), images.max()
+    white = 1 if images.dtype.kind == "f" and high <= 2 else 255
+    problem = f"expected values from 0 to 255, or floats from 0 to 1, found {low:g} to {high:g}"
+    is_in_range = low / white >= -_OVERSHOOT and high / white <= 1 + _OVERSHOOT
+    check(is_in_range, "frames", problem, "undo any normalisation")
     check(fps, "fps", "frames in memory have no frame rate", "pass it, for example: fps=30")
-    return ImageArray([np.ascontiguousarray(image) for image in images], fps or 0)
+    rgb = np.empty((*images.shape[:3], 3), np.uint8)
+    for t, image in enumerate(images):
+        rgb[t] = image if image.dtype == np.uint8 else np.rint(image * (255 / white)).clip(0, 255)
+    return ImageArray(list(rgb), fps or 0)
 
 
 def parse_keypoints(keypoints: ArrayLike, skeleton: Skeleton, n_frames: int) -> Detections:

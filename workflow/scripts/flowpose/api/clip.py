@@ -1,6 +1,8 @@
 """The first step: finding the person in a video, and the initial estimate of their pose."""
 
 import logging
+import os
+import sys
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -33,8 +35,8 @@ from flowpose.estimates.assembly.sources import (
 )
 from flowpose.flow.networks.opening import Device
 from flowpose.formats import PoseAxes
-from flowpose.io.video.frame_extraction import FrameExtraction
 from flowpose.io.video.image_array import VideoInput
+from flowpose.io.video.snapshot import Snapshot
 from flowpose.kinematics.retargeting import retarget_pose
 from flowpose.settings import DETECTOR, LANDMARKS, EstimateSettings, FrameSettings, VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
@@ -68,12 +70,63 @@ class Clip(InitialEstimate):
         error_mm: The usual MPJPE of the estimator, if it was stated.
     """
 
-    video: VideoInput
+    video: Snapshot
     settings: VideoSettings
     frames: Frames
     tracks: Tracks | None = None
     joints: Joints | None = field(default=None, repr=False)
     error_mm: float | None = None
+
+    @staticmethod
+    def from_video(
+        video: File | ArrayLike,
+        *,
+        height: float | None = None,
+        person: int | Literal["largest"] = "largest",
+        crop: Sequence[int] | Literal["person"] | None = "person",
+        frames: FrameSettings | Keys | None = None,
+        fps: float | None = None,
+        focal_length: str | None = None,
+        intrinsics: ArrayLike | None = None,
+        detector: str | Detector = "mediapipe",
+        estimator: EstimatorPart = "mediapipe",
+        device: Device = "auto",
+    ) -> "Clip":
+        """Make the initial estimate of one person, as a study does.
+
+        `video_poses` explains the other arguments.
+
+        Args:
+            height: The person's height in m. `refine_pose` scales the pose to it.
+            person: The main person, or the number of another one.
+            crop: x, y, width and height in px of the video. "person" follows the person, and None
+                is the whole image.
+            frames: Which are used, and their size. The default is about 30 Hz and at most 320 px.
+
+        Returns:
+            The frames around the person, with the 3D pose, the 2D keypoints and the flow at these.
+
+        Raises:
+            InputError: A setting or a file is not valid, or the video has no such person.
+
+        Examples:
+            >>> short = flowpose.Clip.from_video(video, frames={"rate": 10, "end": 0.3})
+            >>> short.keypoints.joints_2d.shape
+            (3, 14, 2)
+        """
+        settings = parse_video(
+            frames,
+            height=height,
+            person=person,
+            crop=crop,
+            fps=fps,
+            focal_length=focal_length,
+            intrinsics=intrinsics,
+            detector=detector,
+        )
+        source = parse_source(video, settings.fps)
+        part = parse_part("estimator", estimator, EstimateSettings)
+        return _make_clip(source, Sources(), part, settings, device)
 
     @staticmethod
     def from_arrays(
@@ -96,10 +149,10 @@ class Clip(InitialEstimate):
     ) -> "Clip":
         """Make the initial estimate from NumPy arrays or tensors. Nothing is written to disk.
 
-        They pass the same checks as files. `estimate_pose` explains the keywords that it has, too.
+        They pass the same checks as files. `from_video` explains the keywords that it has, too.
 
         Args:
-            frames: RGB as uint8, shape (T, H, W, 3).
+            frames: RGB or grey images; see `video_poses`.
             fps: Their rate, Hz.
             joints_3d: The pose in m with any origin, shape (T, J, 3); NaN where it is missing.
             keypoints: Positions in px, shape (T, K, 2); NaN where they are missing. With the shape
@@ -153,7 +206,9 @@ class Clip(InitialEstimate):
             else:
                 names = parse_skeleton(keypoint_skeleton, "keypoint_skeleton")
             detections = parse_keypoints(keypoints, names, n_frames)
-        return _make_clip(video, Sources(joints, detections), part, settings, "auto")
+        return _make_clip(
+            Snapshot(video, settings.fps), Sources(joints, detections), part, settings, "auto"
+        )
 
     def to_skeleton(self, pose: Pose) -> Points3D:
         """Convert a refined pose to the skeleton and the order in which the joints were given.
@@ -191,70 +246,8 @@ class Clip(InitialEstimate):
         check(len(pose.joints_2d) == len(self.frames), "pose", "it does not belong to this clip")
 
 
-def estimate_pose(
-    video: File | ArrayLike,
-    *,
-    height: float | None = None,
-    person: int | Literal["largest"] = "largest",
-    crop: Sequence[int] | Literal["person"] | None = "person",
-    frames: FrameSettings | Keys | None = None,
-    fps: float | None = None,
-    focal_length: str | None = None,
-    intrinsics: ArrayLike | None = None,
-    detector: str | Detector = "mediapipe",
-    estimator: EstimatorPart = "mediapipe",
-    device: Device = "auto",
-) -> Clip:
-    """Make the initial estimate: with MediaPipe, or with the model or the files of `estimator`.
-
-    The first call with MediaPipe downloads its networks.
-
-    Args:
-        video: A video file, a folder of images, or RGB frames with the shape (T, H, W, 3).
-        height: The person's height in m. `refine_pose` scales the pose to it.
-        person: The main person, or the number of another one.
-        crop: x, y, width and height in px of the video. "person" follows the person, and None is
-            the whole image.
-        frames: Which frames are used, and their size. By default, they have about 30 Hz and at
-            most 320 px.
-        fps: The frame rate of images or of a slow motion, Hz.
-        focal_length: With its unit: "1500 px" of the video, or "26 mm" as on 35 mm film.
-        intrinsics: fx, fy, cx and cy of a calibrated camera, in px of the video.
-        detector: What finds the people: "mediapipe", a name on Hugging Face, `my.py:build`, or a
-            function from an image to boxes (docs/detectors.md).
-        estimator: "mediapipe", or `EstimateSettings` with the models or the files of other tools.
-            The key `model` may also be the callable that `build` returns (docs/own-model.md).
-        device: Where a model or a detector is built that is given by its name.
-
-    Returns:
-        The frames around the person, with the 3D pose, the 2D keypoints and the flow at these.
-
-    Raises:
-        InputError: A setting is not valid, a file is missing or damaged, or the video has no such
-            person.
-
-    Examples:
-        >>> short = flowpose.estimate_pose(video, frames=flowpose.FrameSettings(rate=10, end=0.3))
-        >>> short.keypoints.joints_2d.shape
-        (3, 14, 2)
-    """
-    settings = parse_video(
-        frames,
-        height=height,
-        person=person,
-        crop=crop,
-        fps=fps,
-        focal_length=focal_length,
-        intrinsics=intrinsics,
-        detector=detector,
-    )
-    source = parse_source(video, settings.fps)
-    part = parse_part("estimator", estimator, EstimateSettings)
-    return _make_clip(source, Sources(), part, settings, device)
-
-
 def _make_clip(
-    video: VideoInput,
+    snapshot: Snapshot,
     arrays: Sources,
     estimator: EstimateSettings,
     settings: VideoSettings,
@@ -262,11 +255,12 @@ def _make_clip(
 ) -> Clip:
     """Make the initial estimate from arrays, or else with an estimator, or else with MediaPipe."""
     check_device(device)
+    video = snapshot.source
     get_tracks = cache(partial(find_tracks, video, settings, device))
     run = partial(run_models, video, estimator, settings, device)
-    given = read_files(estimator) | run(None)
+    given = read_files(estimator) | to_sources(run(None), estimator)
     if estimator.has_boxes:
-        given |= run(select_track(get_tracks(), settings.person))
+        given |= to_sources(run(select_track(get_tracks(), settings.person)), estimator)
     pose, keypoints = arrays.pose or given.pose, arrays.keypoints or given.keypoints
     # The format `none` gives no pose, but MediaPipe's must not take its place.
     needs_pose = not (pose or estimator.pose)
@@ -282,32 +276,24 @@ def _make_clip(
             video,
         )
     are_tracked = estimator.are_tracked and not (arrays.pose or arrays.keypoints)
-
-    @cache
-    def choose_frames() -> FrameExtraction:
-        return extract_frames(video, sources, settings, only_with_person=are_tracked)
-
-    header = None
-    if not are_tracked:
-        # Only decoding shows how many frames there are. They are not kept, as the pose needs none.
-        deque(choose_frames(), maxlen=0)
-        header = choose_frames().header
-    is_searched = are_tracked and not keypoints
-    initial = assemble_estimates(
-        sources,
-        settings,
-        video=None if is_searched else video,
-        header=header,
-        boxes=get_tracks() if estimator.has_boxes else None,
-    )
+    frames = extract_frames(video, sources, settings, only_with_person=are_tracked)
+    # Only decoding shows how many frames there are. They are not kept, as the pose needs none.
+    deque(frames, maxlen=0)
+    boxes = get_tracks() if estimator.has_boxes else None
+    initial = assemble_estimates(sources, settings, video=video, header=frames.header, boxes=boxes)
     if isinstance(pose, Joints):
         in_video = initial.header.crop.to_video(initial.keypoints.detected_joints())
         pose = select_pose_rows(pose, initial.header.index, in_video)
-    # A copy, because a crop may be a view of the whole image.
-    decode = cache(lambda: [frame.copy() for frame in choose_frames()])
+
+    @cache
+    def decode() -> Frames:
+        snapshot.check_unchanged()
+        # A copy, because a crop may be a view of the whole image.
+        return [frame.copy() for frame in frames]
+
     return Clip(
         **vars(initial),
-        video=video,
+        video=snapshot,
         settings=settings,
         frames=LazyStream(lambda t: decode()[t], range(len(initial.header.index))),
         tracks=tracks if needs_pose and not keypoints else None,
@@ -321,7 +307,7 @@ def find_tracks(
 ) -> Tracks:
     """Run the stage `find_people`. The first call downloads MediaPipe's networks."""
     networks = MediaPipe(locate_file(DETECTOR), locate_file(LANDMARKS), count_threads())
-    bar = make_progress_bar("find_people")
+    bar = make_progress_bar("Tracking")
     people = find_people(
         video, networks, settings, allow_nobody=allow_nobody, device=device, progress=bar
     )
@@ -344,7 +330,7 @@ def run_models(
     track: People | None,
     *,
     allow_nobody: bool = False,
-) -> Sources:
+) -> dict[str, ModelOutput]:
     """Run the models that get the boxes of a track, or with None the others. Each runs once."""
     models = {kind: keys for kind, keys in estimator.models.items() if keys.boxes == bool(track)}
     outputs: dict[str, ModelOutput] = {}
@@ -362,14 +348,24 @@ def run_models(
                 fps=settings.fps,
                 frames=frames if keys.only_used_frames else None,
                 device=device if keys.gpu else "cpu",
-                progress=make_progress_bar("run_pose_model"),
+                progress=make_progress_bar("Running the pose model"),
             )
+    return outputs
+
+
+def to_sources(
+    outputs: dict[str, ModelOutput], estimator: EstimateSettings, prefix: str = ""
+) -> Sources:
+    """Select the pose and the keypoints among the outputs of models. A prefix is like "2/"."""
+    pose, keypoints = outputs.get(f"{prefix}pose"), outputs.get(f"{prefix}keypoints")
     return Sources(
-        outputs["pose"].as_joints(models["pose"].axes) if "pose" in models else None,
-        outputs["keypoints"].as_detections() if "keypoints" in models else None,
+        pose.as_joints(estimator.models["pose"].axes) if pose else None,
+        keypoints.as_detections() if keypoints else None,
     )
 
 
 def make_progress_bar(stage: str) -> Progress:
-    """Make a progress bar that is left out if the output is a file."""
+    """Make a progress bar. If the output is a file, only the command shows it, and seldom."""
+    if os.environ.get("FLOWPOSE_COMMAND") and not sys.stderr.isatty():
+        return partial(tqdm, desc=stage, delay=10, mininterval=10)
     return partial(tqdm, desc=stage, disable=None, leave=False)

@@ -6,7 +6,7 @@ from numpy.typing import ArrayLike
 
 from flowpose.api.arrays import SkeletonLike, parse_skeleton, to_floats
 from flowpose.api.clip import Clip
-from flowpose.api.flows import parse_flows
+from flowpose.api.flows import parse_fields
 from flowpose.errors import check
 from flowpose.evaluation.metrics.names import METRIC_NAMES
 from flowpose.evaluation.metrics.pose import FRAME_FLAGS
@@ -37,7 +37,7 @@ def evaluate(
     """Compute the errors of the initial estimate and of a refined pose (docs/results.md).
 
     Args:
-        clip: The result of `estimate_pose` or `Clip.from_arrays`.
+        clip: The result of `Clip.from_video` or `Clip.from_arrays`.
         pose: The result of `refine_pose`.
         truth: The true joints in all F frames of the video, shape (F, J, 3); NaN where unknown.
             They are in m from the camera's centre, with x right, y down and z forward. If the
@@ -71,7 +71,7 @@ def evaluate(
         pose,
         clip,
         labels,
-        flows=None if flows is None else parse_flows(clip, flows).array,
+        flows=None if flows is None else parse_fields(clip, flows),
         frames=clip.frames,
         true_flows=None if true_flows is None else _parse_true_flows(clip, true_flows),
     )

@@ -1,79 +1,237 @@
-"""The one form in which the API takes and returns the flows of a clip."""
+"""The one form in which the API takes and returns flows."""
 
-from collections.abc import Iterable
-from dataclasses import dataclass
-from typing import Any, Self
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from itertools import pairwise
+from pathlib import Path
+from typing import Any, Literal, NamedTuple
 
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Bool, Float
 from numpy.typing import ArrayLike
 
+from flowpose._utils.streams import Stream
 from flowpose.api.arrays import to_floats
 from flowpose.api.clip import Clip
+from flowpose.arrays import File, Flow, Indices, Mask
 from flowpose.errors import check
+from flowpose.exports.flow_formats import export_flow
+from flowpose.flow.consistency import find_occlusions
+from flowpose.flow.cuts import is_cut
+from flowpose.geometry.frames import FramesHeader
+from flowpose.guided.adaptation.candidates import resize_flow
+from flowpose.io.storage import hdf5
+from flowpose.io.storage.atomic import check_no_files
+from flowpose.io.storage.provenance import Provenance, get_software_versions
+from flowpose.io.video.snapshot import Snapshot
+from flowpose.io.video.source import VideoFrames
 from flowpose.stages.import_flow import check_flow_size, convert_given_flows
 from flowpose.types.flow import FlowResult
+from flowpose.viz.flow_panels import write_flow_video
+from flowpose.viz.palette import estimate_max_magnitude
+
+# The colours of a video are scaled to this many of its pairs.
+_N_SAMPLE_PAIRS = 5
+
+
+class FlowPair(NamedTuple):
+    """Both flows between two frames, in px of the video.
+
+    Attributes:
+        forward: From the first frame to the second, shape (H, W, 2).
+        backward: From the second frame to the first.
+    """
+
+    forward: Flow
+    backward: Flow
+
+    @property
+    def occluded(self) -> Mask:
+        """The pixels of the first frame that the second one does not show, shape (H, W)."""
+        return find_occlusions(self.forward, self.backward)
 
 
 @dataclass(frozen=True, eq=False)
-class OpticalFlow:
-    """The flow from each frame of a clip to the next. It reads like an array (T-1, H, W, 2).
-
-    `flows[t]` is the flow of one pair, and `numpy.asarray(flows)` has them all. Every function that
-    takes flows also takes a plain array or tensor of that shape.
+class FlowSource:
+    """Where the values of an `OpticalFlow` come from.
 
     Attributes:
-        array: The flows in px of the clip's frames, shape (T-1, H, W, 2).
-        fb_error: Their forward-backward error in px, on a coarser grid. The pose follows a flow
-            less where it is large. It is None for an exact, finetuned or given flow.
+        header: The frames in whose px the results are.
+        results: Those of all pairs. Or a function that computes some consecutive pairs, and on
+            request their backward flows.
+        is_whole: Whether the frames show the whole image, so that users get px of the video.
         is_dis: Whether this is plain dense inverse search, which `adapt_flow` improves everywhere.
+        settings: What a saved file says about its estimator.
     """
 
-    array: Float[np.ndarray, "pairs H W 2"]
-    fb_error: Float[np.ndarray, "pairs rows columns"] | None = None
+    video: Snapshot
+    header: FramesHeader
+    results: Stream[FlowResult] | Callable[[range, bool], Iterator[list[FlowResult]]]
+    has_pose: Bool[np.ndarray, "pairs"]
+    is_whole: bool = False
     is_dis: bool = False
+    settings: dict[str, Any] = field(default_factory=dict)
 
-    @classmethod
-    def from_pairs(cls, pairs: Iterable[FlowResult]) -> Self:
-        """Collect the results of a stage."""
-        flows, errors = zip(*pairs, strict=True)
-        has_errors = all(error is not None for error in errors)
-        return cls(np.array(flows), np.array(errors) if has_errors else None)
+    def read(self, pairs: range, *, backward: bool = False) -> Iterator[list[FlowResult]]:
+        """Yield the forward flow of each pair, and perhaps the backward one."""
+        if not callable(self.results):
+            check(not backward, "flows", "only video_flow can compute the backward flow")
+            yield from ([self.results[t]] for t in pairs)
+        elif pairs and pairs.step == 1:
+            yield from self.results(pairs, backward)
+        else:
+            for t in pairs:
+                yield from self.results(range(t, t + 1), backward)
 
-    def to_pairs(self) -> list[FlowResult]:
-        """Give each flow with its error, as the stages take them."""
-        errors = [None] * len(self) if self.fb_error is None else self.fb_error
-        return list(map(FlowResult, self.array, errors))
+
+class OpticalFlow:
+    """The flow from each of T frames to the next. Each has the shape (H, W, 2).
+
+    `flows[t]` is one flow, `flows[2:5]` is a part, and `numpy.asarray(flows)` collects them all.
+    Every function that takes flows also takes such an array, or a tensor.
+
+    Those of `video_flow` are in px of the video, and are computed whenever they are read. Those of
+    a `Clip` are in px of its frames, and are kept in memory.
+
+    Attributes:
+        has_pose: For each pair, whether anybody's pose has guided it.
+        shape: (T-1, H, W, 2).
+    """
+
+    def __init__(self, source: FlowSource, pairs: range | None = None) -> None:
+        self._source, header = source, source.header
+        self._pairs = range(len(source.has_pose)) if pairs is None else pairs
+        self.has_pose = source.has_pose[self._pairs]
+        width, height = header.video.size if source.is_whole else header.crop.size
+        self.shape = len(self._pairs), height, width, 2
 
     @property
-    def shape(self) -> tuple[int, ...]:
-        """(T-1, H, W, 2)."""
-        return self.array.shape
+    def frames(self) -> Indices:
+        """The numbers of the T frames in the video."""
+        return self._header.index.copy()
 
-    def __array__(self, dtype: Any = None, copy: bool | None = None) -> np.ndarray:
-        return np.array(self.array, dtype, copy=copy)
+    @cached_property
+    def is_cut(self) -> Bool[np.ndarray, "pairs"]:
+        """For each pair, whether its frames are of two shots. Its flow then means nothing."""
+        (video := self._source.video).check_unchanged()
+        images = VideoFrames(video.source, self._header.frame_range, video.fps)
+        return np.array([is_cut(*pair) for pair in pairwise(images)])
 
-    def __getitem__(self, index: Any) -> np.ndarray:
-        return np.asarray(self.array[index])
+    @property
+    def fb_error(self) -> Float[np.ndarray, "pairs rows columns"] | None:
+        """The forward-backward error in px, on a coarser grid. Only a clip's flows may have it."""
+        results = self._source.results
+        errors = [None] if callable(results) else [results[t].fb_error for t in self._pairs]
+        return None if any(error is None for error in errors) else np.array(errors)
+
+    def with_backward(self) -> Iterator[FlowPair]:
+        """Yield `forward`, `backward` and `occluded` for each pair. It takes twice the time."""
+        return (FlowPair(*flows) for flows in self._read(backward=True))
+
+    def save(
+        self, path: File, format: Literal["flo", "kitti"] | None = None, *, backward: bool = False
+    ) -> None:
+        """Write the flows (docs/flow.md).
+
+        Args:
+            path: An `.h5` file, or an `.mp4` with colours. With a `format`, it is a new folder.
+            format: A file for each pair, as Middlebury's `.flo` or as KITTI's PNG.
+            backward: Whether an `.h5` file also gets the backward flows and the occlusions.
+
+        Raises:
+            InputError: The format is unknown, or the folder has other files.
+        """
+        path, header = Path(path), self._header
+        header = header.scale_to(None) if self._source.is_whole else header
+        self._source.video.check_output(path)
+        kind = format or path.suffix.lower()
+        remedy = 'use .h5 or .mp4, or a folder with format="flo" or format="kitti"'
+        check(kind in ("flo", "kitti", ".h5", ".mp4"), path, "unknown format", remedy)
+        check(kind == ".h5" or not backward, path, "only .h5 can have the backward flow")
+        if kind == ".h5":
+            self._write_hdf5(path, backward)
+        elif kind == ".mp4":
+            samples = set(np.linspace(0, len(self) - 1, _N_SAMPLE_PAIRS).astype(int).tolist())
+            write_flow_video(path, self, header, estimate_max_magnitude(self[t] for t in samples))
+        else:
+            check_no_files(path)
+            export_flow(path, self, header, kind)
 
     def __len__(self) -> int:
-        return len(self.array)
+        return self.shape[0]
+
+    def __iter__(self) -> Iterator[Flow]:
+        return (forward for (forward,) in self._read())
+
+    def __getitem__(self, index: Any) -> Any:
+        if isinstance(index, slice):
+            return OpticalFlow(self._source, self._pairs[index])
+        if not isinstance(index, int | np.integer):
+            problem, remedy = "expected one index or a slice", "use numpy.asarray(flows)"
+            check(not callable(self._source.results), "flows", problem, remedy)
+            return np.asarray(self)[index]
+        t = self._pairs[index]
+        (flow,) = OpticalFlow(self._source, range(t, t + 1))
+        return flow
+
+    def __array__(self, dtype: Any = None, copy: bool | None = None) -> np.ndarray:
+        return np.fromiter(self, np.dtype((dtype or np.float32, self.shape[1:])), len(self))
+
+    @property
+    def _header(self) -> FramesHeader:
+        """The frames of these pairs, at the size of the source."""
+        problem, remedy = "this needs consecutive pairs", "take a slice without a step"
+        check(self._pairs and self._pairs.step == 1, "flows", problem, remedy)
+        return self._source.header.select(range(self._pairs.start, self._pairs.stop + 1))
+
+    def _read(self, *, backward: bool = False) -> Iterator[list[Flow]]:
+        for results in self._source.read(self._pairs, backward=backward):
+            yield [resize_flow(result.flow, self.shape[1:3]) for result in results]
+
+    def _write_hdf5(self, path: Path, backward: bool) -> None:
+        provenance = Provenance("save", self._source.settings, 0, "", {}, get_software_versions())
+        with hdf5.create(path, provenance) as h5:
+            hdf5.add(h5, "frames", self.frames, "frame")
+            hdf5.add(h5, "has_pose", self.has_pose, "pair")
+            hdf5.add(h5, "is_cut", self.is_cut, "pair")
+            for flows in self._read(backward=backward):
+                for name, flow in zip(("flow", "backward"), flows, strict=False):
+                    hdf5.append(h5, name, flow, "pair row column xy", "px")
+                if backward:
+                    hdf5.append(h5, "occluded", find_occlusions(*flows), "pair row column")
 
 
-def parse_flows(clip: Clip, flows: ArrayLike) -> OpticalFlow:
-    """Check the flows of a clip. A plain array gets the checks of files, and px of the frames.
+def collect_flows(clip: Clip, results: Iterable[FlowResult], **attributes: Any) -> OpticalFlow:
+    """Keep the results of a stage for a clip. The attributes are those of `FlowSource`."""
+    unguided = np.zeros(len(clip.frames) - 1, bool)
+    source = FlowSource(clip.video, clip.header, list(results), unguided)
+    return OpticalFlow(replace(source, **attributes))
+
+
+def parse_flows(clip: Clip, flows: ArrayLike) -> list[FlowResult]:
+    """Check the flows of a clip, and convert them to px of its frames.
 
     Raises:
         InputError: Their number or size does not fit the frames, or values are not finite.
     """
     n_pairs, header = len(clip.frames) - 1, clip.header
     if isinstance(flows, OpticalFlow):
-        expected = (n_pairs, *header.crop.size[::-1], 2)
-        problem = f"expected the shape {expected}, found {flows.shape}"
-        check(flows.shape == expected, "flows", problem, "are they of another clip?")
-        return flows
+        own, given = header.frame_range, flows._header.frame_range
+        problem = f"they are of the frames {given}, but the clip has {own}"
+        check(given == own or not flows._source.is_whole, "flows", problem, "use the same frames")
+        if not flows._source.is_whole:
+            expected = (n_pairs, *header.crop.size[::-1], 2)
+            problem = f"expected the shape {expected}, found {flows.shape}"
+            check(flows.shape == expected, "flows", problem, "are they of another clip?")
+            return [result for (result,) in flows._source.read(flows._pairs)]
     fields = to_floats(flows, "flows", n_pairs, "H", "W", 2).astype(np.float32, copy=False)
     check_flow_size(fields[0], header, "flows")
     check(np.isfinite(fields).all(), "flows", "values that are not finite", "give a dense flow")
     converted = convert_given_flows(fields, header, clip.frames, "flows")
-    return OpticalFlow(np.array([converted[t] for t in range(n_pairs)]))
+    return [FlowResult(converted[t]) for t in range(n_pairs)]
+
+
+def parse_fields(clip: Clip, flows: ArrayLike) -> list[Flow]:
+    """Do the same, and leave out the forward-backward errors."""
+    return [result.flow for result in parse_flows(clip, flows)]

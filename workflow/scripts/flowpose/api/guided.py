@@ -1,11 +1,9 @@
 """The steps of the guided method (docs/method.md), and the filter that it is compared with."""
 
-from dataclasses import replace
-
 from numpy.typing import ArrayLike
 
 from flowpose.api.clip import Clip
-from flowpose.api.flows import OpticalFlow, parse_flows
+from flowpose.api.flows import OpticalFlow, collect_flows, parse_flows
 from flowpose.api.networks import load_estimator, load_network
 from flowpose.api.settings import FlowPart, Keys, parse_flow, parse_part
 from flowpose.arrays import Frames
@@ -13,9 +11,8 @@ from flowpose.errors import check
 from flowpose.flow.networks.opening import Device, Module
 from flowpose.settings import FilterSettings, FlowSettings, PoseSettings
 from flowpose.settings.parts import OWN_VIDEO_METHOD
-from flowpose.stages.adapt_flow import adapt_flow as adapt_flow_stage
+from flowpose.stages.adapt_flow import GuidedFlow
 from flowpose.stages.estimate_flow import estimate_flow as estimate_flow_stage
-from flowpose.stages.extract_crops import extract_crops
 from flowpose.stages.filter_pose import filter_pose as filter_pose_stage
 from flowpose.stages.import_flow import import_flow
 from flowpose.stages.refine_pose import refine_pose as refine_pose_stage
@@ -33,7 +30,7 @@ def estimate_flow(
     """Estimate the optical flow from each frame of a clip to the next.
 
     Args:
-        clip: The result of `estimate_pose` or `Clip.from_arrays`.
+        clip: The result of `Clip.from_video` or `Clip.from_arrays`.
         network: Any module that takes two images and returns their flow (docs/own-network.md). It
             replaces the `model` and the `weights` of `flow`. It is copied. Only weights from a
             file run in int8.
@@ -47,7 +44,7 @@ def estimate_flow(
         InputError: A setting is not valid, or the weights cannot be loaded.
 
     Examples:
-        >>> flows = flowpose.estimate_flow(clip)
+        >>> flows = flowpose.steps.estimate_flow(clip)
         >>> flows.shape == (len(clip.frames) - 1, *clip.frames[0].shape[:2], 2)
         True
     """
@@ -73,13 +70,13 @@ def run_flow(
     """
     if flow.folder:
         given = import_flow(flow.folder, clip.header, clip.frames)
-        return OpticalFlow.from_pairs(FlowResult(given[t]) for t in range(len(given)))
+        return collect_flows(clip, (FlowResult(given[t]) for t in range(len(given))))
     if flow.inference == "exact":
         with load_network(flow, network, device, clip.frames) as loaded:
-            return OpticalFlow.from_pairs(map(FlowResult, loaded.estimate_exactly(clip.frames)))
+            return collect_flows(clip, map(FlowResult, loaded.estimate_exactly(clip.frames)))
     with load_estimator(flow, network, device, kept_frames) as estimator:
-        flows = OpticalFlow.from_pairs(estimate_flow_stage(clip.frames, estimator))
-    return replace(flows, is_dis=not flow.is_network)
+        results = estimate_flow_stage(clip.frames, estimator)
+        return collect_flows(clip, results, is_dis=not flow.is_network)
 
 
 def refine_pose(
@@ -91,7 +88,7 @@ def refine_pose(
     """Repair a clip's pose, scale it to its `height`, and fit it to the keypoints and the flow.
 
     Args:
-        clip: The result of `estimate_pose` or `Clip.from_arrays`.
+        clip: The result of `Clip.from_video` or `Clip.from_arrays`.
         flows: The result of `estimate_flow` or `adapt_flow`. Or any flows in px of the video or of
             the frames, shape (T-1, H, W, 2). None uses the clip's flow at the keypoints, which
             serves the pose as well.
@@ -104,18 +101,22 @@ def refine_pose(
         InputError: A setting is not valid, or the flows are of another clip.
 
     Examples:
-        >>> follow_closely = flowpose.PoseSettings(sigma_flow_m=0.01)
+        >>> follow_closely = flowpose.settings.PoseSettings(sigma_flow_m=0.01)
         >>> flowpose.refine_pose(clip, flows, refinement=follow_closely).joints_3d.shape
         (5, 14, 3)
     """
-    dense = None if flows is None else parse_flows(clip, flows)
+    settings = parse_part("refinement", refinement, PoseSettings)
+    if "flow" in settings.model_fields_set:
+        problem = f"{settings.flow} has no effect {'without' if flows is None else 'with'} flows"
+        check((settings.flow == "sparse") == (flows is None), "refinement.flow", problem)
+    dense = [] if flows is None else parse_flows(clip, flows)
     return refine_pose_stage(
         clip,
-        parse_part("refinement", refinement, PoseSettings),
+        settings,
         height=clip.settings.height,
         error_mm=clip.error_mm,
-        flows=None if dense is None else dense.array,
-        fb_errors=None if dense is None else dense.fb_error,
+        flows=[flow for flow, _ in dense] or None,
+        fb_errors=[error for _, error in dense if error is not None] or None,
     ).pose
 
 
@@ -131,7 +132,7 @@ def adapt_flow(
     """Estimate the flow again on zoomed crops of the person, with the pose as a guide.
 
     Args:
-        clip: The result of `estimate_pose`. Its video is read again, for the crops.
+        clip: The result of `Clip.from_video`. Its video is read again, for the crops.
         flows: The flows to improve; see `refine_pose`.
         pose: The result of `refine_pose`.
         network: Any flow network for the crops; see `estimate_flow`.
@@ -146,42 +147,32 @@ def adapt_flow(
         InputError: A setting is not valid, or the flows or the pose are of another clip.
 
     Examples:
-        >>> flowpose.adapt_flow(clip, flows, pose).shape == flows.shape
+        >>> flowpose.steps.adapt_flow(clip, flows, pose).shape == flows.shape
         True
     """
-    flow = parse_crop_flow(crop_flow, network)
-    given = parse_flows(clip, flows)
-    clip.check_owns(pose)
-    extraction = extract_crops(
-        clip.video, clip.pose, clip.header, area_px=flow.crop_area_px, fps=clip.settings.fps
-    )
-    crops = [crop.copy() for crop in extraction]
-    with load_estimator(flow, network, device) as estimator:
-        adapted = adapt_flow_stage(
-            given.to_pairs(),
-            pose,
-            clip.header,
-            crops,
-            extraction.header,
-            estimator,
-            flow.use_pose_motion,
-            frames=clip.frames if given.is_dis else None,
-        )
-        return OpticalFlow.from_pairs(adapted)
-
-
-def parse_crop_flow(part: FlowPart, network: Module | None = None) -> FlowSettings:
-    """Validate the estimator for the crops, or raise an InputError."""
-    flow = parse_flow("crop_flow", part, network)
+    flow = parse_flow("crop_flow", crop_flow, network)
     check(not flow.folder, "crop_flow", "cannot be a folder, as flowpose chooses the crops")
-    return flow
+    clip.check_owns(pose)
+    clip.video.check_unchanged()
+    stage = GuidedFlow(
+        clip.video.source,
+        clip.header,
+        [(clip.header, pose)],
+        flow,
+        fps=clip.video.fps,
+        initial=parse_flows(clip, flows),
+        is_dis=isinstance(flows, OpticalFlow) and flows._source.is_dis,
+    )
+    with load_estimator(flow, network, device) as estimator:
+        results = (forward for (forward,) in stage.run(estimator))
+        return collect_flows(clip, results, has_pose=stage.has_pose)
 
 
 def filter_pose(clip: Clip, *, refinement: str | FilterSettings | Keys = "gaussian") -> Pose:
     """Only smooth a clip's pose over time. A refinement should be better than this.
 
     Args:
-        clip: The result of `estimate_pose` or `Clip.from_arrays`.
+        clip: The result of `Clip.from_video` or `Clip.from_arrays`.
         refinement: "gaussian", "savitzky-golay", or `FilterSettings`.
 
     Returns:
@@ -191,7 +182,7 @@ def filter_pose(clip: Clip, *, refinement: str | FilterSettings | Keys = "gaussi
         InputError: A setting is not valid.
 
     Examples:
-        >>> flowpose.filter_pose(clip).joints_3d.shape
+        >>> flowpose.steps.filter_pose(clip).joints_3d.shape
         (5, 14, 3)
     """
     return filter_pose_stage(clip, parse_part("refinement", refinement, FilterSettings)).pose

@@ -6,6 +6,7 @@ import shutil
 import tempfile
 from contextlib import AbstractContextManager
 from functools import cache
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, get_args
 
@@ -18,6 +19,7 @@ from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import Device, Module, open_estimator
 from flowpose.io.storage.download import fetch
 from flowpose.io.storage.manifest import extract_member, write_manifest
+from flowpose.io.storage.user_files import list_user_files
 from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS, FlowSettings
 
 # The rules use at most this many threads, too.
@@ -36,16 +38,22 @@ def load_network(
 
 
 def load_estimator(
-    flow: FlowSettings, network: Module | None, device: Device, frames: Frames | None = None
+    flow: FlowSettings,
+    network: Module | None,
+    device: Device,
+    frames: Frames | None = None,
+    *,
+    is_lazy: bool = False,
 ) -> AbstractContextManager[Estimator]:
     """Load an estimator, with the weights of the settings or of this network.
 
     Args:
         frames: Those whose encodings RAFT should keep for a finetuning.
+        is_lazy: See `open_estimator`.
     """
     check_device(device)
     weights = _choose_weights(flow, network)
-    return open_estimator(flow, weights, device, count_threads(), _get_cache(flow, frames))
+    return open_estimator(flow, weights, device, count_threads(), _get_cache(flow, frames), is_lazy)
 
 
 def locate_file(path: str) -> File:
@@ -71,10 +79,21 @@ def count_threads() -> int:
     )
 
 
-def check_device(device: str) -> None:
-    """Raise an InputError unless this is "auto", "cpu" or "cuda"."""
+def check_device(device: str, *, is_used: bool = True) -> None:
+    """Raise an InputError unless this is "auto" or "cpu", or a "cuda" that is used."""
+    check(is_used or device != "cuda", "device", "no effect, as these settings run only on a CPU")
     problem = f"expected auto, cpu or cuda, found {device!r}"
     check(device in get_args(Device), "device", problem, "CUDA_VISIBLE_DEVICES selects a GPU")
+
+
+def list_network_files(flow: FlowSettings) -> list[str]:
+    """List the user's own files of a flow network, or raise an InputError if it cannot run."""
+    if not flow.is_network:
+        return []
+    remedy = 'run make .venv/workflow, or pip install ".[torch]"'
+    check(find_spec("torch"), "flow", f"{flow.model} needs PyTorch", remedy)
+    is_own = flow.weights_file and flow.weights != FlowSettings().weights
+    return list_user_files("flow", flow.model, [*flow.files, flow.weights if is_own else None])
 
 
 def _choose_weights(flow: FlowSettings, network: Module | None) -> File | Module | None:

@@ -5,10 +5,11 @@ from typing import NamedTuple
 from numpy.typing import ArrayLike
 
 from flowpose.api.clip import Clip, make_progress_bar
-from flowpose.api.flows import OpticalFlow, parse_flows
+from flowpose.api.flows import OpticalFlow, collect_flows, parse_fields
 from flowpose.api.guided import run_flow
 from flowpose.api.networks import count_threads, load_network
 from flowpose.api.settings import FinetuningPart, FlowPart, Keys, parse_flow, parse_part
+from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.flow.networks.opening import Device, Module
 from flowpose.settings import FinetuningSettings, FlowSettings, PaperSettings
@@ -44,7 +45,7 @@ def bootstrap(
     """Run the paper's cycles: finetune the network toward the pose, and fit the pose to the flow.
 
     Args:
-        clip: The result of `estimate_pose` or `Clip.from_arrays`.
+        clip: The result of `Clip.from_video` or `Clip.from_arrays`.
         network: Any `torch.nn.Module` that takes two images and returns their flow
             (docs/own-network.md). It replaces the `model` and the `weights` of `flow`, and is not
             changed.
@@ -62,8 +63,8 @@ def bootstrap(
         FlowposeError: The training has diverged.
 
     Examples:
-        >>> raft = flowpose.load_raft(weights, "raft_small")
-        >>> short = flowpose.FinetuningSettings(epochs=1)
+        >>> raft = flowpose.steps.load_raft(weights, "raft_small")
+        >>> short = flowpose.settings.FinetuningSettings(epochs=1)
         >>> flows, poses, finetuned = flowpose.bootstrap(clip, raft, cycles=1, finetuning=short)
         >>> len(flows), len(poses), type(finetuned).__name__
         (2, 2, 'RAFT')
@@ -105,7 +106,7 @@ def finetune(
     """Train a flow network toward its own flow, with the motion of a pose drawn over it.
 
     Args:
-        clip: The result of `estimate_pose` or `Clip.from_arrays`.
+        clip: The result of `Clip.from_video` or `Clip.from_arrays`.
         pose: `clip.pose`, or a refined pose.
         network: The module to start from; see `bootstrap`. It is not changed.
         flows: The result of `estimate_flow` for this network, if you have it.
@@ -121,8 +122,9 @@ def finetune(
         FlowposeError: The training has diverged.
 
     Examples:
-        >>> small = flowpose.FlowSettings(model="raft_small", weights=str(weights), iterations=4)
-        >>> type(flowpose.finetune(clip, clip.pose, flow=small, finetuning={"epochs": 1})).__name__
+        >>> small = {"model": "raft_small", "weights": str(weights), "iterations": 4}
+        >>> raft = flowpose.steps.finetune(clip, clip.pose, flow=small, finetuning={"epochs": 1})
+        >>> type(raft).__name__
         'RAFT'
     """
     settings = parse_part("finetuning", finetuning, FinetuningSettings)
@@ -134,7 +136,7 @@ def finetune(
 
     if flows is None and settings.batch_norm == "frozen":
         flows = run_flow(clip, flow, network, device, clip.frames)
-    fields = None if flows is None else parse_flows(clip, flows).array
+    fields = None if flows is None else parse_fields(clip, flows)
     options = TrainingOptions(progress=make_progress_bar("finetune"))
     flow = configure_for_training(flow, settings)
     with load_network(flow, network, device, clip.frames) as loaded:
@@ -171,12 +173,12 @@ def estimate_finetuned_flow(
         InputError: A setting is not valid, or the flows are of another clip.
     """
     settings = parse_part("finetuning", finetuning, FinetuningSettings)
-    flow, earlier = _parse_network(flow, network), parse_flows(clip, flows).array
+    flow, earlier = _parse_network(flow, network), parse_fields(clip, flows)
     from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow as stage
 
     with load_network(flow, network, device, clip.frames) as loaded:
         pairs = stage(clip.frames, earlier, clip, loaded, flow, settings, threads=count_threads())
-        return OpticalFlow.from_pairs(pairs)
+        return collect_flows(clip, pairs)
 
 
 def refine_pose_paper(
@@ -188,7 +190,7 @@ def refine_pose_paper(
     """Refine a clip's pose against any flow by minimising the paper's energy.
 
     Args:
-        clip: The result of `estimate_pose` or `Clip.from_arrays`.
+        clip: The result of `Clip.from_video` or `Clip.from_arrays`.
         flows: The flows in px of the video or of the frames, shape (T-1, H, W, 2).
         refinement: "paper" (the default), "paper-without-flow", or `PaperSettings`.
 
@@ -199,13 +201,24 @@ def refine_pose_paper(
         InputError: A setting is not valid, the flows are of another clip, or the energy diverges.
 
     Examples:
-        >>> flowpose.refine_pose_paper(clip, flows, refinement={"steps": 20}).joints_3d.shape
+        >>> flowpose.steps.refine_pose_paper(clip, flows, refinement={"steps": 20}).joints_3d.shape
         (5, 14, 3)
     """
     settings = parse_part("refinement", refinement, PaperSettings)
     from flowpose.stages.refine_pose_paper import refine_pose_paper as stage
 
-    return stage(clip, parse_flows(clip, flows).array, settings).pose
+    return stage(clip, parse_fields(clip, flows), settings).pose
+
+
+def load_raft(path: File, model: str = "raft_large") -> Module:
+    """Load a checkpoint into torchvision's "raft_large" or "raft_small". No code in it is run.
+
+    Raises:
+        InputError: The file is no checkpoint of this model.
+    """
+    from flowpose.flow.networks.raft.weights import load_raft as load
+
+    return load(path, model)
 
 
 def _parse_network(part: FlowPart, network: Module | None) -> FlowSettings:

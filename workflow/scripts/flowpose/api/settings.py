@@ -50,7 +50,24 @@ def parse_video(frames: FrameSettings | Keys | None, **keys: Any) -> VideoSettin
     if isinstance(frames, Model):
         frames = frames.model_dump(exclude_unset=True)
     keys["frames"] = {} if frames is None else frames
-    return VideoSettings.parse(fill_in_step(merge(OWN_VIDEO, keys)))
+    settings = VideoSettings.parse(fill_in_step(merge(OWN_VIDEO, keys)))
+    has_both = settings.focal_length and settings.intrinsics
+    check(not has_both, "focal_length", "no effect with intrinsics")
+    return settings
+
+
+def parse_selection(frames: FrameSettings | Keys | None) -> dict[str, Any]:
+    """List the keys of `frames` that are set. Raise an InputError for those that need a `Clip`."""
+    parsed = (
+        frames
+        if isinstance(frames, Model)
+        else VideoSettings.parse({"frames": frames or {}}).frames
+    )
+    keys = parsed.model_dump(exclude_unset=True, exclude_none=True)
+    for name in sorted(keys.keys() & {"count", "width", "max_side", "jpeg"}):
+        remedy = "frames.end limits the time, and a max_side outside of frames the flow's size"
+        check(False, f"frames.{name}", "only a Clip or a study has this key", remedy)
+    return keys
 
 
 def parse_part(name: str, part: str | Model | Keys, kind: type[_ModelT]) -> _ModelT:
@@ -63,7 +80,7 @@ def parse_part(name: str, part: str | Model | Keys, kind: type[_ModelT]) -> _Mod
     Raises:
         InputError: The part or one of its keys is unknown, or a value is not allowed.
     """
-    keys = _list_keys(name, part, kind)
+    keys = list_keys(name, part, kind)
     try:
         return kind.parse(keys)
     except InputError as error:
@@ -81,7 +98,7 @@ def parse_flow(name: str, part: FlowPart, network: Module | None = None) -> Flow
     """
     flow = parse_part(name, part, FlowSettings)
     if network is not None:
-        keys = {**_list_keys(name, part, FlowSettings), "model": _name_model(network, flow)}
+        keys = {**list_keys(name, part, FlowSettings), "model": _name_model(network, flow)}
         # The module has its weights, so this name is never opened.
         flow = parse_part(name, keys | {"weights": "network"}, FlowSettings)
         if flow.model == _OWN_MODULE:
@@ -91,7 +108,7 @@ def parse_flow(name: str, part: FlowPart, network: Module | None = None) -> Flow
     return flow
 
 
-def _list_keys(name: str, part: str | Model | Keys, kind: type[Model]) -> Keys:
+def list_keys(name: str, part: str | Model | Keys, kind: type[Model]) -> Keys:
     """List the keys that a part sets itself."""
     if isinstance(part, kind):
         return {key: getattr(part, key) for key in part.model_fields_set}

@@ -107,15 +107,11 @@ class _Animation:
         return norm(fitted - joints[:, : len(METRO_14)])
 
 
-def write_bvh(path: File, pose: PoseComparison, start_s: float | None = None) -> None:
+def write_bvh(path: File, pose: PoseComparison) -> None:
     """Write the refined pose as BVH: m and degrees, y up, at the video's frame rate.
 
     Bones get their mean length, which moves the joints a little. The log says by how much. BVH has
     no start time, so it begins with the first frame of the pose.
-
-    Args:
-        start_s: An earlier time at which it begins, so that several people stay in step. The person
-            holds their first posture until they are seen.
 
     Raises:
         InputError: A joint of METRO_14 has no 3D position.
@@ -129,9 +125,6 @@ def write_bvh(path: File, pose: PoseComparison, start_s: float | None = None) ->
     _log.info("%s: bones have a constant length, which moves joints by %s", path, amount)
 
     channels = _compute_channels(animation)
-    if start_s is not None:
-        n_earlier = round((pose.header.time[0] - start_s) * pose.video_fps)
-        channels = np.pad(channels, ((n_earlier, 0), (0, 0)), "edge")
     lines = [
         "HIERARCHY",
         *_format_hierarchy(animation, "Hips"),

@@ -2,8 +2,8 @@
 
 import math
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Generator, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Generator, Iterable, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import partial
 from itertools import pairwise
 from typing import Any, Literal
@@ -25,11 +25,15 @@ class Estimator(ABC):
     Attributes:
         precision: That in which its network runs. It is empty without a network.
         device: The name of the GPU, or "cpu".
+        is_exact: Whether RAFT runs all its iterations, even if the flow has settled.
+        activate: See `open_estimator`.
     """
 
     threads: int = 1
     precision: Literal["", "float32", "tf32", "bfloat16", "int8"] = ""
     device: str = "cpu"
+    is_exact: bool = False
+    activate: Callable[[], AbstractContextManager[Any]] = nullcontext
 
     def encode(self, image: Frame) -> Encoded:
         """Prepare an RGB image for the other methods. Most estimators take it as it is."""
@@ -76,11 +80,20 @@ class Estimator(ABC):
         Yields:
             The T-1 results, in order.
         """
-        height, width = images[0].shape[:2]
-        with self._share_threads(height * width) as n_pairs:
+        loaded = prefetch_map(images.__getitem__, range(len(images)), threads=1)
+        return self.map_items(function, self.encode, loaded, math.prod(images[0].shape[:2]))
+
+    def map_items(
+        self,
+        function: Callable[[int, Encoded, Encoded], Result],
+        encode: Callable[[Any], Encoded],
+        items: Iterable[Any],
+        area_px: int,
+    ) -> Generator[Result, None, None]:
+        """Do the same for any items, from which `encode` makes images of up to this area."""
+        with self._share_threads(area_px) as n_pairs:
             parallel_map: Any = partial(prefetch_map, threads=n_pairs) if n_pairs > 1 else map
-            loaded = prefetch_map(images.__getitem__, range(len(images)), threads=1)
-            pairs = enumerate(pairwise(parallel_map(self.encode, loaded)))
+            pairs = enumerate(pairwise(parallel_map(encode, items)))
             yield from parallel_map(lambda item: function(item[0], *item[1]), pairs)
 
     @contextmanager

@@ -3,7 +3,6 @@
 Pixel centres are at integer coordinates, both in the video and in the frames.
 """
 
-from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 import cv2
@@ -181,6 +180,12 @@ class FramesHeader:
         first, second, last = self.index[[0, 1, -1]].tolist()
         return range(first, last + 1, second - first)
 
+    def select(self, rows: range) -> "FramesHeader":
+        """Describe some of these frames."""
+        crop = self.crop
+        crop = replace(crop, boxes=crop.boxes[rows]) if isinstance(crop, TrackingCrop) else crop
+        return FramesHeader(self.index[rows], self.time[rows], self.video, crop)
+
     def scale_to(self, max_side: int | None) -> "FramesHeader":
         """Describe the same frames as whole images, scaled down to a longer side in px if given."""
         return replace(
@@ -191,16 +196,6 @@ class FramesHeader:
     def for_all_frames(cls, video: VideoInfo, times: VideoTimes) -> "FramesHeader":
         """Create the header of a whole video, uncropped and unscaled, from its times in s (F,)."""
         return cls(np.arange(len(times)), times, video, CropTransform((0, 0, *video.size)))
-
-
-def join_headers(headers: Sequence[FramesHeader]) -> FramesHeader:
-    """Make the header that spans several people of one video, whose frames are on one grid."""
-    known, rows = np.unique(np.concatenate([item.index for item in headers]), return_index=True)
-    index = np.arange(known[0], known[-1] + 1, headers[0].frame_range.step)
-    time = np.interp(index, known, np.concatenate([item.time for item in headers])[rows])
-    return FramesHeader(
-        index, time, headers[0].video, CropTransform((0, 0, *headers[0].video.size))
-    )
 
 
 def frame_rate(times: Times) -> float:

@@ -8,12 +8,11 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import Transform
-from flowpose.geometry.frames import FramesHeader, join_headers
+from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import ANKLES
 from flowpose.geometry.vectors import norm, transform_points
 from flowpose.guided.world.ground import estimate_camera_to_world, measure_lowest_points
-from flowpose.kinematics.comparison import PoseComparison, compare_poses, to_single_precision
-from flowpose.types.video_poses import VideoPoses
+from flowpose.kinematics.comparison import PoseComparison
 
 # Somebody stands on the ground if an ankle is seen, and is slower than this, for this long.
 _MAX_RESTING_SPEED_M_S, _MIN_RESTING_S = 1.0, 0.2
@@ -45,17 +44,6 @@ class Scene:
     def get_label(self, number: int) -> str:
         """Get a person's number as text, with a question mark if their track is unsure."""
         return f"{number}?" if self.poses[number].track.doubt else str(number)
-
-
-def make_scene(video: VideoPoses) -> Scene:
-    """Compare everybody's poses, in a common world frame; see `place_people`."""
-    poses = {}
-    for number, person in video.people.items():
-        initial, refined = map(to_single_precision, (person.initial, person.refined))
-        poses[number] = compare_poses(initial, refined, person.header, person.track)
-    header = join_headers([pose.header for pose in poses.values()] or [video.header])
-    with_height = [number for number, person in video.people.items() if person.has_height]
-    return Scene(place_people(poses, with_height), header, video.warnings)
 
 
 def place_people(

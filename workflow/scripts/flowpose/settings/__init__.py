@@ -16,6 +16,7 @@ from flowpose.settings.estimates import (
     PoseModelSettings,
     SourceOf,
 )
+from flowpose.settings.extraction import Export, ExtractionSettings
 from flowpose.settings.fields import Count, File, Folder, Positive, Text, key
 from flowpose.settings.flow import (
     FinetuningSettings,
@@ -33,34 +34,16 @@ from flowpose.settings.pose import (
 )
 from flowpose.settings.video import ALTERNATIVES, FrameSettings, VideoSettings
 
+# The public names. The others are for flowpose itself.
 __all__ = [
-    "ALTERNATIVES",
-    "DEFAULT_DOWNLOADS",
-    "DETECTOR",
-    "DOWNLOADS",
-    "ESTIMATE_KINDS",
-    "LANDMARKS",
-    "Count",
-    "EnergySettings",
     "EstimateSettings",
-    "File",
+    "Export",
+    "ExtractionSettings",
     "FilterSettings",
     "FinetuningSettings",
     "FlowSettings",
-    "Folder",
     "FrameSettings",
-    "Mode",
-    "Model",
     "PaperSettings",
-    "PaperWeights",
-    "PoseModelSettings",
     "PoseSettings",
-    "Positive",
-    "SourceOf",
-    "Text",
-    "VideoSettings",
-    "fill_in_step",
-    "is_checkpoint_name",
-    "key",
     "merge",
 ]

@@ -8,7 +8,6 @@ import numpy as np
 from flowpose.arrays import Joints2D, Person, Progress, Size
 from flowpose.estimates.assembly.agreement import check_keypoints
 from flowpose.estimates.assembly.back_projection import back_project, back_project_boxes
-from flowpose.estimates.assembly.frame_choice import choose_frames
 from flowpose.estimates.assembly.initial_estimate import assemble_pose, make_empty_estimates
 from flowpose.estimates.assembly.numbering import convert_detections_to_video
 from flowpose.estimates.assembly.placement import warn_of_turning_camera
@@ -39,7 +38,7 @@ def assemble_estimates(
     settings: VideoSettings,
     *,
     video: VideoInput | None = None,
-    header: FramesHeader | None = None,
+    header: FramesHeader,
     calibrated_size: Size | None = None,
     boxes: Tracks | None = None,
     progress: Progress = iter,
@@ -50,8 +49,7 @@ def assemble_estimates(
         sources: The pose and the keypoints. Without a pose, it is lifted from the keypoints.
         settings: All its keys are used, but `height` only prevents a warning.
         video: The video. Without it, there is a sparse flow only if the sources are tracks.
-        header: The frames that were extracted. None if all sources are tracks: then the frames are
-            chosen here, and none is decoded.
+        header: The frames that are used.
         calibrated_size: The size of the video to which `intrinsics` belong, px, if that is known.
         boxes: The tracks, if a model has made one of the sources in a person's boxes.
 
@@ -63,7 +61,6 @@ def assemble_estimates(
         InputError: The estimates are of another video or person, or are not plausible.
     """
     assert sources.keypoints is not None
-    header = header or _choose_tracked_frames(video, sources, settings)
     header = _add_intrinsics(header, settings, calibrated_size)
     if sources.has_nobody and not isinstance(sources.pose, Joints):
         _log.warning("nobody was found, so this sequence keeps its initial flow")
@@ -93,23 +90,6 @@ def assemble_estimates(
     if joints and joints.axes == "world":
         warn_of_turning_camera(background, header, joints.source)
     return InitialEstimate(header, pose, keypoints, joint_flow, background, track)
-
-
-def _choose_tracked_frames(
-    video: VideoInput | None, sources: Sources, settings: VideoSettings
-) -> FramesHeader:
-    """Choose the frames as `extract_frames` does, from the first to the last with the person."""
-    tracks = sources.keypoints
-    assert isinstance(tracks, Tracks)
-    whole = tracks.people.header
-    if video is not None:
-        # The tracks of an earlier run may be of another video, or of another `fps`.
-        from flowpose.io.video.decoding import probe_video
-
-        probed = probe_video(video, fps=settings.fps)
-        whole = replace(probed, video=replace(probed.video, bars=whole.video.bars))
-    name = tracks.source if video is None else video
-    return choose_frames(name, whole, sources, settings, only_with_person=True)
 
 
 def _describe_track(tracks: Tracks, person: Person, header: FramesHeader) -> TrackInfo:

@@ -10,7 +10,7 @@ import numpy as np
 from flowpose._utils.user_code import explain_errors
 from flowpose._utils.user_models import name_model, open_model
 from flowpose.arrays import Progress
-from flowpose.errors import InputError, check
+from flowpose.errors import check
 from flowpose.estimates.models.inputs import compute_boxes
 from flowpose.estimates.models.results import parse_result
 from flowpose.geometry.skeletons import find_skeleton
@@ -87,34 +87,6 @@ def run_pose_model(
         if len(found) > 1 and (found == found[0]).all():
             message = "%s: it gives the same %s in all frames (does it look at the images?)"
             _log.warning(message, name, kind)
-    return outputs
-
-
-def run_on_people(
-    run: Callable[..., dict[str, ModelOutput]], people: People, numbers: Sequence[int]
-) -> dict[str, ModelOutput]:
-    """Run a model in the boxes of each person. If it fails for some of them, there is a warning.
-
-    Args:
-        run: `run_pose_model` with all arguments but the `track`.
-
-    Returns:
-        The outputs by names such as "2/pose".
-
-    Raises:
-        InputError: It fails for everybody.
-    """
-    outputs, errors = dict[str, ModelOutput](), {}
-    for number in numbers:
-        try:
-            own = run(track=people.select_person(number))
-            outputs |= {f"{number}/{kind}": output for kind, output in own.items()}
-        except InputError as error:
-            errors[number] = error
-    if errors and not outputs:
-        raise errors[numbers[0]]
-    for number, reason in errors.items():
-        _log.warning("person %d: %s", number, reason)
     return outputs
 
 

@@ -119,7 +119,7 @@ class BackwardTracker:
         """Make a track of observations, which are given by their frame numbers."""
         # The flow leads from the last of them into the next frames.
         stop = min(max(observations) + TRACK_STEPS * self.used.step + 1, self.tracked.stop)
-        recorder = Recorder(self.header.video, self.transform, self.used)
+        recorder = Recorder(self.transform, self.used)
         for frame in self._read(range(min(observations), stop, self.tracked.step)):
             person = observations.get(frame.number)
             recorder.add(frame, {} if person is None else {0: person})

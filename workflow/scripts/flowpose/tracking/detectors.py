@@ -9,7 +9,7 @@ import numpy as np
 
 from flowpose._utils.tensors import to_numpy
 from flowpose._utils.user_code import explain_errors
-from flowpose._utils.user_models import open_model, reserve_device
+from flowpose._utils.user_models import choose_device, open_model
 from flowpose.arrays import RgbImage
 from flowpose.errors import check
 from flowpose.settings.fields import is_function
@@ -44,7 +44,7 @@ def open_detector(detector: str | Detector, device: str) -> Iterator[Detector | 
         elif callable(detector) or is_function(detector):
             yield stack.enter_context(open_model(detector, None, device))
         else:
-            yield HuggingFaceDetector(detector, reserve_device(device, stack))
+            yield HuggingFaceDetector(detector, choose_device(device, stack))
 
 
 def detect_people(detector: Detector, image: RgbImage) -> list[BoundingBox]:

@@ -3,21 +3,26 @@
 import cv2
 import numpy as np
 
-from flowpose.arrays import File
+from flowpose.arrays import File, RgbImage
+from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14, NECK, convert_joints
 from flowpose.io.storage.atomic import atomic_write
+from flowpose.io.video.decoding import open_video
+from flowpose.io.video.image_array import VideoInput
 from flowpose.types.people import People
 
 # The layout of people.png.
-_MAX_THUMBNAILS = 6
+_MAX_THUMBNAILS, _THUMBNAIL_PX = 6, 640
 _THUMBNAILS_PER_ROW = 3
 _COLOURS = ((0, 114, 178), (0, 158, 115), (204, 121, 167), (230, 159, 0), (86, 180, 233))
 _SPECTATOR_COLOUR = 128, 128, 128
 
 
-def draw_people(path: File, people: People) -> None:
+def draw_people(path: File, people: People, video: VideoInput, fps: float | None) -> None:
     """Write people.png: up to six frames that show the people with their skeletons and numbers."""
-    thumbnails = [_draw_thumbnail(people, frame) for frame in _select_thumbnails(people)]
+    with open_video(video, fps=fps) as source:
+        images = source.read_images(_select_thumbnails(people))
+        thumbnails = [_draw_thumbnail(people, frame, image) for frame, image in images]
     n_columns = min(len(thumbnails), _THUMBNAILS_PER_ROW)
     thumbnails += [np.full_like(thumbnails[0], 255)] * (-len(thumbnails) % n_columns)
     rows = [np.hstack(thumbnails[n : n + n_columns]) for n in range(0, len(thumbnails), n_columns)]
@@ -28,21 +33,19 @@ def draw_people(path: File, people: People) -> None:
 
 def _select_thumbnails(people: People) -> list[int]:
     """Select a frame from the middle of each person's time, unless an earlier one shows them."""
-    available = list(people.thumbnails)
     selected: list[int] = []
     for number in np.unique(people.numbers).tolist():
         frames = people.frames[people.numbers == number]
-        candidates = np.intersect1d(frames, available)
-        # Somebody who is seen only briefly between two crossings may have no picture.
-        if len(candidates) and not np.isin(selected, frames).any():
-            selected.append(int(candidates[np.abs(candidates - np.median(frames)).argmin()]))
-    return selected[:_MAX_THUMBNAILS] or available[:1]
+        if not np.isin(selected, frames).any():
+            selected.append(int(frames[len(frames) // 2]))
+    return selected[:_MAX_THUMBNAILS] or [people.searched.start]
 
 
-def _draw_thumbnail(people: People, frame: int) -> np.ndarray:
-    """Decode the thumbnail of a frame, and draw its time and its people into it."""
-    jpeg = np.frombuffer(people.thumbnails[frame], np.uint8)
-    thumbnail = np.asarray(cv2.imdecode(jpeg, cv2.IMREAD_COLOR_RGB))
+def _draw_thumbnail(people: People, frame: int, image: RgbImage) -> np.ndarray:
+    """Scale a frame down, and draw its time and its people into it."""
+    video = people.header.video
+    transform = CropTransform.from_video_size(video.size, None, None, _THUMBNAIL_PX, video.aspect)
+    thumbnail = transform.apply(image).copy()
     size = thumbnail.shape[1::-1]
     _draw_label(thumbnail, f"{people.header.time[frame]:.1f} s", (0, 0), (0, 0, 0))
     for row in np.flatnonzero(people.frames == frame):

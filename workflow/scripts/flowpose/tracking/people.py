@@ -25,7 +25,7 @@ from flowpose.tracking.detectors import Detector
 from flowpose.tracking.identity import Identity
 from flowpose.tracking.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
 from flowpose.tracking.mediapipe_pose import MediaPipe
-from flowpose.tracking.recorder import Recorder, Track, encode_thumbnail
+from flowpose.tracking.recorder import Recorder, Track
 from flowpose.tracking.selection import find_doubt, is_spectator, select_people
 from flowpose.tracking.tracker import Tracker
 from flowpose.types.flow import TRACK_STEPS, BackgroundFlow
@@ -100,7 +100,7 @@ def track_people(
         images = (image for image, _ in with_progress if image)
         tracker = KeyframeTracker(Tracker(networks, rate, detector), rate, transform, used)
         with_people = _track(images, tracker)
-        tracks, background, bars, thumbnails = _record(with_people, info, transform, used)
+        tracks, background, bars = _record(with_people, info, transform, used)
 
     # Probing may have counted a last frame that cannot be decoded.
     header = FramesHeader.for_all_frames(bars.describe(source.info), source.times)
@@ -117,8 +117,6 @@ def track_people(
     )
     check(people or allow_nobody, video, f"nobody was found in {len(used)} frames", remedy)
     _log_people(people, tracks, used.step)
-    for piece in (piece for person in people for piece in person.tracklets):
-        thumbnails |= tracks[piece.track_id].thumbnails
     return People(
         **_join_rows(people, tracks),
         skeleton=MEDIAPIPE_33,
@@ -129,7 +127,6 @@ def track_people(
         ending_at_crossing=tuple(n for n, p in enumerate(people, 1) if p.ends_at_crossing),
         doubts=doubts,
         spectators=tuple(n for n, p in enumerate(people, 1) if is_spectator(p, people[0])),
-        thumbnails=thumbnails,
     )
 
 
@@ -152,20 +149,17 @@ def _track(
 
 def _record(
     frames: Iterable[TrackedFrame], video: VideoInfo, transform: CropTransform, used: range
-) -> tuple[dict[int, Track], BackgroundFlow, BlackBarDetector, dict[int, bytes]]:
-    """Collect the tracks, the background's flow, the black bars, and the first thumbnail."""
-    recorder, background = Recorder(video, transform, used), BackgroundTracker(video.size)
-    bars, thumbnails = BlackBarDetector(video.size), {}
+) -> tuple[dict[int, Track], BackgroundFlow, BlackBarDetector]:
+    """Collect the tracks, the background's flow, and the black bars."""
+    recorder, background = Recorder(transform, used), BackgroundTracker(video.size)
+    bars = BlackBarDetector(video.size)
     for frame, people in frames:
         recorder.add(frame, people)
         if frame.number in used:
             bars.add(frame.image)
             joints = [transform.to_video(person.main_joints) for person in people.values()]
             update_background(background, frame.pyramid, joints)
-        # A video without people has a picture, too.
-        if frame.number == used.start:
-            thumbnails[frame.number] = encode_thumbnail(frame.image, video)
-    return recorder.finish(), background.result(), bars, thumbnails
+    return recorder.finish(), background.result(), bars
 
 
 def _join_rows(people: list[Identity], tracks: dict[int, Track]) -> dict[str, Any]:

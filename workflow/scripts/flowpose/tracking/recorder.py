@@ -3,13 +3,12 @@
 from collections import defaultdict
 from dataclasses import dataclass, replace
 
-import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Indices, RgbImage
+from flowpose.arrays import Indices
 from flowpose.flow.sparse.lucas_kanade import JointTracker
-from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, frame_rate
+from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, TRUNK, convert_joints
 from flowpose.tracking.boxes import box_centre, box_size, enclose
 from flowpose.tracking.colours import compare_colours
@@ -17,11 +16,6 @@ from flowpose.tracking.identity import Tracklet, measure_slip
 from flowpose.tracking.keyframes import VideoFrame
 from flowpose.tracking.observation import Observation, is_on_body
 from flowpose.tracking.prominence import MAX_FB_ERROR, measure_motion, measure_prominence
-
-# The longer side of the thumbnails for people.png.
-_THUMBNAIL_PX = 640
-# The latest thumbnail of a track is renewed at this interval.
-_THUMBNAIL_INTERVAL_FRAMES = 10
 
 
 @dataclass(frozen=True)
@@ -34,14 +28,12 @@ class Track:
         frames: The numbers of the used frames in which it was observed, shape (n,).
         columns: Arrays with a row for each of these: those of `People`, and `is_detected` and
             `colours` as in `Observation`. Positions are in px of the video.
-        thumbnails: A few of these frames as JPEG, by their numbers.
     """
 
     start: int
     first: Observation
     frames: Indices
     columns: dict[str, np.ndarray]
-    thumbnails: dict[int, bytes]
 
     @property
     def keypoints(self) -> Float[np.ndarray, "n 14 2"]:
@@ -97,7 +89,6 @@ class Track:
             first=earlier.first,
             frames=np.concatenate([earlier.frames, self.frames]),
             columns=columns,
-            thumbnails=earlier.thumbnails | self.thumbnails,
         )
 
 
@@ -125,7 +116,6 @@ class _Recording:
         self.start = self.confirmed = frame
         self.first = first
         self.frames: list[int] = []
-        self.thumbnails: dict[int, bytes] = {}
         self.joint_tracker = JointTracker()
         self._flow_rows: list[int] = []
         # As bytes, the rows of an hour take 100 MB.
@@ -152,7 +142,7 @@ class _Recording:
         columns["flow"], columns["fb_error"] = self.joint_tracker.result(self._flow_rows)
         frames = np.array(self.frames)
         kept = slice(np.searchsorted(frames, self.confirmed, "right") if has_ended else None)
-        return Track(self.start, self.first, frames, columns, self.thumbnails).select_rows(kept)
+        return Track(self.start, self.first, frames, columns).select_rows(kept)
 
 
 class Recorder:
@@ -163,8 +153,7 @@ class Recorder:
         used: The numbers of the frames that get results.
     """
 
-    def __init__(self, video: VideoInfo, transform: CropTransform, used: range) -> None:
-        self._video = video
+    def __init__(self, transform: CropTransform, used: range) -> None:
         self._transform = transform
         self._used = used
         self._recordings: dict[int, _Recording] = {}
@@ -211,16 +200,3 @@ class Recorder:
             scores=np.array(person.score),
             is_detected=np.array(person.is_detected),
         )
-        # At each power of two, and a recent one: the track may turn out to be of two people.
-        n_frames, thumbnails = len(recording.frames), recording.thumbnails
-        if n_frames.bit_count() == 1 or n_frames % _THUMBNAIL_INTERVAL_FRAMES == 0:
-            if len(thumbnails) > (n_frames - 1).bit_length():
-                thumbnails.popitem()
-            thumbnails[frame.number] = encode_thumbnail(frame.image, self._video)
-
-
-def encode_thumbnail(image: RgbImage, video: VideoInfo) -> bytes:
-    """Scale a whole frame down, with square pixels, and compress it as JPEG."""
-    transform = CropTransform.from_video_size(video.size, None, None, _THUMBNAIL_PX, video.aspect)
-    _, jpeg = cv2.imencode(".jpg", cv2.cvtColor(transform.apply(image), cv2.COLOR_RGB2BGR))
-    return jpeg.tobytes()

@@ -37,7 +37,6 @@ class People:
         doubts: Why a track may be no person, by the numbers of the unsure ones. These come last.
         spectators: The numbers of those who are small beside person 1, and hardly move.
         warnings: Those of the search.
-        thumbnails: Small copies of a few frames as JPEG, by their numbers. Files do not have them.
     """
 
     frames: Indices
@@ -58,7 +57,6 @@ class People:
     doubts: dict[int, str] = field(default_factory=dict)
     spectators: tuple[int, ...] = ()
     warnings: tuple[str, ...] = ()
-    thumbnails: dict[int, bytes] = field(default_factory=dict)
 
     @property
     def count(self) -> int:

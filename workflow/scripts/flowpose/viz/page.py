@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING
+from urllib.parse import quote
 
 import cv2
 import numpy as np
@@ -98,7 +99,7 @@ def draw_page(
 def _link_video(path: Path) -> str:
     """Return a URL that contains the video, or only its name if it is large."""
     if path.stat().st_size > _MAX_EMBEDDED_BYTES:
-        return path.name
+        return quote(path.name)
     return "data:video/mp4;base64," + base64.b64encode(path.read_bytes()).decode()
 
 

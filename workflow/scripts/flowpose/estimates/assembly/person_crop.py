@@ -107,7 +107,7 @@ def find_person_box(detections: Detections, used: range, whole: FramesHeader) ->
         len(rows),
         detections.source,
         f"nobody was found in the {len(used)} frames that are used",
-        "use other frames of the video (the keys of frames), or give your own estimates",
+        "use other frames of the video, or give your own estimates",
     )
     if has_only_used:
         # Some detectors count frames from 1, so only differences between these times are valid.

@@ -56,26 +56,6 @@ def read_sources(pose: Source | None, keypoints: Source | None) -> Sources:
     return Sources(read_source("pose", pose) if pose else None, detections)
 
 
-def read_in_boxes(sources: dict[str, dict[str, object]], person: int) -> Sources:
-    """Read the "pose" or the "keypoints" that a model has found in the boxes of one person."""
-    own = {kind: source | {"person": person} for kind, source in sources.items()}
-    return read_sources(own.get("pose"), own.get("keypoints"))
-
-
-def choose_people(
-    count: int, spectators: tuple[int, ...], person: Person, max_people: int
-) -> list[int]:
-    """Choose among `count` people: the first ones who are no spectators, or only `person`.
-
-    Raises:
-        InputError: There is no such person.
-    """
-    if person == "largest":
-        return [n for n in range(1, count + 1) if n not in spectators][:max_people]
-    check(int(person) <= count, f"person: {person}", f"the video has {count}", "see people.png")
-    return [int(person)]
-
-
 def select_track(tracks: Tracks, person: Person) -> People:
     """Select the rows of one person.
 
@@ -149,9 +129,7 @@ def select_keypoint_rows(detections: Detections, track: People) -> Detections:
     Raises:
         InputError: There are none.
     """
-    used = replace(
-        track.header, index=np.array(track.searched), time=track.header.time[track.searched]
-    )
+    used = track.header.select(track.searched)
     # A person's rows may end before the video does.
     aligned = replace(convert_detections_to_video(detections, used), n_frames=None)
     aligned = aligned.select_rows(np.argsort(aligned.frames, kind="stable"))

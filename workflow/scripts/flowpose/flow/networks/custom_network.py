@@ -6,7 +6,7 @@ from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from itertools import chain
 from pathlib import Path
-from typing import Any, Self
+from typing import Any
 
 import numpy as np
 import torch
@@ -55,11 +55,11 @@ class CustomNetwork(Network):
 
     @classmethod
     @contextmanager
-    def open(cls, settings: FlowSettings, *arguments: Any, **keywords: Any) -> Iterator[Self]:
-        """See `Network.open`. Within the `with`, `forward` may import more of the user's files."""
+    def _activate(cls, settings: FlowSettings, *arguments: Any) -> Iterator[None]:
+        """`forward` may import more of the user's files, too."""
         imports = allow_imports(settings.file) if Path(settings.file).is_file() else nullcontext()
-        with imports, super().open(settings, *arguments, **keywords) as network:
-            yield network
+        with super()._activate(settings, *arguments), imports:
+            yield
 
     def __post_init__(self) -> None:
         check_iterations(self.name, self.iterations, self.takes("iterations"))

@@ -5,10 +5,12 @@ because it also offers bfloat16 and a fast training step.
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass
+from functools import partial
 from pkgutil import resolve_name
+from threading import RLock
 from typing import Any, ClassVar, Literal, Self
 
 import torch
@@ -17,9 +19,10 @@ from torch import nn
 from flowpose._utils.devices import (
     Device,
     Precision,
-    compute_device,
     configure_torch,
+    reserve_device,
     resolve_precision,
+    select_device,
 )
 from flowpose.arrays import File, Flow, Flows, Frames
 from flowpose.flow.estimator import Estimator
@@ -28,6 +31,9 @@ from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.weight_files import copy_module
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.settings import FlowSettings
+
+# Most of PyTorch's settings are global, so the networks of several threads take turns.
+_TORCH_LOCK = RLock()
 
 
 @dataclass
@@ -41,6 +47,7 @@ class Network(ABC):
         device: The name of the GPU, or "cpu".
         name: The key `flow.model`, for messages.
         cache: Where RAFT may keep its encoded frames; see `Encoders`.
+        activate: Applies the network's settings to PyTorch within a `with`; see `open`.
         fast_learning_rate: The default for Adam's highest rate in a fast finetuning.
     """
 
@@ -52,6 +59,7 @@ class Network(ABC):
     device: str = "cpu"
     name: str = "the network"
     cache: Cache | None = None
+    activate: Callable[[], AbstractContextManager[Any]] = nullcontext
 
     @classmethod
     @abstractmethod
@@ -101,11 +109,14 @@ class Network(ABC):
         device: Device,
         threads: int,
         cache: Cache | None = None,
+        is_lazy: bool = False,
     ) -> Iterator[Self]:
         """Load the network onto a device, which is reserved within a `with`.
 
         Args:
             weights: A checkpoint, or a module, which is copied. None is `settings.weights`.
+            is_lazy: Whether the `with` keeps the caller's settings of PyTorch. Each use of the
+                network must then be within its `activate`.
 
         Yields:
             The network in evaluation mode, with the precision and the device that were chosen.
@@ -113,20 +124,32 @@ class Network(ABC):
         Raises:
             FlowposeError: The network cannot be loaded, or the device cannot be used.
         """
-        with compute_device(device) as torch_device:
+        with reserve_device(device) as torch_device, ExitStack() as active:
             precision = resolve_precision(torch_device, request_precision(settings))
             is_gpu = torch_device.type == "cuda"
-            device_name = torch.cuda.get_device_name(torch_device) if is_gpu else torch_device.type
-            with configure_torch(threads, tf32=precision != "float32", gpu=is_gpu):
-                if isinstance(weights, nn.Module):
-                    model = copy_module(weights).float()
-                else:
-                    # Each job gets the same random weights.
-                    with torch.random.fork_rng(devices=[]):
-                        torch.default_generator.manual_seed(0)
-                        model = cls.load(settings.model, weights or settings.weights)
-                model = move_model(model, torch_device, precision=precision).eval()
-                yield cls(model, settings.iterations, precision, device_name, settings.model, cache)
+            name = torch.cuda.get_device_name(torch_device) if is_gpu else torch_device.type
+            activate = partial(cls._activate, settings, torch_device, threads, precision)
+            active.enter_context(activate())
+            if isinstance(weights, nn.Module):
+                model = copy_module(weights).float()
+            else:
+                # Each job gets the same random weights.
+                with torch.random.fork_rng(devices=[]):
+                    torch.default_generator.manual_seed(0)
+                    model = cls.load(settings.model, weights or settings.weights)
+            model = move_model(model, torch_device, precision=precision).eval()
+            if is_lazy:
+                active.close()
+            yield cls(model, settings.iterations, precision, name, settings.model, cache, activate)
+
+    @classmethod
+    @contextmanager
+    def _activate(
+        cls, settings: FlowSettings, device: torch.device, threads: int, precision: Precision
+    ) -> Iterator[None]:
+        tf32, gpu = precision != "float32", device.type == "cuda"
+        with _TORCH_LOCK, select_device(device), configure_torch(threads, tf32=tf32, gpu=gpu):
+            yield
 
     @property
     def hardware(self) -> dict[str, str]:
@@ -170,10 +193,11 @@ def open_network(
     device: Device,
     threads: int,
     cache: Cache | None = None,
+    is_lazy: bool = False,
 ) -> AbstractContextManager[Network]:
     """Call `Network.open` of the class that runs these settings. No other class is imported."""
     network_class = resolve_name(f"flowpose.flow.networks.{settings.network_class}")
-    return network_class.open(settings, weights, device, threads, cache)
+    return network_class.open(settings, weights, device, threads, cache, is_lazy)
 
 
 def request_precision(settings: FlowSettings) -> Precision | Literal["auto"]:

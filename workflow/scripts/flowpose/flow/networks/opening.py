@@ -7,7 +7,7 @@ for PyTorch.
 import logging
 import shutil
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -34,11 +34,14 @@ def open_estimator(
     device: Device,
     threads: int,
     cache: Cache,
+    is_lazy: bool = False,
 ) -> Iterator[Estimator]:
     """Load an estimator, with or without a network. A GPU is reserved within the `with`.
 
     Args:
         weights: A checkpoint, or a module, which is copied. Only a checkpoint runs in int8.
+        is_lazy: Whether the caller's own code runs between two flows. PyTorch then keeps its
+            settings, and each flow must be computed within the estimator's `activate`.
 
     Yields:
         The estimator, with the precision and the device that were chosen.
@@ -67,9 +70,13 @@ def open_estimator(
         settings = settings.model_copy(update={"precision": "auto"})
     from flowpose.flow.networks.network import open_network
 
-    with open_network(settings, weights, device, threads, cache) as network:
+    with open_network(settings, weights, device, threads, cache, is_lazy) as network:
         _log.info("%s runs in %s", settings.model, network.precision)
-        yield network.make_estimator(threads)
+        with network.activate() if is_lazy else nullcontext():
+            # A pair in another thread would still run when the caller has its settings back.
+            estimator = network.make_estimator(1 if is_lazy else threads)
+        estimator.activate, estimator.is_exact = network.activate, settings.inference == "exact"
+        yield estimator
 
 
 def uses_gpu(device: Device) -> bool:

@@ -24,7 +24,7 @@ _COVERED_FRACTION = 0.95
 # The person's scale is the median over this time, so that the zoom does not flicker.
 _SCALE_WINDOW_S = 1.0
 # By default, a crop has as many px as a frame, so that its flow takes as long. But at most this.
-_MAX_DEFAULT_AREA_PX = 200_000
+_MAX_DEFAULT_AREA_PX = 110_000
 # A larger zoom would show nothing new.
 _MAX_ZOOM = 3.0
 # The sides of a crop are multiples of this, so that RAFT needs no padding.
@@ -39,16 +39,13 @@ def follow_person(pose: Pose, header: FramesHeader, area_px: int | None = None) 
     """Place a crop around the person in each frame, and choose the size to which it is scaled.
 
     Args:
-        pose: The pose in px of the frames.
+        pose: The pose in px of the frames. At least one of them must have an estimate.
         area_px: The area to which the crops are zoomed. None is the default of `crop_area_px`.
 
     Returns:
         The crops in px of the video. They show the person at least as large as the frames do.
         A crop that would reach beyond the video is cut, so the person may be somewhat stretched.
     """
-    if not pose.estimated.any():
-        # Nothing will be taken from these crops.
-        return TrackingCrop(np.tile([0, 0, 16, 16], (len(header.index), 1)), (16, 16))
     video_size = np.array(header.video.size)
     joints = np.clip(header.crop.to_video(pose.joints_2d), 0, video_size)
     low, high = np.nanmin(joints, axis=1), np.nanmax(joints, axis=1)

@@ -4,7 +4,6 @@ crops.py explains the px of the video, the frames and the crops.
 """
 
 from collections.abc import Callable, Iterable
-from dataclasses import replace
 from typing import NamedTuple
 
 import cv2
@@ -13,7 +12,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import FbErrorMap, Flow, Frame
 from flowpose.flow.estimator import Encoded, Estimator
-from flowpose.geometry.frames import CropTransform, TrackingCrop, warp_affine
+from flowpose.geometry.frames import warp_affine
 from flowpose.geometry.warping import pixel_grid
 from flowpose.guided.adaptation.crops import (
     TransformPair,
@@ -24,10 +23,9 @@ from flowpose.guided.adaptation.crops import (
 from flowpose.guided.adaptation.edges import EDGE_WEIGHTS, sharpen_edges
 from flowpose.guided.adaptation.fusion import FusionNetwork
 from flowpose.guided.adaptation.image_fusion import fuse_image
-from flowpose.guided.adaptation.limbs import Body, RenderedLimbs
+from flowpose.guided.adaptation.limbs import RenderedLimbs
 from flowpose.guided.adaptation.person_fusion import BODY_REACH_M, PersonFusion
 from flowpose.types.flow import FlowResult
-from flowpose.types.pose import Pose
 
 # The new flow fades into the old one over this distance at the person.
 _FADE_M = 0.05
@@ -50,27 +48,6 @@ class PersonView(NamedTuple):
     crops: View
     encoded: tuple[Encoded, Encoded]
     limbs: RenderedLimbs
-
-
-class CroppedBody(Body):
-    """A pose at half the size of its crops, at which the fusion needs it.
-
-    Args:
-        pose: The pose in px of the frames.
-        frames: Where the frames are in the video.
-        crops: Where the crops are.
-    """
-
-    def __init__(
-        self, pose: Pose, frames: CropTransform | TrackingCrop, crops: TrackingCrop
-    ) -> None:
-        halved = replace(crops, size=(crops.size[0] // 2, crops.size[1] // 2))
-        keypoints = pose.joints_2d if pose.fused_2d is None else pose.fused_2d
-        joints, keypoints = (
-            halved.to_frame(frames.to_video(x)) for x in (pose.joints_2d, keypoints)
-        )
-        super().__init__(replace(pose, joints_2d=joints, fused_2d=keypoints))
-        self.crops, self.shape = crops, halved.size[::-1]
 
 
 class FlowGuide:

@@ -5,13 +5,13 @@ import io
 import os
 import shutil
 import zipfile
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from errno import EDQUOT, ENOSPC
 from pathlib import Path
 from typing import Any
 
-from flowpose.errors import FlowposeError, InputError
+from flowpose.errors import FlowposeError, InputError, check
 
 # If a write fails with fewer free bytes than this, the disk is full.
 _MIN_FREE_BYTES = 100_000
@@ -21,11 +21,15 @@ def sha256(path: Path | str) -> str:
     """Compute the SHA-256 of a file, or of the names and contents of the files in a folder."""
     if Path(path).is_dir():
         # Without the hidden file that Snakemake writes to folders.
-        names = sorted(file.name for file in Path(path).glob("[!.]*"))
-        listing = "".join(f"{sha256(Path(path) / name)}  {name}\n" for name in names)
-        return hashlib.sha256(listing.encode()).hexdigest()
+        return hash_named_files(sorted(Path(path).glob("[!.]*")))
     with Path(path).open("rb") as stream:
         return hashlib.file_digest(stream, "sha256").hexdigest()
+
+
+def hash_named_files(files: Iterable[Path]) -> str:
+    """Compute one SHA-256 of the names and the contents of some files."""
+    listing = "".join(f"{sha256(file)}  {file.name}\n" for file in files)
+    return hashlib.sha256(os.fsencode(listing)).hexdigest()
 
 
 @contextmanager
@@ -63,6 +67,12 @@ def write_text(path: Path | str, text: str) -> None:
         temporary.write_text(text, "utf-8")
 
 
+def check_no_files(folder: Path) -> None:
+    """Raise an InputError if a new folder would replace any file."""
+    is_free = not folder.exists() or (folder.is_dir() and not any(folder.iterdir()))
+    check(is_free, folder, "it exists already", "delete it, or name a new folder")
+
+
 def _delete(path: Path) -> None:
     """Delete a file or folder, if there is one."""
     if path.is_dir():
@@ -86,7 +96,7 @@ def wrap_disk_full(path: Path) -> Iterator[None]:
         # HDF5 and PyTorch raise the same errors for a full disk as for other failures.
         if free_bytes < _MIN_FREE_BYTES or code in (ENOSPC, EDQUOT):
             problem = "your disk quota is exceeded" if code == EDQUOT else "the disk is full"
-            remedy = "free some space, or set results to a folder on another disk"
+            remedy = "free some space, or put the results on another disk"
             raise FlowposeError(f"{path}: {problem}: {remedy}; then run it again") from error
         raise
 
@@ -130,7 +140,7 @@ def wrap_read_errors(path: Path | str) -> Iterator[None]:
         # HDF5 raises the same errors for a failing disk.
         check_readable(path)
         raise InputError(
-            f"{path}: damaged: {error} (delete it, and run the workflow to make it again)"
+            f"{path}: damaged: {error} (delete it, and run the same command again)"
         ) from error
 
 
@@ -148,3 +158,14 @@ def check_readable(path: Path | str) -> None:
         raise FlowposeError(
             f"{path}: cannot be read: {error.strerror} (check the disk and the permissions)"
         ) from error
+
+
+def measure_free(folder: Path | str) -> int:
+    """Measure the free bytes of the disk on which a folder is, or will be."""
+    path = Path(folder).resolve()
+    return shutil.disk_usage(next(filter(Path.exists, [path, *path.parents]))).free
+
+
+def format_size(n_bytes: float) -> str:
+    """Write a size in MB or GB."""
+    return f"{n_bytes / 1e6:.0f} MB" if n_bytes < 1e9 else f"{n_bytes / 1e9:,.1f} GB"

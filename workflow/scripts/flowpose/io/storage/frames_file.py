@@ -18,7 +18,6 @@ from flowpose.geometry.frames import (
 from flowpose.io.storage.hdf5 import (
     add,
     open_file,
-    open_group,
     read,
     read_bytes_stream,
     read_stream,
@@ -28,10 +27,7 @@ from flowpose.io.storage.hdf5 import (
 
 
 def add_header(h5: h5py.Group, header: FramesHeader) -> None:
-    """Store a header for `read_header`.
-
-    Other files than frames.h5 also get one, because the pose of an own video needs no frames.
-    """
+    """Store a header for `read_header`."""
     add(h5, "index", header.index, axes="frame")
     add(h5, "time", header.time, axes="frame", unit="s")
     h5.attrs["video_size_px"] = header.video.size
@@ -55,13 +51,13 @@ def add_header(h5: h5py.Group, header: FramesHeader) -> None:
         h5.attrs["scale"] = header.crop.scale
 
 
-def read_header(path: File, group: str = "/") -> FramesHeader:
+def read_header(path: File) -> FramesHeader:
     """Read the header of frames.h5, or its copy in another file such as pose_0.h5.
 
     Raises:
         InputError: The file is missing or damaged.
     """
-    with open_group(path, group) as h5:
+    with open_file(path) as h5:
         return FramesHeader(
             index=read(h5, "index"),
             time=read(h5, "time"),
@@ -72,7 +68,7 @@ def read_header(path: File, group: str = "/") -> FramesHeader:
 
 @contextmanager
 def open_frames(path: File) -> Iterator[Frames]:
-    """Open frames.h5 or a file of crops, to load its T RGB frames one at a time, shape (H, W, 3).
+    """Open frames.h5, to load its T RGB frames one at a time, shape (H, W, 3).
 
     Raises:
         InputError: The file is missing or damaged.

@@ -74,14 +74,6 @@ def open_file(path: File) -> Iterator[h5py.File]:
         yield h5
 
 
-@contextmanager
-def open_group(path: File, group: str) -> Iterator[h5py.Group]:
-    """Open a group of a result file, such as "/"; see `open_file`."""
-    with open_file(path) as h5:
-        check(group in h5, path, f"it has no {group}")
-        yield h5[group]
-
-
 def add(
     h5: h5py.Group, name: str, values: Any, axes: str, unit: str = "", joints: Sequence[str] = ()
 ) -> None:
@@ -162,7 +154,7 @@ def read(h5: h5py.Group, name: str) -> np.ndarray:
     Raises:
         InputError: The dataset is missing or damaged.
     """
-    remedy = "delete the file, and run the workflow again"
+    remedy = "delete the file, and run the same command again"
     check(name in h5, h5.file.filename, f"{name}: no such dataset", remedy)
     with wrap_read_errors(h5.file.filename):
         return np.asarray(h5[name][()])

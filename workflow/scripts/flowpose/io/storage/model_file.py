@@ -3,7 +3,7 @@
 import json
 from collections.abc import Mapping, Sequence
 
-from flowpose.arrays import File, Person
+from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.geometry.skeletons import Skeleton
 from flowpose.io.storage import hdf5
@@ -35,19 +35,23 @@ def write_model_outputs(
             hdf5.add(h5, f"{kind}_frame", output.frames, "row")
 
 
-def read_model_warnings(path: File) -> list[str]:
-    """Read the warnings of the run that has written a model's file."""
+def read_model_outputs(path: File) -> tuple[dict[str, ModelOutput], list[str]]:
+    """Read all outputs by their names, and the warnings of the run that has written them."""
     with hdf5.open_file(path) as h5:
-        return list(json.loads(h5.attrs.get("warnings", "[]")))
+        names: list[str] = []
+        h5.visit(names.append)
+        outputs = {
+            name: read_model_output(path, name) for name in names if "model" in h5[name].attrs
+        }
+        return outputs, json.loads(h5.attrs["warnings"])
 
 
-def read_model_output(path: File, kind: str, person: Person | None = None) -> ModelOutput:
-    """Read the "pose" or the "keypoints", of one person if the file has several.
+def read_model_output(path: File, kind: str) -> ModelOutput:
+    """Read the "pose" or the "keypoints".
 
     Raises:
         InputError: The file is missing or damaged, or does not have them.
     """
-    kind = f"{person}/{kind}" if person else kind
     with hdf5.open_file(path) as h5:
         check(kind in h5, path, f"it has no {kind} of a model")
         skeleton = Skeleton.with_midpoints(hdf5.read_joint_names(h5, kind))

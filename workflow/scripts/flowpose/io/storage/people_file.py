@@ -56,7 +56,6 @@ def read_people(path: File) -> People:
             doubts=dict(json.loads(h5.attrs["doubts"])),
             spectators=tuple(map(int, h5.attrs.get("spectators", ()))),
             warnings=tuple(json.loads(h5.attrs.get("warnings", "[]"))),
-            thumbnails={},
             skeleton=Skeleton.with_midpoints(hdf5.read_joint_names(h5, "joints_2d")),
             estimator=read_text_attribute(h5, "estimator"),
         )

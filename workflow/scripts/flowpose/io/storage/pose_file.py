@@ -1,6 +1,4 @@
-"""Reading and writing pose_k.h5, keypoints.h5 and poses.h5; see docs/results.md."""
-
-import json
+"""Reading and writing pose_k.h5 and keypoints.h5; see docs/results.md."""
 
 import h5py
 import numpy as np
@@ -16,7 +14,6 @@ from flowpose.io.storage.hdf5 import (
     add_joints,
     create,
     open_file,
-    open_group,
     read,
     read_fields,
 )
@@ -32,7 +29,6 @@ from flowpose.types.pose import (
     RefinedPose,
     Repairs,
 )
-from flowpose.types.video_poses import PersonPose, VideoPoses
 
 
 def write_pose(
@@ -82,13 +78,13 @@ def _add_pose(h5: h5py.Group, refined: RefinedPose) -> None:
         _add_repairs(h5, pose.repairs)
 
 
-def read_pose(path: File, group: str = "/") -> Pose:
+def read_pose(path: File) -> Pose:
     """Read the pose of pose_k.h5, with 3D joints in m and 2D joints in px of the frames.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.
     """
-    with open_group(path, group) as h5:
+    with open_file(path) as h5:
         return read_fields(
             h5,
             Pose,
@@ -176,13 +172,13 @@ def read_initial_estimate(pose_path: File, keypoints_path: File) -> InitialEstim
     )
 
 
-def read_track(path: File, group: str = "/") -> TrackInfo:
+def read_track(path: File) -> TrackInfo:
     """Read from pose_0.h5 who the person is.
 
     Raises:
         InputError: The file is missing or damaged.
     """
-    with open_group(path, group) as h5:
+    with open_file(path) as h5:
         if "person" not in h5.attrs:
             return TrackInfo()
         person, n_other_people = (int(h5.attrs[name]) for name in ("person", "n_other_people"))
@@ -193,39 +189,6 @@ def read_track(path: File, group: str = "/") -> TrackInfo:
             h5.attrs.get("doubt", ""),
             read(h5, "scores") if "scores" in h5 else None,
         )
-
-
-def write_video_poses(path: File, poses: VideoPoses, provenance: Provenance) -> None:
-    """Write poses.h5. The group `people/1` has the header of person 1, and their two poses."""
-    with create(path, provenance) as h5:
-        add_header(h5, poses.header)
-        h5.attrs["warnings"] = json.dumps(poses.warnings)
-        for number, person in poses.people.items():
-            add_header(group := h5.create_group(f"people/{number}"), person.header)
-            _add_track(group, person.track)
-            group.attrs["has_height"] = person.has_height
-            _add_pose(group.create_group("initial"), RefinedPose(person.initial))
-            _add_pose(group.create_group("refined"), RefinedPose(person.refined))
-
-
-def read_video_poses(path: File) -> VideoPoses:
-    """Read poses.h5.
-
-    Raises:
-        InputError: The file is missing or damaged.
-    """
-    with open_file(path) as h5:
-        people = {}
-        for number in sorted(map(int, h5.get("people", ()))):
-            group = f"people/{number}"
-            people[number] = PersonPose(
-                read_header(path, group),
-                read_track(path, group),
-                read_pose(path, f"{group}/initial"),
-                read_pose(path, f"{group}/refined"),
-                bool(h5[group].attrs["has_height"]),
-            )
-        return VideoPoses(read_header(path), people, tuple(json.loads(h5.attrs["warnings"])))
 
 
 def _list_frames(mask: FrameMask) -> tuple[int, ...]:

@@ -52,7 +52,7 @@ def create_video(
     """
     with (
         atomic_write(path) as temporary,
-        av.open(str(temporary), "w", "mp4", container_options=_MP4_OPTIONS) as container,
+        av.open(f"file:{temporary}", "w", "mp4", container_options=_MP4_OPTIONS) as container,
     ):
         container.metadata["title"] = title
         rate = Fraction(fps).limit_denominator(1001)

@@ -71,7 +71,7 @@ class FrameExtraction:
 
 
 def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) -> None:
-    """Decode the frames, and write them to frames.h5 or a file of crops.
+    """Decode the frames, and write them to frames.h5.
 
     Raises:
         InputError: The video is damaged or too short.

@@ -49,16 +49,6 @@ def select_indices(
     return indices[: settings.count]
 
 
-def replace_count(settings: FrameSettings, times: VideoTimes) -> FrameSettings:
-    """Turn `count` into an `end`, which is the same for any step and for people who enter later."""
-    if settings.count is None or not (indices := select_indices(settings, times)):
-        return settings
-    end = float(np.nextafter(times[indices[-1]], np.inf))
-    return settings.model_copy(
-        update={"count": None, "end": end, "step": indices.step, "rate": None}
-    )
-
-
 def select_frames(
     video: VideoInput,
     whole: FramesHeader,
@@ -103,7 +93,7 @@ def check_frame_count(video: VideoInput, n_frames: int, indices: range) -> None:
         InputError: Fewer than three frames are selected.
     """
     problem = f"of which {len(indices)} are used (one in {indices.step}, from {indices.start})"
-    remedy = f"at least {MIN_FRAMES} are needed: check frames.first, step, rate, count, start, end"
+    remedy = f"at least {MIN_FRAMES} are needed: check the start, the end and the step"
     check(len(indices) >= MIN_FRAMES, video, f"{n_frames} frames, {problem}", remedy)
 
 
@@ -120,8 +110,8 @@ def check_crop(video: VideoInput, size: Size, transform: CropTransform) -> None:
     problem = (
         f"the crop extends to {x + width, y + height}, but the video has {size[0]} x {size[1]} px"
     )
-    remedy = "change the sequence's crop, or is it another video?"
+    remedy = "change the crop, or is it another video?"
     check(x + width <= size[0] and y + height <= size[1], video, problem, remedy)
     problem = f"frames would be {transform.size[0]} x {transform.size[1]} px"
-    remedy = f"at least {_MIN_SIDE_PX} px are needed: change the sequence's crop or frames.width"
+    remedy = f"at least {_MIN_SIDE_PX} px are needed: use a larger crop or size"
     check(min(transform.size) >= _MIN_SIDE_PX, video, problem, remedy)

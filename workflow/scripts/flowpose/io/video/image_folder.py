@@ -10,7 +10,7 @@ from flowpose.arrays import File, RgbImage, Size
 from flowpose.errors import InputError, check
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.io.storage.atomic import check_readable
-from flowpose.io.video.file_names import IMAGE_SUFFIXES, is_image_file, natural_sort_key
+from flowpose.io.video.file_names import IMAGE_SUFFIXES, is_image_file, list_files
 
 _FOCAL_LENGTH_TAG = ExifTags.Base.FocalLengthIn35mmFilm
 
@@ -36,8 +36,7 @@ class ImageFolder:
     aspect = 1.0
 
     def __init__(self, folder: File, fps: float) -> None:
-        files = [path for path in Path(folder).iterdir() if not path.name.startswith(".")]
-        self._files = sorted((path for path in files if is_image_file(path)), key=natural_sort_key)
+        self._files = list(filter(is_image_file, list_files(folder)))
         check(bool(self._files), folder, f"a folder without images ({', '.join(IMAGE_SUFFIXES)})")
         self.size = _read_image(self._files[0]).shape[1::-1]
         names = tuple(path.stem for path in self._files)

@@ -49,7 +49,7 @@ def _get_or_warn(weights: Any, digest: str, model: str, cache: Cache) -> Int8Raf
         raise
     except Exception as error:  # RAFT can run without OpenVINO, whatever is wrong with that
         _log.info("the compilation has failed", exc_info=True)
-        remedy = "check the memory and the package openvino, and then force this job"
+        remedy = "check the memory and the package openvino, and then compute this flow anew"
         _log.warning("int8 is not used: its compilation has failed: %.200r (%s)", error, remedy)
         return Int8Raft()
     if raft.problem:

@@ -131,7 +131,8 @@ class RaftEstimator(Estimator):
             hidden_state, flow = self.parts.update(
                 hidden_state, flow, grid, *pyramid, *context_terms
             )
-            if _MIN_ITERATIONS <= iteration < iterations and _has_settled(flow - previous_flow):
+            may_stop = not self.is_exact and _MIN_ITERATIONS <= iteration < iterations
+            if may_stop and _has_settled(flow - previous_flow):
                 break
         (upsampled,) = self.parts.upsample(hidden_state, flow)
         return upsampled[0]

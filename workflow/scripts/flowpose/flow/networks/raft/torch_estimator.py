@@ -1,7 +1,7 @@
 """RAFT's inference in PyTorch: in float32 or in bfloat16."""
 
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from typing import Any
 
 import numpy as np
@@ -58,9 +58,8 @@ class TorchEstimator(RaftEstimator):
     def _share_threads(self, area_px: int) -> Iterator[int]:
         """PyTorch's number of threads is global, so only one of these can be open at a time."""
         n_pairs = self._count_parallel_pairs(area_px) if self._device.type == "cpu" else 1
-        threads = torch.get_num_threads()
-        try:
-            torch.set_num_threads(1 if n_pairs > 1 else threads)
+        with ExitStack() as stack:
+            if n_pairs > 1:
+                stack.callback(torch.set_num_threads, torch.get_num_threads())
+                torch.set_num_threads(1)
             yield n_pairs
-        finally:
-            torch.set_num_threads(threads)

@@ -1,21 +1,34 @@
 """The Python files of a user's flow network or pose model.
 
-The plan cannot run the network: that would need PyTorch, and take seconds. So it follows the
-`import` statements. The user lists any other files in the key `files`.
+Running a model would need PyTorch, and take seconds. So we follow its `import` statements. The user
+lists any other files in the key `files`.
 """
 
 import ast
 import hashlib
 import os
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
+from difflib import get_close_matches
 from functools import cache
 from importlib.util import cache_from_source
 from pathlib import Path
 
+from flowpose._utils.syntax import digest_tree, find_module
 from flowpose.errors import InputError
-from planning.code_digest import digest_tree, find_module
-from planning.given_files import digest_file, suggest_path
+from flowpose.io.storage.atomic import sha256
+from flowpose.settings.fields import is_function
+
+
+def suggest_path(path: str) -> str:
+    """Suggest a similar name for a missing path, or else name the folder that was searched."""
+    missing = Path(path)
+    while not missing.parent.exists():
+        missing = missing.parent
+    folder = missing.parent
+    names = [other.name for other in folder.iterdir()] if folder.is_dir() else []
+    similar = get_close_matches(missing.name, names, n=1, cutoff=0.5)
+    return f"did you mean {folder / similar[0]}?" if similar else f"not in {folder.absolute()}"
 
 
 def check_user_code(where: str, model: str, files: Iterable[str]) -> None:
@@ -24,10 +37,7 @@ def check_user_code(where: str, model: str, files: Iterable[str]) -> None:
     Raises:
         InputError: A file is missing, or the model's is not valid Python.
     """
-    for path in files:
-        if not Path(path).exists():
-            problem = f"no such file or folder ({suggest_path(path)})"
-            raise InputError(f"{where}.files: {path}: {problem}")
+    list_user_files(f"{where}.files", "", files)
     check_function(f"{where}.model", model)
 
 
@@ -42,12 +52,15 @@ def check_function(key: str, function: str) -> None:
         raise InputError(f"{where}: {error.filename}, line {error.lineno}: {error.msg}") from error
 
 
-def digest_network(model: str, files: Iterable[str]) -> dict[str, str]:
+def digest_network(
+    model: str, files: Iterable[str], digest_file: Callable[[Path], str | None] = sha256
+) -> dict[str, str]:
     """Hash each file of a user's model, by its path. Comments and docstrings do not count.
 
     Args:
         model: Its function, such as `my_model.py:build`.
         files: Further files and folders.
+        digest_file: Hashes those that are not Python.
     """
     digests = _follow_imports(Path(model.rpartition(":")[0]).resolve())
     for listed in files:
@@ -55,6 +68,23 @@ def digest_network(model: str, files: Iterable[str]) -> dict[str, str]:
             is_code = path.suffix == ".py"
             digests[path] = _parse(path.read_bytes())[0] if is_code else str(digest_file(path))
     return {os.path.relpath(path): digests[path][:12] for path in sorted(digests)}
+
+
+def list_user_files(key: str, model: str, paths: Iterable[str | None]) -> list[str]:
+    """List the files below some paths, and the code of a model that is a user's function.
+
+    Raises:
+        InputError: A file is missing, or the model's is not valid Python.
+    """
+    files = []
+    for path in filter(None, paths):
+        if not Path(path).exists():
+            raise InputError(f"{key}: {path}: no such file or folder ({suggest_path(path)})")
+        files += sorted(_list_files(Path(path)))
+    if is_function(model):
+        check_function(key, model)
+        files += sorted(_follow_imports(Path(model.rpartition(":")[0]).resolve()))
+    return list(map(os.path.relpath, files))
 
 
 def delete_bytecode(paths: Iterable[str]) -> None:

@@ -1,0 +1,123 @@
+"""The command `flowpose` (docs/own-video.md)."""
+
+import logging
+import os
+import re
+import signal
+import sys
+from pathlib import Path
+from typing import Any, get_args
+
+import click
+import yaml
+
+import flowpose
+from flowpose.errors import FlowposeError, InputError, check
+from flowpose.settings import Export, ExtractionSettings, merge
+
+# These options are keys of the section `frames`.
+_FRAME_KEYS = ("start", "end", "step")
+
+
+@click.command(context_settings={"help_option_names": ["-h", "--help"]})
+@click.argument("videos", nargs=-1, required=True, metavar="VIDEO...")
+@click.option("-o", "--out", default="results", metavar="OUT", help="The default is results.")
+@click.option(
+    "--export",
+    "exports",
+    multiple=True,
+    type=click.Choice(get_args(Export)),
+    metavar="FORMAT",
+    help=f"Also write {', '.join(get_args(Export))}. Repeat it for more.",
+)
+@click.option("--page/--no-page", default=None, help="Without the page, it is much faster.")
+@click.option("--start", type=float, metavar="S", help="Begin at this time, in seconds.")
+@click.option("--end", type=float, metavar="S", help="End at this time.")
+@click.option("--step", type=int, metavar="N", help="Use every n-th frame.")
+@click.option("--fps", type=float, metavar="HZ", help="The rate of images, or of a slow motion.")
+@click.option("--height", "heights", multiple=True, type=float, help="Of person 1, 2 and so on, m.")
+@click.option("--focal-length", help="Such as 26mm, or 1500px.")
+@click.option("--people", type=int, metavar="N", help="Take up to N people. The default is 5.")
+@click.option("--person", type=int, metavar="N", help="Take only this one of people.png.")
+@click.option("--detector", metavar="NAME", help="Such as facebook/detr-resnet-50.")
+@click.option("--max-side", type=int, metavar="PX", help="Compute an exported flow at this size.")
+@click.option("--config", type=click.File("rb"), metavar="FILE", help="Further settings, in YAML.")
+@click.option("--overwrite", is_flag=True, help="Reuse no earlier result.")
+@click.version_option(flowpose.__version__)
+def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **options: Any) -> int:
+    """Write the poses and a web page of each video into OUT/<name>/.
+
+    VIDEO is a video, a folder of images, or a folder of videos.
+    """
+    given = {name: value for name, value in options.items() if value not in (None, ())}
+    if frames := {name: given.pop(name) for name in _FRAME_KEYS if name in given}:
+        given["frames"] = frames
+    settings, errors = merge(_read_config(config) if config else {}, given), set()
+    for name, video in flowpose.steps.list_videos(*videos).items():
+        try:
+            flowpose.steps.extract_video(video, Path(out, name), settings, overwrite=overwrite)
+            if ExtractionSettings.parse(settings).page:
+                click.echo(f"Open in a browser: {Path(out, name, 'page.html').resolve().as_uri()}")
+        except Exception as error:
+            # A wrong setting is the same error for every video.
+            if (message := _explain(error, video, options)) not in errors:
+                _print_error(message)
+            errors.add(message)
+    return 1 if errors else 0
+
+
+def main() -> None:
+    """Run the command. An error is one line, and gives a status other than 0."""
+    os.environ["FLOWPOSE_COMMAND"] = "flowpose"
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    logging.basicConfig(format="Warning: %(message)s")
+    status = logging.getLogger("flowpose.status")
+    status.addHandler(logging.StreamHandler(sys.stdout))
+    status.setLevel(logging.INFO)
+    status.propagate = False
+    try:
+        sys.exit(command.main(prog_name="flowpose", standalone_mode=False))
+    except click.Abort:
+        click.echo("Interrupted. Run the same command again to reuse the finished steps.", err=True)
+        sys.exit(130)
+    except click.ClickException as error:
+        _print_error(f"{error.format_message()} (see flowpose --help)")
+    except (FlowposeError, OSError) as error:
+        _print_error(str(error))
+    sys.exit(2)
+
+
+def _read_config(file: Any) -> dict[str, Any]:
+    try:
+        values = yaml.safe_load(file) or {}
+    except yaml.YAMLError as error:
+        raise InputError(f"{file.name}: not valid YAML: {' '.join(str(error).split())}") from None
+    check(isinstance(values, dict), file.name, "expected keys with values, such as flow: raft")
+    try:
+        ExtractionSettings.parse(values)
+    except InputError as error:
+        raise InputError(f"{file.name}: {error}") from None
+    return dict(values)
+
+
+def _explain(error: Exception, video: str, options: dict[str, Any]) -> str:
+    """Write the message of an error. It names the option, if one has set the key."""
+    if isinstance(error, OSError) and error.filename:
+        return f"{error.filename}: {error.strerror}"
+    if not isinstance(error, FlowposeError):
+        remedy = "for the traceback, call flowpose.steps.extract_video in Python"
+        return f"{video}: {type(error).__name__}: {error} ({remedy})"
+    message = str(error)
+    for option in command.params:
+        if options.get(str(option.name)) not in (None, ()):
+            key = rf"(?m)^(frames\.)?{option.name}(\.\d+)?:"
+            message = re.sub(key, f"{option.opts[0]}:", message)
+    return message
+
+
+def _print_error(message: str) -> None:
+    click.echo(f"Error: {'; '.join(map(str.strip, message.splitlines()))}", err=True)
+
+
+if __name__ == "__main__":
+    main()

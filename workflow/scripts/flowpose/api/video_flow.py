@@ -1,0 +1,180 @@
+"""The optical flow of a whole video, in one call."""
+
+import logging
+import math
+from collections.abc import Iterator
+from contextlib import closing
+from dataclasses import replace
+from numbers import Integral
+
+from numpy.typing import ArrayLike
+
+from flowpose.api.arrays import parse_source
+from flowpose.api.clip import make_progress_bar
+from flowpose.api.flows import FlowSource, OpticalFlow
+from flowpose.api.networks import check_device, list_network_files, load_estimator
+from flowpose.api.people import VideoPoses
+from flowpose.api.pose_steps import PoseSteps
+from flowpose.api.settings import (
+    FlowPart,
+    Keys,
+    list_keys,
+    parse_flow,
+    parse_selection,
+    parse_video,
+)
+from flowpose.arrays import File
+from flowpose.errors import check
+from flowpose.flow.networks.opening import Device, Module
+from flowpose.geometry.frames import CropTransform, FramesHeader
+from flowpose.io.video.frame_selection import MIN_FRAMES, check_crop, select_indices
+from flowpose.io.video.snapshot import Snapshot, read_state
+from flowpose.settings import ExtractionSettings, FlowSettings, FrameSettings
+from flowpose.settings.extraction import PeopleSettings
+from flowpose.settings.parts import MAX_PEOPLE, WORKING_SIDE_PX
+from flowpose.stages.adapt_flow import GuidedFlow
+from flowpose.types.flow import FlowResult
+
+# The frames of the pairs that are computed at the same time have this area, which takes 400 MB.
+_MAX_PARALLEL_AREA_PX, _MAX_PARALLEL_PAIRS = 900_000, 3
+
+
+def video_flow(
+    video: File | ArrayLike,
+    *,
+    people: VideoPoses | int = MAX_PEOPLE,
+    frames: FrameSettings | Keys | None = None,
+    fps: float | None = None,
+    max_side: int | None = WORKING_SIDE_PX,
+    flow: FlowPart = "dis",
+    network: Module | None = None,
+    device: Device = "auto",
+) -> OpticalFlow:
+    """Estimate the optical flow from each frame of a video to the next, in px of the video.
+
+    The flows are computed when you read them. Frames in memory and a `network` are copied now.
+    If a file changes later, reading raises an InputError.
+
+    Args:
+        video: A video file, a folder of images, or frames; see `video_poses`.
+        people: The result of `video_poses`, whose poses guide the flow. A number calls that
+            function for so many people. 0 looks for nobody, which is faster.
+        frames: Which are used, such as `{"start": 2.5, "end": 7, "step": 2}`. By default, all are.
+        fps: The frame rate of images or of a slow motion, Hz. By default, it is that of `people`.
+        max_side: A larger video is scaled down to this for the computation, px. None never does.
+        flow: The initial flow; see `estimate_flow`. That of a network changes only around people.
+        network: Any flow network in its place; see `estimate_flow`.
+        device: Where a network runs.
+
+    Returns:
+        The flows. Every pair has one, also without a pose. A pose needs three frames.
+
+    Raises:
+        InputError: A setting is not valid or has no effect, the people are of another video, or
+            the video is missing, damaged or a single frame.
+
+    Examples:
+        >>> flows = flowpose.video_flow(video, frames={"end": 0.1}, max_side=320)
+        >>> len(flows), flows[0].shape
+        (5, (1920, 1080, 2))
+    """
+    settings = parse_video_flow(flow, network)
+    check_device(device, is_used=settings.is_network)
+    max_side = ExtractionSettings.parse({"max_side": max_side}).max_side
+    fps, poses = parse_video(None, fps=fps).fps, None
+    if isinstance(people, VideoPoses):
+        snapshot, poses = people._video, people
+        check(fps in (None, snapshot.fps), "fps", "video_poses has got another value")
+        snapshot.check_unchanged()
+        is_same = parse_source(video, snapshot.fps).digest == snapshot.digest
+        check(is_same, "people", "they are of another video", "call video_poses with this one")
+    else:
+        problem = f"expected the result of video_poses or a number from 0, found {people!r:.60}"
+        check(isinstance(people, Integral) and people >= 0, "people", problem)
+        needs_people = settings.crop_area_px or not settings.use_pose_motion
+        problem = "crop_area_px and use_pose_motion have no effect without people"
+        check(people or not needs_people, "flow", problem)
+        snapshot = parse_source(video, fps)
+        select_flow_frames(snapshot, frames, max_side)
+        if people:
+            steps = PoseSteps(PeopleSettings(people=people, frames=frames, fps=fps))
+            if len(select_indices(steps.settings.frames, snapshot.header.time)) >= MIN_FRAMES:
+                poses = steps.run(snapshot)
+    header = select_flow_frames(snapshot, frames, max_side)
+    flows = OpticalFlow(make_lazy_flow(snapshot, header, poses, settings, device, network))
+    if poses and not flows.has_pose.any():
+        logging.getLogger(__name__).warning("people: nobody has a pose in the frames of this flow")
+    return flows
+
+
+def parse_video_flow(flow: FlowPart, network: Module | None = None) -> FlowSettings:
+    """Validate the keyword `flow` and its files, or raise an InputError."""
+    keys = list_keys("flow", flow, FlowSettings)
+    # In a study, the default model is RAFT. These keys alone should not switch to it.
+    if keys and keys.keys() <= {"crop_area_px", "use_pose_motion"}:
+        keys = {"model": "dis", **keys}
+    settings = parse_flow("flow", keys, network)
+    check(not settings.folder, "flow", "only a Clip or a study can start from a folder of flows")
+    if network is None:
+        list_network_files(settings)
+    else:
+        check(not keys.get("weights"), "flow.weights", "no effect, as the network has its own")
+        check(settings.precision != "int8", "flow.precision", "int8 needs weights from a file")
+    return settings
+
+
+def select_flow_frames(
+    video: Snapshot, frames: FrameSettings | Keys | None, max_side: int | None
+) -> FramesHeader:
+    """Select the frames of a flow, and scale them down to a longer side in px.
+
+    Raises:
+        InputError: There are fewer than two, or they are tiny.
+    """
+    selection, whole = FrameSettings.parse({"first": 0} | parse_selection(frames)), video.header
+    numbers, info = select_indices(selection, whole.time), whole.video
+    problem = f"{info.n_frames} frames in {whole.time[-1]:.1f} s, of which {len(numbers)} are used"
+    remedy = "a flow needs at least two: check the start, the end and the step"
+    check(len(numbers) >= 2, video.source, problem, remedy)
+    transform = CropTransform.from_video_size(info.size, None, None, max_side, info.aspect)
+    check_crop(video.source, info.size, transform)
+    return replace(whole.select(numbers), crop=transform)
+
+
+def make_lazy_flow(
+    video: Snapshot,
+    header: FramesHeader,
+    people: VideoPoses | None,
+    settings: FlowSettings,
+    device: Device,
+    network: Module | None = None,
+) -> FlowSource:
+    """Prepare the guided flow of these frames. Each loop over it loads its own estimator."""
+    poses = [person._guide for person in people.values()] if people else []
+    stage = GuidedFlow(video.source, header, poses, settings, fps=video.fps)
+    states = {}
+    if network is None:
+        states = {file: read_state(file) for file in list_network_files(settings)}
+    else:
+        from flowpose.flow.networks.weight_files import copy_module
+
+        network = copy_module(network)
+
+    def compute(pairs: range, backward: bool) -> Iterator[list[FlowResult]]:
+        video.check_unchanged()
+        for file, state in states.items():
+            check(read_state(file) == state, file, "it has changed or moved", "start again")
+        with load_estimator(settings, network, device, is_lazy=True) as estimator:
+            if not settings.is_network:
+                fitting = max(1, _MAX_PARALLEL_AREA_PX // math.prod(header.crop.size))
+                estimator.threads = min(estimator.threads, fitting, _MAX_PARALLEL_PAIRS)
+            with closing(stage.run(estimator, pairs, backward=backward)) as results:
+                for t in make_progress_bar("Estimating the flow")(pairs):
+                    # PyTorch must have the caller's settings again at each `yield`.
+                    with estimator.activate():
+                        result = next(results)
+                    video.check_unchanged(header.frame_range[t : t + 2])
+                    yield result
+
+    keys = settings.model_dump(mode="json")
+    return FlowSource(video, header, compute, stage.has_pose, is_whole=True, settings=keys)

@@ -1,0 +1,71 @@
+"""The poses of everybody in a video, in one call."""
+
+from collections.abc import Sequence
+
+from numpy.typing import ArrayLike
+
+from flowpose.api.arrays import parse_source
+from flowpose.api.networks import check_device
+from flowpose.api.people import VideoPoses
+from flowpose.api.pose_steps import PoseSteps
+from flowpose.api.settings import EstimatorPart, Keys
+from flowpose.arrays import File
+from flowpose.flow.networks.opening import Device
+from flowpose.settings import FrameSettings, PoseSettings
+from flowpose.settings.extraction import PeopleSettings
+from flowpose.settings.parts import MAX_PEOPLE
+from flowpose.tracking.detectors import Detector
+
+
+def video_poses(
+    video: File | ArrayLike,
+    *,
+    people: int = MAX_PEOPLE,
+    person: int | None = None,
+    heights: Sequence[float] = (),
+    frames: FrameSettings | Keys | None = None,
+    crop: Sequence[int] | None = None,
+    fps: float | None = None,
+    focal_length: str | None = None,
+    intrinsics: ArrayLike | None = None,
+    detector: str | Detector = "mediapipe",
+    estimator: EstimatorPart = "mediapipe",
+    refinement: str | PoseSettings | Keys = "guided-sparse",
+    device: Device = "auto",
+) -> VideoPoses:
+    """Track the people in a video, and refine their poses. The first call downloads MediaPipe.
+
+    Args:
+        video: A video file, a folder of images, or frames. These are RGB with the shape
+            (T, H, W, 3), or grey. Their values are from 0 to 255, or are floats from 0 to 1.
+        people: How many are taken at most. Spectators are left out.
+        person: Take only the one with this number.
+        heights: Those of person 1, of person 2, and so on, m. With `person`, give only theirs.
+        frames: Which are used: `start` and `end` in s, `first`, and `step` or `rate`. The default
+            rate is about 30 Hz.
+        crop: The region in which people are searched: x, y, width and height in px.
+        fps: The frame rate of images or of a slow motion, Hz.
+        focal_length: With its unit: "1500 px" of the video, or "26 mm" as on 35 mm film.
+        intrinsics: fx, fy, cx and cy of a calibrated camera, in px of the video.
+        detector: What finds the people: "mediapipe", a name on Hugging Face, `my.py:build`, or a
+            function from an image to boxes (docs/detectors.md).
+        estimator: "mediapipe", or `EstimateSettings` with the models or the files of other tools.
+            The key `model` may also be the callable that `build` returns (docs/own-model.md).
+        refinement: "guided-sparse", "guided-without-flow", or `PoseSettings`.
+        device: Where a model or a detector is built that is given by its name.
+
+    Returns:
+        The people by their numbers, from 1. Somebody whose pose fails is left out, with a warning.
+
+    Raises:
+        InputError: A setting is not valid or has no effect, or the video is missing or damaged.
+
+    Examples:
+        >>> people = flowpose.video_poses(video, frames={"end": 0.2})
+        >>> people[1].joints_world.shape
+        (6, 18, 3)
+    """
+    keywords = {name: value for name, value in locals().items() if name != "video"}
+    steps = PoseSteps(PeopleSettings.parse(keywords))
+    check_device(device, is_used=steps.uses_device)
+    return steps.run(parse_source(video, steps.settings.fps))

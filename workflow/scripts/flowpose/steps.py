@@ -1,0 +1,21 @@
+"""The single steps of both methods, two metrics, and the function that the command calls."""
+
+from flowpose.api.extraction import extract_video
+from flowpose.api.guided import adapt_flow, estimate_flow, filter_pose
+from flowpose.api.paper import estimate_finetuned_flow, finetune, load_raft, refine_pose_paper
+from flowpose.evaluation.metrics.pose import mpjpe, pa_mpjpe
+from flowpose.io.video.file_names import list_videos
+
+__all__ = [
+    "adapt_flow",
+    "estimate_finetuned_flow",
+    "estimate_flow",
+    "extract_video",
+    "filter_pose",
+    "finetune",
+    "list_videos",
+    "load_raft",
+    "mpjpe",
+    "pa_mpjpe",
+    "refine_pose_paper",
+]
