@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 from fake_mediapipe import FakeMediaPipe
 
+from flowpose.tracking.association import BoxTrack, match_boxes
 from flowpose.tracking.tracker import Tracker
 
 SIZE = (480, 640)
@@ -189,3 +190,11 @@ def test_without_the_ankles_only_clear_knees_count_as_seen(knees, ankles, are_se
     image[232:248, 292:308] = NEAR
     person = Tracker(HalfBody(), rate=30).update(image)[0]
     assert ((person.confidence[25:27] >= 0.5) == are_seen).all()
+
+
+def test_a_lost_track_does_not_take_the_box_of_the_person_in_front():
+    box = np.array([100.0, 100, 140, 200])
+    tracks = {7: BoxTrack(box + 1), 8: BoxTrack(box + 4)}
+    assert match_boxes(tracks, [box]) == {0: 7}
+    tracks[7].lost_s = 0.5
+    assert match_boxes(tracks, [box]) == {0: 8}
