@@ -19,6 +19,7 @@ from flowpose.api.flows import FlowPair
 from flowpose.api.video_flow import parse_video_flow
 from flowpose.flow.dis import DenseInverseSearch, search_flow
 from flowpose.geometry.vectors import norm
+from flowpose.guided.adaptation.person_fusion import PersonFusion
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.image_array import ImageArray
 from flowpose.stages.adapt_flow import GuidedFlow
@@ -117,7 +118,9 @@ def test_a_single_pair_has_the_pose_of_its_own_frames():
 
 
 @pytest.mark.parametrize("order", [1, -1])
-def test_where_two_people_overlap_the_flow_is_that_of_the_nearer_one(order):
+def test_where_two_people_overlap_the_flow_is_that_of_the_nearer_one(order, monkeypatch):
+    # Each crop then gets only its person's motion. The real fusion would mend a wrong order.
+    monkeypatch.setattr(PersonFusion, "fuse", lambda _, flow: np.zeros_like(flow))
     near, far = (make_scene(2, (256, 256), (speed, 0)) for speed in (22, -22))
     frames = np.where((far.masks & ~near.masks)[..., None], 255 - far.frames, near.frames)
     behind = replace(far.pose, root_translation=2 * far.pose.root_translation)

@@ -23,11 +23,7 @@ from flowpose.errors import InputError, advise_key, check
 from flowpose.exports.writers import POSE_WRITERS
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS
 from flowpose.geometry.frames import FramesHeader
-from flowpose.io.storage.atomic import (
-    format_size,
-    hash_named_files,
-    measure_free,
-)
+from flowpose.io.storage.atomic import format_size, hash_named_files, measure_free
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.model_file import read_model_outputs, write_model_outputs
@@ -44,8 +40,10 @@ from flowpose.types.people import Tracks
 
 # The page needs only a small flow: its longer side, and the area of the crops.
 _PREVIEW_SIDE_PX, _PREVIEW_CROP_AREA_PX = 352, 20_000
-# Typical bytes for each pixel of a flow. For each frame, the pose files and the page take the last.
-_FLOW_BYTES, _HDF5_BYTES, _FRAME_BYTES = {"flo": 8, "kitti": 2}, 1.3, 20_000
+# Typical bytes for each pixel of a flow, in an export and in our own file.
+_FLOW_BYTES, _HDF5_BYTES = {"flo": 8, "kitti": 2}, 1.3
+# The pose files and the page take about this for each frame.
+_FRAME_BYTES = 20_000
 _SINGLE_FILES = {"coco": "pose.coco.json", "overlay": "overlay.mp4"}
 
 _log = logging.getLogger(__name__)
@@ -112,8 +110,8 @@ class _Extraction:
         check_frame_count(video, self.video.header.video.n_frames, self._used)
         self._records = self._make_records()
         # A network that cannot be loaded must not cost the earlier results.
-        with load_estimator(self._flow, None, keys.device):
-            pass
+        with load_estimator(self._flow, None, keys.device) as estimator:
+            self._hardware: Keys = {"precision": estimator.precision, "device": estimator.device}
 
     def list_results(self) -> list[str]:
         """Name the results that these settings ask for."""
@@ -192,8 +190,8 @@ class _Extraction:
 
         def write(path: Path) -> None:
             flows = (forward for (forward,) in source.read(range(len(source.has_pose))))
-            is_exact = flow.inference == "exact"
-            write_flows(path, flows, self._describe(name), lossless=is_exact, header=header)
+            options = {"lossless": flow.inference == "exact", **self._hardware}
+            write_flows(path, flows, self._describe(name), header=header, **options)
 
         with open_flows(results.update(name, self._records[name], write)) as stored:
             yield OpticalFlow(replace(source, results=stored.results))
@@ -224,9 +222,8 @@ class _Extraction:
         chosen = {"people": keys.people, "person": keys.person}
 
         tracks: dict[str, Any] = {"video": self.video.digest, "version": __version__}
-        tracks["tracks"] = _hash_files("detector", settings.detector, []) | {
-            "frames": str(self._used)
-        }
+        tracks["tracks"] = _hash_files("detector", settings.detector, [])
+        tracks["tracks"]["frames"] = str(self._used)
         tracks["tracks"] |= settings.model_dump(include={"fps", "crop", "detector"})
         model = tracks | {"models": models, "boxes": chosen if steps.estimator.has_boxes else None}
         poses = model | settings.model_dump(include={"focal_length", "intrinsics"})
