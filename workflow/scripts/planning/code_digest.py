@@ -113,7 +113,12 @@ def _find_imports(path: Path) -> set[Path]:
     # `from flowpose import evaluate` imports the whole API, but only when it runs.
     public = (name for name in imports if re.fullmatch(r"flowpose(\.[^_.]\w*)?", name))
     if any(len(find_module(name, SCRIPTS)) == 1 for name in public):
-        imports = [*imports, "flowpose.steps", "flowpose.api.evaluation"]
+        imports = [
+            *imports,
+            "flowpose.steps",
+            "flowpose.api.evaluation",
+            "flowpose.api.video_poses",
+        ]
     # A script can also import the files beside it.
     roots = {SCRIPTS} if path.with_name("__init__.py").exists() else {SCRIPTS, path.parent}
     return {file for name in imports for root in roots for file in find_module(name, root)}

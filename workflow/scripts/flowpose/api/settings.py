@@ -58,14 +58,11 @@ def parse_video(frames: FrameSettings | Keys | None, **keys: Any) -> VideoSettin
 
 def parse_selection(frames: FrameSettings | Keys | None) -> dict[str, Any]:
     """List the keys of `frames` that are set. Raise an InputError for those that need a `Clip`."""
-    parsed = (
-        frames
-        if isinstance(frames, Model)
-        else VideoSettings.parse({"frames": frames or {}}).frames
-    )
-    keys = parsed.model_dump(exclude_unset=True, exclude_none=True)
+    if not isinstance(frames, Model):
+        frames = VideoSettings.parse({"frames": frames or {}}).frames
+    keys = frames.model_dump(exclude_unset=True, exclude_none=True)
     for name in sorted(keys.keys() & {"count", "width", "max_side", "jpeg"}):
-        remedy = "frames.end limits the time, and a max_side outside of frames the flow's size"
+        remedy = "use frames.end" if name == "count" else "a max_side outside frames sets the size"
         check(False, f"frames.{name}", "only a Clip or a study has this key", remedy)
     return keys
 
