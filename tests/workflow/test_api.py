@@ -289,6 +289,15 @@ def test_wrong_arguments_are_named(demo, call, message):
         call(demo)
 
 
+@pytest.mark.parametrize(
+    ("model", "message"), [("raft_small", ".weights: must be set"), ("folder:a", ": cannot be a")]
+)
+def test_a_wrong_flow_for_the_crops_is_refused(demo, model, message):
+    arguments = demo["clip"], demo["flows"], demo["pose"]
+    with pytest.raises(flowpose.InputError, match=f"^crop_flow{message}"):
+        flowpose.steps.adapt_flow(*arguments, crop_flow={"model": model})
+
+
 def test_the_reference_has_every_name():
     page = (ROOT / "docs" / "api" / "index.md").read_text()
     for module in flowpose, flowpose.steps:

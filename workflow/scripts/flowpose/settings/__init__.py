@@ -34,16 +34,36 @@ from flowpose.settings.pose import (
 )
 from flowpose.settings.video import ALTERNATIVES, FrameSettings, VideoSettings
 
-# The public names. The others are for flowpose itself.
 __all__ = [
+    "ALTERNATIVES",
+    "DEFAULT_DOWNLOADS",
+    "DETECTOR",
+    "DOWNLOADS",
+    "ESTIMATE_KINDS",
+    "LANDMARKS",
+    "Count",
+    "EnergySettings",
     "EstimateSettings",
     "Export",
     "ExtractionSettings",
+    "File",
     "FilterSettings",
     "FinetuningSettings",
     "FlowSettings",
+    "Folder",
     "FrameSettings",
+    "Mode",
+    "Model",
     "PaperSettings",
+    "PaperWeights",
+    "PoseModelSettings",
     "PoseSettings",
+    "Positive",
+    "SourceOf",
+    "Text",
+    "VideoSettings",
+    "fill_in_step",
+    "is_checkpoint_name",
+    "key",
     "merge",
 ]
