@@ -90,11 +90,10 @@ def expects(allowed: str) -> WrapValidator:
             return validate(value)
         except ValidationError as error:
             is_text = {problem["type"] for problem in error.errors()} == {"string_type"}
-            hint = (
-                _NUMBER_HINT
-                if is_text and isinstance(value, int | float) and "unit" not in allowed
-                else ""
-            )
+            hint = ""
+            with suppress(ValidationError):
+                if is_text and isinstance(value, int | float) and validate(str(value)):
+                    hint = _NUMBER_HINT
             raise make_error([((), f"expected {allowed}, found {_show(value)}{hint}")]) from None
 
     return WrapValidator(check)
