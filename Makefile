@@ -19,7 +19,8 @@ table: .venv/workflow ## Install flowpose and run the demo, or CONFIG=study.yaml
 video: .venv/pose ## Show the flow and the poses in VIDEO=my.mp4 or a folder.
 	$(if $(VIDEO),,$(error name a video or a folder: make video VIDEO=my.mp4))
 	$(if $(KEYS),$(error a video takes options, such as OPTIONS='--height 1.7', and no KEYS))
-	@$(BIN)/flowpose "$$VIDEO" $(if $(CONFIG),--config "$$CONFIG") $(OPTIONS)
+	$(if $(DEVICE),$(error a video takes no DEVICE: set the key device in CONFIG=my.yaml))
+	@$(if $(filter command,$(origin CORES)),OMP_NUM_THREADS=$(CORES)) $(BIN)/flowpose "$$VIDEO" $(if $(CONFIG),--config "$$CONFIG") $(OPTIONS)
 
 paper: .venv/workflow ## Compare the paper's exact finetuning with the fast one.
 	$(SNAKEMAKE) results/table.csv --configfile config/demo_paper.yaml $(SET_KEYS)

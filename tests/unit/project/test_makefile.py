@@ -15,7 +15,7 @@ ROOT = Path(__file__).parents[3]
 
 def make(*arguments):
     command = ["make", "--no-print-directory", *arguments]
-    return subprocess.check_output(command, cwd=ROOT, text=True)
+    return subprocess.check_output(command, cwd=ROOT, text=True, env={"PATH": os.environ["PATH"]})
 
 
 def list_commands(*targets):
@@ -42,6 +42,13 @@ def test_make_without_a_target_makes_the_table():
 
 def test_a_video_needs_only_the_small_environment():
     assert set(re.findall(r"envs/\S+", list_commands("video"))) == {"envs/requirements-pose.txt"}
+
+
+def test_a_video_ignores_no_variable():
+    assert "OMP_NUM_THREADS=1 " in list_commands("video", "CORES=1")
+    for variable in "DEVICE=cuda", "KEYS=height=1.7":
+        with pytest.raises(subprocess.CalledProcessError):
+            list_commands("video", variable)
 
 
 @pytest.fixture
