@@ -1965,7 +1965,7 @@ properties:
             flow:
               default: dense
               description: 'the flow against which the first cycle refines the pose. `sparse` is the flow
-                at the joints alone: then the pose needs neither frames nor a dense flow'
+                at the joints alone: then the pose needs no dense flow'
               enum:
               - dense
               - sparse

@@ -95,7 +95,7 @@ class OpticalFlow:
     a `Clip` are in px of its frames, and are kept in memory.
 
     Attributes:
-        has_pose: For each pair, whether anybody's pose has guided it.
+        has_pose: For each pair, whether the guided method has used anybody's pose.
         shape: (T-1, H, W, 2).
     """
 

@@ -61,7 +61,7 @@ class PoseSettings(EnergySettings):
     flow: Literal["dense", "sparse"] = key(
         "dense",
         "the flow against which the first cycle refines the pose. `sparse` is the flow at the "
-        "joints alone: then the pose needs neither frames nor a dense flow",
+        "joints alone: then the pose needs no dense flow",
     )
     network: Annotated[bool | File, expects("true, false, or the path of weights")] = key(
         True,
