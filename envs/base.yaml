@@ -9,6 +9,7 @@ dependencies:
       - scipy==1.18.1
       - opencv-python-headless==5.1.0.95
       - av==18.1.1
+      - scenedetect-headless==0.7.2
       - ai-edge-litert==2.4.1
       - flatbuffers==26.12.11
       - backports-strenum==1.2.8
