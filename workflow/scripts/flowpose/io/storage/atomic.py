@@ -169,3 +169,11 @@ def measure_free(folder: Path | str) -> int:
 def format_size(n_bytes: float) -> str:
     """Write a size in MB or GB."""
     return f"{n_bytes / 1e6:.0f} MB" if n_bytes < 1e9 else f"{n_bytes / 1e9:,.1f} GB"
+
+
+def read_state(file: Path | str) -> tuple[int, ...]:
+    """Read the numbers that every change of a file alters. A missing file has none."""
+    if not Path(file).exists():
+        return ()
+    status = Path(file).stat()
+    return status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns

@@ -3,12 +3,14 @@
 import logging
 import re
 import struct
+import zlib
 from collections import deque
 from collections.abc import Container, Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field
 from fractions import Fraction
-from functools import cached_property, partial
-from itertools import chain
+from functools import lru_cache, partial
+from itertools import chain, takewhile
 from pathlib import Path
 
 import av
@@ -21,7 +23,7 @@ from av.video.reformatter import Interpolation, VideoReformatter
 from flowpose.arrays import File, RgbImage, Size, VideoTimes
 from flowpose.errors import InputError, advise_key, check
 from flowpose.geometry.frames import FramesHeader, VideoInfo
-from flowpose.io.storage.atomic import check_readable
+from flowpose.io.storage.atomic import check_readable, read_state
 from flowpose.io.video.image_array import ImageArray, VideoInput
 from flowpose.io.video.image_folder import ImageFolder
 
@@ -38,6 +40,27 @@ _NO_TIMES_REMEDY = (
 _FOCAL_LENGTH_TAG = "com.apple.quicktime.camera.focal_length.35mm_equivalent"
 
 _log = logging.getLogger(__name__)
+
+
+@dataclass
+class _Index:
+    """What is known of a file's frames. Without it, each shot would cost a pass over the video.
+
+    Attributes:
+        packet_timestamps: The result of `Video._read_packet_timestamps`, once it has run.
+        timestamps: If that is empty, those of all frames, once they have been decoded and checked.
+        key_frames: The timestamp and the checksum of some key frames among these, by their numbers.
+    """
+
+    packet_timestamps: list[int] | None = None
+    timestamps: list[int] = field(default_factory=list)
+    key_frames: dict[int, tuple[int, int]] = field(default_factory=dict)
+
+
+@lru_cache(maxsize=4)
+def _get_index(path: Path, state: tuple[int, ...]) -> _Index:
+    """Get the index that all readers of an unchanged file share."""
+    return _Index()
 
 
 class Video:
@@ -75,6 +98,8 @@ class Video:
         self._time_base = self._stream.time_base or Fraction(1)
         self._timestamps: list[int] = []
         self._last_duration = 0
+        self._index = _get_index(Path(path).absolute(), read_state(path))
+        self._n_skipped = 0
 
         # Peek at the first frame, which has the size and the rotation.
         self._frames = self._decode_frames()
@@ -97,8 +122,8 @@ class Video:
     ) -> Iterator[tuple[int, RgbImage]]:
         """Decode selected frames, and convert them to RGB.
 
-        If the packets give all timestamps, decoding stops after the last selected frame.
-        Otherwise, the whole video is decoded.
+        If the timestamps are known, from the packets or from an earlier pass, decoding stops after
+        the last selected frame. Otherwise, the whole video is decoded.
 
         Args:
             size: Width and height to scale them to, px. None keeps their size.
@@ -112,7 +137,9 @@ class Video:
         # Setting these up anew for each frame would take a third of the conversion's time.
         scaler, converter = VideoReformatter(), VideoReformatter()
         damaged = []
-        select = self._decode_selected if self._packet_timestamps else self._decode_all
+        select = self._decode_again if self._index.timestamps else self._decode_all
+        if self._packet_timestamps:
+            select = self._decode_selected
         for index, frame in select(indices):
             width, height = _rotate_size((frame.width, frame.height), frame)
             problem = (
@@ -126,9 +153,6 @@ class Video:
             yield index, _to_upright_rgb(frame, size, scaler, converter)
         if damaged:
             _log.warning("%s: damaged frames: %s", self._path, damaged)
-        # Some containers store the times of packets, which may have another order.
-        self._timestamps.sort()
-        self._check_complete()
 
     def skip_to(self, index: int) -> None:
         """Seek to a key frame before this frame if possible, so that `read_images` decodes less."""
@@ -136,11 +160,13 @@ class Video:
             timestamp = self._packet_timestamps[index - _SEEK_MARGIN_FRAMES]
             self._container.seek(timestamp, stream=self._stream)
             self._frames = self._decode_frames()
+        elif earlier := [number for number in self._index.key_frames if number <= index]:
+            self._skip_to_key_frame(earlier)
 
     def probe(self) -> FramesHeader:
         """Return the result of `probe_video`. The images can still be read afterwards."""
-        if self._packet_timestamps:
-            self._timestamps = self._packet_timestamps
+        if known := self._packet_timestamps or self._index.timestamps:
+            self._timestamps = known
             return FramesHeader.for_all_frames(self.info, self.times)
         with open_video(self._path, self._threads, self._fps) as video:
             # Decode everything, but convert no frame to RGB.
@@ -150,9 +176,9 @@ class Video:
     @property
     def times(self) -> VideoTimes:
         """The time of each frame since the first, shape (F,), s; strictly increasing."""
-        time_base = self._real_time_base()
+        numerator, denominator = self._real_time_base().as_integer_ratio()
         start = self._timestamps[0]
-        times = np.array([float((timestamp - start) * time_base) for timestamp in self._timestamps])
+        times = np.array([(tick - start) * numerator / denominator for tick in self._timestamps])
         distinct = np.flatnonzero(np.diff(times, prepend=-1) > 0)
         if len(distinct) == len(times):
             return times
@@ -170,9 +196,14 @@ class Video:
         fps = float((n_frames - 1) / span_s) if span_s else 0.0
         return VideoInfo(self.size, fps, n_frames, self.aspect, focal_length=self.focal_length)
 
-    @cached_property
+    @property
     def _packet_timestamps(self) -> list[int]:
-        """The sorted timestamps of all frames, without decoding; empty if that is not possible.
+        if self._index.packet_timestamps is None:
+            self._index.packet_timestamps = self._read_packet_timestamps()
+        return self._index.packet_timestamps
+
+    def _read_packet_timestamps(self) -> list[int]:
+        """List the sorted timestamps of all frames without decoding; none if that is not possible.
 
         It works if the file is complete and each packet is one frame, as in videos from phones.
         """
@@ -193,11 +224,47 @@ class Video:
 
     def _decode_all(self, indices: Container[int]) -> Iterator[tuple[int, av.VideoFrame]]:
         """Decode all frames for their timestamps, and yield the selected ones."""
+        key_frames, latest = {}, 0
         for index, frame in enumerate(self._frames):
             self._timestamps.append(self._get_timestamp(frame))
             self._last_duration = frame.duration
+            if frame.key_frame and index >= latest + _SEEK_MARGIN_FRAMES:
+                key_frames[index], latest = _identify(frame), index
             if index in indices:
                 yield index, frame
+        # Some containers store the times of packets, which may have another order.
+        self._timestamps.sort()
+        self._check_complete()
+        self._index.timestamps, self._index.key_frames = self._timestamps, key_frames
+
+    def _decode_again(self, indices: Container[int]) -> Iterator[tuple[int, av.VideoFrame]]:
+        """Yield the selected frames of a video that has been checked, and stop at the last."""
+        self._timestamps = self._index.timestamps
+        last = max((n for n in range(len(self._timestamps)) if n in indices), default=-1)
+        for index, frame in zip(range(self._n_skipped, last + 1), self._frames, strict=False):
+            if index in indices:
+                yield index, frame
+
+    def _skip_to_key_frame(self, numbers: list[int]) -> None:
+        """Continue at the last of these key frames, or else start again.
+
+        Many containers seek only roughly, so a frame is recognised by its content.
+        """
+        wanted = self._index.key_frames[numbers[-1]]
+        for start in reversed(numbers[-2:]):
+            with suppress(av.error.FFmpegError, InputError):
+                self._container.seek(self._index.key_frames[start][0], stream=self._stream)
+                frames = self._decode_frames()
+                keys = (frame for frame in frames if frame.key_frame)
+                for frame in takewhile(lambda key: (key.pts or 0) <= wanted[0], keys):
+                    if _identify(frame) == wanted:
+                        self._frames, self._n_skipped = chain([frame], frames), numbers[-1]
+                        return
+        self._frames = self._decode_from_start()
+
+    def _decode_from_start(self) -> Iterator[av.VideoFrame]:
+        with _open_container(self._path) as container:
+            yield from Video(self._path, container, self._threads, self._fps)._frames
 
     def _decode_selected(self, indices: Container[int]) -> Iterator[tuple[int, av.VideoFrame]]:
         """Yield the selected frames, which are known by their timestamps, and stop at the last."""
@@ -209,6 +276,7 @@ class Video:
         lost = {*wanted, *self._undecodable_timestamps}
         self._undecodable_timestamps = list(lost)
         self._timestamps = [timestamp for timestamp in timestamps if timestamp not in lost]
+        self._check_complete()
 
     def _get_timestamp(self, frame: av.VideoFrame) -> int:
         """Return the time of a frame in ticks.
@@ -361,6 +429,11 @@ def probe_video(path: VideoInput, threads: int = 1, fps: float | None = None) ->
     """
     with open_video(path, threads, fps) as video:
         return video.probe()
+
+
+def _identify(frame: av.VideoFrame) -> tuple[int, int]:
+    """Return a frame's timestamp, and a checksum of its image."""
+    return frame.pts or 0, zlib.crc32(frame.to_ndarray(format="gray").tobytes())
 
 
 def _is_complete_avi(path: File) -> bool:

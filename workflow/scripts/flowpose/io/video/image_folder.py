@@ -1,6 +1,8 @@
 """A folder of images instead of a video."""
 
+import os
 from collections.abc import Container, Iterator
+from functools import lru_cache
 from pathlib import Path
 
 import numpy as np
@@ -36,7 +38,9 @@ class ImageFolder:
     aspect = 1.0
 
     def __init__(self, folder: File, fps: float) -> None:
-        self._files = list(filter(is_image_file, list_files(folder)))
+        self._files = _list_images(
+            Path(folder), frozenset(entry.name for entry in os.scandir(folder))
+        )
         check(bool(self._files), folder, f"a folder without images ({', '.join(IMAGE_SUFFIXES)})")
         self.size = _read_image(self._files[0]).shape[1::-1]
         names = tuple(path.stem for path in self._files)
@@ -80,6 +84,12 @@ class ImageFolder:
             if size:
                 image = np.array(Image.fromarray(image).resize(size))
             yield index, image
+
+
+@lru_cache(maxsize=4)
+def _list_images(folder: Path, names: frozenset[str]) -> list[Path]:
+    """Sort a folder only once while it has these names, although each shot opens it."""
+    return list(filter(is_image_file, list_files(folder)))
 
 
 def _read_image(path: Path) -> RgbImage:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
-from flowpose.io.storage.atomic import hash_named_files, sha256
+from flowpose.io.storage.atomic import hash_named_files, read_state, sha256
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.file_names import is_image_file, list_files
 from flowpose.io.video.image_array import ImageArray, VideoInput
@@ -58,11 +58,3 @@ class Snapshot:
         if isinstance(self.source, ImageArray):
             return []
         return list(filter(is_image_file, list_files(self.source))) or [self.source]
-
-
-def read_state(file: Path | str) -> tuple[int, ...]:
-    """Read the numbers that every change of a file alters. A missing file has none."""
-    if not Path(file).exists():
-        return ()
-    status = Path(file).stat()
-    return status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns

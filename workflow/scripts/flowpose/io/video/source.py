@@ -43,6 +43,7 @@ class VideoSource:
         with open_video(self.file, self.threads, self.fps) as source:
             problem = "{} x {} px, expected {} x {}".format(*source.size, *info.size)
             check(source.size == info.size, self.file, problem, remedy)
+            source.skip_to(frames.start)
             decoded = (image for _, image in source.read_images(frames, size))
             for _ in self.progress(frames):
                 image = next(decoded, None)
