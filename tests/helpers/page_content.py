@@ -1,5 +1,7 @@
 """Synthetic content for the page of a sequence: six frames with known poses and errors."""
 
+import json
+import re
 from dataclasses import replace
 
 import numpy as np
@@ -103,3 +105,7 @@ def draw_results(folder, files):
     draw_page(page, folder / "page.mp4", scene, video, **contents)
     write_overlay(overlay, video, scene, **contents)
     return page
+
+
+def read_data(page):
+    return json.loads(re.search(r'id="data">(.*?)</script>', page.read_text())[1])

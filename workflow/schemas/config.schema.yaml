@@ -1242,6 +1242,18 @@ $defs:
         pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
         title: Detector
         type: string
+      cuts:
+        anyOf:
+        - items:
+            minimum: 0
+            type: integer
+          type: array
+        - const: auto
+          type: string
+        default: auto
+        description: the first frame of each [shot](../docs/own-video.md#shots), counted from 0. `auto`
+          finds them, and `[]` takes the video as one shot
+        title: Cuts
       frames:
         $ref: '#/$defs/FrameSettings'
       estimators:
@@ -1614,6 +1626,18 @@ properties:
     pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
     title: Detector
     type: string
+  cuts:
+    anyOf:
+    - items:
+        minimum: 0
+        type: integer
+      type: array
+    - const: auto
+      type: string
+    default: auto
+    description: the first frame of each [shot](../docs/own-video.md#shots), counted from 0. `auto` finds
+      them, and `[]` takes the video as one shot
+    title: Cuts
   frames:
     $ref: '#/$defs/FrameSettings'
   estimators:

@@ -103,7 +103,7 @@ def test_new_settings_delete_only_our_own_outdated_files_and_track_nobody(search
     run("--export trc --export kitti")
     assert before.items() < list_dates().items()
     run("--height 1.5 --people 1")
-    ours = {"tracks.h5", "people.png", "people/1/pose.npz", "people/1/pose.csv"}
+    ours = {"shots.csv", "tracks.h5", "people.png", "people/1/pose.npz", "people/1/pose.csv"}
     assert list_dates().keys() == mine | ours and not (OUT / "kitti").exists()
     assert len(searches) == 1 and "outdated: bvh, flo, flow.h5, kitti, trc" in caplog.text
     assert "(add --people 2)" in caplog.text and "pose.bvh is outdated, but stays" in caplog.text
@@ -191,6 +191,8 @@ def test_a_damaged_video_spares_the_others_of_its_folder():
     ("options", "config", "message"),
     [
         ("--height 170", {}, "--height: expected a height in m"),
+        ("--jobs 0", {}, "--jobs: expected an integer"),
+        ("--page --jobs 2", {"flow": "raft"}, "--jobs: no effect with a network"),
         ("--step 0", {}, "--step: expected an integer"),
         ("--start 9", {}, "of which 0 are used"),
         ("--max-side 99", {}, r"--max-side: no effect .*export flo"),

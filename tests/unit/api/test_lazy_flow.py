@@ -89,7 +89,7 @@ def test_a_video_may_not_change_but_the_working_directory_may(tmp_path, monkeypa
     next(loop := iter(flows))
     path.write_bytes(path.read_bytes())
     os.utime(path, ns=(status.st_atime_ns, status.st_mtime_ns))
-    for read in lambda: next(loop), lambda: flows[0], lambda: flows.is_cut:
+    for read in lambda: next(loop), lambda: flows[0]:
         with pytest.raises(flowpose.InputError, match=r"a.mkv: it has changed"):
             read()
 

@@ -19,7 +19,6 @@ from flowpose.stages.find_people import find_people
 from flowpose.tracking import backward, frame_search
 from flowpose.tracking.detection import TiledDetector
 from flowpose.tracking.mediapipe_pose import DETECTOR_INPUT_PX
-from flowpose.tracking.people import track_people
 from flowpose.types.people import Tracks
 from planning import code_digest
 
@@ -29,6 +28,10 @@ SIZE = (320, 240)
 # Where the middle of somebody's hips is in each frame.
 WALK = [(100 + 3 * n, 110) for n in range(30)]
 ALL = {"first": 0, "step": 1, "rate": None, "start": None, "end": None}
+
+
+def track_people(path, networks, **keys):
+    return find_people(path, networks, VideoSettings(**keys))
 
 
 @pytest.fixture
@@ -113,7 +116,7 @@ def test_backward_tracking_ends_at_a_cut(tmp_path, monkeypatch):
     images = np.zeros((30, SIZE[1], SIZE[0], 3), np.uint8)
     images[:15], images[:15, 106:115, 36:45], images[15:, 106:115, 46:55] = 90, 235, 255
     path = write_video(tmp_path / "a.mkv", images, "ffv1", pixels="yuv444p", fps=10)
-    assert track_people(path, NeedsAFace(), frames=EVERY_FRAME).frames[0] == 15
+    assert track_people(path, NeedsAFace(), frames=EVERY_FRAME, cuts=[15]).frames[0] == 15
 
 
 def test_somebody_in_the_middle_is_found_without_a_face(video):

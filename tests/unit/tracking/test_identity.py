@@ -23,7 +23,7 @@ GREY, DARK, RED = (25.0, 0, 0), (17.0, 0, 0), (25.0, 50, 30)
 DEMO = "resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"
 
 
-def track(start, end, *, x=50.0, shot=0, colour=GREY, radius=20.0):
+def track(start, end, *, x=50.0, colour=GREY, radius=20.0):
     """A track at 10 Hz of somebody who moves with the flow. Lengths are in px."""
     time = np.arange(round(10 * start), round(10 * end) + 1) / 10
     n = len(time)
@@ -31,7 +31,7 @@ def track(start, end, *, x=50.0, shot=0, colour=GREY, radius=20.0):
     colours = np.tile(colour, (n, 4, 1))
     sizes, zeros = np.full(n, 1.8 * radius), np.zeros(n)
     return Tracklet(
-        0, range(n), shot, time, hips, sizes, zeros, sizes, colours, zeros.copy(), zeros + 0.7
+        0, range(n), time, hips, sizes, zeros, sizes, colours, zeros.copy(), zeros + 0.7
     )
 
 
@@ -49,7 +49,6 @@ def describe(people):
     [
         pytest.param([track(0, 5), track(8, 12), track(15, 20)], [[0, 1, 2]], id="to and fro"),
         pytest.param([track(0, 5), track(4, 9)], [[0], [1]], id="at the same time"),
-        pytest.param([track(0, 5), track(8, 12, shot=1)], [[0], [1]], id="after a cut"),
         pytest.param([track(0, 5), track(5.1, 9, x=150.0)], [[0], [1]], id="too far away"),
         pytest.param([track(0, 5), track(8, 9, colour=RED)], [[0], [1]], id="other clothes"),
         pytest.param([track(0, 5), track(1, 5), track(8, 9)], [[0], [1], [2]], id="twins"),

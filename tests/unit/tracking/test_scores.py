@@ -93,7 +93,7 @@ def run_with_a_stuck_pose(change):
     """After the first frame, the network keeps a changed pose. Return the poses after a search."""
     (image,), tracker = draw((240, 6, [SURE])), Tracker(Scored(), rate=3)
     stuck = change(tracker.update(image)[0])
-    first = tracker._all_tracks[0]
+    first = tracker._tracks[0]
     first._n_sure_poses = 0
     first.replace_pose(stuck)
     tracker._observe_expected = lambda track: stuck

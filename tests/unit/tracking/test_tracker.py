@@ -86,19 +86,12 @@ def test_a_lost_track_continues_after_a_short_gap_but_not_after_a_long_one(run_t
     ]
 
 
-def test_a_scene_cut_ends_all_tracks(run_tracker):
-    """The person of the next shot is so near that the track could go on with them."""
-    frames = [[(300, 240, NEAR)]] * 10 + [[(320, 240, NEAR)]] * 10
-    centres = run_tracker(frames, background=lambda n: 90 * (n >= 10))
-    assert [list(people) for people in centres] == [[0]] * 10 + [[1]] * 10
-
-
-def test_a_change_of_the_light_is_no_cut(run_tracker):
+def test_a_track_goes_on_if_the_light_changes(run_tracker):
     centres = run_tracker([[(300, 240, NEAR)]] * 20, background=lambda n: 90 * (n >= 10))
     assert [list(people) for people in centres] == [[0]] * 20
 
 
-@pytest.mark.parametrize(("n_frames", "track_id"), [(3, 0), (20, 1)])
+@pytest.mark.parametrize(("n_frames", "track_id"), [(3, 0), (40, 1)])
 def test_a_track_goes_on_after_a_flash_that_hides_everything(run_tracker, n_frames, track_id):
     here = [[(300, 240, NEAR)]] * 10
     centres = run_tracker(here + [[]] * n_frames + here, lambda n: 255 * (0 <= n - 10 < n_frames))
@@ -109,12 +102,6 @@ def test_a_flash_may_build_up_over_two_frames(run_tracker):
     backgrounds = [0] * 10 + [90, 255, 255] + [0] * 5
     centres = run_tracker([[(300, 240, NEAR)]] * 18, backgrounds.__getitem__)
     assert list(centres[-1]) == [0]
-
-
-def test_a_faint_cut_is_not_taken_back_when_the_light_drifts(run_tracker):
-    frames = [[(300, 240, NEAR)]] * 10 + [[(320, 240, NEAR)]] * 10
-    centres = run_tracker(frames, ([0] * 10 + [40] * 5 + [37] * 5).__getitem__)
-    assert list(centres[-1]) == [1]
 
 
 def test_a_person_whom_the_detector_misses_is_found_again_after_a_gap():

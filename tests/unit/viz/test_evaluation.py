@@ -1,6 +1,5 @@
 """What an evaluation adds to the page and the overlay. The script is tested in a browser."""
 
-import json
 import re
 import subprocess
 import sys
@@ -20,6 +19,7 @@ from page_content import (
     centered_pose,
     draw_results,
     evaluate,
+    read_data,
     write_grey_video,
     write_results,
 )
@@ -55,10 +55,6 @@ def read_curves(files, **changes):
     """The curves of each chart by its title, with a row for each frame."""
     errors = replace(evaluate(files), **changes).compute_errors()
     return {metric.title: {k: v.T for k, v in curves.items()} for metric, curves in errors}
-
-
-def read_data(page):
-    return json.loads(re.search(r'id="data">(.*?)</script>', page.read_text())[1])
 
 
 def test_with_a_truth_there_are_errors_before_and_after(results, walk):
@@ -128,17 +124,15 @@ def test_the_angle_charts_have_the_truth_and_the_initial_estimate(results, walk,
     assert not re.search("https?:", page.read_text())
 
 
-def test_the_initial_estimate_is_shown_without_an_evaluation(results, walk, tmp_path):
+def test_without_a_truth_only_the_page_has_the_initial_estimate(results, walk, tmp_path):
     pose = read_pose_comparison(*results(walk)["poses"])
     page, overlay = tmp_path / "page.html", tmp_path / "overlay.mp4"
     draw_page(page, overlay, Scene.of_one(pose), write_grey_video(tmp_path), title="")
     lines = read_data(page)["people"][0]["angles"]["Trunk lean right"]
     assert [line["series"] for line in lines] == ["before", "after"]
     write_overlay(overlay, write_grey_video(tmp_path), Scene.of_one(pose), title="")
-    x, y = pose.before.joints_2d[0, METRO_14.index["r_wrist"]].round().astype(int)
-    np.testing.assert_allclose(
-        decode(overlay, range(1))[1][0, y, x], to_rgb(COLOURS["before"]), atol=45
-    )
+    red, _, blue = decode(overlay, range(1))[1][0].astype(int).T
+    assert (red - blue).max() < 30 and (blue - red).max() > 60
 
 
 def test_the_true_lean_does_not_turn_with_the_camera(results, walk):

@@ -260,7 +260,7 @@ def test_an_unsure_person_has_a_dashed_skeleton_and_a_question_mark(browser, tmp
         blue, _, red = cv2.imdecode(np.frombuffer(picture, np.uint8), 1).astype(int).T
         parts.append(cv2.connectedComponents(np.uint8(blue - red > 40))[0])
     assert parts[1] > parts[0] + 10
-    assert page.input_value("#person") == "1?" and "it is dim" in page.inner_text("#summary")
+    assert "1?" in page.text_content("#person") and "it is dim" in page.inner_text("#summary")
 
 
 def test_a_page_without_people_explains_neither_the_3d_view_nor_the_curves(browser, tmp_path):
@@ -271,3 +271,34 @@ def test_a_page_without_people_explains_neither_the_3d_view_nor_the_curves(brows
     page.goto(path.as_uri())
     text = page.inner_text("body")
     assert "Made by flowpose" in text and "3D" not in text and "curve" not in text
+
+
+def test_the_angles_and_the_links_follow_the_shots_until_somebody_is_picked(browser, tmp_path):
+    """Person 2 is in the first of three shots, and person 1 in the second."""
+    joints, time = squats(2)
+    whole, path = filmed(joints, time), tmp_path / "a.html"
+    header = whole.header.with_cuts([40, 80])
+    poses = {
+        n: replace(filmed(joints[rows], time[:40]), header=header.select(rows))
+        for n, rows in {1: range(40, 80), 2: range(40)}.items()
+    }
+    links = ["shots.csv", "people/1/pose.bvh", "people/2/pose.bvh"]
+    video = VideoSource(black_video(tmp_path, whole))
+    draw_page(path, tmp_path / "a.mp4", Scene(poses, header), video, title="", links=links)
+    page = browser.new_page(offline=True)
+    page.goto(path.as_uri())
+    page.wait_for_function("video.readyState >= 2")
+    for t, number in (39, 2), (40, 1):
+        slide_to(page, t)
+        assert page.get_attribute("#own-links a", "href") == links[number]
+        assert "not seen" not in page.inner_text("#curves") and count_people(page) == 1
+    text = page.inner_text("body")
+    assert "3 shots" in text and page.inner_text("#links a") == "shots.csv"
+    assert "truth" not in text and "Dashed" not in text
+    slide_to(page, 90)
+    assert "Nobody" in page.inner_text("#about")
+    page.click("#tracks", position={"x": 30, "y": 22})
+    slide_to(page, 60)
+    assert "person 2" in page.inner_text("#about") and "not seen" in page.inner_text("#curves")
+    page.select_option("#speed", "0.25")
+    assert page.evaluate("video.playbackRate") == 0.25

@@ -34,13 +34,15 @@ _FRAME_KEYS = ("start", "end", "step")
 @click.option("--start", type=float, metavar="S", help="Begin at this time, in seconds.")
 @click.option("--end", type=float, metavar="S", help="End at this time.")
 @click.option("--step", type=int, metavar="N", help="Use every n-th frame.")
+@click.option("--cuts", help="First frames of shots, such as 120,345; a CSV file; or none.")
 @click.option("--fps", type=float, metavar="HZ", help="The rate of images, or of a slow motion.")
 @click.option("--height", "heights", multiple=True, type=float, help="Of person 1, 2 and so on, m.")
 @click.option("--focal-length", help="Such as 26mm, or 1500px.")
-@click.option("--people", type=int, metavar="N", help="Take up to N people. The default is 5.")
+@click.option("--people", type=int, metavar="N", help="Take up to N at a time; by default, 5.")
 @click.option("--person", type=int, metavar="N", help="Take only this one of people.png.")
 @click.option("--detector", metavar="NAME", help="Such as facebook/detr-resnet-50.")
 @click.option("--max-side", type=int, metavar="PX", help="Compute an exported flow at this size.")
+@click.option("--jobs", type=int, metavar="N", help="Compute N flows at the same time.")
 @click.option("--config", type=click.File("rb"), metavar="FILE", help="Further settings, in YAML.")
 @click.option("--overwrite", is_flag=True, help="Reuse no earlier result.")
 @click.version_option(flowpose.__version__)
@@ -52,6 +54,8 @@ def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **o
     given = {name: value for name, value in options.items() if value not in (None, ())}
     if frames := {name: given.pop(name) for name in _FRAME_KEYS if name in given}:
         given["frames"] = frames
+    if "cuts" in given:
+        given["cuts"] = _parse_cuts(given["cuts"])
     settings, errors = merge(_read_config(config) if config else {}, given), set()
     for name, video in flowpose.steps.list_videos(*videos).items():
         try:
@@ -78,13 +82,25 @@ def main() -> None:
     try:
         sys.exit(command.main(prog_name="flowpose", standalone_mode=False))
     except click.Abort:
-        click.echo("Interrupted. Run the same command again to reuse the finished steps.", err=True)
+        click.echo("Interrupted. Run the same command again to continue.", err=True)
         sys.exit(130)
     except click.ClickException as error:
         _print_error(f"{error.format_message()} (see flowpose --help)")
     except (FlowposeError, OSError) as error:
         _print_error(str(error))
     sys.exit(2)
+
+
+def _parse_cuts(text: str) -> list[int] | str:
+    """Convert the option to the key `cuts`."""
+    if text.lower().endswith(".csv"):
+        # Only here, so that --help does not wait for pandas.
+        from flowpose.io.storage.shots_file import read_first_frames
+
+        return read_first_frames(text)
+    problem = f"expected frame numbers such as 120,345, a CSV file, auto or none, found {text!r}"
+    check(re.fullmatch(r"auto|none|\d+(, ?\d+)*", text), "--cuts", problem)
+    return text if text == "auto" else [int(number) for number in re.findall(r"\d+", text)]
 
 
 def _read_config(file: Any) -> dict[str, Any]:

@@ -20,7 +20,7 @@ from planning.rule_digest import digest_rule
 from planning.sequence import SourceFiles, VideoSequence
 
 # The settings on which the frames depend, and those of the initial estimate.
-FRAME_KEYS = ("fps", "frames", "crop", "person")
+FRAME_KEYS = ("fps", "frames", "crop", "person", "cuts")
 ESTIMATE_KEYS = (*FRAME_KEYS, "focal_length", "intrinsics")
 _UNSCALED = {"width": None, "max_side": None, "jpeg": False}
 

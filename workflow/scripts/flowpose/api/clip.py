@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from functools import cache, partial
-from typing import Literal, get_args
+from typing import Any, Literal, get_args
 
 import numpy as np
 from numpy.typing import ArrayLike
@@ -85,6 +85,7 @@ class Clip(InitialEstimate):
         person: int | Literal["largest"] = "largest",
         crop: Sequence[int] | Literal["person"] | None = "person",
         frames: FrameSettings | Keys | None = None,
+        cuts: Sequence[int] | Literal["auto"] = "auto",
         fps: float | None = None,
         focal_length: str | None = None,
         intrinsics: ArrayLike | None = None,
@@ -123,6 +124,7 @@ class Clip(InitialEstimate):
             focal_length=focal_length,
             intrinsics=intrinsics,
             detector=detector,
+            cuts=cuts,
         )
         source = parse_source(video, settings.fps)
         part = parse_part("estimator", estimator, EstimateSettings)
@@ -143,6 +145,7 @@ class Clip(InitialEstimate):
         person: int | Literal["largest"] = "largest",
         crop: Sequence[int] | Literal["person"] | None = None,
         max_side: int | None = None,
+        cuts: Sequence[int] | Literal["auto"] = "auto",
         focal_length: str | None = None,
         intrinsics: ArrayLike | None = None,
         estimator: EstimatorPart = "mediapipe",
@@ -193,6 +196,7 @@ class Clip(InitialEstimate):
             fps=fps,
             focal_length=focal_length,
             intrinsics=intrinsics,
+            cuts=cuts,
         )
         video = parse_frames(frames, settings.fps)
         n_frames, joints, detections = video.info.n_frames, None, None
@@ -303,14 +307,12 @@ def _make_clip(
 
 
 def find_tracks(
-    video: VideoInput, settings: VideoSettings, device: Device, *, allow_nobody: bool = False
+    video: VideoInput, settings: VideoSettings, device: Device, **options: Any
 ) -> Tracks:
-    """Run the stage `find_people`. The first call downloads MediaPipe's networks."""
+    """Run the stage `find_people` with its options. The first call downloads MediaPipe."""
     networks = MediaPipe(locate_file(DETECTOR), locate_file(LANDMARKS), count_threads())
     bar = make_progress_bar("Tracking")
-    people = find_people(
-        video, networks, settings, allow_nobody=allow_nobody, device=device, progress=bar
-    )
+    people = find_people(video, networks, settings, device=device, progress=bar, **options)
     return Tracks(people, str(video))
 
 
@@ -330,13 +332,26 @@ def run_models(
     track: People | None,
     *,
     allow_nobody: bool = False,
+    only_shot: bool = False,
 ) -> dict[str, ModelOutput]:
-    """Run the models that get the boxes of a track, or with None the others. Each runs once."""
+    """Run the models that get the boxes of a track, or with None the others. Each runs once.
+
+    Args:
+        only_shot: Whether a model gets only the track's shot. With its key `only_used_frames`, it
+            then gets only the time in which the person is there.
+    """
     models = {kind: keys for kind, keys in estimator.models.items() if keys.boxes == bool(track)}
     outputs: dict[str, ModelOutput] = {}
     # The frames of a track are counted from where the person enters.
     frames = settings.frames.model_copy(update={"count": None}) if track else settings.frames
     for kind, keys in models.items():
+        part = None
+        if track and only_shot:
+            part = (
+                track.span
+                if keys.only_used_frames
+                else track.header.video.find_shot(track.span.start)
+            )
         if kind not in outputs:
             outputs |= run_pose_model(
                 video,
@@ -344,6 +359,7 @@ def run_models(
                 {name: other.skeleton for name, other in models.items() if other.call == keys.call},
                 weights=keys.weights,
                 track=track,
+                part=part,
                 allow_nobody=allow_nobody,
                 fps=settings.fps,
                 frames=frames if keys.only_used_frames else None,

@@ -1,9 +1,7 @@
 """The one form in which the API takes and returns flows."""
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from dataclasses import dataclass, field, replace
-from functools import cached_property
-from itertools import pairwise
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
@@ -18,21 +16,15 @@ from flowpose.arrays import File, Flow, Indices, Mask
 from flowpose.errors import check
 from flowpose.exports.flow_formats import export_flow
 from flowpose.flow.consistency import find_occlusions
-from flowpose.flow.cuts import is_cut
 from flowpose.geometry.frames import FramesHeader
 from flowpose.guided.adaptation.candidates import resize_flow
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.atomic import check_no_files
 from flowpose.io.storage.provenance import Provenance, get_software_versions
 from flowpose.io.video.snapshot import Snapshot
-from flowpose.io.video.source import VideoFrames
 from flowpose.stages.import_flow import check_flow_size, convert_given_flows
 from flowpose.types.flow import FlowResult
 from flowpose.viz.flow_panels import write_flow_video
-from flowpose.viz.palette import estimate_max_magnitude
-
-# The colours of a video are scaled to this many of its pairs.
-_N_SAMPLE_PAIRS = 5
 
 
 class FlowPair(NamedTuple):
@@ -73,7 +65,9 @@ class FlowSource:
     is_dis: bool = False
     settings: dict[str, Any] = field(default_factory=dict)
 
-    def read(self, pairs: range, *, backward: bool = False) -> Iterator[list[FlowResult]]:
+    def read(
+        self, pairs: range, *, backward: bool = False
+    ) -> Generator[list[FlowResult], None, None]:
         """Yield the forward flow of each pair, and perhaps the backward one."""
         if not callable(self.results):
             check(not backward, "flows", "only video_flow can compute the backward flow")
@@ -96,6 +90,7 @@ class OpticalFlow:
 
     Attributes:
         has_pose: For each pair, whether the guided method has used anybody's pose.
+        is_cut: For each pair, whether its frames are of two shots. `video_flow` then gives zero.
         shape: (T-1, H, W, 2).
     """
 
@@ -103,6 +98,7 @@ class OpticalFlow:
         self._source, header = source, source.header
         self._pairs = range(len(source.has_pose)) if pairs is None else pairs
         self.has_pose = source.has_pose[self._pairs]
+        self.is_cut = header.is_cut[self._pairs]
         width, height = header.video.size if source.is_whole else header.crop.size
         self.shape = len(self._pairs), height, width, 2
 
@@ -110,13 +106,6 @@ class OpticalFlow:
     def frames(self) -> Indices:
         """The numbers of the T frames in the video."""
         return self._header.index.copy()
-
-    @cached_property
-    def is_cut(self) -> Bool[np.ndarray, "pairs"]:
-        """For each pair, whether its frames are of two shots. Its flow then means nothing."""
-        (video := self._source.video).check_unchanged()
-        images = VideoFrames(video.source, self._header.frame_range, video.fps)
-        return np.array([is_cut(*pair) for pair in pairwise(images)])
 
     @property
     def fb_error(self) -> Float[np.ndarray, "pairs rows columns"] | None:
@@ -152,8 +141,7 @@ class OpticalFlow:
         if kind == ".h5":
             self._write_hdf5(path, backward)
         elif kind == ".mp4":
-            samples = set(np.linspace(0, len(self) - 1, _N_SAMPLE_PAIRS).astype(int).tolist())
-            write_flow_video(path, self, header, estimate_max_magnitude(self[t] for t in samples))
+            write_flow_video(path, self, header)
         else:
             check_no_files(path)
             export_flow(path, self, header, kind)

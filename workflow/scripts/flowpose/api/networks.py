@@ -12,6 +12,7 @@ from typing import Any, get_args
 
 import pooch
 
+from flowpose._utils.resources import count_cores
 from flowpose.arrays import File, Frames
 from flowpose.errors import check
 from flowpose.flow.estimator import Estimator
@@ -49,11 +50,12 @@ def load_estimator(
 
     Args:
         frames: Those whose encodings RAFT should keep for a finetuning.
-        is_lazy: See `open_estimator`.
+        is_lazy: See `open_estimator`. Such a flow is of a whole video, and gets all cores.
     """
     check_device(device)
     weights = _choose_weights(flow, network)
-    return open_estimator(flow, weights, device, count_threads(), _get_cache(flow, frames), is_lazy)
+    threads = count_cores() if is_lazy else count_threads()
+    return open_estimator(flow, weights, device, threads, _get_cache(flow, frames), is_lazy)
 
 
 def locate_file(path: str) -> File:
@@ -72,11 +74,8 @@ def locate_file(path: str) -> File:
 
 
 def count_threads() -> int:
-    """Choose the number of threads. OMP_NUM_THREADS limits it, as it does for a job."""
-    limit = os.environ.get("OMP_NUM_THREADS", "")
-    return (
-        int(limit) if limit.isdecimal() and int(limit) else min(os.cpu_count() or 1, _MAX_THREADS)
-    )
+    """Choose the threads of a decoder or a network. Only OMP_NUM_THREADS can ask for many."""
+    return count_cores() if os.environ.get("OMP_NUM_THREADS") else min(count_cores(), _MAX_THREADS)
 
 
 def check_device(device: str, *, is_used: bool = True) -> None:

@@ -1,6 +1,6 @@
 """The results of `video_poses`: one person, and everybody in a video."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -22,11 +22,14 @@ from flowpose.geometry.joint_angles import name_angles
 from flowpose.io.storage.atomic import check_no_files
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.provenance import Provenance
+from flowpose.io.storage.shots_file import tabulate_shots
 from flowpose.io.video.file_names import name_video
+from flowpose.io.video.frame_selection import select_span
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.io.video.source import VideoSource
 from flowpose.kinematics.comparison import compare_poses, to_single_precision
 from flowpose.kinematics.scene import Scene
+from flowpose.settings import VideoSettings
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose
 from flowpose.viz.flow_panels import FlowPanels
@@ -59,7 +62,7 @@ class Person:
 
     @property
     def joints_world(self) -> Points3D:
-        """The joints in m, shape (T, J, 3). All people have the same axes. The ground is y = 0."""
+        """The joints in m, shape (T, J, 3). A shot's people share the axes. The ground is y = 0."""
         return self._comparison.joints_world
 
     @property
@@ -81,6 +84,11 @@ class Person:
     def frames(self) -> Indices:
         """The numbers of the T frames in the video."""
         return self._comparison.header.index.copy()
+
+    @property
+    def shot(self) -> int:
+        """The number of the person's shot, from 1."""
+        return self._comparison.shot
 
     @property
     def time(self) -> Times:
@@ -131,6 +139,7 @@ class VideoPoses(dict[int, Person]):
     """The people of a video by their numbers, from 1. `del people[2]` leaves one out.
 
     Attributes:
+        shots: A table with the first and the last frame of each shot, and their times in s.
         warnings: Those of the call.
     """
 
@@ -139,18 +148,25 @@ class VideoPoses(dict[int, Person]):
         people: Mapping[int, Person],
         video: Snapshot,
         header: FramesHeader,
+        settings: VideoSettings,
         warnings: list[str],
     ) -> None:
         super().__init__(people)
         self._video, self._header, self.warnings = video, header, warnings
+        self._settings, self._span = settings, select_span(settings.frames, video.header.time)
+        self.shots = tabulate_shots(video.header.select(self._span).with_cuts(header.video.cuts))
 
-    def save(self, path: File, flows: OpticalFlow | None = None) -> None:
+    def save(
+        self, path: File, flows: OpticalFlow | None = None, *, links: Sequence[str] = ()
+    ) -> None:
         """Write one file with everybody.
 
         Args:
             path: An `.html` page, an `.mp4` with the skeletons, or a `.coco.json`. A page also
                 writes its video beside it, with the suffix `.html.mp4`.
             flows: A result of `video_flow` for the same frames, which the first two then show.
+            links: Paths from a page's folder to which it links. One in `people/2/` is shown beside
+                the angles of person 2.
 
         Raises:
             InputError: The suffix is unknown, or the video has changed.
@@ -170,7 +186,9 @@ class VideoPoses(dict[int, Person]):
         with ExitStack() as stack:
             panels = None if flows is None else self._open_panels(flows, stack)
             if path.suffix == ".html":
-                draw_page(path, f"{path}.mp4", scene, images, title=title, flows=panels)
+                draw_page(
+                    path, f"{path}.mp4", scene, images, title=title, flows=panels, links=links
+                )
             else:
                 write_overlay(path, images, scene, title=title, flows=panels)
 

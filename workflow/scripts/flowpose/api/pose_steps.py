@@ -1,39 +1,64 @@
 """The steps from a video to everybody's pose. They run the stages of a study for each person."""
 
 import logging
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
+from itertools import chain
+from typing import NamedTuple
 
-from flowpose._utils.messages import collect_warnings
+import numpy as np
+
+from flowpose._utils.messages import collect_warnings, sum_up_warnings
 from flowpose.api.clip import find_tracks, make_progress_bar, read_files, run_models, to_sources
+from flowpose.api.networks import count_threads
 from flowpose.api.people import Person, VideoPoses
 from flowpose.api.settings import parse_part, parse_selection, parse_video
+from flowpose.arrays import Indices
 from flowpose.errors import InputError, advise_key, check
 from flowpose.estimates.assembly.frame_choice import choose_frames
+from flowpose.estimates.assembly.numbering import number_like_video
 from flowpose.estimates.assembly.sources import Sources, select_keypoint_rows
+from flowpose.flow.shots import find_cuts
+from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.io.video.frame_selection import check_frame_count, select_indices, select_span
 from flowpose.io.video.image_array import VideoInput
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.kinematics.scene import place_people
-from flowpose.settings import EstimateSettings, PoseSettings
+from flowpose.settings import EstimateSettings, PoseSettings, VideoSettings
 from flowpose.settings.extraction import PeopleSettings
 from flowpose.settings.parts import MAX_PEOPLE
 from flowpose.stages.assemble_estimates import assemble_estimates
+from flowpose.stages.find_people import ShotCache
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.tracking.given_keypoints import track_keypoints
 from flowpose.types.estimates import Detections, Joints, align_to_video
 from flowpose.types.model_output import ModelOutput
-from flowpose.types.people import Tracks
+from flowpose.types.people import People, Shot, Tracks
 
 # The outputs of the pose models, by names such as "pose". In boxes, they are "1/pose" and so on.
 Outputs = dict[str, ModelOutput]
 
+# Somebody is taken with their whole track if there is room in most of it, or for this long.
+# Otherwise, one who enters just before another one leaves would get no pose at all.
+_MIN_ROOM_S = 2
+
 _log = logging.getLogger(__name__)
 
 
+class _Candidate(NamedTuple):
+    """Somebody who can be taken, with the numbers of the frames in which they are seen."""
+
+    shot: Shot
+    frames: Indices
+    is_spectator: bool
+    sources: Sources
+
+
 class PoseSteps:
-    """The three steps of `video_poses`. The command keeps the results of the first two in files.
+    """The four steps of `video_poses`. The command keeps the results of three of them in files.
 
     Raises:
         InputError: A setting is not valid, or has no effect.
@@ -45,6 +70,7 @@ class PoseSteps:
             parse_selection(keys.frames),
             crop=keys.crop or "person",
             fps=keys.fps,
+            cuts=keys.cuts,
             focal_length=keys.focal_length,
             intrinsics=keys.intrinsics,
             detector=keys.detector,
@@ -69,15 +95,34 @@ class PoseSteps:
             check(not model.conda, f"estimator.{kind}.conda", "only a study has this key")
         built = [keys.detector, *(item.model for item in estimator.models.values() if item.gpu)]
         self.uses_device = any(isinstance(name, str) and name != "mediapipe" for name in built)
+        # A file, or a model that runs only once, may lack the frames between the steps.
+        self.restarts_step = all(
+            "model" in source and (source.get("boxes") or not source.get("only_used_frames"))
+            for source in filter(None, (estimator.pose, estimator.keypoints))
+            if source.get("format") != "none"
+        )
 
     def run(self, video: Snapshot) -> VideoPoses:
-        """Do all three steps."""
-        tracks = self.track(video)
+        """Do all four steps."""
+        tracks = self.track(video, self.find_cuts(video))
         return self.refine(video, tracks, *self.run_models(video, tracks))
 
-    def track(self, video: Snapshot) -> Tracks:
+    def select_span(self, video: Snapshot) -> range:
+        """Select all frames from the start to the end. Raise an InputError if too few are used."""
+        frames, time = self.settings.frames, video.header.time
+        check_frame_count(video.source, len(time), select_indices(frames, time))
+        return select_span(frames, time)
+
+    def find_cuts(self, video: Snapshot) -> list[int]:
+        """Find the first frame of each shot but the first."""
+        span, bar = self.select_span(video), make_progress_bar("Finding the shots")
+        return find_cuts(video.source, span, self.settings, threads=count_threads(), progress=bar)
+
+    def track(self, video: Snapshot, cuts: list[int], cache: ShotCache | None = None) -> Tracks:
         """Find everybody, also those who will not be taken."""
-        return find_tracks(video.source, self.settings, self._keys.device, allow_nobody=True)
+        settings = self.settings.model_copy(update={"cuts": cuts})
+        options = {"allow_nobody": True, "restart_step": self.restarts_step, "cache": cache}
+        return find_tracks(video.source, settings, self._keys.device, **options)
 
     def run_models(self, video: Snapshot, tracks: Tracks) -> tuple[Outputs, list[str]]:
         """Run the user's pose models, if there are any. Return their outputs and their warnings.
@@ -85,15 +130,20 @@ class PoseSteps:
         Raises:
             InputError: A model fails for everybody.
         """
-        found, errors = tracks.people, {}
-        run = partial(run_models, video.source, self.estimator, self.settings, self._keys.device)
-        numbers = self._take(found.count, found.spectators) if self.estimator.has_boxes else []
-        with collect_warnings() as warnings:
-            outputs = run(None, allow_nobody=True)
+        device, errors = self._keys.device, {}
+        run = partial(run_models, video.source, self.estimator, allow_nobody=True, only_shot=True)
+        numbers = (
+            self._take(_list_tracked(tracks, Sources()), tracks.people)
+            if self.estimator.has_boxes
+            else []
+        )
+        with collect_warnings() as warnings, sum_up_warnings():
+            outputs = run(self.settings, device, None)
             for number in numbers:
+                track = tracks.people.select_person(number)
                 try:
-                    own = run(found.select_person(number), allow_nobody=True)
-                    outputs |= {f"{number}/{kind}": output for kind, output in own.items()}
+                    for kind, output in run(self._limit_to(track.searched), device, track).items():
+                        outputs[f"{number}/{kind}"] = output.select_frames(track.span)
                 except InputError as error:
                     errors[number] = error
             if errors and len(errors) == len(numbers):
@@ -105,17 +155,18 @@ class PoseSteps:
     def refine(
         self, video: Snapshot, tracks: Tracks, outputs: Outputs, earlier: list[str]
     ) -> VideoPoses:
-        """Refine each person's pose, and place all in one world. `earlier` are the warnings."""
+        """Refine each person's pose, and place it in its shot's world. `earlier` are warnings."""
         found, people = tracks.people, {}
-        with collect_warnings() as warnings:
-            for number, sources in self._choose(tracks, outputs).items():
+        with collect_warnings() as warnings, sum_up_warnings():
+            chosen = self._choose(tracks, outputs).items()
+            for number, (shot, _, _, sources) in make_progress_bar("Refining the poses")(chosen):
                 with _warn_of_failure(number):
                     if self.estimator.has_boxes:
                         own = to_sources(outputs, self.estimator, f"{number}/")
                         if not (own.pose or own.keypoints):
                             continue
                         sources = own | _match(sources, tracks, number)
-                    people[number] = self._refine_one(video.source, tracks, number, sources)
+                    people[number] = self._refine_one(video.source, tracks, number, shot, sources)
             for number in sorted(self._heights.keys() - people.keys()):
                 _log.warning("the height of person %d is not used, as they have no pose", number)
         poses = {number: person._comparison for number, person in people.items()}
@@ -123,14 +174,22 @@ class PoseSteps:
             people[number]._comparison = placed
         video.check_unchanged()
         # Only decoding shows whether the last frame is sound.
-        video.header = found.header
-        header = found.header.select(found.searched)
-        return VideoPoses(people, video, header, [*found.warnings, *earlier, *warnings])
+        video.header = found.header.with_cuts(())
+        all_warnings = [*found.warnings, *earlier, *warnings]
+        return VideoPoses(people, video, _list_frames(found), self.settings, all_warnings)
 
-    def _refine_one(self, video: VideoInput, tracks: Tracks, n: int, sources: Sources) -> Person:
+    def _limit_to(self, used: range) -> VideoSettings:
+        """Make the settings that select exactly these frames."""
+        selection = {"first": used.start, "step": used.step, "count": len(used)}
+        frames = self.settings.frames.model_copy(update=selection | {"start": None, "rate": None})
+        return self.settings.model_copy(update={"frames": frames})
+
+    def _refine_one(
+        self, video: VideoInput, tracks: Tracks, n: int, shot: Shot, sources: Sources
+    ) -> Person:
         """Assemble and refine the pose of person n. Its frames follow the boxes, if it has any."""
-        height, whole = self._heights.get(n), tracks.people.header
-        settings = self.settings.model_copy(update={"height": height})
+        height, whole = self._heights.get(n), tracks.people.describe_video(shot)
+        settings = self._limit_to(shot.searched).model_copy(update={"height": height})
         boxes = replace(tracks, person=n) if self.estimator.has_boxes else None
         followed = Sources(keypoints=boxes or sources.keypoints)
         header = choose_frames(video, whole, followed, settings, only_with_person=True)
@@ -141,43 +200,57 @@ class PoseSteps:
         )
         return Person(replace(initial, track=replace(initial.track, person=n)), refined.pose)
 
-    def _take(self, count: int, spectators: tuple[int, ...]) -> list[int]:
-        """Take the first ones of `count` people who are no spectators, or only `person`."""
+    def _take(self, everybody: dict[int, _Candidate], found: People) -> list[int]:
+        """Take only `person`, or each performer for whom there is room for long enough."""
         if person := self._keys.person:
-            check(person <= count, f"person: {person}", f"the video has {count}", "see people.png")
+            problem = f"the video has {len(everybody)}"
+            check(person in everybody, f"person: {person}", problem, "see people.png")
             return [person]
-        return [n for n in range(1, count + 1) if n not in spectators][: self._keys.people]
+        rate = found.header.fps / found.searched.step
+        numbers, n_taken = [], Counter[int]()
+        for number, (_, frames, is_spectator, _) in everybody.items():
+            n_free = sum(n_taken[frame] < self._keys.people for frame in frames)
+            has_room = n_free > len(frames) / 2 or n_free >= _MIN_ROOM_S * rate
+            if has_room and not is_spectator:
+                numbers.append(number)
+                n_taken.update(frames)
+        return numbers
 
-    def _choose(self, tracks: Tracks, outputs: Outputs) -> dict[int, Sources]:
+    def _choose(self, tracks: Tracks, outputs: Outputs) -> dict[int, _Candidate]:
         """Choose the people, and select the estimates of each, apart from those in their boxes."""
-        estimator, people, max_people = self.estimator, tracks.people, self._keys.people
+        estimator, people = self.estimator, tracks.people
         shared = read_files(estimator) | to_sources(outputs, estimator)
+        if people.header.video.cuts:
+            shared = _number_like_video(shared, people.header.select(people.searched))
         shared |= Sources(
             None if estimator.pose else tracks, None if estimator.keypoints else tracks
         )
-        pose, keypoints, video = shared.pose, shared.keypoints, people.header.video
-        if isinstance(keypoints, Detections) and not estimator.has_boxes:
-            found, spectators = [keypoints], tuple[int, ...]()
-            if len(keypoints.crowded_frames):
-                aligned = align_to_video(keypoints, video)
-                found, spectators = track_keypoints(aligned, people.searched, video)
-                found = [
-                    replace(k, frame_range=range(k.frames.min(), k.frames.max() + 1)) for k in found
-                ]
-            everybody = {number: Sources(pose, own) for number, own in enumerate(found, 1)}
+        if isinstance(shared.keypoints, Detections) and not estimator.has_boxes:
+            found = (_list_detected(shared, shot, people.header.video) for shot in people.shots)
+            everybody = dict(enumerate(chain.from_iterable(found), 1))
         else:
-            everybody = {n: _select(shared, n) for n in range(1, people.count + 1)}
-            spectators = people.spectators
+            everybody = _list_tracked(tracks, shared)
 
-        numbers = self._take(len(everybody), spectators)
-        n_performers = len(everybody) - len(spectators)
-        if isinstance(pose, Joints) and pose.centres is None and n_performers > 1:
-            numbers = numbers[:1]
+        numbers = self._take(everybody, people)
+        performers = [person for person in everybody.values() if not person.is_spectator]
+        in_shot = Counter(person.shot for person in performers)
+        if (
+            isinstance(shared.pose, Joints)
+            and shared.pose.centres is None
+            and len(performers) > len(in_shot)
+        ):
+            main = {everybody[number].shot: number for number in reversed(numbers)}
+            numbers = sorted(main.values())
             message = "the estimator has one pose for %d people. It is used for person %d, but may "
-            _log.warning(message + "be of somebody else (set boxes: true)", n_performers, *numbers)
-        elif not self._keys.person and n_performers > max_people:
-            advice = advise_key("people", n_performers)
-            _log.warning("only %d of %d people are taken (%s)", max_people, n_performers, advice)
+            for shot, number in main.items():
+                if in_shot[shot] > 1:
+                    _log.warning(
+                        message + "be of somebody else (set boxes: true)", in_shot[shot], number
+                    )
+        elif not self._keys.person and len(performers) > len(numbers):
+            most = int(np.bincount(np.concatenate([person.frames for person in performers])).max())
+            message = "only %d of %d people are taken, as %d are seen at the same time (%s)"
+            _log.warning(message, len(numbers), len(performers), most, advise_key("people", most))
         elif not numbers and self.settings.detector != "mediapipe":
             _log.warning("nobody was found")
         elif not numbers:
@@ -189,13 +262,60 @@ class PoseSteps:
 @contextmanager
 def _warn_of_failure(number: int) -> Iterator[None]:
     """Name a person in the warnings of a `with`, and turn their failure into a warning."""
-    with collect_warnings(f"person {number}: "):
+    with sum_up_warnings(f"person {number}: "):
         try:
             yield
         # Degenerate poses can also fail in the numerics.
         except (InputError, ArithmeticError, ValueError) as error:
             _log.info("person %d has failed", number, exc_info=error)
             _log.warning("left out, because the pose has failed: %s", error)
+
+
+def _list_frames(people: People) -> FramesHeader:
+    """List the frames of all shots, also of those that were too short to be searched."""
+    header = people.header.select(people.searched)
+    searched = people.header.select([frame for shot in people.shots for frame in shot.searched])
+    others = header.index[~np.isin(header.shot, searched.shot)]
+    return people.header.select(np.union1d(searched.index, others).tolist())
+
+
+def _list_tracked(tracks: Tracks, shared: Sources) -> dict[int, _Candidate]:
+    """List the people whom our tracker has found, by their numbers."""
+    everybody = {}
+    for n in range(1, tracks.people.count + 1):
+        track = tracks.people.select_person(n)
+        everybody[n] = _Candidate(
+            track.shots[0], track.frames, n in track.spectators, _select(shared, n)
+        )
+    return everybody
+
+
+def _list_detected(shared: Sources, shot: Shot, video: VideoInfo) -> Iterator[_Candidate]:
+    """Yield the people in another tool's keypoints in one shot, the most prominent first."""
+    keypoints, used = shared.keypoints, shot.searched
+    assert isinstance(keypoints, Detections)
+    if not (video.cuts or len(keypoints.crowded_frames)):
+        yield _Candidate(shot, np.array(used), False, shared)
+        return
+    found, spectators = track_keypoints(align_to_video(keypoints, video), used, video)
+    for n, own in enumerate(found, 1):
+        frames = np.intersect1d(own.frames[own.detected.any(1)], used)
+        # A pose in the image has the same rows as its keypoints, so these must all stay.
+        if not (isinstance(shared.pose, Joints) and shared.pose.in_image):
+            own = own.select_rows((own.frames >= used[0]) & (own.frames <= used[-1]))
+        if len(frames):
+            own = replace(own, frame_range=range(frames[0], frames[-1] + 1))
+            yield _Candidate(shot, frames, n in spectators, Sources(shared.pose, own))
+
+
+def _number_like_video(sources: Sources, header: FramesHeader) -> Sources:
+    """Convert another tool's frame numbers, which may count only the frames of this header."""
+    pose, keypoints = sources.pose, sources.keypoints
+    if isinstance(pose, Joints) and not pose.in_image:
+        pose = number_like_video(pose, header)
+    if isinstance(keypoints, Detections):
+        keypoints = number_like_video(keypoints, header)
+    return Sources(pose, keypoints)
 
 
 def _select(sources: Sources, number: int) -> Sources:

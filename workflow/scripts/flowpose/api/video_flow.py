@@ -2,17 +2,19 @@
 
 import logging
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import closing
 from dataclasses import replace
 from numbers import Integral
+from typing import Literal
 
 from numpy.typing import ArrayLike
 
+from flowpose._utils.resources import count_cores, measure_free_memory
 from flowpose.api.arrays import parse_source
 from flowpose.api.clip import make_progress_bar
 from flowpose.api.flows import FlowSource, OpticalFlow
-from flowpose.api.networks import check_device, list_network_files, load_estimator
+from flowpose.api.networks import check_device, count_threads, list_network_files, load_estimator
 from flowpose.api.people import VideoPoses
 from flowpose.api.pose_steps import PoseSteps
 from flowpose.api.settings import (
@@ -26,17 +28,20 @@ from flowpose.api.settings import (
 from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.flow.networks.opening import Device, Module
+from flowpose.flow.shots import find_cuts
 from flowpose.geometry.frames import CropTransform, FramesHeader
+from flowpose.io.storage.atomic import read_state
 from flowpose.io.video.frame_selection import MIN_FRAMES, check_crop, select_indices
-from flowpose.io.video.snapshot import Snapshot, read_state
-from flowpose.settings import ExtractionSettings, FlowSettings, FrameSettings
+from flowpose.io.video.snapshot import Snapshot
+from flowpose.settings import ExtractionSettings, FlowSettings, FrameSettings, VideoSettings
 from flowpose.settings.extraction import PeopleSettings
 from flowpose.settings.parts import MAX_PEOPLE, WORKING_SIDE_PX
 from flowpose.stages.adapt_flow import GuidedFlow
 from flowpose.types.flow import FlowResult
 
-# The frames of the pairs that are computed at the same time have this area, which takes 400 MB.
-_MAX_PARALLEL_AREA_PX, _MAX_PARALLEL_PAIRS = 900_000, 3
+# The memory of a pair while it is computed: for the crops, and for each px of a frame. The pairs
+# get this fraction of the free memory.
+_PAIR_BYTES, _PAIR_BYTES_PER_PX, _MEMORY_FRACTION = 100e6, 300, 0.5
 
 
 def video_flow(
@@ -44,11 +49,13 @@ def video_flow(
     *,
     people: VideoPoses | int = MAX_PEOPLE,
     frames: FrameSettings | Keys | None = None,
+    cuts: Sequence[int] | Literal["auto"] = "auto",
     fps: float | None = None,
     max_side: int | None = WORKING_SIDE_PX,
     flow: FlowPart = "dis",
     network: Module | None = None,
     device: Device = "auto",
+    jobs: int | None = None,
 ) -> OpticalFlow:
     """Estimate the optical flow from each frame of a video to the next, in px of the video.
 
@@ -60,14 +67,18 @@ def video_flow(
         people: The result of `video_poses`, whose poses guide the flow. A number calls that
             function for so many people. 0 looks for nobody, which is faster.
         frames: Which are used, such as `{"start": 2.5, "end": 7, "step": 2}`. By default, all are.
+        cuts: See `video_poses`. If `people` is its result, the flow has the cuts of that call.
         fps: The frame rate of images or of a slow motion, Hz. By default, it is that of `people`.
         max_side: A larger video is scaled down to this for the computation, px. None never does.
         flow: The initial flow; see `estimate_flow`. That of a network changes only around people.
         network: Any flow network in its place; see `estimate_flow`.
         device: Where a network runs.
+        jobs: How many pairs are computed at the same time. By default, this follows from the
+            cores and the free memory. A network shares each pair among the cores instead.
 
     Returns:
-        The flows. Every pair has one, also without a pose. A pose needs three frames.
+        The flows. Every pair has one, also without a pose. A pose needs three frames. Across a
+        cut, the flow is zero.
 
     Raises:
         InputError: A setting is not valid or has no effect, the people are of another video, or
@@ -78,13 +89,17 @@ def video_flow(
         >>> len(flows), flows[0].shape
         (5, (1920, 1080, 2))
     """
-    settings = parse_video_flow(flow, network)
+    settings = parse_video_flow(flow, network, jobs)
     check_device(device, is_used=settings.is_network)
-    max_side = ExtractionSettings.parse({"max_side": max_side}).max_side
-    fps, poses = parse_video(None, fps=fps).fps, None
+    keys = ExtractionSettings.parse({"max_side": max_side, "jobs": jobs})
+    video_settings = parse_video(None, fps=fps, cuts=cuts)
+    max_side, fps, poses = keys.max_side, video_settings.fps, None
     if isinstance(people, VideoPoses):
         snapshot, poses = people._video, people
         check(fps in (None, snapshot.fps), "fps", "video_poses has got another value")
+        has_same_cuts = video_settings.cuts in ("auto", people._settings.cuts)
+        check(has_same_cuts, "cuts", "video_poses has got another value")
+        video_settings = people._settings
         snapshot.check_unchanged()
         is_same = parse_source(video, snapshot.fps).digest == snapshot.digest
         check(is_same, "people", "they are of another video", "call video_poses with this one")
@@ -97,23 +112,46 @@ def video_flow(
         snapshot = parse_source(video, fps)
         select_flow_frames(snapshot, frames, max_side)
         if people:
-            steps = PoseSteps(PeopleSettings(people=people, frames=frames, fps=fps))
+            steps = PoseSteps(PeopleSettings(people=people, frames=frames, cuts=cuts, fps=fps))
             if len(select_indices(steps.settings.frames, snapshot.header.time)) >= MIN_FRAMES:
                 poses = steps.run(snapshot)
     header = select_flow_frames(snapshot, frames, max_side)
-    flows = OpticalFlow(make_lazy_flow(snapshot, header, poses, settings, device, network))
+    header = header.with_cuts(_get_cuts(snapshot, header.frame_range, poses, video_settings))
+    flows = OpticalFlow(
+        make_lazy_flow(snapshot, header, poses, settings, device, keys.jobs, network)
+    )
     if poses and not flows.has_pose.any():
         logging.getLogger(__name__).warning("people: nobody has a pose in the frames of this flow")
     return flows
 
 
-def parse_video_flow(flow: FlowPart, network: Module | None = None) -> FlowSettings:
+def _get_cuts(
+    video: Snapshot, frames: range, poses: VideoPoses | None, settings: VideoSettings
+) -> Sequence[int]:
+    """Take the cuts of the poses, unless these frames reach beyond their part of the video."""
+    if poses is not None and frames[0] in poses._span and frames[-1] in poses._span:
+        return poses._header.video.cuts
+    bar = make_progress_bar("Finding the shots")
+    return find_cuts(video.source, frames, settings, threads=count_threads(), progress=bar)
+
+
+def _count_jobs(header: FramesHeader, backward: bool) -> int:
+    """Choose how many pairs are computed at the same time."""
+    pair_bytes = (1 + backward) * _PAIR_BYTES + _PAIR_BYTES_PER_PX * math.prod(header.crop.size)
+    return max(1, min(count_cores(), int(_MEMORY_FRACTION * measure_free_memory() / pair_bytes)))
+
+
+def parse_video_flow(
+    flow: FlowPart, network: Module | None = None, jobs: int | None = None
+) -> FlowSettings:
     """Validate the keyword `flow` and its files, or raise an InputError."""
     keys = list_keys("flow", flow, FlowSettings)
     # In a study, the default model is RAFT. These keys alone should not switch to it.
     if keys and keys.keys() <= {"crop_area_px", "use_pose_motion"}:
         keys = {"model": "dis", **keys}
     settings = parse_flow("flow", keys, network)
+    remedy = "OMP_NUM_THREADS limits its cores"
+    check(not (jobs and settings.is_network), "jobs", "no effect with a network", remedy)
     check(not settings.folder, "flow", "only a Clip or a study can start from a folder of flows")
     if network is None:
         list_network_files(settings)
@@ -147,6 +185,7 @@ def make_lazy_flow(
     people: VideoPoses | None,
     settings: FlowSettings,
     device: Device,
+    jobs: int | None,
     network: Module | None = None,
 ) -> FlowSource:
     """Prepare the guided flow of these frames. Each loop over it loads its own estimator."""
@@ -166,8 +205,7 @@ def make_lazy_flow(
             check(read_state(file) == state, file, "it has changed or moved", "start again")
         with load_estimator(settings, network, device, is_lazy=True) as estimator:
             if not settings.is_network:
-                fitting = max(1, _MAX_PARALLEL_AREA_PX // math.prod(header.crop.size))
-                estimator.threads = min(estimator.threads, fitting, _MAX_PARALLEL_PAIRS)
+                estimator.threads = jobs or _count_jobs(header, backward)
             with closing(stage.run(estimator, pairs, backward=backward)) as results:
                 for t in make_progress_bar("Estimating the flow")(pairs):
                     # PyTorch must have the caller's settings again at each `yield`.

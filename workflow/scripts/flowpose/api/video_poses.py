@@ -1,6 +1,7 @@
 """The poses of everybody in a video, in one call."""
 
 from collections.abc import Sequence
+from typing import Literal
 
 from numpy.typing import ArrayLike
 
@@ -24,6 +25,7 @@ def video_poses(
     person: int | None = None,
     heights: Sequence[float] = (),
     frames: FrameSettings | Keys | None = None,
+    cuts: Sequence[int] | Literal["auto"] = "auto",
     crop: Sequence[int] | None = None,
     fps: float | None = None,
     focal_length: str | None = None,
@@ -38,11 +40,14 @@ def video_poses(
     Args:
         video: A video file, a folder of images, or frames. These are RGB with the shape
             (T, H, W, 3), or grey. Their values are from 0 to 255, or are floats from 0 to 1.
-        people: How many are taken at most. Spectators are left out.
+        people: How many are taken at most, of those who are seen at the same time.
+            Spectators are left out.
         person: Take only the one with this number.
         heights: Those of person 1, of person 2, and so on, m. With `person`, give only theirs.
         frames: Which are used: `start` and `end` in s, `first`, and `step` or `rate`. The default
             rate is about 30 Hz.
+        cuts: The first frame of each shot, counted from 0. "auto" finds them, and `[]` takes the
+            video as one shot. Each shot has its own people, camera and ground.
         crop: The region in which people are searched: x, y, width and height in px.
         fps: The frame rate of images or of a slow motion, Hz.
         focal_length: With its unit: "1500 px" of the video, or "26 mm" as on 35 mm film.

@@ -41,8 +41,8 @@ _FORMATS = {"flo": (".flo", _encode_flo), "kitti": (".png", _encode_kitti)}
 def export_flow(path: File, flows: Iterable[Flow], header: FramesHeader, file_format: str) -> None:
     """Write one flow file per pair of frames, such as `000003_000009.flo`, and `pixels.csv`.
 
-    That table says how the pixels of each file map to those of the video. If the frames are a crop
-    that follows the person, the crop's own motion is removed from the flow.
+    That table says how the pixels of each file map to those of the video, and which pairs span a
+    cut. If the frames are a crop that follows the person, the crop's own motion is removed.
 
     Args:
         path: The folder to create or replace.
@@ -51,7 +51,8 @@ def export_flow(path: File, flows: Iterable[Flow], header: FramesHeader, file_fo
         file_format: `flo` for Middlebury's format, or `kitti` for PNGs rounded to 1/64 px.
     """
     suffix, encode = _FORMATS[file_format]
-    lines = ["file,time_s,next_time_s,x0,y0,dx,dy"]
+    lines = ["file,time_s,next_time_s,x0,y0,dx,dy,is_cut"]
+    is_cut = header.is_cut
     with atomic_write(path) as temporary:
         temporary.mkdir()
         for t, flow in enumerate(flows):
@@ -66,5 +67,7 @@ def export_flow(path: File, flows: Iterable[Flow], header: FramesHeader, file_fo
                 *transform.to_video(np.zeros(2)),
                 *np.divide(1, transform.scale),
             )
-            lines.append(",".join([name, *(f"{number:.6f}" for number in numbers)]))
+            lines.append(
+                ",".join([name, *(f"{number:.6f}" for number in numbers), f"{is_cut[t]:d}"])
+            )
         (temporary / "pixels.csv").write_text("\n".join(lines) + "\n")

@@ -45,6 +45,7 @@ def write_npz(path: File, pose: PoseComparison) -> None:
         "joints": pose.skeleton.joints,
         "frame": header.index,
         "time_s": header.time,
+        "shot": pose.shot,
         "fps": header.fps,
         "video_size_px": header.video.size,
         "focal_length_px": get_focal_length(pose.camera.apply_focal_length(header).video),
@@ -112,23 +113,28 @@ def write_csv(path: File, pose: PoseComparison) -> None:
 def write_openpose(path: File, pose: PoseComparison) -> None:
     """Write the refined 2D joints as OpenPose's BODY_25 in px of the video.
 
-    Like OpenPose, this writes a file for every frame of the video, because tools such as Pose2Sim
+    Like OpenPose, this writes a file for every frame of the shot, because tools such as Pose2Sim
     count the files. Skipped frames are interpolated, and frames without a pose have no people.
 
     Args:
         path: The folder to create or replace.
     """
     header = pose.header
-    used, frames = header.index.astype(float), np.arange(header.video.n_frames, dtype=float)
+    first, last = map(header.video.find_shot, header.index[[0, -1]].tolist())
+    used, frames = header.index.astype(float), np.arange(first.start, last.stop, dtype=float)
     joints_2d = resample_cubic(pose.after.joints_2d.astype(float), used, frames)
     # In a skipped frame, a joint has to be visible both before and after.
     visible = resample_linear(pose.visible.astype(float), used, frames, 0)
     with atomic_write(path) as temporary:
-        _write_openpose_frames(temporary, mask_points(joints_2d, visible == 1), pose.skeleton)
+        _write_openpose_frames(
+            temporary, mask_points(joints_2d, visible == 1), pose.skeleton, first.start
+        )
 
 
-def _write_openpose_frames(folder: Path, joints_2d: Points2D, skeleton: Skeleton) -> None:
-    """Create a folder with a file of OpenPose's BODY_25 for each frame, numbered from 0.
+def _write_openpose_frames(
+    folder: Path, joints_2d: Points2D, skeleton: Skeleton, first: int = 0
+) -> None:
+    """Create a folder with a file of OpenPose's BODY_25 for each frame, numbered from `first`.
 
     Args:
         joints_2d: Positions in px, shape (T, J, 2). NaN gets the confidence 0, and all others 1.
@@ -139,7 +145,7 @@ def _write_openpose_frames(folder: Path, joints_2d: Points2D, skeleton: Skeleton
     points[:, BODY_25.index["mid_hip"]] = joints_2d[:, HIPS].mean(1)
     empty_parts: dict[str, list[float]] = {part: [] for part in _OTHER_OPENPOSE_PARTS}
     folder.mkdir(parents=True)
-    for frame, person in enumerate(points):
+    for frame, person in enumerate(points, first):
         people = []
         if is_finite(person).any():
             keypoints = _flatten_keypoints(person, valid_flag=1)

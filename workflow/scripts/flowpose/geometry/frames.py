@@ -3,7 +3,10 @@
 Pixel centres are at integer coordinates, both in the video and in the frames.
 """
 
+from bisect import bisect_right
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from itertools import pairwise
 
 import cv2
 import numpy as np
@@ -25,6 +28,8 @@ class VideoInfo:
         focal_length: Such as "1500 px", or "26 mm" as the 35 mm equivalent. None if unknown.
         intrinsics: fx, fy, cx, cy of a calibrated camera in px. They override `focal_length`.
         bars: The width of the black bar at each side, and the height of that above and below, px.
+        cuts: The first frame of each shot but the first, ascending. Only the part of the video
+            that is used has been searched.
     """
 
     size: Size
@@ -35,6 +40,12 @@ class VideoInfo:
     focal_length: str | None = None
     intrinsics: tuple[float, ...] | None = None
     bars: Size = (0, 0)
+    cuts: tuple[int, ...] = ()
+
+    def find_shot(self, frame: int) -> range:
+        """Find the numbers of all frames in the shot of this one."""
+        bounds, n = (0, *self.cuts, self.n_frames), bisect_right(self.cuts, frame)
+        return range(bounds[n], bounds[n + 1])
 
 
 @dataclass(frozen=True)
@@ -180,7 +191,30 @@ class FramesHeader:
         first, second, last = self.index[[0, 1, -1]].tolist()
         return range(first, last + 1, second - first)
 
-    def select(self, rows: range) -> "FramesHeader":
+    @property
+    def shot(self) -> Int[np.ndarray, "T"]:
+        """The number of each frame's shot, from 1."""
+        return np.searchsorted(self.video.cuts, self.index, "right") + 1
+
+    @property
+    def is_cut(self) -> Bool[np.ndarray, "pairs"]:
+        """For each pair of frames, whether they are of two shots."""
+        return np.diff(self.shot) > 0
+
+    def split_at_cuts(self) -> list[range]:
+        """List the rows of each shot."""
+        bounds = [0, *(np.flatnonzero(self.is_cut) + 1).tolist(), len(self.index)]
+        return [range(start, stop) for start, stop in pairwise(bounds)]
+
+    def with_cuts(self, cuts: Iterable[int]) -> "FramesHeader":
+        """Describe the same frames in a video with these cuts."""
+        return replace(self, video=replace(self.video, cuts=tuple(cuts)))
+
+    def count_time_from(self, origin_s: float) -> "FramesHeader":
+        """Shift the times. The rounding gives a shot the same ones at any place in a film."""
+        return replace(self, time=(self.time - origin_s).round(10))
+
+    def select(self, rows: range | list[int]) -> "FramesHeader":
         """Describe some of these frames."""
         crop = self.crop
         crop = replace(crop, boxes=crop.boxes[rows]) if isinstance(crop, TrackingCrop) else crop
@@ -201,7 +235,8 @@ class FramesHeader:
 def frame_rate(times: Times) -> float:
     """Compute the mean frame rate in Hz from times in s (T,). It is 0 if they span no time."""
     duration = float(times[-1] - times[0]) if len(times) else 0
-    return (len(times) - 1) / duration if duration else 0.0
+    # 25 Hz must be the same number in each part of a video, as windows of 0.1 s are rounded.
+    return round((len(times) - 1) / duration, 7) if duration else 0.0
 
 
 def frame_interval(times: Times) -> float:

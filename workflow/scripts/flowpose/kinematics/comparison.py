@@ -92,6 +92,11 @@ class PoseComparison:
         return WITH_FEET if self.confidence.shape[1] == len(WITH_FEET) else METRO_14
 
     @property
+    def shot(self) -> int:
+        """The number of the first frame's shot, from 1."""
+        return int(self.header.shot[0])
+
+    @property
     def is_refined(self) -> bool:
         """False if the initial estimate is also the last pose."""
         return self.before is not self.after

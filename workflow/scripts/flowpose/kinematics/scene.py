@@ -1,4 +1,4 @@
-"""Several people of one video, on one timeline and in one world frame."""
+"""Several people of one video, on one timeline. Each shot has its own world frame."""
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
@@ -49,7 +49,7 @@ class Scene:
 def place_people(
     poses: Mapping[int, PoseComparison], with_height: Collection[int] = ()
 ) -> dict[int, PoseComparison]:
-    """Give the people of one video a common world frame. A single person keeps theirs.
+    """Give the people of each shot a common world frame. A single person keeps theirs.
 
     One image does not tell a tall person from a near one. So those who stand are scaled about the
     camera, until their feet are on the same ground.
@@ -57,9 +57,21 @@ def place_people(
     Args:
         with_height: The people whose size is known, and stays.
     """
-    found = {name: pose for name, pose in poses.items() if pose.estimated.any()}
+    shots: dict[int, dict[int, PoseComparison]] = {}
+    for number, pose in poses.items():
+        if pose.estimated.any():
+            shots.setdefault(pose.shot, {})[number] = pose
+    placed = dict(poses)
+    for found in shots.values():
+        placed |= _place_in_shot(found, with_height)
+    return placed
+
+
+def _place_in_shot(
+    found: dict[int, PoseComparison], with_height: Collection[int]
+) -> dict[int, PoseComparison]:
     if len(found) < 2:
-        return dict(poses)
+        return found
     to_common = _align_cameras(found)
     # Not every pose has feet.
     n_joints = min(len(pose.skeleton) for pose in found.values())
@@ -73,10 +85,10 @@ def place_people(
         name: replace(pose, camera_to_world=to_world @ to_common[name])
         for name, pose in found.items()
     }
-    # Between two groups, there may be a cut.
+    # Between two groups, the camera may have moved.
     for group in _group_by_time(placed):
         placed |= _put_on_ground(group, with_height)
-    return {**poses, **placed}
+    return placed
 
 
 def _prefer_sure(poses: Mapping[int, PoseComparison]) -> Mapping[int, PoseComparison]:

@@ -18,6 +18,7 @@ class PeopleSettings(Model):
     person: Count | None = None
     heights: list[Height] = Field(default_factory=list)
     frames: Any = None
+    cuts: Any = "auto"
     crop: Any = None
     fps: Any = None
     focal_length: Any = None
@@ -29,9 +30,10 @@ class PeopleSettings(Model):
 
 
 class ExtractionSettings(PeopleSettings):
-    """Those keywords, two of `video_flow`, and the files to write (docs/own-video.md)."""
+    """Those keywords, three of `video_flow`, and the files to write (docs/own-video.md)."""
 
     flow: Any = "dis"
     max_side: Side | None = WORKING_SIDE_PX
+    jobs: Count | None = None
     exports: list[Export] = Field(default_factory=list)
     page: bool = True

@@ -54,6 +54,9 @@ Crop = Annotated[
     Annotated[tuple[Index, Index, Count, Count], Strict(False)] | Literal["person"],
     expects("[x, y, width, height] in whole px, or person"),
 ]
+Cuts = Annotated[
+    list[Index] | Literal["auto"], expects("auto, or a list of frame numbers, which may be empty")
+]
 Detector = Annotated[
     Annotated[str, Field(pattern=r"^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$")]
     | SkipJsonSchema[Callable[..., Any]],

@@ -11,6 +11,7 @@ from flowpose._utils.validation import Model, expects, make_error
 from flowpose.settings.fields import (
     Count,
     Crop,
+    Cuts,
     Detector,
     FocalLength,
     Height,
@@ -95,5 +96,10 @@ class VideoSettings(Model):
         "mediapipe",
         "[what finds the people](../docs/detectors.md) for flowpose's tracker: `mediapipe`, "
         "`my.py:build`, or the name of a detector on Hugging Face",
+    )
+    cuts: Cuts = key(
+        "auto",
+        "the first frame of each [shot](../docs/own-video.md#shots), counted from 0. `auto` finds "
+        "them, and `[]` takes the video as one shot",
     )
     frames: FrameSettings = Field(default_factory=FrameSettings)

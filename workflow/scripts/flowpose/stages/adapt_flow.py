@@ -5,13 +5,14 @@ from collections.abc import Callable, Generator, Iterable
 from contextlib import closing
 from dataclasses import replace
 from functools import partial
+from itertools import compress
 from typing import NamedTuple
 
 import numpy as np
 from jaxtyping import Bool
 
 from flowpose._utils.streams import Stream, prefetch_map
-from flowpose.arrays import Frame, RgbImage
+from flowpose.arrays import FbErrorMap, Frame, RgbImage
 from flowpose.flow.estimator import Encoded, Estimator
 from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.geometry.interpolation import resample_linear
@@ -47,7 +48,8 @@ class GuidedFlow:
         settings: Its keys `crop_area_px` and `use_pose_motion` apply.
         fps: A frame rate, Hz, that replaces that of the video.
         initial: The T-1 flows to improve, in px of the frames. Their forward-backward errors are
-            updated, too. With None, the estimator of the crops also gives the initial flows.
+            updated, too. With None, the estimator of the crops also gives the initial flows,
+            and a pair across a cut has a flow of zero.
         is_dis: Whether `initial` is from dense inverse search. The fusion then replaces it in the
             whole frames, unless nobody has a pose.
 
@@ -67,12 +69,16 @@ class GuidedFlow:
         is_dis: bool = False,
     ) -> None:
         self._video, self._header, self._settings, self._fps = video, header, settings, fps
-        self._initial, self._people = initial, []
+        self._initial, self._is_cut = initial, header.is_cut
+        self._people: list[_Person] = []
+        self._present: list[list[int]] = [[] for _ in header.index]
         self.has_pose: Bool[np.ndarray, "pairs"] = np.zeros(len(header.index) - 1, bool)
         for own, pose in poses:
             span = range(*np.searchsorted(header.index, own.index[[0, -1]] + [0, 1]))
             part = header.select(span)
             if len(span) > 1 and (pose := _resample_pose(pose, own, part)).estimated.any():
+                for t in compress(span, pose.estimated):
+                    self._present[t].append(len(self._people))
                 self._people.append(_Person(pose, part, span, settings.crop_area_px))
                 self.has_pose[span[:-1]] |= pose.estimated[:-1] & pose.estimated[1:]
         self._fuses_frames = is_dis and bool(self._people)
@@ -120,10 +126,9 @@ class GuidedFlow:
     def _cut(self, estimator: Estimator, t: int, image: RgbImage) -> _Images:
         """Cut the frame and everybody's crop out of an image of the video, and encode them."""
         frame, crops = np.ascontiguousarray(self._header.crop.at(t).apply(image)), {}
-        for n, person in enumerate(self._people):
-            if person.is_in(t):
-                crop = np.ascontiguousarray(person.locate(t).apply(image))
-                crops[n] = crop, estimator.encode(crop)
+        for n in self._present[t]:
+            crop = np.ascontiguousarray(self._people[n].locate(t).apply(image))
+            crops[n] = crop, estimator.encode(crop)
         return _Images(t, frame, estimator.encode(frame) if self._initial is None else None, crops)
 
     def _start(
@@ -135,10 +140,12 @@ class GuidedFlow:
             flow, fb_error = self._initial[t]
             # A flow without this error counts as consistent everywhere.
             fb_error = np.zeros((1, 1), np.float32) if fb_error is None else fb_error
+        elif self._is_cut[min(t, u)]:
+            return partial(_make_zero_flow, first.frame, None)
         elif not self._fuses_frames:
             flow = estimator.estimate_forward(first.encoded, second.encoded)
         if self._fuses_frames and np.array_equal(*frames):
-            return partial(FlowResult, np.zeros((*first.frame.shape[:2], 2), np.float32), fb_error)
+            return partial(_make_zero_flow, first.frame, fb_error)
         present = sorted(first.crops.keys() & second.crops.keys())
         present.sort(key=lambda n: -self._people[n].get_distance(t))
         people = [self._people[n].view(t, first.crops[n], u, second.crops[n]) for n in present]
@@ -150,16 +157,13 @@ class _Person:
     """A pose and its crops in a `span` of the frames."""
 
     def __init__(self, pose: Pose, header: FramesHeader, span: range, area_px: int | None) -> None:
-        self._span, self._estimated = span, pose.estimated
+        self._span = span
         self._distances_m = np.linalg.norm(pose.root_translation, axis=1)
         self.crops = crops = follow_person(pose, header, area_px)
         # The fusion needs the limbs at half the size of the crops.
         halved = replace(crops, size=(crops.size[0] // 2, crops.size[1] // 2))
         self._body = Body(_resample_pose(pose, header, replace(header, crop=halved)))
         self._shape = halved.size[::-1]
-
-    def is_in(self, t: int) -> bool:
-        return t in self._span and bool(self._estimated[t - self._span.start])
 
     def get_distance(self, t: int) -> float:
         return float(self._distances_m[t - self._span.start])
@@ -173,6 +177,10 @@ class _Person:
         crops = View((first[0], second[0]), (self.locate(t), self.locate(u)))
         limbs = self._body.render(t - self._span.start, self._shape, step=u - t)
         return PersonView(crops, (first[1], second[1]), limbs)
+
+
+def _make_zero_flow(frame: Frame, fb_error: FbErrorMap | None) -> FlowResult:
+    return FlowResult(np.zeros((*frame.shape[:2], 2), np.float32), fb_error)
 
 
 def _resample_pose(pose: Pose, own: FramesHeader, header: FramesHeader) -> Pose:

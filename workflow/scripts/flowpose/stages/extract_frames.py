@@ -1,12 +1,19 @@
 """The stage that decodes the frames that are used."""
 
+import logging
+
 from flowpose.arrays import Progress
 from flowpose.estimates.assembly.frame_choice import choose_frames
 from flowpose.estimates.assembly.sources import Sources
+from flowpose.flow.shots import find_cuts
+from flowpose.geometry.frames import FramesHeader
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.frame_extraction import FrameExtraction
 from flowpose.io.video.image_array import VideoInput
 from flowpose.settings import VideoSettings
+from flowpose.types.people import Tracks
+
+_log = logging.getLogger(__name__)
 
 
 def extract_frames(
@@ -18,12 +25,12 @@ def extract_frames(
     threads: int = 1,
     progress: Progress = iter,
 ) -> FrameExtraction:
-    """Choose the frames of a video, and crop and scale them.
+    """Choose the frames of a video, and crop and scale them. Cuts get a warning.
 
     Args:
         video: A video file, or a folder of images.
         sources: The estimates, if the choice needs them; see `choose_frames`.
-        settings: Its keys `fps`, `frames`, `crop` and `person` are used.
+        settings: Its keys `fps`, `frames`, `cuts`, `crop` and `person` are used.
         only_with_person: Whether to use only the part of the video that has the person.
         threads: Number of decoder threads.
 
@@ -35,4 +42,23 @@ def extract_frames(
     """
     whole = probe_video(video, threads, settings.fps)
     header = choose_frames(video, whole, sources, settings, only_with_person=only_with_person)
+    if isinstance(sources.keypoints, Tracks):
+        cuts = list(sources.keypoints.people.header.video.cuts)
+    else:
+        cuts = find_cuts(video, header.frame_range, settings, threads=threads, progress=progress)
+    header = header.with_cuts(cuts)
+    _warn_of_cuts(video, header)
     return FrameExtraction(video, header, settings.fps, settings.frames.jpeg, threads, progress)
+
+
+def _warn_of_cuts(video: VideoInput, header: FramesHeader) -> None:
+    remedy = "choose a shot with frames.start and frames.end, or set cuts to [] if there is no cut"
+    if header.is_cut.any():
+        message = "%s: this sequence has %d shots, and the second begins at %.2f s. Its flow and "
+        message += "its pose are wrong at a cut (%s)"
+        _log.warning(
+            message, video, header.is_cut.sum() + 1, header.time[1:][header.is_cut][0], remedy
+        )
+    elif header.video.cuts:
+        message = "%s has %d shots, but this sequence covers only %.2f to %.2f s (%s)"
+        _log.warning(message, video, len(header.video.cuts) + 1, *header.time[[0, -1]], remedy)

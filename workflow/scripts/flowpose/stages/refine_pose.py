@@ -175,6 +175,7 @@ def _round(initial: InitialEstimate) -> InitialEstimate:
     keypoints, flow = initial.keypoints, initial.joint_flow
     return replace(
         initial,
+        header=initial.header.count_time_from(initial.header.time[0]),
         pose=initial.pose.round(),
         keypoints=replace(keypoints, joints_2d=round_joints(keypoints.joints_2d, "px")),
         joint_flow=flow and replace(flow, tracks=round_joints(flow.tracks, "px")),

@@ -36,6 +36,7 @@ def run_pose_model(
     weights: str | None = None,
     track: People | None = None,
     frames: FrameSettings | None = None,
+    part: range | None = None,
     fps: float | None = None,
     allow_nobody: bool = False,
     device: str = "cpu",
@@ -49,6 +50,7 @@ def run_pose_model(
         weights: A path that this function gets after the device.
         track: The person whose boxes the model gets. With None, it gets only the frames.
         frames: Which frames it gets. None is all.
+        part: Consecutive frames to which these and the rows are limited. None is the whole video.
         fps: The frame rate of a folder of images, Hz.
         allow_nobody: Whether it is no error if the model finds nobody.
         device: "cpu", "cuda" or "auto".
@@ -61,12 +63,13 @@ def run_pose_model(
             number.
     """
     name, header = name_model(model), probe_video(video, fps=fps)
-    numbers = select_indices(frames, header.time) if frames else header.frame_range
+    part = part or header.frame_range
+    numbers = select_indices(frames, header.time, part) if frames else part
     joints = {
         kind: find_skeleton([names] if isinstance(names, str) else names, f"{name}: skeleton")
         for kind, names in skeletons.items()
     }
-    results: list[dict[str, np.ndarray]] = [{}] * header.video.n_frames
+    results: list[dict[str, np.ndarray]] = [{}] * len(part)
     # The model may change the working directory.
     video = Path(video).absolute() if isinstance(video, str | Path) else video
     arguments: list[Any] = [VideoFrames(video, numbers, fps, progress)]
@@ -74,8 +77,8 @@ def run_pose_model(
         arguments.append(compute_boxes(track, numbers))
     with open_model(model, weights, device) as built:
         for frame, result in _call_model(built, arguments, name, numbers):
-            results[frame] = parse_result(result, joints, f"{name}, frame {frame}")
-    outputs = join_results(name, joints, results)
+            results[frame - part.start] = parse_result(result, joints, f"{name}, frame {frame}")
+    outputs = join_results(name, joints, results, part.start)
     for kind, output in outputs.items():
         array = output.values
         check(

@@ -11,7 +11,7 @@ from itertools import chain, islice
 import numpy as np
 
 from flowpose.flow.sparse.lucas_kanade import build_pyramid
-from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
+from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.io.video.decoding import open_video
 from flowpose.io.video.image_array import VideoInput
 from flowpose.tracking.association import MAX_LOST_S
@@ -34,13 +34,14 @@ _MAX_PART_BYTES, _MAX_PART_S = 150e6, 2
 
 @dataclass(frozen=True)
 class BackwardTracker:
-    """Extends the tracks of a video toward its start.
+    """Extends the tracks of a shot toward its start.
 
     Attributes:
         fps: A frame rate, Hz, that replaces that of the video; see `open_video`.
         header: All frames of the video.
         transform: The region in which people are searched.
         tracked: The numbers of the frames that the tracker gets.
+        rate: Their rate, Hz.
         used: Those among them that get results.
     """
 
@@ -50,6 +51,7 @@ class BackwardTracker:
     header: FramesHeader
     transform: CropTransform
     tracked: range
+    rate: float
     used: range
 
     def extend_tracks(self, tracks: dict[int, Track]) -> dict[int, Track]:
@@ -82,9 +84,7 @@ class BackwardTracker:
             for person in people.values():
                 if any(self._has_person(other, frame.number, person) for other in others):
                     return observations
-                observations[frame.number] = replace(
-                    person, shot=track.first.shot, is_confirmed=True
-                )
+                observations[frame.number] = replace(person, is_confirmed=True)
                 earliest = frame.number if person.is_confirmed else earliest
             if time[earliest] - time[frame.number] > MAX_LOST_S:
                 return {n: person for n, person in observations.items() if n >= earliest}
@@ -92,7 +92,7 @@ class BackwardTracker:
 
     def _track_backward(self, track: Track) -> Iterator[TrackedFrame]:
         """Yield the frames before a track's start, the latest first, with its person if found."""
-        rate = frame_rate(self.header.time[self.tracked])
+        rate = self.rate
         tracker = KeyframeTracker(
             Tracker(self.networks, rate, only=track.first), rate, self.transform, self.used
         )
@@ -102,7 +102,7 @@ class BackwardTracker:
         n = max(2, int(min(_MAX_PART_BYTES / image_bytes, _MAX_PART_S * rate)))
         parts = (backward[start : start + n] for start in range(0, len(backward), n))
         frames = chain.from_iterable(reversed(list(self._read(part[::-1]))) for part in parts)
-        # The track's own first frame comes first. It shows whether there is a cut right before it.
+        # The track's own first frame comes first. The flow leads from there to the one before.
         tracker.add(next(frames))
         for frame in frames:
             yield from tracker.add(frame)

@@ -118,7 +118,6 @@ def _make_tracklet(track_id: int, keypoints: _Keypoints, time: Values, size: Siz
     return Tracklet(
         track_id,
         rows=range(n),
-        shot=0,
         time=time,
         centre=box_centre(boxes),
         size=box_size(boxes),

@@ -59,7 +59,6 @@ class Tracklet:
     Attributes:
         track_id: The track that it belongs to.
         rows: Which of that track's frames it has.
-        shot: The number of scene cuts before it.
         time: The time of each frame, s, shape (n,).
         centre: The middle of the person's box, px, shape (n, 2).
         size: Its longer side, px, shape (n,).
@@ -74,7 +73,6 @@ class Tracklet:
 
     track_id: int
     rows: range
-    shot: int
     time: Values
     centre: Float[np.ndarray, "n 2"]
     size: Values
@@ -157,7 +155,7 @@ def identify_people(tracks: list[Tracklet]) -> list[Identity]:
     """Cut the tracks where they change their person, and group the pieces by person.
 
     Args:
-        tracks: All tracks of a video, without the false positives.
+        tracks: All tracks of a shot, without the false positives.
 
     Returns:
         The people in the order of their first frames. The frames around a change belong to nobody.
@@ -276,7 +274,7 @@ def _compare(person: list[Tracklet], later: Tracklet) -> float:
     """Rate how badly a tracklet continues a person, as a colour difference; inf if it cannot."""
     last = person[-1]
     gap_s, distance = _measure_gap(last, later)
-    if later.shot != last.shot or gap_s <= 0 or distance > _NEAR + _MAX_SPEED_SIZES_PER_S * gap_s:
+    if gap_s <= 0 or distance > _NEAR + _MAX_SPEED_SIZES_PER_S * gap_s:
         return np.inf
     if np.isfinite(later.look).any():
         return min(compare_colours(piece.look, later.look) for piece in person)

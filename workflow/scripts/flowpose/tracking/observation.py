@@ -36,7 +36,6 @@ class Observation:
         score: How sure the pose is; see scores.py.
         is_confirmed: Whether its score or a detection keeps its track alive in this frame.
         is_detected: Whether a user's detector has ever found its track.
-        shot: The number of scene cuts before the frame.
     """
 
     joints_2d: Float[np.ndarray, "J 2"]
@@ -49,7 +48,6 @@ class Observation:
     score: float
     is_confirmed: bool = True
     is_detected: bool = False
-    shot: int = 0
 
     @property
     def centre(self) -> Float[np.ndarray, "2"]:

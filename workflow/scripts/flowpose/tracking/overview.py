@@ -12,14 +12,14 @@ from flowpose.io.video.image_array import VideoInput
 from flowpose.types.people import People
 
 # The layout of people.png.
-_MAX_THUMBNAILS, _THUMBNAIL_PX = 6, 640
+_MAX_THUMBNAILS, _THUMBNAIL_PX = 24, 640
 _THUMBNAILS_PER_ROW = 3
 _COLOURS = ((0, 114, 178), (0, 158, 115), (204, 121, 167), (230, 159, 0), (86, 180, 233))
 _SPECTATOR_COLOUR = 128, 128, 128
 
 
 def draw_people(path: File, people: People, video: VideoInput, fps: float | None) -> None:
-    """Write people.png: up to six frames that show the people with their skeletons and numbers."""
+    """Write people.png: up to 24 frames that show the people with their skeletons and numbers."""
     with open_video(video, fps=fps) as source:
         images = source.read_images(_select_thumbnails(people))
         thumbnails = [_draw_thumbnail(people, frame, image) for frame, image in images]

@@ -1,15 +1,14 @@
-"""Searching a video: everybody's joints, the flow at these, and the flow of the background."""
+"""Searching a shot: everybody's joints, the flow at these, and the flow of the background."""
 
-import logging
 from collections.abc import Iterable, Iterator
-from itertools import chain, zip_longest
+from dataclasses import replace
+from itertools import chain
 from typing import Any
 
 import numpy as np
 
 from flowpose._utils.streams import prefetch_map
-from flowpose.arrays import Box, Progress, RgbImage, VideoTimes
-from flowpose.errors import check
+from flowpose.arrays import RgbImage, VideoTimes
 from flowpose.flow.sparse.background import BackgroundTracker
 from flowpose.flow.sparse.lucas_kanade import build_pyramid
 from flowpose.flow.sparse.measurement import update_background
@@ -17,9 +16,7 @@ from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, fra
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
 from flowpose.io.video.black_bars import BlackBarDetector
 from flowpose.io.video.decoding import open_video
-from flowpose.io.video.frame_selection import check_crop, check_frame_count, select_indices
 from flowpose.io.video.image_array import VideoInput
-from flowpose.settings import FrameSettings
 from flowpose.tracking.backward import BackwardTracker
 from flowpose.tracking.detectors import Detector
 from flowpose.tracking.identity import Identity
@@ -29,16 +26,12 @@ from flowpose.tracking.recorder import Recorder, Track
 from flowpose.tracking.selection import find_doubt, is_spectator, select_people
 from flowpose.tracking.tracker import Tracker
 from flowpose.types.flow import TRACK_STEPS, BackgroundFlow
-from flowpose.types.people import People
+from flowpose.types.people import People, Shot
 
 # At a lower frame rate, the tracker would lose people who move fast.
 _MIN_TRACKING_RATE_HZ = 18
 # The decoder may be this many frames ahead of the networks, so that neither waits for the other.
 _PREFETCH_FRAMES = 6
-_REMEDY_FOR_NOBODY = (
-    "the default detector misses people who are small, in the dark, or seen from behind. Try the "
-    "key detector with facebook/detr-resnet-50 (docs/detectors.md), or set crop"
-)
 # The joints of a living person move against each other by more than this, in sizes/s.
 _MIN_LIVING_MOTION = 0.005
 # The arrays of `People` that come from the tracks, without any rows.
@@ -52,81 +45,115 @@ _EMPTY_COLUMNS = {
     "fb_error": np.empty((0, len(METRO_14)), np.float16),
 }
 
-_log = logging.getLogger(__name__)
 
-
-def track_people(
+def track_shot(
     video: VideoInput,
     networks: MediaPipe,
+    used: range,
+    transform: CropTransform,
     *,
     detector: Detector | None = None,
-    crop: Box | None = None,
-    frames: FrameSettings,
     fps: float | None = None,
-    allow_nobody: bool = False,
-    progress: Progress = iter,
+    ticks: Iterable[object] = (),
 ) -> People:
-    """Track everybody in a video, and estimate their joints and the optical flow at these.
+    """Track everybody in a shot, and estimate their joints and the optical flow at these.
 
     While somebody moves fast, the tracker gets at least 18 frames per second, even if fewer are
     used. The most prominent people are also tracked backward from where they were found.
 
     Args:
         video: A video file, or a folder of images.
+        used: The numbers of the frames that get results.
+        transform: The region to search.
         detector: It takes the place of MediaPipe's.
-        crop: The region to search: x, y, width and height in px. None is the whole image.
         fps: A frame rate, Hz, that replaces that of the video; see `open_video`.
-        allow_nobody: Whether a video without people gives an empty result instead of an error.
+        ticks: A progress bar. One item is taken for each used frame.
 
     Returns:
-        A row for each person in each used frame. People are numbered from 1, the main one first.
+        A part for `join_shots`, whose header has only the used frames. The main person is number 1.
 
     Raises:
-        InputError: The video is damaged or shows nobody, or `crop` or `frames` lie outside it.
+        InputError: The video is damaged.
     """
     with open_video(video, fps=fps) as source:
         header = source.probe()
-        info = header.video
-        used = select_indices(frames, header.time)
-        check_frame_count(video, info.n_frames, used)
-        transform = CropTransform.from_video_size(info.size, crop, None, aspect=info.aspect)
-        check_crop(video, info.size, transform)
-
+        header = header.count_time_from(header.time[used.start])
         tracked = _select_tracked_frames(used, header.time)
-        rate = frame_rate(header.time[tracked])
-        _log.info(networks.name)
-        # The decoder reports a damaged video only at its end, so it must be read to the end.
-        with_progress = zip_longest(source.read_images(tracked), progress(tracked))
-        images = (image for image, _ in with_progress if image)
+        # Some containers round the times, which must not change the intervals of the tracker.
+        rate = float(f"{frame_rate(header.time[tracked]):.3g}")
+        source.skip_to(used.start)
         tracker = KeyframeTracker(Tracker(networks, rate, detector), rate, transform, used)
-        with_people = _track(images, tracker)
-        tracks, background, bars = _record(with_people, info, transform, used)
+        with_people = _track(source.read_images(tracked), tracker)
+        tracks, background, bars = _record(with_people, header.video, transform, used, iter(ticks))
 
     # Probing may have counted a last frame that cannot be decoded.
-    header = FramesHeader.for_all_frames(bars.describe(source.info), source.times)
-    tracked, used = (range(r.start, min(r.stop, len(header.time)), r.step) for r in (tracked, used))
-    backward = BackwardTracker(video, fps, networks, header, transform, tracked, used)
+    info = replace(bars.describe(source.info), filenames=())
+    tracked, used = (range(r.start, min(r.stop, info.n_frames), r.step) for r in (tracked, used))
+    backward = BackwardTracker(video, fps, networks, header, transform, tracked, rate, used)
     tracks = backward.extend_tracks(tracks)
     # A pose needs two frames.
     tracklets = [t.to_tracklet(i, header, used) for i, t in tracks.items() if len(t.frames) > 1]
     searched_s = float(np.ptp(header.time[used]))
     people = select_people(tracklets, searched_s)
-    doubts = {n: doubt for n, p in enumerate(people, 1) if (doubt := find_doubt(p, searched_s))}
-    remedy = (
-        "try another value of the key detector, or set crop" if detector else _REMEDY_FOR_NOBODY
-    )
-    check(people or allow_nobody, video, f"nobody was found in {len(used)} frames", remedy)
-    _log_people(people, tracks, used.step)
+    numbered = list(enumerate(people, 1))
     return People(
         **_join_rows(people, tracks),
         skeleton=MEDIAPIPE_33,
-        header=header,
+        header=replace(header.select(used), video=info),
         searched=used,
         background=background,
         estimator=networks.name,
-        ending_at_crossing=tuple(n for n, p in enumerate(people, 1) if p.ends_at_crossing),
-        doubts=doubts,
-        spectators=tuple(n for n, p in enumerate(people, 1) if is_spectator(p, people[0])),
+        ending_at_crossing=tuple(n for n, p in numbered if p.ends_at_crossing),
+        doubts={n: doubt for n, p in numbered if (doubt := find_doubt(p, searched_s))},
+        spectators=tuple(n for n, p in numbered if is_spectator(p, people[0])),
+        motionless=tuple(n for n, p in numbered if p.join("motion").mean() < _MIN_LIVING_MOTION),
+        prominence=tuple(float(p.join("prominence").sum()) for p in people),
+    )
+
+
+def join_shots(parts: list[People], header: FramesHeader, used: range, estimator: str) -> People:
+    """Join the results of `track_shot`, and number all people as `rank_people` does in a shot.
+
+    Args:
+        header: All frames of the video.
+        used: The numbers of those that the key `frames` selects.
+        estimator: The name of the pose estimator.
+    """
+    ranked = sorted(
+        (n in part.doubts, -prominence, shot, n)
+        for shot, part in enumerate(parts)
+        for n, prominence in enumerate(part.prominence, 1)
+    )
+    numbers = {(shot, n): number for number, (*_, shot, n) in enumerate(ranked, 1)}
+
+    def renumber(name: str) -> tuple[int, ...]:
+        return tuple(numbers[s, n] for s, part in enumerate(parts) for n in getattr(part, name))
+
+    def join(empty: dict[str, Any], items: list[Any]) -> dict[str, Any]:
+        return {k: np.concatenate([empty[k], *(getattr(x, k) for x in items)]) for k in empty}
+
+    if parts:
+        # Only decoding shows whether the last frame is sound.
+        video = replace(
+            parts[-1].header.video, filenames=header.video.filenames, cuts=header.video.cuts
+        )
+        header = replace(header.select(range(video.n_frames)), video=video)
+    no_background = vars(BackgroundTracker(header.video.size).result())
+    doubts = [doubt for part in parts for doubt in part.doubts.values()]
+    return People(
+        **join(_EMPTY_COLUMNS | {"frames": np.empty(0, int)}, parts),
+        numbers=np.array(renumber("numbers"), int),
+        skeleton=MEDIAPIPE_33,
+        header=header,
+        searched=range(used.start, min(used.stop, header.video.n_frames), used.step),
+        background=BackgroundFlow(**join(no_background, [part.background for part in parts])),
+        estimator=estimator,
+        ending_at_crossing=renumber("ending_at_crossing"),
+        doubts=dict(zip(renumber("doubts"), doubts, strict=True)),
+        spectators=renumber("spectators"),
+        motionless=renumber("motionless"),
+        prominence=tuple(parts[shot].prominence[n - 1] for shot, n in numbers),
+        shots=tuple(Shot(part.searched, part.header.video.bars) for part in parts),
     )
 
 
@@ -148,7 +175,11 @@ def _track(
 
 
 def _record(
-    frames: Iterable[TrackedFrame], video: VideoInfo, transform: CropTransform, used: range
+    frames: Iterable[TrackedFrame],
+    video: VideoInfo,
+    transform: CropTransform,
+    used: range,
+    ticks: Iterator[object],
 ) -> tuple[dict[int, Track], BackgroundFlow, BlackBarDetector]:
     """Collect the tracks, the background's flow, and the black bars."""
     recorder, background = Recorder(transform, used), BackgroundTracker(video.size)
@@ -156,6 +187,7 @@ def _record(
     for frame, people in frames:
         recorder.add(frame, people)
         if frame.number in used:
+            next(ticks, None)
             bars.add(frame.image)
             joints = [transform.to_video(person.main_joints) for person in people.values()]
             update_background(background, frame.pyramid, joints)
@@ -178,25 +210,3 @@ def _join_rows(people: list[Identity], tracks: dict[int, Track]) -> dict[str, An
     order = np.argsort(columns["frames"], kind="stable")
     # One column after the other, which halves the memory for a long video.
     return {name: columns.pop(name)[order] for name in list(columns)}
-
-
-def _log_people(people: list[Identity], tracks: dict[int, Track], step: int) -> None:
-    """Say when each person is seen, why they are lost, and who may be a picture."""
-    for number, (pieces, ends_at_crossing) in enumerate(people, 1):
-        frames = [tracks[piece.track_id].frames[row] for piece in pieces for row in piece.rows]
-        first, last = frames[0], frames[-1]
-        count = f"{len(frames)} of the {(last - first) // step + 1} frames"
-        _log.info("person %d is seen in %s from %d to %d", number, count, first, last)
-        if is_spectator(people[number - 1], people[0]):
-            _log.info("person %d is a spectator", number)
-            continue
-        if people[number - 1].join("motion").mean() < _MIN_LIVING_MOTION:
-            _log.warning(
-                "person %d does not move at all, and may be a picture or an object", number
-            )
-        if ends_at_crossing:
-            message = (
-                "person %d cannot be distinguished from somebody else after %.1f s, so the track "
-                "ends there"
-            )
-            _log.warning(message, number, pieces[-1].time[-1])

@@ -51,7 +51,6 @@ class PersonTrack(BoxTrack):
     """A box with the pose in it.
 
     Attributes:
-        shot: The shot of the video in which it has started.
         size: The size of the box, px. It shrinks only slowly, as the person may just crouch.
         prominence: The result of `measure_prominence`. It falls as slowly.
         pose: The latest pose, moved along with the box.
@@ -63,9 +62,9 @@ class PersonTrack(BoxTrack):
         is_detected: Whether the latest run of a user's detector has found them, and they are large.
     """
 
-    def __init__(self, box: BoundingBox, pose: Observation, shot: int) -> None:
+    def __init__(self, box: BoundingBox, pose: Observation) -> None:
         super().__init__(box)
-        self.shot, self.size = shot, float(box_size(box))
+        self.size = float(box_size(box))
         self.pose = self._estimated = pose
         self.pose_age_s = self.age_s = self.motion = self.prominence = 0.0
         self.is_seen, self.is_slow, self.is_detected = True, False, False
@@ -169,7 +168,6 @@ class PersonTrack(BoxTrack):
         return replace(
             self.pose,
             box=box,
-            shot=self.shot,
             is_confirmed=not self._unconfirmed_s,
             is_detected=self._detection_age_s < np.inf,
         )

@@ -45,6 +45,11 @@ class Track:
         rows = self.columns["joints_2d"][self.frames == frame]
         return convert_joints(rows[0], MEDIAPIPE_33, METRO_14) if len(rows) else None
 
+    def overlaps(self, other: "Track") -> bool:
+        """Tell whether two tracks can have a frame in common."""
+        own, others = self.frames, other.frames
+        return bool(len(own) and len(others) and own[0] <= others[-1] and others[0] <= own[-1])
+
     def select_rows(self, rows: slice | np.ndarray) -> "Track":
         """Keep some of the frames."""
         columns = {name: values[rows] for name, values in self.columns.items()}
@@ -64,7 +69,6 @@ class Track:
         return Tracklet(
             track_id,
             rows=range(len(self.frames)),
-            shot=self.first.shot,
             time=header.time[self.frames],
             centre=box_centre(boxes),
             size=box_size(boxes),
@@ -97,7 +101,7 @@ def drop_doubles(tracks: dict[int, Track]) -> dict[int, Track]:
     kept: dict[int, Track] = {}
     for track_id, track in tracks.items():
         is_own = np.ones(len(track.frames), bool)
-        for other in kept.values():
+        for other in filter(track.overlaps, kept.values()):
             _, rows, other_rows = np.intersect1d(track.frames, other.frames, return_indices=True)
             if len(rows):
                 colours = track.columns["colours"][rows], other.columns["colours"][other_rows]
@@ -158,6 +162,7 @@ class Recorder:
         self._used = used
         self._recordings: dict[int, _Recording] = {}
         self._latest_ids: set[int] = set()
+        self._followed_ids: set[int] = set()
 
     def add(self, frame: VideoFrame, people: dict[int, Observation]) -> None:
         """Record the next frame, used or not, and the people in it by their track IDs."""
@@ -169,12 +174,16 @@ class Recorder:
                 self._recordings[track_id].confirmed = frame.number
         if frame.number not in self._used:
             return
-        for track_id, recording in self._recordings.items():
+        self._followed_ids |= self._latest_ids
+        for track_id in list(self._followed_ids):
+            recording = self._recordings[track_id]
             if track_id in people:
                 self._add_person(frame, recording, people[track_id])
             elif recording.joint_tracker.is_active:
                 # The flow bridges short gaps.
                 recording.joint_tracker.update(frame.pyramid, np.full((len(METRO_14), 2), np.nan))
+            else:
+                self._followed_ids.remove(track_id)
 
     def finish(self) -> dict[int, Track]:
         """Return the tracks that have a used frame, by their IDs."""

@@ -10,7 +10,7 @@ from flowpose.tracking.scores import SURE_SCORE, TRACK_SCORE
 
 # Shorter tracks are mostly false positives. One with a low score has to last longer.
 _MIN_TRACK_S, _MIN_UNSURE_TRACK_S = 0.4, 1.0
-# In a very short video, it is enough if a track lasts for this fraction of it.
+# In a very short shot, it is enough if a track lasts for this fraction of it.
 _MIN_TRACK_FRACTION = 0.5
 # Somebody moves if they do so in this fraction of their frames.
 _MOVING_FRACTION = 0.25
@@ -22,8 +22,8 @@ def select_people(tracks: list[Tracklet], searched_s: float) -> list[Identity]:
     """Drop the false tracks, group the others by person, and sort these as `rank_people` does.
 
     Args:
-        tracks: All tracks of a video.
-        searched_s: The length of the part of the video that was searched, s.
+        tracks: All tracks of a shot.
+        searched_s: The length of the part of it that was searched, s.
     """
     kept = _drop_false([Identity([track]) for track in tracks], searched_s)
     sure = [person.tracklets[0] for person in kept if not find_doubt(person, searched_s)]

@@ -41,7 +41,6 @@ from flowpose.tracking.person_track import (
 )
 from flowpose.tracking.prominence import MAX_FB_ERROR, MIN_MOTION, SMALL
 from flowpose.tracking.roi_crop import enclose_roi, list_rois, observe_person
-from flowpose.tracking.shots import ShotCounter
 
 # The interval of a user's detector.
 _DETECTION_INTERVAL_S = 0.5
@@ -62,12 +61,10 @@ _RESTING_S = 0.095
 # Small people get no further tracks if there are this many sure spectators, or sure tracks.
 _MAX_SPECTATORS = 3
 _MAX_TRACKS = 16
-# After what looks like a cut, only the light has changed if somebody's joints are this near.
-_SAME_POSE_RADII = 0.1
 
 
 class Tracker:
-    """Tracks everybody through the frames of a video. The module's docstring explains how.
+    """Tracks everybody through the frames of a shot. The module's docstring explains how.
 
     Call `update` with the frames in order. A few may be skipped, unless `needs_next_frame`.
 
@@ -85,8 +82,8 @@ class Tracker:
         only: Observation | None = None,
     ) -> None:
         self._networks, self._rate, self._detector, self._only = networks, rate, detector, only
-        self._tiles, self._shots, self._ids = TiledDetector(networks, rate), ShotCounter(), count()
-        self._all_tracks: dict[int, PersonTrack] = {}
+        self._tiles, self._ids = TiledDetector(networks, rate), count()
+        self._tracks: dict[int, PersonTrack] = {}
         # These describe the present frame.
         self._frame = -1
         self._search = FrameSearch(networks, np.empty((0, 0, 3), np.uint8))
@@ -113,7 +110,6 @@ class Tracker:
         """
         self._frame += elapsed_frames
         self._search = FrameSearch(self._networks, image)
-        self._detect_cut(elapsed_frames / self._rate)
         self._move_tracks(pyramid or build_pyramid(image), elapsed_frames / self._rate)
         new_boxes = self._correct_by_detector(elapsed_frames)
         may_retry = self._is_due(_RETRY_INTERVAL_S, elapsed_frames)
@@ -134,8 +130,8 @@ class Tracker:
         # If a user's detector finds nobody at all, it is believed.
         if may_guess and (self._tracks or not self._detector):
             self._guess_performer()
-        people = {i: self._all_tracks[i].report() for i in self._search.people}
-        self._all_tracks = {i: t for i, t in self._all_tracks.items() if not t.has_ended}
+        people = {i: self._tracks[i].report() for i in self._search.people}
+        self._tracks = {i: t for i, t in self._tracks.items() if not t.has_ended}
         return people
 
     @property
@@ -153,28 +149,10 @@ class Tracker:
 
     # --- Moving the boxes ---
 
-    @property
-    def _tracks(self) -> dict[int, PersonTrack]:
-        """The tracks of the present shot. The others are kept, in case the cut was a flash."""
-        return {i: track for i, track in self._all_tracks.items() if track.shot == self._shots.shot}
-
-    def _detect_cut(self, elapsed_s: float) -> None:
-        """Begin a new shot if the image has changed, unless somebody has kept their pose."""
-        tracks = self._tracks.values()
-        if not self._shots.update(self._search.image, self._frame / self._rate):
-            return
-        for expected in (track.pose.shift(track.velocity * elapsed_s) for track in tracks):
-            if pose := self.observe(self._search.image, expected):
-                distance = norm(pose.main_joints - expected.main_joints).mean()
-                if distance < _SAME_POSE_RADII * pose.radius:
-                    self._shots.shot -= 1
-                    return
-
     def _move_tracks(self, pyramid: Pyramid, elapsed_s: float) -> None:
         """Predict where everybody is, and choose the most prominent sure track."""
         size = self._search.image.shape[1], self._search.image.shape[0]
-        for track in self._all_tracks.values():
-            track.is_seen &= track.shot == self._shots.shot
+        for track in self._tracks.values():
             track.follow_flow(self._measure_flow(track, pyramid), elapsed_s, size)
         self._previous, self._pyramid = self._pyramid, pyramid
         sure = (track for track in self._tracks.values() if track.is_sure)
@@ -199,7 +177,7 @@ class Tracker:
         boxes = detect_people(self._detector, self._search.image)
         matches = match_boxes(self._tracks, boxes)
         for n, track_id in matches.items():
-            self._all_tracks[track_id].take_detection(boxes[n])
+            self._tracks[track_id].take_detection(boxes[n])
         for track in self._tracks.values():
             track.is_detected = not track.lost_s and not self._is_small(track.size)
         return [box for n, box in enumerate(boxes) if n not in matches]
@@ -337,11 +315,11 @@ class Tracker:
             has_same_body = is_covered and box_iou(pose.box, known.box) > _SAME_PERSON_IOU
             if has_same_body or pose.has_same_head(known):
                 if pose.score >= known.score + _MIN_SCORE_GAIN:
-                    self._all_tracks[i].replace_pose(pose)
+                    self._tracks[i].replace_pose(pose)
                     self._search.people[i] = pose
                 return
             # The pose is a part of that person, or is behind them.
-            if is_covered and (self._all_tracks[i].is_sure or not pose.is_sure):
+            if is_covered and (self._tracks[i].is_sure or not pose.is_sure):
                 return
         lost = {i: track for i, track in self._tracks.items() if track.lost_s}
         if matches := match_boxes(lost, [pose.box]):
@@ -354,8 +332,8 @@ class Tracker:
         self._start_track(pose.box, pose)
 
     def _start_track(self, box: BoundingBox, pose: Observation) -> PersonTrack:
-        track_id, track = next(self._ids), PersonTrack(box, pose, self._shots.shot)
-        self._all_tracks[track_id], self._search.people[track_id] = track, pose
+        track_id, track = next(self._ids), PersonTrack(box, pose)
+        self._tracks[track_id], self._search.people[track_id] = track, pose
         if self._main is None and (pose.is_sure or self._detector):
             self._main = track
         return track

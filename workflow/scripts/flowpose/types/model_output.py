@@ -19,7 +19,7 @@ class ModelOutput:
 
     Attributes:
         model: The name of the function, for messages.
-        frames: The number of each row's frame, ascending. Every frame of the video has a row.
+        frames: The number of each row's frame, ascending.
         values: x, y and z of a pose in m, or x and y of keypoints in px with their confidence.
             They are NaN where nothing was found.
         centres: The middle of each row's keypoints in px, if there are several people.
@@ -34,26 +34,31 @@ class ModelOutput:
     def as_joints(self, axes: PoseAxes | None) -> Joints:
         """Take the values as poses with these axes."""
         joints = make_joints(self.values, self.skeleton, f"{self.model}: pose").with_axes(axes)
-        return replace(joints, frames=self.frames, n_frames=self._n_frames, centres=self.centres)
+        return replace(joints, frames=self.frames, n_frames=None, centres=self.centres)
 
     def as_detections(self) -> Detections:
         """Take the values as keypoints."""
         points, confidence = self.values[..., :2], self.values[..., 2]
         source = f"{self.model}: keypoints"
         detections = make_detections(points, confidence, self.skeleton, source, source)
-        return replace(detections, frames=self.frames, n_frames=self._n_frames)
+        return replace(detections, frames=self.frames, n_frames=None)
 
-    @property
-    def _n_frames(self) -> int:
-        return int(self.frames[-1]) + 1
+    def select_frames(self, frames: range) -> "ModelOutput":
+        """Copy the rows from the first of these frames to the last."""
+        rows = (self.frames >= frames[0]) & (self.frames <= frames[-1])
+        centres = None if self.centres is None else self.centres[rows]
+        return replace(self, frames=self.frames[rows], values=self.values[rows], centres=centres)
 
 
 def join_results(
-    model: str, skeletons: Mapping[str, Skeleton], results: Sequence[Mapping[str, np.ndarray]]
+    model: str,
+    skeletons: Mapping[str, Skeleton],
+    results: Sequence[Mapping[str, np.ndarray]],
+    first: int = 0,
 ) -> dict[str, ModelOutput]:
-    """Join the rows of all frames. The keys are "pose" and "keypoints", which get the same rows."""
+    """Join the rows of the frames from `first` on. "pose" and "keypoints" get the same rows."""
     counts = [max(map(len, result.values()), default=1) for result in results]
-    frames, outputs = np.repeat(np.arange(len(results)), counts), {}
+    frames, outputs = np.repeat(first + np.arange(len(results)), counts), {}
     for kind, skeleton in skeletons.items():
         rows = [
             result.get(kind, np.full((count, len(skeleton), 3), np.nan))

@@ -1,14 +1,22 @@
 """The tracks of all people in a video."""
 
 from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Indices, Joints2D, Person
+from flowpose.arrays import Indices, Joints2D, Person, Size
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import Skeleton
 from flowpose.types.flow import BackgroundFlow, JointFlow, SparseFlow
+
+
+class Shot(NamedTuple):
+    """The numbers of the frames that were searched in a shot, and its black bars in px."""
+
+    searched: range
+    bars: Size
 
 
 @dataclass(frozen=True)
@@ -30,12 +38,16 @@ class People:
         fb_error: The forward-backward error of its first step, px of the video, shape (n, 14).
         skeleton: The J joints.
         header: The video, and the times of all its frames.
-        searched: The numbers of the frames that were searched.
-        background: The flow of the background, with a row for each of these frames.
+        searched: The numbers of the frames that the key `frames` selects.
+        background: The flow of the background, with a row for each searched frame of the shots.
         estimator: The name, version and licence of the pose estimator.
         ending_at_crossing: The people whose track ends where they cannot be told from another one.
         doubts: Why a track may be no person, by the numbers of the unsure ones. These come last.
-        spectators: The numbers of those who are small beside person 1, and hardly move.
+        spectators: The numbers of those who are small beside the main person of their shot, and
+            hardly move.
+        motionless: The numbers of those who do not move at all.
+        prominence: That of each person, summed over their frames. It gives their order.
+        shots: Those with enough frames for a pose. Each person is in one of them.
         warnings: Those of the search.
     """
 
@@ -56,6 +68,9 @@ class People:
     ending_at_crossing: tuple[int, ...] = ()
     doubts: dict[int, str] = field(default_factory=dict)
     spectators: tuple[int, ...] = ()
+    motionless: tuple[int, ...] = ()
+    prominence: tuple[float, ...] = ()
+    shots: tuple[Shot, ...] = ()
     warnings: tuple[str, ...] = ()
 
     @property
@@ -63,11 +78,33 @@ class People:
         """The number of people, with the spectators."""
         return int(self.numbers.max(initial=0))
 
+    @property
+    def span(self) -> range:
+        """The frames from the first row to the last."""
+        return range(self.frames[0], self.frames[-1] + 1)
+
     def select_person(self, number: int) -> "People":
-        """Copy the rows of one person."""
+        """Copy the rows of one person. `searched`, `background` and the bars are their shot's."""
         rows = self.numbers == number
         # A copy of an hour would take 100 MB.
-        return self if rows.all() else self.select_rows(rows)
+        track, start = self if rows.all() else self.select_rows(rows), 0
+        for shot in self.shots if rows.any() else ():
+            if int(track.frames[0]) in shot.searched:
+                return replace(
+                    track,
+                    header=self.describe_video(shot),
+                    searched=shot.searched,
+                    background=self.background.select_frames(
+                        slice(start, start + len(shot.searched))
+                    ),
+                    shots=(shot,),
+                )
+            start += len(shot.searched)
+        return track
+
+    def describe_video(self, shot: Shot) -> FramesHeader:
+        """Copy the header with the black bars of a shot, on which its focal length depends."""
+        return replace(self.header, video=replace(self.header.video, bars=shot.bars))
 
     def select_rows(self, rows: np.ndarray) -> "People":
         """Copy some rows, given by their indices or by a boolean mask of shape (n,)."""

@@ -1,6 +1,6 @@
 """Flows in colours: as panels beside the video of a page, or as a video of their own."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 
 import cv2
@@ -13,8 +13,8 @@ from flowpose.guided.adaptation.crops import affine_map
 from flowpose.io.video.encoding import create_video
 from flowpose.viz.palette import estimate_max_magnitude, flow_to_rgb
 
-# The scale of the colours is chosen from about this many pairs.
-_N_SAMPLE_PAIRS = 30
+# A shot's scale of colours is chosen from at most this many pairs. Lazy flows have to compute them.
+_N_STORED_SAMPLES, _N_LAZY_SAMPLES = 30, 5
 # Two panels have half the size of the video, unless the flow has more than this fraction of it.
 _MAX_HALVED_FRACTION = 0.85
 # The table of colours has this many steps up to the full saturation, and reaches this many times
@@ -28,16 +28,16 @@ class FlowPanels:
     Args:
         header: The frames of the flows.
         versions: The flows in px of the frames, by the titles of their panels. The best comes last.
-
-    Attributes:
-        magnitude_px: The flow that has the full saturation, in px of the video.
     """
 
     def __init__(self, header: FramesHeader, versions: Mapping[str, Flows]) -> None:
         self._header, self._versions, self.titles = header, list(versions.values()), list(versions)
-        pairs = range(len(header.index) - 1)
-        samples = pairs[:: 1 + len(pairs) // _N_SAMPLE_PAIRS]
-        self.magnitude_px = estimate_max_magnitude(flow for t in samples for flow in self._read(t))
+        self._magnitudes_px = _choose_magnitudes(header, self._read, _N_STORED_SAMPLES)
+
+    def get_magnitude(self, frame: int) -> float:
+        """Get the flow that has the full saturation in a frame's shot, in px of the video."""
+        row = np.searchsorted(self._header.index[:-1], frame)
+        return self._magnitudes_px[row]
 
     def arrange(self, size: Size) -> list[Box]:
         """Place the panels below a wide video of this size, or beside a tall one, px."""
@@ -58,7 +58,7 @@ class FlowPanels:
         whole = CropTransform((0, 0, *video.size), tuple(np.divide(size, video.size).tolist()))
         for t in (np.searchsorted(starts, frames, "right") - 1).clip(0).tolist():
             to_panel = affine_map(self._header.crop.at(t), whole)
-            images = (_colour(flow, self.magnitude_px) for flow in self._read(t))
+            images = (_colour(flow, self._magnitudes_px[t]) for flow in self._read(t))
             yield [cv2.warpAffine(item, to_panel, size, borderValue=[255] * 3) for item in images]
 
     def _read(self, t: int) -> list[Flow]:
@@ -69,16 +69,30 @@ class FlowPanels:
         return [cv2.transform(flow - camera, to_video) for flow in flows]
 
 
-def write_flow_video(
-    path: File, flows: Iterable[Flow], header: FramesHeader, magnitude_px: float
-) -> None:
-    """Write flows in px of the frames as an MP4. A motion of `magnitude_px` has the full colour."""
+def write_flow_video(path: File, flows: Flows, header: FramesHeader) -> None:
+    """Write flows in px of the frames as an MP4. Each shot has its own scale of colours."""
+    magnitudes_px = _choose_magnitudes(header, lambda t: [flows[t]], _N_LAZY_SAMPLES)
     # H.264 needs even sides.
     width, height = (side + side % 2 for side in header.crop.size)
     time = (header.time - header.time[0]).tolist()
     with create_video(path, (width, height), header.fps, title="optical flow") as add_frame:
-        for t, flow in enumerate(flows):
-            add_frame(cv2.resize(_colour(flow, magnitude_px), (width, height)), *time[t : t + 2])
+        for t, flow in enumerate(iter(flows)):
+            image = _colour(flow, magnitudes_px[t])
+            add_frame(cv2.resize(image, (width, height)), *time[t : t + 2])
+
+
+def _choose_magnitudes(
+    header: FramesHeader, read: Callable[[int], list[Flow]], n_samples: int
+) -> list[float]:
+    """Choose the flow with the full saturation for each frame, from some pairs of its shot, px."""
+    magnitudes = []
+    for rows in header.split_at_cuts():
+        pairs = rows[:-1]
+        samples = pairs[:: 1 + len(pairs) // n_samples]
+        magnitudes += [estimate_max_magnitude(flow for t in samples for flow in read(t))] * len(
+            rows
+        )
+    return magnitudes
 
 
 def _colour(flow: Flow, magnitude_px: float) -> RgbImage:

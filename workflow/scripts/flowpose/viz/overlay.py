@@ -1,5 +1,6 @@
-"""The video with the poses before and after a method, and perhaps with the flows beside it."""
+"""The video with the poses, and perhaps with the flows beside it."""
 
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterator
 from itertools import combinations, repeat
 from typing import TYPE_CHECKING
@@ -59,9 +60,10 @@ def write_overlay(
     evaluation: "Evaluation | None" = None,
     is_plain: bool = False,
 ) -> list[Box]:
-    """Write overlay.mp4: the video with the initial estimates, and the visible refined joints.
+    """Write overlay.mp4: the video with each person's visible refined joints.
 
-    A video with a high frame rate is played in slow motion. An evaluation adds the ground truth.
+    A video with a high frame rate is played in slow motion. An evaluation adds the ground truth,
+    and the initial estimate to compare with it.
 
     Args:
         is_plain: Whether to leave out the skeletons and the labels. A page draws these itself.
@@ -90,7 +92,13 @@ def write_overlay(
     poses = {} if is_plain else scene.poses
     titles = flows.titles if flows and not is_plain else []
     people = {n: Skeletons(pose, frames, size, evaluation) for n, pose in poses.items()}
-    legend = dict.fromkeys(series for person in people.values() for series in person.series)
+    legend = [
+        series for person in people.values() if "truth" in person.thin for series in person.series
+    ]
+    present: list[list[int]] = [[] for _ in frames]
+    for number, person in people.items():
+        for t in person.rows:
+            present[t].append(number)
     left, top, width, height = boxes[-1]
     total = max(size[0], left + width), max(size[1], top + height)
     total = total[0] + total[0] % 2, total[1] + total[1] % 2
@@ -102,10 +110,10 @@ def write_overlay(
         for t, (image, coloured) in enumerate(zip(images, panels, strict=False)):
             for view, content in zip(views, [image, *coloured], strict=True):
                 view[:] = content
-            for number, person in people.items():
+            for number in present[t]:
                 has_label = len(people) > 1 or poses[number].track.doubt
                 label = scene.get_label(number) if has_label else ""
-                person.draw(views[0], t, get_person_colour(number), label)
+                people[number].draw(views[0], t, get_person_colour(number), label)
             for line, series in enumerate(legend, 1):
                 corner = 0, max(0, size[1] - line * _LINE_PX)
                 _draw_label(views[0], _LEGEND[series], COLOURS[series], corner)
@@ -119,6 +127,7 @@ class Skeletons:
     """One person's joints in some frames of the video, in px of an image with this size.
 
     Attributes:
+        rows: The indices of the n frames among these from the person's first one to their last.
         series: Those of "truth", "before" and "after" that need a legend.
         joints: The refined ones, shape (n, J, 2).
         visible: Which of these are drawn, shape (n, J).
@@ -129,10 +138,13 @@ class Skeletons:
         self, pose: PoseComparison, frames: range, size: Size, evaluation: "Evaluation | None"
     ) -> None:
         header = pose.header
-        is_present = (header.index[0] <= np.array(frames)) & (np.array(frames) <= header.index[-1])
+        self.rows = range(
+            bisect_left(frames, header.index[0]), bisect_right(frames, header.index[-1])
+        )
+        frames = frames[self.rows.start : self.rows.stop]
 
         def convert(joints: Points2D) -> np.ndarray:
-            resampled = mask_points(_resample_joints(joints, header, frames), is_present[:, None])
+            resampled = _resample_joints(joints, header, frames)
             return np.asarray((resampled + 0.5) * np.divide(size, header.video.size) - 0.5)
 
         thin = {}
@@ -149,11 +161,12 @@ class Skeletons:
         self.visible = visible & is_in_image(self.joints, size)
 
     def draw(self, image: RgbImage, t: int, colour: str, label: str) -> None:
-        """Draw the refined pose, the others as thin lines, and any label above them."""
+        """Draw one of the `rows`, with any label. With a ground truth, add the `thin` poses."""
+        t -= self.rows.start
         joints, visible = self.joints[t], self.visible[t]
         if visible.any():
             _draw_skeleton(image, joints, visible, colour)
-        for series, points in self.thin.items():
+        for series, points in self.thin.items() if "truth" in self.thin else ():
             draw_lines(image, points[t, [HIPS, *FLOW_BONES]], COLOURS[series], 1)
             draw_lines(image, points[t, :, None], COLOURS[series], 4)
         if label and visible.any():

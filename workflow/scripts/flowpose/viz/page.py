@@ -4,8 +4,8 @@ import base64
 import html
 import json
 import re
-from collections.abc import Mapping
-from itertools import product
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain, product
 from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import quote
@@ -18,7 +18,7 @@ from flowpose.arrays import Angle, File, FrameMask
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import mask_points
-from flowpose.io.storage.atomic import write_text
+from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.video.encoding import compute_slowdown
 from flowpose.io.video.source import VideoSource
 from flowpose.kinematics.comparison import PoseComparison
@@ -52,11 +52,12 @@ def draw_page(
     method: str = "",
     flows: "FlowPanels | None" = None,
     evaluation: "Evaluation | None" = None,
+    links: Sequence[str] = (),
 ) -> None:
     """Write page.mp4 with the plain video and the flows, and then page.html, which works offline.
 
     Both must be in the same folder. An evaluation adds one person's ground truth and errors.
-    `method` is a sentence that says how the pose was computed.
+    `method` is a sentence that says how the pose was computed. `links` are paths from that folder.
 
     Raises:
         InputError: The video is missing, or is not the one that the pose was estimated from.
@@ -69,31 +70,60 @@ def draw_page(
         "time": scene.header.time.round(4).tolist(),
         "slowdown": compute_slowdown(scene.header.video.fps),
         "panels": panels,
-        "people": [
-            _collect_person(number, scene, evaluation)
-            | _collect_skeletons(Skeletons(pose, frames, panels[0][2:], evaluation))
-            for number, pose in scene.poses.items()
+        "shots": [
+            {
+                "number": int(scene.header.select(rows).shot[0]),
+                "first": rows.start,
+                "last": rows[-1],
+                "magnitude": flows
+                and f"{flows.get_magnitude(int(scene.header.index[rows.start])):.3g}",
+            }
+            for rows in scene.header.split_at_cuts()
         ],
+        "links": links,
         "videoTime": np.interp(frames, scene.header.index, scene.header.time).round(4).tolist(),
         "titles": ["video", *(flows.titles if flows else [])],
         "warnings": scene.warnings,
-        "camera": (100 * poses[0].camera_to_world[:3, 3]).round().tolist() if poses else None,
         "evaluation": _collect_errors(poses[0], evaluation) if evaluation else None,
     }
+    people = (
+        _collect_person(number, scene, evaluation)
+        | _collect_skeletons(Skeletons(pose, frames, panels[0][2:], evaluation))
+        for number, pose in scene.poses.items()
+    )
     wheel = cv2.imencode(".png", render_colour_wheel(_WHEEL_PX)[..., ::-1])[1].tobytes()
     fragments = COLOURS | {
         "title": html.escape(title),
         "version": __version__,
         "method": html.escape(method),
-        # `</` in a text would end the script element.
-        "data": json.dumps(data, allow_nan=False, separators=(",", ":")).replace("<", "\\u003c"),
         "video": _link_video(Path(video_file)),
         "summary": html.escape(" ".join(summarise_scene(scene))),
         "wheel": "data:image/png;base64," + base64.b64encode(wheel).decode(),
-        "magnitude": f"{flows.magnitude_px:.3g}" if flows else "",
     }
     template = Path(__file__).with_suffix(".html").read_text("utf-8")
-    write_text(page, re.sub(r"{{(\w+)}}", lambda match: fragments[match[1]], template))
+    before, after = (
+        re.sub(r"{{(\w+)}}", lambda match: fragments[match[1]], half)
+        for half in template.split("{{data}}")
+    )
+    with atomic_write(page) as temporary, temporary.open("w", encoding="utf-8") as file:
+        file.writelines(chain([before], _encode(data | {"people": people}), [after]))
+
+
+def _encode(value: object) -> Iterator[str]:
+    """Yield pieces of JSON. Iterators become lists, so a long video is never in memory as text."""
+    if isinstance(value, dict):
+        yield "{"
+        for n, (key, item) in enumerate(value.items()):
+            yield from chain(["," if n else ""], _encode(key), [":"], _encode(item))
+        yield "}"
+    elif isinstance(value, Iterator):
+        yield "["
+        for n, item in enumerate(value):
+            yield from chain(["," if n else ""], _encode(item))
+        yield "]"
+    else:
+        # `</` in a text would end the script element.
+        yield json.dumps(value, allow_nan=False, separators=(",", ":")).replace("<", "\\u003c")
 
 
 def _link_video(path: Path) -> str:
@@ -104,13 +134,13 @@ def _link_video(path: Path) -> str:
 
 
 def _collect_skeletons(skeletons: Skeletons) -> dict:
-    """Collect the joints of each series in each frame of page.mp4, as x, y, x, y, ... in its px."""
+    """Collect the joints of each series as x, y, x, y, ... in the px and frames of page.mp4."""
     series = {"after": mask_points(skeletons.joints, skeletons.visible), **skeletons.thin}
     rows = {
-        name: [_to_list(row.ravel(), 1) if np.isfinite(row).any() else [] for row in joints]
+        name: (_to_list(row.ravel(), 1) if np.isfinite(row).any() else [] for row in joints)
         for name, joints in series.items()
     }
-    return {"skeletons": rows}
+    return {"skeletons": rows, "firstInVideo": skeletons.rows.start}
 
 
 def _collect_person(number: int, scene: Scene, evaluation: "Evaluation | None") -> dict:
@@ -124,12 +154,14 @@ def _collect_person(number: int, scene: Scene, evaluation: "Evaluation | None") 
     # Whole centimetres would make a resting person tremble.
     joints_cm = 100 * mask_points(pose.joints_world, pose.estimated[:, None])
     return {
+        "number": number,
         "label": scene.get_label(number),
         "unsure": bool(pose.track.doubt),
         "colours": [colour, shade(colour, "left")],
         "first": int(np.searchsorted(scene.header.index, pose.header.index[0])),
         "summary": " ".join(summarise(pose)[1:]),
-        "joints": _to_list(joints_cm, 1),
+        "joints": (_to_list(row, 1) for row in joints_cm),
+        "camera": (100 * pose.camera_to_world[:3, 3]).round().tolist(),
         "hidden": [np.flatnonzero(~row).tolist() for row in pose.visible],
         "bones": [[a, b, names[a][:2] == names[b][:2] == "l_"] for a, b in bones],
         "angles": _group_angles(angles, name_angles(pose.uncertain), colour),
@@ -157,7 +189,9 @@ def _collect_errors(pose: PoseComparison, evaluation: "Evaluation") -> dict:
 
 def _to_list(values: np.ndarray, digits: int) -> list:
     """Round an array for JSON, which has None instead of NaN."""
-    return np.ma.masked_invalid(values.astype(float).round(digits)).tolist()
+    rounded = values.astype(float).round(digits).astype(object)
+    rounded[~np.isfinite(values)] = None
+    return rounded.tolist()
 
 
 def _group_angles(

@@ -11,24 +11,33 @@ from flowpose.kinematics.scene import Scene
 
 # A shorter gap is not worth mentioning.
 _MIN_GAP_S = 0.25
-# More gaps than this are only counted, so that the sentence stays short.
-_MAX_LISTED_GAPS = 2
+# More gaps or people than this are only counted, so that the sentence stays short.
+_MAX_LISTED_GAPS, _MAX_LISTED_PEOPLE = 2, 8
 
 
 def summarise_scene(scene: Scene) -> list[str]:
     """Say who is shown. A single person gets the sentences of `summarise`."""
+    n_shots = int(np.ptp(scene.header.shot)) + 1
+    about_shots = [f"The video has {n_shots} shots."] if n_shots > 1 else []
     if not scene.poses:
-        return ["This page shows only the flow, because nobody has a pose."]
+        return ["Nobody has a pose.", *about_shots]
     first, *others = scene.poses.values()
     if not others:
-        return summarise(first)
+        return summarise(first) + about_shots
     *labels, last = map(str, scene.poses)
-    sentences = [f"This page shows the people {', '.join(labels)} and {last}."]
+    names = f"the people {', '.join(labels)} and {last}"
+    if len(scene.poses) > _MAX_LISTED_PEOPLE:
+        names = f"{len(scene.poses)} people"
+    sentences = [f"This page shows {names}.", *about_shots]
+    if about_shots:
+        sentences.append("Each shot has its own ground, and people get new numbers after a cut.")
     if any(pose.track.doubt for pose in scene.poses.values()):
         sentences.append("A question mark shows that a track is unsure.")
     if (n_left_out := first.track.n_other_people - len(others)) > 0:
-        sentences.append(f"people.png has {n_left_out} more.")
-    return [*sentences, "Unless their heights were given, their sizes assume a level ground."]
+        sentences.append(f"The tracker has found {n_left_out} more.")
+    if len({pose.shot for pose in scene.poses.values()}) < len(scene.poses):
+        sentences.append("Unless their heights were given, their sizes assume a level ground.")
+    return sentences
 
 
 def summarise(pose: PoseComparison) -> list[str]:

@@ -2,6 +2,7 @@
 
 import logging
 from dataclasses import replace
+from typing import TypeVar
 
 import numpy as np
 from jaxtyping import Float
@@ -22,6 +23,8 @@ from flowpose.types.estimates import (
     detect_numbering,
 )
 
+_EstimatesT = TypeVar("_EstimatesT", bound=Estimates)
+
 _log = logging.getLogger(__name__)
 
 
@@ -39,6 +42,23 @@ def convert_detections_to_video(detections: Detections, header: FramesHeader) ->
     return replace(detections, frames=header.index[detections.frames], numbering="video")
 
 
+def number_like_video(estimates: _EstimatesT, header: FramesHeader) -> _EstimatesT:
+    """Give estimates the frame numbers of the video, so that they serve any part of these frames.
+
+    Raises:
+        InputError: They are of another video, or have another frame step.
+    """
+    used, video = header.frame_range, header.video
+    estimates = align_to_video(detect_numbering(estimates, used, video), video)
+    check_length(estimates, header)
+    frames = estimates.frames
+    if isinstance(estimates, Detections):
+        frames = count_frames_from_zero(estimates, header, estimates.points, None)
+    if estimates.numbering == "used":
+        frames = used.start + used.step * frames
+    return replace(estimates, frames=frames, numbering="video", n_frames=video.n_frames)
+
+
 def index_in_used_frames(frames: Indices, estimates: Estimates, header: FramesHeader) -> Indices:
     """Find the index of each frame among the used frames; -1 if it is not used."""
     used = header.index if estimates.numbering == "video" else np.arange(len(header.index))
@@ -48,7 +68,7 @@ def index_in_used_frames(frames: Indices, estimates: Estimates, header: FramesHe
 def count_frames_from_zero(
     detections: Detections,
     header: FramesHeader,
-    points: Float[np.ndarray, "n 14 2"],
+    points: Float[np.ndarray, "n K 2"],
     pose_2d: Joints2D | None,
 ) -> Indices:
     """Shift the frame numbers of a detector that counts from 1. In doubt, the pose decides."""

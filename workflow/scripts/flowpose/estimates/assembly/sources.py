@@ -89,7 +89,7 @@ def select_detections(source: Detections | Tracks, person: Person) -> Detections
         skeleton=track.skeleton,
         points=track.joints_2d,
         confidence=track.confidence,
-        frame_range=range(track.frames[0], track.frames[-1] + 1),
+        frame_range=track.span,
         n_frames=track.header.video.n_frames,
         image_size=track.header.video.size,
         is_external=False,

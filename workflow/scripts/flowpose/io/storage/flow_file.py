@@ -115,3 +115,4 @@ def write_flows(
         hdf5.write_text_attribute(h5, "device", device)
         if header:
             add_header(h5, header)
+            hdf5.add(h5, "is_cut", header.is_cut, axes="pair")

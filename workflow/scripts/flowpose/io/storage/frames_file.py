@@ -40,6 +40,8 @@ def add_header(h5: h5py.Group, header: FramesHeader) -> None:
         h5.attrs["intrinsics_px"] = header.video.intrinsics
     if any(header.video.bars):
         h5.attrs["black_bars_px"] = header.video.bars
+    if header.video.cuts:
+        add(h5, "cuts", header.video.cuts, axes="cut")
     if header.video.filenames:
         names = np.char.encode(header.video.filenames, "utf-8")
         add(h5, "filenames", names, axes="image")
@@ -103,6 +105,7 @@ def _read_video_info(h5: h5py.Group) -> VideoInfo:
         focal_length=read_text_attribute(h5, "focal_length") if has_focal_length else None,
         intrinsics=tuple(map(float, h5.attrs.get("intrinsics_px", ()))) or None,
         bars=(bar_width, bar_height),
+        cuts=tuple(read(h5, "cuts").tolist()) if "cuts" in h5 else (),
     )
 
 

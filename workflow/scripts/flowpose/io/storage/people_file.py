@@ -11,7 +11,7 @@ from flowpose.io.storage.background_flow import add_background_flow, read_backgr
 from flowpose.io.storage.frames_file import add_header, read_header
 from flowpose.io.storage.hdf5 import read, read_fields, read_text_attribute
 from flowpose.io.storage.provenance import Provenance
-from flowpose.types.people import People
+from flowpose.types.people import People, Shot
 
 
 def write_people(path: File, people: People, provenance: Provenance) -> None:
@@ -32,6 +32,10 @@ def write_people(path: File, people: People, provenance: Provenance) -> None:
         h5.attrs["ending_at_crossing"] = np.array(people.ending_at_crossing, int)
         hdf5.write_text_attribute(h5, "estimator", people.estimator)
         h5.attrs["spectators"] = np.array(people.spectators, int)
+        h5.attrs["motionless"] = np.array(people.motionless, int)
+        h5.attrs["prominence"] = np.array(people.prominence, float)
+        shots = [(used.start, used.stop, used.step, *bars) for used, bars in people.shots]
+        h5.attrs["shots"] = np.array(shots, int)
         h5.attrs["warnings"] = json.dumps(people.warnings)
         h5.attrs["doubts"] = json.dumps(list(people.doubts.items()))
 
@@ -55,6 +59,12 @@ def read_people(path: File) -> People:
             ending_at_crossing=tuple(map(int, h5.attrs.get("ending_at_crossing", ()))),
             doubts=dict(json.loads(h5.attrs["doubts"])),
             spectators=tuple(map(int, h5.attrs.get("spectators", ()))),
+            motionless=tuple(map(int, h5.attrs.get("motionless", ()))),
+            prominence=tuple(map(float, h5.attrs.get("prominence", ()))),
+            shots=tuple(
+                Shot(range(*frames), (int(width), int(height)))
+                for *frames, width, height in h5.attrs.get("shots", ())
+            ),
             warnings=tuple(json.loads(h5.attrs.get("warnings", "[]"))),
             skeleton=Skeleton.with_midpoints(hdf5.read_joint_names(h5, "joints_2d")),
             estimator=read_text_attribute(h5, "estimator"),

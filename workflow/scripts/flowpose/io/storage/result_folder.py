@@ -2,9 +2,11 @@
 
 A result is a group of files, such as everybody's BVH. Its *record* says what it was made from: the
 video, the version, and the settings of each step. The hidden folder `.flowpose` has an entry for
-each result, with its record and its files. No other file is ever deleted or replaced.
+each result, with its record and its files. No other file is ever deleted or replaced. It also
+has the finished parts of a result that was interrupted.
 """
 
+import hashlib
 import json
 import logging
 import os
@@ -44,6 +46,21 @@ class ResultFolder:
         self._overwritten = set(self.entries if overwrite else ())
         # A killed run has left it.
         shutil.rmtree(self._hidden / "draft", ignore_errors=True)
+        if overwrite:
+            shutil.rmtree(self._hidden / "parts", ignore_errors=True)
+
+    def open_parts(self, name: str, record: Record) -> Path:
+        """Name the folder for the parts of a result, and delete those with another record.
+
+        It stays until `update` has finished the result.
+        """
+        digest = hashlib.sha256(json.dumps(record, sort_keys=True).encode()).hexdigest()
+        folder = self._hidden / "parts" / name / digest[:16]
+        if folder.exists():
+            status.info("Continuing: %s", self.path / name)
+        else:
+            shutil.rmtree(folder.parent, ignore_errors=True)
+        return folder
 
     def check_unedited(self, name: str) -> None:
         """Raise an InputError now if `update` would meet a user's file, as far as that is known."""
@@ -72,6 +89,7 @@ class ResultFolder:
             self._publish(name, record, draft)
         finally:
             shutil.rmtree(draft, ignore_errors=True)
+        shutil.rmtree(self._hidden / "parts" / name, ignore_errors=True)
         status.info("Written: %s", self._describe(name))
         return self.path / name
 

@@ -67,7 +67,7 @@ class FrameExtraction:
                 transform = TrackingCrop(transform.boxes[:n_frames], transform.size)
             self.header = FramesHeader(
                 np.array(indices), source.times[indices], bars.describe(source.info), transform
-            )
+            ).with_cuts(self.header.video.cuts)
 
 
 def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) -> None:

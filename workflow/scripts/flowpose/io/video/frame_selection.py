@@ -49,6 +49,13 @@ def select_indices(
     return indices[: settings.count]
 
 
+def select_span(settings: FrameSettings, times: VideoTimes) -> range:
+    """Select all frames of the part that is used, also those that the step skips."""
+    if settings.count and (used := select_indices(settings, times)):
+        return range(used[0], used[-1] + 1)
+    return select_indices(settings.model_copy(update={"step": 1, "rate": None}), times)
+
+
 def select_frames(
     video: VideoInput,
     whole: FramesHeader,

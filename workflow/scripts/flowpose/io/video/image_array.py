@@ -38,8 +38,11 @@ class ImageArray:
     ) -> Iterator[tuple[int, RgbImage]]:
         """Yield the index and the image of selected frames, scaled to a size in px if given."""
         for index, image in enumerate(self._images):
-            if index in indices:
-                yield index, image if size in (None, self.size) else cv2.resize(image, size)
+            if index not in indices:
+                continue
+            if size not in (None, self.size):
+                image = cv2.resize(image, size, interpolation=cv2.INTER_AREA)
+            yield index, image
 
 
 # A video file, a folder of images, or images in memory.

@@ -1,0 +1,231 @@
+"""Edited and long videos, with bright spots that stand in for people."""
+
+import logging
+from pathlib import Path
+from unittest.mock import Mock
+
+import cv2
+import numpy as np
+import pandas as pd
+import pytest
+from fake_mediapipe import BODY, FakeMediaPipe
+from page_content import read_data
+from video_files import write_video
+
+import flowpose
+from flowpose.__main__ import command
+from flowpose._utils import resources
+from flowpose._utils.messages import sum_up_warnings
+from flowpose.api.video_flow import _count_jobs
+from flowpose.estimates.assembly.numbering import number_like_video
+from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.geometry.skeletons import MEDIAPIPE_33
+from flowpose.stages import adapt_flow, find_people
+from flowpose.steps import extract_video
+from flowpose.types.estimates import Joints
+
+
+def film(seed, n_frames, *spots, speed=0):
+    """Make a shot with a dim background. A spot has its x, its y, and a slice of the frames."""
+    picture = np.random.default_rng(seed).integers(0, 100, (24, 32, 3), np.uint8)
+    picture = cv2.resize(picture, (320, 240))
+    images = np.array([np.roll(picture, speed * t, 1) for t in range(n_frames)])
+    for x, y, frames in spots:
+        for t in range(n_frames)[frames]:
+            images[t, y : y + 12, x + t : x + t + 12] = 255
+    return images
+
+
+ALWAYS = slice(None)
+# The second person begins where the first one ends. The last shot has black bars.
+SHOTS = [film(0, 13, (100, 100, ALWAYS)), film(1, 16, (113, 104, ALWAYS), speed=2), film(2, 2)]
+SHOTS.append(film(3, 14, (150, 130, ALWAYS)))
+SHOTS[-1][:, :, :60] = SHOTS[-1][:, :, -60:] = 0
+FILM, STARTS = np.concatenate(SHOTS), [0, 13, 29, 31]
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("flowpose.api.clip.MediaPipe", lambda *_: FakeMediaPipe())
+    monkeypatch.setattr("flowpose.api.clip.locate_file", str)
+
+
+@pytest.fixture
+def video():
+    return write_video(Path("film.mkv"), FILM, "ffv1", fps=25)
+
+
+def run(*options):
+    assert command.main(["film.mkv", "-o", ".", *options], standalone_mode=False) == 0
+    return pd.read_csv("film/shots.csv").first_frame.tolist()
+
+
+def list_spans(people):
+    return sorted(person.frames[[0, -1]].tolist() for person in people.values())
+
+
+@pytest.mark.parametrize("fps", [25, 60])
+def test_a_shot_has_the_same_poses_in_a_film_as_alone(fps):
+    people = flowpose.video_poses(FILM, fps=fps, people=1)
+    assert people.shots.first_frame.tolist() == STARTS
+    assert sorted(person.shot for person in people.values()) == [1, 2, 4]
+    for person in people.values():
+        (alone,) = flowpose.video_poses(SHOTS[person.shot - 1], fps=fps).values()
+        np.testing.assert_array_equal(person.frames, alone.frames + STARTS[person.shot - 1])
+        np.testing.assert_allclose(person.joints_world, alone.joints_world, atol=1e-4)
+
+
+def test_the_command_marks_the_cuts_in_all_its_results(video, caplog):
+    caplog.set_level(logging.INFO, "flowpose.status")
+    assert run("--export=flo", "--max-side=64", "--export=openpose") == STARTS
+    assert "has 4 shots" in caplog.text
+    pairs = pd.read_csv("film/flo/pixels.csv")
+    assert pairs.index[pairs.is_cut == 1].tolist() == [12, 28, 30]
+    moves = [cv2.readOpticalFlow(f"film/flo/{name}").any() for name in pairs.file[11:14]]
+    assert moves == [True, False, True]
+    page = read_data(Path("film/page.html"))
+    assert [shot["first"] for shot in page["shots"]] == STARTS
+    assert {"flo/", "shots.csv", "people/3/openpose/"} < set(page["links"])
+    assert all(Path("film", link).exists() for link in page["links"])
+    assert len(list(Path("film/people").glob("*/openpose/*"))) == len(FILM) - 2
+
+
+def test_the_user_can_give_the_cuts_or_switch_them_off(video):
+    Path("my.csv").write_text("first_frame\n0\n20\n")
+    for cuts, starts in {"none": [0], "15,7,40": [0, 7, 15], "my.csv": [0, 20]}.items():
+        assert run("--no-page", "--end=1.1", "--cuts", cuts) == starts
+        assert len(list(Path("film/people").iterdir())) == len(starts)
+    with pytest.raises(flowpose.InputError, match="cuts: frame 45 is after the end"):
+        flowpose.video_poses(video, cuts=[45])
+
+
+def test_the_flow_has_the_cuts_of_its_people_also_beyond_their_frames():
+    people = flowpose.video_poses(FILM, fps=25, cuts=[5, 20], frames={"end": 0.4})
+    flows = flowpose.video_flow(FILM, people=people, frames={"step": 2})
+    assert np.flatnonzero(flows.is_cut).tolist() == [2, 9]
+    assert not np.any(next(flows[2:].with_backward()))
+
+
+def test_each_shot_has_its_own_scale_of_colours():
+    frames = [*film(0, 4, speed=1), *film(1, 4, speed=9)]
+    flowpose.video_flow(frames, fps=25, people=0).save("flow.mp4")
+    capture = cv2.VideoCapture("flow.mp4")
+    saturation = [np.median(np.ptp(capture.read()[1], axis=-1)) for _ in range(7)]
+    assert saturation.pop(3) < 5 and min(saturation) > 150
+
+
+def test_a_study_warns_of_a_cut(caplog):
+    clip = flowpose.Clip.from_video(FILM, fps=25)
+    assert not clip.header.is_cut.any() and "has 4 shots, but this sequence covers" in caplog.text
+    keypoints = np.tile(60 * BODY[:, :2] + 120, (len(FILM), 1, 1))
+    flowpose.Clip.from_arrays(FILM, 25, [BODY] * len(FILM), keypoints, skeleton="mediapipe33")
+    assert "has 4 shots, and the second begins at 0.52 s" in caplog.text
+
+
+def test_the_people_of_another_tool_end_at_the_cuts():
+    def model(frames):
+        return (60 * BODY[:, :2] + [100 + t, 106] if t < 29 else None for t in range(len(frames)))
+
+    estimator = {"keypoints": {"model": model, "skeleton": "mediapipe33"}}
+    assert list_spans(flowpose.video_poses(FILM, fps=25, estimator=estimator)) == [
+        [0, 12],
+        [13, 28],
+    ]
+
+
+def test_a_file_of_the_used_frames_gets_the_numbers_of_the_video():
+    whole = FramesHeader.for_all_frames(VideoInfo((320, 240), 25.0, 20), np.arange(20) / 25)
+    joints = Joints("a", np.arange(4), MEDIAPIPE_33, np.array([BODY] * 4), numbering="used")
+    assert number_like_video(joints, whole.select(range(1, 20, 5))).frames.tolist() == [
+        1,
+        6,
+        11,
+        16,
+    ]
+
+
+@pytest.mark.parametrize(("only_used", "counts"), [(False, [13, 14, 16]), (True, [7, 7, 8])])
+def test_a_model_in_boxes_gets_only_the_shot_of_its_person(only_used, counts):
+    lengths = []
+
+    def model(frames, boxes):
+        lengths.append(len(frames))
+        return [BODY] * len(frames)
+
+    pose = {"model": model, "skeleton": "mediapipe33", "boxes": True, "only_used_frames": only_used}
+    people = flowpose.video_poses(FILM, fps=60, estimator={"pose": pose})
+    assert list_spans(people) == [[0, 12], [13, 27], [31, 43]]
+    assert sorted(lengths) == counts
+
+
+def test_people_counts_those_who_are_seen_at_the_same_time():
+    """The second one takes over from the first. The third is never alone."""
+    frames = film(0, 40, (130, 60, slice(24)), (220, 170, slice(21, 40)), (30, 170, slice(10)))
+    people = flowpose.video_poses(frames, fps=10, people=1)
+    assert list_spans(people) == [[0, 23], [21, 39]]
+    assert "only 2 of 3 people are taken, as 2 are seen" in people.warnings[-1]
+
+
+def count_calls(monkeypatch, owner, name, interrupted):
+    """List the calls of a function. That with the number `interrupted` gets a Ctrl-C."""
+    calls, function = [], getattr(owner, name)
+
+    def wrapper(*arguments, **keywords):
+        calls.append(arguments)
+        if len(calls) == interrupted:
+            raise KeyboardInterrupt
+        return function(*arguments, **keywords)
+
+    monkeypatch.setattr(owner, name, wrapper)
+    return calls
+
+
+def test_an_interrupted_run_continues_and_gives_the_same_with_any_jobs(video, monkeypatch):
+    keys = {"page": False, "exports": ["flo"], "max_side": 64, "jobs": 1}
+    extract_video(video, "clean", keys | {"jobs": 3})
+    shots = count_calls(monkeypatch, find_people, "track_shot", 3)
+    pairs = count_calls(monkeypatch, adapt_flow.GuidedFlow, "_start", 36)
+    for _ in range(2):
+        with pytest.raises(KeyboardInterrupt):
+            extract_video(video, "again", keys)
+    extract_video(video, "again", keys)
+    assert [call[2].start for call in shots] == [0, 13, 31, 31] and len(pairs) == 36 + 44 - 32
+    files = [path.relative_to("clean") for path in Path("clean").rglob("*.[cf][sl][vo]")]
+    assert len(files) == 49 and not list(Path("again/.flowpose").rglob("*.h5"))
+    assert all(("clean" / file).read_bytes() == ("again" / file).read_bytes() for file in files)
+
+
+@pytest.mark.parametrize(("keys", "overwrite"), [({"crop": [0, 0, 300, 240]}, False), ({}, True)])
+def test_the_parts_of_other_settings_are_not_used(video, monkeypatch, keys, overwrite):
+    shots = count_calls(monkeypatch, find_people, "track_shot", 2)
+    with pytest.raises(KeyboardInterrupt):
+        extract_video(video, "out", {"page": False})
+    extract_video(video, "out", {"page": False} | keys, overwrite=overwrite)
+    assert len(shots) == 2 + 3
+
+
+def test_the_jobs_follow_the_cores_and_the_memory_of_a_container(tmp_path, monkeypatch):
+    monkeypatch.delenv("OMP_NUM_THREADS", raising=False)
+    monkeypatch.setattr("os.sched_getaffinity", lambda _: range(12))
+    monkeypatch.setattr("psutil.virtual_memory", lambda: Mock(available=10**11))
+    monkeypatch.setattr(resources, "_GROUPS", tmp_path)
+    monkeypatch.setattr(resources, "_OWN_GROUP", Path("own"))
+    Path("own").write_text("0::/job/step\n")
+    Path("job").mkdir()
+    header = FramesHeader.for_all_frames(VideoInfo((1280, 720), 25.0, 2), np.arange(2) / 25)
+    limits = ("cpu", "max 100", 12), ("cpu", "550 100", 6), ("memory", "100000000", 1)
+    for name, limit, jobs in limits:
+        Path(f"job/{name}.max").write_text(limit)
+        assert _count_jobs(header, False) == jobs
+
+
+def test_warnings_of_one_kind_are_summed_up(caplog):
+    log = logging.getLogger("flowpose.example")
+    with sum_up_warnings():
+        for n in range(1, 5):
+            with sum_up_warnings(f"person {n}: "):
+                log.warning("lost in the frames %s", list(range(n)))
+        log.warning("something else")
+    summary = "There are 3 more warnings of this kind, about the people 2, 3, 4"
+    assert caplog.messages == [f"person 1: lost in the frames [0]. {summary}", "something else"]
