@@ -136,14 +136,14 @@ docs: .venv/workflow
 # Run an experiment, and write its tables into the documents.
 WRITE_TABLES := $(BIN)/python -m tools.result_tables
 
-# TABLES=people leaves out the joints and the flow. HALF=test is only for the README of a release.
+# TABLES='cuts people' leaves out the joints and the flow. HALF=test is only for the README of a release.
 # DETECTOR=facebook/detr-resnet-50 writes the table of people for that detector.
-results-wild: .venv/trackeval $(if $(DETECTOR),.venv/detectors) | data/wild/nobody
+results-wild: .venv/trackeval $(if $(DETECTOR),.venv/detectors) | data/wild/edited
 	$(ONE_THREAD) -m benchmarks.wild.run $(if $(HALF),--half $(HALF)) $(if $(TABLES),--tables $(TABLES)) \
 	  $(if $(DETECTOR),--detector $(DETECTOR))
 
 CLONES ?= data/clones
-data/wild/nobody: | .venv/workflow
+data/wild/edited: | .venv/workflow
 	$(BIN)/python -m benchmarks.wild.prepare "$(CLONES)"
 
 results-dense: $(RENDERED)

@@ -1,20 +1,23 @@
 """Time `video_flow` beside torchvision's RAFT: `make bench VIDEO=my.mp4`.
 
-Each is called as a user would, in turns and in one thread, on the first frames of the video. This
-writes results/bench_video_flow.csv.
+Each is called as a user would, in turns and in one thread, on the first frames of the video. Then
+the flow is timed on two cores against one. This writes results/bench_video_flow.csv.
 """
 
 import argparse
+import os
 import resource
 import time
 from collections import deque
+from concurrent.futures import ProcessPoolExecutor
+from multiprocessing import get_context
 from pathlib import Path
 
 import cv2
 import numpy as np
 
 import flowpose
-from benchmarks.measure import make_row, time_alternately, write_rows
+from benchmarks.measure import REPEATS, make_row, time_alternately, write_rows
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.source import VideoFrames
 
@@ -45,6 +48,15 @@ def time_flows(frames: np.ndarray, fps: float) -> list[float]:
     return [own_s / (len(frames) - 1), raft_s]
 
 
+def time_on_cores(video: Path, fps: float | None, n_cores: int) -> float:
+    """Measure the wall time per pair of the flow alone, s. Call it in a new process."""
+    os.environ.pop("OMP_NUM_THREADS", None)
+    os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[:n_cores])
+    flows, start = flowpose.video_flow(video, fps=fps)[: 2 * N_FRAMES], time.perf_counter()
+    deque(flows, maxlen=0)
+    return (time.perf_counter() - start) / len(flows)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("video", type=Path, help="a video, or a folder of images")
@@ -58,7 +70,14 @@ def main() -> None:
     header = probe_video(video, fps=fps).scale_to(MAX_SIDE_PX)
     images = VideoFrames(video, header.frame_range[:N_FRAMES], fps)
     own_s, raft_s = time_flows(np.array([*map(header.crop.apply, images)]), header.fps)
+    with ProcessPoolExecutor(1, get_context("spawn"), max_tasks_per_child=1) as pool:
+        turns = [
+            [pool.submit(time_on_cores, video, fps, n).result() for n in (2, 1)]
+            for _ in range(REPEATS)
+        ]
+    two_ms, one_ms = 1e3 * np.median(turns, axis=0)
     rows = [
+        make_row("the flow of a pair on two cores, against one", two_ms, "ms", one_ms),
         make_row("video_flow of a pair, against RAFT", 1e3 * own_s, "ms", 1e3 * raft_s),
         make_row("peak memory of video_flow on the whole video", memory_mb, "MB"),
     ]

@@ -1,4 +1,4 @@
-"""Lay out the labelled clips of DAVIS, JHMDB and MOT15 in data/wild.
+"""Lay out the labelled clips of DAVIS, JHMDB and MOT15, and some edited videos, in data/wild.
 
     python -m benchmarks.wild.prepare CLONES
 
@@ -30,6 +30,8 @@ SOURCES = {
     "JHMDB videos": ("WhiteChan/Rec_JHMDB", "139c0fd658dc"),
     "JHMDB masks": ("rendicahya/jhmdb-scripts", "a78406bef0a2"),
     "JHMDB joints": ("shrutarv/Create-Synthetic-IMU-data", "ad917c78ce4d"),
+    "television": ("ZhuMon/shot_change_detection", "c447ae303aca"),
+    "films": ("Cyber-Yichen/CNN-Shot-Boundary-Detection", "4041b2777da2"),
 }
 # The tables of JHMDB's joints name no clips. They have these clips of each action, in order.
 _JHMDB_TABLES = {"validation_data.csv": slice(-8, -4), "test_data.csv": slice(-4, None)}
@@ -105,6 +107,14 @@ def write_pets(repository: Repository, folder: Path) -> None:
     (folder / "gt.txt").write_text("\n".join(kept))
 
 
+def write_edited(television: Repository, films: Repository, folder: Path) -> None:
+    for name in ("news", "soccer"):
+        television.copy_images(f"{name}_out", folder / name)
+    files = {f"film{n}": f"cut/V{n:03}" for n in (18, 19, 20, 22)} | {"filmtest5": "cut_test/V005"}
+    for name, file in files.items():
+        (folder / f"{name}.mp4").write_bytes(films.read(f"Traning/movie/v13/dataset/{file}.mp4"))
+
+
 def read_jhmdb_joints(masks: Repository, joints: Repository) -> Iterator[tuple[str, np.ndarray]]:
     """Yield `action/clip` and the joints in px, shape (T, 15, 2), for each clip of a whole body."""
     for file, clips in _JHMDB_TABLES.items():
@@ -145,6 +155,7 @@ def main(clones: str) -> None:
     write_clips_without_people(sources["DAVIS"], folder / "nobody")
     write_tud(sources["TUD"], folder / "MOT15")
     write_pets(sources["PETS"], folder / "MOT15/PETS09-S2L1")
+    write_edited(sources["television"], sources["films"], folder / "edited")
     jhmdb = (sources[f"JHMDB {part}"] for part in ("videos", "masks", "joints"))
     write_jhmdb(*jhmdb, folder / "JHMDB")
     shutil.rmtree(DATA, ignore_errors=True)

@@ -18,6 +18,7 @@ from tqdm import tqdm
 import flowpose
 from benchmarks.wild import people
 from benchmarks.wild.clips import N_FRAMES, NOBODY, RESULTS, LabelledClip, list_clips
+from benchmarks.wild.cuts import tabulate_cuts
 from benchmarks.wild.flows import RAFT, Video, choose_pairs, estimate_flows
 from benchmarks.wild.joints import estimate_joints, score_joints
 from benchmarks.wild.outline import Outline
@@ -149,11 +150,17 @@ def _prepare_process() -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--half", choices=["development", "test"], default="development")
-    parser.add_argument("--tables", nargs="+", choices=list(TABLES), default=list(TABLES))
+    parser.add_argument("--tables", nargs="+", choices=["cuts", *TABLES], default=["cuts", *TABLES])
     parser.add_argument("--detector", default="mediapipe", help="another one scores only people")
     options = parser.parse_args()
     if options.detector != "mediapipe":
         options.tables = ["people"]
+    if "cuts" in options.tables:
+        print(table := tabulate_cuts(), end="\n\n")
+        write_results(PAGE, "make results-wild", "cuts", table)
+        options.tables.remove("cuts")
+    if not options.tables:
+        return
     suffix = "" if options.detector == "mediapipe" else f"-{Path(options.detector).name}"
     clips, rows = list_clips(options.half), defaultdict(list)
     results = map_clips(

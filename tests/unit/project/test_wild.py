@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 from textured_man import JOINTS, make_texture, project
 
-from benchmarks.wild import flows, people, run
+from benchmarks.wild import cuts, flows, people, run
 from benchmarks.wild.clips import NOBODY, LabelledClip
 from benchmarks.wild.joints import score_joints, smooth
 from benchmarks.wild.outline import Outline
@@ -120,3 +120,8 @@ def test_the_interval_is_over_source_videos_and_not_over_their_clips():
             rows.append([n, source, method, error, error])
     table = pd.DataFrame(rows, columns=["clip", "source", "method", "position", "motion"])
     assert "+3.00 [+1.04, +4.96]" in tabulate_joints(table.assign(frames=T, scored_frames=T))
+
+
+def test_a_cut_counts_only_at_its_frame_and_a_dissolve_only_once():
+    scores = cuts.score_cuts([10, 21, 31, 33], [10, 20], [range(30, 35), range(50, 55)])
+    assert scores == {"hits": 1, "cuts": 2, "gradual": 1, "dissolves": 2, "false": 2}

@@ -1,0 +1,58 @@
+"""Score the detection of cuts: in edited videos, and in clips that have a single shot."""
+
+from collections import Counter
+from collections.abc import Sequence
+from pathlib import Path
+
+from benchmarks.wild.clips import DATA
+from flowpose.flow.shots import find_cuts
+from flowpose.io.video.decoding import probe_video
+from flowpose.settings import VideoSettings
+from tools.pages import make_table
+
+# The labels come with the videos. These are the first frames after hard cuts,
+CUTS = {
+    "film18.mp4": [25, 46, 64, 92, 118, 148, 185, 207, 230, 260, 305],
+    "film19.mp4": [20, 54, 79, 103, 134, 159, 183, 206, 307],
+    "film20.mp4": [23, 45, 68, 89],
+    "film22.mp4": [27, 104, 177, 208, 275, 386],
+    "filmtest5.mp4": [6, 13, 28, 47, 61, 81, 89],
+    "news": [73, 235, 301, 370, 452, 861, 1281],
+}
+# and these are the frames of dissolves.
+DISSOLVES = {"soccer": [range(89, 97), range(378, 386), range(567, 574)]}
+# The videos of each row, and the rate of those that are folders of images, Hz.
+_GROUPS = {
+    "edited videos": (["edited/*"], 30),
+    "DAVIS": (["DAVIS/*/frames", "nobody/*/frames"], 24),
+    "JHMDB": (["JHMDB/*/*/frames"], 30),
+}
+
+
+def score_cuts(found: Sequence[int], cuts: Sequence[int], dissolves: Sequence[range]) -> Counter:
+    """A hard cut must be found at its very frame. A second cut in a dissolve is false."""
+    hits = len(set(found) & set(cuts))
+    gradual = sum(any(cut in frames for cut in found) for frames in dissolves)
+    false = len(found) - hits - gradual
+    return Counter(
+        hits=hits, cuts=len(cuts), gradual=gradual, dissolves=len(dissolves), false=false
+    )
+
+
+def _score_video(video: Path, fps: int) -> Counter:
+    settings = VideoSettings(fps=fps if video.is_dir() else None)
+    frames = probe_video(video, fps=settings.fps).frame_range
+    labels = CUTS.get(video.name, []), DISSOLVES.get(video.name, [])
+    return score_cuts(find_cuts(video, frames, settings), *labels) + Counter(frames=len(frames))
+
+
+def tabulate_cuts() -> str:
+    """Run the detector on the clips of both halves, and make the table in Markdown."""
+    lines = []
+    for name, (patterns, fps) in _GROUPS.items():
+        videos = [video for pattern in patterns for video in DATA.glob(pattern)]
+        n = sum((_score_video(video, fps) for video in videos), Counter())
+        found = [f"{n['hits']} of {n['cuts']}", f"{n['gradual']} of {n['dissolves']}"]
+        title = f"{name} ({len(videos)} clips, {n['frames']:,} frames)"
+        lines.append([title, *(found if n["cuts"] else ["", ""]), str(n["false"])])
+    return make_table(["", "hard cuts found", "dissolves found", "false cuts"], lines)
