@@ -68,6 +68,7 @@ def list_spans(people):
 @pytest.mark.parametrize("fps", [25, 60])
 def test_a_shot_has_the_same_poses_in_a_film_as_alone(fps):
     people = flowpose.video_poses(FILM, fps=fps, people=1)
+    assert "1 of 4 shots are too short" in people.warnings[0]
     assert people.shots.first_frame.tolist() == STARTS
     assert sorted(person.shot for person in people.values()) == [1, 2, 4]
     for person in people.values():

@@ -63,6 +63,12 @@ def test_tracks_in_the_same_colours_are_linked_if_that_is_possible_and_clear(tra
     assert [[t.track_id for t in person.tracklets] for person in identify(*tracks)] == people
 
 
+@pytest.mark.parametrize(("n_between", "n_pieces"), [(30, 2), (50, 1)])
+def test_somebody_is_forgotten_after_many_others_have_passed(n_between, n_pieces):
+    others = [track(2 * n, 2 * n + 1, colour=(25.0, 20 * n, 0)) for n in range(1, n_between + 1)]
+    assert len(identify(track(0, 1), *others, track(200, 201))[0].tracklets) == n_pieces
+
+
 def cross(colour, slip_px=10.0):
     """Somebody passes a person in grey who stands still. After 3 s, their tracks change places."""
     stays, passes = track(0, 6), track(0, 6, x=np.linspace(-10, 110, 61), colour=colour)

@@ -1,5 +1,6 @@
 """A part of a video is read without decoding all that comes before it."""
 
+import av
 import numpy as np
 import pytest
 from video_files import B_FRAMES, write_video
@@ -39,3 +40,18 @@ def test_a_seek_that_finds_other_images_starts_again(tmp_path, monkeypatch):
 def test_a_new_file_of_the_same_name_is_probed_again(tmp_path):
     for n in 5, 9:
         assert len(probe_video(write_video(tmp_path / "a.mkv", IMAGES[:n], "ffv1")).time) == n
+
+
+def test_a_constant_rate_has_no_jitter_from_whole_milliseconds(tmp_path):
+    header = probe_video(write_video(tmp_path / "a.mkv", IMAGES[:20], "ffv1", fps=60))
+    np.testing.assert_array_equal(header.time, np.arange(20) / 60)
+
+
+def test_a_damaged_last_frame_is_not_counted_once_the_end_is_checked(tmp_path):
+    path = write_video(tmp_path / "a.mp4", IMAGES[:50], "libx264", options={"bf": "0"})
+    with av.open(path) as video, path.open("r+b") as file:
+        *_, last = (packet for packet in video.demux() if packet.size)
+        file.seek(last.pos)
+        file.write(bytes(last.size))
+    counts = [probe_video(path, check_end=check).video.n_frames for check in (False, True, False)]
+    assert counts == [50, 49, 49]

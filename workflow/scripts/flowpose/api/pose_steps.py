@@ -173,8 +173,6 @@ class PoseSteps:
         for number, placed in place_people(poses, self._heights).items():
             people[number]._comparison = placed
         video.check_unchanged()
-        # Only decoding shows whether the last frame is sound.
-        video.header = found.header.with_cuts(())
         all_warnings = [*found.warnings, *earlier, *warnings]
         return VideoPoses(people, video, _list_frames(found), self.settings, all_warnings)
 
@@ -251,7 +249,7 @@ class PoseSteps:
             most = int(np.bincount(np.concatenate([person.frames for person in performers])).max())
             message = "only %d of %d people are taken, as %d are seen at the same time (%s)"
             _log.warning(message, len(numbers), len(performers), most, advise_key("people", most))
-        elif not numbers and self.settings.detector != "mediapipe":
+        elif not numbers and (self.settings.detector != "mediapipe" or not people.shots):
             _log.warning("nobody was found")
         elif not numbers:
             advice = advise_key("detector", "facebook/detr-resnet-50")

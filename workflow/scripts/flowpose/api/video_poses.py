@@ -40,8 +40,8 @@ def video_poses(
     Args:
         video: A video file, a folder of images, or frames. These are RGB with the shape
             (T, H, W, 3), or grey. Their values are from 0 to 255, or are floats from 0 to 1.
-        people: How many are taken at most, of those who are seen at the same time.
-            Spectators are left out.
+        people: How many are taken of those who are seen at the same time. Tracks are taken whole,
+            so more can overlap. Spectators are left out.
         person: Take only the one with this number.
         heights: Those of person 1, of person 2, and so on, m. With `person`, give only theirs.
         frames: Which are used: `start` and `end` in s, `first`, and `step` or `rate`. The default

@@ -74,7 +74,7 @@ def find_people(
     # A detector may change the working directory.
     if settings.detector != "mediapipe" and isinstance(video, str | Path):
         video = Path(video).absolute()
-    frames, whole = settings.frames, probe_video(video, fps=settings.fps)
+    frames, whole = settings.frames, probe_video(video, fps=settings.fps, check_end=True)
     info = whole.video
     check_frame_count(video, info.n_frames, select_indices(frames, whole.time))
     # The crop around the person is computed from the result.
@@ -88,6 +88,9 @@ def find_people(
         used, span = select_indices(selection, whole.time), select_span(selection, whole.time)
         cuts = find_cuts(video, span, settings, progress=progress)
         shots = _split_frames([span.start, *cuts, span.stop], used.step, restart_step)
+        if n_short := len(cuts) + 1 - len(shots):
+            message = "%d of %d shots are too short for a pose, which needs %d used frames"
+            _log.warning(message, n_short, len(cuts) + 1, MIN_FRAMES)
         bar, parts = iter(progress(range(sum(map(len, shots))))), []
         for shot in shots:
             ticks = islice(bar, len(shot))

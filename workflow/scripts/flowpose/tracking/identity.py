@@ -10,8 +10,8 @@ keypoints come without colours and flow. Their tracks are never cut, and are lin
 """
 
 from dataclasses import dataclass, replace
-from functools import cached_property
-from itertools import pairwise
+from functools import cached_property, partial
+from itertools import pairwise, takewhile
 from typing import NamedTuple
 
 import numpy as np
@@ -35,6 +35,9 @@ _COLOUR_MARGIN = 5
 # A look-alike who was seen for a smaller fraction of another one's time, and elsewhere, is no
 # rival. It may be a passer-by, or a reflection.
 _MIN_RIVAL_FRACTION = 0.5
+# A track can continue only the people who were seen last, and is compared with their last pieces.
+# Otherwise, the time would grow with the square of a shot's length.
+_MAX_REMEMBERED = 40
 # Nobody moves faster than this while they are not seen. It is about 5 m/s.
 _MAX_SPEED_SIZES_PER_S = 3
 
@@ -247,15 +250,17 @@ def _link_tracklets(tracklets: list[Tracklet]) -> list[list[Tracklet]]:
     than an identity switch.
     """
     people: list[list[Tracklet]] = []
+    recent: list[int] = []
     waiting = sorted(tracklets, key=lambda tracklet: tracklet.time[0])
     while waiting:
         tracklet = waiting.pop(0)
-        rivals = [other for other in waiting if _coexist(other, tracklet)]
+        rivals = list(takewhile(partial(_coexist, tracklet), waiting))
+        recent = sorted(recent, key=lambda n: people[n][-1].time[-1])[-_MAX_REMEMBERED:]
         costs = {
             n: cost
-            for n, person in enumerate(people)
-            if (cost := _compare(person, tracklet)) < MAX_COLOUR_DIFFERENCE
-            and all(cost <= _compare(person, rival) for rival in rivals)
+            for n in recent
+            if (cost := _compare(people[n], tracklet)) < MAX_COLOUR_DIFFERENCE
+            and all(cost <= _compare(people[n], rival) for rival in rivals)
         }
         limit = min(costs.values(), default=0) + _COLOUR_MARGIN
         seen_s = {n: sum(t.duration for t in people[n]) for n in costs if costs[n] < limit}
@@ -266,6 +271,7 @@ def _link_tracklets(tracklets: list[Tracklet]) -> list[list[Tracklet]]:
         if len(matches) == 1:
             people[matches[0]].append(tracklet)
         else:
+            recent.append(len(people))
             people.append([tracklet])
     return people
 
@@ -277,7 +283,7 @@ def _compare(person: list[Tracklet], later: Tracklet) -> float:
     if gap_s <= 0 or distance > _NEAR + _MAX_SPEED_SIZES_PER_S * gap_s:
         return np.inf
     if np.isfinite(later.look).any():
-        return min(compare_colours(piece.look, later.look) for piece in person)
+        return min(compare_colours(piece.look, later.look) for piece in person[-_MAX_REMEMBERED:])
     # The frames next to a gap often show only a part of the person.
     before = last.size[last.time > last.time[-1] - _SWITCH_S].max()
     after = later.size[later.time < later.time[0] + _SWITCH_S].max()

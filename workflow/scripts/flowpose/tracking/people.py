@@ -86,9 +86,6 @@ def track_shot(
         with_people = _track(source.read_images(tracked), tracker)
         tracks, background, bars = _record(with_people, header.video, transform, used, iter(ticks))
 
-    # Probing may have counted a last frame that cannot be decoded.
-    info = replace(bars.describe(source.info), filenames=())
-    tracked, used = (range(r.start, min(r.stop, info.n_frames), r.step) for r in (tracked, used))
     backward = BackwardTracker(video, fps, networks, header, transform, tracked, rate, used)
     tracks = backward.extend_tracks(tracks)
     # A pose needs two frames.
@@ -99,7 +96,9 @@ def track_shot(
     return People(
         **_join_rows(people, tracks),
         skeleton=MEDIAPIPE_33,
-        header=replace(header.select(used), video=info),
+        header=replace(
+            header.select(used), video=replace(bars.describe(header.video), filenames=())
+        ),
         searched=used,
         background=background,
         estimator=networks.name,
@@ -132,12 +131,8 @@ def join_shots(parts: list[People], header: FramesHeader, used: range, estimator
     def join(empty: dict[str, Any], items: list[Any]) -> dict[str, Any]:
         return {k: np.concatenate([empty[k], *(getattr(x, k) for x in items)]) for k in empty}
 
-    if parts:
-        # Only decoding shows whether the last frame is sound.
-        video = replace(
-            parts[-1].header.video, filenames=header.video.filenames, cuts=header.video.cuts
-        )
-        header = replace(header.select(range(video.n_frames)), video=video)
+    if len(parts) == 1:
+        header = replace(header, video=replace(header.video, bars=parts[0].header.video.bars))
     no_background = vars(BackgroundTracker(header.video.size).result())
     doubts = [doubt for part in parts for doubt in part.doubts.values()]
     return People(
@@ -145,7 +140,7 @@ def join_shots(parts: list[People], header: FramesHeader, used: range, estimator
         numbers=np.array(renumber("numbers"), int),
         skeleton=MEDIAPIPE_33,
         header=header,
-        searched=range(used.start, min(used.stop, header.video.n_frames), used.step),
+        searched=used,
         background=BackgroundFlow(**join(no_background, [part.background for part in parts])),
         estimator=estimator,
         ending_at_crossing=renumber("ending_at_crossing"),

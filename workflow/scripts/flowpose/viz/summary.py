@@ -17,7 +17,7 @@ _MAX_LISTED_GAPS, _MAX_LISTED_PEOPLE = 2, 8
 
 def summarise_scene(scene: Scene) -> list[str]:
     """Say who is shown. A single person gets the sentences of `summarise`."""
-    n_shots = int(np.ptp(scene.header.shot)) + 1
+    n_shots = len(scene.header.video.cuts) + 1
     about_shots = [f"The video has {n_shots} shots."] if n_shots > 1 else []
     if not scene.poses:
         return ["Nobody has a pose.", *about_shots]

@@ -48,11 +48,13 @@ class _Index:
 
     Attributes:
         packet_timestamps: The result of `Video._read_packet_timestamps`, once it has run.
-        timestamps: If that is empty, those of all frames, once they have been decoded and checked.
+        is_end_checked: Whether `Video.check_end` has corrected them.
+        timestamps: If the packets give none, those of all frames, once these have been decoded.
         key_frames: The timestamp and the checksum of some key frames among these, by their numbers.
     """
 
     packet_timestamps: list[int] | None = None
+    is_end_checked: bool = False
     timestamps: list[int] = field(default_factory=list)
     key_frames: dict[int, tuple[int, int]] = field(default_factory=dict)
 
@@ -96,6 +98,7 @@ class Video:
         self._undecodable_timestamps: list[int] = []
         # Timestamps and durations are in ticks of `_time_base` s.
         self._time_base = self._stream.time_base or Fraction(1)
+        self._stated_rate = self._stream.guessed_rate
         self._timestamps: list[int] = []
         self._last_duration = 0
         self._index = _get_index(Path(path).absolute(), read_state(path))
@@ -163,6 +166,16 @@ class Video:
         elif earlier := [number for number in self._index.key_frames if number <= index]:
             self._skip_to_key_frame(earlier)
 
+    def check_end(self) -> None:
+        """Decode the last frame, so that no later `probe` of this file counts a damaged one."""
+        if self._packet_timestamps and not self._index.is_end_checked:
+            # Other damage matters only to those who read these frames.
+            with suppress(InputError):
+                self.skip_to(last := len(self._packet_timestamps) - 1)
+                deque(self._decode_selected([last]), maxlen=0)
+                self._index.packet_timestamps = self._timestamps
+            self._index.is_end_checked = True
+
     def probe(self) -> FramesHeader:
         """Return the result of `probe_video`. The images can still be read afterwards."""
         if known := self._packet_timestamps or self._index.timestamps:
@@ -176,9 +189,9 @@ class Video:
     @property
     def times(self) -> VideoTimes:
         """The time of each frame since the first, shape (F,), s; strictly increasing."""
-        numerator, denominator = self._real_time_base().as_integer_ratio()
-        start = self._timestamps[0]
-        times = np.array([(tick - start) * numerator / denominator for tick in self._timestamps])
+        ticks, tick_s = self._count_ticks()
+        numerator, denominator = tick_s.as_integer_ratio()
+        times = np.array([tick * numerator / denominator for tick in ticks])
         distinct = np.flatnonzero(np.diff(times, prepend=-1) > 0)
         if len(distinct) == len(times):
             return times
@@ -192,7 +205,8 @@ class Video:
         """The properties of the video, after it has been decoded."""
         n_frames = len(self._timestamps)
         # Fractions keep the rate exact: 60 Hz gives 60.0.
-        span_s = (self._timestamps[-1] - self._timestamps[0]) * self._real_time_base()
+        ticks, tick_s = self._count_ticks()
+        span_s = ticks[-1] * tick_s
         fps = float((n_frames - 1) / span_s) if span_s else 0.0
         return VideoInfo(self.size, fps, n_frames, self.aspect, focal_length=self.focal_length)
 
@@ -293,12 +307,17 @@ class Video:
         check(frame.pts is not None, self._path, "the stream has no timestamps", _NO_TIMES_REMEDY)
         return frame.pts or 0
 
-    def _real_time_base(self) -> Fraction:
-        """Return the real duration of a tick, s. In slow motion, it is less than the time base."""
-        span = self._timestamps[-1] - self._timestamps[0]
-        if not self._fps or not span:
-            return self._time_base
-        return (len(self._timestamps) - 1) / (span * Fraction(self._fps))
+    def _count_ticks(self) -> tuple[list[int], Fraction]:
+        """Return each frame's time since the first in ticks, and the real duration of a tick, s."""
+        ticks, tick_s = np.subtract(self._timestamps, self._timestamps[0]), self._time_base
+        # Matroska rounds to milliseconds. At a constant rate, that would only add jitter.
+        if tick_s == Fraction(1, 1000) and self._stated_rate:
+            numbers = np.arange(len(ticks))
+            if np.abs(ticks - numbers * 1000 / float(self._stated_rate)).max() < 1:
+                ticks, tick_s = numbers, 1 / self._stated_rate
+        if self._fps and ticks[-1]:
+            tick_s = (len(ticks) - 1) / (int(ticks[-1]) * Fraction(self._fps))
+        return ticks.tolist(), tick_s
 
     def _decode_frames(self) -> Iterator[av.VideoFrame]:
         """Yield all decodable frames, and keep count of the packets that give none."""
@@ -412,7 +431,9 @@ def _open_container(path: File) -> InputContainer:
     return av.open(f"file:{path}", metadata_errors="replace")
 
 
-def probe_video(path: VideoInput, threads: int = 1, fps: float | None = None) -> FramesHeader:
+def probe_video(
+    path: VideoInput, threads: int = 1, fps: float | None = None, *, check_end: bool = False
+) -> FramesHeader:
     """Find the size of a video or a folder of images, and the times of all its frames.
 
     H.264 and HEVC in MP4 are usually not decoded for this, so their last frame may later turn out
@@ -420,6 +441,7 @@ def probe_video(path: VideoInput, threads: int = 1, fps: float | None = None) ->
 
     Args:
         fps: The frame rate of the recording, Hz; see `open_video`.
+        check_end: Whether to decode that last frame now.
 
     Returns:
         A header for all frames, without a crop.
@@ -428,6 +450,8 @@ def probe_video(path: VideoInput, threads: int = 1, fps: float | None = None) ->
         InputError: The video is missing, truncated or damaged, or has no timestamps.
     """
     with open_video(path, threads, fps) as video:
+        if check_end and isinstance(video, Video):
+            video.check_end()
         return video.probe()
 
 

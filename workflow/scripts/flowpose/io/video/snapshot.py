@@ -29,7 +29,7 @@ class Snapshot:
     @cached_property
     def header(self) -> FramesHeader:
         """The result of `probe_video`."""
-        return probe_video(self.source, fps=self.fps)
+        return probe_video(self.source, fps=self.fps, check_end=True)
 
     @cached_property
     def digest(self) -> str:
