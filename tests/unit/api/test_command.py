@@ -193,6 +193,7 @@ def test_a_damaged_video_spares_the_others_of_its_folder():
         ("--height 170", {}, "--height: expected a height in m"),
         ("--jobs 0", {}, "--jobs: expected an integer"),
         ("--page --jobs 2", {"flow": "raft"}, "--jobs: no effect with a network"),
+        ("", {"crop": [300, 0, 99, 99]}, "the crop extends to"),
         ("--step 0", {}, "--step: expected an integer"),
         ("--start 9", {}, "of which 0 are used"),
         ("--max-side 99", {}, r"--max-side: no effect .*export flo"),

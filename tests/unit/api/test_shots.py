@@ -77,6 +77,13 @@ def test_a_shot_has_the_same_poses_in_a_film_as_alone(fps):
         np.testing.assert_allclose(person.joints_world, alone.joints_world, atol=1e-4)
 
 
+def test_black_bars_shorten_only_the_focal_length_of_their_own_shot():
+    for person in flowpose.video_poses(FILM, fps=25).values():
+        person.save(f"{person.shot}.npz")
+    plain, with_bars = (np.load(f"{shot}.npz")["focal_length_px"] for shot in (1, 4))
+    assert with_bars / plain == pytest.approx(240 / 320)
+
+
 def test_the_command_marks_the_cuts_in_all_its_results(video, caplog):
     caplog.set_level(logging.INFO, "flowpose.status")
     assert run("--export=flo", "--max-side=64", "--export=openpose") == STARTS
@@ -102,7 +109,7 @@ def test_the_user_can_give_the_cuts_or_switch_them_off(video):
 
 
 def test_the_flow_has_the_cuts_of_its_people_also_beyond_their_frames():
-    people = flowpose.video_poses(FILM, fps=25, cuts=[5, 20], frames={"end": 0.4})
+    people = flowpose.video_poses(FILM, fps=25, cuts=np.array([5, 20]), frames={"end": 0.4})
     flows = flowpose.video_flow(FILM, people=people, frames={"step": 2})
     assert np.flatnonzero(flows.is_cut).tolist() == [2, 9]
     assert not np.any(next(flows[2:].with_backward()))
@@ -166,6 +173,11 @@ def test_people_counts_those_who_are_seen_at_the_same_time():
     people = flowpose.video_poses(frames, fps=10, people=1)
     assert list_spans(people) == [[0, 23], [21, 39]]
     assert "only 2 of 3 people are taken, as 2 are seen" in people.warnings[-1]
+
+
+def test_a_long_track_is_taken_if_it_is_alone_for_some_seconds():
+    frames = film(0, 50, (130, 60, slice(38)), (220, 170, slice(20, 50)))
+    assert list_spans(flowpose.video_poses(frames, fps=5, people=1)) == [[0, 37], [20, 49]]
 
 
 def count_calls(monkeypatch, owner, name, interrupted):

@@ -49,7 +49,9 @@ def test_a_white_frame_between_two_shots_does_not_join_them():
 
 
 def test_a_video_that_shows_each_image_three_times_has_no_cut():
-    assert detect(pan(0, 8, speed=15).repeat(3, 0)) == []
+    """Half of the details are new in each image, as in splashing water."""
+    frames = 0.5 * pan(0, 8) + 0.5 * np.concatenate([pan(seed, 1) for seed in range(1, 9)])
+    assert detect(frames.repeat(3, 0)[2:-2]) == []
 
 
 @pytest.mark.parametrize("n", [6, 24])

@@ -43,7 +43,7 @@ def collect_warnings() -> Iterator[list[str]]:
 def sum_up_warnings(prefix: str = "") -> Iterator[None]:
     """Log the warnings of a `with` at its end, with a prefix. Many of one kind become one.
 
-    Warnings are of one kind if they differ only in their numbers.
+    Warnings are of one kind if they differ only in their numbers, and in parentheses.
     """
     # A logger does not filter the records of its children.
     for name in list(logging.root.manager.loggerDict):
@@ -57,7 +57,7 @@ def sum_up_warnings(prefix: str = "") -> Iterator[None]:
         _held.reset(token)
         kinds = defaultdict(list)
         for message in dict.fromkeys(messages):
-            kinds[re.sub(r"\d([\d.,; -]|to \d)*", "", message)].append(message)
+            kinds[re.sub(r"\(.*?\)|\d([\d.,; -]|to \d)*", "", message)].append(message)
         for group in kinds.values():
             for message in group if len(group) <= _MAX_OF_A_KIND else [_sum_up(*group)]:
                 _log.warning(prefix + message.removeprefix(prefix))
@@ -73,6 +73,7 @@ def _hold_back(record: logging.LogRecord) -> bool:
 
 def _sum_up(first: str, *others: str) -> str:
     people = [match[1] for other in others if (match := re.match(r"person (\d+)", other))]
+    people = list(dict.fromkeys(people))
     names = ", ".join(people[:_MAX_NAMED]) + (" and others" if people[_MAX_NAMED:] else "")
     about = f", about the people {names}" if people else ""
     return f"{first}. There are {len(others)} more warnings of this kind{about}"

@@ -347,11 +347,8 @@ def run_models(
     for kind, keys in models.items():
         part = None
         if track and only_shot:
-            part = (
-                track.span
-                if keys.only_used_frames
-                else track.header.video.find_shot(track.span.start)
-            )
+            shot = track.header.video.find_shot(track.span.start)
+            part = track.span if keys.only_used_frames else shot
         if kind not in outputs:
             outputs |= run_pose_model(
                 video,

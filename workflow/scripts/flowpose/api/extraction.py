@@ -225,6 +225,8 @@ class _Extraction:
                 for start in missing:
                     flows = (forward for (forward,) in islice(results, _PART_PAIRS))
                     write_flows(files[start], flows, _NO_PROVENANCE, lossless=lossless)
+                # This completes the progress bar.
+                next(results, None)
         for file in files.values():
             with open_flows(file) as part:
                 yield from (part[t] for t in range(len(part)))

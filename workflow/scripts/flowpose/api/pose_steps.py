@@ -22,8 +22,13 @@ from flowpose.estimates.assembly.frame_choice import choose_frames
 from flowpose.estimates.assembly.numbering import number_like_video
 from flowpose.estimates.assembly.sources import Sources, select_keypoint_rows
 from flowpose.flow.shots import find_cuts
-from flowpose.geometry.frames import FramesHeader, VideoInfo
-from flowpose.io.video.frame_selection import check_frame_count, select_indices, select_span
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
+from flowpose.io.video.frame_selection import (
+    check_crop,
+    check_frame_count,
+    select_indices,
+    select_span,
+)
 from flowpose.io.video.image_array import VideoInput
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.kinematics.scene import place_people
@@ -108,9 +113,15 @@ class PoseSteps:
         return self.refine(video, tracks, *self.run_models(video, tracks))
 
     def select_span(self, video: Snapshot) -> range:
-        """Select all frames from the start to the end. Raise an InputError if too few are used."""
+        """Select all frames from the start to the end.
+
+        Raises:
+            InputError: Too few of them are used, or the crop does not fit.
+        """
         frames, time = self.settings.frames, video.header.time
         check_frame_count(video.source, len(time), select_indices(frames, time))
+        if isinstance(crop := self.settings.crop, tuple):
+            check_crop(video.source, video.header.video.size, CropTransform(crop))
         return select_span(frames, time)
 
     def find_cuts(self, video: Snapshot) -> list[int]:
@@ -132,11 +143,9 @@ class PoseSteps:
         """
         device, errors = self._keys.device, {}
         run = partial(run_models, video.source, self.estimator, allow_nobody=True, only_shot=True)
-        numbers = (
-            self._take(_list_tracked(tracks, Sources()), tracks.people)
-            if self.estimator.has_boxes
-            else []
-        )
+        numbers = []
+        if self.estimator.has_boxes:
+            numbers = self._take(_list_tracked(tracks, Sources()), tracks.people)
         with collect_warnings() as warnings, sum_up_warnings():
             outputs = run(self.settings, device, None)
             for number in numbers:
@@ -232,19 +241,15 @@ class PoseSteps:
         numbers = self._take(everybody, people)
         performers = [person for person in everybody.values() if not person.is_spectator]
         in_shot = Counter(person.shot for person in performers)
-        if (
-            isinstance(shared.pose, Joints)
-            and shared.pose.centres is None
-            and len(performers) > len(in_shot)
-        ):
+        has_one_pose = isinstance(shared.pose, Joints) and shared.pose.centres is None
+        if has_one_pose and len(performers) > len(in_shot):
             main = {everybody[number].shot: number for number in reversed(numbers)}
             numbers = sorted(main.values())
             message = "the estimator has one pose for %d people. It is used for person %d, but may "
-            for shot, number in main.items():
-                if in_shot[shot] > 1:
-                    _log.warning(
-                        message + "be of somebody else (set boxes: true)", in_shot[shot], number
-                    )
+            message += "be of somebody else (set boxes: true)"
+            for number in numbers:
+                if (count := in_shot[everybody[number].shot]) > 1:
+                    _log.warning(message, count, number)
         elif not self._keys.person and len(performers) > len(numbers):
             most = int(np.bincount(np.concatenate([person.frames for person in performers])).max())
             message = "only %d of %d people are taken, as %d are seen at the same time (%s)"

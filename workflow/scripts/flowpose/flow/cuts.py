@@ -2,8 +2,7 @@
 
 PySceneDetect's adaptive detector proposes the frames in which the picture changes suddenly. A cut
 is such a change that neither the optical flow nor a flash explains. A dissolve has no sudden
-change. It is cut at the frame that is the mean of two unrelated ones, and a fade through
-black is cut at its darkest frame.
+change. It is cut at the frame that is the mean of two unrelated ones.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -46,7 +45,8 @@ _HALF_DISSOLVES_S = 0.12, 0.25, 0.5, 1.0
 _MAX_BLEND_ERROR, _MAX_MOVING_BLEND_ERROR = 0.35, 0.5
 # The details of a mean have half the variance. Motion does not lower it that much.
 _MAX_BLEND_VARIANCE = 0.7
-# With less than this fraction of another frame's variance, a frame is blank.
+# With less than this fraction of another frame's variance, a frame is blank. A fade from black
+# begins no shot.
 _MAX_BLANK_VARIANCE = 0.05
 
 
@@ -87,8 +87,6 @@ def detect_cuts(images: Iterable[RgbImage], rate: float) -> list[int]:
     for t, is_proposed, before, after in _add_context(_propose_cuts(images), lags[-1]):
         if is_proposed and _is_cut(before[-n_flash:], after[:n_flash]):
             cuts.append(t)
-        elif _is_faded(before, after):
-            blends.append(_Blend(0.0, t, n_flash))
         for lag in (lag for lag in lags if lag <= len(before) and lag < len(after)):
             if (error := _measure_blend(before[-lag], after[0], after[lag])) is not None:
                 blends.append(_Blend(error, t, lag))
@@ -153,23 +151,9 @@ def _is_cut(before: Sequence[_Frame], after: Sequence[_Frame]) -> bool:
         return True
     # A flash may hide all details, but the picture comes back.
     nearest = min(product(before, after), key=lambda pair: _compare(*pair))
-    return _compare(*nearest) > difference / 2 or not _has_returned(*nearest)
-
-
-def _is_faded(before: Sequence[_Frame], after: Sequence[_Frame]) -> bool:
-    """Tell whether the first frame of `after` is the blankest one between two different shots."""
-    ends = []
-    for side in before[::-1], after[1:]:
-        variances = [frame.variance for frame in side] or [0.0]
-        if after[0].variance > min(*variances, _MAX_BLANK_VARIANCE * max(variances)):
-            return False
-        ends += [frame for frame in side if frame.variance > max(variances) / 2][:1]
-    return len(ends) == 2 and not _has_returned(*ends)
-
-
-def _has_returned(earlier: _Frame, later: _Frame) -> bool:
-    has_same_colours = _compare(earlier, later) < _MIN_FLASH_LEVELS
-    return has_same_colours or _correlate(earlier, later) >= _MIN_CORRELATION
+    if _compare(*nearest) > difference / 2:
+        return True
+    return _compare(*nearest) >= _MIN_FLASH_LEVELS and _correlate(*nearest) < _MIN_CORRELATION
 
 
 def _measure_blend(first: _Frame, middle: _Frame, last: _Frame) -> float | None:

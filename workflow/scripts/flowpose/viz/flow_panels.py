@@ -89,9 +89,8 @@ def _choose_magnitudes(
     for rows in header.split_at_cuts():
         pairs = rows[:-1]
         samples = pairs[:: 1 + len(pairs) // n_samples]
-        magnitudes += [estimate_max_magnitude(flow for t in samples for flow in read(t))] * len(
-            rows
-        )
+        magnitude = estimate_max_magnitude(flow for t in samples for flow in read(t))
+        magnitudes += [magnitude] * len(rows)
     return magnitudes
 
 

@@ -70,16 +70,7 @@ def draw_page(
         "time": scene.header.time.round(4).tolist(),
         "slowdown": compute_slowdown(scene.header.video.fps),
         "panels": panels,
-        "shots": [
-            {
-                "number": int(scene.header.select(rows).shot[0]),
-                "first": rows.start,
-                "last": rows[-1],
-                "magnitude": flows
-                and f"{flows.get_magnitude(int(scene.header.index[rows.start])):.3g}",
-            }
-            for rows in scene.header.split_at_cuts()
-        ],
+        "shots": [_collect_shot(rows, scene, flows) for rows in scene.header.split_at_cuts()],
         "links": links,
         "videoTime": np.interp(frames, scene.header.index, scene.header.time).round(4).tolist(),
         "titles": ["video", *(flows.titles if flows else [])],
@@ -131,6 +122,18 @@ def _link_video(path: Path) -> str:
     if path.stat().st_size > _MAX_EMBEDDED_BYTES:
         return quote(path.name)
     return "data:video/mp4;base64," + base64.b64encode(path.read_bytes()).decode()
+
+
+def _collect_shot(rows: range, scene: Scene, flows: "FlowPanels | None") -> dict:
+    """Collect a shot's place on the timeline, and the flow that has the full colour in it."""
+    header = scene.header.select(rows)
+    magnitude = f"{flows.get_magnitude(int(header.index[0])):.3g}" if flows else ""
+    return {
+        "number": int(header.shot[0]),
+        "first": rows[0],
+        "last": rows[-1],
+        "magnitude": magnitude,
+    }
 
 
 def _collect_skeletons(skeletons: Skeletons) -> dict:
