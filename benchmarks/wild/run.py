@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor
 from functools import cache, partial
+from multiprocessing import get_context
 from pathlib import Path
 
 import cv2
@@ -138,7 +139,10 @@ def map_clips(function: Callable, clips: list[LabelledClip]) -> list:
     for path in (DETECTOR, LANDMARKS, flowpose.settings.FlowSettings().weights):
         locate_file(path)
     n_processes = min(os.cpu_count(), _MAX_PROCESSES)
-    with ProcessPoolExecutor(n_processes, initializer=_prepare_process) as pool:
+    # This process may have threads by now, so it is not forked.
+    with ProcessPoolExecutor(
+        n_processes, get_context("spawn"), initializer=_prepare_process
+    ) as pool:
         return list(tqdm(pool.map(function, clips), total=len(clips), unit="clip"))
 
 
