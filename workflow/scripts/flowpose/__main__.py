@@ -94,10 +94,7 @@ def main() -> None:
 def _parse_cuts(text: str) -> list[int] | str:
     """Convert the option to the key `cuts`."""
     if text.lower().endswith(".csv"):
-        # Only here, so that --help does not wait for pandas.
-        from flowpose.io.storage.shots_file import read_first_frames
-
-        return read_first_frames(text)
+        return flowpose.steps.read_first_frames(text)
     problem = f"expected frame numbers such as 120,345, a CSV file, auto or none, found {text!r}"
     check(re.fullmatch(r"auto|none|\d+(, ?\d+)*", text), "--cuts", problem)
     return text if text == "auto" else [int(number) for number in re.findall(r"\d+", text)]

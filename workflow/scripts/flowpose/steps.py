@@ -1,9 +1,10 @@
-"""The single steps of both methods, two metrics, and the function that the command calls."""
+"""The single steps of both methods, two metrics, and the functions that the command calls."""
 
 from flowpose.api.extraction import extract_video
 from flowpose.api.guided import adapt_flow, estimate_flow, filter_pose
 from flowpose.api.paper import estimate_finetuned_flow, finetune, load_raft, refine_pose_paper
 from flowpose.evaluation.metrics.pose import mpjpe, pa_mpjpe
+from flowpose.io.storage.shots_file import read_first_frames
 from flowpose.io.video.file_names import list_videos
 
 __all__ = [
@@ -17,5 +18,6 @@ __all__ = [
     "load_raft",
     "mpjpe",
     "pa_mpjpe",
+    "read_first_frames",
     "refine_pose_paper",
 ]

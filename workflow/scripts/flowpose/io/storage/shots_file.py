@@ -22,7 +22,10 @@ def write_shots(path: File, header: FramesHeader) -> None:
 
 
 def read_first_frames(path: File) -> list[int]:
-    """Read the number of each shot's first frame.
+    """Read a table like shots.csv.
+
+    Returns:
+        Its column `first_frame`, which the keyword `cuts` takes.
 
     Raises:
         InputError: The file is missing, or lacks that column.
