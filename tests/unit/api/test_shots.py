@@ -109,7 +109,7 @@ def test_the_user_can_give_the_cuts_or_switch_them_off(video):
 
 
 def test_the_flow_has_the_cuts_of_its_people_also_beyond_their_frames():
-    people = flowpose.video_poses(FILM, fps=25, cuts=np.array([5, 20]), frames={"end": 0.4})
+    people = flowpose.video_poses(FILM, fps=25, cuts=(5, 20), frames={"end": 0.4})
     flows = flowpose.video_flow(FILM, people=people, frames={"step": 2})
     assert np.flatnonzero(flows.is_cut).tolist() == [2, 9]
     assert not np.any(next(flows[2:].with_backward()))
