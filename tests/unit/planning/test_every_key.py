@@ -50,6 +50,7 @@ STUDY = {
 VALUES = {
     "action": "Walking",
     "crop": [0, 0, 64, 64],
+    "cuts": [],
     "crop_area_px": 500_000,
     "custom": {"threshold": 1},
     "dataset": "other",
