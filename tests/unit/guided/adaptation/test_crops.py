@@ -20,11 +20,27 @@ def make_header(view, size):
 def test_crops_follow_the_person_in_the_pixels_of_the_video():
     """The frames are a quarter of the video's size. The person is 1.1 x 1.57 m, at 400 px/m."""
     header = make_header(CropTransform((0, 0, 1920, 1280), (0.25, 0.25)), (1920, 1280))
-    view = follow_person(make_pose(T, (320, 480), (5, 0)), header)
+    view = follow_person(make_pose(T, (320, 480), (5, 0)), header, 110_000)
     np.testing.assert_allclose(view.boxes[:, 2:], [[400 * 1.7, 400 * 2.17]] * T, atol=1)
     np.testing.assert_allclose(np.diff(view.boxes[:, :2], axis=0), [[20, 0]] * (T - 1), atol=1)
     assert np.prod(view.size) == pytest.approx(110_000, rel=0.05)
     assert view.scale[0, 0] == pytest.approx(view.scale[0, 1], rel=0.03)
+
+
+@pytest.mark.parametrize(
+    ("box", "width", "expected"),
+    [
+        ((0, 0, 1920, 1440), 320, 27_500),
+        ((0, 0, 1920, 1440), 480, 62_000),
+        ((0, 0, 1920, 1440), 640, 110_000),
+        ((0, 0, 1920, 1440), 700, 110_000),
+        ((320, 240, 1280, 960), 320, 76_800),
+    ],
+)
+def test_the_crops_shrink_with_whole_images_below_480p(box, width, expected):
+    header = make_header(CropTransform.from_video_size((1920, 1440), box, width), (1920, 1440))
+    view = follow_person(make_pose(T, header.crop.size[::-1], (0, 0)), header)
+    assert expected <= np.prod(view.size) < 1.1 * expected
 
 
 def test_crops_stay_in_the_video_if_the_person_leaves_it():

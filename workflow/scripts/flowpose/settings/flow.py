@@ -70,7 +70,7 @@ class FlowSettings(Model):
         None,
         "if this is the `crop_flow` of `guided`: the area to which [the crop of the person]"
         "(../docs/method.md#adapting-the-flow) is zoomed. The time grows with it. `null` is the "
-        "area of a frame, but at most 110,000",
+        "area of a cropped frame, or 36 % of a whole one, but at most 110,000",
     )
     use_pose_motion: bool = key(
         True,

@@ -23,8 +23,8 @@ _MARGIN_M = 0.3
 _COVERED_FRACTION = 0.95
 # The person's scale is the median over this time, so that the zoom does not flicker.
 _SCALE_WINDOW_S = 1.0
-# By default, a crop has as many px as a frame, so that its flow takes as long. But at most this.
-_MAX_DEFAULT_AREA_PX = 110_000
+# The default area of a crop. If whole images are smaller than 480p, it shrinks with them.
+_MAX_DEFAULT_AREA_PX, _AREA_OF_480P_PX = 110_000, 640 * 480
 # A larger zoom would show nothing new.
 _MAX_ZOOM = 3.0
 # The sides of a crop are multiples of this, so that RAFT needs no padding.
@@ -59,13 +59,21 @@ def follow_person(pose: Pose, header: FramesHeader, area_px: int | None = None) 
     corners = np.clip(np.rint((low + high - sides) / 2), 0, video_size - sides)
 
     size = np.median(sides * frame_scale, axis=0)
-    area = area_px or min(np.prod(header.crop.size), _MAX_DEFAULT_AREA_PX)
+    area = area_px or _choose_area(header)
     # Even where the person is nearest, the crop must have the resolution of the frame.
     min_zoom = np.max(sides * frame_scale / size)
     zoom = max(min(np.sqrt(area / size.prod()), _MAX_ZOOM), min_zoom)
     size = _SIDE_STEP_PX * np.ceil(zoom * size / _SIDE_STEP_PX)
     width, height = np.maximum(size, _MIN_SIDE_PX).astype(int).tolist()
     return TrackingCrop(np.hstack([corners, sides]).astype(int), (width, height))
+
+
+def _choose_area(header: FramesHeader) -> float:
+    """Choose the area of the crops. Frames that are cropped themselves show little else."""
+    area = float(np.prod(header.crop.size))
+    if isinstance(header.crop, CropTransform) and header.crop.box[2:] == header.video.size:
+        area *= _MAX_DEFAULT_AREA_PX / _AREA_OF_480P_PX
+    return min(area, _MAX_DEFAULT_AREA_PX)
 
 
 def convert_flow(
