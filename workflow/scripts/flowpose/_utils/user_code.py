@@ -70,17 +70,21 @@ def _is_users_file(name: str) -> bool:
 
 
 @contextmanager
-def allow_imports(file: str) -> Iterator[None]:
+def allow_imports(file: str, modules: dict[str, ModuleType] | None = None) -> Iterator[None]:
     """Let a user's file import those beside it within a `with`, by absolute or relative names.
 
     Afterwards, they are forgotten. Another model may have modules of the same names.
+
+    Args:
+        modules: Gets these modules at the end, so that a later `with` has them again.
     """
+    modules = {} if modules is None else modules
     folder = Path(file).resolve().parent
     package = ModuleType(_PACKAGE)
     package.__path__ = [str(folder)]
     own_names = {_PACKAGE, *(path.stem for path in folder.glob("*"))}
     earlier = set(sys.modules)
-    sys.modules[_PACKAGE] = package
+    sys.modules.update({_PACKAGE: package} | modules)
     sys.path.insert(0, str(folder))
     try:
         yield
@@ -91,4 +95,4 @@ def allow_imports(file: str) -> Iterator[None]:
             if name.partition(".")[0] in own_names:
                 origin = getattr(sys.modules[name], "__file__", None) or folder
                 if Path(origin).is_relative_to(folder):
-                    del sys.modules[name]
+                    modules[name] = sys.modules.pop(name)

@@ -4,10 +4,20 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, chdir, contextmanager
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any
+from types import ModuleType
+from typing import Any, NamedTuple
 
+from flowpose._utils.loading import open_once
 from flowpose._utils.user_code import allow_imports, explain_errors, load_function
 from flowpose.errors import check
+
+
+class _Built(NamedTuple):
+    """A model with its own modules, and its working directory, which research code often sets."""
+
+    model: Callable[..., Any]
+    modules: dict[str, ModuleType]
+    folder: Path
 
 
 def name_model(model: str | Callable[..., Any]) -> str:
@@ -33,15 +43,25 @@ def open_model(
         check(not weights, "weights", "no effect, as the model is built already")
         yield model
         return
-    with allow_imports(model.rpartition(":")[0]), ExitStack() as stack:
-        # Research code often changes the working directory. This changes it back at the end.
-        stack.enter_context(chdir("."))
-        paths = [str(Path(weights).absolute())] if weights else []
+    with (
+        open_once((model, weights, device), _build(model, weights, device)) as built,
+        allow_imports(model.rpartition(":")[0], built.modules),
+        chdir(built.folder),
+    ):
+        yield built.model
+
+
+@contextmanager
+def _build(model: str, weights: str | None, device: str) -> Iterator[_Built]:
+    """Call the user's function. Only its GPU stays reserved within the `with`."""
+    paths = [str(Path(weights).absolute())] if weights else []
+    modules: dict[str, ModuleType] = {}
+    with ExitStack() as stack:
         device = choose_device(device, stack)
-        with explain_errors(model):
-            built = load_function(model, model)(device, *paths)
-        problem = f"expected it to return a function of images, found {type(built).__name__}"
-        check(callable(built), model, problem)
+        with allow_imports(model.rpartition(":")[0], modules), chdir("."), explain_errors(model):
+            built = _Built(load_function(model, model)(device, *paths), modules, Path.cwd())
+        problem = f"expected it to return a function of images, found {type(built.model).__name__}"
+        check(callable(built.model), model, problem)
         yield built
 
 

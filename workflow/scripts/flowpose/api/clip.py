@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 from tqdm import tqdm
 
+from flowpose._utils.loading import load_once
 from flowpose._utils.streams import LazyStream
 from flowpose.api.arrays import (
     SkeletonLike,
@@ -310,7 +311,7 @@ def find_tracks(
     video: VideoInput, settings: VideoSettings, device: Device, **options: Any
 ) -> Tracks:
     """Run the stage `find_people` with its options. The first call downloads MediaPipe."""
-    networks = MediaPipe(locate_file(DETECTOR), locate_file(LANDMARKS), count_threads())
+    networks = load_once(MediaPipe, locate_file(DETECTOR), locate_file(LANDMARKS), count_threads())
     bar = make_progress_bar("Tracking")
     people = find_people(video, networks, settings, device=device, progress=bar, **options)
     return Tracks(people, str(video))
@@ -379,6 +380,8 @@ def to_sources(
 
 def make_progress_bar(stage: str) -> Progress:
     """Make a progress bar. If the output is a file, only the command shows it, and seldom."""
+    if os.environ.get("TQDM_DISABLE"):
+        return partial(tqdm, disable=True)
     if os.environ.get("FLOWPOSE_COMMAND") and not sys.stderr.isatty():
         return partial(tqdm, desc=stage, delay=10, mininterval=10)
     return partial(tqdm, desc=stage, disable=None, leave=False)

@@ -12,6 +12,7 @@ from typing import Any, get_args
 
 import pooch
 
+from flowpose._utils.loading import open_once
 from flowpose._utils.resources import count_cores
 from flowpose.arrays import File, Frames
 from flowpose.errors import check
@@ -55,7 +56,9 @@ def load_estimator(
     check_device(device)
     weights = _choose_weights(flow, network)
     threads = count_cores() if is_lazy else count_threads()
-    return open_estimator(flow, weights, device, threads, _get_cache(flow, frames), is_lazy)
+    opening = open_estimator(flow, weights, device, threads, _get_cache(flow, frames), is_lazy)
+    # The page's flow has smaller crops, but the same network.
+    return open_once(flow.model_dump_json(exclude={"crop_area_px"}), opening)
 
 
 def locate_file(path: str) -> File:

@@ -7,6 +7,7 @@ from typing import Any
 import cv2
 import numpy as np
 
+from flowpose._utils.loading import open_once
 from flowpose._utils.tensors import to_numpy
 from flowpose._utils.user_code import explain_errors
 from flowpose._utils.user_models import choose_device, open_model
@@ -44,7 +45,13 @@ def open_detector(detector: str | Detector, device: str) -> Iterator[Detector | 
         elif callable(detector) or is_function(detector):
             yield stack.enter_context(open_model(detector, None, device))
         else:
-            yield HuggingFaceDetector(detector, choose_device(device, stack))
+            yield stack.enter_context(open_once(detector, _open_hugging_face(detector, device)))
+
+
+@contextmanager
+def _open_hugging_face(name: str, device: str) -> Iterator[Detector]:
+    with ExitStack() as stack:
+        yield HuggingFaceDetector(name, choose_device(device, stack))
 
 
 def detect_people(detector: Detector, image: RgbImage) -> list[BoundingBox]:

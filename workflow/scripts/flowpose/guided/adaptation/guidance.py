@@ -10,6 +10,7 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
+from flowpose._utils.loading import load_once
 from flowpose.arrays import FbErrorMap, Flow, Frame
 from flowpose.flow.estimator import Encoded, Estimator
 from flowpose.geometry.frames import warp_affine
@@ -60,7 +61,8 @@ class FlowGuide:
 
     def __init__(self, estimator: Estimator, use_pose_motion: bool = True) -> None:
         self._estimator, self._use_pose_motion = estimator, use_pose_motion
-        self._network, self._edge_network = FusionNetwork(), FusionNetwork(EDGE_WEIGHTS)
+        self._network = load_once(FusionNetwork)
+        self._edge_network = load_once(FusionNetwork, EDGE_WEIGHTS)
 
     def start(
         self,
