@@ -8,9 +8,10 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File, Points2D
+from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
-from flowpose.geometry.skeletons import COCO_17, HIPS, METRO_14, Skeleton, convert_joints
+from flowpose.geometry.skeletons import COCO_17, HIPS, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.io.readers.keypoints import BODY_25, COCO_INFO
 from flowpose.io.storage.atomic import atomic_write, write_text
@@ -159,7 +160,7 @@ def write_coco(path: File, *poses: PoseComparison) -> None:
 
     It lists only the frames that were used, because an image without an annotation counts as
     empty. Image ids are frame numbers. Keypoints that are not visible are not labelled. People
-    whom flowpose has tracked also have `score` and `sure`.
+    whom flowpose has tracked also have a face, `score` and `sure`.
 
     Args:
         *poses: The people of one video. `track_id` is their number in people.png, or else counts
@@ -173,12 +174,13 @@ def write_coco(path: File, *poses: PoseComparison) -> None:
         images.append({"id": frame, "file_name": f"{name}.png", "width": width, "height": height})
     annotations: list[dict[str, Any]] = []
     for number, pose in enumerate(poses, 1):
-        points = mask_points(pose.after.joints_2d.astype(float), pose.visible)
-        points = convert_joints(points, METRO_14, COCO_17)
+        points, scores, seen = convert_to_coco(pose)
+        points, scores = mask_points(points, seen), (scores * seen).round(_JSON_DECIMALS)
         for t, frame in enumerate(pose.header.index.tolist()):
             if is_finite(points[t]).any():
                 # COCO's evaluation treats the id 0 as no annotation.
                 annotation = _make_coco_annotation(points[t], len(annotations) + 1, frame)
+                annotation["keypoint_scores"] = scores[t].tolist()
                 if pose.track.scores is not None:
                     annotation["score"] = round(float(pose.scores[t]), _JSON_DECIMALS)
                     annotation["sure"] = not pose.track.doubt

@@ -83,6 +83,7 @@ COCO_17 = Skeleton.from_names(
     "l_hip r_hip l_knee r_knee l_ankle r_ankle",
     **_MIDPOINTS,
 )
+FACE = Skeleton(COCO_17.joints[:5])
 # VideoPose3D, MotionBERT and MMPose have these joints of Human3.6M.
 HUMAN36M_17 = Skeleton.from_names(
     "pelvis r_hip r_knee r_ankle l_hip l_knee l_ankle spine neck nose head "

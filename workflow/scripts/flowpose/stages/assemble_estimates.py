@@ -21,6 +21,7 @@ from flowpose.estimates.assembly.sources import (
 )
 from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.skeletons import FACE, convert_joints
 from flowpose.geometry.vectors import mask_points
 from flowpose.io.video.image_array import VideoInput
 from flowpose.settings import VideoSettings
@@ -97,14 +98,21 @@ def _describe_track(tracks: Tracks, person: Person, header: FramesHeader) -> Tra
     track = select_track(tracks, person)
     number, used = int(track.numbers[0]), header.frame_range
     is_at_end = track.frames[-1] < used[-1] + used.step
-    scores = np.zeros(len(header.index), np.float32)
-    scores[np.isin(header.index, track.frames)] = track.scores[np.isin(track.frames, header.index)]
+    is_seen = np.isin(header.index, track.frames)
+    seen = track.select_rows(np.isin(track.frames, header.index))
+    scores = np.zeros(len(is_seen), np.float32)
+    scores[is_seen] = seen.scores
+    face = np.zeros((len(is_seen), len(FACE), 3), np.float32)
+    face[is_seen] = convert_joints(
+        np.dstack([seen.joints_2d, seen.confidence]), seen.skeleton, FACE
+    )
     return TrackInfo(
         person=number,
         n_other_people=tracks.people.count - 1,
         ends_at_crossing=bool(is_at_end and number in track.ending_at_crossing),
         doubt=track.doubts.get(number, ""),
         scores=scores,
+        face=face,
     )
 
 

@@ -22,6 +22,8 @@ class TrackInfo:
         doubt: Why the track is unsure, as a clause. It is empty for a sure one.
         scores: How sure the tracker's pose is in each frame, from 0 to 1, shape (T,). It is 0
             where there is none. None if another tool has found the person.
+        face: x and y in px of the video, and the confidence, of MediaPipe's FACE, shape (T, 5, 3).
+            It is 0 or None like the scores.
     """
 
     person: int | None = None
@@ -29,6 +31,7 @@ class TrackInfo:
     ends_at_crossing: bool = False
     doubt: str = ""
     scores: Float[np.ndarray, "T"] | None = field(default=None, compare=False)
+    face: Float[np.ndarray, "T 5 3"] | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True)

@@ -5,7 +5,7 @@ import numpy as np
 
 from flowpose.arrays import File, FrameMask
 from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.skeletons import FEET, LIMB_GROUPS, METRO_14, METRO_AND_NOSE, WITH_FEET
+from flowpose.geometry.skeletons import FACE, FEET, LIMB_GROUPS, METRO_14, METRO_AND_NOSE, WITH_FEET
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.io.storage.background_flow import add_background_flow, read_background_flow
 from flowpose.io.storage.frames_file import add_header, read_header
@@ -48,9 +48,13 @@ def write_pose(
 
 
 def _add_track(h5: h5py.Group, track: TrackInfo) -> None:
-    h5.attrs.update({name: value for name, value in vars(track).items() if name != "scores"})
+    arrays = "scores", "face"
+    h5.attrs.update({name: value for name, value in vars(track).items() if name not in arrays})
     if track.scores is not None:
         add(h5, "scores", track.scores, axes="frame")
+    if track.face is not None:
+        axes = "frame joint x_y_confidence"
+        add(h5, "face", track.face, axes=axes, unit="px, px, 1", joints=FACE.joints)
 
 
 def _add_pose(h5: h5py.Group, refined: RefinedPose) -> None:
@@ -188,6 +192,7 @@ def read_track(path: File) -> TrackInfo:
             bool(h5.attrs["ends_at_crossing"]),
             h5.attrs.get("doubt", ""),
             read(h5, "scores") if "scores" in h5 else None,
+            read(h5, "face") if "face" in h5 else None,
         )
 
 
