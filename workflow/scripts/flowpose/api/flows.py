@@ -3,7 +3,7 @@
 from collections.abc import Callable, Generator, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, Literal, NamedTuple
+from typing import Any, NamedTuple, get_args
 
 import numpy as np
 from jaxtyping import Bool, Float
@@ -22,6 +22,8 @@ from flowpose.io.storage import hdf5
 from flowpose.io.storage.atomic import check_no_files
 from flowpose.io.storage.provenance import Provenance, get_software_versions
 from flowpose.io.video.snapshot import Snapshot
+from flowpose.settings.extraction import ExtractionSettings, FlowExport
+from flowpose.settings.parts import DENSEFLOW_BOUND_PX
 from flowpose.stages.import_flow import check_flow_size, convert_given_flows
 from flowpose.types.flow import FlowResult
 from flowpose.viz.flow_panels import write_flow_video
@@ -119,14 +121,20 @@ class OpticalFlow:
         return (FlowPair(*flows) for flows in self._read(backward=True))
 
     def save(
-        self, path: File, format: Literal["flo", "kitti"] | None = None, *, backward: bool = False
+        self,
+        path: File,
+        format: FlowExport | None = None,
+        *,
+        backward: bool = False,
+        bound: float = DENSEFLOW_BOUND_PX,
     ) -> None:
         """Write the flows (docs/flow.md).
 
         Args:
             path: An `.h5` file, or an `.mp4` with colours. With a `format`, it is a new folder.
-            format: A file for each pair, as Middlebury's `.flo` or as KITTI's PNG.
+            format: Files for each pair: Middlebury's `.flo`, KITTI's PNG, or denseflow's JPEGs.
             backward: Whether an `.h5` file also gets the backward flows and the occlusions.
+            bound: denseflow clips x and y to this, px.
 
         Raises:
             InputError: The format is unknown, or the folder has other files.
@@ -135,16 +143,18 @@ class OpticalFlow:
         header = header.scale_to(None) if self._source.is_whole else header
         self._source.video.check_output(path)
         kind = format or path.suffix.lower()
-        remedy = 'use .h5 or .mp4, or a folder with format="flo" or format="kitti"'
-        check(kind in ("flo", "kitti", ".h5", ".mp4"), path, "unknown format", remedy)
+        remedy = 'use .h5 or .mp4, or a folder with format="flo", "kitti" or "denseflow"'
+        check(kind in (*get_args(FlowExport), ".h5", ".mp4"), path, "unknown format", remedy)
         check(kind == ".h5" or not backward, path, "only .h5 can have the backward flow")
+        bound = ExtractionSettings.parse({"bound": bound}).bound
+        check(kind == "denseflow" or bound == DENSEFLOW_BOUND_PX, "bound", "only denseflow has one")
         if kind == ".h5":
             self._write_hdf5(path, backward)
         elif kind == ".mp4":
             write_flow_video(path, self, header)
         else:
             check_no_files(path)
-            export_flow(path, self, header, kind)
+            export_flow(path, self, header, kind, bound)
 
     def __len__(self) -> int:
         return self.shape[0]

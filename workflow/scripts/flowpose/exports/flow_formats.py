@@ -1,15 +1,19 @@
-"""Writers of optical flow in the formats of Middlebury and KITTI (docs/exports.md)."""
+"""Writers of optical flow in the formats of Middlebury, KITTI and denseflow (docs/exports.md)."""
 
+import csv
 import struct
 from collections.abc import Iterable
+from pathlib import Path
 
 import cv2
 import numpy as np
+from jaxtyping import Float
 
 from flowpose.arrays import File, Flow
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.io.storage.atomic import atomic_write
+from flowpose.settings.parts import DENSEFLOW_BOUND_PX
 
 # A .flo file begins with these bytes, the float 202021.25.
 _FLO_MAGIC = b"PIEH"
@@ -34,12 +38,36 @@ def _encode_kitti(flow: Flow) -> bytes:
     return cv2.imencode(".png", image)[1].tobytes()
 
 
-# The suffix and the encoder of each format.
-_FORMATS = {"flo": (".flo", _encode_flo), "kitti": (".png", _encode_kitti)}
+def _encode_denseflow(values: Float[np.ndarray, "H W"], bound: float) -> bytes:
+    """Encode x or y as a grey JPEG, in which 0 is -bound and 255 is +bound, px."""
+    grey = np.rint(255 * (values.clip(-bound, bound) + bound) / (2 * bound))
+    # denseflow uses OpenCV's default quality, too.
+    return cv2.imencode(".jpg", grey.astype(np.uint8))[1].tobytes()
 
 
-def export_flow(path: File, flows: Iterable[Flow], header: FramesHeader, file_format: str) -> None:
-    """Write one flow file per pair of frames, such as `000003_000009.flo`, and `pixels.csv`.
+def _encode(
+    flow: Flow, t: int, header: FramesHeader, file_format: str, bound: float
+) -> dict[str, bytes]:
+    """Encode pair t, and name its files."""
+    if file_format == "denseflow":
+        return {
+            f"flow_{axis}_{t:05}.jpg": _encode_denseflow(flow[..., n], bound)
+            for n, axis in enumerate("xy")
+        }
+    stem = f"{header.index[t]:06}_{header.index[t + 1]:06}"
+    if file_format == "flo":
+        return {f"{stem}.flo": _encode_flo(flow)}
+    return {f"{stem}.png": _encode_kitti(flow)}
+
+
+def export_flow(
+    path: File,
+    flows: Iterable[Flow],
+    header: FramesHeader,
+    file_format: str,
+    bound: float = DENSEFLOW_BOUND_PX,
+) -> None:
+    """Write the files of each pair of frames, such as `000003_000009.flo`, and `pixels.csv`.
 
     That table says how the pixels of each file map to those of the video, and which pairs span a
     cut. If the frames are a crop that follows the person, the crop's own motion is removed.
@@ -48,10 +76,12 @@ def export_flow(path: File, flows: Iterable[Flow], header: FramesHeader, file_fo
         path: The folder to create or replace.
         flows: The T-1 flows, in px of the frames.
         header: Describes the T frames. Their numbers in the video make the file names.
-        file_format: `flo` for Middlebury's format, or `kitti` for PNGs rounded to 1/64 px.
+        file_format: `flo` for Middlebury's format, `kitti` for PNGs rounded to 1/64 px, or
+            `denseflow` for two JPEGs, which are counted from 0.
+        bound: denseflow clips x and y to this, px. The table has the fraction of such pixels.
     """
-    suffix, encode = _FORMATS[file_format]
-    lines = ["file,time_s,next_time_s,x0,y0,dx,dy,is_cut"]
+    is_bounded = file_format == "denseflow"
+    lines = ["file,time_s,next_time_s,x0,y0,dx,dy,is_cut" + (",clipped" if is_bounded else "")]
     is_cut = header.is_cut
     with atomic_write(path) as temporary:
         temporary.mkdir()
@@ -59,15 +89,24 @@ def export_flow(path: File, flows: Iterable[Flow], header: FramesHeader, file_fo
             transform, next_transform = header.crop.at(t), header.crop.at(t + 1)
             # The compensated flow is in px of the next frame, whose zoom may differ.
             zoom = np.divide(transform.scale, next_transform.scale, dtype=np.float32)
-            name = f"{header.index[t]:06}_{header.index[t + 1]:06}{suffix}"
-            content = encode(zoom * compensate_crop_motion(flow, header.crop, t))
-            (temporary / name).write_bytes(content)
+            flow = zoom * compensate_crop_motion(flow, header.crop, t)
+            files = _encode(flow, t, header, file_format, bound)
+            for name, content in files.items():
+                (temporary / name).write_bytes(content)
             numbers = (
                 *header.time[t : t + 2],
                 *transform.to_video(np.zeros(2)),
                 *np.divide(1, transform.scale),
             )
-            lines.append(
-                ",".join([name, *(f"{number:.6f}" for number in numbers), f"{is_cut[t]:d}"])
-            )
+            cells = [min(files), *(f"{number:.6f}" for number in numbers), f"{is_cut[t]:d}"]
+            if is_bounded:
+                larger = np.maximum(np.abs(flow[..., 0]), np.abs(flow[..., 1]))
+                cells.append(f"{np.mean(larger > bound):.6g}")
+            lines.append(",".join(cells))
         (temporary / "pixels.csv").write_text("\n".join(lines) + "\n")
+
+
+def read_clipped_percent(folder: Path) -> float:
+    """Read how many of all pixels in a folder of denseflow's files were clipped, %."""
+    rows = csv.DictReader((folder / "pixels.csv").read_text().splitlines())
+    return 100 * float(np.mean([float(row["clipped"]) for row in rows]))

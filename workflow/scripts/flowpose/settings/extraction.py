@@ -1,14 +1,15 @@
-"""The keys of `video_poses`, and those of the command `flowpose`."""
+"""The keys of `video_poses`, of the command `flowpose`, and of the rule `extract`."""
 
 from typing import Any, Literal
 
 from pydantic import Field
 
 from flowpose._utils.validation import Model
-from flowpose.settings.fields import Count, Height, Side
-from flowpose.settings.parts import MAX_PEOPLE, WORKING_SIDE_PX
+from flowpose.settings.fields import Count, Height, Positive, Side, Text
+from flowpose.settings.parts import DENSEFLOW_BOUND_PX, MAX_PEOPLE, WORKING_SIDE_PX
 
-Export = Literal["bvh", "trc", "c3d", "openpose", "coco", "overlay", "flo", "kitti"]
+FlowExport = Literal["flo", "kitti", "denseflow"]
+Export = Literal["bvh", "trc", "c3d", "openpose", "coco", "mmaction", "overlay", FlowExport]
 
 
 class PeopleSettings(Model):
@@ -36,4 +37,24 @@ class ExtractionSettings(PeopleSettings):
     max_side: Side | None = WORKING_SIDE_PX
     jobs: Count | None = None
     exports: list[Export] = Field(default_factory=list)
+    bound: Positive = DENSEFLOW_BOUND_PX
     page: bool = True
+
+    @property
+    def has_own_parts(self) -> bool:
+        """Whether a network may run whose needs we do not know."""
+        return (self.flow, self.detector, self.estimator) != ("dis", "mediapipe", "mediapipe")
+
+    def for_clips(self) -> "ExtractionSettings":
+        """Make the settings of each clip of a data set. With exports, pages must be asked for."""
+        names = self.model_fields_set & ExtractionSettings.model_fields.keys() - {"jobs"}
+        given = {name: getattr(self, name) for name in names}
+        return ExtractionSettings.parse({"page": not self.exports} | given)
+
+
+class ShardSettings(ExtractionSettings):
+    """The section `extract` of the workflow's config (docs/data-set.md)."""
+
+    videos: Text
+    out: Text
+    shards: Count = 20

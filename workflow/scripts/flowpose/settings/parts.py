@@ -30,6 +30,10 @@ OWN_VIDEO = {"crop": "person", "frames": {"first": 0, "rate": 30, "max_side": 32
 MAX_PEOPLE = 5
 # The flow of a larger video is computed at this longer side.
 WORKING_SIDE_PX = 1024
+# The JPEGs of denseflow clip the flow to this. It is the bound of MMAction2's data sets.
+DENSEFLOW_BOUND_PX = 20.0
+# The memory that a worker of a data set gets with the default parts.
+WORKER_MB = 1000
 # This method is fast, and needs no PyTorch.
 OWN_VIDEO_METHOD = {"algorithm": "guided", "flow": "dis", "refinement": "guided-sparse"}
 # The default parts of the paper's method, in the workflow and in Python.

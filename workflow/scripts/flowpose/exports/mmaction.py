@@ -1,0 +1,113 @@
+"""The skeletons and the list of flows that MMAction2 and pyskl read (docs/data-set.md)."""
+
+import pickle
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from pathlib import Path, PurePosixPath
+from typing import Any
+
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import Indices
+from flowpose.exports.coco_keypoints import convert_to_coco
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.interpolation import resample_linear
+from flowpose.geometry.skeletons import COCO_17
+from flowpose.io.storage.atomic import atomic_write, wrap_read_errors
+from flowpose.kinematics.comparison import PoseComparison
+
+# MMAction2 gives this label to a clip without one.
+_NO_LABEL = -1
+
+
+def write_skeletons(path: Path, poses: Mapping[int, PoseComparison], header: FramesHeader) -> None:
+    """Write the keypoints of one video as an npz file, with a row for each frame of the header.
+
+    Most models read only the first one or two skeletons. So each person takes the first place
+    that is free in their time. A video without people has one place, which is all zeros.
+
+    Args:
+        poses: The people by their numbers, the most prominent first.
+    """
+    n_frames, placed = len(header.index), []
+    numbers = [np.zeros(n_frames, np.int32)]
+    for number, pose in poses.items():
+        rows, keypoints = _resample(pose, header.index)
+        place = next((m for m, taken in enumerate(numbers) if not taken[rows].any()), len(numbers))
+        if place == len(numbers):
+            numbers.append(np.zeros(n_frames, np.int32))
+        numbers[place][rows] = number
+        placed.append((place, rows, keypoints))
+    values = np.zeros((len(numbers), n_frames, len(COCO_17), 3), np.float32)
+    for place, rows, keypoints in placed:
+        values[place, rows] = keypoints
+    with atomic_write(path) as temporary, temporary.open("wb") as stream:
+        np.savez_compressed(
+            stream,
+            keypoint=values[..., :2],
+            keypoint_score=values[..., 2],
+            track_id=numbers,
+            sure=np.isin(numbers, [n for n, pose in poses.items() if not pose.track.doubt]),
+            img_shape=header.video.size[::-1],
+        )
+
+
+def _resample(pose: PoseComparison, frames: Indices) -> tuple[slice, Float[np.ndarray, "_ 17 3"]]:
+    """Interpolate x, y and the score in those of the frames that a pose spans. Unknown is 0."""
+    used = pose.header.frame_range
+    # If the pose skips frames, its last one also stands for those up to the next step.
+    stop = min(used[-1] + used.step, pose.header.video.find_shot(used[-1]).stop)
+    rows = slice(*np.searchsorted(frames, [used[0], stop]))
+    points, scores, _ = convert_to_coco(pose)
+    values = resample_linear(
+        np.dstack([points, scores]), np.array(used, float), frames[rows].astype(float)
+    )
+    return rows, np.where(np.isfinite(values[..., :1]), values, 0)
+
+
+def list_classes(names: Iterable[str]) -> list[str]:
+    """List the folders in which clips such as `train/golf/a` are. A label indexes this list."""
+    return sorted({PurePosixPath(name).parent.name for name in names} - {""})
+
+
+def find_label(name: str, classes: list[str]) -> int:
+    """Find the label of a clip in the result of `list_classes`. Outside a folder, it is -1."""
+    folder = PurePosixPath(name).parent.name
+    return classes.index(folder) if folder else _NO_LABEL
+
+
+def write_annotations(path: Path, files: Mapping[str, Path], classes: list[str]) -> None:
+    """Join the files of `write_skeletons` to the pickle of a `PoseDataset`.
+
+    It has the split `all`, and one for each folder above the classes, such as `train`.
+
+    Args:
+        files: By the names of their clips.
+
+    Raises:
+        InputError: A file is damaged.
+    """
+    annotations, splits = [], defaultdict(list)
+    for name, file in files.items():
+        with wrap_read_errors(file), np.load(file) as arrays:
+            item = dict(arrays)
+        item["img_shape"] = item["original_shape"] = tuple(item["img_shape"].tolist())
+        item["total_frames"] = item["keypoint"].shape[1]
+        annotations.append(item | {"frame_dir": name, "label": find_label(name, classes)})
+        if split := PurePosixPath(name).parent.parent.name:
+            splits[split].append(name)
+    content = {"split": {**splits, "all": list(files)}, "annotations": annotations}
+    with atomic_write(path) as temporary, temporary.open("wb") as stream:
+        # Python 3.7, which pyskl uses, knows no later protocol.
+        _PortablePickler(stream, protocol=4).dump(content)
+
+
+class _PortablePickler(pickle.Pickler):
+    """NumPy 2 would name its module `numpy._core`, which most versions of NumPy 1 lack."""
+
+    def reducer_override(self, value: Any) -> Any:
+        if isinstance(value, np.ndarray):
+            state = value.__reduce__()[2]
+            return np.ndarray, (0,), state
+        return NotImplemented
