@@ -12,7 +12,7 @@ import click
 import yaml
 
 import flowpose
-from flowpose.errors import FlowposeError, InputError, check
+from flowpose.errors import FlowposeError, InputError, check, describe_error
 from flowpose.settings import Export, ExtractionSettings, merge
 
 # These options are keys of the section `frames`.
@@ -42,32 +42,50 @@ _FRAME_KEYS = ("start", "end", "step")
 @click.option("--person", type=int, metavar="N", help="Take only this one of people.png.")
 @click.option("--detector", metavar="NAME", help="Such as facebook/detr-resnet-50.")
 @click.option("--max-side", type=int, metavar="PX", help="Compute an exported flow at this size.")
-@click.option("--jobs", type=int, metavar="N", help="Compute N flows at the same time.")
+@click.option("--bound", type=float, metavar="PX", help="Clip denseflow's values to this (20).")
+@click.option("--jobs", type=int, metavar="N", help="Do N videos, or N flows of one, at a time.")
 @click.option("--config", type=click.File("rb"), metavar="FILE", help="Further settings, in YAML.")
 @click.option("--overwrite", is_flag=True, help="Reuse no earlier result.")
 @click.version_option(flowpose.__version__)
 def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **options: Any) -> int:
     """Write the poses and a web page of each video into OUT/<name>/.
 
-    VIDEO is a video, a folder of images, or a folder of videos.
+    VIDEO is a video, a folder of images, or a folder with videos at any depth. Several videos
+    also get the table OUT/videos.csv. With an export, they get pages only after --page.
     """
     given = {name: value for name, value in options.items() if value not in (None, ())}
     if frames := {name: given.pop(name) for name in _FRAME_KEYS if name in given}:
         given["frames"] = frames
     if "cuts" in given:
         given["cuts"] = _parse_cuts(given["cuts"])
-    settings, errors = merge(_read_config(config) if config else {}, given), set()
-    for name, video in flowpose.steps.list_videos(*videos).items():
-        try:
-            flowpose.steps.extract_video(video, Path(out, name), settings, overwrite=overwrite)
-            if ExtractionSettings.parse(settings).page:
-                click.echo(f"Open in a browser: {Path(out, name, 'page.html').resolve().as_uri()}")
-        except Exception as error:
-            # A wrong setting is the same error for every video.
-            if (message := _explain(error, video, options)) not in errors:
-                _print_error(message)
-            errors.add(message)
-    return 1 if errors else 0
+    settings = merge(_read_config(config) if config else {}, given)
+    named = flowpose.steps.list_videos(*videos)
+    try:
+        is_single = len(videos) == 1 and videos[0] in named.values()
+        if is_single and "mmaction" not in ExtractionSettings.parse(settings).exports:
+            return _extract_one(videos[0], Path(out, *named), settings, overwrite)
+        return _extract_many(named, Path(out), settings, overwrite)
+    except Exception as error:
+        _print_error(_name_options(describe_error(error, videos[0]), options))
+        return 1
+
+
+def _extract_one(video: str, folder: Path, settings: dict[str, Any], overwrite: bool) -> int:
+    flowpose.steps.extract_video(video, folder, settings, overwrite=overwrite)
+    if ExtractionSettings.parse(settings).page:
+        click.echo(f"Open in a browser: {(folder / 'page.html').resolve().as_uri()}")
+    return 0
+
+
+def _extract_many(
+    videos: dict[str, str], out: Path, settings: dict[str, Any], overwrite: bool
+) -> int:
+    table = flowpose.steps.extract_videos(videos, out, settings, overwrite=overwrite)
+    finished = table["name"][table["error"] == ""].tolist()
+    if finished and ExtractionSettings.parse(settings).for_clips().page:
+        page = (out / finished[0] / "page.html").resolve()
+        click.echo(f"Each video has a page. Open the first in a browser: {page.as_uri()}")
+    return 0 if len(finished) == len(table) else 1
 
 
 def main() -> None:
@@ -113,14 +131,8 @@ def _read_config(file: Any) -> dict[str, Any]:
     return dict(values)
 
 
-def _explain(error: Exception, video: str, options: dict[str, Any]) -> str:
-    """Write the message of an error. It names the option, if one has set the key."""
-    if isinstance(error, OSError) and error.filename:
-        return f"{error.filename}: {error.strerror}"
-    if not isinstance(error, FlowposeError):
-        remedy = "for the traceback, call flowpose.steps.extract_video in Python"
-        return f"{video}: {type(error).__name__}: {error} ({remedy})"
-    message = str(error)
+def _name_options(message: str, options: dict[str, Any]) -> str:
+    """Replace a key in the message of an error with the option that has set it."""
     for option in command.params:
         if options.get(str(option.name)) not in (None, ()):
             key = rf"(?m)^(frames\.)?{option.name}(\.\d+)?:"

@@ -37,7 +37,21 @@ def advise_key(key: str, value: object) -> str:
             return f"add {key}={value} to KEYS"
         case "workflow":
             return f"add {key}={value} to --config"
+        case "extract":
+            return (
+                "delete it" if key == "overwrite" else f"add {key}: {value} to the section extract"
+            )
     return f"pass {key}={value!r}"
+
+
+def describe_error(error: Exception, video: str) -> str:
+    """Describe any error in the work on a video, without its traceback."""
+    if isinstance(error, OSError) and error.filename:
+        return f"{error.filename}: {error.strerror}"
+    if isinstance(error, FlowposeError):
+        return str(error)
+    remedy = "for the traceback, call flowpose.steps.extract_video in Python"
+    return f"{video}: {type(error).__name__}: {error} ({remedy})"
 
 
 @contextmanager

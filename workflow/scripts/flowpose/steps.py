@@ -1,5 +1,6 @@
 """The single steps of both methods, two metrics, and the functions that the command calls."""
 
+from flowpose.api.data_set import extract_videos
 from flowpose.api.extraction import extract_video
 from flowpose.api.guided import adapt_flow, estimate_flow, filter_pose
 from flowpose.api.paper import estimate_finetuned_flow, finetune, load_raft, refine_pose_paper
@@ -12,6 +13,7 @@ __all__ = [
     "estimate_finetuned_flow",
     "estimate_flow",
     "extract_video",
+    "extract_videos",
     "filter_pose",
     "finetune",
     "list_videos",

@@ -9,7 +9,7 @@ from snakemake.utils import update_config
 
 from flowpose.errors import InputError, advise_key, check
 from flowpose.io.storage.user_files import suggest_path
-from flowpose.io.video.file_names import list_videos, name_video
+from flowpose.io.video.file_names import list_sequences, name_video
 
 
 def check_same_video(video: str, earlier: str, results: str) -> None:
@@ -27,7 +27,7 @@ def check_same_video(video: str, earlier: str, results: str) -> None:
 
 def sequences_from_videos(path: str) -> dict[str, dict[str, Any]]:
     """Make a sequence for each video in a folder, or for one video."""
-    return {name: {"video": video} for name, video in list_videos(path).items()}
+    return {name: {"video": video} for name, video in list_sequences(path).items()}
 
 
 def add_keys(videos: Mapping[str, dict[str, Any]], keys: Mapping[str, Any]) -> dict[str, Any]:

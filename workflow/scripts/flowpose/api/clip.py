@@ -4,7 +4,7 @@ import logging
 import os
 import sys
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import cache, partial
 from typing import Any, Literal, get_args
@@ -25,7 +25,7 @@ from flowpose.api.arrays import (
 )
 from flowpose.api.networks import check_device, count_threads, locate_file
 from flowpose.api.settings import EstimatorPart, Keys, parse_part, parse_video
-from flowpose.arrays import File, Frames, Points3D, Progress
+from flowpose.arrays import File, Frames, Points3D
 from flowpose.errors import check
 from flowpose.estimates.assembly.numbering import index_in_used_frames
 from flowpose.estimates.assembly.sources import (
@@ -378,7 +378,7 @@ def to_sources(
     )
 
 
-def make_progress_bar(stage: str) -> Progress:
+def make_progress_bar(stage: str) -> Callable[..., Any]:
     """Make a progress bar. If the output is a file, only the command shows it, and seldom."""
     if os.environ.get("TQDM_DISABLE"):
         return partial(tqdm, disable=True)

@@ -1,4 +1,4 @@
-"""The folder of one video's results, in which the user may keep files, too.
+"""The folder of a video's or a data set's results, in which the user may keep files, too.
 
 A result is a group of files, such as everybody's BVH. Its *record* says what it was made from: the
 video, the version, and the settings of each step. The hidden folder `.flowpose` has an entry for
@@ -67,6 +67,13 @@ class ResultFolder:
         for file in [name] if "." in name else self.entries.get(name, {}).get("files", ()):
             self._check_free(file)
 
+    def is_current(self, name: str, record: Record) -> bool:
+        """Tell whether all files of a result exist, and were made with this record."""
+        if name not in self.entries or name in self._overwritten:
+            return False
+        is_same = self.entries[name]["record"] == json.loads(json.dumps(record))
+        return is_same and all(map(self._is_own, self.entries[name]["files"]))
+
     def update(self, name: str, record: Record, write: Callable[[Path], None]) -> Path:
         """Make a result, unless it exists with this record. Return the path with its name.
 
@@ -78,15 +85,13 @@ class ResultFolder:
         Raises:
             InputError: A file is in the way that is not ours, or that has been changed.
         """
-        entry, record = self.entries.get(name), json.loads(json.dumps(record))
-        is_same = entry and entry["record"] == record and name not in self._overwritten
-        if is_same and all(map(self._is_own, self.entries[name]["files"])):
+        if self.is_current(name, record):
             status.info("Up to date: %s", self._describe(name))
             return self.path / name
         draft = self._hidden / "draft"
         try:
             write(draft / name)
-            self._publish(name, record, draft)
+            self._publish(name, json.loads(json.dumps(record)), draft)
         finally:
             shutil.rmtree(draft, ignore_errors=True)
         shutil.rmtree(self._hidden / "parts" / name, ignore_errors=True)

@@ -3,6 +3,7 @@
 import os
 import re
 import unicodedata
+from collections.abc import Iterable
 from pathlib import Path
 
 from flowpose.errors import check
@@ -25,6 +26,8 @@ VIDEO_SUFFIXES = (
     ".webm",
     ".wmv",
 )
+# A subfolder with fewer images is not taken for a video.
+_MIN_IMAGES = 3
 
 
 def is_image_file(path: Path) -> bool:
@@ -40,9 +43,8 @@ def natural_sort_key(path: Path) -> tuple[list[int | str], str]:
 
 
 def name_video(video: Path | str) -> str:
-    """Name the results of a video or a folder, without its suffix and without unsafe characters."""
-    path = Path(os.path.normpath(Path(video).absolute()))
-    name = path.stem if path.suffix.lower() in VIDEO_SUFFIXES else path.name
+    """Name a video or a folder, without its suffix and without unsafe characters."""
+    name = _drop_suffix(_normalize(video)).name
     name = re.sub(r"[^\w. -]", "_", unicodedata.normalize("NFC", name)).lstrip(". -")
     return name or "video"
 
@@ -52,25 +54,71 @@ def list_files(folder: Path | str) -> list[Path]:
     return sorted(Path(folder).glob("[!.]*"), key=natural_sort_key)
 
 
+def list_sequences(path: Path | str) -> dict[str, str]:
+    """List a video, or those in a folder, by names that Snakemake can use.
+
+    Raises:
+        InputError: The folder has neither images nor videos, or two videos have the same name.
+    """
+    return _collect_names((name_video(video), video) for video in _find_videos(path, deep=False))
+
+
 def list_videos(*paths: Path | str) -> dict[str, str]:
-    """List videos by the names of their results.
+    """List videos by the names of their results, such as `golf/a` for `ucf101/golf/a.avi`.
 
     Args:
-        *paths: Videos, or folders of videos. A folder that has mostly images is one video.
+        *paths: Videos, or folders with videos at any depth. A folder that has mostly images is
+            one video. Hidden folders and our own results are skipped. If there are several
+            paths, the names begin with that of their folder.
 
     Raises:
         InputError: A folder has neither images nor videos, or two videos have the same name.
     """
-    named: dict[str, str] = {}
+    named = []
     for path in paths:
-        files = list_files(path)
-        videos = [file for file in files if file.suffix.lower() in VIDEO_SUFFIXES]
-        n_images = sum(map(is_image_file, files))
-        is_empty = Path(path).is_dir() and not (videos or n_images)
-        check(not is_empty, path, "a folder without images or videos")
-        for video in videos if len(videos) >= max(n_images, 1) else [path]:
-            name = name_video(video)
-            where = f"{named.get(name)} and {video}"
-            check(name not in named, where, f"both would have the name {name!r}", "rename one")
-            named[name] = str(video)
+        top = _drop_suffix(_normalize(path)).name.lstrip(".") or "video"
+        for video in _find_videos(path, deep=True):
+            below = _drop_suffix(Path(video).relative_to(path)).parts
+            parts = below if below and len(paths) == 1 else (top, *below)
+            named.append(("/".join(parts), video))
+    return _collect_names(named)
+
+
+def _find_videos(path: Path | str, *, deep: bool) -> list[str]:
+    videos = _search(Path(path), deep) if Path(path).is_dir() else [Path(path)]
+    check(videos, path, "a folder without images or videos")
+    return [str(path if video == Path(path) else video) for video in videos]
+
+
+def _search(folder: Path, deep: bool, above: tuple[Path, ...] = ()) -> list[Path]:
+    """List the videos in a folder, or the folder itself if it has more images."""
+    # A link may lead back to a folder above.
+    if folder.resolve() in above or (above and (folder / ".flowpose").exists()):
+        return []
+    videos, n_images = [], 0
+    for path in list_files(folder):
+        if is_image_file(path):
+            n_images += 1
+        elif path.suffix.lower() in VIDEO_SUFFIXES:
+            videos.append(path)
+        elif deep and path.is_dir():
+            videos += _search(path, deep, (*above, folder.resolve()))
+    has_only_pictures = above and n_images < _MIN_IMAGES
+    return videos if len(videos) >= n_images or has_only_pictures else [folder]
+
+
+def _collect_names(videos: Iterable[tuple[str, str]]) -> dict[str, str]:
+    named: dict[str, str] = {}
+    for name, video in videos:
+        where = f"{named.get(name)} and {video}"
+        check(name not in named, where, f"both would have the name {name!r}", "rename one")
+        named[name] = video
     return named
+
+
+def _normalize(path: Path | str) -> Path:
+    return Path(os.path.normpath(Path(path).absolute()))
+
+
+def _drop_suffix(path: Path) -> Path:
+    return path.with_suffix("") if path.suffix.lower() in VIDEO_SUFFIXES else path
