@@ -43,6 +43,8 @@ include: "workflow/rules/methods.smk"
 include: "workflow/rules/tables.smk"
 # The tracker, for videos without estimates.
 include: "workflow/rules/people.smk"
+# The flow and the poses of a whole data set, without a study.
+include: "workflow/rules/extract.smk"
 # Figures, exports, the checks before a long run, and the messages of a run.
 include: "workflow/rules/figures.smk"
 include: "workflow/rules/exports.smk"

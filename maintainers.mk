@@ -20,7 +20,7 @@ test-shapes: .venv/dev
 	FLOWPOSE_SHAPES=1 $(BIN)/python -m pytest $(PARALLEL) $(QUICK)
 
 # Most runs of the workflow, the large RAFT, ptlflow, failing jobs, and a training of our network.
-test-slow: .venv/dev .venv/ptlflow .venv/detectors .venv/trackeval
+test-slow: .venv/dev .venv/ptlflow .venv/detectors .venv/trackeval .venv/mmaction
 	$(BIN)/python -m pytest $(PARALLEL) -m "slow and not sweep and not histories and not footage"
 
 # The tracker's hard cases whose footage is in no package. They download it from GitHub,
@@ -206,6 +206,6 @@ lock: .venv/dev
 	cd envs && for name in requirements requirements-pose requirements-dev requirements-detectors; do \
 	  ../$(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --generate-hashes \
 	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done
-	for name in envs/requirements-ptlflow benchmarks/scenes/requirements benchmarks/wild/requirements; do \
+	for name in envs/requirements-ptlflow envs/requirements-mmaction benchmarks/scenes/requirements benchmarks/wild/requirements; do \
 	  $(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --no-deps --generate-hashes \
 	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done

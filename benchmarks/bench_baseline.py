@@ -4,7 +4,8 @@ Both run in turns on two cores, with the same downloads; results/bench.csv has t
 working tree includes uncommitted changes, but not untracked files. They compute one of these:
 
 * By default, the demo's table, as `make table` does.
-* With VIDEO=my.mp4, what `make video` does. VIDEO may also be a folder of videos.
+* With VIDEO=my.mp4, what `make video` does. If VIDEO is a folder of videos, they write the
+  poses and the .flo files, without pages.
 * With STUDY=benchmarks/configs/long_scenes.yaml, the table of this config. Each version reads its
   own copy. STUDY may have several files. BASELINE_STUDY gives the baseline other ones.
 
@@ -23,7 +24,6 @@ import tarfile
 import tempfile
 import time
 from collections.abc import Callable, Iterator
-from functools import partial
 from pathlib import Path
 from statistics import median
 
@@ -46,9 +46,16 @@ Row = dict[str, object]
 
 
 def compare_on_video(folders: list[Path], video: Path) -> Iterator[Row]:
-    """Yield the rows for a video with the default settings."""
+    """Yield the rows for a video, or for a folder of them."""
     command = ["make", "video", f"VIDEO={video}", f"BIN={Path(sys.executable).parent}"]
-    measure = partial(measure_run, command=[*command, "--old-file=.venv/pose"])
+
+    def measure(folder: Path) -> Measurement:
+        exports = "OPTIONS=--export flo --no-page"
+        # Earlier commits use Snakemake for this.
+        if (folder / "workflow/rules/video.smk").exists():
+            exports = "KEYS=exports=[pose.npz,pose.csv,whole_flow/flo]"
+        return measure_run(folder, [*command, "--old-file=.venv/pose", *[exports] * video.is_dir()])
+
     # This downloads the networks.
     for folder in folders:
         measure(folder)

@@ -29,3 +29,4 @@ dependencies:
       - pooch==1.9.0
       - pydantic==2.14.4
       - filelock==4.7.0
+      - psutil==7.2.2

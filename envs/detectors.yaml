@@ -32,5 +32,6 @@ dependencies:
       - pooch==1.9.0
       - pydantic==2.14.4
       - filelock==4.7.0
+      - psutil==7.2.2
       - timm==1.0.32
       - transformers==5.27.1

@@ -32,6 +32,7 @@ dependencies:
       - pooch==1.9.0
       - pydantic==2.14.4
       - filelock==4.7.0
+      - psutil==7.2.2
       - anyio==4.16.0
       - einops==0.8.2
       - h11==0.16.0

@@ -318,6 +318,8 @@ def threads_of_flow(flow):
 
 def list_targets():
     """The files of a run without a target."""
+    if CONFIG.extract is not None:
+        return list(rules.extract.output)
     targets = dataset.list_exports()
     if "table.csv" not in CONFIG.exports:
         return targets

@@ -12,6 +12,8 @@ if not IS_MODULE:
 
 
 onstart:
+    with exit_on_input_error():
+        shards.prepare()
     for warning in list_warnings(dataset, KEYS_WITH_METHODS or USER_KEYS):
         print(warning, file=sys.stderr)
     models = [run for item in dataset.sequences.values() for run in item.models.values()]

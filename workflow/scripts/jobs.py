@@ -56,11 +56,10 @@ def job(snakemake) -> Iterator[Provenance]:
     """
     # The modules are not searched for garbage again, not even at the exit. That saves up to 0.5 s.
     gc.freeze()
-    signal.signal(signal.SIGTERM, _raise_on_sigterm)
     log = Path(snakemake.log[0])
     # If Snakemake was killed, an earlier run's process may still work on the same job.
     # The log itself cannot be the lock, because Snakemake deletes it before each job.
-    with exclusive(log.with_name(f".{log.stem}.lock")), _log_result(snakemake, log):
+    with exclusive(log.with_name(f".{log.stem}.lock")), logged(snakemake):
         provenance = _collect_provenance(snakemake)
         _check_unchanged(snakemake, provenance.inputs)
         for path in map(Path, snakemake.input):
@@ -229,9 +228,10 @@ def _raise_on_sigterm(*_: object) -> None:
 
 
 @contextmanager
-def _log_result(snakemake, log: Path) -> Iterator[None]:
+def logged(snakemake) -> Iterator[None]:
     """Start the log, and end it with a line that says how the job has ended."""
-    _start_log(snakemake, log)
+    signal.signal(signal.SIGTERM, _raise_on_sigterm)
+    _start_log(snakemake, log := Path(snakemake.log[0]))
     try:
         yield
     except KeyboardInterrupt:

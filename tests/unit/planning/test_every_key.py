@@ -57,6 +57,7 @@ VALUES = {
     "downloads": {"other": {"url": "https://example.org/other.zip"}},
     "error_mm": 40,
     "exports": ["pose.bvh"],
+    "extract": {"videos": "ucf101", "out": "out"},
     "files": ["my.yaml"],
     "focal_length": "26 mm",
     "follow": "earlier",
@@ -102,7 +103,7 @@ VALUES = {
     "weights": "other.pth",
 }
 # These decide what runs, and where. They must not outdate any result.
-WITHOUT_EFFECT = ("custom", "device", "downloads", "exports", "results")
+WITHOUT_EFFECT = ("custom", "device", "downloads", "exports", "extract", "results")
 # The settings files that a key may change, apart from that of the tables. Any other key may change
 # those of the sequences.
 CONCERNS = {

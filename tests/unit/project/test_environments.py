@@ -16,7 +16,7 @@ CONTAINER = (ENVS / "Containerfile").read_text()
 # Snakemake makes the environment for the scripts of rules: itself it runs outside of it.
 EXECUTORS = {f"snakemake-executor-plugin-{name}" for name in ("slurm", "cluster-generic")}
 SNAKEMAKE = {"snakemake", "pygments", *EXECUTORS}
-COMMAND = {"click", "psutil", "pyyaml"}
+COMMAND = {"click", "pyyaml"}
 
 
 def requirements(path: Path) -> dict[str, Requirement]:

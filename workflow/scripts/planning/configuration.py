@@ -295,6 +295,9 @@ class Config(SequenceSettings):
         "`comparison.pdf`, such as `[mpjpe_mm, epe_px]`",
     )
     downloads: dict[DownloadName, Download] = key({}, "[files to download](#downloads)")
+    extract: dict[str, Any] | None = key(
+        None, "the keys of the rule `extract`, for [a data set](../docs/data-set.md#on-a-cluster)"
+    )
     custom: dict[str, Any] = key(
         {}, "any keys for [rules that you add](../workflow/rules/README.md#a-rule-of-your-own)"
     )

@@ -71,12 +71,12 @@ def extract_videos(
         FlowposeError: The disk is full, or a download has failed.
     """
     keys, out = ExtractionSettings.parse(settings or {}), Path(out)
-    prepare(out, keys)
+    check_data_set(out, keys)
     return gather(videos, out, keys, extract_shard(videos, out, keys, count_cores(), overwrite))
 
 
-def prepare(out: Path, keys: ExtractionSettings) -> None:
-    """Check what all clips have in common, and download the networks once for all workers.
+def check_data_set(out: Path, keys: ExtractionSettings) -> None:
+    """Check what all clips have in common, and download the weights of their flow network.
 
     Raises:
         FlowposeError: See `extract_videos`.
@@ -85,9 +85,8 @@ def prepare(out: Path, keys: ExtractionSettings) -> None:
     with exclusive(out / ".flowpose/lock"):
         for name in _list_tables(keys):
             ResultFolder(out, "").check_unedited(name)
-    weights = [str(flow.weights)] if flow.is_network and flow.weights_file else []
-    for path in DETECTOR, LANDMARKS, *weights:
-        locate_file(path)
+    if flow.is_network and flow.weights_file:
+        locate_file(str(flow.weights))
 
 
 def extract_shard(
@@ -104,6 +103,9 @@ def extract_shard(
     status.info("%d of %d videos are up to date.", len(rows), len(videos))
     if not tasks:
         return rows
+    # The workers must not all download these at once.
+    for path in DETECTOR, LANDMARKS:
+        locate_file(path)
     n_workers = min(keys.jobs or _count_workers(clip_keys, cores), len(tasks))
     threads = {"OMP_NUM_THREADS": str(max(1, cores // n_workers)), "OPENCV_FOR_THREADS_NUM": "1"}
     extract = partial(_extract_clip, out=out, keys=clip_keys, overwrite=overwrite)

@@ -1,0 +1,45 @@
+# What the command `flowpose` does for a data set, in shards (docs/data-set.md).
+# The results are not declared as outputs, because Snakemake would delete them before each attempt.
+from flowpose.settings.parts import WORKER_MB
+from planning.shards import Shards
+
+shards = Shards(CONFIG.extract, USES_CONDA)
+# Each run has its own tables. So the clips decide which shards run, and the dates of files do not.
+RUNS = f"{CONFIG.results}/logs/extract"
+SHARD = f"{RUNS}/{{run}}/{{shard}}"
+
+
+rule extract_shard:
+    """The unfinished clips among every n-th one. The table also has their errors."""
+    input:
+        DETECTOR,
+        LANDMARKS,
+    output:
+        f"{SHARD}.csv",
+    log:
+        f"{SHARD}.log",
+    conda:
+        lambda w: f"../../envs/{shards.environment}.yaml"
+    threads: 4
+    resources:
+        gpu=lambda w: shards.gpus,
+        mem_mb=lambda w, threads, attempt: attempt
+        * (threads * WORKER_MB + shards.keys.has_own_parts * USER_MODEL_MB),
+        runtime=minutes(240),
+    script:
+        "../scripts/extract/extract_shard.py"
+
+
+rule extract:
+    """Gather videos.csv and the files for MMAction2."""
+    input:
+        lambda w: expand(f"{SHARD}.csv", run=shards.run, shard=shards.unfinished),
+    output:
+        touch(f"{RUNS}/{shards.run}/gathered"),
+    log:
+        f"{RUNS}/{shards.run}/extract.log",
+    localrule: True
+    conda:
+        ENVIRONMENT
+    script:
+        "../scripts/extract/extract.py"

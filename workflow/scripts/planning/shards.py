@@ -1,0 +1,77 @@
+"""The plan of the rule `extract`: which shards have work, and what their jobs need."""
+
+from datetime import datetime
+from functools import cached_property
+from pathlib import Path
+from typing import Any
+
+from flowpose.errors import InputError, check
+from flowpose.io.storage.summary_file import read_summary, select_shard
+from flowpose.io.video.file_names import list_videos
+from flowpose.settings.extraction import ShardSettings
+from planning.given_files import exit_on_input_error
+from planning.gpus import has_gpu
+
+
+class Shards:
+    """The videos of the config's section `extract`. They are listed only if a rule asks for them.
+
+    Attributes:
+        run: A name for this run of Snakemake.
+    """
+
+    def __init__(self, section: dict[str, Any] | None, uses_conda: bool) -> None:
+        self._section, self._uses_conda = section, uses_conda
+        self.run = datetime.now().strftime("%Y-%m-%d_%H%M%S.%f")
+
+    @cached_property
+    def keys(self) -> ShardSettings:
+        """The validated section."""
+        check(self._section, "config", "the section extract is missing", "see docs/data-set.md")
+        try:
+            return ShardSettings.parse(self._section)
+        except InputError as error:
+            lines = str(error).splitlines()
+            raise InputError("\n".join(f"extract.{line}" for line in lines)) from None
+
+    @cached_property
+    def unfinished(self) -> list[int]:
+        """The numbers of the shards with a clip that is new, changed, unfinished or damaged."""
+        with exit_on_input_error():
+            keys, clip_keys = self.keys, self.keys.for_clips()
+            check(Path(keys.videos).exists(), f"extract.videos: {keys.videos}", "no such folder")
+            videos = list_videos(keys.videos)
+
+        def is_finished(shard: int) -> bool:
+            clips = select_shard(videos, shard, keys.shards).items()
+            return all(
+                read_summary(video, Path(keys.out, name), clip_keys) for name, video in clips
+            )
+
+        return [shard for shard in range(keys.shards) if not is_finished(shard)]
+
+    @property
+    def gpus(self) -> int:
+        """How many a shard asks for."""
+        return int(
+            self.keys.has_own_parts and has_gpu(self.keys.device, uses_conda=self._uses_conda)
+        )
+
+    @property
+    def environment(self) -> str:
+        """The name of a shard's conda environment. That of the detectors also has PyTorch."""
+        if "ptlflow:" in str(self.keys.flow):
+            return "ptlflow"
+        return "detectors" if self.keys.has_own_parts else "base"
+
+    def prepare(self) -> None:
+        """Check the settings in depth and download RAFT, so that no shard has to fail for these.
+
+        Raises:
+            FlowposeError: See `extract_videos`.
+        """
+        # With conda, Snakemake's own environment lacks our packages.
+        if self._section and not self._uses_conda:
+            from flowpose.api.data_set import check_data_set
+
+            check_data_set(Path(self.keys.out), self.keys)
