@@ -19,7 +19,6 @@ from flowpose.errors import check
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import Device, Module, open_estimator
-from flowpose.io.storage.download import fetch
 from flowpose.io.storage.manifest import extract_member, write_manifest
 from flowpose.io.storage.user_files import list_user_files
 from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS, FlowSettings
@@ -69,6 +68,9 @@ def locate_file(path: str) -> File:
             # Another version of the download gets another folder.
             folder = Path(pooch.os_cache("flowpose"), f"{name}-{download['sha256'][:12]}")
             if not (folder / member).exists():
+                # Each worker would wait for this import.
+                from flowpose.io.storage.download import fetch
+
                 manifest = folder / "fetched" / "VERIFIED.sha256"
                 write_manifest(manifest, fetch(manifest.parent, **download))
                 extract_member(manifest, member, folder)

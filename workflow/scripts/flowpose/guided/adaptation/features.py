@@ -22,6 +22,7 @@ _LOG_OF_DIFFERENCE = np.log1p(np.arange(256, dtype=np.float32) / 5)
 _MAX_CONTRAST_GAIN = 4
 
 Map = Float[np.ndarray, "H W"]
+_Colours = UInt8[np.ndarray, "H W c"]  # RGB or RGBA
 
 
 class ImagePair:
@@ -44,6 +45,8 @@ class ImagePair:
         # Plain clothes show their motion only in fine folds, so these are compared at full size.
         blocks, self._next_blocks = (_gather_blocks(extract_texture(g)) for g in self.fine_grey)
         self._blocks = blocks[::2, ::2].copy()
+        # OpenCV samples four channels twice as fast as three.
+        self._padded = [cv2.cvtColor(image, cv2.COLOR_RGB2RGBA) for image in self.colour]
 
     def describe_candidate(
         self, candidate: Flow, present: Flow, out: Float[np.ndarray, "3 H W"]
@@ -51,7 +54,7 @@ class ImagePair:
         """Write the `N_CUES` maps of a candidate to `out`. Both flows are in px of this level."""
         colour_error, texture_error, distance = out
         ends = pixel_grid(self.shape) + candidate
-        colour_error[:] = compare_colours(self.colour[0], sample(self.colour[1], ends))
+        colour_error[:] = compare_colours(self._padded[0], sample(self._padded[1], ends))
         a, b, c, d = cv2.split(cv2.absdiff(self._blocks, sample(self._next_blocks, 2 * ends)))
         cv2.LUT(cv2.addWeighted(a + b, 0.25, c + d, 0.25, 0), _LOG_OF_DIFFERENCE, texture_error)
         x, y = cv2.split(np.square(candidate - present))
@@ -109,7 +112,7 @@ def _gather_blocks(image: UInt8[np.ndarray, "H W"]) -> UInt8[np.ndarray, "H W 4"
     return cv2.merge([padded[:-1, :-1], padded[:-1, 1:], padded[1:, :-1], padded[1:, 1:]])
 
 
-def compare_colours(image: Frame, other: Frame) -> Map:
+def compare_colours(image: _Colours, other: _Colours) -> Map:
     """Compute the logarithm of the difference between two RGB images."""
     return cv2.LUT(_to_grey(cv2.absdiff(image, other)), _LOG_OF_DIFFERENCE)
 
@@ -123,5 +126,5 @@ def sample(
     return cv2.remap(image, points, no_map, interpolation, borderMode=cv2.BORDER_REPLICATE)
 
 
-def _to_grey(image: Frame) -> UInt8[np.ndarray, "H W"]:
+def _to_grey(image: _Colours) -> UInt8[np.ndarray, "H W"]:
     return cv2.cvtColor(image, cv2.COLOR_RGB2GRAY)
