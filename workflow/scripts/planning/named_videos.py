@@ -9,7 +9,7 @@ from snakemake.utils import update_config
 
 from flowpose.errors import InputError, advise_key, check
 from flowpose.io.storage.user_files import suggest_path
-from flowpose.io.video.file_names import list_sequences, name_video
+from flowpose.io.video.file_names import list_sequences, name_sequence
 
 
 def check_same_video(video: str, earlier: str, results: str) -> None:
@@ -18,7 +18,7 @@ def check_same_video(video: str, earlier: str, results: str) -> None:
     Raises:
         InputError: The results of the earlier video would be replaced.
     """
-    names = {name_video(video), name_video(earlier), Path(results).name}
+    names = {name_sequence(video), name_sequence(earlier), Path(results).name}
     if video != earlier and len(names) == 1 and any(Path(results).glob("*.h5")):
         problem = f"its results would replace those of {earlier} in {results}"
         remedy = f"rename the file, {advise_key('dataset', 'NAME')}, or delete the folder"
@@ -68,7 +68,7 @@ def sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
             cells.pop("note", None)
             if not cells:
                 continue
-            name = cells.pop("sequence", "") or name_video(cells.get("video", ""))
+            name = cells.pop("sequence", "") or name_sequence(cells.get("video", ""))
             check(name not in sequences, where, f"duplicate sequence {name!r}", "rename one")
             sequences[name] = {}
             for column, cell in cells.items():

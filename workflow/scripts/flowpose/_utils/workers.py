@@ -10,8 +10,10 @@ from collections import deque
 from collections.abc import Callable, Generator, Iterable, Mapping
 from contextlib import suppress
 from multiprocessing.connection import Connection, wait
-from threading import Thread
+from threading import RLock, Thread
 from typing import Any, NamedTuple
+
+from tqdm import tqdm
 
 # A worker without further tasks gets this long to clean up.
 _EXIT_TIMEOUT_S = 10
@@ -100,6 +102,8 @@ def _serve(pipe: Connection) -> None:
     # Ctrl-C reaches all processes. The parent handles it.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     Thread(target=_exit_with_parent, daemon=True).start()
+    # Its own lock would outlive a killed worker, and Python would warn of that.
+    tqdm.set_lock(RLock())
     # The processes of a user's model must not keep the pipe open after this one's death.
     os.set_inheritable(pipe.fileno(), False)
     os.register_at_fork(after_in_child=pipe.close)

@@ -79,8 +79,8 @@ def extract_video(
         InputError: A setting or the video is not valid, or another file is in the way.
         FlowposeError: The disk is full, or a download has failed.
     """
-    keys, name = ExtractionSettings.parse(settings or {}), name_video(video)
-    return Extraction(video, name, keys).run(Path(folder), overwrite=overwrite)
+    keys = ExtractionSettings.parse(settings or {})
+    return Extraction(video, name_video(video), keys).run(Path(folder), overwrite=overwrite)
 
 
 class ExtractionPlan:

@@ -43,9 +43,13 @@ def natural_sort_key(path: Path) -> tuple[list[int | str], str]:
 
 
 def name_video(video: Path | str) -> str:
-    """Name a video or a folder, without its suffix and without unsafe characters."""
-    name = _drop_suffix(_normalize(video)).name
-    name = re.sub(r"[^\w. -]", "_", unicodedata.normalize("NFC", name)).lstrip(". -")
+    """Name the results of a video or a folder: as its file, without the suffix."""
+    return _drop_suffix(Path(os.path.normpath(Path(video).absolute()))).name.lstrip(".") or "video"
+
+
+def name_sequence(video: Path | str) -> str:
+    """Do the same without the characters that Snakemake cannot use."""
+    name = re.sub(r"[^\w. -]", "_", unicodedata.normalize("NFC", name_video(video))).lstrip(". -")
     return name or "video"
 
 
@@ -60,7 +64,7 @@ def list_sequences(path: Path | str) -> dict[str, str]:
     Raises:
         InputError: The folder has neither images nor videos, or two videos have the same name.
     """
-    return _collect_names((name_video(video), video) for video in _find_videos(path, deep=False))
+    return _collect_names((name_sequence(video), video) for video in _find_videos(path, deep=False))
 
 
 def list_videos(*paths: Path | str) -> dict[str, str]:
@@ -76,10 +80,9 @@ def list_videos(*paths: Path | str) -> dict[str, str]:
     """
     named = []
     for path in paths:
-        top = _drop_suffix(_normalize(path)).name.lstrip(".") or "video"
         for video in _find_videos(path, deep=True):
             below = _drop_suffix(Path(video).relative_to(path)).parts
-            parts = below if below and len(paths) == 1 else (top, *below)
+            parts = below if below and len(paths) == 1 else (name_video(path), *below)
             named.append(("/".join(parts), video))
     return _collect_names(named)
 
@@ -114,10 +117,6 @@ def _collect_names(videos: Iterable[tuple[str, str]]) -> dict[str, str]:
         check(name not in named, where, f"both would have the name {name!r}", "rename one")
         named[name] = video
     return named
-
-
-def _normalize(path: Path | str) -> Path:
-    return Path(os.path.normpath(Path(path).absolute()))
 
 
 def _drop_suffix(path: Path) -> Path:
