@@ -274,9 +274,9 @@ def test_an_own_module_gets_the_keys_of_the_flow():
     for flow in ({"iterations": 2}, flowpose.settings.FlowSettings(iterations=2)):
         assert record(flowpose.bootstrap, flow=flow, **short)[1] == {2}
     (area,), _ = record(flowpose.steps.adapt_flow, still, pose)
-    keys = {"crop_area_px": area // 2, "iterations": 3}
-    (smaller,), iterations = record(flowpose.steps.adapt_flow, still, pose, crop_flow=keys)
-    assert smaller == pytest.approx(area / 2, rel=0.1) and iterations == {3}
+    keys = {"crop_area_px": 2 * area, "iterations": 3}
+    (larger,), iterations = record(flowpose.steps.adapt_flow, still, pose, crop_flow=keys)
+    assert larger == pytest.approx(2 * area, rel=0.1) and iterations == {3}
     method, control = (
         flowpose.steps.adapt_flow(clip, still, pose, Shift(), crop_flow={"use_pose_motion": use})
         for use in (True, False)

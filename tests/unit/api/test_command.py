@@ -181,12 +181,6 @@ def test_a_run_that_stops_while_it_moves_its_files_is_finished_by_the_next(monke
     assert (OUT / "people/1/pose.npz").exists()
 
 
-def test_a_damaged_video_spares_the_others_of_its_folder():
-    Path("bad.mp4").write_text("no video")
-    assert re.fullmatch(r"Error: \S+bad.mp4: not a video .*\n", run("--end 0.2", ".", status=1))
-    assert [path.name for path in OUT.parent.iterdir()] == ["two"]
-
-
 @pytest.mark.parametrize(
     ("options", "config", "message"),
     [

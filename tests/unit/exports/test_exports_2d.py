@@ -9,7 +9,7 @@ import pytest
 from pose_files import INDEX, write_pose_files
 from pose_format.utils.openpose import load_openpose_directory
 
-from flowpose.exports.flow_formats import _FORMATS, _encode_kitti, export_flow
+from flowpose.exports.flow_formats import _encode_kitti, export_flow
 from flowpose.exports.pose_formats import (
     write_coco,
     write_openpose,
@@ -187,7 +187,8 @@ def test_flow_is_what_opencv_and_our_reader_read(tmp_path, flows, file_format):
     folder.mkdir()
     (folder / "of_another_run.flo").touch()
     export_flow(folder, list(reader), HEADER, file_format)
-    names = [f"000003_000009{_FORMATS[file_format][0]}", f"000009_000015{_FORMATS[file_format][0]}"]
+    suffix = ".flo" if file_format == "flo" else ".png"
+    names = [f"000003_000009{suffix}", f"000009_000015{suffix}"]
     assert sorted(path.name for path in tmp_path.glob("*flow*/*")) == [*names, "pixels.csv"]
     for name, field in zip(names, fields, strict=True):
         np.testing.assert_array_equal(READERS[file_format](folder / name), field)
@@ -233,7 +234,7 @@ def test_a_failed_export_leaves_the_old_folder(tmp_path, flows, monkeypatch):
     def encode(_):
         raise OSError("no")
 
-    monkeypatch.setitem(_FORMATS, "flo", (".flo", encode))
+    monkeypatch.setattr("flowpose.exports.flow_formats._encode_flo", encode)
     with pytest.raises(OSError, match="no"):
         export_flow(tmp_path / "flow", list(reader), HEADER, "flo")
     assert [path.name for path in tmp_path.glob("*flow*/*")] == ["old.flo"]

@@ -45,7 +45,7 @@ ADAPTATION = within(
 VIDEO = within("io.video", "decoding file_names image_array image_folder source")
 MODULES = {
     "estimate_flow": f"{FLOW} flow.consistency",
-    "adapt_flow": f"{FLOW} {POSE_FILE} {ADAPTATION} {VIDEO} geometry.interpolation",
+    "adapt_flow": f"{FLOW} {POSE_FILE} {ADAPTATION} {VIDEO} geometry.interpolation _utils.loading",
     "finetune": f"{TRAINING} {FLOW_FILE} {POSE_FILE} stages._fingerprint io.storage.loss_file",
     "estimate_finetuned_flow": f"""{NETWORK} {FLOW_FILE} {POSE_FILE} flow.consistency
         geometry.warping paper.near_person stages.estimate_flow""",

@@ -4,7 +4,7 @@ import pytest
 from plans import read_dataset
 
 from flowpose.errors import InputError
-from planning.named_videos import name_video
+from planning.named_videos import name_sequence
 
 REST = {"dataset": "mine"}
 MADE = {"format": "people", "file": "results/mine/{}/people.h5"}
@@ -50,7 +50,7 @@ NAMES = {
 
 
 def test_a_video_gives_its_sequence_a_name_that_a_folder_can_have():
-    assert {video: name_video(video) for video in NAMES} == NAMES
+    assert {video: name_sequence(video) for video in NAMES} == NAMES
     sequences = {name: {"video": video} for video, name in NAMES.items()}
     assert len(read_dataset(REST | {"sequences": sequences}).sequences) == len(NAMES)
 

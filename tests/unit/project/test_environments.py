@@ -76,6 +76,7 @@ def test_the_post_deploy_script_runs_in_plain_sh(tmp_path, status):
 def test_the_small_installation_has_the_same_versions_without_pytorch():
     small = locked("requirements-pose.txt")
     assert small < ALL and small < locked("requirements-dev.txt")
+    assert dict(small).keys() > EXECUTORS
     assert {"torch", "torchvision"} <= {name for name, _ in ALL - small}
 
 

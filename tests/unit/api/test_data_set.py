@@ -1,0 +1,248 @@
+"""A tree of videos: what the workers do and skip, and the files for action recognition."""
+
+import json
+import os
+import pickle
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pandas as pd
+import pytest
+from click.testing import CliRunner
+from fake_mediapipe import BODY
+from spot_clips import MOTION, START, extract_spots, load_spots, take_events, write_clip
+
+import flowpose
+from flowpose.__main__ import command
+from flowpose.io.storage.people_file import read_people
+from flowpose.steps import extract_video, extract_videos, list_videos
+
+# COCO's joints among MediaPipe's.
+COCO = [0, 2, 5, 7, 8, 11, 12, 13, 14, 15, 16, 23, 24, 25, 26, 27, 28]
+MODEL = """
+import os
+import numpy as np
+from spot_clips import note
+from fake_mediapipe import BODY
+import sizes
+
+def build(device):
+    note("model")
+    sizes.is_built = True
+    os.chdir("model")
+
+    def estimate(frames):
+        from sizes import is_built, size
+        assert os.path.exists("mine.py")
+        return [size * BODY] * len(frames)
+
+    return estimate
+"""
+
+
+def use_spots(monkeypatch, folder):
+    monkeypatch.chdir(folder)
+    monkeypatch.setattr("flowpose.api.data_set._extract_clip", extract_spots)
+    monkeypatch.setattr("flowpose.api.clip.MediaPipe", load_spots)
+    for module in "clip", "data_set":
+        monkeypatch.setattr(f"flowpose.api.{module}.locate_file", str)
+
+
+@pytest.fixture(autouse=True)
+def spots(tmp_path, monkeypatch):
+    use_spots(monkeypatch, tmp_path)
+
+
+def extract(**keys):
+    return extract_videos(list_videos("clips"), "out", {"jobs": 1, "exports": ["mmaction"]} | keys)
+
+
+def expect_keypoints(n_frames):
+    return START + np.outer(range(n_frames), MOTION)[:, None] + 60 * BODY[COCO, :2]
+
+
+@pytest.fixture(scope="module")
+def out(tmp_path_factory):
+    """The command's results for three good clips, a damaged one, and one whose worker dies."""
+    with pytest.MonkeyPatch.context() as patch:
+        use_spots(patch, tmp_path_factory.mktemp("data-set"))
+        write_clip("clips/train/catch/a.mkv").with_suffix(".dies").touch()
+        Path("clips/train/catch/b.avi").write_text("no video")
+        write_clip("clips/train/golf/a.mkv", 8, [(0, 8), (0, 8)])
+        write_clip("clips/train/high jump/-a(1).mkv", spans=[])
+        write_clip("clips/val/golf/a.mkv", 10, fps=60)
+        arguments = "clips -o out --export denseflow --export mmaction --jobs 1"
+        assert CliRunner().invoke(command, arguments, standalone_mode=False).return_value == 1
+        return Path("out").absolute()
+
+
+def test_the_table_has_every_clip_and_no_failure_stops_the_others(out):
+    table = pd.read_csv(out / "videos.csv")
+    assert "worker has died: Killed" in table["error"][0] and "not a video" in table["error"][1]
+    assert table[["name", "frames", "shots", "people"]][2:].values.tolist() == [
+        ["train/golf/a", 8, 1, 2],
+        ["train/high jump/-a(1)", 6, 1, 0],
+        ["val/golf/a", 10, 1, 1],
+    ]
+    assert table["error"][2:].isna().all() and "nobody was found" in table["warnings"][3]
+    assert take_events(out.parent) == ["MediaPipe", *table["name"]]
+    assert {file.name for file in out.rglob("*.h*")} == {"tracks.h5", "tracks.h5.json"}
+    assert (out / "classes.txt").read_text() == "catch\ngolf\nhigh jump\n"
+
+
+@pytest.mark.slow
+def test_mmaction2_reads_the_skeletons(out):
+    from mmaction import datasets as mm
+
+    def read(split, *steps):
+        return mm.PoseDataset(str(out / "skeletons.pkl"), list(steps), split=split, test_mode=True)
+
+    two, nobody, fast = (read("all", mm.PoseDecode())[n] for n in range(3))
+    assert [item["label"] for item in (two, nobody, fast)] == [1, 2, 1]
+    assert (len(read("train")), read("val")[0]["frame_dir"]) == (2, "val/golf/a")
+    assert (two["img_shape"], fast["total_frames"]) == ((144, 288), 10)
+    left, right = sorted(two["keypoint"], key=np.sum)
+    np.testing.assert_allclose([left, right - (130, 0)], [expect_keypoints(8)] * 2, atol=4)
+    assert two["keypoint_score"] == pytest.approx(0.9, abs=0.01)
+    assert nobody["keypoint"].shape == (1, 6, 17, 2) and not nobody["keypoint_score"].any()
+    # The inputs of ST-GCN and of PoseC3D.
+    sample = mm.UniformSampleFrames(4, test_mode=True), mm.PoseDecode()
+    graphs = read("all", mm.PreNormalize2D(), mm.GenSkeFeat("coco"), *sample, mm.FormatGCNInput())
+    heatmaps = read("all", *sample, mm.GeneratePoseTarget())
+    assert {graphs[n]["keypoint"].shape for n in range(3)} == {(1, 2, 4, 17, 3)}
+    assert [heatmaps[n]["imgs"].max() > 0.5 for n in range(3)] == [True, False, True]
+
+
+@pytest.mark.slow
+def test_mmaction2_reads_the_flows(out):
+    from mmaction import datasets as mm
+
+    flows = mm.RawframeDataset(
+        str(out / "flows.txt"),
+        [mm.UntrimmedSampleFrames(clip_interval=1), mm.RawFrameDecode()],
+        data_prefix={"img": str(out)},
+        modality="Flow",
+        filename_tmpl="flow_{}_{:05d}.jpg",
+        start_index=0,
+        test_mode=True,
+    )
+    assert len(flows) == 3
+    for n, (n_pairs, label) in enumerate([(7, 1), (5, 2), (9, 1)]):
+        values = np.array(flows[n]["imgs"]) / 255 * 40 - 20
+        assert (values.shape, flows[n]["label"]) == ((n_pairs, 144, 288, 2), label)
+        assert np.abs(values - MOTION)[:, 16:-16, 16:-16].mean() < 0.15
+
+
+@pytest.mark.slow
+def test_numpy_1_loads_the_skeletons(out):
+    """1.26.0 is the last version without `numpy._core`. It needs Python 3.11 or 3.12."""
+    uv = [Path(sys.executable).with_name("uv"), "run", "--no-project", "--isolated"]
+    code = """import pickle, sys, numpy
+points = pickle.load(sys.stdin.buffer)["annotations"][0]["keypoint"]
+points *= 2
+print(numpy.__version__, points.tolist())"""
+    content = (out / "skeletons.pkl").read_bytes()
+    command = [*uv, "--python", "<3.13", "--with", "numpy==1.26.0", "python", "-c", code]
+    expected = 2 * pickle.loads(content)["annotations"][0]["keypoint"]
+    assert (
+        subprocess.check_output(command, input=content).decode() == f"1.26.0 {expected.tolist()}\n"
+    )
+
+
+def test_the_frames_between_two_poses_are_interpolated(out):
+    (points,) = np.load(out / "val/golf/a/skeletons.npz")["keypoint"]
+    tracked = read_people(out / "val/golf/a/tracks.h5").joints_2d
+    np.testing.assert_array_equal(points[::2, :5], tracked[:, COCO[:5]])
+    np.testing.assert_allclose(points[1:9:2], (points[:8:2] + points[2::2]) / 2, atol=1e-3)
+    np.testing.assert_array_equal(points[9], points[8])
+
+
+def test_each_shot_has_its_person_in_the_first_place_and_coco_has_the_same_values():
+    keys = {"page": False, "exports": ["mmaction", "coco"], "cuts": [6, 8]}
+    extract_video(write_clip("a.mkv", 13), "out", keys)
+    arrays = np.load("out/skeletons.npz")
+    assert arrays["track_id"].tolist() == [[1] * 6 + [0] * 2 + [2] * 5]
+    assert not arrays["keypoint"][0, 6:8].any() and not arrays["keypoint_score"][0, 6:8].any()
+    last = json.loads(Path("out/pose.coco.json").read_text())["annotations"][-1]
+    expected = np.column_stack([arrays["keypoint"][0, -1], [2] * 17])
+    np.testing.assert_allclose(last["keypoints"], expected.ravel(), atol=1e-3)
+    assert last["keypoint_scores"] == pytest.approx([0.9] * 17, abs=0.01)
+
+
+def test_the_bound_clips_the_jpegs_and_they_do_not_depend_on_other_exports(caplog):
+    caplog.set_level("INFO", "flowpose.status")
+    keys = {"page": False, "exports": ["denseflow"], "bound": 2, "max_side": 200}
+    extract_video(write_clip("a.mkv", 3), "alone", keys)
+    extract_video("a.mkv", "both", keys | {"exports": ["denseflow", "flo"], "bound": 9})
+    extract_video("a.mkv", "both", keys)
+    flows = np.array([cv2.readOpticalFlow(str(f)) for f in sorted(Path("both").glob("flo/*.flo"))])
+    for n, axis in enumerate("xy"):
+        alone, both = (
+            cv2.imread(f"{f}/denseflow/flow_{axis}_00001.jpg", -1) for f in ("alone", "both")
+        )
+        expected = np.interp(flows[1, ..., n], [-2, 2], [0, 255])
+        assert np.array_equal(alone, both) and np.abs(alone - expected).mean() < 0.5
+    percent = 100 * (np.abs(flows) > 2).any(-1).mean()
+    assert percent > 90 and f"{percent:.2f} % of the pixels are clipped to 2 px" in caplog.text
+
+
+def test_a_second_run_takes_only_the_new_changed_and_unfinished_clips():
+    for name in "same", "changed", "unfinished", "removed":
+        write_clip(f"clips/{name}.mkv")
+    first = extract()
+    take_events()
+    assert extract(jobs=2).equals(first) and take_events() == []
+    date = Path("clips/changed.mkv").stat().st_mtime_ns
+    os.utime(write_clip("clips/changed.mkv", 7), ns=(date, date))
+    shutil.move("clips/removed.mkv", "clips/new.mkv")
+    Path("out/unfinished/people/1/pose.csv").unlink()
+    extract()
+    assert take_events() == ["MediaPipe", "changed", "new", "unfinished"]
+    annotations = pickle.loads(Path("out/skeletons.pkl").read_bytes())["annotations"]
+    lengths = {item["frame_dir"]: item["total_frames"] for item in annotations}
+    assert lengths == {"changed": 7, "new": 6, "same": 6, "unfinished": 6}
+    # New poses need no tracker, but the file of all skeletons no longer fits them.
+    extract(heights=[1.5], exports=["bvh"])
+    assert take_events() == list(lengths) and not Path("out/skeletons.pkl").exists()
+
+
+@pytest.mark.slow
+def test_a_worker_builds_a_model_once_and_a_run_notices_its_edit():
+    Path("model").mkdir()
+    Path("model/mine.py").write_text(MODEL)
+    pose = {"model": "model/mine.py:build", "skeleton": "mediapipe33", "axes": "camera"}
+    for name in "ab":
+        write_clip(f"clips/{name}.mkv")
+    for size in 1.0, 1.1:
+        Path("model/sizes.py").write_text(f"size = {size}")
+        assert extract(estimator={"pose": pose})["error"].tolist() == ["", ""]
+        assert take_events()[-3:] == ["a", "b", "model"]
+        joints = np.load("out/b/people/1/pose.npz")["joints_3d_before"]
+        assert np.ptp(joints[0, :3, 1]) == pytest.approx(0.8 * size)
+
+
+def test_a_wrong_setting_or_a_table_of_the_user_stops_the_run_before_any_clip():
+    write_clip("clips/a.mkv")
+    with pytest.raises(flowpose.InputError, match="bound: no effect"):
+        extract(bound=5)
+    Path("out").mkdir()
+    Path("out/videos.csv").write_text("mine")
+    with pytest.raises(flowpose.InputError, match="csv: flowpose has not written"):
+        extract()
+    assert take_events() == []
+
+
+def test_a_tree_has_videos_and_folders_of_images_but_not_our_results():
+    files = "cover.png a/v.1.AVI a/.b.avi a/b/0.png a/b/1.png a/b/2.png docs/logo.png c/v.1.mp4"
+    for name in f"{files} out/.flowpose/lock out/overlay.mp4".split():
+        Path("set", name).parent.mkdir(parents=True, exist_ok=True)
+        Path("set", name).touch()
+    Path("set/a/loop").symlink_to("..")
+    expected = {"a/b": "set/a/b", "a/v.1": "set/a/v.1.AVI", "c/v.1": "set/c/v.1.mp4"}
+    assert list_videos("set") == expected
+    Path("set/a/loop").unlink()
+    assert list_videos("set/a", "set/c/") == expected
