@@ -17,6 +17,7 @@ nav:
   - Reproduce the paper: docs/reproduce.md
   - How-to:
       - Your own video: docs/own-video.md
+      - A whole data set: docs/data-set.md
       - The flow of a video: docs/flow.md
       - Person detectors: docs/detectors.md
       - Your own pose model: docs/own-model.md

@@ -861,7 +861,8 @@ $defs:
         - type: 'null'
         default: null
         description: 'if this is the `crop_flow` of `guided`: the area to which [the crop of the person](../docs/method.md#adapting-the-flow)
-          is zoomed. The time grows with it. `null` is the area of a frame, but at most 110,000'
+          is zoomed. The time grows with it. `null` is the area of a cropped frame, or 36 % of a whole
+          one, but at most 110,000'
         title: Crop Area Px
       use_pose_motion:
         default: true
@@ -2116,6 +2117,14 @@ properties:
         $ref: '#/$defs/Download'
     title: Downloads
     type: object
+  extract:
+    anyOf:
+    - additionalProperties: true
+      type: object
+    - type: 'null'
+    default: null
+    description: the keys of the rule `extract`, for [a data set](../docs/data-set.md#on-a-cluster)
+    title: Extract
   custom:
     additionalProperties: true
     default: {}
