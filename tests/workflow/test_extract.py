@@ -35,10 +35,11 @@ def test_no_interruption_and_no_number_of_shards_repeats_a_clip(project):
     assert interrupt_command(project, 1, signal.SIGTERM).endswith("again to continue.\n")
     interrupt_command(project, 3, signal.SIGKILL)
     assert take_events(project.folder)[2:] == [f"golf/{n}" for n in (0, 1, 1, 2, 3)]
+    (project.folder / "clips/golf/bad.dies").touch()
     run = project.snakemake(target="extract")
     assert run.ok and "6 finished, 1 failed" in run.text, run.text
-    assert take_events(project.folder)[2:] == ["golf/3", "golf/4", "golf/5", "golf/bad"]
-    assert "not a video" in project.read_table("out/videos.csv")["error"][6]
+    assert take_events(project.folder)[2:] == ["golf/3", "golf/4", "golf/5", *["golf/bad"] * 2]
+    assert "has died" in project.read_table("out/videos.csv")["error"][6]
 
     project.set("extract.shards", 5)
     assert project.planned(target="extract") == {"extract_shard": 1, "extract": 1}

@@ -3,7 +3,7 @@
 from flowpose.settings.parts import WORKER_MB
 from planning.shards import Shards
 
-shards = Shards(CONFIG.extract, USES_CONDA)
+shards = Shards(CONFIG, USES_CONDA)
 # Each run has its own tables. So the clips decide which shards run, and the dates of files do not.
 RUNS = f"{CONFIG.results}/logs/extract"
 SHARD = f"{RUNS}/{{run}}/{{shard}}"
@@ -18,13 +18,15 @@ rule extract_shard:
         f"{SHARD}.csv",
     log:
         f"{SHARD}.log",
+    retries: 2
     conda:
         lambda w: f"../../envs/{shards.environment}.yaml"
     threads: 4
     resources:
         gpu=lambda w: shards.gpus,
         mem_mb=lambda w, threads, attempt: attempt
-        * (threads * WORKER_MB + shards.keys.has_own_parts * USER_MODEL_MB),
+        * (threads * WORKER_MB + shards.keys.has_other_network * USER_MODEL_MB),
+        attempt=lambda w, attempt: attempt,
         runtime=minutes(240),
     script:
         "../scripts/extract/extract_shard.py"

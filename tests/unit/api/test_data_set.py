@@ -190,7 +190,7 @@ def test_the_bound_clips_the_jpegs_and_they_do_not_depend_on_other_exports(caplo
     assert percent > 90 and f"{percent:.2f} % of the pixels are clipped to 2 px" in caplog.text
 
 
-def test_a_second_run_takes_only_the_new_changed_and_unfinished_clips():
+def test_a_second_run_takes_only_the_new_changed_and_unfinished_clips(capsys):
     for name in "same", "changed", "unfinished", "removed":
         write_clip(f"clips/{name}.mkv")
     first = extract()
@@ -208,6 +208,21 @@ def test_a_second_run_takes_only_the_new_changed_and_unfinished_clips():
     # New poses need no tracker, but the file of all skeletons no longer fits them.
     extract(heights=[1.5], exports=["bvh"])
     assert take_events() == list(lengths) and not Path("out/skeletons.pkl").exists()
+    assert "Deleted in same, as they were outdated: skeletons.npz" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_a_run_that_fails_keeps_the_lists_and_the_wish_to_overwrite():
+    clip = write_clip("clips/a.mkv")
+    extract()
+    content = Path("out/skeletons.pkl").read_bytes()
+    clip.with_suffix(".dies").touch()
+    extract_videos(list_videos("clips"), "out", {"exports": ["mmaction"]}, overwrite=True)
+    assert Path("out/skeletons.pkl").read_bytes() == content
+    clip.with_suffix(".dies").unlink()
+    take_events()
+    extract()
+    assert take_events() == ["MediaPipe", "a"]
 
 
 @pytest.mark.slow
@@ -236,9 +251,9 @@ def test_a_wrong_setting_or_a_table_of_the_user_stops_the_run_before_any_clip():
     assert take_events() == []
 
 
-def test_a_tree_has_videos_and_folders_of_images_but_not_our_results():
+def test_a_tree_has_videos_and_folders_of_images_but_not_our_results(caplog):
     files = "cover.png a/v.1.AVI a/.b.avi a/b/0.png a/b/1.png a/b/2.png docs/logo.png c/v.1.mp4"
-    for name in f"{files} out/.flowpose/lock out/overlay.mp4".split():
+    for name in f"{files} c/v.dv out/.flowpose/shots.csv.json out/overlay.mp4".split():
         Path("set", name).parent.mkdir(parents=True, exist_ok=True)
         Path("set", name).touch()
     Path("set/a/loop").symlink_to("..")
@@ -246,3 +261,7 @@ def test_a_tree_has_videos_and_folders_of_images_but_not_our_results():
     assert list_videos("set") == expected
     Path("set/a/loop").unlink()
     assert list_videos("set/a", "set/c/") == expected
+    assert "3 in all, such as set/c/v.dv" in caplog.text
+    for name in "0.avi", "1.avi":
+        Path("set/a/b", name).touch()
+    assert list(list_videos("set/a")) == ["b/0", "b/1", "v.1"]

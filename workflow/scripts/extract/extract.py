@@ -4,6 +4,7 @@ import logging
 from pathlib import Path
 
 from flowpose.api.data_set import gather, read_rows
+from flowpose.errors import check
 from flowpose.io.storage.result_folder import status
 from flowpose.io.video.file_names import list_videos
 from flowpose.settings.extraction import ShardSettings
@@ -13,4 +14,5 @@ with logged(snakemake):
     status.addHandler(logging.StreamHandler())
     keys = ShardSettings.parse(snakemake.config["extract"])
     videos, out = list_videos(keys.videos), Path(keys.out)
-    gather(videos, out, keys, read_rows(videos, out, keys, snakemake.input))
+    errors = gather(videos, out, keys, read_rows(videos, out, keys, snakemake.input))["error"]
+    check(not all(errors), out / "videos.csv", "all videos have failed", errors[0])

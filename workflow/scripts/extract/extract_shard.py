@@ -4,6 +4,7 @@ import os
 from pathlib import Path
 
 from flowpose.api.data_set import extract_shard, tabulate_rows, write_table
+from flowpose.errors import FlowposeError
 from flowpose.io.storage.summary_file import select_shard
 from flowpose.io.video.file_names import list_videos
 from flowpose.settings.extraction import ShardSettings
@@ -18,4 +19,8 @@ if __name__ == "__main__":
         keys = ShardSettings.parse(snakemake.config["extract"] | device)
         videos = select_shard(list_videos(keys.videos), int(snakemake.wildcards.shard), keys.shards)
         rows = extract_shard(videos, Path(keys.out), keys, snakemake.threads)
+        # The next attempt has more memory. If that does not help, the table gets the error.
+        deaths = [row["error"] for row in rows.values() if "has_died" in row]
+        if deaths and snakemake.resources.attempt == 1:
+            raise FlowposeError(deaths[0])
         write_table(snakemake.output[0], tabulate_rows(videos, rows))

@@ -51,7 +51,7 @@ def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **o
     """Write the poses and a web page of each video into OUT/<name>/.
 
     VIDEO is a video, a folder of images, or a folder with videos at any depth. Several videos
-    also get the table OUT/videos.csv. With an export, they get pages only after --page.
+    also get the table OUT/videos.csv. With an export, they get pages only with --page.
     """
     given = {name: value for name, value in options.items() if value not in (None, ())}
     if frames := {name: given.pop(name) for name in _FRAME_KEYS if name in given}:
@@ -100,7 +100,8 @@ def main() -> None:
     try:
         sys.exit(command.main(prog_name="flowpose", standalone_mode=False))
     except click.Abort:
-        click.echo("Interrupted. Run the same command again to continue.", err=True)
+        but = ", but without --overwrite," if "--overwrite" in sys.argv else ""
+        click.echo(f"Interrupted. Run the same command again{but} to continue.", err=True)
         sys.exit(130)
     except click.ClickException as error:
         _print_error(f"{error.format_message()} (see flowpose --help)")

@@ -3,12 +3,12 @@
 from datetime import datetime
 from functools import cached_property
 from pathlib import Path
-from typing import Any
 
 from flowpose.errors import InputError, check
 from flowpose.io.storage.summary_file import read_summary, select_shard
 from flowpose.io.video.file_names import list_videos
 from flowpose.settings.extraction import ShardSettings
+from planning.configuration import Config
 from planning.given_files import exit_on_input_error
 from planning.gpus import has_gpu
 
@@ -20,8 +20,8 @@ class Shards:
         run: A name for this run of Snakemake.
     """
 
-    def __init__(self, section: dict[str, Any] | None, uses_conda: bool) -> None:
-        self._section, self._uses_conda = section, uses_conda
+    def __init__(self, config: Config, uses_conda: bool) -> None:
+        self._section, self._device, self._uses_conda = config.extract, config.device, uses_conda
         self.run = datetime.now().strftime("%Y-%m-%d_%H%M%S.%f")
 
     @cached_property
@@ -53,16 +53,15 @@ class Shards:
     @property
     def gpus(self) -> int:
         """How many a shard asks for."""
-        return int(
-            self.keys.has_own_parts and has_gpu(self.keys.device, uses_conda=self._uses_conda)
-        )
+        device = self._section.get("device", self._device)
+        return int(self.keys.has_other_network and has_gpu(device, uses_conda=self._uses_conda))
 
     @property
     def environment(self) -> str:
         """The name of a shard's conda environment. That of the detectors also has PyTorch."""
         if "ptlflow:" in str(self.keys.flow):
             return "ptlflow"
-        return "detectors" if self.keys.has_own_parts else "base"
+        return "detectors" if self.keys.has_other_network else "base"
 
     def prepare(self) -> None:
         """Check the settings in depth and download RAFT, so that no shard has to fail for these.

@@ -4,6 +4,7 @@ import hashlib
 import json
 import logging
 import sys
+from collections import Counter
 from collections.abc import Iterable, Mapping
 from contextlib import closing
 from functools import partial
@@ -28,7 +29,14 @@ from flowpose.exports.mmaction import find_label, list_classes, write_annotation
 from flowpose.io.storage.atomic import format_size, write_text
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.result_folder import ResultFolder, status
-from flowpose.io.storage.summary_file import Row, read_states, read_summary, write_summary
+from flowpose.io.storage.summary_file import (
+    Row,
+    mark_for_overwriting,
+    must_overwrite,
+    read_states,
+    read_summary,
+    write_summary,
+)
 from flowpose.settings import DETECTOR, LANDMARKS, ExtractionSettings
 from flowpose.settings.parts import WORKER_MB
 
@@ -43,10 +51,15 @@ _COLUMNS: dict[str, Any] = {
     "warnings": object,
     "error": object,
 }
-# glibc keeps this much of the memory that a worker frees, and need not clear it for the next array.
-_HEAP_BYTES = {"MALLOC_MMAP_THRESHOLD_": str(2**25), "MALLOC_TRIM_THRESHOLD_": str(2**28)}
-# The terminal names this many of the clips that fail.
-_MAX_SHOWN_ERRORS = 10
+_WORKER_VARIABLES = {
+    "TQDM_DISABLE": "1",
+    "OPENCV_FOR_THREADS_NUM": "1",
+    # glibc then keeps the memory of freed arrays, and need not clear it for the next ones.
+    "MALLOC_MMAP_THRESHOLD_": str(2**25),
+    "MALLOC_TRIM_THRESHOLD_": str(2**28),
+}
+# The terminal names this many of the clips that fail, and of those that lose results.
+_MAX_SHOWN = 10
 
 
 def extract_videos(
@@ -72,7 +85,10 @@ def extract_videos(
     """
     keys, out = ExtractionSettings.parse(settings or {}), Path(out)
     check_data_set(out, keys)
-    return gather(videos, out, keys, extract_shard(videos, out, keys, count_cores(), overwrite))
+    if overwrite:
+        for name in videos:
+            mark_for_overwriting(out / name)
+    return gather(videos, out, keys, extract_shard(videos, out, keys, count_cores()))
 
 
 def check_data_set(out: Path, keys: ExtractionSettings) -> None:
@@ -83,22 +99,18 @@ def check_data_set(out: Path, keys: ExtractionSettings) -> None:
     """
     flow = ExtractionPlan(keys.for_clips()).flow
     with exclusive(out / ".flowpose/lock"):
-        for name in _list_tables(keys):
+        for name in "videos.csv", *_name_lists(keys):
             ResultFolder(out, "").check_unedited(name)
     if flow.is_network and flow.weights_file:
         locate_file(str(flow.weights))
 
 
 def extract_shard(
-    videos: Mapping[str, str],
-    out: Path,
-    keys: ExtractionSettings,
-    cores: int,
-    overwrite: bool = False,
+    videos: Mapping[str, str], out: Path, keys: ExtractionSettings, cores: int
 ) -> dict[str, Row]:
     """Extract those of some clips that are not finished. Return the rows of all, by their names."""
     clip_keys = keys.for_clips()
-    rows = {} if overwrite else _read_finished(videos, out, clip_keys)
+    rows = _read_finished(videos, out, clip_keys)
     tasks = [(name, video) for name, video in videos.items() if name not in rows]
     status.info("%d of %d videos are up to date.", len(rows), len(videos))
     if not tasks:
@@ -107,23 +119,30 @@ def extract_shard(
     for path in DETECTOR, LANDMARKS:
         locate_file(path)
     n_workers = min(keys.jobs or _count_workers(clip_keys, cores), len(tasks))
-    threads = {"OMP_NUM_THREADS": str(max(1, cores // n_workers)), "OPENCV_FOR_THREADS_NUM": "1"}
-    extract = partial(_extract_clip, out=out, keys=clip_keys, overwrite=overwrite)
-    results = map_in_workers(
-        extract, tasks, n_workers, threads | _HEAP_BYTES | {"TQDM_DISABLE": "1"}
-    )
-    with closing(results), make_progress_bar("Videos")(None, total=len(tasks), smoothing=0) as bar:
-        n_failed, disk_mb = 0, 0.0
-        for n_done, ((name, video), row) in enumerate(results, 1):
+    variables = _WORKER_VARIABLES | {"OMP_NUM_THREADS": str(max(1, cores // n_workers))}
+    extract = partial(_extract_clip, out=out, keys=clip_keys)
+    with closing(map_in_workers(extract, tasks, n_workers, variables)) as results:
+        return rows | _collect_rows(results, len(tasks))
+
+
+def _collect_rows(results: Iterable[tuple[Any, Row | Death]], n_tasks: int) -> dict[str, Row]:
+    """Wait for the workers, and show one bar with the first errors and deletions above it."""
+    rows, counts, disk_mb = {}, Counter[str](), 0.0
+    with make_progress_bar("Videos")(total=n_tasks, smoothing=0, delay=0) as bar:
+        for (name, video), row in results:
             if isinstance(row, Death):
                 remedy = "if the memory was too small, use fewer jobs"
-                row = {"error": f"{video}: its worker has died: {row.cause} ({remedy})"}
+                error = f"{video}: its worker has died: {row.cause} ({remedy})"
+                row = {"error": error, "has_died": True}
             rows[name] = row
-            n_failed, disk_mb = n_failed + ("error" in row), disk_mb + row.get("disk_mb", 0)
-            if "error" in row and n_failed <= _MAX_SHOWN_ERRORS:
-                tqdm.write(f"Error: {row['error']}", sys.stderr)
-            disk = format_size(1e6 * disk_mb / n_done * len(tasks))
-            bar.set_postfix_str(f"{n_failed} failed, about {disk} in all", refresh=False)
+            labels = {"error": "Error", "deleted": f"Deleted in {name}, as they were outdated"}
+            for kind in filter(row.get, labels):
+                counts[kind] += 1
+                if counts[kind] <= _MAX_SHOWN:
+                    tqdm.write(f"{labels[kind]}: {row[kind]}", sys.stderr)
+            disk_mb += row.get("disk_mb", 0)
+            disk = format_size(1e6 * disk_mb / len(rows) * n_tasks)
+            bar.set_postfix_str(f"{counts['error']} failed, about {disk} in all", refresh=False)
             bar.update()
     return rows
 
@@ -137,15 +156,12 @@ def _read_finished(
 
 def _count_workers(keys: ExtractionSettings, cores: int) -> int:
     """A large network gets one worker with all cores, as it may fill the memory or the GPU."""
-    plan = ExtractionPlan(keys)
-    if plan.flow.is_network or plan.steps.estimator.models or keys.detector != "mediapipe":
+    if keys.has_other_network:
         return 1
     return max(1, min(cores, int(measure_free_memory() / 1e6 / WORKER_MB)))
 
 
-def _extract_clip(
-    task: tuple[str, str], out: Path, keys: ExtractionSettings, overwrite: bool
-) -> Row:
+def _extract_clip(task: tuple[str, str], out: Path, keys: ExtractionSettings) -> Row:
     """Extract one clip in a worker. Its warnings and its error go into its row."""
     logging.basicConfig(handlers=[logging.NullHandler()], force=True)
     name, video = task
@@ -154,7 +170,7 @@ def _extract_clip(
         with collect_warnings() as warnings:
             extraction = Extraction(video, name, keys)
             keep_networks(extraction.model_states)
-            people = extraction.run(folder, overwrite=overwrite)
+            people = extraction.run(folder, overwrite=must_overwrite(folder))
         n_bytes = sum(file.stat().st_size for file in folder.rglob("*") if file.is_file())
         row = {
             "frames": len(extraction.select_frames("flow.h5").index),
@@ -166,7 +182,7 @@ def _extract_clip(
         if "denseflow" in keys.exports:
             row["clipped_percent"] = round(read_clipped_percent(folder / "denseflow"), 4)
         write_summary(folder, keys, row, extraction.input_states, extraction.result_states)
-        return row
+        return row | {"deleted": extraction.deleted}
     except Exception as error:
         message = "; ".join(map(str.strip, describe_error(error, video).splitlines()))
         return {"error": message if name in message else f"{video}: {message}"}
@@ -211,31 +227,35 @@ def gather(
     finished = table[table["error"] == ""]
     skeletons = {name: out / name / "skeletons.npz" for name in finished["name"]}
     writers = {
-        "videos.csv": partial(write_table, table=table),
         "classes.txt": partial(write_text, text="".join(f"{name}\n" for name in classes)),
         "skeletons.pkl": partial(write_annotations, files=skeletons, classes=classes),
         "flows.txt": partial(_write_flow_list, out=out, finished=finished, classes=classes),
     }
-    # If the clips or their skeletons change, the files that this run does not write are deleted.
-    clips = [list(videos), finished["frames"].tolist(), *read_states(skeletons.values()).values()]
-    record = {"clips": _hash(clips)}
-    flows = {"flows": _hash([(out / name / "denseflow").exists() for name in finished["name"]])}
-    more = {"videos.csv": flows | {"rows": _hash(table.to_csv())}, "flows.txt": flows}
+    # A list that this run does not write is deleted if one of these has changed.
+    record = {
+        "clips": _hash([list(videos), finished["frames"].tolist()]),
+        "skeletons": _hash(list(read_states(skeletons.values()).values())),
+        "flows": _hash([(out / name / "denseflow").exists() for name in skeletons]),
+    }
     with exclusive(out / ".flowpose/lock"):
         results = ResultFolder(out, "a data set")
-        for name in _list_tables(keys):
-            results.update(name, record | more.get(name, {}), writers[name])
+        # If all clips have failed, a setting is probably wrong. That must not cost the lists.
+        content = (record if skeletons else {}) | {"rows": _hash(table.to_csv())}
+        results.update("videos.csv", content, partial(write_table, table=table))
+        for name in _name_lists(keys) if skeletons else ():
+            results.update(name, record, writers[name])
+        results.report_deleted()
     _sum_up(finished, len(table), keys)
+    if "mmaction" in keys.exports:
+        n_unlabelled = sum(find_label(name, classes) < 0 for name in videos)
+        status.info("Classes: %d. Videos without a class: %d.", len(classes), n_unlabelled)
     return table
 
 
-def _list_tables(keys: ExtractionSettings) -> list[str]:
-    """Name the files that describe all clips."""
-    names = ["videos.csv"]
-    if "mmaction" in keys.exports:
-        names += ["classes.txt", "skeletons.pkl"]
-        names += ["flows.txt"] if "denseflow" in keys.exports else []
-    return names
+def _name_lists(keys: ExtractionSettings) -> list[str]:
+    """Name the files that MMAction2 gets for all clips together."""
+    flows = ["flows.txt"] if "denseflow" in keys.exports else []
+    return ["classes.txt", "skeletons.pkl", *flows] if "mmaction" in keys.exports else []
 
 
 def _hash(value: object) -> str:

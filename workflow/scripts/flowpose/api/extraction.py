@@ -130,6 +130,7 @@ class Extraction:
         model_states: Those of the files of the user's networks, before they were read.
         input_states: The same with the video and with another tool's files.
         result_states: After `run`, those of the results, by their paths within the folder.
+        deleted: After `run`, the names of the outdated results that it has not written again.
     """
 
     def __init__(self, video: File, name: str, keys: ExtractionSettings) -> None:
@@ -158,14 +159,12 @@ class Extraction:
         status.info("%s: the results take about %s of disk, and %s are free.", folder, *sizes)
         with exclusive(folder / ".flowpose/lock"):
             results = self._open_folder(folder, overwrite)
-            earlier = set(results.entries)
             try:
                 people = self.find_poses(results, self.find_cuts(results))
                 self.write_poses(results, people)
                 self.write_flows(results, people)
             finally:
-                if deleted := sorted(earlier - results.entries.keys()):
-                    status.info("Deleted, as they were outdated: %s", ", ".join(deleted))
+                self.deleted = results.report_deleted()
             self.result_states = read_states(_list_paths(results), folder)
         return people
 

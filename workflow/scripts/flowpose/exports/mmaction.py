@@ -1,4 +1,4 @@
-"""The skeletons and the list of flows that MMAction2 and pyskl read (docs/data-set.md)."""
+"""The skeletons and the labels that MMAction2 and pyskl read (docs/data-set.md)."""
 
 import pickle
 from collections import defaultdict

@@ -6,6 +6,7 @@ from pydantic import Field
 
 from flowpose._utils.validation import Model
 from flowpose.settings.fields import Count, Height, Positive, Side, Text
+from flowpose.settings.merging import get_value
 from flowpose.settings.parts import DENSEFLOW_BOUND_PX, MAX_PEOPLE, WORKING_SIDE_PX
 
 FlowExport = Literal["flo", "kitti", "denseflow"]
@@ -41,9 +42,13 @@ class ExtractionSettings(PeopleSettings):
     page: bool = True
 
     @property
-    def has_own_parts(self) -> bool:
-        """Whether a network may run whose needs we do not know."""
-        return (self.flow, self.detector, self.estimator) != ("dis", "mediapipe", "mediapipe")
+    def has_other_network(self) -> bool:
+        """Whether the keys name a flow network, a pose model or a detector, which may be large."""
+        names = [
+            get_value(self.estimator, key) for key in ("model", "pose.model", "keypoints.model")
+        ]
+        is_dis = "dis" in (self.flow, get_value(self.flow, "model"))
+        return any(names) or not is_dis or self.detector != "mediapipe"
 
     def for_clips(self) -> "ExtractionSettings":
         """Make the settings of each clip of a data set. With exports, pages must be asked for."""

@@ -43,11 +43,18 @@ class ResultFolder:
         for file in sorted(self._hidden.glob("*.json")):
             with wrap_parse_errors(file, "a list of results", "use another folder"):
                 self.entries[file.stem] = json.loads(file.read_bytes())
+        self._earlier = set(self.entries)
         self._overwritten = set(self.entries if overwrite else ())
         # A killed run has left it.
         shutil.rmtree(self._hidden / "draft", ignore_errors=True)
         if overwrite:
             shutil.rmtree(self._hidden / "parts", ignore_errors=True)
+
+    def report_deleted(self) -> str:
+        """Log and return the names of the results that were deleted, and not written again."""
+        if names := ", ".join(sorted(self._earlier - self.entries.keys())):
+            status.info("Deleted, as they were outdated: %s", names)
+        return names
 
     def open_parts(self, name: str, record: Record) -> Path:
         """Name the folder for the parts of a result, and delete those with another record.

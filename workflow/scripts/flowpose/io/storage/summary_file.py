@@ -21,6 +21,8 @@ Row = dict[str, Any]
 States = dict[str, list[int]]
 
 _FILE = ".flowpose/summary"
+# This takes the place of a summary, so that an interrupted run does not forget `overwrite`.
+_OVERWRITE = "overwrite"
 
 
 def read_states(paths: Iterable[Path | str], folder: Path = Path()) -> States:
@@ -52,6 +54,17 @@ def read_summary(video: str, folder: Path, keys: ExtractionSettings) -> Row | No
         ):
             return dict(summary["row"])
     return None
+
+
+def mark_for_overwriting(folder: Path) -> None:
+    """Note that no result of a clip may be reused, until it is finished again."""
+    if (folder / _FILE).parent.exists():
+        (folder / _FILE).write_text(_OVERWRITE)
+
+
+def must_overwrite(folder: Path) -> bool:
+    """Tell whether a clip has that mark."""
+    return (folder / _FILE).exists() and (folder / _FILE).read_text() == _OVERWRITE
 
 
 def select_shard(videos: Mapping[str, str], shard: int, n_shards: int) -> dict[str, str]:

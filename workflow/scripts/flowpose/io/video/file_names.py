@@ -1,5 +1,6 @@
 """The names of images and videos. Planning uses this, so it has no third-party imports."""
 
+import logging
 import os
 import re
 import unicodedata
@@ -26,8 +27,10 @@ VIDEO_SUFFIXES = (
     ".webm",
     ".wmv",
 )
-# A subfolder with fewer images is not taken for a video.
-_MIN_IMAGES = 3
+# A subfolder needs more images than this to be a video.
+_MAX_PICTURES = 2
+# A warning names one skipped file for each of this many suffixes.
+_MAX_EXAMPLES = 5
 
 
 def is_image_file(path: Path) -> bool:
@@ -77,37 +80,57 @@ def list_videos(*paths: Path | str) -> dict[str, str]:
 
     Raises:
         InputError: A folder has neither images nor videos, or two videos have the same name.
+            Or a name is not valid text.
     """
     named = []
     for path in paths:
         for video in _find_videos(path, deep=True):
             below = _drop_suffix(Path(video).relative_to(path)).parts
             parts = below if below and len(paths) == 1 else (name_video(path), *below)
+            is_text = video.encode(errors="replace").decode() == video
+            check(is_text, repr(video), "its name is not in UTF-8", "rename it")
             named.append(("/".join(parts), video))
     return _collect_names(named)
 
 
 def _find_videos(path: Path | str, *, deep: bool) -> list[str]:
-    videos = _search(Path(path), deep) if Path(path).is_dir() else [Path(path)]
+    skipped: list[Path] = []
+    videos = _search(Path(path), deep, skipped) if Path(path).is_dir() else [Path(path)]
     check(videos, path, "a folder without images or videos")
-    return [str(path if video == Path(path) else video) for video in videos]
+    if videos == [Path(path)]:
+        return [str(path)]
+    if deep and skipped:
+        examples = list({file.suffix: str(file) for file in skipped}.values())[:_MAX_EXAMPLES]
+        message = "%s: other files are skipped, %d in all, such as %s"
+        logging.getLogger(__name__).warning(message, path, len(skipped), ", ".join(examples))
+    return list(map(str, videos))
 
 
-def _search(folder: Path, deep: bool, above: tuple[Path, ...] = ()) -> list[Path]:
-    """List the videos in a folder, or the folder itself if it has more images."""
+def _search(
+    folder: Path, deep: bool, skipped: list[Path], above: tuple[Path, ...] = ()
+) -> list[Path]:
+    """List the videos in a folder, or the folder itself if it is one. Add the rest to `skipped`."""
+    has_results = above and (folder / ".flowpose/shots.csv.json").exists()
     # A link may lead back to a folder above.
-    if folder.resolve() in above or (above and (folder / ".flowpose").exists()):
+    if has_results or folder.resolve() in above:
         return []
-    videos, n_images = [], 0
+    videos, images = [], []
     for path in list_files(folder):
         if is_image_file(path):
-            n_images += 1
+            images.append(path)
         elif path.suffix.lower() in VIDEO_SUFFIXES:
             videos.append(path)
-        elif deep and path.is_dir():
-            videos += _search(path, deep, (*above, folder.resolve()))
-    has_only_pictures = above and n_images < _MIN_IMAGES
-    return videos if len(videos) >= n_images or has_only_pictures else [folder]
+        elif deep and path.is_dir() and os.access(path, os.R_OK | os.X_OK):
+            videos += _search(path, deep, skipped, (*above, folder.resolve()))
+        else:
+            skipped.append(path)
+    # Beside several video files, images are their thumbnails.
+    n_files = sum(video.suffix.lower() in VIDEO_SUFFIXES for video in videos)
+    if n_files < 2 and len(images) > max(len(videos), _MAX_PICTURES if above else 0):
+        skipped += videos
+        return [folder]
+    skipped += images
+    return videos
 
 
 def _collect_names(videos: Iterable[tuple[str, str]]) -> dict[str, str]:
