@@ -25,8 +25,8 @@ from flowpose.settings import VideoSettings
 from planning.code_digest import digest_value, list_edited
 from planning.given_files import digest_file
 from planning.later_results import backdate_later_results
-from planning.records import write_records
-from planning.training_code import digest_training
+from planning.origin import Origin, digest_settings, join_origins
+from planning.records import read_origin, write_records
 
 # Snakemake has written the job's inputs and parameters into this file. Python may start much later.
 _SCRIPT = Path(sys.argv[0])
@@ -61,7 +61,7 @@ def job(snakemake) -> Iterator[Provenance]:
     # The log itself cannot be the lock, because Snakemake deletes it before each job.
     with exclusive(log.with_name(f".{log.stem}.lock")), logged(snakemake):
         provenance = _collect_provenance(snakemake)
-        _check_unchanged(snakemake, provenance.inputs)
+        origin = find_origin(snakemake, provenance)
         for path in map(Path, snakemake.input):
             if path.name == FOLDER_MANIFEST:
                 check_folder(path)
@@ -76,7 +76,7 @@ def job(snakemake) -> Iterator[Provenance]:
                 output.unlink()
             raise
         dataset, outputs = snakemake.config["folder"], list(map(str, snakemake.output))
-        write_records(dataset, outputs, provenance.inputs, _read_misfits(log))
+        write_records(dataset, outputs, provenance.inputs, _read_misfits(log), origin)
         if sequence := snakemake.wildcards.get("sequence"):
             backdate_later_results(dataset, sequence, outputs)
 
@@ -126,18 +126,23 @@ def digest_network_code(snakemake) -> str:
     return digest_value([content["code"], list(content["network"].values())])
 
 
-def digest_training_code(snakemake) -> str:
-    """Hash the code of a training step and of its network, and the files of a user's network.
-
-    Call it once the network is loaded.
+def find_origin(snakemake, provenance: Provenance) -> Origin:
+    """Hash the given files, the settings and the code of a job, and of all jobs before it.
 
     Raises:
-        InputError: Code was edited after the planning. Its digests need not be those of what runs.
+        InputError: Its code or its inputs have changed after the planning.
     """
-    content = _read_json(snakemake.input.network)
-    code = [digest_training(content["code"]), list(content["network"].values())]
-    _check_unchanged(snakemake, {})
-    return digest_value(code)
+    _check_unchanged(snakemake, provenance.inputs)
+    settings = _read_all_settings(snakemake)
+    names = {str(path): name for name, path in snakemake.input.items()}
+    origins = [(name, Origin(str(value))) for name, value in snakemake.params.items()]
+    for path, sha256 in provenance.inputs.items():
+        if path in settings:
+            origin = digest_settings(settings[path])
+        else:
+            origin = read_origin(snakemake.config["folder"], path, sha256)
+        origins.append((names.get(path, ""), origin))
+    return join_origins(origins)
 
 
 def get_cache(snakemake) -> Path:

@@ -12,7 +12,7 @@ import pytest
 from flowpose.settings import FlowSettings
 from planning.code_digest import SCRIPTS, digest_code
 from planning.networks import digest_library_code
-from planning.training_code import digest_training
+from planning.origin import digest_algorithm
 
 
 def within(package, names):
@@ -71,12 +71,12 @@ def test_the_modules_of_a_stage_with_a_network(script):
     assert list_modules(script) == {f"stages.{script}", *MODULES[script].split()}
 
 
-def test_the_modules_that_repeat_a_training():
-    code = digest_training(digest_library_code(FlowSettings(), uses_conda=True))
-    step = "_utils.streams stages.finetune paper.training.finetuning"
-    network = within("flow.networks", "forward_pass network padding tensors")
-    raft = {name for name in RAFT.split() if ".raft." in name}
-    assert name_modules(code) == {*step.split(), *network.split(), *raft}
+def test_the_modules_that_repeat_no_training():
+    code = digest_code("paper/finetune.py") | digest_library_code(FlowSettings(), uses_conda=True)
+    hardware = "_utils.devices _utils.memory flow.networks.disk_cache"
+    files = within("paper.training", "checkpoints loss_log")
+    ignored = name_modules(code) - name_modules(digest_algorithm(code))
+    assert ignored == {*hardware.split(), *files.split()}
 
 
 def test_the_modules_of_raft():

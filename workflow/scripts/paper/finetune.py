@@ -1,7 +1,4 @@
-"""Finetune the network toward the motion of a pose.
-
-The fingerprint does not cover this script. So all that decides the weights belongs into the stage.
-"""
+"""Finetune the network toward the motion of a pose."""
 
 from pathlib import Path
 
@@ -13,11 +10,11 @@ from flowpose.io.storage.loss_file import write_loss
 from flowpose.io.storage.pose_file import read_pose
 from flowpose.paper.training.checkpoints import CheckpointFile, resumable_training
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages._fingerprint import compute_fingerprint
+from flowpose.stages._fingerprint import compute_fingerprint, identify_estimates
 from flowpose.stages.finetune import configure_for_training, finetune
 from jobs import (
     digest_network_code,
-    digest_training_code,
+    find_origin,
     get_cache,
     get_device,
     job,
@@ -43,9 +40,14 @@ with (
     pose, header = read_pose(inputs.pose), read_header(inputs.frames)
     cache = Cache(get_cache(snakemake), digest_network_code(snakemake), frames)
     with open_network(flow, inputs.get("weights") or None, device, threads, cache) as network:
-        code = digest_training_code(snakemake)
-        data = compute_fingerprint(frames, pose, network, settings, flows, header, flow=flow)
-        file = CheckpointFile(checkpoints / code / f"{data}.checkpoint", network.hardware)
+        # Only now is all code loaded, so that a later edit cannot reach the training.
+        data, code = find_origin(snakemake, provenance)
+        # The later cycles differ by the weights that they start from.
+        if not snakemake.wildcards.get("cycle"):
+            own_flows = [flows[0]] if flow.file else []
+            data += identify_estimates(checkpoints / "estimates" / data, pose, own_flows)
+        name = compute_fingerprint(data, network)
+        file = CheckpointFile(checkpoints / code / f"{name}.checkpoint", network.hardware)
         with resumable_training(
             file,
             progress=progress(snakemake, "step"),

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
+from typing import NamedTuple
 
 from flowpose._utils import syntax
 from flowpose._utils.syntax import digest_tree, find_module
@@ -31,6 +32,16 @@ _IGNORED_FILES = (
 )
 # A module's data files, such as a network's weights, have its name, and are in the same folder.
 _DATA_SUFFIXES = (".html", ".js", ".npz", ".onnx")
+# The variables for the parts of an error message.
+_MESSAGE_NAMES = ("where", "problem", "remedy")
+
+
+class _Code(NamedTuple):
+    """The digest of a file's code, the same without its messages, and the names that it imports."""
+
+    digest: str
+    without_messages: str
+    imports: list[str]
 
 
 @cache
@@ -50,6 +61,11 @@ def digest_files(files: Iterable[Path]) -> dict[str, str]:
     """Hash files without their imports, by their paths. Those in workflow/scripts are relative."""
     folder = f"{SCRIPTS.as_posix()}/"
     return {path.as_posix().removeprefix(folder): _digest_module(path) for path in files}
+
+
+def digest_without_messages(name: str) -> str:
+    """Hash a file that `digest_files` has named, without the texts of its logs and errors."""
+    return _add_data_files(SCRIPTS / name, _parse(SCRIPTS / name).without_messages)
 
 
 def digest_value(value: object) -> str:
@@ -82,34 +98,40 @@ def list_code(*files: Path) -> list[Path]:
 @cache
 def _digest_module(path: Path) -> str:
     """Hash the code of a module and its data files, as 12 hexadecimal digits."""
+    return _add_data_files(path, _parse(path).digest)
+
+
+def _add_data_files(path: Path, digest: str) -> str:
     data_files = filter(Path.is_file, map(path.with_suffix, _DATA_SUFFIXES))
-    content = b"".join([_parse(path)[0].encode(), *map(Path.read_bytes, data_files)])
+    content = b"".join([digest.encode(), *map(Path.read_bytes, data_files)])
     return hashlib.sha256(content).hexdigest()[:12]
 
 
 @cache
-def _parse(path: Path) -> tuple[str, list[str]]:
-    """The digest of a file's code, and the names that it imports."""
+def _parse(path: Path) -> _Code:
     source = path.read_bytes()
     if path.suffix != ".py":
-        return hashlib.sha256(source).hexdigest(), []
-    # Parsing all files would delay every run by half a second.
-    key = hashlib.sha256(source + Path(syntax.__file__).read_bytes()).hexdigest()
-    cached = SCRIPTS / "__pycache__" / f"{key}.json"
-    try:
-        digest, imports = json.loads(cached.read_text())
-    except (OSError, ValueError):
-        digest, imports = digest_tree(ast.parse(source, path))
-        with suppress(OSError):
-            cached.parent.mkdir(exist_ok=True)
-            cached.write_text(json.dumps([digest, imports]))
-    return digest, imports
+        digest = hashlib.sha256(source).hexdigest()
+        return _Code(digest, digest, [])
+    # Parsing all files would delay every run by a second.
+    parser = Path(syntax.__file__).read_bytes() + Path(__file__).read_bytes()
+    cached = SCRIPTS / "__pycache__" / f"{hashlib.sha256(source + parser).hexdigest()}.json"
+    with suppress(OSError, ValueError):
+        return _Code(*json.loads(cached.read_text()))
+    tree = ast.parse(source, path)
+    digest, imports = digest_tree(tree)
+    without_messages, _ = digest_tree(_MessageRemover().visit(tree))
+    code = _Code(digest, without_messages, imports)
+    with suppress(OSError):
+        cached.parent.mkdir(exist_ok=True)
+        cached.write_text(json.dumps(code))
+    return code
 
 
 @cache
 def _find_imports(path: Path) -> set[Path]:
     """Find the files in workflow/scripts that a file imports."""
-    imports = _parse(path)[1]
+    imports = _parse(path).imports
     # `from flowpose import evaluate` imports the whole API, but only when it runs.
     public = (name for name in imports if re.fullmatch(r"flowpose(\.[^_.]\w*)?", name))
     if any(len(find_module(name, SCRIPTS)) == 1 for name in public):
@@ -122,3 +144,21 @@ def _find_imports(path: Path) -> set[Path]:
     # A script can also import the files beside it.
     roots = {SCRIPTS} if path.with_name("__init__.py").exists() else {SCRIPTS, path.parent}
     return {file for name in imports for root in roots for file in find_module(name, root)}
+
+
+class _MessageRemover(ast.NodeTransformer):
+    """Removes the texts of logs and errors from a syntax tree. Their conditions stay."""
+
+    def visit_Call(self, node: ast.Call) -> ast.AST:
+        function = ast.unparse(node.func)
+        if function == "check":
+            node.args = node.args[:1]
+        elif function.startswith("_log.") or function.endswith("Error"):
+            node.args = []
+        return self.generic_visit(node)
+
+    def visit_Assign(self, node: ast.Assign) -> ast.AST:
+        is_text = isinstance(node.value, ast.Constant | ast.JoinedStr)
+        if is_text and ast.unparse(node.targets[0]) in _MESSAGE_NAMES:
+            node.value = ast.Constant("")
+        return self.generic_visit(node)

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from flowpose.io.storage.atomic import wrap_disk_full
 from planning.given_files import digest_file
+from planning.origin import Origin
 
 _RECORDS = "logs/.records"
 
@@ -21,12 +22,14 @@ class Record:
         size: Its size in bytes.
         inputs: The SHA-256 of each input of the job, by its path.
         misfits: The job's warnings about inputs that do not fit the video.
+        origin: The digests of all that led to it, if they are known.
     """
 
     sha256: str | None
     size: int
     inputs: Mapping[str, str]
     misfits: Sequence[str] = ()
+    origin: Origin | None = None
 
 
 def find_owner(dataset: str, path: str) -> str | None:
@@ -36,7 +39,11 @@ def find_owner(dataset: str, path: str) -> str | None:
 
 
 def write_records(
-    dataset: str, outputs: Iterable[str], inputs: Mapping[str, str], misfits: Sequence[str] = ()
+    dataset: str,
+    outputs: Iterable[str],
+    inputs: Mapping[str, str],
+    misfits: Sequence[str] = (),
+    origin: Origin | None = None,
 ) -> None:
     """Record the outputs of a job that are in the folder of a sequence.
 
@@ -51,7 +58,7 @@ def write_records(
         # Snakemake itself reports a missing output.
         if (owner := find_owner(dataset, path)) and Path(path).exists():
             sha256 = digest_file(path) if Path(path).is_file() else None
-            record = Record(sha256, Path(path).stat().st_size, inputs, misfits)
+            record = Record(sha256, Path(path).stat().st_size, inputs, misfits, origin)
             file = _locate_record(dataset, path)
             file.parent.mkdir(parents=True, exist_ok=True)
             with wrap_disk_full(file):
@@ -64,8 +71,17 @@ def read_record(dataset: str, path: str) -> Record | None:
     with suppress(OSError, ValueError):
         values = json.loads(_locate_record(dataset, path).read_bytes())
         inputs = _move(values["inputs"], *values["folder"], dataset, find_owner(dataset, path))
-        return Record(values["sha256"], values["size"], inputs, values["misfits"])
+        origin = Origin(*values["origin"]) if values.get("origin") else None
+        return Record(values["sha256"], values["size"], inputs, values["misfits"], origin)
     return None
+
+
+def read_origin(dataset: str, path: str, sha256: str) -> Origin:
+    """Read the origin of an input. One that no job has written counts by its content, `sha256`."""
+    record = read_record(dataset, path) if find_owner(dataset, path) else None
+    if record and record.origin and record.sha256 == sha256:
+        return record.origin
+    return Origin(sha256)
 
 
 def read_provenance(dataset: str, path: str) -> Record | None:

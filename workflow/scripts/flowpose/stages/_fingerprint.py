@@ -1,68 +1,66 @@
-"""The fingerprint of a finetuning: a hash of the data and settings that decide its weights."""
+"""The name of a finetuning's checkpoint. Rounding in the earlier jobs does not change it."""
 
 import hashlib
 import json
-from collections.abc import Iterator
-from itertools import chain
+from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 import numpy as np
 
-from flowpose.arrays import Flow, Flows, Frames
-from flowpose.flow.networks.network import Network, request_precision
-from flowpose.geometry.frames import FramesHeader
-from flowpose.paper.training.finetuning import plan_steps
-from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.finetune import draw_targets
+from flowpose.arrays import Flow
+from flowpose.flow.networks.network import Network
+from flowpose.io.storage.atomic import wrap_disk_full
 from flowpose.types.pose import Pose
 
-# These keys count only by their effects, which are the planned steps and the targets.
-_INDIRECT_KEYS = {"epochs", "max_steps", "learning_rate", "limb_width"}
+# Motions that differ by a larger fraction have changed by more than rounding.
+_MAX_ROUNDING = 0.1
+_SAMPLE_STEP_PX = 16
 
 
-def compute_fingerprint(
-    frames: Frames,
-    pose: Pose,
-    network: Network,
-    settings: FinetuningSettings,
-    flows: Flows,
-    header: FramesHeader | None = None,
-    *,
-    flow: FlowSettings,
-) -> str:
-    """Hash a call of `finetune` before it runs, as 32 hexadecimal digits.
+def compute_fingerprint(origin: str, network: Network) -> str:
+    """Hash a finetuning before it runs, as 32 hexadecimal digits.
 
     Args:
-        flow: The settings with which the network was opened.
+        origin: The digest of the given files and the settings, of this job and all earlier ones.
+        network: It has the given weights, or those of the checkpoint before this one.
     """
     model = network.model
-    description = {
-        "model": Path(flow.model).name,
-        "hyperparameters": network.hyperparameters,
-        "iterations": flow.iterations,
-        "precision": request_precision(flow),
-        "int8 encoders": flow.precision == "int8",
-        "trained": [name for name, value in model.named_parameters() if value.requires_grad],
-        "finetuning": settings.model_dump(exclude=_INDIRECT_KEYS),
-        "steps": plan_steps(len(flows), settings, network.fast_learning_rate),
-    }
+    trained = [name for name, value in model.named_parameters() if value.requires_grad]
+    digest = hashlib.sha256(json.dumps([origin, trained]).encode())
     # A buffer need not be in the `state_dict`.
-    tensors = model.state_dict() | dict(model.named_buffers())
-    weights = (value.numpy(force=True) for value in tensors.values())
-    images = (frames[t] for t in range(len(frames)))
-    digest = hashlib.sha256(json.dumps(description, sort_keys=True, default=str).encode())
-    for array in chain(weights, images, _iter_targets(flows, pose, settings, header)):
-        digest.update(f"{array.dtype}{array.shape}".encode() + array.tobytes())
+    for tensor in (model.state_dict() | dict(model.named_buffers())).values():
+        digest.update(tensor.numpy(force=True).tobytes())
     return digest.hexdigest()[:32]
 
 
-def _iter_targets(
-    flows: Flows, pose: Pose, settings: FinetuningSettings, header: FramesHeader | None
-) -> Iterator[Flow]:
-    """Yield each flow, and then the target that is drawn from it."""
-    if settings.batch_norm == "train":
-        # Such a training estimates its own flows. Any other shows what the drawing does to them.
-        flows = [np.random.default_rng(0).standard_normal(flows[0].shape, np.float32)] * len(flows)
-    targets = draw_targets(flows, pose, settings, header)
-    for t in range(len(flows)):
-        yield from (flows[t], targets[t])
+def identify_estimates(folder: Path, pose: Pose, flows: Sequence[Flow]) -> str:
+    """Name initial estimates. They get the name of earlier ones that differ only by rounding.
+
+    A user's model may read files that nothing tracks. A forced run then gives other estimates,
+    although their origin is the same.
+
+    Args:
+        folder: It keeps samples of all estimates with this origin.
+        flows: Some of the flows, px.
+
+    Raises:
+        FlowposeError: The disk is full.
+    """
+    samples = [np.nan_to_num(np.diff(pose.joints_2d, axis=0))]
+    samples += [flow[::_SAMPLE_STEP_PX, ::_SAMPLE_STEP_PX] for flow in flows]
+    for path in sorted(folder.glob("*.json"), key=lambda path: path.stat().st_mtime):
+        # The file may be cut off, or have another number of frames.
+        with suppress(ValueError):
+            if all(map(_is_close, samples, json.loads(path.read_text()))):
+                return path.stem
+    text = json.dumps([sample.tolist() for sample in samples])
+    path = folder / f"{hashlib.sha256(text.encode()).hexdigest()[:12]}.json"
+    folder.mkdir(parents=True, exist_ok=True)
+    with wrap_disk_full(path):
+        path.write_text(text)
+    return path.stem
+
+
+def _is_close(motion: np.ndarray, earlier: list) -> bool:
+    return bool(np.abs(motion - earlier).sum() <= _MAX_ROUNDING * np.abs(motion).sum())

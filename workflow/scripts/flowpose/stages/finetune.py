@@ -73,12 +73,12 @@ def finetune(
             own_flows = _spool((flow for _, flow in estimated), file, options.scratch)
         if settings.mode == "fast":
             forward = network.make_fast_pass(frames, own_flows)
-        targets = draw_targets(own_flows, pose, settings, header)
+        targets = _draw_targets(own_flows, pose, settings, header)
         plan = plan_steps(len(pairs), settings, network.fast_learning_rate)
         return train(forward, plan, targets, settings.loss, options)
 
 
-def draw_targets(
+def _draw_targets(
     flows: Flows, pose: Pose, settings: FinetuningSettings, header: FramesHeader | None
 ) -> Flows:
     """Draw the pose's motion over each flow when it is read, px. `finetune` has the arguments."""

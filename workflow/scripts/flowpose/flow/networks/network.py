@@ -156,11 +156,6 @@ class Network(ABC):
         """The device and the precision that were chosen, for the attributes of a result."""
         return {"device": self.device, "precision": self.precision}
 
-    @property
-    def hyperparameters(self) -> dict[str, Any]:
-        """The values that a checkpoint sets in the module, beside its tensors."""
-        return {}
-
     def autocast(self) -> AbstractContextManager[Any]:
         """Let layers run in bfloat16 within a `with`, if that is the precision."""
         if self.precision != "bfloat16":
