@@ -11,8 +11,10 @@ import yaml
 from plans import read_dataset
 from toy import PAPER, ROOT, Project, copy_sources, new_project
 
+from flowpose.errors import InputError
 from flowpose.io.datasets.h36m_names import ACTIVITIES
-from planning.cost import describe_disk, estimate_flow_bytes
+from planning import cost
+from planning.cost import Extent, check_scratch, describe_disk, estimate_flow_bytes
 
 # Human3.6M's test set has 59 sequences with 27,100 pairs. The longest has about 1,200.
 N_PAIRS, LONGEST_PAIRS = 27_100, 1_174
@@ -76,6 +78,20 @@ def test_the_disk_grows_with_the_frames_and_counts_shared_flows_once(h36m, tmp_p
     text = describe_disk(sequences, str(tmp_path))
     assert "2,348 pairs of frames" in text and "cannot be measured: bad." in text
     assert read_disk(text) == pytest.approx(1.25 * LONGEST_PAIRS * 1_002_000 * 8.98, rel=0.01)
+    assert "temporary" not in text
+    assert "up to 9.4 GB in the temporary folder" in describe_disk(sequences, ".", str(tmp_path))
+
+
+def test_a_temporary_folder_in_memory_must_fit_into_the_job(tmp_path, monkeypatch):
+    (mounts := tmp_path / "mounts").write_text("none /ram tmpfs rw\n/dev/a /ram/disk ext4 rw\n")
+    monkeypatch.setattr(cost, "_MOUNTS", mounts)
+    monkeypatch.setattr(cost, "measure_free", lambda _: 10**12)
+    extent = Extent(2000, 10**6)
+    check_scratch(extent, "/ram/disk/job", 4000)
+    check_scratch(extent, "/ram/job", 20_000)
+    with pytest.raises(InputError, match=r"/ram/job: .* 16.0 GB .* in memory.* 4,000 MB .*TMPDIR"):
+        check_scratch(extent, "/ram/job", 4000)
+    assert "It is in memory" in describe_disk({}, ".", "/ram/job")
 
 
 @pytest.mark.slow
@@ -130,6 +146,15 @@ def test_its_job_stops_too_but_other_targets_run(long_training):
     assert run.jobs()["finetune"] == 1 and re.search(NO_GPU, run.text)[1] == "11", run.text
     run = long_training.snakemake("--force", target="results/toy/right/truth.h5")
     assert run.ok and run.jobs() == {"assemble_truth": 1}, run.text
+
+
+@pytest.mark.slow
+def test_a_finetuning_does_not_begin_without_the_space_that_check_states(long_training):
+    long_training.edit("workflow/scripts/planning/cost.py", "_BYTES = 8", "_BYTES = 10**12")
+    run = long_training.snakemake("--config", "device=cpu", target=["check", "table"])
+    assert "Each finetuning needs up to 65,536,000.0 GB" in run.text, run.text
+    assert re.search("needs 65,536,000.0 GB .* are free .*set TMPDIR", run.text), run.text
+    assert not run.ok and "the training begins" not in run.text
 
 
 @pytest.mark.slow

@@ -1,5 +1,5 @@
 # What to know before a long run: its disk, and for Human3.6M the errors of the initial estimates.
-from planning.cost import estimate_flow_bytes
+from planning.cost import estimate_flow_bytes, needs_scratch
 
 
 rule check:
@@ -15,6 +15,7 @@ rule check:
     conda:
         ENVIRONMENT
     params:
+        needs_scratch=lambda w: needs_scratch(dataset),
         sequences=lambda w: {
             name: {
                 "video": item.video,

@@ -7,7 +7,8 @@ from jobs import job
 from planning.cost import describe_disk
 
 with job(snakemake):
-    disk = describe_disk(snakemake.params.sequences, snakemake.config["folder"])
+    scratch = snakemake.resources.tmpdir if snakemake.params.needs_scratch else None
+    disk = describe_disk(snakemake.params.sequences, snakemake.config["folder"], scratch)
     print(f"\n{disk}\n", flush=True)
     for table in map(Path, snakemake.input.tables):
         show_check(table, table.with_suffix(".md"))

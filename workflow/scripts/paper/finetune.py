@@ -23,7 +23,7 @@ from jobs import (
     read_settings,
     timed,
 )
-from planning.cost import Extent, check_time_without_gpu, guess_exact_finetuning
+from planning.cost import Extent, check_scratch, check_time_without_gpu, guess_exact_finetuning
 
 inputs, output = snakemake.input, snakemake.output
 device, threads = get_device(snakemake), snakemake.threads
@@ -55,9 +55,11 @@ with (
             scratch=snakemake.resources.tmpdir,
             memory_mb=snakemake.resources.mem_mb,
         ) as options:
+            extent = Extent(len(flows), frames[0][..., 0].size)
+            if settings.batch_norm == "train" and not options.is_finished:
+                check_scratch(extent, options.scratch, options.memory_mb)
             lacks_gpu = snakemake.config["device"] == "auto" and device == "cpu"
             if settings.mode == "exact" and lacks_gpu and not options.is_finished:
-                extent = Extent(len(flows), frames[0][..., 0].size)
                 check_time_without_gpu(guess_exact_finetuning(settings, extent))
             with timed():
                 loss = finetune(frames, pose, network, settings, options, flows, header)

@@ -1,12 +1,13 @@
-"""The disk that a run takes, and a guard against exact finetunings of hours on a CPU."""
+"""The disk that a run takes, and guards against finetunings that lack a GPU or space."""
 
 import math
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import Any
 
-from flowpose._utils.memory import MAX_CACHE_BYTES
+from flowpose._utils.memory import MAX_CACHE_BYTES, PROCESS_MB
 from flowpose.errors import FlowposeError, check
 from flowpose.io.storage.atomic import format_size, measure_free
 from flowpose.paper.training.schedule import count_steps
@@ -16,6 +17,9 @@ from planning.dataset import Dataset
 # Typical bytes for each pixel. The demo's frames take 1.7 to 2.1, and its flows 1.1 to 1.5.
 _FRAME_BYTES, _JPEG_BYTES = 1.7, 0.08
 _FLOW_BYTES, _EXACT_FLOW_BYTES = 1.3, 6.3
+# A finetuning that trains BatchNorm keeps its own flows in the temporary folder, as float32.
+_SCRATCH_BYTES = 8
+_MOUNTS = Path("/proc/mounts")
 # A step that trains a whole network on a CPU, for each million pixels.
 _WHOLE_STEP_S = 120
 # With `device: auto`, exact finetunings may take this long without a GPU.
@@ -36,6 +40,11 @@ class Extent:
     frame_px: int
     is_jpeg: bool = False
 
+    @property
+    def scratch_bytes(self) -> int:
+        """The temporary space for a finetuning that trains BatchNorm."""
+        return self.n_pairs * self.frame_px * _SCRATCH_BYTES
+
 
 def estimate_flow_bytes(dataset: Dataset, sequence: str) -> float:
     """Estimate the bytes that all flows of a sequence take together, for each pixel and pair."""
@@ -51,19 +60,30 @@ def estimate_flow_bytes(dataset: Dataset, sequence: str) -> float:
     return sum(sizes.values())
 
 
-def describe_disk(sequences: Mapping[str, Mapping[str, Any]], folder: str) -> str:
+def needs_scratch(dataset: Dataset) -> bool:
+    """Tell whether any finetuning keeps flows in the temporary folder."""
+    names = dataset.study.list_names("finetuning")
+    return any(dataset.config.finetunings[name].batch_norm == "train" for name in names)
+
+
+def describe_disk(
+    sequences: Mapping[str, Mapping[str, Any]], folder: str, scratch: str | None = None
+) -> str:
     """Say how much disk the frames and the flows take, and how much is free.
 
     Args:
         sequences: The `video`, the `settings` and the `flow_bytes` of each sequence, by its name.
         folder: Where the results will be.
+        scratch: The temporary folder, if a finetuning needs it.
     """
     n_pairs, n_bytes, unknown = 0, 0.0, []
+    scratch_bytes = 0
     for name, sequence in sequences.items():
         if extent := measure_frames(sequence["video"], VideoSettings(**sequence["settings"])):
             frame_bytes = _JPEG_BYTES if extent.is_jpeg else _FRAME_BYTES
             n_pairs += extent.n_pairs
             n_bytes += extent.n_pairs * extent.frame_px * (frame_bytes + sequence["flow_bytes"])
+            scratch_bytes = max(scratch_bytes, extent.scratch_bytes)
         else:
             unknown.append(name)
     lines = [
@@ -71,9 +91,40 @@ def describe_disk(sequences: Mapping[str, Mapping[str, Any]], folder: str) -> st
         f"The finetuned weights take more, and RAFT's cache up to {format_size(MAX_CACHE_BYTES)}.",
         f"The disk has {format_size(measure_free(folder))} free.",
     ]
+    if scratch:
+        lines += [
+            f"Each finetuning needs up to {format_size(scratch_bytes)} in the temporary folder.",
+            f"Here, that is {scratch}, with {format_size(measure_free(scratch))} free.",
+        ]
+        if _is_in_memory(scratch):
+            lines.append("It is in memory, so set TMPDIR to a folder on a disk.")
     if unknown:
         lines.append(f"Left out, as their videos cannot be measured: {', '.join(unknown)}.")
     return "\n".join(lines)
+
+
+def check_scratch(extent: Extent, folder: str, memory_mb: float) -> None:
+    """Raise an InputError if the flows of a finetuning do not fit into its temporary folder.
+
+    Args:
+        memory_mb: The memory that the job has reserved. A folder in memory counts toward it.
+    """
+    need = f"the finetuning needs {format_size(extent.scratch_bytes)} in this temporary folder"
+    remedy = "set TMPDIR, or the resource tmpdir, to a folder on a large disk"
+    free = measure_free(folder)
+    problem = f"{need}, but only {format_size(free)} are free"
+    check(extent.scratch_bytes <= free, folder, problem, remedy)
+    if _is_in_memory(folder):
+        problem = f"{need}, which is in memory, and the whole job has only {memory_mb:,.0f} MB"
+        check(PROCESS_MB + extent.scratch_bytes / 1e6 <= memory_mb, folder, problem, remedy)
+
+
+def _is_in_memory(folder: str) -> bool:
+    """Only Linux tells this."""
+    lines = _MOUNTS.read_text(errors="replace").splitlines() if _MOUNTS.exists() else []
+    kinds = {Path(mount): kind for _, mount, kind, *_ in map(str.split, lines)}
+    path = Path(folder).resolve()
+    return next((kinds[item] == "tmpfs" for item in (path, *path.parents) if item in kinds), False)
 
 
 def guess_exact_finetuning(finetuning: FinetuningSettings, extent: Extent) -> float:
