@@ -10,7 +10,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-sweeps test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench scenes fusion-pairs train-fusion results-fusion docs animation lock
-.PHONY: results-wild results-dense results-outline results-demo results-paper results-clips results-h36m results-good-poses results-actions results-sintel results-long-scenes results-limbs
+.PHONY: results-wild results-dense results-outline results-demo results-paper results-cost results-clips results-h36m results-good-poses results-actions results-sintel results-long-scenes results-limbs
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -162,6 +162,9 @@ animation: .venv/workflow
 
 results-paper: paper
 	$(WRITE_TABLES) paper
+
+results-cost: .venv/workflow
+	$(BIN)/python -m benchmarks.h36m_cost
 
 results-clips: .venv/pose
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/evidence.yaml

@@ -1,0 +1,64 @@
+"""Count the floating-point operations of config/h36m.yaml; writes a table of docs/reproduce.md."""
+
+import numpy as np
+import torch
+import yaml
+from torch.utils.flop_counter import FlopCounterMode
+from torchvision.models.optical_flow import raft_large
+
+from flowpose.flow.networks.raft.network import RaftNetwork
+from flowpose.settings import FinetuningSettings, FlowSettings
+from planning.configuration import Config
+from tools import ROOT
+from tools.pages import make_table, write_results
+
+# The test set has about this many pairs of frames, with this height and width.
+N_PAIRS, SHAPE_PX = 27_100, (1002, 1000)
+N_CYCLES = 2
+# An assumption, and no measurement.
+TFLOP_PER_S = 10
+
+
+def read_experiment() -> tuple[FlowSettings, FinetuningSettings]:
+    """Read the network and the finetuning of config/h36m.yaml."""
+    config = Config.read(yaml.safe_load((ROOT / "config/h36m.yaml").read_text()))
+    return config.flows["raft-exact"], config.finetunings["exact"]
+
+
+def count_tflop(iterations: int, *, trains: bool, memory_mb: float | None = None) -> float:
+    """Count the operations for one pair of frames, TFLOP. The meta device computes nothing."""
+    raft = RaftNetwork(raft_large().to("meta"), iterations)
+    forward = raft.make_exact_pass(np.zeros((2, *SHAPE_PX, 3), np.uint8), memory_mb)
+    with FlopCounterMode(display=False) as counter, torch.set_grad_enabled(trains):
+        flow = forward.predict(forward.load(0))
+        if trains:
+            flow.sum().backward()
+    return counter.get_total_flops() / 1e12
+
+
+def main() -> None:
+    """Write the table."""
+    flow, finetuning = read_experiment()
+    # After the initial flow, each cycle estimates one for its targets, and one as its result.
+    n_flows = (1 + 2 * N_CYCLES) * N_PAIRS
+    n_steps = N_CYCLES * finetuning.epochs * N_PAIRS
+    flow_tflop = count_tflop(flow.iterations, trains=False)
+    rows = []
+    for name, memory_mb in (("stored", None), ("recomputed", 0)):
+        step_tflop = count_tflop(flow.iterations, trains=True, memory_mb=memory_mb)
+        total = n_flows * flow_tflop + n_steps * step_tflop
+        hours = total / TFLOP_PER_S / 3600
+        counts = f"{flow_tflop:.1f}", f"{step_tflop:.1f}", f"{total / 1e6:.1f} million"
+        rows.append([name, *counts, f"{hours:.0f}"])
+    heading = [
+        "activations",
+        "TFLOP of a flow",
+        "of a training step",
+        f"of {n_flows:,} flows and {n_steps:,} steps",
+        f"GPU hours at {TFLOP_PER_S} TFLOP/s",
+    ]
+    write_results("docs/reproduce.md", "make results-cost", "operations", make_table(heading, rows))
+
+
+if __name__ == "__main__":
+    main()
