@@ -39,6 +39,7 @@ ptlflow: .venv/ptlflow ## Add the flow networks of ptlflow (docs/own-network.md)
 
 gpu-check: DEVICE = cuda
 gpu-check: .venv/dev ## Check flowpose on a GPU. DEVICE=cpu tries it without one.
+	$(SNAKEMAKE) resources/downloads/raft-sintel/raft-sintel.pth
 	$(BIN)/python -m benchmarks.gpu_check --device $(DEVICE)
 
 site: .venv/dev ## Build the docs as a website, site/index.html.

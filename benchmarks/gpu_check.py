@@ -22,11 +22,13 @@ from random_raft import write_random_raft
 from toy import CONFIG, new_project, write_inputs
 
 from benchmarks.bench_flow import flow_rows, make_model, moving_frames, run_inference, train_step
+from benchmarks.h36m_cost import read_experiment
 from flowpose._utils.devices import configure_torch
+from flowpose.flow.networks.network import open_network
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.paper.training.checkpoints import TrainingOptions
-from flowpose.settings import FinetuningSettings
-from flowpose.stages.finetune import finetune
+from flowpose.settings import FinetuningSettings, FlowSettings
+from flowpose.stages.finetune import configure_for_training, finetune
 from tools import ROOT
 
 REPORT = ROOT / "results" / "gpu-check.md"
@@ -96,6 +98,27 @@ def repeats(device: torch.device) -> Iterator[Check]:
     )
 
 
+def experiment(device: torch.device) -> Iterator[Check]:
+    """The finetuning of config/h36m.yaml has nearly the losses that it has in float32."""
+    flow, settings = read_experiment()
+    settings = settings.model_copy(update={"epochs": 2})
+    losses = train_as_a_job(flow, settings, device)
+    expected = train_as_a_job(flow.model_copy(update={"precision": "float32"}), settings, device)
+    description = f"losses of config/h36m.yaml in {flow.precision} and float32, relative difference"
+    yield at_most(description, abs(losses.mean() / expected.mean() - 1), 0.1)
+
+
+def train_as_a_job(
+    flow: FlowSettings, settings: FinetuningSettings, device: torch.device
+) -> np.ndarray:
+    """Open the network as the rule does, train it on two pairs, and return the losses."""
+    side, threads = SIDE_PX[device.type], torch.get_num_threads()
+    scene, flow = make_scene(3, (side, side)), configure_for_training(flow, settings)
+    # Random weights would amplify the rounding.
+    with open_network(flow, ROOT / FlowSettings().weights, device.type, threads) as network:
+        return finetune(scene.frames, scene.pose, network, settings, TrainingOptions())
+
+
 def workflow(device: torch.device) -> Iterator[Check]:
     """The toy project of the tests has the same errors as on a CPU."""
     percent = 100 * (toy_errors(device.type) / toy_errors("cpu") - 1).abs()
@@ -149,7 +172,8 @@ def speed(device: torch.device) -> Iterator[Check]:
 
 
 SECTIONS = {
-    section.__name__: section for section in (tests, golden, repeats, workflow, memory, speed)
+    section.__name__: section
+    for section in (tests, golden, repeats, workflow, experiment, memory, speed)
 }
 
 

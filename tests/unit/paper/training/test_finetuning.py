@@ -11,11 +11,12 @@ import psutil
 import pytest
 import torch
 from exact_raft import estimate_flow as estimate_exactly
-from guided_scene import make_scene
+from guided_scene import make_pose, make_scene
 from one_convolution import make_network
 from torchvision.models.optical_flow import raft_large, raft_small
 from tqdm import tqdm
 
+from flowpose._utils.devices import configure_torch
 from flowpose.errors import InputError
 from flowpose.estimates.assembly.initial_estimate import make_empty_estimates
 from flowpose.flow.networks.disk_cache import Cache
@@ -24,6 +25,7 @@ from flowpose.flow.networks.raft import training
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.weights import load_raft
+from flowpose.paper.targets import draw_target
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.paper.training.finetuning import plan_steps
 from flowpose.settings import FinetuningSettings, FlowSettings
@@ -65,6 +67,22 @@ def test_the_network_starts_from_the_motion_of_the_pose(model):
     guide = scene.make_guide(scene.masks[:1, ..., None] * np.float32([-4, -4]))
     (result,) = guide(TorchEstimator(RaftNetwork(model, 2)))
     np.testing.assert_allclose(result.flow[108, 128], [6, -4], atol=0.1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mode", ["exact", "fast"])
+def test_both_modes_learn_the_motion_of_the_pose(downloads, device, mode):
+    """The pose moves 1.4 px otherwise than the person in the images."""
+    raft = RaftNetwork(load_raft(downloads(FlowSettings().weights)).to(device), 4)
+    pose, before = make_pose(3, (128, 128), (4, -3)), estimate(raft.model)
+    settings = FinetuningSettings(mode=mode, epochs=12, batch_norm="frozen", limb_width="8 px")
+    # As in config/h36m.yaml. On a CPU, this is float32.
+    with configure_torch(threads=1, tf32=True):
+        finetune(SCENE.frames, pose, raft, settings, TrainingOptions(), before)
+    is_drawn = (draw_target(before[0], pose, 0, "8 px") != before[0]).any(-1)
+    flows = before[0], estimate(raft.model)[0]
+    errors = [np.linalg.norm(flow[is_drawn] - [4, -3], axis=-1).mean() for flow in flows]
+    assert errors[1] < 0.75 * errors[0]
 
 
 def test_a_pose_without_anybody_is_refused():
