@@ -8,7 +8,7 @@ from torchvision.models.optical_flow import raft_large
 
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.settings import FinetuningSettings, FlowSettings
-from planning.configuration import Config
+from flowpose.settings.parts import FINETUNINGS, FLOWS
 from tools import ROOT
 from tools.pages import make_table, write_results
 
@@ -21,8 +21,10 @@ TFLOP_PER_S = 10
 
 def read_experiment() -> tuple[FlowSettings, FinetuningSettings]:
     """Read the network and the finetuning of config/h36m.yaml."""
-    config = Config.read(yaml.safe_load((ROOT / "config/h36m.yaml").read_text()))
-    return config.flows["raft-exact"], config.finetunings["exact"]
+    config = yaml.safe_load((ROOT / "config/h36m.yaml").read_text())
+    flow = FLOWS["raft-exact"] | config["flows"]["raft-exact"]
+    finetuning = FINETUNINGS["exact"] | config["finetunings"]["exact"]
+    return FlowSettings(**flow), FinetuningSettings(**finetuning)
 
 
 def count_tflop(iterations: int, *, trains: bool, memory_mb: float | None = None) -> float:
