@@ -75,7 +75,7 @@ def test_both_modes_learn_the_motion_of_the_pose(downloads, device, mode):
     """The pose moves 1.4 px otherwise than the person in the images."""
     raft = RaftNetwork(load_raft(downloads(FlowSettings().weights)).to(device), 4)
     pose, before = make_pose(3, (128, 128), (4, -3)), estimate(raft.model)
-    settings = FinetuningSettings(mode=mode, epochs=12, batch_norm="frozen", limb_width="8 px")
+    settings = FinetuningSettings(mode=mode, epochs=8, batch_norm="frozen", limb_width="8 px")
     # As in config/h36m.yaml. On a CPU, this is float32.
     with configure_torch(threads=1, tf32=True):
         finetune(SCENE.frames, pose, raft, settings, TrainingOptions(), before)
