@@ -11,7 +11,7 @@ from tools import ROOT
 
 DATA = ROOT / "data/wild"
 RESULTS = ROOT / "results/wild"
-# The flow is scored only in this many frames at the start of a clip. PETS09 is cut to them.
+# DAVIS's halo is scored only in this many frames at the start of a clip. PETS09 is cut to them.
 N_FRAMES = 40
 
 DAVIS = {
@@ -21,12 +21,25 @@ DAVIS = {
         "swing",
     ],
 }
-# Clips of DAVIS with animals and vehicles. They belong to the development half.
+# Clips of DAVIS with animals and vehicles. They are development data, but both halves run them.
 WITHOUT_PEOPLE = [
     *("bear", "blackswan", "boat", "camel", "car-turn", "cows", "dog", "elephant", "flamingo"),
     *("goat", "libby", "mallard-fly", "mallard-water", "rhino"),
 ]
 NOBODY = "DAVIS without people"
+# Clips of TAP-Vid with points on people, each with its number there. They have no halves.
+TAP_VID = {
+    "judo": 6,
+    "dogs-jump": 8,
+    "parkour": 9,
+    "india": 10,
+    "bike-packing": 18,
+    "shooting": 19,
+    "lab-coat": 20,
+    "dance-twirl": 23,
+    "mbike-trick": 27,
+    "loading": 28,
+}
 # Each with its frame rate, Hz.
 MOT15 = {"development": {"TUD-Campus": 25, "TUD-Stadtmitte": 25}, "test": {"PETS09-S2L1": 7}}
 # JHMDB's actions are split in the order of the alphabet.
@@ -36,7 +49,7 @@ _DAVIS_HZ, _JHMDB_HZ = 24, 30
 
 @dataclass(frozen=True)
 class LabelledClip:
-    """A folder with frames, and with masks (DAVIS), joints (JHMDB) or boxes (MOT15)."""
+    """A folder with frames, and with their labels: masks, points, joints or boxes."""
 
     dataset: str
     folder: Path
@@ -57,6 +70,10 @@ class LabelledClip:
         """Read the limb joints in the order of METRO_14, px."""
         return np.load(self.folder / "joints.npy")
 
+    def read_points(self) -> Float[np.ndarray, "T n 2"]:
+        """Read the tracks of points on people, px. They are NaN where they are hidden."""
+        return np.load(self.folder / "points.npy")
+
     def _read_images(self, kind: str, mode: int) -> np.ndarray:
         return np.array([cv2.imread(file, mode) for file in sorted((self.folder / kind).iterdir())])
 
@@ -65,9 +82,12 @@ def list_clips(half: str) -> list[LabelledClip]:
     """List the clips of the half "development" or "test", the slowest first."""
     clips = [LabelledClip("DAVIS", DATA / "DAVIS" / name, _DAVIS_HZ) for name in DAVIS[half]]
     clips += [LabelledClip("MOT15", DATA / "MOT15" / name, hz) for name, hz in MOT15[half].items()]
-    if half == "development":
-        clips += [LabelledClip(NOBODY, DATA / "nobody" / n, _DAVIS_HZ) for n in WITHOUT_PEOPLE]
+    clips += [LabelledClip(NOBODY, DATA / "nobody" / n, _DAVIS_HZ) for n in WITHOUT_PEOPLE]
     for folder in sorted(DATA.glob("JHMDB/*/*")):
         if (folder.parent.name >= _FIRST_TEST_ACTION) == (half == "test"):
             clips.append(LabelledClip("JHMDB", folder, _JHMDB_HZ))
     return clips
+
+
+def list_tap_vid() -> list[LabelledClip]:
+    return [LabelledClip("TAP-Vid", DATA / "TAP-Vid" / name, _DAVIS_HZ) for name in TAP_VID]

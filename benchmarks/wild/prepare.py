@@ -1,4 +1,4 @@
-"""Lay out the labelled clips of DAVIS, JHMDB and MOT15, and some edited videos, in data/wild.
+"""Lay out the clips of DAVIS, TAP-Vid, JHMDB and MOT15, and some edited videos, in data/wild.
 
     python -m benchmarks.wild.prepare CLONES
 
@@ -10,6 +10,7 @@ import io
 import shutil
 import subprocess
 import sys
+import tempfile
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,14 +18,17 @@ from pathlib import Path
 import av
 import cv2
 import numpy as np
+from jaxtyping import Bool, Float
 from scipy.io import loadmat
 from tqdm import tqdm
 
-from benchmarks.wild.clips import DATA, DAVIS, N_FRAMES, WITHOUT_PEOPLE
+from benchmarks.wild.clips import DATA, DAVIS, N_FRAMES, TAP_VID, WITHOUT_PEOPLE
+from flowpose.io.readers.npz import read_pickle
 
 # A repository on GitHub, and its commit.
 SOURCES = {
     "DAVIS": ("xmican10/KNN-project", "80880aeb900a"),
+    "TAP-Vid": ("benjaminheltzel/dif-fused-dino-tracker", "690b68ef297c"),
     "TUD": ("itsuki2021/sort-cpp", "435fd6bc20e8"),
     "PETS": ("vinicius-damin/trajectory-analysis-CV-IST", "9994e806e516"),
     "JHMDB videos": ("WhiteChan/Rec_JHMDB", "139c0fd658dc"),
@@ -32,6 +36,21 @@ SOURCES = {
     "JHMDB joints": ("shrutarv/Create-Synthetic-IMU-data", "ad917c78ce4d"),
     "television": ("ZhuMon/shot_change_detection", "c447ae303aca"),
     "films": ("Cyber-Yichen/CNN-Shot-Boundary-Detection", "4041b2777da2"),
+}
+# This copy of TAP-Vid has only the start of each clip.
+_TAP_VID_FRAMES = 32
+# The colours (RGB) of the people in TAP-Vid's masks. The masks of other clips show only a person.
+_RED, _GREEN, _BLUE = (128, 0, 0), (0, 128, 0), (0, 0, 128)
+_OLIVE, _PURPLE = (128, 128, 0), (128, 0, 128)
+_PEOPLE_COLOURS = {
+    "judo": [_RED, _GREEN],
+    "dogs-jump": [_OLIVE],
+    "india": [_RED, _GREEN, _OLIVE],
+    "bike-packing": [_GREEN],
+    "shooting": [_GREEN],
+    "lab-coat": [_OLIVE, _BLUE, _PURPLE],
+    "mbike-trick": [_RED],
+    "loading": [_RED, _OLIVE],
 }
 # The tables of JHMDB's joints name no clips. They have these clips of each action, in order.
 _JHMDB_TABLES = {"validation_data.csv": slice(-8, -4), "test_data.csv": slice(-4, None)}
@@ -91,6 +110,47 @@ def write_davis(repository: Repository, folder: Path) -> None:
 def write_clips_without_people(repository: Repository, folder: Path) -> None:
     for name in WITHOUT_PEOPLE:
         repository.copy_images(f"DAVIS/JPEGImages/480p/{name}", folder / name / "frames")
+
+
+def write_tap_vid(repository: Repository, davis: Repository, folder: Path) -> None:
+    """The masks keep all labelled objects: a rider's bicycle is no background for the halo."""
+    with tempfile.TemporaryDirectory() as temporary:
+        file = Path(temporary, "labels.pkl")
+        file.write_bytes(repository.read("tapvid/tapvid_davis_data_strided_32.pkl"))
+        labels = read_pickle(file)["videos"]
+    for name, number in TAP_VID.items():
+        source, clip = f"dataset/tapvid-davis/{number}", folder / name
+        if name in DAVIS["development"]:
+            # These copies are less compressed.
+            davis.copy_images(f"DAVIS/JPEGImages/480p/{name}", clip / "frames", _TAP_VID_FRAMES)
+        else:
+            repository.copy_images(f"{source}/video", clip / "frames", _TAP_VID_FRAMES)
+        repository.copy_images(f"{source}/masks", clip / "persons", _TAP_VID_FRAMES)
+        points = select_points(labels[number], _read_people_masks(clip))
+        np.save(clip / "points.npy", points)
+
+
+def _read_people_masks(clip: Path) -> Bool[np.ndarray, "T H W"]:
+    files = sorted((clip / "persons").iterdir())
+    images = np.array([cv2.imread(file, cv2.IMREAD_COLOR_RGB) for file in files])
+    if clip.name not in _PEOPLE_COLOURS:
+        return images.any(-1)
+    return np.any([(images == colour).all(-1) for colour in _PEOPLE_COLOURS[clip.name]], axis=0)
+
+
+def select_points(labels: dict, masks: Bool[np.ndarray, "T H W"]) -> Float[np.ndarray, "T n 2"]:
+    """Select TAP-Vid's tracks that are mostly on the masks, px. Hidden points are NaN."""
+    # For every fifth frame, the labels repeat the tracks of all points that it shows.
+    tracks = np.concatenate(list(labels["target_points"].values()))
+    is_visible = np.concatenate(list(labels["occluded"].values())) == 0
+    _, once = np.unique(tracks, axis=0, return_index=True)
+    # TAP-Vid's origin is the corner of the first pixel, and ours is its centre.
+    tracks, is_visible = tracks[once] - 0.5, is_visible[once]
+    n_frames, height, width = masks.shape
+    pixels = tracks.round().astype(int).clip(0, [width - 1, height - 1])
+    is_on = is_visible & masks[np.arange(n_frames), pixels[..., 1], pixels[..., 0]]
+    tracks[~is_visible] = np.nan
+    return tracks[is_on.sum(1) > is_visible.sum(1) / 2].swapaxes(0, 1)
 
 
 def write_tud(repository: Repository, folder: Path) -> None:
@@ -153,6 +213,7 @@ def main(clones: str) -> None:
     shutil.rmtree(folder, ignore_errors=True)
     write_davis(sources["DAVIS"], folder / "DAVIS")
     write_clips_without_people(sources["DAVIS"], folder / "nobody")
+    write_tap_vid(sources["TAP-Vid"], sources["DAVIS"], folder / "TAP-Vid")
     write_tud(sources["TUD"], folder / "MOT15")
     write_pets(sources["PETS"], folder / "MOT15/PETS09-S2L1")
     write_edited(sources["television"], sources["films"], folder / "edited")
