@@ -10,7 +10,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-sweeps test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench scenes fusion-pairs train-fusion results-fusion docs animation lock
-.PHONY: results-wild results-dense results-outline results-demo results-paper results-cost results-clips results-h36m results-good-poses results-actions results-sintel results-long-scenes results-limbs
+.PHONY: results-wild results-dense results-demo results-paper results-cost results-clips results-h36m results-good-poses results-actions results-sintel results-long-scenes results-limbs
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -136,21 +136,19 @@ docs: .venv/workflow
 # Run an experiment, and write its tables into the documents.
 WRITE_TABLES := $(BIN)/python -m tools.result_tables
 
-# TABLES='cuts people' leaves out the joints and the flow. HALF=test is only for the README of a release.
+# TABLES='cuts people' leaves out the tables flow, joints and halo. HALF=test is only for a release.
 # DETECTOR=facebook/detr-resnet-50 writes the table of people for that detector.
-results-wild: .venv/trackeval $(if $(DETECTOR),.venv/detectors) | data/wild/edited
+results-wild: .venv/trackeval $(if $(DETECTOR),.venv/detectors) | data/wild/TAP-Vid
 	$(ONE_THREAD) -m benchmarks.wild.run $(if $(HALF),--half $(HALF)) $(if $(TABLES),--tables $(TABLES)) \
 	  $(if $(DETECTOR),--detector $(DETECTOR))
 
 CLONES ?= data/clones
-data/wild/edited: | .venv/workflow
+# The newest set stands for all, so that an older data/wild is laid out again.
+data/wild/TAP-Vid: | .venv/workflow
 	$(BIN)/python -m benchmarks.wild.prepare "$(CLONES)"
 
 results-dense: $(RENDERED)
 	$(ONE_THREAD) -m benchmarks.dense
-
-results-outline: $(RENDERED)
-	$(ONE_THREAD) -m benchmarks.wild.check_outline
 
 results-demo: table
 	$(WRITE_TABLES) demo

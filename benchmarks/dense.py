@@ -13,8 +13,9 @@ import pandas as pd
 import flowpose
 from benchmarks.scenes.catalog import SCENES
 from benchmarks.wild.clips import LabelledClip
-from benchmarks.wild.flows import OWN_ROWS, RAFT, choose_pairs, run_raft
+from benchmarks.wild.flows import FLOWPOSE, RAFT, WITHOUT_POSE, choose_pairs, run_raft
 from benchmarks.wild.run import map_clips
+from flowpose.api.flows import FlowPair
 from flowpose.flow.dis import search_flow
 from flowpose.geometry.vectors import norm
 from tools import ROOT
@@ -23,6 +24,12 @@ from tools.pages import make_table, write_results
 SINTEL, SINTEL_SCENES = ROOT / "data/sintel/training", ["alley_2", "cave_4"]
 # RAFT is slow, so only this pair of each rendered scene is scored.
 _PAIR = 2
+# The keywords of `video_flow` in each row.
+OWN_ROWS = {
+    FLOWPOSE: {},
+    "control: without the pose's motion": {"flow": {"model": "dis", "use_pose_motion": False}},
+    WITHOUT_POSE: {"people": 0},
+}
 
 
 def score_sintel(name: str) -> dict[str, float]:
@@ -38,11 +45,11 @@ def score_sintel(name: str) -> dict[str, float]:
     return {row: np.mean([norm(own[t] - truth[t]) for t in pairs]) for row, own in flows.items()}
 
 
-def estimate_pairs(scene: LabelledClip) -> Iterator[tuple[str, flowpose.FlowPair]]:
+def estimate_pairs(scene: LabelledClip) -> Iterator[tuple[str, FlowPair]]:
     video = scene.read_frames()
     there_and_back = video[[_PAIR, _PAIR + 1, _PAIR]]
-    yield "DIS", flowpose.FlowPair(*map(search_flow, there_and_back, there_and_back[1:]))
-    yield RAFT, flowpose.FlowPair(*run_raft(there_and_back, range(2)).flows)
+    yield "DIS", FlowPair(*map(search_flow, there_and_back, there_and_back[1:]))
+    yield RAFT, FlowPair(*run_raft(there_and_back, range(2)).flows)
     for row, keys in OWN_ROWS.items():
         pairs = flowpose.video_flow(video, fps=scene.fps, **keys).with_backward()
         yield row, next(pair for t, pair in enumerate(pairs) if t == _PAIR)

@@ -22,6 +22,6 @@ def replace_part(page: str, name: str, text: str) -> str:
 
 def write_results(page: str, command: str, part: str, table: str) -> None:
     """Write a table into a page of the repository, with the command that has made it."""
-    what = "these tables" if table.count("\n|---") > 1 else "this table"
+    what = {0: "this sentence", 1: "this table"}.get(table.count("\n|---"), "these tables")
     text = f"{table}\n\n`{command}` writes {what}."
     (ROOT / page).write_text(replace_part((ROOT / page).read_text(), f"{command}: {part}", text))

@@ -3,31 +3,33 @@
 import hashlib
 import time
 from collections.abc import Callable
-from functools import partial
 from typing import NamedTuple
 
+import cv2
 import numpy as np
+import torch
 from jaxtyping import Float, UInt8
 
 import flowpose
 from benchmarks.wild.clips import RESULTS
-from flowpose.api.networks import load_estimator
+from flowpose.api.networks import locate_file
 from flowpose.flow.dis import search_flow
+from flowpose.flow.networks.padding import locate_image, pad
 from flowpose.geometry.frames import CropTransform
+from flowpose.guided.adaptation.candidates import resize_flow
 from flowpose.guided.adaptation.crops import convert_flow
 from flowpose.settings.parts import FLOWS
 from planning.code_digest import digest_modules
 from planning.networks import digest_library_code
 
-RAFT = "the large RAFT"
-# The keywords of `video_flow` in each row.
-OWN_ROWS = {
-    "flowpose": {},
-    "control: without the pose's motion": {"flow": {"model": "dis", "use_pose_motion": False}},
-    "control: without any pose": {"people": 0},
-}
-# As torchvision runs it.
-_RAFT = flowpose.settings.FlowSettings(iterations=12, precision="float32")
+DIS, RAFT, HALF_RAFT = "DIS", "the large RAFT", "the same at half the size"
+PAPER, BEFORE_FINETUNING = "the paper's method (fast)", "control: its RAFT before the finetuning"
+FLOWPOSE, WITHOUT_POSE = "flowpose", "control: without any pose"
+# The rows of the table in docs/flow.md.
+MAX_SIDES = {f"`max_side={side}`": side for side in (640, 427, 320)}
+SMALL_VIDEO = "the default, on a video 240 px high"
+# The default of torchvision.
+_RAFT_ITERATIONS = 12
 # As in config/h36m_fast.yaml.
 _PAPER_FLOW = flowpose.settings.FlowSettings(**FLOWS["raft-int8"])
 _PAPER_STAGES = ("estimate_flow", "finetune", "estimate_finetuned_flow", "refine_pose_paper")
@@ -36,7 +38,7 @@ Video = UInt8[np.ndarray, "T H W 3"]
 
 
 class TimedFlows(NamedTuple):
-    """Flows in px, and the processor time that they took, s."""
+    """Flows in px, and the processor time for one pair, s."""
 
     flows: Float[np.ndarray, "n H W 2"]
     seconds: float
@@ -47,38 +49,44 @@ def choose_pairs(video: Video) -> range:
     return range(2, len(video) - 1, 6)
 
 
-def estimate_flows(
-    video: Video, fps: int, clip: flowpose.Clip | None, tracking_s: float
+def estimate_main_flows(video: Video, fps: int, pairs: range) -> dict[str, TimedFlows]:
+    """Run flowpose, its control and the two flows that it competes with."""
+    return {
+        DIS: _time(lambda: [search_flow(video[t], video[t + 1]) for t in pairs]),
+        RAFT: run_raft(video, pairs),
+        FLOWPOSE: _run_flowpose(video, pairs, fps=fps),
+        WITHOUT_POSE: _run_flowpose(video, pairs, fps=fps, people=0),
+    }
+
+
+def estimate_smaller_flows(video: Video, fps: int, pairs: range) -> dict[str, TimedFlows]:
+    """Run RAFT and flowpose at smaller sizes."""
+    results = {
+        HALF_RAFT: run_at_half_size(run_raft, video, pairs),
+        SMALL_VIDEO: run_at_half_size(_run_flowpose, video, pairs, fps=fps),
+    }
+    for name, side in MAX_SIDES.items():
+        results[name] = _run_flowpose(video, pairs, fps=fps, max_side=side)
+    return results
+
+
+def estimate_paper_flows(
+    clip: flowpose.Clip | None, pairs: range, dis: TimedFlows, tracking_s: float
 ) -> dict[str, TimedFlows]:
-    """Run each method. Outside a person's crop or track, the paper's flow is that of DIS.
+    """Run the paper's method and its control. Outside a person's crop or track, they keep DIS.
 
     Args:
         clip: Person 1, or None if nobody was found.
-        tracking_s: The processor time that it took to find the people.
-
-    Returns:
-        The flows of the chosen pairs, with the time for one pair, by the names of the methods.
+        tracking_s: The processor time that it took to find the people, for one pair.
     """
-    pairs = choose_pairs(video)
-    dis = _time(lambda: [search_flow(video[t], video[t + 1]) for t in pairs])
-    results = {
-        name: TimedFlows(flows, seconds / len(pairs))
-        for name, (flows, seconds) in {"DIS": dis, RAFT: run_raft(video, pairs)}.items()
-    }
-    methods = {
-        "the paper's method (fast)": _run_paper,
-        "control: its RAFT before the finetuning": _run_initial_raft,
-    }
-    for name, run in methods.items():
-        flows, seconds = dis.flows, 0.0
+    results = {}
+    for name, run in {PAPER: _run_paper, BEFORE_FINETUNING: _run_initial_raft}.items():
+        flows, seconds = dis.flows, dis.seconds + tracking_s
         if clip is not None:
-            in_crop, seconds = run(clip)
-            flows = _paste(clip, in_crop, pairs, dis.flows)
-        per_pair_s = results["DIS"].seconds + (tracking_s + seconds) / (len(video) - 1)
-        results[name] = TimedFlows(flows, per_pair_s)
-    for name, keys in OWN_ROWS.items():
-        flows, seconds = _time(partial(flowpose.video_flow, video, fps=fps, **keys))
-        results[name] = TimedFlows(flows[pairs], seconds / len(flows))
+            in_crop = run(clip)
+            flows = _paste(clip, in_crop.flows, pairs, dis.flows)
+            seconds += in_crop.seconds * len(in_crop.flows) / (clip.header.video.n_frames - 1)
+        results[name] = TimedFlows(flows, seconds)
     return results
 
 
@@ -97,12 +105,36 @@ def _paste(clip: flowpose.Clip, flows: np.ndarray, pairs: range, whole: np.ndarr
     return whole
 
 
+def run_at_half_size(run: Callable, video: Video, pairs: range, **keys: int) -> TimedFlows:
+    """Run a method on a halved video, and scale its flows up again."""
+    size = video.shape[2] // 2, video.shape[1] // 2
+    halved = np.array([cv2.resize(frame, size, interpolation=cv2.INTER_AREA) for frame in video])
+    flows, seconds = run(halved, pairs, **keys)
+    return TimedFlows(np.array([resize_flow(flow, video.shape[1:3]) for flow in flows]), seconds)
+
+
+def _run_flowpose(video: Video, pairs: range, **keys: int) -> TimedFlows:
+    """All pairs are computed, so that each has its share of the time for the poses."""
+    flows, seconds = _time(lambda: flowpose.video_flow(video, **keys))
+    return TimedFlows(flows[pairs], seconds)
+
+
 def run_raft(video: Video, pairs: range) -> TimedFlows:
-    with load_estimator(_RAFT, None, "cpu") as raft:
-        return _time_or_load(
-            lambda: [raft.estimate_forward(*map(raft.encode, video[t : t + 2])) for t in pairs],
-            [video, pairs, _RAFT, digest_library_code(_RAFT, uses_conda=False)],
-        )
+    """Call torchvision's RAFT itself, in float32. The library's estimator would stop early."""
+    weights = flowpose.settings.FlowSettings().weights
+    raft = flowpose.steps.load_raft(locate_file(weights))
+
+    @torch.no_grad()
+    def estimate(t: int) -> np.ndarray:
+        padded = np.array([pad(video[t]), pad(video[t + 1])])
+        images = torch.from_numpy(padded).permute(0, 3, 1, 2).contiguous() / 127.5 - 1
+        (flow,) = raft(images[:1], images[1:], num_flow_updates=_RAFT_ITERATIONS)[-1]
+        return flow.permute(1, 2, 0).numpy()[locate_image(video.shape[1:3])]
+
+    return _time_or_load(
+        lambda: [estimate(t) for t in pairs],
+        [video, pairs, weights, _RAFT_ITERATIONS, torch.__version__],
+    )
 
 
 def _run_initial_raft(clip: flowpose.Clip) -> TimedFlows:
@@ -128,7 +160,8 @@ def _run_paper(clip: flowpose.Clip) -> TimedFlows:
 
 def _time(estimate: Callable) -> TimedFlows:
     start = time.process_time()
-    return TimedFlows(np.asarray(estimate()), time.process_time() - start)
+    flows = np.asarray(estimate())
+    return TimedFlows(flows, (time.process_time() - start) / len(flows))
 
 
 def _time_or_load(estimate: Callable, inputs: list) -> TimedFlows:
@@ -136,7 +169,7 @@ def _time_or_load(estimate: Callable, inputs: list) -> TimedFlows:
     digest = hashlib.sha256()
     for item in inputs:
         digest.update(item.tobytes() if isinstance(item, np.ndarray) else repr(item).encode())
-    file = RESULTS / "cache" / f"{digest.hexdigest()[:16]}.npz"
+    file = RESULTS / "flows" / f"{digest.hexdigest()[:16]}.npz"
     if not file.exists():
         file.parent.mkdir(parents=True, exist_ok=True)
         np.savez(unfinished := file.with_suffix(".part.npz"), **_time(estimate)._asdict())

@@ -17,13 +17,21 @@ import pandas as pd
 from tqdm import tqdm
 
 import flowpose
-from benchmarks.wild import people
-from benchmarks.wild.clips import N_FRAMES, NOBODY, RESULTS, LabelledClip, list_clips
+from benchmarks.wild import flows, people
+from benchmarks.wild.clips import N_FRAMES, NOBODY, RESULTS, LabelledClip, list_clips, list_tap_vid
 from benchmarks.wild.cuts import tabulate_cuts
-from benchmarks.wild.flows import RAFT, Video, choose_pairs, estimate_flows
+from benchmarks.wild.flows import DIS, RAFT, Video
 from benchmarks.wild.joints import estimate_joints, score_joints
 from benchmarks.wild.outline import Outline
-from benchmarks.wild.tables import PAGE, TABLES, summarise
+from benchmarks.wild.points import PAIRS, score_points
+from benchmarks.wild.tables import (
+    PAGE,
+    TABLES,
+    summarise_flow,
+    summarise_people,
+    tabulate_flow,
+    tabulate_sizes,
+)
 from flowpose.api.arrays import parse_frames
 from flowpose.api.clip import find_tracks
 from flowpose.api.networks import locate_file
@@ -37,9 +45,15 @@ from tools.pages import write_results
 _MIN_TRACK_FRAMES = 10
 # A process needs up to 2.5 GB of memory.
 _MAX_PROCESSES = 4
-# The detectors that have a table in the docs.
 _DETR = "facebook/detr-resnet-50"
-_COMMANDS = {"mediapipe": "make results-wild", _DETR: f"make results-wild DETECTOR={_DETR}"}
+_COMMAND, _TEST_COMMAND = "make results-wild", "make results-wild HALF=test"
+# The docs show these tables of a half and a detector, each with its command.
+_SHOWN = {
+    ("people", "development", "mediapipe"): _COMMAND,
+    ("people", "development", _DETR): f"{_COMMAND} DETECTOR={_DETR}",
+    ("joints", "test", "mediapipe"): _TEST_COMMAND,
+    ("halo", "test", "mediapipe"): _TEST_COMMAND,
+}
 
 Rows = dict[str, list[dict]]
 
@@ -47,12 +61,6 @@ Rows = dict[str, list[dict]]
 @cache
 def load_detector(name: str) -> str | HuggingFaceDetector:
     return name if name == "mediapipe" else HuggingFaceDetector(name, "cpu")
-
-
-def find_person_1(video: Video, fps: int) -> tuple[flowpose.Clip | None, float]:
-    """Track everybody. Return person 1, or None for nobody, and the processor time in s."""
-    start = time.process_time()
-    return _estimate_pose(video, fps, 1), time.process_time() - start
 
 
 def _estimate_pose(video: Video, fps: int, person: int) -> flowpose.Clip | None:
@@ -89,8 +97,8 @@ def score_clip(labelled: LabelledClip, tables: list[str], detector: str = "media
     else:
         is_on = people.is_on_mask(poses, labelled.read_masks())
         found |= people.score_performer(poses, is_on, len(video))
-        if "flow" in tables:
-            rows["flow"] = list(_score_flows(labelled))
+        if "halo" in tables:
+            rows["halo"] = list(_score_halo(labelled))
     return rows | {"people": [found]}
 
 
@@ -118,19 +126,42 @@ def _score_joints(labelled: LabelledClip, poses: people.Poses, is_on: np.ndarray
     ]
 
 
-def _score_flows(labelled: LabelledClip) -> Iterator[dict]:
-    video, masks = labelled.read_frames()[:N_FRAMES], labelled.read_masks()
-    clip, tracking_s = find_person_1(video, labelled.fps)
-    with_pose = set()
-    if clip is not None:
-        poses = people.list_poses(clip.tracks.people.select_person(1))
-        with_pose = set(poses.frames[people.is_on_mask(poses, masks)])
-    results = estimate_flows(video, labelled.fps, clip, tracking_s)
-    for n, t in enumerate(choose_pairs(video)):
-        outline = Outline(masks[t : t + 2], results[RAFT].flows[n])
-        pair = {"pair": t, "has_pose": {t, t + 1} <= with_pose}
-        for method, (flows, seconds) in results.items():
-            yield pair | {"method": method, "seconds": seconds, **outline.score(flows[n])}
+def _score_halo(labelled: LabelledClip) -> Iterator[dict]:
+    video = labelled.read_frames()[:N_FRAMES]
+    pairs = flows.choose_pairs(video)
+    return _score_pairs(labelled, pairs, flows.estimate_main_flows(video, labelled.fps, pairs))
+
+
+def _score_pairs(
+    labelled: LabelledClip, pairs: range, results: dict[str, flows.TimedFlows]
+) -> Iterator[dict]:
+    """Yield the halo and the time of each method in each pair."""
+    masks = labelled.read_masks()
+    for n, t in enumerate(pairs):
+        outline = Outline(masks[t], results[RAFT].flows[n])
+        for method, result in results.items():
+            halo = outline.measure_halo(result.flows[n])
+            yield {"pair": t, "method": method, "seconds": result.seconds, "halo": halo}
+
+
+def _estimate_all_flows(labelled: LabelledClip) -> dict[str, flows.TimedFlows]:
+    video, fps = labelled.read_frames(), labelled.fps
+    results = flows.estimate_main_flows(video, fps, PAIRS)
+    results |= flows.estimate_smaller_flows(video, fps, PAIRS)
+    start = time.process_time()
+    clip = _estimate_pose(video, fps, 1)
+    tracking_s = (time.process_time() - start) / (len(video) - 1)
+    return results | flows.estimate_paper_flows(clip, PAIRS, results[DIS], tracking_s)
+
+
+def score_tap_vid(labelled: LabelledClip) -> pd.DataFrame:
+    """Each method has a row for each pair, with the halo, and one for each step of a point."""
+    results, points = _estimate_all_flows(labelled), labelled.read_points()
+    rows = [pd.DataFrame(_score_pairs(labelled, PAIRS, results))]
+    for method, result in results.items():
+        for t, flow in zip(PAIRS, result.flows, strict=True):
+            rows.append(score_points(flow, points[t : t + 2]).assign(pair=t, method=method))
+    return pd.concat(rows).assign(clip=labelled.folder.name)
 
 
 def map_clips(function: Callable, clips: list[LabelledClip]) -> list:
@@ -151,39 +182,55 @@ def _prepare_process() -> None:
     logging.getLogger("flowpose").setLevel(logging.ERROR)
 
 
+def _write_table(page: str, command: str, part: str, table: str) -> None:
+    print(table, end="\n\n")
+    write_results(page, command, part, table)
+
+
+def write_flow_tables(rows: pd.DataFrame) -> None:
+    _write_table("README.md", _COMMAND, "flow", summarise_flow(rows))
+    _write_table(PAGE, _COMMAND, "flow", tabulate_flow(rows))
+    _write_table("docs/flow.md", _COMMAND, "sizes", tabulate_sizes(rows))
+
+
+def run_half(half: str, tables: list[str], detector: str) -> None:
+    """Score the clips of one half. Print their tables, and write those that the docs show."""
+    clips, rows = list_clips(half), defaultdict(list)
+    results = map_clips(partial(score_clip, tables=tables, detector=detector), clips)
+    for clip, result in zip(clips, results, strict=True):
+        for name, own in result.items():
+            rows[name] += [{"dataset": clip.dataset, "clip": clip.folder.name} | row for row in own]
+    suffix = "" if detector == "mediapipe" else f"-{Path(detector).name}"
+    for name in tables:
+        pd.DataFrame(rows[name]).to_csv(RESULTS / half / f"{name}{suffix}.csv", index=False)
+    for name in tables:
+        print(table := TABLES[name](pd.DataFrame(rows[name])), end="\n\n")
+        if command := _SHOWN.get((name, half, detector)):
+            write_results(PAGE, command, name, table)
+    if half == "test" and detector == "mediapipe":
+        sentence = summarise_people(pd.DataFrame(rows["people"]))
+        write_results("README.md", _TEST_COMMAND, "people", sentence)
+
+
 def main() -> None:
+    names = ["cuts", "flow", *TABLES]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--half", choices=["development", "test"], default="development")
-    parser.add_argument("--tables", nargs="+", choices=["cuts", *TABLES], default=["cuts", *TABLES])
+    parser.add_argument("--tables", nargs="+", choices=names, default=names)
     parser.add_argument("--detector", default="mediapipe", help="another one scores only people")
     options = parser.parse_args()
     if options.detector != "mediapipe":
         options.tables = ["people"]
+    (RESULTS / options.half).mkdir(parents=True, exist_ok=True)
     if "cuts" in options.tables:
-        print(table := tabulate_cuts(), end="\n\n")
-        write_results(PAGE, "make results-wild", "cuts", table)
-        options.tables.remove("cuts")
-    if not options.tables:
-        return
-    suffix = "" if options.detector == "mediapipe" else f"-{Path(options.detector).name}"
-    clips, rows = list_clips(options.half), defaultdict(list)
-    results = map_clips(
-        partial(score_clip, tables=options.tables, detector=options.detector), clips
-    )
-    for clip, result in zip(clips, results, strict=True):
-        for name, own in result.items():
-            rows[name] += [{"dataset": clip.dataset, "clip": clip.folder.name} | row for row in own]
-    (folder := RESULTS / options.half).mkdir(parents=True, exist_ok=True)
-    for name in options.tables:
-        pd.DataFrame(rows[name]).to_csv(folder / f"{name}{suffix}.csv", index=False)
-    for name in options.tables:
-        print(table := TABLES[name](pd.DataFrame(rows[name])), end="\n\n")
-        if options.half == "development" and options.detector in _COMMANDS:
-            write_results(PAGE, _COMMANDS[options.detector], name, table)
-    if options.half == "test" and not suffix and set(options.tables) == TABLES.keys():
-        summary = summarise(*(pd.DataFrame(rows[name]) for name in TABLES))
-        write_results("README.md", "make results-wild HALF=test", "summary", summary)
-    print(f"The rows of each clip are in {folder}.")
+        _write_table(PAGE, _COMMAND, "cuts", tabulate_cuts())
+    if "flow" in options.tables:
+        rows = pd.concat(map_clips(score_tap_vid, list_tap_vid()), ignore_index=True)
+        rows.to_csv(RESULTS / "flow.csv", index=False)
+        write_flow_tables(rows)
+    if tables := [name for name in options.tables if name in TABLES]:
+        run_half(options.half, tables, options.detector)
+    print(f"The rows of each clip are in {RESULTS}.")
 
 
 if __name__ == "__main__":

@@ -1,13 +1,29 @@
-"""The three tables, in Markdown, from the rows of all clips."""
+"""The tables, in Markdown, from the rows of all clips."""
 
 import pandas as pd
 
+from benchmarks.wild import flows
 from benchmarks.wild.clips import NOBODY
 from benchmarks.wild.joints import GUIDED, PCK_THRESHOLDS
+from benchmarks.wild.outline import MAX_ERROR_PX
 from flowpose.evaluation.tables.study import mean_with_interval
 from tools.pages import make_table
 
 PAGE = "docs/benchmarks.md"
+# A point is fast if it moves farther than this in one pair.
+_FAST_PX = 20
+_FLOW_ROWS = [
+    *(flows.DIS, flows.RAFT, flows.HALF_RAFT),
+    *(flows.PAPER, flows.BEFORE_FINETUNING),
+    *(flows.FLOWPOSE, flows.WITHOUT_POSE),
+]
+_FLOW_COLUMNS = {
+    "error": "mean error (px)",
+    "capped": f"capped at {MAX_ERROR_PX} px",
+    "median": "median",
+    "halo": "halo (px)",
+    "seconds": "CPU time per pair (s)",
+}
 
 
 def tabulate_people(rows: pd.DataFrame) -> str:
@@ -50,40 +66,83 @@ def tabulate_joints(rows: pd.DataFrame) -> str:
         scores = videos.loc[method]
         line = [method, _join(scores.filter(like="pck").mean(), digits=1)]
         for error in ("position", "motion"):
-            mean, low, high = mean_with_interval(scores[error] - videos.loc[GUIDED][error])
-            difference = "" if method == GUIDED else f"{mean:+.2f} [{low:+.2f}, {high:+.2f}]"
+            difference = "" if method == GUIDED else _compare(videos[error], method, GUIDED)
             line += [f"{scores[error].mean():.2f}", difference]
         lines.append(line)
     return make_table(heading, lines)
 
 
+def tabulate_halo(rows: pd.DataFrame) -> str:
+    means = rows.groupby("method", sort=False).halo.mean()
+    title = f"{len(rows.drop_duplicates(['clip', 'pair']))} pairs of DAVIS"
+    return make_table([title, *means.index], [["halo (px)", *means.map("{:.2f}".format)]])
+
+
+def summarise_flow(rows: pd.DataFrame) -> str:
+    """Make the README's table of TAP-Vid."""
+    n_steps = rows[rows.method == flows.FLOWPOSE].error.count()
+    title = f"{n_steps:,} steps of points in {rows['clip'].nunique()} clips"
+    return _tabulate_means(title, _average_methods(rows).loc[_FLOW_ROWS])
+
+
+def tabulate_sizes(rows: pd.DataFrame) -> str:
+    means = _average_methods(rows).loc[[flows.FLOWPOSE, *flows.MAX_SIDES, flows.SMALL_VIDEO]]
+    means = means.rename({flows.FLOWPOSE: "the default"})
+    return _tabulate_means("", means.drop(columns="median"))
+
+
 def tabulate_flow(rows: pd.DataFrame) -> str:
-    """The errors are means over the pairs. All clips have the same number of them."""
-    pairs = rows.drop_duplicates(["clip", "pair"])
-    title = f"flow, {len(pairs)} pairs of DAVIS ({pairs.has_pose.sum()} with a pose)"
-    means = rows.groupby("method", sort=False)[["inside", "halo", "seconds"]].mean()
-    heading = [title, "inside (px)", "halo (px)", "CPU time per pair (s)"]
+    """List the differences between methods on TAP-Vid, with paired intervals over the clips."""
+    clips, columns = _average_clips(rows), ["error", "capped", "halo"]
+    fast = rows[rows.motion > _FAST_PX].groupby("method").error
+    heading = [
+        "minus flowpose",
+        *(_FLOW_COLUMNS[column] for column in columns),
+        f"mean error of the {fast.count()[flows.FLOWPOSE]} steps above {_FAST_PX} px",
+    ]
+    others = [flows.DIS, flows.RAFT, flows.HALF_RAFT, flows.PAPER, flows.WITHOUT_POSE]
+    comparisons = {method: (method, flows.FLOWPOSE) for method in others}
+    comparisons["**the paper's method minus its control**"] = flows.PAPER, flows.BEFORE_FINETUNING
+    lines = []
+    for title, (one, other) in comparisons.items():
+        differences = [_compare(clips[column], one, other) for column in columns]
+        lines.append([title, *differences, f"{fast.mean()[one] - fast.mean()[other]:+.1f}"])
+    return make_table(heading, lines)
+
+
+def summarise_people(rows: pd.DataFrame) -> str:
+    """Make the README's sentence on missed and false people."""
+    missed = 100 - rows.groupby("dataset")[["anybody", "recall"]].mean()
+    has_track = rows[rows.dataset == NOBODY].tracks > 0
+    return (
+        f"flowpose misses the performer in {missed.anybody['DAVIS']:.0f} % of the frames of DAVIS "
+        f"and {missed.anybody['JHMDB']:.0f} % of JHMDB's, "
+        f"misses {missed.recall['MOT15']:.0f} % of the pedestrians in one clip of MOT15, "
+        f"and finds a false person in {has_track.sum()} of {len(has_track)} clips without people."
+    )
+
+
+def _average_clips(rows: pd.DataFrame) -> pd.DataFrame:
+    rows = rows.assign(capped=rows.error.clip(upper=MAX_ERROR_PX))
+    return rows.groupby(["method", "clip"]).mean()
+
+
+def _average_methods(rows: pd.DataFrame) -> pd.DataFrame:
+    """Each clip counts once in the means, as in the intervals. The median is of all steps."""
+    means = _average_clips(rows).groupby("method").mean()
+    means["median"] = rows.groupby("method").error.median()
+    return means[list(_FLOW_COLUMNS)]
+
+
+def _tabulate_means(title: str, means: pd.DataFrame) -> str:
+    heading = [title, *(_FLOW_COLUMNS[column] for column in means)]
     return make_table(heading, means.map("{:.2f}".format).itertuples())
 
 
-def summarise(people: pd.DataFrame, joints: pd.DataFrame, flow: pd.DataFrame) -> str:
-    """Make the README's short version of the three tables."""
-    found = people.groupby("dataset").mean(numeric_only=True)
-    about_people = (
-        f"flowpose follows the performer in {found.person_1['DAVIS']:.0f} % of the frames of "
-        f"DAVIS, and in {found.person_1['JHMDB']:.0f} % of JHMDB's. "
-        f"It finds {found.recall['MOT15']:.0f} % of the pedestrians in one clip of MOT15."
-    )
-    flows = tabulate_flow(flow[~flow.method.str.contains("before the finetuning|pose's motion")])
-    videos = joints.groupby(["method", "source"], sort=False)[["position", "motion"]].mean()
-    means = videos.groupby("method", sort=False).mean()
-    means = means.rename({GUIDED: "flowpose", "guided without flow": "control: without flow"})
-    heading = [
-        f"2D joints of JHMDB, {_describe_scored(joints)}",
-        *(f"{name} error (% of the person's size)" for name in means),
-    ]
-    poses = make_table(heading, means.map("{:.2f}".format).itertuples())
-    return "\n\n".join([about_people, flows, poses])
+def _compare(scores: pd.Series, one: str, other: str) -> str:
+    """Write the mean difference of two methods, with its paired 95 % interval."""
+    mean, low, high = mean_with_interval(scores[one] - scores[other])
+    return f"{mean:+.2f} [{low:+.2f}, {high:+.2f}]"
 
 
 def _describe_scored(joints: pd.DataFrame) -> str:
@@ -98,4 +157,5 @@ def _join(values: pd.Series, digits: int = 0) -> str:
     return " / ".join(f"{value:.{digits}f}" for value in values)
 
 
-TABLES = {"people": tabulate_people, "joints": tabulate_joints, "flow": tabulate_flow}
+# The tables that each half has.
+TABLES = {"people": tabulate_people, "joints": tabulate_joints, "halo": tabulate_halo}

@@ -6,12 +6,15 @@ from unittest.mock import Mock
 import numpy as np
 import pandas as pd
 import pytest
-from textured_man import JOINTS, make_texture, project
+import torch
+from textured_man import JOINTS, project
 
-from benchmarks.wild import cuts, flows, people, run
+from benchmarks.wild import cuts, flows, people, run, tables
 from benchmarks.wild.clips import NOBODY, LabelledClip
 from benchmarks.wild.joints import score_joints, smooth
 from benchmarks.wild.outline import Outline
+from benchmarks.wild.points import score_points
+from benchmarks.wild.prepare import select_points
 from benchmarks.wild.tables import tabulate_joints, tabulate_people
 from flowpose.geometry.skeletons import MIRRORED
 
@@ -25,32 +28,91 @@ def make_poses(*tracks):
     return people.Poses(*map(np.array, zip(*sorted(rows), strict=True)))
 
 
-def test_a_flow_that_bleeds_has_a_halo_and_one_that_rests_errs_inside():
-    """The outline is a vertical line, which moves by 3 px. Only the true flow has no error."""
+def test_a_flow_that_bleeds_has_a_halo():
+    """The outline is a vertical line, which moves by 3 px. The reference bleeds, too."""
     x = np.indices((20, 80))[1]
-    masks, moving = np.array([x < 40, x < 43]), np.full((20, 80, 2), np.float32([3, 0]))
-    outline = Outline(masks, reference=moving * (x < 50)[..., None])
-    assert outline.inner_band[0].nonzero()[0].tolist() == [34, 35, 36, 37, 38]
-    assert outline.score(moving * masks[0, ..., None]) == {"inside": 0, "halo": 0}
-    assert outline.score(moving) == {"inside": 0, "halo": 3}
-    assert outline.score(0 * moving) == {"inside": 3, "halo": 0}
+    mask, moving = x < 40, np.full((20, 80, 2), np.float32([3, 0]))
+    outline = Outline(mask, reference=moving * (x < 50)[..., None])
+    assert outline.band[0].nonzero()[0].tolist() == [41, 42, 43, 44, 45]
+    assert outline.measure_halo(moving * mask[..., None]) == 0
+    assert outline.measure_halo(moving) == 3
+    assert outline.measure_halo(9 * moving) == 10
 
 
-def test_a_clip_without_a_person_is_scored_with_the_flow_of_dis(monkeypatch):
-    video = np.array([np.roll(make_texture(0), 2 * t, axis=1) for t in range(4)])
-    monkeypatch.setattr(flows, "run_raft", lambda *_: flows.TimedFlows(np.zeros(1), 0.0))
-    monkeypatch.setattr(flows, "OWN_ROWS", {})
-    results = flows.estimate_flows(video, 24, None, tracking_s=3.0)
-    paper = results["the paper's method (fast)"]
-    np.testing.assert_allclose(np.median(paper.flows, (0, 1, 2)), [2, 0], atol=0.05)
-    assert paper.seconds == pytest.approx(results["DIS"].seconds + 1)
+def test_the_flow_is_read_where_a_visible_step_starts():
+    """The flow is (x, 2 y). The points are right, wrong, at the border, and hidden in one frame."""
+    y, x = np.indices((10, 20), np.float32)
+    start = [[1.5, 1], [9, 0.5], [-0.25, 2], [np.nan, np.nan], [1, 1]]
+    end = [[3, 3], [21, 5.5], [-0.25, 6], [1, 1], [np.nan, np.nan]]
+    steps = score_points(np.dstack([x, 2 * y]), np.array([start, end]))
+    np.testing.assert_allclose(steps.error, [0, 5, 0])
+    np.testing.assert_allclose(steps.motion, [2.5, 13, 4])
+
+
+def test_each_flow_is_scored_with_the_labels_of_its_own_pair(monkeypatch):
+    """A point at x = t² moves by 2 t + 1. The first nine frames must not count."""
+    points = np.arange(32.0)[:, None, None] ** 2 * [1, 0]
+    masks = np.broadcast_to(np.arange(40) < 5, (32, 4, 40))
+    true = np.array([np.full((4, 40, 2), [2.0 * t + 1, 0]) for t in run.PAIRS])
+    results = {flows.RAFT: flows.TimedFlows(true, 1), "off": flows.TimedFlows(true + [3, 4], 2)}
+    monkeypatch.setattr(run, "_estimate_all_flows", lambda _: results)
+    clip = Mock(folder=Path("judo"), read_points=lambda: points, read_masks=lambda: masks)
+    rows = run.score_tap_vid(clip)
+    means = rows.groupby("method", sort=False)[["error", "halo", "seconds"]].mean()
+    np.testing.assert_allclose(means, [[0, 0, 1], [5, 5, 2]])
+    assert rows.pair.min() == 9
+
+
+def test_a_track_counts_once_and_only_if_it_is_on_a_person_while_visible():
+    on, off = [1.5, 6.5], [6.5, 1.5]
+    labels = {
+        "target_points": {0: [[on, off, off], [off, on, off]], 5: [[on, off, off]]},
+        "occluded": {0: [[0, 1, 1], [0, 0, 0]], 5: [[0, 1, 1]]},
+    }
+    points = select_points(labels, np.broadcast_to(np.arange(8) < 4, (3, 8, 8)))
+    np.testing.assert_array_equal(points, [[[1, 6]], [[np.nan] * 2], [[np.nan] * 2]])
+
+
+def test_each_clip_counts_once_in_the_errors_of_the_flow():
+    """DIS is worse by 1 to 5 px in the five clips. The last has three steps, which are fast."""
+    errors = np.array([0, 1, 2, 3, 24, 24, 24])
+    steps = pd.DataFrame({"clip": list("abcdeee"), "motion": errors, "halo": 1, "seconds": 2})
+    losses = {flows.DIS: [1, 2, 3, 4, 5, 5, 5]}
+    rows = pd.concat(
+        steps.assign(method=method, error=errors + losses.get(method, 0))
+        for method in tables._FLOW_ROWS
+    )
+    assert "| flowpose | 6.00 | 3.20 | 3.00 | 1.00 | 2.00 |" in tables.summarise_flow(rows)
+    differences = "+3.00 [+1.04, +4.96] | +2.00 [+0.04, +3.96] | +0.00 [+0.00, +0.00] | +5.0"
+    assert f"| DIS | {differences} |" in tables.tabulate_flow(rows)
+
+
+def test_raft_runs_12_iterations_and_its_flow_at_half_the_size_is_doubled(tmp_path, monkeypatch):
+    def raft(first, second, num_flow_updates):
+        """Each iteration adds the change from black to white, which is 2."""
+        assert torch.all(first == -1)
+        return [(n + 1) * (second - first)[:, :2] for n in range(num_flow_updates)]
+
+    monkeypatch.setattr(flows, "RESULTS", tmp_path)
+    monkeypatch.setattr(flows, "locate_file", str)
+    monkeypatch.setattr("flowpose.steps.load_raft", lambda _: raft)
+    video = np.array([np.full((20, 30, 3), grey, np.uint8) for grey in (0, 255)])
+    result = flows.run_at_half_size(flows.run_raft, video, range(1))
+    np.testing.assert_array_equal(result.flows, np.full((1, 20, 30, 2), 48))
+
+
+def test_a_clip_without_a_person_is_scored_with_the_flow_of_dis():
+    dis = flows.TimedFlows(np.ones((1, 4, 4, 2)), 0.5)
+    paper = flows.estimate_paper_flows(None, range(1), dis, tracking_s=1.0)[flows.PAPER]
+    np.testing.assert_array_equal(paper.flows, dis.flows)
+    assert paper.seconds == 1.5
 
 
 def test_a_cached_flow_is_reused_only_for_the_same_inputs(tmp_path, monkeypatch):
     monkeypatch.setattr(flows, "RESULTS", tmp_path)
-    count = iter(range(9)).__next__
+    count = iter(np.arange(9)[:, None]).__next__
     inputs = [PIXELS, "a"], [PIXELS, "a"], [PIXELS + 1, "a"], [PIXELS, "b"]
-    assert [flows._time_or_load(count, item).flows for item in inputs] == [0, 0, 1, 2]
+    assert [flows._time_or_load(count, item).flows[0] for item in inputs] == [0, 0, 1, 2]
 
 
 def test_a_spectator_and_a_second_track_on_the_performer_are_counted():
@@ -109,6 +171,17 @@ def test_clips_without_people_are_counted_if_they_have_a_track():
     counts = {"tracks": [0, 2, 3], "sure_tracks": [0, 0, 2], "unmatched_tracks": [0, 2, 3]}
     rows = pd.DataFrame(counts).assign(dataset=NOBODY, doubled_tracks=0, seconds=1)
     assert "(3 clips) | 2 / 1 |" in tabulate_people(rows)
+
+
+def test_the_sentence_on_people_counts_the_missed_and_the_false_ones():
+    rows = [
+        {"dataset": "DAVIS", "anybody": 99, "tracks": 1},
+        {"dataset": "JHMDB", "anybody": 90},
+        {"dataset": "MOT15", "recall": 70},
+        *({"dataset": NOBODY, "tracks": count} for count in (0, 2, 3)),
+    ]
+    words = tables.summarise_people(pd.DataFrame(rows)).split()
+    assert [int(word) for word in words if word.isdecimal()] == [1, 10, 30, 2, 3]
 
 
 def test_the_interval_is_over_source_videos_and_not_over_their_clips():
