@@ -251,6 +251,20 @@ def test_a_wrong_setting_or_a_table_of_the_user_stops_the_run_before_any_clip():
     assert take_events() == []
 
 
+@pytest.mark.parametrize(
+    ("keys", "expected"),
+    [
+        ({"flow": {"crop_area_px": 20_000}}, False),
+        ({"estimator": {"pose": {"format": "none"}}}, False),
+        ({"flow": {"iterations": 6}}, True),
+        ({"estimator": {"pose": {"model": "my.py:build"}}}, True),
+        ({"detector": "my.py:build"}, True),
+    ],
+)
+def test_only_another_network_limits_the_workers(keys, expected):
+    assert flowpose.settings.ExtractionSettings.parse(keys).has_other_network == expected
+
+
 def test_a_tree_has_videos_and_folders_of_images_but_not_our_results(caplog):
     files = "cover.png a/v.1.AVI a/.b.avi a/b/0.png a/b/1.png a/b/2.png docs/logo.png c/v.1.mp4"
     for name in f"{files} c/v.dv out/.flowpose/shots.csv.json out/overlay.mp4".split():

@@ -34,7 +34,7 @@ from flowpose.io.storage.atomic import read_state
 from flowpose.io.video.frame_selection import MIN_FRAMES, check_crop, select_indices
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.settings import ExtractionSettings, FlowSettings, FrameSettings, VideoSettings
-from flowpose.settings.extraction import PeopleSettings
+from flowpose.settings.extraction import PeopleSettings, only_guides
 from flowpose.settings.parts import MAX_PEOPLE, WORKING_SIDE_PX
 from flowpose.stages.adapt_flow import GuidedFlow
 from flowpose.types.flow import FlowResult
@@ -147,7 +147,7 @@ def parse_video_flow(
     """Validate the keyword `flow` and its files, or raise an InputError."""
     keys = list_keys("flow", flow, FlowSettings)
     # In a study, the default model is RAFT. These keys alone should not switch to it.
-    if keys and keys.keys() <= {"crop_area_px", "use_pose_motion"}:
+    if only_guides(keys):
         keys = {"model": "dis", **keys}
     settings = parse_flow("flow", keys, network)
     remedy = "OMP_NUM_THREADS limits its cores"

@@ -13,6 +13,12 @@ FlowExport = Literal["flo", "kitti", "denseflow"]
 Export = Literal["bvh", "trc", "c3d", "openpose", "coco", "mmaction", "overlay", FlowExport]
 
 
+def only_guides(flow: Any) -> bool:
+    """Tell whether the keys of a flow only say how the poses guide it. A video then keeps DIS."""
+    names = flow.keys() if isinstance(flow, dict) else set()
+    return bool(names) and names <= {"crop_area_px", "use_pose_motion"}
+
+
 class PeopleSettings(Model):
     """The keywords of `video_poses`. Those without a type are validated like a study's keys."""
 
@@ -47,7 +53,7 @@ class ExtractionSettings(PeopleSettings):
         names = [
             get_value(self.estimator, key) for key in ("model", "pose.model", "keypoints.model")
         ]
-        is_dis = "dis" in (self.flow, get_value(self.flow, "model"))
+        is_dis = "dis" in (self.flow, get_value(self.flow, "model")) or only_guides(self.flow)
         return any(names) or not is_dis or self.detector != "mediapipe"
 
     def for_clips(self) -> "ExtractionSettings":
