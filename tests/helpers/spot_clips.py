@@ -66,6 +66,10 @@ def make_project(folder):
     keys = {"videos": "clips", "out": "out", "shards": 2, "exports": ["mmaction"], "jobs": 1}
     project = new_project(folder, {"extract": keys})
     use_spots(project)
+    # As after the light installation.
+    project.edit(
+        "workflow/rules/setup.smk", "import sys\n", "import sys\nsys.modules['torch'] = None\n"
+    )
     file = "workflow/scripts/flowpose/api/data_set.py"
     project.edit(file, "partial(_extract_clip", "partial(extract_spots")
     imports = f"sys.path.append({str(Path(__file__).parent)!r})\nfrom spot_clips import *\n"

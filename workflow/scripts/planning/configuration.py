@@ -307,7 +307,7 @@ class Config(SequenceSettings):
     @classmethod
     def names_videos(cls, values: Mapping[str, Any]) -> bool:
         """Tell whether a user's keys say what to work on. If not, they only change the demo."""
-        return any(values.get(name) is not None for name in SOURCES)
+        return any(values.get(name) is not None for name in (*SOURCES, "extract"))
 
     @classmethod
     def read(cls, values: Mapping[str, Any]) -> Self:
@@ -325,7 +325,7 @@ class Config(SequenceSettings):
         """
         config = cls.parse(_spell_out(values))
         problem = f"one of {', '.join(SOURCES)} must be set"
-        has_videos = config.sequences or config.human36m or config.threedpw
+        has_videos = config.sequences or config.human36m or config.threedpw or config.extract
         check(has_videos, "config", problem, "such as --config videos=my.mp4")
         for name, flow in config.flows.items():
             flow.check_keys(f"flows.{name}")
