@@ -67,9 +67,7 @@ def make_project(folder):
     project = new_project(folder, {"extract": keys})
     use_spots(project)
     # As after the light installation.
-    project.edit(
-        "workflow/rules/setup.smk", "import sys\n", "import sys\nsys.modules['torch'] = None\n"
-    )
+    project.edit("workflow/scripts/planning/networks.py", 'find_spec("torch")', "False")
     file = "workflow/scripts/flowpose/api/data_set.py"
     project.edit(file, "partial(_extract_clip", "partial(extract_spots")
     imports = f"sys.path.append({str(Path(__file__).parent)!r})\nfrom spot_clips import *\n"
