@@ -185,7 +185,7 @@ def _extract_clip(task: tuple[str, str], out: Path, keys: ExtractionSettings) ->
         return row | {"deleted": extraction.deleted}
     except Exception as error:
         message = "; ".join(map(str.strip, describe_error(error, video).splitlines()))
-        return {"error": message if name in message else f"{video}: {message}"}
+        return {"error": message if str(Path(video)) in message else f"{video}: {message}"}
 
 
 def tabulate_rows(videos: Mapping[str, str], rows: Mapping[str, Row]) -> pd.DataFrame:
