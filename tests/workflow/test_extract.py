@@ -38,7 +38,7 @@ def test_no_interruption_and_no_number_of_shards_repeats_a_clip(project):
     (project.folder / "clips/golf/bad.dies").touch()
     run = project.snakemake(target="extract")
     assert run.ok and "6 finished, 1 failed" in run.text, run.text
-    assert take_events(project.folder)[2:] == ["golf/3", "golf/4", "golf/5", *["golf/bad"] * 2]
+    assert take_events(project.folder)[2:] == ["golf/3", "golf/4", "golf/5", "golf/bad"]
     assert "has died" in project.read_table("out/videos.csv")["error"][6]
 
     project.set("extract.shards", 5)

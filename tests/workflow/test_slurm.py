@@ -214,17 +214,18 @@ def test_the_generic_profile_makes_the_same_table_and_scores_in_one_job(local, t
     assert "no job asks the cluster for one" in done.text
 
 
-def test_a_shard_that_is_cancelled_continues_with_its_unfinished_clips(slurm, tmp_path):
+def test_a_shard_that_is_cancelled_or_loses_a_worker_continues_in_a_new_job(slurm, tmp_path):
     project = make_project(tmp_path / "project")
     (project.folder / "clips/golf/2.waits").touch()
+    (project.folder / "clips/golf/5.dies").touch()
     with Submitted(project.folder, "extract", "--configfile", project.configfile) as run:
         wait((project.folder / "waiting").exists, "the second clip of a shard")
         subprocess.run(["scancel", *jobs("rule_extract_shard_.*_0")], check=True, timeout=10)
         done = run.end()
-    assert done.ok and done.text.count("has been submitted") == 3, done.text
-    clips = [f"golf/{name}" for name in (0, 1, 2, 2, 3, 4, 5, "bad")]
+    assert done.ok and done.text.count("has been submitted") == 4, done.text
+    clips = [f"golf/{name}" for name in (0, 1, 2, 2, 3, 4, 5, 5, "bad")]
     assert take_events(project.folder) == ["MediaPipe"] * 3 + clips
-    assert project.read_table("out/videos.csv")["people"][:6].tolist() == [1] * 6
+    assert project.read_table("out/videos.csv")["people"].fillna(0).tolist() == [1] * 5 + [0] * 2
 
 
 def test_second_attempt_has_more_memory_and_time(hungry, pipeline):

@@ -18,7 +18,6 @@ rule extract_shard:
         f"{SHARD}.csv",
     log:
         f"{SHARD}.log",
-    retries: 2
     conda:
         lambda w: f"../../envs/{shards.environment}.yaml"
     threads: 4
@@ -26,7 +25,8 @@ rule extract_shard:
         gpu=lambda w: shards.gpus,
         mem_mb=lambda w, threads, attempt: attempt
         * (threads * WORKER_MB + shards.keys.has_other_network * USER_MODEL_MB),
-        attempt=lambda w, attempt: attempt,
+        # The retries must stay in the profile: see findings/snakemake-retries.sh.
+        can_get_more_memory=lambda w, attempt: int(workflow.remote_exec and attempt == 1),
         runtime=minutes(240),
     script:
         "../scripts/extract/extract_shard.py"

@@ -19,8 +19,8 @@ if __name__ == "__main__":
         keys = ShardSettings.parse(snakemake.config["extract"] | device)
         videos = select_shard(list_videos(keys.videos), int(snakemake.wildcards.shard), keys.shards)
         rows = extract_shard(videos, Path(keys.out), keys, snakemake.threads)
-        # The next attempt has more memory. If that does not help, the table gets the error.
+        # If a second attempt on a cluster does not help, the table gets the error.
         deaths = [row["error"] for row in rows.values() if "has_died" in row]
-        if deaths and snakemake.resources.attempt == 1:
+        if deaths and snakemake.resources.can_get_more_memory:
             raise FlowposeError(deaths[0])
         write_table(snakemake.output[0], tabulate_rows(videos, rows))
