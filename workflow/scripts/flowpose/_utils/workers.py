@@ -77,12 +77,14 @@ class _Worker:
         other_end.close()
 
     def send(self, function: Callable[[Any], Any], task: Any) -> None:
+        """Start a task, without waiting for its result."""
         self.task = task
         # `receive` notices a dead worker.
         with suppress(OSError):
             self.pipe.send((function, task))
 
     def receive(self) -> Any:
+        """Wait for the result of the task. It is a `Death` if the process has ended."""
         try:
             return self.pipe.recv()
         except (EOFError, OSError):
@@ -91,6 +93,7 @@ class _Worker:
             return Death(str(signal.strsignal(-code)) if code < 0 else f"exit status {code}")
 
     def stop(self, timeout_s: float) -> None:
+        """Let the process end, and kill it if that takes longer than the timeout."""
         self.pipe.close()
         self._process.join(timeout_s)
         self._process.kill()
