@@ -25,7 +25,7 @@ from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import HEAD, HIPS, LIMBS, NECK
 from flowpose.geometry.vectors import norm, root_relative
 from flowpose.guided.refinement.initialisation import compute_height_scale
-from flowpose.kinematics.comparison import compare_poses
+from flowpose.people.person import compare_poses
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.types.flow import TRACK_STEPS, JointFlow

@@ -1,4 +1,4 @@
-"""Train the network of flowpose.estimates.lifting.network on motion capture: see docs/lifter.md.
+"""Train the network of flowpose.lifting.network on motion capture: see docs/lifter.md.
 
 `python -m training.train_lifter` writes the weights where the workflow reads them.
 
@@ -26,7 +26,10 @@ from scipy.spatial.transform import Rotation
 from torch import Tensor, nn
 
 from flowpose._utils.devices import resolve_precision
-from flowpose.estimates.lifting.network import (
+from flowpose.geometry.interpolation import resample_linear
+from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, SHOULDERS, convert_joints
+from flowpose.io.datasets.h36m_labels import H36M_32, read_motions
+from flowpose.lifting.network import (
     AVERAGE_SIZE_M,
     MIRROR,
     TIME_OFFSETS_S,
@@ -35,9 +38,6 @@ from flowpose.estimates.lifting.network import (
     compute_features,
     project_to_virtual_camera,
 )
-from flowpose.geometry.interpolation import resample_linear
-from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, SHOULDERS, convert_joints
-from flowpose.io.datasets.h36m_labels import H36M_32, read_motions
 
 # The clips of this CMU subject are used only for validation and in the tests.
 HELD_OUT_SUBJECT = "07"

@@ -23,7 +23,7 @@ from scipy.io import loadmat
 from tqdm import tqdm
 
 from benchmarks.wild.clips import DATA, DAVIS, N_FRAMES, TAP_VID, WITHOUT_PEOPLE
-from flowpose.io.readers.npz import read_pickle
+from flowpose.io.npz import read_pickle
 
 # A repository on GitHub, and its commit.
 SOURCES = {

@@ -1,9 +1,9 @@
 """The initial estimate from our own tracks, without decoding the frames."""
 
-from flowpose.estimates.assembly.frame_choice import choose_frames
-from flowpose.estimates.assembly.sources import Sources
 from flowpose.io.video.decoding import probe_video
-from flowpose.stages.assemble_estimates import assemble_estimates
+from flowpose.people.frame_choice import choose_frames
+from flowpose.people.join import assemble_estimates
+from flowpose.people.matching import Sources
 
 
 def assemble_tracks(tracks, settings, video=None, **keys):

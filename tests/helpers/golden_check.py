@@ -50,10 +50,10 @@ from flowpose.errors import FlowposeError
 from flowpose.flow.networks.raft.weights import _convert_key, load_raft
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
-from flowpose.io.readers.paper import DCPOSE_17
 from flowpose.paper.energy import PaperEnergy, _compute_bone_lengths
 from flowpose.paper.sampling import FlowSampler
 from flowpose.paper.targets import _sample_bones
+from flowpose.people.sources.paper import DCPOSE_17
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
 

@@ -30,12 +30,12 @@ from golden_compare import (
 )
 from video_files import decode
 
-from flowpose.estimates.assembly.initial_estimate import assemble_pose
 from flowpose.flow.networks.raft.weights import load_raft
 from flowpose.geometry.camera import PinholeCamera
-from flowpose.io.readers.npz import read_pickled
-from flowpose.io.readers.paper import read_dcpose, read_metro
+from flowpose.io.npz import read_pickled
 from flowpose.io.video.frame_extraction import jpeg_round_trip
+from flowpose.people.initial_estimate import assemble_pose
+from flowpose.people.sources.paper import read_dcpose, read_metro
 from flowpose.types.pose import Pose, RefinedPose
 
 ITERATIONS = 20

@@ -17,8 +17,8 @@ from flowpose.io.storage.flow_file import read_pairs, write_flows
 from flowpose.io.storage.pose_file import write_pose
 from flowpose.io.storage.truth_file import write_truth
 from flowpose.io.video.source import VideoSource
-from flowpose.kinematics.comparison import read_pose_comparison
-from flowpose.kinematics.scene import Scene
+from flowpose.people.person import read_pose_comparison
+from flowpose.people.scene import Scene
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, RefinedPose, Repairs
 from flowpose.viz.evaluation import read_evaluation

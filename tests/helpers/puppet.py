@@ -3,12 +3,12 @@
 import numpy as np
 from video_files import write_video
 
-from flowpose.estimates.lifting.feet import add_feet
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import WITH_FEET
-from flowpose.kinematics.comparison import compare_poses
 from flowpose.kinematics.visibility import find_visible_joints
+from flowpose.lifting.feet import add_feet
+from flowpose.people.person import compare_poses
 from flowpose.types.pose import Keypoints, Pose
 
 SIZE = 320, 240

@@ -16,7 +16,7 @@ import yaml
 from forked_snakemake import run_snakemake
 
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
-from flowpose.io.readers.paper import DCPOSE_17
+from flowpose.people.sources.paper import DCPOSE_17
 
 TABLE = "results/table.csv"
 ROOT = Path(__file__).parents[2]

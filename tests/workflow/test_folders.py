@@ -10,7 +10,7 @@ from toy import N_FRAMES, Project
 from web import serving
 
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
-from flowpose.io.readers.keypoints import BODY_25
+from flowpose.people.sources.keypoints import BODY_25
 
 pytestmark = pytest.mark.slow
 

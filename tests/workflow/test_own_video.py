@@ -12,9 +12,9 @@ from toy import ESTIMATES, N_FRAMES, SIDE
 from toy_jobs import without_settings
 from video_files import all_frames
 
-from flowpose.estimates.assembly.person_crop import find_person_box
-from flowpose.io.readers.poses import read_mediapipe_detections
 from flowpose.io.video.decoding import open_video
+from flowpose.people.person_crop import find_person_box
+from flowpose.people.sources.poses import read_mediapipe_detections
 
 pytestmark = pytest.mark.slow
 

@@ -46,7 +46,7 @@ CHANGES = [
     (f"{LIBRARY}/guided/adaptation/fusion.onnx", None, 2 * FROM_GUIDED_FLOW),
     (f"{LIBRARY}/paper/targets.py", None, 2 * FROM_WEIGHTS),
     # Only one sequence has this reader.
-    (f"{LIBRARY}/io/readers/paper.py", None, FROM_ESTIMATE),
+    (f"{LIBRARY}/people/sources/paper.py", None, FROM_ESTIMATE),
 ]
 
 
@@ -159,7 +159,7 @@ def test_edits_that_change_no_result(project):
         # Code of pictures, on which the table does not depend.
         ("viz/methods_figure.py", "_TITLE_WIDTH = 20", "_TITLE_WIDTH = 30"),
         # Readers of estimates and ground truth that no sequence uses.
-        ("io/readers/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
+        ("people/sources/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
         ("io/datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),
         # Code that does not affect results.
         ("../planning/memory.py", "_GPU_JOB_MB = 4000", "_GPU_JOB_MB = 9000"),

@@ -126,7 +126,7 @@ def test_a_setting_repeats_the_trainings_after_it(history, setting, n_trainings)
     ("module", "n_trainings"),
     [
         ("stages/extract_frames", 2),
-        ("io/readers/paper", 2),
+        ("people/sources/paper", 2),
         ("stages/estimate_flow", 2),
         ("paper/targets", 2),
         ("stages/estimate_finetuned_flow", 1),

@@ -14,7 +14,7 @@ import flowpose
 from flowpose.formats import SkeletonName
 from flowpose.geometry.skeletons import COCO_17, METRO_14, SKELETONS, convert_joints
 from flowpose.io.video.image_array import ImageArray
-from flowpose.stages.run_pose_model import run_pose_model
+from flowpose.people.sources.model import run_pose_model
 
 T = 12
 FRAMES = draw_frames()[:T]

@@ -17,10 +17,11 @@ from flowpose.__main__ import command
 from flowpose._utils import resources
 from flowpose._utils.messages import sum_up_warnings
 from flowpose.api.video_flow import _count_jobs
-from flowpose.estimates.assembly.numbering import number_like_video
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import MEDIAPIPE_33
-from flowpose.stages import adapt_flow, find_people
+from flowpose.people.numbering import number_like_video
+from flowpose.people.sources import tracker
+from flowpose.stages import adapt_flow
 from flowpose.steps import extract_video
 from flowpose.types.estimates import Joints
 
@@ -197,7 +198,7 @@ def count_calls(monkeypatch, owner, name, interrupted):
 def test_an_interrupted_run_continues_and_gives_the_same_with_any_jobs(video, monkeypatch):
     keys = {"page": False, "exports": ["flo"], "max_side": 64, "jobs": 1}
     extract_video(video, "clean", keys | {"jobs": 3})
-    shots = count_calls(monkeypatch, find_people, "track_shot", 3)
+    shots = count_calls(monkeypatch, tracker, "track_shot", 3)
     pairs = count_calls(monkeypatch, adapt_flow.GuidedFlow, "_start", 36)
     for _ in range(2):
         with pytest.raises(KeyboardInterrupt):
@@ -211,7 +212,7 @@ def test_an_interrupted_run_continues_and_gives_the_same_with_any_jobs(video, mo
 
 @pytest.mark.parametrize(("keys", "overwrite"), [({"crop": [0, 0, 300, 240]}, False), ({}, True)])
 def test_the_parts_of_other_settings_are_not_used(video, monkeypatch, keys, overwrite):
-    shots = count_calls(monkeypatch, find_people, "track_shot", 2)
+    shots = count_calls(monkeypatch, tracker, "track_shot", 2)
     with pytest.raises(KeyboardInterrupt):
         extract_video(video, "out", {"page": False})
     extract_video(video, "out", {"page": False} | keys, overwrite=overwrite)

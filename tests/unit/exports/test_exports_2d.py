@@ -17,10 +17,10 @@ from flowpose.exports.pose_formats import (
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.io.datasets.flow_files import read_true_flow
-from flowpose.io.readers.keypoints import BODY_25, read_coco, read_openpose
 from flowpose.io.storage.atomic import sha256
 from flowpose.io.storage.flow_file import open_flows, write_flows
-from flowpose.kinematics.comparison import read_pose_comparison
+from flowpose.people.person import read_pose_comparison
+from flowpose.people.sources.keypoints import BODY_25, read_coco, read_openpose
 from flowpose.types.estimates import align_to_video
 
 HEIGHT = 12

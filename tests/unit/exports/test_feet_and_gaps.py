@@ -17,7 +17,7 @@ from flowpose.exports.trajectories import make_markers
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import HIPS, WITH_FEET
 from flowpose.io.video.source import VideoSource
-from flowpose.kinematics.scene import Scene
+from flowpose.people.scene import Scene
 from flowpose.viz.overlay import write_overlay
 from flowpose.viz.summary import summarise
 

@@ -19,7 +19,7 @@ from flowpose.exports.bvh import (
 )
 from flowpose.exports.trajectories import ground_aligned_joints
 from flowpose.geometry.skeletons import HIPS, METRO_14
-from flowpose.kinematics.comparison import read_pose_comparison
+from flowpose.people.person import read_pose_comparison
 
 NODE_NAMES = {node.joint: node.name for node in _NODES if node.joint in METRO_14.index}
 

@@ -16,8 +16,8 @@ from flowpose.exports.pose_formats import (
 )
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.io.readers.npz import read_npz
-from flowpose.kinematics.comparison import read_pose_comparison
+from flowpose.io.npz import read_npz
+from flowpose.people.person import read_pose_comparison
 
 PAGE = Path(__file__).parents[3] / "docs" / "exports.md"
 # Exports have single precision.
@@ -41,7 +41,7 @@ def test_joints_are_in_camera_coordinates_and_in_px_of_the_video(exported, walk)
 
 def test_angles_do_not_depend_on_the_blocks_of_frames(exported, monkeypatch):
     whole = exported.angles(exported.after)
-    monkeypatch.setattr("flowpose.kinematics.comparison._BLOCK_FRAMES", 4)
+    monkeypatch.setattr("flowpose.people.person._BLOCK_FRAMES", 4)
     np.testing.assert_equal(exported.angles(exported.after), whole)
 
 

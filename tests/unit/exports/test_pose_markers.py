@@ -17,7 +17,7 @@ from flowpose.exports.markers import (
     write_trc,
 )
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.kinematics.comparison import read_pose_comparison
+from flowpose.people.person import read_pose_comparison
 
 ANKLE_Y = 0.85
 # The man faces a level camera, and his ankles are 8 cm above the ground.

@@ -5,7 +5,6 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from flowpose.estimates.assembly.initial_estimate import assemble_pose
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.interpolation import fill_gaps
@@ -13,6 +12,7 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.pose_file import read_pose, write_pose
+from flowpose.people.initial_estimate import assemble_pose
 from flowpose.types.estimates import Detections, Joints
 from flowpose.types.pose import RefinedPose
 

@@ -10,9 +10,9 @@ from walker import JointFlow, walker
 
 from flowpose.exports.pose_formats import write_coco, write_openpose
 from flowpose.geometry.skeletons import COCO_17, WITH_FEET
-from flowpose.io.readers.keypoints import BODY_25
 from flowpose.io.storage.pose_file import write_pose
-from flowpose.kinematics.comparison import read_pose_comparison
+from flowpose.people.person import read_pose_comparison
+from flowpose.people.sources.keypoints import BODY_25
 from flowpose.types.pose import Keypoints, RefinedPose
 
 RIGHT_FOOT = {"r_ankle", "r_heel", "r_toe"}

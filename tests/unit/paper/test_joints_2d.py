@@ -9,14 +9,14 @@ from refining import refine_as_authors, refine_pose, unscaled_pixels
 from scipy.optimize import approx_fprime
 from video_files import all_frames
 
-from flowpose.estimates.assembly.initial_estimate import assemble_pose
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14, METRO_AND_NOSE
 from flowpose.guided.refinement.smoothing import FILTERS, smooth_pose
-from flowpose.io.readers.paper import DCPOSE_17, read_dcpose
 from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.paper.energy import PaperEnergy2D
 from flowpose.paper.targets import _draw_keypoint_target
+from flowpose.people.initial_estimate import assemble_pose
+from flowpose.people.sources.paper import DCPOSE_17, read_dcpose
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints, PaperVariables, Pose, RefinedPose
 

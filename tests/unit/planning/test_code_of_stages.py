@@ -110,13 +110,11 @@ def test_pictures_and_exports_do_not_reach_a_network_through_the_pose():
     modules = list_modules("extract_frames", "assemble_estimates")
     modules |= list_modules("refine_pose", "refine_pose_paper")
     late = ("viz.", "exports.", "io.video.encoding")
-    assert "estimates.lifting.network" in modules and not [
-        name for name in modules if name.startswith(late)
-    ]
+    assert "lifting.network" in modules and not [name for name in modules if name.startswith(late)]
 
 
 def test_code_that_is_imported_on_demand_counts():
-    assert "estimates.assembly.person_crop" in list_modules("extract_frames")
+    assert "people.person_crop" in list_modules("extract_frames")
     assert "flow.sparse.measurement" in list_modules("assemble_estimates")
 
 

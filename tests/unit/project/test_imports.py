@@ -23,14 +23,14 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         *(
             "jobs",
             "flowpose.io.storage.frames_file",
-            "flowpose.estimates.assembly",
+            "flowpose.people",
             "flowpose.io.storage.truth_file",
         ),
-        *(f"flowpose.io.readers.{name}" for name in ("keypoints", "paper", "people", "poses")),
+        *(f"flowpose.people.sources.{name}" for name in ("keypoints", "paper", "people", "poses")),
         *("flowpose.io.datasets.joint_labels", "flowpose.io.datasets.flow_files"),
         "flowpose.stages.refine_pose",
         # Who needs only poses can do without PyTorch: `make pose`.
-        *("flowpose.stages.find_people", "flowpose.stages.assemble_estimates"),
+        *("flowpose.people.sources.tracker", "flowpose.people.join"),
         *("flowpose.stages.estimate_flow", "flowpose.stages.adapt_flow", "flowpose.flow.dis"),
         *(
             "flowpose.flow.networks.opening",

@@ -6,12 +6,12 @@ import numpy as np
 import pytest
 from walker import FOCAL_PX, SIZE, JointFlow, walker
 
-from flowpose.estimates.assembly.sources import Sources
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.storage.pose_file import read_initial_estimate, write_initial_estimate
+from flowpose.people.join import assemble_estimates
+from flowpose.people.matching import Sources
 from flowpose.settings import PaperSettings, PoseSettings, VideoSettings
-from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.stages.refine_pose_paper import refine_pose_paper
 from flowpose.types.estimates import Detections, Joints

@@ -10,11 +10,11 @@ from first_stages import assemble_tracks
 from video_files import write_video
 
 from flowpose.errors import InputError
-from flowpose.estimates.assembly.sources import Sources
-from flowpose.io.readers.keypoints import read_coco
+from flowpose.people.matching import Sources
+from flowpose.people.sources.keypoints import read_coco
+from flowpose.people.sources.tracker import find_people
 from flowpose.settings import VideoSettings
 from flowpose.stages.extract_frames import extract_frames
-from flowpose.stages.find_people import find_people
 from flowpose.types.people import Tracks
 
 

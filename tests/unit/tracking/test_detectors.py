@@ -10,8 +10,8 @@ from fake_mediapipe import FakeMediaPipe
 import flowpose
 from flowpose.errors import InputError
 from flowpose.io.video.image_array import ImageArray
+from flowpose.people.sources.tracker import find_people
 from flowpose.settings import VideoSettings
-from flowpose.stages.find_people import find_people
 from flowpose.tracking import hugging_face
 from flowpose.tracking.detectors import detect_people, open_detector
 

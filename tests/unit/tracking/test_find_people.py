@@ -10,12 +10,12 @@ from fake_mediapipe import BODY, FakeMediaPipe
 from video_files import write_video
 
 from flowpose.errors import InputError
-from flowpose.estimates.assembly.initial_estimate import assemble_pose
-from flowpose.estimates.assembly.sources import select_detections, select_joints
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
+from flowpose.people.initial_estimate import assemble_pose
+from flowpose.people.matching import select_detections, select_joints
+from flowpose.people.sources.tracker import find_people
 from flowpose.settings import FrameSettings, VideoSettings
-from flowpose.stages.find_people import find_people
 from flowpose.tracking import backward, frame_search
 from flowpose.tracking.detection import TiledDetector
 from flowpose.tracking.mediapipe_pose import DETECTOR_INPUT_PX
@@ -257,7 +257,7 @@ def test_an_edit_of_the_estimator_runs_it_again_and_one_of_a_reader_does_not():
     counted = code_digest.list_code(code_digest.SCRIPTS / "people/find_people.py")
     names = {path.relative_to(code_digest.SCRIPTS).as_posix() for path in counted}
     assert "flowpose/tracking/mediapipe_pose.py" in names
-    assert not [name for name in names if name.startswith("flowpose/io/readers/")]
+    assert not [name for name in names if name.startswith("flowpose/people/sources/")]
 
 
 @pytest.mark.slow

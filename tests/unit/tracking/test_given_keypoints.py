@@ -6,12 +6,12 @@ import numpy as np
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.estimates.assembly.person_crop import choose_person_crop
-from flowpose.estimates.assembly.sources import Sources
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
+from flowpose.people.join import assemble_estimates
+from flowpose.people.matching import Sources
+from flowpose.people.person_crop import choose_person_crop
 from flowpose.settings import VideoSettings
-from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.tracking.given_keypoints import follow_person
 from flowpose.types.estimates import Detections, Joints
 

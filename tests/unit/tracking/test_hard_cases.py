@@ -10,8 +10,8 @@ import pytest
 from flowpose.io.storage.atomic import sha256
 from flowpose.io.storage.download import fetch
 from flowpose.io.video.image_array import ImageArray
+from flowpose.people.sources.tracker import find_people
 from flowpose.settings import DETECTOR, LANDMARKS, VideoSettings
-from flowpose.stages.find_people import find_people
 from flowpose.tracking.mediapipe_pose import MediaPipe
 
 LAB = "resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson"

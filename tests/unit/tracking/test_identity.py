@@ -11,9 +11,9 @@ from video_files import write_video
 from flowpose.geometry.skeletons import HIPS, METRO_14, convert_joints
 from flowpose.io.storage.people_file import read_people, write_people
 from flowpose.io.storage.pose_file import read_track, write_initial_estimate
+from flowpose.people.sources.tracker import find_people
 from flowpose.settings import DETECTOR, LANDMARKS, VideoSettings
 from flowpose.settings.parts import OWN_VIDEO
-from flowpose.stages.find_people import find_people
 from flowpose.tracking.identity import Tracklet, identify_people, measure_slip
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.types.initial_estimate import TrackInfo

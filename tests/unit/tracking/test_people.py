@@ -7,11 +7,11 @@ import pytest
 from video_files import all_frames
 
 from flowpose.errors import InputError
-from flowpose.estimates.assembly.sources import match_person, select_detections, select_joints
 from flowpose.geometry.frames import FramesHeader, TrackingCrop
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
-from flowpose.io.readers.people import read_tracks
 from flowpose.io.storage.people_file import read_people, write_people
+from flowpose.people.matching import match_person, select_detections, select_joints
+from flowpose.people.sources.people import read_tracks
 from flowpose.types.estimates import Detections, joints_from_detections
 from flowpose.types.flow import BackgroundFlow
 from flowpose.types.people import People

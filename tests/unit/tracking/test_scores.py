@@ -12,8 +12,8 @@ import flowpose
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.storage.people_file import read_people, write_people
 from flowpose.io.video.image_array import ImageArray
+from flowpose.people.sources.tracker import find_people
 from flowpose.settings import VideoSettings
-from flowpose.stages.find_people import find_people
 from flowpose.tracking.scores import score_pose, weigh_tilt
 from flowpose.tracking.tracker import Tracker
 

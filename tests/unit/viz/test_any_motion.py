@@ -17,8 +17,8 @@ from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, METRO_14
 from flowpose.io.video.source import VideoSource
-from flowpose.kinematics.comparison import compare_poses, to_single_precision
-from flowpose.kinematics.scene import Scene
+from flowpose.people.person import compare_poses, to_single_precision
+from flowpose.people.scene import Scene
 from flowpose.types.pose import Pose
 from flowpose.viz import page
 from flowpose.viz.summary import summarise

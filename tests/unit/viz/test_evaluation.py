@@ -31,8 +31,8 @@ from flowpose.errors import InputError
 from flowpose.geometry.frames import TrackingCrop
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.video.source import VideoSource
-from flowpose.kinematics.comparison import read_pose_comparison
-from flowpose.kinematics.scene import Scene
+from flowpose.people.person import read_pose_comparison
+from flowpose.people.scene import Scene
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
 from flowpose.viz.overlay import write_overlay

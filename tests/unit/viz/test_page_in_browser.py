@@ -13,7 +13,7 @@ from puppet import black_video, filmed, squats
 
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.video.source import VideoSource
-from flowpose.kinematics.scene import Scene, place_people
+from flowpose.people.scene import Scene, place_people
 from flowpose.types.initial_estimate import TrackInfo
 from flowpose.viz.page import draw_page
 

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from flowpose.exports.writers import export_pose
-from flowpose.kinematics.comparison import read_pose_comparison
+from flowpose.people.person import read_pose_comparison
 from jobs import job
 
 with job(snakemake):

@@ -4,8 +4,8 @@ from contextlib import ExitStack
 
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.video.source import VideoSource
-from flowpose.kinematics.comparison import read_pose_comparison
-from flowpose.kinematics.scene import Scene
+from flowpose.people.person import read_pose_comparison
+from flowpose.people.scene import Scene
 from flowpose.viz.evaluation import read_evaluation
 from flowpose.viz.flow_panels import FlowPanels
 from flowpose.viz.overlay import write_overlay

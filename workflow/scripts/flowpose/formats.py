@@ -51,37 +51,39 @@ class Format:
 
 FORMATS: dict[str, dict[str, Format]] = {
     "pose": {
-        "mediapipe": Format("io.readers.poses:read_mediapipe_joints", ("file", "camera")),
-        "metro": Format("io.readers.paper:read_metro", needs_torch=True),
-        "mmpose_3d": Format("io.readers.lifters:read_mmpose_3d"),
-        "model": Format("io.readers.models:read_model_joints", optional=("axes",)),
-        "motionbert": Format("io.readers.lifters:read_motionbert"),
-        "none": Format("io.readers.poses:read_no_pose", ()),
-        "npz": Format("io.readers.poses:read_npz_joints", optional=("axes",)),
-        "people": Format("io.readers.people:read_tracks", optional=("person",)),
+        "mediapipe": Format("people.sources.poses:read_mediapipe_joints", ("file", "camera")),
+        "metro": Format("people.sources.paper:read_metro", needs_torch=True),
+        "mmpose_3d": Format("people.sources.lifters:read_mmpose_3d"),
+        "model": Format("people.sources.models:read_model_joints", optional=("axes",)),
+        "motionbert": Format("people.sources.lifters:read_motionbert"),
+        "none": Format("people.sources.poses:read_no_pose", ()),
+        "npz": Format("people.sources.poses:read_npz_joints", optional=("axes",)),
+        "people": Format("people.sources.people:read_tracks", optional=("person",)),
         "people_3dpw": Format(
             "io.datasets.threedpw:read_labelled_track", ("file", "labels", "person_id")
         ),
-        "phalp": Format("io.readers.poses:read_phalp_joints", optional=("axes",), needs_torch=True),
-        "trc": Format("io.readers.poses:read_trc", optional=("axes",)),
-        "videopose3d": Format("io.readers.lifters:read_videopose3d_joints", optional=("axes",)),
+        "phalp": Format(
+            "people.sources.poses:read_phalp_joints", optional=("axes",), needs_torch=True
+        ),
+        "trc": Format("people.sources.poses:read_trc", optional=("axes",)),
+        "videopose3d": Format("people.sources.lifters:read_videopose3d_joints", optional=("axes",)),
     },
     "keypoints": {
-        "coco": Format("io.readers.keypoints:read_coco", optional=("idx",)),
-        "dcpose": Format("io.readers.paper:read_dcpose", optional=("numbering",)),
-        "mediapipe": Format("io.readers.poses:read_mediapipe_detections", ("file", "camera")),
-        "mmpose": Format("io.readers.keypoints:read_mmpose"),
-        "model": Format("io.readers.models:read_model_detections"),
-        "movement": Format("io.readers.keypoints:read_movement"),
-        "npz": Format("io.readers.poses:read_npz_detections"),
-        "openpose": Format("io.readers.keypoints:read_openpose", ("folder",)),
-        "people": Format("io.readers.people:read_tracks", optional=("person",)),
+        "coco": Format("people.sources.keypoints:read_coco", optional=("idx",)),
+        "dcpose": Format("people.sources.paper:read_dcpose", optional=("numbering",)),
+        "mediapipe": Format("people.sources.poses:read_mediapipe_detections", ("file", "camera")),
+        "mmpose": Format("people.sources.keypoints:read_mmpose"),
+        "model": Format("people.sources.models:read_model_detections"),
+        "movement": Format("people.sources.keypoints:read_movement"),
+        "npz": Format("people.sources.poses:read_npz_detections"),
+        "openpose": Format("people.sources.keypoints:read_openpose", ("folder",)),
+        "people": Format("people.sources.people:read_tracks", optional=("person",)),
         "people_3dpw": Format(
             "io.datasets.threedpw:read_labelled_track", ("file", "labels", "person_id")
         ),
-        "phalp": Format("io.readers.poses:read_phalp_detections", needs_torch=True),
-        "ultralytics": Format("io.readers.keypoints:read_ultralytics", ("folder",)),
-        "videopose3d": Format("io.readers.videopose3d:read_videopose3d", optional=("video",)),
+        "phalp": Format("people.sources.poses:read_phalp_detections", needs_torch=True),
+        "ultralytics": Format("people.sources.keypoints:read_ultralytics", ("folder",)),
+        "videopose3d": Format("people.sources.videopose3d:read_videopose3d", optional=("video",)),
     },
     "truth": {
         "3dpw": Format("io.datasets.threedpw:read_labels", ("file", "person_id")),

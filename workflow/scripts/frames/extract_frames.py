@@ -1,8 +1,8 @@
 """Decode, crop and scale the frames that are used."""
 
-from flowpose.estimates.assembly.sources import read_sources
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.video.frame_extraction import write_frames
+from flowpose.people.matching import read_sources
 from flowpose.stages.extract_frames import extract_frames
 from jobs import get_source, get_video_settings, job, progress, read_settings
 

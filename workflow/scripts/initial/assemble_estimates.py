@@ -1,10 +1,10 @@
 """Make the initial estimate of the pose, with its keypoints and the flow at these."""
 
-from flowpose.estimates.assembly.sources import read_sources
 from flowpose.formats import read_source
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import write_initial_estimate
-from flowpose.stages.assemble_estimates import assemble_estimates
+from flowpose.people.join import assemble_estimates
+from flowpose.people.matching import read_sources
 from jobs import get_source, get_video_settings, job, progress, read_settings
 
 with job(snakemake) as provenance:

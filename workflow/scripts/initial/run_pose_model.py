@@ -1,11 +1,11 @@
 """Run a user's pose model on the video."""
 
 from flowpose._utils.messages import collect_warnings
-from flowpose.estimates.assembly.sources import select_track
 from flowpose.formats import read_source
 from flowpose.io.storage.model_file import write_model_outputs
+from flowpose.people.matching import select_track
+from flowpose.people.sources.model import run_pose_model
 from flowpose.settings import FrameSettings
-from flowpose.stages.run_pose_model import run_pose_model
 from jobs import get_device, get_source, job, print_to_log, progress, read_settings
 
 bar = progress(snakemake, "frame")

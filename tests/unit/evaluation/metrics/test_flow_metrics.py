@@ -8,7 +8,6 @@ from studies import make_scores
 from video_files import all_frames
 
 from flowpose.errors import InputError
-from flowpose.estimates.assembly.initial_estimate import make_empty_estimates
 from flowpose.evaluation.metrics.flow import (
     FLOW_METRICS,
     FlowCase,
@@ -20,6 +19,7 @@ from flowpose.evaluation.metrics.sequence import read_scores, write_scores
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import person_height
 from flowpose.io.storage import hdf5
+from flowpose.people.initial_estimate import make_empty_estimates
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose

@@ -8,10 +8,10 @@ from scipy.ndimage import gaussian_filter1d
 from scipy.spatial.transform import Rotation
 from walker import captured, film_joints
 
-from flowpose.estimates.lifting.network import WEIGHTS_FILE
 from flowpose.geometry.skeletons import HEAD, HIPS, METRO_14, NECK
 from flowpose.geometry.vectors import norm, root_relative
 from flowpose.guided.refinement.initialisation import _compute_correction
+from flowpose.lifting.network import WEIGHTS_FILE
 from flowpose.types.pose import EstimateTraits, Keypoints
 
 T = 60

@@ -10,7 +10,7 @@ from scipy.spatial.transform import Rotation
 from flowpose.exports.pose_formats import write_npz
 from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.io.storage.provenance import Provenance
-from flowpose.kinematics.comparison import compare_poses
+from flowpose.people.person import compare_poses
 from flowpose.types.camera import CameraEstimate
 from flowpose.types.pose import RefinedPose
 

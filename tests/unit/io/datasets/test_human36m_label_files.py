@@ -15,7 +15,7 @@ from flowpose.io.datasets.h36m_labels import (
 )
 from flowpose.io.datasets.h36m_names import CAMERAS
 from flowpose.io.datasets.h36m_raw import write_labels
-from flowpose.io.readers.npz import read_pickled
+from flowpose.io.npz import read_pickled
 
 WALKING = POSITIONS["S9"]["Walking"]
 CAMERA = CAMERAS[3]

@@ -7,7 +7,7 @@ from flowpose.errors import InputError
 from flowpose.formats import read_source
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.datasets.joint_labels import read_npz_labels
-from flowpose.io.readers.poses import read_npz_joints
+from flowpose.people.sources.poses import read_npz_joints
 
 F = 5
 NAMES = ("l_wrist", "watch", "head")

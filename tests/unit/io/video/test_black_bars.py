@@ -14,8 +14,8 @@ from flowpose.geometry.frames import VideoInfo
 from flowpose.io.storage.people_file import read_people, write_people
 from flowpose.io.video.black_bars import BlackBarDetector
 from flowpose.io.video.frame_extraction import jpeg_round_trip
+from flowpose.people.sources.tracker import find_people
 from flowpose.settings import VideoSettings
-from flowpose.stages.find_people import find_people
 from flowpose.types.people import Tracks
 
 PICTURE = make_texture(0)

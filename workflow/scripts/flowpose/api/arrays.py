@@ -10,7 +10,7 @@ from flowpose._utils.tensors import to_numpy
 from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.geometry.skeletons import Skeleton, find_skeleton
-from flowpose.io.readers.npz import as_float_array
+from flowpose.io.npz import as_float_array
 from flowpose.io.video.image_array import ImageArray
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.types.estimates import Detections, make_detections

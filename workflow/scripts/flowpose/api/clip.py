@@ -27,23 +27,23 @@ from flowpose.api.networks import check_device, count_threads, locate_file
 from flowpose.api.settings import EstimatorPart, Keys, parse_part, parse_video
 from flowpose.arrays import File, Frames, Points3D
 from flowpose.errors import check
-from flowpose.estimates.assembly.numbering import index_in_used_frames
-from flowpose.estimates.assembly.sources import (
-    Sources,
-    read_sources,
-    select_pose_rows,
-    select_track,
-)
 from flowpose.flow.networks.opening import Device
 from flowpose.formats import PoseAxes
 from flowpose.io.video.image_array import VideoInput
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.kinematics.retargeting import retarget_pose
+from flowpose.people.join import assemble_estimates
+from flowpose.people.matching import (
+    Sources,
+    read_sources,
+    select_pose_rows,
+    select_track,
+)
+from flowpose.people.numbering import index_in_used_frames
+from flowpose.people.sources.model import run_pose_model
+from flowpose.people.sources.tracker import find_people
 from flowpose.settings import DETECTOR, LANDMARKS, EstimateSettings, FrameSettings, VideoSettings
-from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.extract_frames import extract_frames
-from flowpose.stages.find_people import find_people
-from flowpose.stages.run_pose_model import run_pose_model
 from flowpose.tracking.detectors import Detector
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.types.estimates import Joints, make_joints

@@ -27,8 +27,8 @@ from flowpose.io.video.file_names import name_video
 from flowpose.io.video.frame_selection import select_span
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.io.video.source import VideoSource
-from flowpose.kinematics.comparison import compare_poses, to_single_precision
-from flowpose.kinematics.scene import Scene
+from flowpose.people.person import compare_poses, to_single_precision
+from flowpose.people.scene import Scene
 from flowpose.settings import VideoSettings
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose

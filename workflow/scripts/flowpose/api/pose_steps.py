@@ -18,9 +18,6 @@ from flowpose.api.people import Person, VideoPoses
 from flowpose.api.settings import parse_part, parse_selection, parse_video
 from flowpose.arrays import Indices
 from flowpose.errors import InputError, advise_key, check
-from flowpose.estimates.assembly.frame_choice import choose_frames
-from flowpose.estimates.assembly.numbering import number_like_video
-from flowpose.estimates.assembly.sources import Sources, select_keypoint_rows
 from flowpose.flow.shots import find_cuts
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.io.video.frame_selection import (
@@ -31,12 +28,15 @@ from flowpose.io.video.frame_selection import (
 )
 from flowpose.io.video.image_array import VideoInput
 from flowpose.io.video.snapshot import Snapshot
-from flowpose.kinematics.scene import place_people
+from flowpose.people.frame_choice import choose_frames
+from flowpose.people.join import assemble_estimates
+from flowpose.people.matching import Sources, select_keypoint_rows
+from flowpose.people.numbering import number_like_video
+from flowpose.people.scene import place_people
+from flowpose.people.sources.tracker import ShotCache
 from flowpose.settings import EstimateSettings, PoseSettings, VideoSettings
 from flowpose.settings.extraction import PeopleSettings
 from flowpose.settings.parts import MAX_PEOPLE
-from flowpose.stages.assemble_estimates import assemble_estimates
-from flowpose.stages.find_people import ShotCache
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.tracking.given_keypoints import track_keypoints
 from flowpose.types.estimates import Detections, Joints, align_to_video

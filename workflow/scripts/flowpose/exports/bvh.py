@@ -13,7 +13,7 @@ from flowpose.exports.trajectories import ground_aligned_joints
 from flowpose.geometry.skeletons import HIPS, METRO_14, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import left_to_right, norm, normalize, orthonormal_axes
 from flowpose.io.storage.atomic import write_text
-from flowpose.kinematics.comparison import PoseComparison
+from flowpose.people.person import PoseComparison
 
 # Intrinsic Euler angles. The gimbal lock of this order is far from common poses.
 _EULER_ORDER = "ZXY"

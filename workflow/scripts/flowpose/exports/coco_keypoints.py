@@ -8,8 +8,8 @@ from jaxtyping import Bool, Float
 from flowpose.geometry.frames import is_in_image
 from flowpose.geometry.skeletons import COCO_17, FACE, METRO_14
 from flowpose.geometry.vectors import mask_points
-from flowpose.kinematics.comparison import PoseComparison
 from flowpose.kinematics.visibility import find_detected_joints
+from flowpose.people.person import PoseComparison
 
 _BODY = [METRO_14.index[joint] for joint in COCO_17.joints[len(FACE) :]]
 

@@ -11,7 +11,7 @@ from flowpose.errors import check
 from flowpose.exports.trajectories import make_markers, uniform_times
 from flowpose.geometry.vectors import is_finite
 from flowpose.io.storage.atomic import atomic_write, write_text
-from flowpose.kinematics.comparison import PoseComparison
+from flowpose.people.person import PoseComparison
 
 # C3D has 16 bits for the number of a frame. Readers ignore or misread its extensions for more.
 _MAX_C3D_FRAME = 2**16 - 2

@@ -15,7 +15,7 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import COCO_17
 from flowpose.io.storage.atomic import atomic_write, wrap_read_errors
-from flowpose.kinematics.comparison import PoseComparison
+from flowpose.people.person import PoseComparison
 
 # MMAction2 gives this label to a clip without one.
 _NO_LABEL = -1

@@ -11,11 +11,11 @@ from flowpose.arrays import File, Points2D
 from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
-from flowpose.geometry.skeletons import COCO_17, HIPS, Skeleton, convert_joints
+from flowpose.geometry.skeletons import BODY_25, COCO_17, HIPS, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points
-from flowpose.io.readers.keypoints import BODY_25, COCO_INFO
 from flowpose.io.storage.atomic import atomic_write, write_text
-from flowpose.kinematics.comparison import PoseComparison
+from flowpose.people.person import PoseComparison
+from flowpose.people.sources.keypoints import COCO_INFO
 
 # COCO's visibility flag for "labelled and visible". 0 is "not labelled".
 _COCO_VISIBLE = 2

@@ -7,7 +7,7 @@ from flowpose.errors import check
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14
 from flowpose.geometry.vectors import is_finite, mask_points
-from flowpose.kinematics.comparison import PoseComparison
+from flowpose.people.person import PoseComparison
 
 
 def uniform_times(pose: PoseComparison) -> Values:

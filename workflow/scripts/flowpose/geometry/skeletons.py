@@ -101,6 +101,13 @@ MEDIAPIPE_33 = Skeleton.from_names(
     "r_foot_index",
     **_MIDPOINTS,
 )
+BODY_25 = Skeleton.from_names(
+    "nose neck r_shoulder r_elbow r_wrist l_shoulder l_elbow l_wrist mid_hip r_hip r_knee r_ankle "
+    "l_hip l_knee l_ankle r_eye l_eye r_ear l_ear l_big_toe l_small_toe l_heel r_big_toe "
+    "r_small_toe r_heel"
+)
+# OpenPose's COCO model: BODY_25 without mid_hip and the feet.
+OPENPOSE_18 = Skeleton(BODY_25.joints[:8] + BODY_25.joints[9:19])
 # Users may give these by their names.
 SKELETONS = {
     "coco17": COCO_17,

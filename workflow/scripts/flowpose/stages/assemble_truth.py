@@ -7,12 +7,12 @@ import numpy as np
 
 from flowpose.arrays import Frames
 from flowpose.errors import check
-from flowpose.estimates.assembly.plausibility import check_size
-from flowpose.estimates.assembly.truth_check import check_truth
+from flowpose.evaluation.truth_check import check_truth
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.geometry.vectors import mask_points
+from flowpose.people.plausibility import check_size
 from flowpose.types.estimates import check_row_count, is_detected
 from flowpose.types.ground_truth import GroundTruth, Labels
 

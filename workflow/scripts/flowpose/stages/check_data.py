@@ -5,12 +5,12 @@ from dataclasses import dataclass
 
 from flowpose.arrays import File, Progress, Size
 from flowpose.errors import FlowposeError
-from flowpose.estimates.assembly.sources import read_sources
 from flowpose.evaluation.metrics.metric import Scores
 from flowpose.evaluation.metrics.pose import score_pose
 from flowpose.formats import Source, read_source
+from flowpose.people.join import assemble_estimates
+from flowpose.people.matching import read_sources
 from flowpose.settings import VideoSettings
-from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.assemble_truth import assemble_truth
 from flowpose.stages.extract_frames import extract_frames
 from flowpose.types.estimates import Joints

@@ -3,13 +3,13 @@
 import logging
 
 from flowpose.arrays import Progress
-from flowpose.estimates.assembly.frame_choice import choose_frames
-from flowpose.estimates.assembly.sources import Sources
 from flowpose.flow.shots import find_cuts
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.frame_extraction import FrameExtraction
 from flowpose.io.video.image_array import VideoInput
+from flowpose.people.frame_choice import choose_frames
+from flowpose.people.matching import Sources
 from flowpose.settings import VideoSettings
 from flowpose.types.people import Tracks
 

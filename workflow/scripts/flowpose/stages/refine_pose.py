@@ -9,8 +9,6 @@ from flowpose._utils.rounding import round_joints
 from flowpose._utils.streams import Stream
 from flowpose.arrays import FbErrorMap, Flows, Joints3D, Progress, Values, Vectors, Weights
 from flowpose.errors import check
-from flowpose.estimates.lifting.feet import add_feet
-from flowpose.estimates.lifting.foreshortening import straighten_limbs
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.vectors import norm
 from flowpose.guided.refinement.energy import Observations
@@ -29,6 +27,8 @@ from flowpose.guided.refinement.smoothing import bridge_bad_frames
 from flowpose.guided.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.guided.world.camera_motion import estimate_camera
 from flowpose.guided.world.ground import add_world_frame
+from flowpose.lifting.feet import add_feet
+from flowpose.lifting.foreshortening import straighten_limbs
 from flowpose.settings import PoseSettings
 from flowpose.types.camera import Rotations
 from flowpose.types.flow import JointFlow

@@ -13,7 +13,7 @@ from flowpose.geometry.joint_angles import joint_angles, name_angles, unwrap_deg
 from flowpose.geometry.skeletons import LIMB_GROUPS, METRO_14, Skeleton, convert_joints
 from flowpose.io.storage.pose_file import read_pose
 from flowpose.io.storage.truth_file import read_truth
-from flowpose.kinematics.comparison import PoseComparison
+from flowpose.people.person import PoseComparison
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
 

@@ -16,8 +16,8 @@ from flowpose.geometry.skeletons import FLOW_BONES, HIPS, METRO_14, WITH_FEET
 from flowpose.geometry.vectors import mask_points
 from flowpose.io.video.encoding import compute_slowdown, create_video
 from flowpose.io.video.source import VideoSource
-from flowpose.kinematics.comparison import PoseComparison
-from flowpose.kinematics.scene import Scene
+from flowpose.people.person import PoseComparison
+from flowpose.people.scene import Scene
 from flowpose.viz import palette
 from flowpose.viz.palette import COLOURS, WHITE, draw_lines, get_person_colour, shade, to_rgb
 

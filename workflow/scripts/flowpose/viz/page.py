@@ -21,8 +21,8 @@ from flowpose.geometry.vectors import mask_points
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.video.encoding import compute_slowdown
 from flowpose.io.video.source import VideoSource
-from flowpose.kinematics.comparison import PoseComparison
-from flowpose.kinematics.scene import Scene
+from flowpose.people.person import PoseComparison
+from flowpose.people.scene import Scene
 from flowpose.viz.overlay import BONES, Skeletons, choose_frames, write_overlay
 from flowpose.viz.palette import (
     COLOURS,

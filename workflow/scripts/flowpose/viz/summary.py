@@ -6,8 +6,8 @@ from flowpose.arrays import FrameMask, Values
 from flowpose.errors import advise_key
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import LIMBS
-from flowpose.kinematics.comparison import PoseComparison
-from flowpose.kinematics.scene import Scene
+from flowpose.people.person import PoseComparison
+from flowpose.people.scene import Scene
 
 # A shorter gap is not worth mentioning.
 _MIN_GAP_S = 0.25

@@ -24,7 +24,7 @@ from flowpose.io.datasets.h36m_names import (
     UNLABELLED_RECORDINGS,
     canonical_action,
 )
-from flowpose.io.readers.npz import as_float_array, read_pickled
+from flowpose.io.npz import as_float_array, read_pickled
 from flowpose.types.ground_truth import Labels
 
 # Names as in Human3.6M's files. A star marks a joint that coincides with an earlier one.

@@ -13,7 +13,7 @@ from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.camera import correlate_with_image
 from flowpose.geometry.skeletons import HIPS, METRO_14, Skeleton, convert_joints, find_skeleton
 from flowpose.geometry.vectors import is_finite, mask_points
-from flowpose.io.readers.npz import (
+from flowpose.io.npz import (
     Arrays,
     get_numbers,
     get_strings,

@@ -14,10 +14,9 @@ from scipy.ndimage import uniform_filter1d
 
 from flowpose.arrays import File, Joints2D, Values
 from flowpose.errors import check, wrap_parse_errors
-from flowpose.geometry.skeletons import METRO_14, MIRRORED, SMPL_24, convert_joints
+from flowpose.geometry.skeletons import METRO_14, MIRRORED, OPENPOSE_18, SMPL_24, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points, norm
-from flowpose.io.readers.keypoints import OPENPOSE_18
-from flowpose.io.readers.npz import as_float_array, read_pickle
+from flowpose.io.npz import as_float_array, read_pickle
 from flowpose.io.storage.people_file import read_people
 from flowpose.types.estimates import check_row_count
 from flowpose.types.ground_truth import Labels

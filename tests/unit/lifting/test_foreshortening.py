@@ -1,0 +1,169 @@
+"""Straight limbs are straight or left out, and limbs that really bend keep their angles."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from scipy.spatial.transform import Rotation
+
+from benchmarks.check_limbs import film, move_doll
+from flowpose.geometry.joint_angles import joint_angles
+from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK
+from flowpose.geometry.vectors import normalize
+from flowpose.lifting.foreshortening import find_uncertain_flexions, straighten_limbs
+from flowpose.people.person import compare_poses
+from flowpose.settings import PoseSettings
+from flowpose.stages.refine_pose import refine_pose
+
+TIME = np.arange(90) / 30
+ALL_SEEN = np.ones((len(TIME), 14), bool)
+# One motion out and back, with a rest of 1 s before and after it.
+ONCE = np.interp(TIME, [1, 1.5, 2], [0, 1, 0])
+
+
+def make_person(flexion, *, abduction=0.0, turn=0.0):
+    """All four limbs bend forward by `flexion`, in degrees. Unless turned, the person faces us."""
+    half, out = np.radians(flexion + 0 * TIME)[:, None] / 2, np.radians(abduction)
+    joints = np.zeros((len(TIME), 14, 3))
+    joints[:, NECK:] = [[0, -0.5, 0], [0, -0.7, 0]]
+    for limb, y, length in zip(LIMBS, (0, -0.5), (0.42, 0.28), strict=True):
+        for (start, middle, end), x in zip(limb.T, (-1, 1), strict=True):
+            along = np.cos(half) * [x * np.sin(out), np.cos(out), 0]
+            joints[:, start] = [0.15 * x, y, 0]
+            joints[:, middle] = joints[:, start] + length * (along - np.sin(half) * [0, 0, 1])
+            joints[:, end] = joints[:, start] + 2 * length * along
+    return joints @ Rotation.from_euler("y", turn, degrees=True).as_matrix() + [0, 0, 10]
+
+
+def flexion_of(joints):
+    return joint_angles(joints)["flexion"][:, LIMBS[:, 1]]
+
+
+def find_uncertain(joints, seen=ALL_SEEN):
+    return find_uncertain_flexions(joints, TIME, seen)[:, LIMBS[:, 1]]
+
+
+def bend_in_depth(joints):
+    """Bring knees and elbows 0.1 m nearer, as the network may. The picture stays the same."""
+    joints = joints.copy()
+    joints[:, LIMBS[:, 1]] -= 0.1 * normalize(joints[:, LIMBS[:, 1]])
+    return joints
+
+
+@pytest.mark.parametrize("abduction", [45, 175])
+def test_limbs_with_their_full_length_are_straightened_and_the_picture_stays(abduction):
+    bent = bend_in_depth(make_person(0, abduction=abduction))
+    straight = straighten_limbs(bent, TIME, ALL_SEEN)
+    assert flexion_of(bent).min() > 26
+    assert flexion_of(straight).max() < 13
+    np.testing.assert_allclose(normalize(straight), normalize(bent), atol=1e-12)
+    np.testing.assert_array_equal(straight[:, HIPS + ANKLES], bent[:, HIPS + ANKLES])
+
+
+def test_limbs_that_hang_down_are_not_straightened():
+    joints = make_person(30)
+    np.testing.assert_array_equal(straighten_limbs(joints, TIME, ALL_SEEN), joints)
+
+
+@pytest.mark.parametrize("flexion", [80, 100 * ONCE], ids=["held", "once"])
+def test_a_deep_bend_of_a_limb_that_is_held_out_keeps_its_peak(flexion):
+    joints = make_person(flexion, abduction=45)
+    change = flexion_of(straighten_limbs(joints, TIME, ALL_SEEN)) - flexion_of(joints)
+    assert np.abs(change[45]).max() < 1
+    assert np.abs(change[:, 1]).max() < 1
+
+
+@pytest.mark.parametrize(
+    ("flexion", "turn", "is_uncertain"),
+    [(15, 0, False), (25, 0, True), (45, 0, True), (65, 0, False), (25, 75, False)],
+)
+def test_a_slight_bend_is_known_only_from_the_side(flexion, turn, is_uncertain):
+    uncertain = find_uncertain(make_person(flexion, turn=turn))
+    assert (uncertain == is_uncertain).all()
+
+
+def test_a_bend_of_62_degrees_needs_the_pictures_evidence_in_a_wide_stance():
+    """The network bends such limbs so far. But it cannot make them shorter for a while."""
+    held, once = (make_person(62 * share, abduction=45) for share in (1, ONCE.round()))
+    assert find_uncertain(held).all()
+    assert not find_uncertain(once).any()
+
+
+def test_a_deep_squat_from_the_front_keeps_all_its_angles():
+    assert not find_uncertain(make_person(100 * ONCE)).any()
+
+
+def test_a_shallow_squat_from_the_front_gets_no_range_that_is_too_small():
+    assert find_uncertain(make_person(45 * ONCE)).all()
+
+
+def test_a_guessed_bend_takes_away_nothing_that_is_seen():
+    seen = ALL_SEEN.copy()
+    seen[np.ix_(ONCE > 0, LIMBS[:, 2].ravel())] = False
+    assert not find_uncertain(make_person(45 * ONCE), seen).any()
+
+
+def test_a_joint_that_was_never_detected_changes_only_its_own_limb():
+    bent, seen = bend_in_depth(make_person(0, abduction=45)), ALL_SEEN.copy()
+    expected = straighten_limbs(bent, TIME, seen)
+    expected[:, KNEES[0]] = bent[:, KNEES[0]]
+    bent[:, ANKLES[0]] = expected[:, ANKLES[0]] = np.nan
+    seen[:, ANKLES[0]] = False
+    np.testing.assert_array_equal(straighten_limbs(bent, TIME, seen), expected)
+
+
+def test_curls_keep_their_angles_without_the_hips():
+    joints, seen = make_person(100 * ONCE), ALL_SEEN.copy()
+    joints[:, LIMBS[0]], seen[:, LIMBS[0]] = np.nan, False
+    assert not find_uncertain(joints, seen).any()
+
+
+def test_the_straightening_begins_gradually():
+    bent = bend_in_depth(make_person(0, abduction=45))
+    bent[:45] = bend_in_depth(make_person(0))[:45]
+    flexion = flexion_of(straighten_limbs(bent, TIME, ALL_SEEN))
+    assert np.abs(np.diff(flexion, axis=0)).max() < 8
+
+
+def refine_doll(posture, *, holds):
+    """Lift the exact keypoints of a doll, seen from the front. Also return its true joints."""
+    rng = np.random.default_rng(0)
+    initial, truth = film(rng, move_doll(rng, posture, holds=holds), "front", "exact keypoints")
+    return compare_poses(
+        initial.pose, refine_pose(initial, PoseSettings()).pose, initial.header
+    ), truth
+
+
+def test_the_limbs_of_a_wide_stance_are_straight_or_uncertain():
+    pose, _ = refine_doll("wide stance", holds=True)
+    flexion = pose.angles(pose.after)["flexion"][:, LIMBS[:, 1]]
+    is_certain = ~pose.uncertain["flexion"][:, LIMBS[:, 1]]
+    assert flexion[is_certain].max() < 15 and is_certain.mean() >= 0.75
+
+
+def test_squats_from_the_front_keep_their_range():
+    pose, truth = refine_doll("squat", holds=False)
+    flexion = pose.angles(pose.after)["flexion"][:, KNEES[0]]
+    assert np.ptp(flexion) == pytest.approx(np.ptp(flexion_of(truth)[:, 0, 0]), abs=15)
+
+
+def test_an_angle_that_this_view_does_not_show_is_given_but_marked():
+    """This doll's straight knee gets 60 degrees."""
+    pose, _ = refine_doll("warrior", holds=True)
+    uncertain = pose.uncertain["flexion"]
+    assert np.flatnonzero(uncertain.any(0)).tolist() == [KNEES[0]] and uncertain[:, KNEES[0]].all()
+    assert np.isfinite(pose.angles(pose.after)["flexion"][:, KNEES]).all()
+    # The depth of another tool is not doubted.
+    assert not replace(pose, is_lifted=False).uncertain["flexion"].any()
+
+
+@pytest.mark.parametrize(
+    ("posture", "flexion", "is_uncertain"),
+    [("hands at the shoulders", 145, True), ("curl", 120, False)],
+)
+def test_folded_elbows_from_the_front_are_right_or_marked(posture, flexion, is_uncertain):
+    """With the elbows forward, the picture does not show whether a forearm leads back."""
+    pose, _ = refine_doll(posture, holds=True)
+    is_right = np.abs(pose.angles(pose.after)["flexion"][:, LIMBS[1, 1]] - flexion) < 25
+    uncertain = pose.uncertain["flexion"][:, LIMBS[1, 1]]
+    assert (is_right | uncertain).all() and uncertain.any() == is_uncertain

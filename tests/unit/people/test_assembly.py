@@ -1,0 +1,536 @@
+"""From what readers return to the pose and the keypoints of the frames that are used."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from flowpose.errors import InputError
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
+from flowpose.geometry.skeletons import HIPS, MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
+from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.people.initial_estimate import assemble_pose
+from flowpose.people.selection import select_person
+from flowpose.types.estimates import Detections, Joints
+
+F, SIZE, FPS = 10, (640, 480), 30
+USED = np.array([1, 4, 7, 8])
+# Where the person is in front of the camera, m, and the camera's focal length, px.
+TRANSLATION, FOCAL = np.array([-0.45, 0.01, 4]), 600
+# About the same for METRO, whose camera has no perspective: px per m, and the root's position, px.
+PX_PER_M, CENTRE = 150, np.array([252, 241])
+L_WRIST = METRO_14.index["l_wrist"]
+
+
+def header(index=USED, crop=(40, 60, 400, 400), width=200, aspect=1.0):
+    index = np.array(index)
+    video = VideoInfo(SIZE, FPS, F, aspect, focal_length=f"{FOCAL} px")
+    return FramesHeader(
+        index, index / FPS, video, CropTransform.from_video_size(SIZE, crop, width, aspect=aspect)
+    )
+
+
+def in_frames(pixels):
+    """Px of the video in the frames that are used: every other px from (40, 60) on."""
+    return (pixels[USED] - [40, 60] + 0.5) / 2 - 0.5
+
+
+def assemble(joints, detections, header):
+    return assemble_pose(joints, detections, header, PinholeCamera.from_header(header))
+
+
+def project_pinhole(world):
+    """Where the camera sees joints, px of the video."""
+    in_camera = world + TRANSLATION
+    return FOCAL * in_camera[..., :2] / in_camera[..., 2:] + [319.5, 239.5]
+
+
+def project_weak(world):
+    """Where METRO says that joints are, px of the video."""
+    return PX_PER_M * world[..., :2] + CENTRE
+
+
+@pytest.fixture
+def world(body, rng):
+    """A person in all frames of the video, m."""
+    return body + rng.normal(0, 0.05, (F, 14, 3))
+
+
+@pytest.fixture
+def joints(world):
+    """The person, without a camera."""
+    return Joints(source="p.npz", frames=np.arange(F), points=world, skeleton=METRO_14, n_frames=F)
+
+
+@pytest.fixture
+def metro_joints(joints):
+    """The person as METRO sees it: in crops of 224 px, scaled by 2."""
+    camera = np.tile([2 * PX_PER_M / 112, 0, 0], (F, 1))
+    crop = Crop(np.full(F, 2.0), np.tile(2.0 * CENTRE, (F, 1)))
+    return replace(joints, camera=WeakCamera(camera, crop))
+
+
+@pytest.fixture
+def detections(world):
+    """The person in the image, px of the video."""
+    return Detections(
+        source="d.json",
+        frames=np.arange(F),
+        points=project_pinhole(world),
+        confidence=np.ones((F, 14)),
+        skeleton=METRO_14,
+    )
+
+
+def add_bystander(detections, shift=300):
+    """Somebody else, in every frame, who is also detected; the rows of both are mixed."""
+    order = np.argsort(np.tile(np.arange(F), 2), kind="stable")[::-1]
+
+    def both(first, second):
+        return np.concatenate([first, second])[order]
+
+    return replace(
+        detections,
+        frames=both(detections.frames, detections.frames),
+        points=both(detections.points, detections.points + shift),
+        confidence=both(detections.confidence, detections.confidence),
+    )
+
+
+def test_both_are_in_the_frames_and_px_that_are_used(metro_joints, detections):
+    pose, keypoints = assemble(metro_joints, detections, header())
+    np.testing.assert_array_equal(pose.joints_3d, metro_joints.points[USED])
+    np.testing.assert_allclose(keypoints.joints_2d, in_frames(detections.points))
+    expected = in_frames(project_weak(metro_joints.points))
+    np.testing.assert_allclose(pose.joints_2d, expected, atol=1e-3)
+    in_video = project_weak(metro_joints.points)[USED]
+    np.testing.assert_allclose(pose.paper.weak_camera.project(pose.joints_3d), in_video, atol=1e-3)
+    assert pose.missing == () and (keypoints.confidence == 1).all()
+
+
+def test_a_pose_is_placed_in_front_of_the_camera(joints, metro_joints, detections):
+    """Exactly where it is; for METRO's, where its own projection is about the same."""
+    pose, keypoints = assemble(joints, detections, header())
+    np.testing.assert_allclose(pose.joints_camera, joints.points[USED] + TRANSLATION, atol=1e-6)
+    np.testing.assert_allclose(pose.joints_2d, keypoints.joints_2d)
+    pose, _ = assemble(metro_joints, detections, header())
+    np.testing.assert_allclose(pose.root_translation, np.tile(TRANSLATION, (4, 1)), atol=0.2)
+
+
+def test_crops_follow_the_view_of_the_video(metro_joints, detections):
+    view = (30, 50, 400, 400), 200
+    whole, _ = assemble(metro_joints, detections, header(crop=None, width=None))
+    pose, _ = assemble(metro_joints, detections, header(crop=view[0], width=view[1]))
+    expected = CropTransform.from_video_size(SIZE, *view).to_frame(
+        whole.joints_2d.astype(np.float64)
+    )
+    np.testing.assert_allclose(pose.joints_2d, expected, atol=1e-3)
+
+
+def test_pixels_that_are_not_square_become_so(metro_joints, detections):
+    """A px is as wide as 4/3 of its height. METRO's camera has the same scale in both axes."""
+    pose, keypoints = assemble(metro_joints, detections, header(width=None, aspect=4 / 3))
+    for actual, pixels in (
+        (keypoints.joints_2d, detections.points),
+        (pose.joints_2d, project_weak(metro_joints.points)),
+    ):
+        expected = (pixels[USED] - [40, 60] + 0.5) * [533 / 400, 1] - 0.5
+        np.testing.assert_allclose(actual, expected, atol=1e-3)
+    assert pose.paper.weak_camera is None
+
+
+def test_skeletons_are_converted(rng, detections):
+    world = rng.normal(0, 0.2, (F, 33, 3))
+    both = {"frames": np.arange(F), "skeleton": MEDIAPIPE_33}
+    visibility = rng.uniform(0.1, 1, (F, 33))
+    pixels = PX_PER_M * world[..., :2] + CENTRE
+    pose, keypoints = assemble(
+        Joints(source="m", points=world, **both),
+        Detections(source="m", points=pixels, confidence=visibility, **both),
+        header(crop=None, width=None),
+    )
+    np.testing.assert_array_equal(
+        pose.joints_3d, convert_joints(world[USED], MEDIAPIPE_33, METRO_14)
+    )
+    np.testing.assert_allclose(keypoints.joints_2d[:, 0], pixels[USED, 28])
+    np.testing.assert_array_equal(keypoints.confidence[:, 0], visibility[USED, 28])
+    np.testing.assert_array_equal(keypoints.confidence[:, 12], visibility[USED, 11:13].min(1))
+
+
+def select_rows(estimates, kept, **changes):
+    """Some rows of estimates."""
+    arrays = {
+        name: getattr(estimates, name)[kept]
+        for name in ("frames", "points", "confidence")
+        if hasattr(estimates, name)
+    }
+    return replace(estimates, **arrays | changes)
+
+
+@pytest.mark.parametrize("first", [0, 1])
+def test_detections_may_be_numbered_among_those_used_from_zero_or_one(
+    metro_joints, detections, first
+):
+    numbered = {"numbering": "used", "frames": np.arange(len(USED)) + first}
+    short = select_rows(detections, USED, **numbered)
+    _, keypoints = assemble(metro_joints, short, header())
+    np.testing.assert_allclose(keypoints.joints_2d, in_frames(detections.points))
+
+
+@pytest.mark.parametrize("first", [0, 1])
+def test_the_pose_shows_whether_frames_count_from_0_or_1(metro_joints, detections, first, caplog):
+    """Numbers 1 to 3 of four frames are of the last three, counted from 0, or of the first."""
+    caplog.set_level("INFO")
+    covered = np.arange(1, 4) - first
+    numbered = select_rows(detections, USED[covered], numbering="used", frames=np.arange(1, 4))
+    _, keypoints = assemble(metro_joints, numbered, header())
+    np.testing.assert_allclose(keypoints.joints_2d[covered], in_frames(detections.points)[covered])
+    assert "d.json: median distance from the pose" in caplog.text
+
+
+def test_a_pose_without_the_first_frame_is_not_shifted(joints, detections):
+    """As METRO's may be, where decoders differ in the last frame."""
+    later = select_rows(joints, [4, 7, 8, 9], numbering="used", frames=np.arange(1, 5), n_frames=5)
+    pose, _ = assemble(later, detections.select_rows(USED), header())
+    assert pose.missing == (0,)
+    np.testing.assert_array_equal(pose.joints_3d[1:], joints.points[[4, 7, 8]])
+
+
+def test_half_of_the_frames_will_do(metro_joints, detections):
+    _, keypoints = assemble(metro_joints, select_rows(detections, USED[:2]), header())
+    assert keypoints.confidence.any(1).tolist() == [True, True, False, False]
+
+
+def test_joints_out_of_order_are_refused(metro_joints, detections):
+    frames = np.array([0, 1, 2, 3, 4, 5, 6, 7, 8, 8])
+    with pytest.raises(InputError, match=r"p.npz: the frame numbers do not increase"):
+        assemble(replace(metro_joints, frames=frames), detections, header())
+
+
+def without(joint):
+    """METRO_14 with another joint in the place of this one."""
+    return Skeleton(tuple("other" if name == joint else name for name in METRO_14.joints))
+
+
+def test_joints_missing_in_the_pose_are_named(metro_joints, detections):
+    with pytest.raises(
+        InputError, match=r"p.npz: all 14 joints are needed, but \['l_knee'\] are missing"
+    ):
+        assemble(replace(metro_joints, skeleton=without("l_knee")), detections, header())
+
+
+def test_a_head_that_the_estimator_does_not_know_is_above_the_neck(joints, detections, caplog):
+    """By 40 % of the distance between the hips and the neck."""
+    pose, _ = assemble(replace(joints, skeleton=without("head")), detections, header())
+    hips, neck = joints.points[USED][:, HIPS].mean(1), joints.points[USED, 12]
+    np.testing.assert_allclose(pose.joints_3d[:, 13], neck + 0.4 * (neck - hips))
+    assert "p.npz: no head" in caplog.text
+
+
+@pytest.mark.parametrize("n_detected", [1, 6])
+def test_a_frame_with_few_joints_has_an_interpolated_translation_if_none_fits(
+    joints, detections, n_detected
+):
+    """The few are mirrored, as if the person were behind the camera."""
+    detections.confidence[4, n_detected:] = 0
+    detections.points[4] = 2 * CENTRE - detections.points[4]
+    pose, keypoints = assemble(joints, detections, header())
+    np.testing.assert_allclose(
+        pose.root_translation[1], (pose.root_translation[0] + pose.root_translation[2]) / 2
+    )
+    assert (keypoints.confidence[1] > 0).sum() == n_detected
+
+
+def test_a_fragment_does_not_take_the_place_of_the_person(metro_joints, detections):
+    """One joint, at exactly the right position; the whole person is detected 4 px off."""
+    fragment = np.full((1, 14, 2), np.nan)
+    fragment[0, L_WRIST] = detections.points[4, L_WRIST]
+    more = replace(
+        detections,
+        frames=np.append(detections.frames, 4),
+        points=np.concatenate([detections.points + 4, fragment]),
+        confidence=np.concatenate([detections.confidence, np.eye(14)[[L_WRIST]] * 0.1]),
+    )
+    _, keypoints = assemble(metro_joints, more, header())
+    assert (keypoints.confidence == 1).all()
+
+
+def test_a_frame_without_a_pose_is_interpolated_and_flagged(metro_joints, detections):
+    """The second of those used; the frames after it keep their positions."""
+    kept_frames = np.flatnonzero(np.arange(F) != 4)
+    camera = WeakCamera(
+        np.arange(F)[kept_frames, None] * [0.001, 0, 0] + [2.0, 0, 0],
+        Crop(
+            metro_joints.camera.crop.scale[kept_frames], metro_joints.camera.crop.start[kept_frames]
+        ),
+    )
+    pose, _ = assemble(select_rows(metro_joints, kept_frames, camera=camera), detections, header())
+    assert pose.missing == (1,)
+    np.testing.assert_allclose(
+        pose.joints_3d[1], (metro_joints.points[1] + metro_joints.points[7]) / 2
+    )
+    scale = pose.paper.weak_camera.parameters[:, 0]
+    np.testing.assert_allclose(scale, 2 + 0.001 * np.array([1, 4, 7, 8]))
+    np.testing.assert_array_equal(pose.joints_3d[2], metro_joints.points[7])
+
+
+def test_only_the_missing_joint_of_a_frame_is_interpolated(metro_joints, detections):
+    metro_joints.points[4, L_WRIST] = np.nan
+    pose, _ = assemble(metro_joints, detections, header())
+    expected = metro_joints.points[USED]
+    expected[1, L_WRIST] = (metro_joints.points[1, L_WRIST] + metro_joints.points[7, L_WRIST]) / 2
+    np.testing.assert_allclose(pose.joints_3d, expected)
+    assert pose.missing == (1,)
+
+
+def test_a_frame_without_detections_has_an_interpolated_translation(joints, detections, caplog):
+    fewer = select_rows(detections, np.flatnonzero(np.arange(F) != 4))
+    pose, keypoints = assemble(joints, fewer, header())
+    assert keypoints.confidence.any(1).tolist() == [True, False, True, True]
+    assert np.isnan(keypoints.joints_2d[1]).all()
+    np.testing.assert_allclose(
+        pose.root_translation[1], (pose.root_translation[0] + pose.root_translation[2]) / 2
+    )
+    assert "as none fits the keypoints, in frames: 4" in caplog.text
+
+
+@pytest.fixture
+def joints_with_2d(joints, detections):
+    """The joints, of an estimator that also says where they are in the image."""
+    return replace(joints, joints_2d=detections.points + 1)
+
+
+@pytest.mark.parametrize("which", ["metro_joints", "joints_with_2d"])
+def test_the_person_nearest_to_the_pose_is_used(which, detections, request):
+    estimates = request.getfixturevalue(which)
+    _, alone = assemble(estimates, detections, header())
+    _, chosen = assemble(estimates, add_bystander(detections), header())
+    np.testing.assert_array_equal(chosen.joints_2d, alone.joints_2d)
+
+
+def test_detections_of_somebody_else_are_noticed_though_the_pose_fits_them(
+    joints_with_2d, detections
+):
+    elsewhere = replace(detections, points=0.7 * detections.points)
+    with pytest.raises(
+        InputError, match=r"d.json: the distance between detections and pose is 0\.\d times"
+    ):
+        assemble(joints_with_2d, elsewhere, header())
+
+
+def test_joints_that_were_not_detected_have_weight_0(metro_joints, detections):
+    detections.confidence[USED[2], L_WRIST] = 0
+    _, keypoints = assemble(metro_joints, replace(detections, skeleton=without("head")), header())
+    weights = keypoints.weights()
+    assert (weights[:, 13] == 0).all() and weights[2, L_WRIST] == 0
+    assert weights.sum() == len(USED) * 13 - 1
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        (
+            {"image_size": (480, 640)},
+            "a video of 480 x 640 px, but this one has 640 x 480 px .*another vid",
+        ),
+        ({"n_frames": 7}, "7 rows, but the video has 10 frames .*a row for every frame"),
+        ({"n_frames": 20}, "20 rows, but the video has 10 frames .*or frame rate"),
+        ({"numbering": "used", "n_frames": 7}, "of 7 frames, but 4 are used .*frames.step differ"),
+    ],
+)
+def test_estimates_of_another_video_are_refused(joints, detections, change, message):
+    for estimates in (
+        (replace(joints, **change), detections),
+        (joints, replace(detections, **change)),
+    ):
+        with pytest.raises(InputError, match=message):
+            assemble(*estimates, header())
+
+
+def only_rows(estimates, rows, **changes):
+    """Some rows of estimates, which get the frame numbers 0, 1, 2 and so on."""
+    return select_rows(estimates, rows, frames=np.arange(len(rows)), **changes)
+
+
+@pytest.mark.parametrize("index", [[0, 2, 4, 6, 8], [1, 3, 5], range(1, F), range(F)])
+@pytest.mark.parametrize("has_every_frame", [False, True])
+def test_metro_and_dcpose_may_have_more_frames_than_are_used(
+    joints, detections, index, has_every_frame
+):
+    """They have the used frames up to the end of the video, or all its frames."""
+    rows = np.arange(F) if has_every_frame else np.arange(index[0], F, index[1] - index[0])
+    pose, keypoints = assemble(
+        only_rows(joints, rows, numbering="either", n_frames=len(rows)),
+        only_rows(detections, rows, numbering="either"),
+        header(index, crop=None, width=None),
+    )
+    np.testing.assert_array_equal(pose.joints_3d, joints.points[list(index)])
+    np.testing.assert_allclose(keypoints.joints_2d, detections.points[list(index)])
+
+
+@pytest.mark.parametrize(
+    ("frames", "used", "numbering", "outcome"),
+    [
+        (range(100), range(1, 500, 5), "either", "used"),
+        (range(1, 501), range(1, 500, 5), "either", "video, from 1"),
+        (range(400), range(1, 500, 5), "either", "video"),
+        # Somebody leaves early, or is not in the last frame.
+        (range(240), range(0, 500, 2), "either", "used, with a warning"),
+        (range(499), range(1, 500), "either", "used, with a warning"),
+        (range(240), range(1, 300, 5), "either", "set numbering: video"),
+        (range(240), range(1, 300, 5), "video", "video"),
+        (range(240), range(0, 500, 2), "used", "used"),
+        # With frames.count, a file of every fifth frame must not pass for one that ends early.
+        (range(100), range(1, 100, 2), "either", "estimates of 100 frames, but 50 are used of 250"),
+    ],
+)
+def test_the_numbering_of_dcpose_is_right_or_in_doubt(
+    body, caplog, frames, used, numbering, outcome
+):
+    """The video has 500 frames. The x of a keypoint shows its row in the file."""
+    points = project_pinhole(body) + np.arange(len(frames))[:, None, None] * [0.1, 0]
+    confidence = np.ones(points.shape[:2])
+    detections = Detections(
+        "d.json", np.array(frames), METRO_14, points, confidence, numbering=numbering
+    )
+    whole = header(used, crop=None, width=None)
+    whole = replace(whole, video=replace(whole.video, n_frames=500))
+    if not outcome.startswith(("used", "video")):
+        with pytest.raises(InputError, match=outcome):
+            assemble(None, detections, whole)
+        return
+    _, keypoints = assemble(None, detections, whole)
+    row = 10 if outcome.startswith("used") else used[10]
+    np.testing.assert_allclose(keypoints.joints_2d[10], points[row])
+    assert ("Set the key numbering" in caplog.text) == ("warning" in outcome)
+
+
+def test_keypoints_in_few_frames_give_a_warning(metro_joints, detections, caplog):
+    _, keypoints = assemble(metro_joints, detections.select_rows(USED[:1]), header())
+    assert keypoints.confidence.any(1).tolist() == [True, False, False, False]
+    assert len(caplog.messages) == 1 and "d.json: estimates in 1 of the 4 frames" in caplog.text
+    with pytest.raises(InputError, match="estimates in 0 of the 4 frames"):
+        assemble(metro_joints, detections.select_rows(np.array([0])), header())
+
+
+def test_mediapipes_own_joints_stand_in_where_a_frame_has_no_keypoints(
+    joints, detections, monkeypatch
+):
+    """Otherwise the lifting network would hold the last pose that has keypoints."""
+    monkeypatch.setattr(Joints, "needs_lifting", True)
+    mediapipe = replace(joints, joints_2d=detections.points + 1)
+    detections.confidence[:, L_WRIST] = 0
+    _, keypoints = assemble(mediapipe, detections.select_rows(USED[:2]), header())
+    expected = in_frames(detections.points + (np.arange(F) > USED[1])[:, None, None])
+    expected[:, L_WRIST] = np.nan
+    np.testing.assert_allclose(keypoints.detected_joints(), expected)
+    assert keypoints.confidence[:, 0].tolist() == [1, 1, 0.5, 0.5]
+
+
+def test_a_folder_whose_last_files_are_missing_gives_a_warning(metro_joints, detections, caplog):
+    first_files = only_rows(detections, np.arange(5), files=tuple("01234"))
+    _, keypoints = assemble(metro_joints, first_files, header())
+    np.testing.assert_allclose(keypoints.joints_2d[:2], in_frames(detections.points)[:2])
+    assert not keypoints.confidence[2:].any()
+    assert "d.json: the files end at frame 4, but the video has 10 frames" in caplog.text
+
+
+def test_fractions_of_the_image_are_refused(joints, detections):
+    fractions = replace(detections, points=detections.points / SIZE)
+    message = r"p.npz: the person is 0.\d px in size in frames of 200 x 200 px, .*fractions"
+    with pytest.raises(InputError, match=message):
+        assemble(joints, fractions, header())
+
+
+def test_a_crop_that_misses_the_person_is_refused(metro_joints, detections):
+    message = r"p.npz: \d+% of the joints lie in the frames of 200 x 200 px, .*crop miss"
+    with pytest.raises(InputError, match=message):
+        assemble(metro_joints, detections, header(crop=(400, 60, 200, 200)))
+
+
+def test_detections_of_somebody_elsewhere_are_refused(metro_joints, detections):
+    shifted = replace(detections, points=detections.points + 150)
+    with pytest.raises(
+        InputError, match=r"d.json: the distance between detections and pose is 0.\d times"
+    ):
+        assemble(metro_joints, shifted, header())
+
+
+@pytest.mark.parametrize("which", ["joints", "metro_joints", "joints_with_2d"])
+def test_joints_in_mm_are_refused_with_and_without_a_camera(which, detections, request):
+    estimates = request.getfixturevalue(which)
+    with pytest.raises(InputError, match=r"p.npz: .* .are the joints in mm instead of m"):
+        assemble(replace(estimates, points=1000 * estimates.points), detections, header())
+
+
+@pytest.mark.parametrize("which", ["joints", "joints_with_2d"])
+@pytest.mark.parametrize(
+    ("axes", "degrees"),
+    [
+        # With z up, with y up, and those of a room that is seen from a corner.
+        (lambda x, y, z: (x, z, -y), 90),
+        (lambda x, y, z: (x, -y, -z), 180),
+        (lambda x, y, z: (0.6 * x + 0.8 * z, 0.6 * z - 0.8 * x, -y), 102),
+    ],
+)
+def test_a_pose_in_the_axes_of_the_world_is_rotated_to_those_of_the_camera(
+    which, axes, degrees, detections, request, caplog
+):
+    estimates = request.getfixturevalue(which)
+    rotated = np.stack(axes(*np.moveaxis(estimates.points, -1, 0)), -1)
+    pose, _ = assemble(replace(estimates, points=rotated, axes="world"), detections, header())
+    np.testing.assert_allclose(pose.joints_camera, estimates.points[USED] + TRANSLATION, atol=0.01)
+    assert not caplog.text
+    with pytest.raises(InputError, match=f"p.npz: .* by {degrees} degrees .* set axes: world"):
+        assemble(replace(estimates, points=rotated), detections, header())
+
+
+@pytest.mark.parametrize("source", ["p.npz", "d.json"])
+def test_estimates_that_change_to_another_person_are_refused(metro_joints, detections, source):
+    """From the seventh of ten frames at 10 Hz on."""
+    used = replace(header(range(F), None, None), time=np.arange(F) / 10)
+    # To the right, m and px.
+    shift = 2.0 * (np.arange(F) > 5)
+    if source == "p.npz":
+        camera = metro_joints.camera.parameters + shift[:, None] * [0, 1, 0]
+        metro_joints = replace(metro_joints, camera=replace(metro_joints.camera, parameters=camera))
+    else:
+        points = detections.points + shift[:, None, None] * [PX_PER_M, 0]
+        detections = replace(detections, points=points)
+    with pytest.raises(InputError, match=rf"{source}: the person jumps .* between frames 5 and 6"):
+        assemble(metro_joints, detections, used)
+
+
+def test_a_pose_is_refused_only_if_it_fits_the_image_in_few_frames(monkeypatch, joints, detections):
+    points = detections.points.copy()
+    points[4] = 2 * CENTRE - points[4]
+    pose, _ = assemble(joints, replace(detections, points=points), header())
+    assert header().index[list(pose.traits.bad_frames)].tolist() == [4]
+    np.testing.assert_array_equal(
+        pose.joints_3d, assemble(joints, detections, header())[0].joints_3d
+    )
+    points[5:] = 2 * CENTRE - points[5:]
+    message = "p.npz and d.json: no position in front of the camera projects the pose .* frame 4 "
+    # Otherwise, the pose would be refused earlier, for being upside down.
+    monkeypatch.setattr("flowpose.people.placement._MAX_ROTATION_DEG", 360)
+    with pytest.raises(InputError, match=message):
+        assemble(joints, replace(detections, points=points), header())
+
+
+@given(st.permutations(range(F)), st.integers(2, 5))
+def test_the_order_of_detections_does_not_matter(order, step):
+    rng = np.random.default_rng(0)
+    points = rng.uniform(0, 400, (F, 14, 2))
+    estimates = Detections(
+        source="d",
+        frames=np.array(order),
+        points=points[order],
+        confidence=np.ones((F, 14)),
+        skeleton=METRO_14,
+    )
+    used = header(range(0, F, step), None, None)
+    joints_2d, _ = select_person(estimates, used, None, METRO_14)
+    np.testing.assert_allclose(joints_2d, points[::step])

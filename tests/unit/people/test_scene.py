@@ -1,0 +1,72 @@
+"""The common world frame of several people."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from puppet import filmed, squats
+from scipy.spatial.transform import Rotation
+
+from flowpose.people.scene import place_people
+from flowpose.types.camera import CameraEstimate
+from flowpose.types.initial_estimate import TrackInfo
+
+JOINTS, TIME = squats(2)
+
+
+def film(frames, shift, turns):
+    """Somebody in a part of the video, in the axes of the camera in their own first frame."""
+    pose, start = filmed(JOINTS[frames] + shift, TIME[frames]), turns[frames][0]
+    return replace(
+        pose,
+        header=replace(pose.header, index=np.arange(len(TIME))[frames]),
+        after=replace(pose.after, joints_3d=pose.after.joints_3d @ start),
+        camera=CameraEstimate(start.T @ turns[frames]),
+    )
+
+
+@pytest.mark.parametrize("speed", [0, 0.2])
+def test_people_keep_their_places_on_one_ground_while_the_camera_turns(speed):
+    """The first has left when the third comes."""
+    turns = Rotation.from_euler("yx", np.outer(TIME, [speed, speed / 3])).as_matrix()
+    poses = {
+        3: film(slice(80, None), [1, 0, 2], turns),
+        1: film(slice(0, 60), [-1, 0, 0], turns),
+        2: film(slice(30, 100), [1, 0, 0], turns),
+    }
+    third, first, second = (
+        pose.joints_world[0, 0] for pose in place_people(poses, poses.keys()).values()
+    )
+    distances = np.linalg.norm([first - second, second - third, first - third], axis=1)
+    np.testing.assert_allclose(distances, [2, 2, np.sqrt(8)], atol=1e-4)
+    np.testing.assert_allclose([first[1], second[1], third[1]], 0.07, atol=0.05)
+
+
+@pytest.mark.parametrize(("with_height", "sizes"), [((), [0.65, 1]), ((1,), [1, 1 / 0.65])])
+def test_the_common_ground_gives_the_size_of_a_child(with_height, sizes):
+    """The child looks like an adult who is farther away, and below the ground."""
+    ankles, camera = JOINTS[0, [0, 5]].mean(0), [0, 0, -4]
+    child = ankles + 0.65 * (JOINTS - ankles) + [-0.6, 0.025, 0]
+    poses = {
+        1: filmed((child - camera) / 0.65 + camera, TIME),
+        2: filmed(JOINTS + [0.6, 0, 0], TIME),
+    }
+    heights = np.array([p.joints_world[0, :, 1] for p in place_people(poses, with_height).values()])
+    np.testing.assert_allclose(heights[:, 0], 0.07, atol=0.05)
+    np.testing.assert_allclose(np.ptp(heights, axis=1) / np.ptp(JOINTS[0, :, 1]), sizes, rtol=0.1)
+
+
+def test_an_unsure_track_neither_tilts_nor_scales_a_sure_one():
+    tilted = JOINTS @ Rotation.from_euler("z", 20, degrees=True).as_matrix() + [1, -0.3, 0]
+    sure, unsure = filmed(JOINTS, TIME), replace(filmed(tilted, TIME), track=TrackInfo(doubt="low"))
+    placed = place_people({1: sure, 2: unsure})[1]
+    np.testing.assert_allclose(placed.joints_world[..., 1], sure.joints_world[..., 1], atol=0.01)
+
+
+def test_people_of_two_shots_keep_their_sizes_and_stand_on_the_ground():
+    """The second camera is higher by 0.4 m."""
+    turns = np.tile(np.eye(3), (len(TIME), 1, 1))
+    poses = {1: film(slice(0, 60), [0, 0, 0], turns), 2: film(slice(60, None), [0, 0.4, 0], turns)}
+    for number, pose in place_people(poses).items():
+        np.testing.assert_allclose(pose.after.joints_3d, poses[number].after.joints_3d)
+        assert pose.joints_world[0, 0, 1] == pytest.approx(0.07, abs=0.05)

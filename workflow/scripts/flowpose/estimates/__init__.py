@@ -1,1 +1,0 @@
-"""The initial estimate of a pose, from any tool or model."""

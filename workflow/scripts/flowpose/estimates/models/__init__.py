@@ -1,1 +1,0 @@
-"""The pose models of users: what they get, and what they must yield."""

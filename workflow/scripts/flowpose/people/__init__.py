@@ -1,0 +1,1 @@
+"""The way of a person: from a source, through the join, to the result (CONTRIBUTING.md)."""

@@ -1,0 +1,288 @@
+"""Another tool's estimates must agree with the video.
+
+A pose is compared with its keypoints, and keypoints are compared with the motion in the images.
+What cannot be right is refused, and what is doubtful gets a warning. The person's size is the
+diagonal of the box around their joints in the image.
+"""
+
+import logging
+from itertools import compress
+from typing import NamedTuple
+
+import numpy as np
+from jaxtyping import Bool, Float
+from numpy.lib.stride_tricks import sliding_window_view
+
+from flowpose.arrays import Joints2D, Joints3D, Values, Weights
+from flowpose.errors import DOES_NOT_FIT, check
+from flowpose.geometry.camera import PinholeCamera, solve_translation
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.skeletons import METRO_14, swap_permutations
+from flowpose.geometry.vectors import (
+    is_finite,
+    mask_points,
+    measure_person_size,
+    norm,
+    subtract_mean,
+)
+from flowpose.people.plausibility import measure_limb_length
+from flowpose.types.flow import JointFlow
+from flowpose.types.pose import Keypoints
+
+# A keypoint with a lower confidence may be anywhere.
+_MIN_CONFIDENCE = 0.5
+
+# --- Pose and keypoints ---
+# Keypoints that are usually farther from the pose's own 2D joints, as a fraction of the person's
+# size, are of somebody else.
+MAX_DISTANCE = 0.2
+# The mean distance of a projected pose from its keypoints, in heights of the person. Right poses
+# have up to the first value. Beyond the second, a pose is doubtful, and beyond the third, wrong.
+_USUAL_MISFIT, _DOUBTFUL_MISFIT, _MAX_MISFIT = 0.025, 0.06, 0.1
+# The limit of doubt for a single joint. It is about 20 cm.
+_DOUBTFUL_JOINT_MISFIT = 0.12
+# A person is this many times as high as the mean length of the bones in their limbs.
+_HEIGHT_PER_LIMB = 5
+# The groups of joints in which tools confuse left and right, as masks of the LIMB_GROUPS.
+_SWAPS = {"legs": [True, True, False], "arms": [False, False, True], "sides": [True, True, True]}
+# If a swap lowers the distance to the first fraction, the order is doubtful. At the second, wrong.
+_DOUBTFUL_SWAP_RATIO, _MIN_SWAP_RATIO = 0.7, 0.3
+# A posture counts if its keypoints are this far from their mean posture, in sizes of the person.
+_MIN_POSTURE_CHANGE = 0.03
+# This fraction of the frames must have such postures. Fewer may be errors of the detector.
+_MIN_CHANGED_FRACTION = 0.2
+# In real clips, a right pose misses up to 0.4 of that change, and a frozen one at least 0.7.
+_MAX_MISSED_FRACTION = 0.65
+
+# --- Keypoints and images ---
+# Motions are measured over this time, so that they are larger than the keypoints' noise.
+_MOTION_S = 0.3
+# A keypoint counts where it moves at least this fraction of the person's size in that time,
+_MIN_MOTION = 0.08
+# where no step is more than this many times as long as the mean one,
+_MAX_STEP_RATIO = 3
+# and where the flow's forward-backward error is below this fraction.
+_MAX_FB_ERROR = 0.01
+# The pixels under right keypoints follow them by 0.7 to 1 of their way. Below this, they do not.
+_MIN_FOLLOWED_FRACTION = 0.35
+# But the flow may also fail. So in this fraction of the motions, the images must contradict them:
+_MAX_CONTRADICTED_FRACTION = 0.12
+# the pixels move this fraction of the way in the opposite direction, or no more than this at all.
+_OPPOSITE_FRACTION, _STILL_FRACTION = -0.25, 0.03
+# Fewer motions show nothing.
+_MIN_MOTIONS = 60
+# Keypoints are frozen if each has a smaller standard deviation, in sizes of the person.
+_MAX_FROZEN_SPREAD = 0.015
+# That is wrong if the flow would have carried this many of them farther than _MIN_MOTION.
+_MIN_CARRIED_JOINTS = 2
+# Right keypoints are usually 0.05 sizes or less from where the flow leads. Random ones exceed this.
+_MAX_JUMP = 0.2
+
+_log = logging.getLogger(__name__)
+
+
+def check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> None:
+    """Check that keypoints are near a pose's own joints in the image, px of the frames.
+
+    Raises:
+        InputError: They are far apart in most frames.
+    """
+    distances = norm(keypoints.detected_joints() - pose_2d)
+    # Each frame's own size would not do, because a frame with a single joint has none.
+    size = np.median(measure_person_size(pose_2d[np.isfinite(distances).any(1)]))
+    misfit = _summarise(distances) / size
+    check(
+        misfit < MAX_DISTANCE,
+        where,
+        f"the distance between detections and pose is {misfit:.1f} times the person's size",
+        "are they from another sequence or person? For MediaPipe, the key person selects one",
+    )
+
+
+def check_pose_fits_keypoints(
+    joints: Joints3D, keypoints: Keypoints, camera: PinholeCamera, where: str
+) -> None:
+    """Check that a 3D pose has the shape of the keypoints to which it was fitted.
+
+    Args:
+        joints: The pose in the camera's axes, m, with any origin; NaN in frames without one.
+        where: The files of both, for the messages.
+
+    Raises:
+        InputError: In most frames, no camera projects the pose onto the keypoints.
+    """
+    points = mask_points(keypoints.joints_2d, keypoints.confidence >= _MIN_CONFIDENCE)
+    distances = _measure_misfit(joints, points, camera)
+    misfit = _summarise(distances)
+    _log.info("%s: the projected pose is %.3f heights from the keypoints", where, misfit)
+    if misfit <= _USUAL_MISFIT:
+        return
+    problem = f"the projected 3D joints are {misfit:.0%} of the person's height from the 2D joints"
+    ratio, limbs = _try_swaps(joints, points, camera)
+    if ratio < _DOUBTFUL_SWAP_RATIO:
+        remedy = f"are the left and right {limbs} exchanged in one of them?"
+    else:
+        remedy = "do both have the same order of joints, the same frames and the same person?"
+    check(misfit < _MAX_MISFIT and ratio > _MIN_SWAP_RATIO, where, problem, remedy)
+    # A joint that is rarely detected counts as near.
+    is_far = np.median(np.nan_to_num(distances), axis=0) > _DOUBTFUL_JOINT_MISFIT
+    if misfit > _DOUBTFUL_MISFIT or ratio < _DOUBTFUL_SWAP_RATIO:
+        _log.warning("%s: %s (%s)", where, problem, remedy)
+    elif is_far.any():
+        message = "%s: the 3D and the 2D joints are far apart at %s (are their names mixed up?)"
+        _log.warning(message, where, ", ".join(compress(METRO_14.joints, is_far)))
+
+
+def check_pose_moves_with_keypoints(pose_2d: Joints2D, keypoints: Keypoints, where: str) -> None:
+    """Warn if the posture of the keypoints changes, but a pose does not change in the same way.
+
+    Args:
+        pose_2d: The projected pose, px of the frames, shape (T, 14, 2); NaN in frames without one.
+        where: Its file or model, for the message.
+    """
+    is_known = _is_confident(keypoints) & is_finite(pose_2d)
+    frames = is_known.any(1)
+    size = measure_person_size(pose_2d[frames])[:, None, None]
+
+    def measure_change(points: Joints2D) -> Values:
+        centred = subtract_mean(mask_points(points, is_known)[frames], 1) / size
+        return np.asarray(np.nanmean(norm(subtract_mean(centred, 0)), axis=1))
+
+    change = measure_change(keypoints.joints_2d)
+    is_changed = change > _MIN_POSTURE_CHANGE
+    if is_changed.sum() <= _MIN_CHANGED_FRACTION * len(pose_2d):
+        return
+    missed = measure_change(keypoints.joints_2d - pose_2d)
+    if np.median(missed[is_changed] / change[is_changed]) > _MAX_MISSED_FRACTION:
+        message = (
+            "%s: the pose %s: it does not move with the keypoints (is it frozen, of other frames, "
+            "or of another person?)"
+        )
+        _log.warning(message, where, DOES_NOT_FIT)
+
+
+def check_keypoints(
+    keypoints: Keypoints, flow: JointFlow, header: FramesHeader, where: str
+) -> None:
+    """Warn if keypoints do not move with the pixels under them.
+
+    This is never certain, because the flow may fail on a person without any texture.
+
+    Args:
+        flow: The flow at the keypoints.
+        where: Their file, for the message.
+    """
+    tracks = _scale_tracks(keypoints, flow, header)
+    if problem := _describe_frozen_or_random(tracks):
+        message = "%s: the result %s: the keypoints %s (did the estimator get these frames?)"
+        _log.warning(message, where, DOES_NOT_FIT, problem)
+        return
+    followed, restlessness = _measure_following(tracks, header.fps)
+    if len(followed) < _MIN_MOTIONS:
+        return
+    is_contradicted = (followed < _OPPOSITE_FRACTION) | (restlessness < _STILL_FRACTION)
+    # Keypoints of another frame rate are right at first.
+    for half in np.array_split(np.arange(len(followed)), 2):
+        usual, contradicted = np.median(followed[half]), is_contradicted[half].mean()
+        _log.info("%s: the pixels follow the keypoints by %.2f of their way", where, usual)
+        if usual > _MIN_FOLLOWED_FRACTION or contradicted < _MAX_CONTRADICTED_FRACTION:
+            continue
+        message = (
+            "%s: the keypoints move, but the pixels under them do not follow (were they detected "
+            "at another frame rate than %.4g Hz, or in a trimmed, mirrored or other video?)"
+        )
+        _log.warning(message, where, header.video.fps)
+        return
+
+
+def _is_confident(keypoints: Keypoints) -> Bool[np.ndarray, "T 14"]:
+    """Find the confident keypoints. If a detector is hardly ever sure, its best quarter counts."""
+    scores = keypoints.confidence
+    best = np.quantile(scores[scores > 0], 0.75) if scores.any() else 1.0
+    return scores >= min(_MIN_CONFIDENCE, best)
+
+
+def _measure_misfit(joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera) -> Weights:
+    """Move a pose to its keypoints, and measure the distance of each, in heights of the person."""
+    placed = joints + solve_translation(joints, keypoints, is_finite(keypoints), camera)[:, None]
+    depth = placed[..., 2:].mean(1, keepdims=True)
+    errors_m = (camera.unproject(keypoints) - camera.unproject(camera.project(placed))) * depth
+    return np.asarray(norm(errors_m) / (_HEIGHT_PER_LIMB * measure_limb_length(joints)))
+
+
+def _try_swaps(joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera) -> tuple[float, str]:
+    """Exchange left and right keypoints. Return the lowest ratio of misfits, and its limbs."""
+    # This import takes long, and a pose that fits does not need it.
+    from flowpose.geometry.orientation import solve_rotation
+
+    def fit(points: Joints2D) -> float:
+        rotated = joints @ solve_rotation(joints, points, camera).as_matrix().T
+        return _summarise(_measure_misfit(rotated, points, camera))
+
+    misfit = max(fit(keypoints), _USUAL_MISFIT / 2)
+    orders = {limbs: swap_permutations(np.array(groups)) for limbs, groups in _SWAPS.items()}
+    return min((fit(keypoints[:, order]) / misfit, limbs) for limbs, order in orders.items())
+
+
+def _summarise(distances: Weights) -> float:
+    """Take the mean over the joints, and the median over the frames. It is 0 if all are NaN."""
+    known = distances[np.isfinite(distances).any(1)]
+    return float(np.median(np.nanmean(known, axis=1))) if len(known) else 0.0
+
+
+class _Tracks(NamedTuple):
+    """Keypoints in the video, in sizes of the person, and where the flow leads from them."""
+
+    points: Joints2D
+    ends: Float[np.ndarray, "pairs 14 2"]
+    is_reliable: Bool[np.ndarray, "pairs 14"]
+
+
+def _scale_tracks(keypoints: Keypoints, flow: JointFlow, header: FramesHeader) -> _Tracks:
+    detected = header.crop.to_video(keypoints.detected_joints())
+    size = np.median(measure_person_size(detected[np.isfinite(detected).any((1, 2))]))
+    points = mask_points(detected, _is_confident(keypoints))
+    # The crop may move, and each track ends in the next frame.
+    ends = header.crop.to_video(np.roll(flow.tracks[0], 1, axis=0))[1:]
+    is_reliable = flow.fb_error < _MAX_FB_ERROR * size * header.scales[:-1, :1]
+    # A single keypoint has no size.
+    return _Tracks(points / (size or np.nan), ends / (size or np.nan), is_reliable)
+
+
+def _describe_frozen_or_random(tracks: _Tracks) -> str:
+    """Say how keypoints ignore the images altogether. The text is empty if they do not."""
+    points, ends, is_reliable = tracks
+    jumps = norm(ends - points[1:])
+    jumps = jumps[is_reliable & np.isfinite(jumps)]
+    if len(jumps) < _MIN_MOTIONS:
+        return ""
+    if np.median(jumps) > _MAX_JUMP:
+        return "jump from frame to frame, but the pixels under them do not"
+    spread = norm(np.nanstd(points[:, is_finite(points).any(0)], axis=0))
+    carried = norm(np.nancumsum(mask_points(ends - points[:-1], is_reliable), axis=0)).max(0)
+    if spread.max() < _MAX_FROZEN_SPREAD and (carried > _MIN_MOTION).sum() >= _MIN_CARRIED_JOINTS:
+        return "never move, but the pixels under them do"
+    return ""
+
+
+def _measure_following(tracks: _Tracks, fps: float) -> tuple[Values, Values]:
+    """Compare each motion of a keypoint with the flow under it, in the order of time.
+
+    Returns:
+        How far the pixels move along with it, and how far in any direction. Both are fractions of
+        the keypoint's way.
+    """
+    points, ends, is_reliable = tracks
+    steps = np.array([ends - points[:-1], np.diff(points, axis=0)])
+    lengths = norm(steps)
+    steps = np.where((is_reliable & is_finite(steps).all(0))[..., None], steps, 0)
+
+    n = min(max(1, round(_MOTION_S * fps)), len(ends))
+    windows = sliding_window_view(steps, n, axis=1)
+    followed, motion = windows.sum(-1)
+    # A detector that is unsure jumps from one place to another. Real motion takes several frames.
+    is_steady = np.linalg.norm(windows[1], axis=-2).max(-1) < norm(motion) * _MAX_STEP_RATIO / n
+    moves = is_steady & (norm(motion) > _MIN_MOTION)
+    flow_way, keypoint_way = sliding_window_view(lengths, n, axis=1).sum(-1)[:, moves]
+    followed, motion = followed[moves], motion[moves]
+    return np.vecdot(followed, motion) / np.vecdot(motion, motion), flow_way / keypoint_way

@@ -1,0 +1,167 @@
+"""Several people of one video, on one timeline. Each shot has its own world frame."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, replace
+from statistics import median_low
+
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import Transform
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.skeletons import ANKLES
+from flowpose.geometry.vectors import norm, transform_points
+from flowpose.guided.world.ground import estimate_camera_to_world, measure_lowest_points
+from flowpose.people.person import PoseComparison
+
+# Somebody stands on the ground if an ankle is seen, and is slower than this, for this long.
+_MAX_RESTING_SPEED_M_S, _MIN_RESTING_S = 1.0, 0.2
+# From a lower camera, the ground shows no distances.
+_MIN_CAMERA_HEIGHT_M = 0.3
+# If somebody would have to be scaled by more than this factor, they are on another level.
+_MAX_SCALE = 2.0
+
+
+@dataclass(frozen=True)
+class Scene:
+    """The people of one video.
+
+    Attributes:
+        poses: Their poses, by their numbers. Each has its own frames.
+        header: Frames that cover all of these.
+        warnings: Those of the steps before.
+    """
+
+    poses: Mapping[int, PoseComparison]
+    header: FramesHeader
+    warnings: tuple[str, ...] = ()
+
+    @classmethod
+    def of_one(cls, pose: PoseComparison) -> "Scene":
+        """Make the scene of a single person."""
+        return cls({pose.track.person or 1: pose}, pose.header)
+
+    def get_label(self, number: int) -> str:
+        """Get a person's number as text, with a question mark if their track is unsure."""
+        return f"{number}?" if self.poses[number].track.doubt else str(number)
+
+
+def place_people(
+    poses: Mapping[int, PoseComparison], with_height: Collection[int] = ()
+) -> dict[int, PoseComparison]:
+    """Give the people of each shot a common world frame. A single person keeps theirs.
+
+    One image does not tell a tall person from a near one. So those who stand are scaled about the
+    camera, until their feet are on the same ground.
+
+    Args:
+        with_height: The people whose size is known, and stays.
+    """
+    shots: dict[int, dict[int, PoseComparison]] = {}
+    for number, pose in poses.items():
+        if pose.estimated.any():
+            shots.setdefault(pose.shot, {})[number] = pose
+    placed = dict(poses)
+    for found in shots.values():
+        placed |= _place_in_shot(found, with_height)
+    return placed
+
+
+def _place_in_shot(
+    found: dict[int, PoseComparison], with_height: Collection[int]
+) -> dict[int, PoseComparison]:
+    if len(found) < 2:
+        return found
+    to_common = _align_cameras(found)
+    # Not every pose has feet.
+    n_joints = min(len(pose.skeleton) for pose in found.values())
+    joints, confidence = [], []
+    for name, pose in _prefer_sure(found).items():
+        own = pose.after.joints_3d[pose.estimated, :n_joints]
+        joints.append(transform_points(own, to_common[name]))
+        confidence.append(pose.confidence[pose.estimated, :n_joints])
+    to_world = estimate_camera_to_world(np.concatenate(joints), np.concatenate(confidence))
+    placed = {
+        name: replace(pose, camera_to_world=to_world @ to_common[name])
+        for name, pose in found.items()
+    }
+    # Between two groups, the camera may have moved.
+    for group in _group_by_time(placed):
+        placed |= _put_on_ground(group, with_height)
+    return placed
+
+
+def _prefer_sure(poses: Mapping[int, PoseComparison]) -> Mapping[int, PoseComparison]:
+    """Select the sure people, if there are any. A false one must not tilt or scale them."""
+    return {number: pose for number, pose in poses.items() if not pose.track.doubt} or poses
+
+
+def _group_by_time(poses: Mapping[int, PoseComparison]) -> list[dict[int, PoseComparison]]:
+    """Begin a new group with each person who enters after all others have left."""
+    groups: list[dict[int, PoseComparison]] = []
+    end = -1
+    for number, pose in sorted(poses.items(), key=lambda item: item[1].header.index[0]):
+        if pose.header.index[0] > end:
+            groups.append({})
+        groups[-1][number], end = pose, max(end, pose.header.index[-1])
+    return groups
+
+
+def _put_on_ground(
+    poses: dict[int, PoseComparison], with_height: Collection[int]
+) -> dict[int, PoseComparison]:
+    """Scale the people until the camera has the same height above everybody's feet."""
+    measured = {number: _measure_camera_height(pose) for number, pose in poses.items()}
+    heights = {n: height for n, height in measured.items() if height > _MIN_CAMERA_HEIGHT_M}
+    if not heights:
+        return poses
+    # Everybody starts with the size of an adult. So of two people, the taller one keeps it.
+    standing = {number: poses[number] for number in heights}
+    references = [n for n in standing if n in with_height] or _prefer_sure(standing)
+    common = median_low(heights[n] for n in references)
+    placed = {}
+    for number, pose in poses.items():
+        scale = common / heights.get(number, common)
+        if number in with_height or not 1 / _MAX_SCALE < scale < _MAX_SCALE:
+            scale = 1
+        before, after = (
+            replace(p, joints_3d=scale * p.joints_3d) for p in (pose.before, pose.after)
+        )
+        to_world = pose.camera_to_world.copy()
+        to_world[1, 3] = common
+        placed[number] = replace(pose, before=before, after=after, camera_to_world=to_world)
+    return placed
+
+
+def _measure_camera_height(pose: PoseComparison) -> float:
+    """Measure the camera's height above somebody's resting feet, m; 0 if they never rest."""
+    joints, time = pose.after.joints_3d, pose.header.time
+    speeds = norm(np.gradient(joints[:, ANKLES], time, axis=0))
+    rests = (pose.visible[:, ANKLES] & (speeds < _MAX_RESTING_SPEED_M_S)).any(1)
+    if rests.sum() < _MIN_RESTING_S * pose.header.fps:
+        return 0.0
+    return -float(np.median(measure_lowest_points(joints[rests], pose.up)))
+
+
+def _align_cameras(poses: Mapping[int, PoseComparison]) -> dict[int, Transform]:
+    """Find the rotation from each pose's axes to those of the earliest one.
+
+    A pose has the axes of its own first frame, and the camera may have turned by then. Those who
+    were there before show how far. While nobody is seen, the camera is taken to rest.
+    """
+    to_common: dict[int, Transform] = {}
+    for name in sorted(poses, key=lambda name: poses[name].header.index[0]):
+        transform = np.eye(4)
+        if to_common:
+            witness = max(to_common, key=lambda other: poses[other].header.index[-1])
+            rotation = _get_rotation(poses[witness], int(poses[name].header.index[0]))
+            transform[:3, :3] = to_common[witness][:3, :3] @ rotation
+        to_common[name] = transform
+    return to_common
+
+
+def _get_rotation(pose: PoseComparison, frame: int) -> Float[np.ndarray, "3 3"]:
+    """Get the camera's rotation in a frame of the video, or in the pose's last one before that."""
+    if pose.camera.rotation is None:
+        return np.eye(3)
+    return np.asarray(pose.camera.rotation[np.searchsorted(pose.header.index, frame, "right") - 1])

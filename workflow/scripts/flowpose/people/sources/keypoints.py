@@ -1,0 +1,369 @@
+"""Readers of 2D keypoint detectors. Each returns all people in all frames of a video."""
+
+import json
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import h5py
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import File, Folder, Indices
+from flowpose.errors import check, wrap_parse_errors
+from flowpose.geometry.skeletons import BODY_25, COCO_17, OPENPOSE_18, Skeleton, find_skeleton
+from flowpose.geometry.vectors import is_finite
+from flowpose.io.storage.hdf5 import open_unlocked
+from flowpose.types.estimates import PEAKS_OR_FLAGS, PROBABILITIES, Detections, clip_confidence
+
+_HALPE_EXTRA = "head neck mid_hip l_big_toe r_big_toe l_small_toe r_small_toe l_heel r_heel"
+HALPE_26 = Skeleton((*COCO_17.joints, *_HALPE_EXTRA.split()))
+
+# These files do not name their keypoints, so the number of keypoints identifies the skeleton.
+_OPENPOSE_SKELETONS = {25: BODY_25, 18: OPENPOSE_18, 26: HALPE_26}
+# Of the 133 keypoints of COCO-WholeBody, only the first 17 are used.
+_MMPOSE_SKELETONS = {17: COCO_17, 26: HALPE_26, 133: COCO_17}
+# AlphaPose's models of Halpe may add the hands (68), and also the face (136).
+_COCO_SKELETONS = {17: COCO_17, 26: HALPE_26, 68: HALPE_26, 133: COCO_17, 136: HALPE_26}
+
+# The `info` of our own COCO files. If the first frames are skipped, the names of the images do not
+# tell whether they count from 0 or from 1.
+COCO_INFO = {"description": "Keypoints by flowpose. The frames of the video count from 0."}
+
+# The scores of RTMW, which is MMPose's model `wholebody`, are not normalised. This limit only tells
+# them from percentages.
+_MMPOSE_SCORES = PEAKS_OR_FLAGS[0], 30.0
+
+# A line of a YOLO label file has the class, 4 numbers for the box, and then the keypoints.
+_YOLO_KEYPOINTS_START = 5
+_YOLO_KEYPOINTS_END = _YOLO_KEYPOINTS_START + 3 * len(COCO_17)
+# The box's confidence and a track id may follow.
+_YOLO_MAX_COLUMNS = _YOLO_KEYPOINTS_END + 2
+
+# For each person in a frame: x, y and confidence of the keypoints.
+_FramePeople = list[Float[np.ndarray, "K 3"]]
+
+
+def read_coco(file: File, idx: int | None = None) -> Detections:
+    """Read COCO's results or annotations, or AlphaPose's `alphapose-results.json`.
+
+    https://cocodataset.org/#format-data describes the JSON format.
+
+    Args:
+        file: Either results, `[{"image_id": 0, "keypoints": [x, y, confidence, ...]}]`, whose image
+            ids are frame numbers or file names. Or annotations, `{"images", "annotations",
+            "categories"}`, whose file names identify the frames.
+        idx: The number of one of AlphaPose's tracks. None reads all people.
+
+    Returns:
+        The keypoints in px. Visibility flags above 0 become the confidence 1.
+
+    Raises:
+        InputError: The file is malformed, or has no people, no such track, an unknown number of
+            joints, or images of different sizes.
+    """
+    remedy = "if it is AlphaPose's, write it with --format coco"
+    with wrap_parse_errors(file, "a JSON file of COCO keypoints", remedy):
+        content = json.loads(Path(file).read_text())
+        if isinstance(content, dict):
+            people = content["annotations"]
+            skeleton = _parse_coco_skeleton(content["categories"], f"{file}: categories")
+            images = content["images"]
+            names_by_id = {image["id"]: Path(image["file_name"]).stem for image in images}
+            image_sizes = {(image.get("width"), image.get("height")) for image in images}
+            first_file = 0 if content.get("info") == COCO_INFO else None
+        else:
+            people = content
+            skeleton = None
+            ids = [person["image_id"] for person in people]
+            names_by_id = {image_id: Path(str(image_id)).stem for image_id in ids}
+            image_sizes = {(None, None)}
+            # Results have no entry for frames without people.
+            first_file = 0 if 0 in ids or all(map(_is_alphapose_frame, ids)) else None
+        check(people, file, "there are no people in it")
+        if idx is not None:
+            people = _select_track(people, idx, f"{file}: idx")
+        check(len(image_sizes) == 1, f"{file}: images", "they have different sizes")
+        (image_size,) = image_sizes
+
+        keypoints = np.array([person["keypoints"] for person in people], np.float64)
+        if skeleton is None:
+            keypoints = keypoints.reshape(len(people), -1, 3)
+            skeleton = _guess_coco_skeleton(keypoints.shape[1], f"{file}: keypoints")
+            keypoints = keypoints[:, : len(skeleton)]
+        keypoints = keypoints.reshape(len(people), len(skeleton), 3)
+        index_by_id = {image_id: index for index, image_id in enumerate(names_by_id)}
+        file_indices = [index_by_id[person["image_id"]] for person in people]
+        detections = _make_detections(file, file_indices, skeleton, keypoints)
+    return replace(
+        detections,
+        files=tuple(names_by_id.values()),
+        first_file=first_file,
+        image_size=image_size if all(image_size) else None,
+    )
+
+
+def read_mmpose(file: File) -> Detections:
+    """Read MMPose's JSON for a video.
+
+    Args:
+        file: The JSON of `MMPoseInferencer(...)(video, pred_out_dir=...)` or of a demo script.
+
+    Returns:
+        The keypoints in px, as COCO_17 or HALPE_26.
+
+    Raises:
+        InputError: The file is malformed, has no people, or has another skeleton.
+    """
+    frames, points, confidence, n_frames = parse_mmpose(file)
+    remedy = "give it as the pose, with format: mmpose_3d"
+    check(points.shape[2:] != (3,), file, "these are 3D joints, not keypoints", remedy)
+    supported = ", ".join(map(str, _MMPOSE_SKELETONS))
+    check(
+        points.shape[2:] == (2,) and points.shape[1] in _MMPOSE_SKELETONS,
+        file,
+        f"expected {supported} joints in 2D, found {points.shape[1:]}",
+        "use the model human, body26 or wholebody",
+    )
+    skeleton = _MMPOSE_SKELETONS[points.shape[1]]
+    with wrap_parse_errors(file, "an MMPose file with a score for each joint"):
+        keypoints = np.dstack([points[:, : len(skeleton)], confidence[:, : len(skeleton)]])
+    detections = _make_detections(file, frames, skeleton, keypoints, _MMPOSE_SCORES)
+    return replace(detections, n_frames=n_frames)
+
+
+def parse_mmpose(file: File) -> tuple[Indices, np.ndarray, np.ndarray, int]:
+    """Parse MMPose's JSON for a video, with 2D or 3D joints.
+
+    Returns:
+        For each person in each frame: the frame number from 0, the joints and their scores as they
+        are stored. Then the number of frames.
+
+    Raises:
+        InputError: The file is malformed, or has no people.
+    """
+    with wrap_parse_errors(file, "an MMPose JSON file for a video"):
+        content = json.loads(Path(file).read_text())
+        # The demo scripts wrap the list of frames, and count from 1.
+        is_demo = isinstance(content, dict)
+        frames = content["instance_info"] if is_demo else content
+        first_id = 1 if is_demo else 0
+        instances = [
+            (frame["frame_id"] - first_id, person)
+            for frame in frames
+            for person in frame["instances"]
+            if not _has_fallback_box(person)
+        ]
+        check(instances, file, f"nobody was detected in any of the {len(frames)} frames")
+        points = np.array([person["keypoints"] for _, person in instances], np.float64)
+        scores = np.array([person["keypoint_scores"] for _, person in instances], np.float64)
+        return np.array([t for t, _ in instances], int), points, scores, len(frames)
+
+
+def read_movement(file: File) -> Detections:
+    """Read the netCDF file into which movement converts DeepLabCut, SLEAP or Lightning Pose.
+
+    https://movement.neuroinformatics.dev describes its datasets of 2D poses.
+
+    Args:
+        file: The netCDF4 file of `to_netcdf`.
+
+    Returns:
+        The keypoints in px, with a row for every individual in every frame.
+
+    Raises:
+        InputError: The file is malformed, is not 2D, or has no keypoint with a known name.
+    """
+    with (
+        wrap_parse_errors(file, "a netCDF4 pose file from the movement package"),
+        open_unlocked(file) as h5,
+    ):
+        # Times are in seconds if the file has a frame rate, and in frames otherwise.
+        frames = np.rint(h5["time"][()] * h5.attrs.get("fps", 1)).astype(int)
+        names = h5["keypoint" if "keypoint" in h5 else "keypoints"].asstr()[()].tolist()
+        points = _read_transposed(h5["position"], "time", "individual", "keypoint", "space")
+        confidence = _read_transposed(h5["confidence"], "time", "individual", "keypoint")
+    _, n_people, n_keypoints, n_axes = points.shape
+    check(n_axes == 2, f"{file}: position", f"expected x and y in px, found {n_axes} axes")
+    # Some tools report no confidence.
+    confidence = np.nan_to_num(confidence, nan=1)
+    keypoints = np.concatenate([points, confidence[..., None]], axis=-1).reshape(-1, n_keypoints, 3)
+    skeleton = find_skeleton(names, f"{file}: keypoints")
+    return _make_detections(file, frames.repeat(n_people), skeleton, keypoints)
+
+
+def read_openpose(folder: Folder) -> Detections:
+    """Read OpenPose's `--write_json` (BODY_25, COCO), or that of Pose2Sim (HALPE_26).
+
+    Args:
+        folder: Has OpenPose's `<video>_000000000012_keypoints.json`, or Pose2Sim's
+            `<video>_000012.json`.
+
+    Returns:
+        The keypoints in px, as BODY_25, OPENPOSE_18 or HALPE_26.
+
+    Raises:
+        InputError: Files are missing or malformed, have no people, or have normalized coordinates.
+    """
+    files = _list_files(folder, ("*_keypoints.json", "*.json"), "made by --write_json?")
+    detections = _read_frame_files(folder, files, _parse_openpose_json, PEAKS_OR_FLAGS)
+    max_coordinate = np.abs(detections.points[detections.confidence > 0]).max(initial=0)
+    check(
+        max_coordinate > 1,
+        folder,
+        "expected px, found coordinates from -1 to 1",
+        "run OpenPose with --keypoint_scale 0",
+    )
+    names = tuple(name.removesuffix("_keypoints") for name in detections.files)
+    return replace(detections, files=names)
+
+
+def read_ultralytics(folder: Folder) -> Detections:
+    """Read YOLO's `save_txt=True` or `to_json()`, written without `vid_stride`.
+
+    Args:
+        folder: Has the `.txt` files of `save_txt=True`, or `.json` files with the text of
+            `to_json()`.
+
+    Returns:
+        The COCO_17 keypoints: in px from JSON, and normalized by the image size from text files.
+
+    Raises:
+        InputError: Files are missing or malformed, or have no people.
+    """
+    files = _list_files(folder, ("*.txt", "*.json"), "made with save_txt=True?")
+    if files[0].suffix == ".json":
+        return _read_frame_files(folder, files, _parse_yolo_json, PROBABILITIES)
+    detections = _read_frame_files(folder, files, _parse_yolo_labels, PROBABILITIES)
+    # The files of a video are `<video>_1.txt`, `<video>_2.txt` and so on.
+    is_video = all(re.fullmatch(r".*_[1-9]\d*", name) for name in detections.files)
+    return replace(detections, normalized=True, first_file=1 if is_video else None)
+
+
+def _make_detections(
+    source: File,
+    frames: Sequence[int] | Indices,
+    skeleton: Skeleton,
+    keypoints: np.ndarray,
+    limits: tuple[float, float] = PEAKS_OR_FLAGS,
+) -> Detections:
+    """Split x, y and confidence, shape (n, K, 3). Keypoints with a NaN get the confidence 0."""
+    points = keypoints[..., :2]
+    confidence = clip_confidence(keypoints[..., 2], points, limits, str(source))
+    confidence = np.where(is_finite(keypoints), confidence, 0)
+    return Detections(str(source), np.array(frames, int), skeleton, points, confidence)
+
+
+def _parse_coco_skeleton(categories: list[dict], where: str) -> Skeleton:
+    """Return the skeleton of the only category that has keypoints."""
+    name_lists = [category["keypoints"] for category in categories if "keypoints" in category]
+    check(len(name_lists) == 1, where, f"expected one with keypoints, found {len(name_lists)}")
+    return find_skeleton(name_lists[0], where)
+
+
+def _guess_coco_skeleton(n_joints: int, where: str) -> Skeleton:
+    """Return the skeleton of the body in results, which do not name their joints."""
+    problem = f"expected {', '.join(map(str, _COCO_SKELETONS))} joints, found {n_joints}"
+    check(n_joints in _COCO_SKELETONS, where, problem, "use a COCO or Halpe model")
+    return _COCO_SKELETONS[n_joints]
+
+
+def _is_alphapose_frame(image_id: int | str) -> bool:
+    """Tell whether an id is AlphaPose's name for a frame of a video: `0.jpg`, `1.jpg` and so on."""
+    return bool(re.fullmatch(r"(0|[1-9]\d*)\.jpg", str(image_id)))
+
+
+def _select_track(people: list[dict], idx: int, where: str) -> list[dict]:
+    """Select the entries of one of AlphaPose's tracks."""
+    ids = [person.get("idx") for person in people]
+    # Without a tracker, AlphaPose writes lists.
+    tracks = sorted({int(number) for number in ids if isinstance(number, int | float)})
+    check(tracks, where, "the people are not tracked", "run AlphaPose with --pose_track")
+    check(idx in tracks, where, f"there is no track {idx}", f"set the key idx to one of {tracks}")
+    return [person for person in people if person.get("idx") == idx]
+
+
+def _has_fallback_box(person: dict) -> bool:
+    """Tell whether MMPose detected nobody, and ran its pose model on the whole image instead."""
+    return person.get("bbox_score") == 1 and person["bbox"][0][:2] == [0, 0]
+
+
+def _read_transposed(dataset: h5py.Dataset, *axes: str) -> Float[np.ndarray, "..."]:
+    """Read a netCDF variable with its axes in the given order."""
+    # Older versions of movement name some axes in the plural.
+    stored_axes = [axis[0].name.strip("/").removesuffix("s") for axis in dataset.dims]
+    return dataset[()].transpose([stored_axes.index(axis) for axis in axes]).astype(np.float64)
+
+
+def _list_files(folder: File, patterns: tuple[str, str], remedy: str) -> list[Path]:
+    """List the files that match the first pattern, or else the second, except hidden ones."""
+    check(Path(folder).is_dir(), folder, "no such folder")
+    preferred, fallback = (sorted(Path(folder).glob(f"[!.]{pattern}")) for pattern in patterns)
+    check(preferred or fallback, folder, f"no files {' or '.join(patterns)}", remedy)
+    return preferred or fallback
+
+
+def _read_frame_files(
+    folder: File,
+    files: list[Path],
+    parse: Callable[[Path], _FramePeople],
+    limits: tuple[float, float],
+) -> Detections:
+    """Parse one file per frame, and collect the people of all of them."""
+    instances = [(index, person) for index, path in enumerate(files) for person in parse(path)]
+    check(instances, folder, f"nobody was detected in any of the {len(files)} files")
+    counts = sorted({len(person) for _, person in instances})
+    check(len(counts) == 1, folder, f"people with {counts} joints", "made by several models?")
+    skeleton = (_OPENPOSE_SKELETONS | _MMPOSE_SKELETONS)[counts[0]]
+    keypoints = np.stack([person for _, person in instances])
+    frames = [index for index, _ in instances]
+    detections = _make_detections(folder, frames, skeleton, keypoints, limits)
+    return replace(detections, files=tuple(path.stem for path in files))
+
+
+def _parse_openpose_json(path: Path) -> _FramePeople:
+    """Parse the file of one frame, in px."""
+    with wrap_parse_errors(path, "an OpenPose JSON file"):
+        entries = json.loads(path.read_text())["people"]
+        flat_arrays = [np.array(entry["pose_keypoints_2d"], np.float64) for entry in entries]
+        # Pose2Sim writes NaN for frames in which it failed.
+        people = [flat.reshape(-1, 3) for flat in flat_arrays if not np.isnan(flat).all()]
+    supported = ", ".join(map(str, _OPENPOSE_SKELETONS))
+    for keypoints in people:
+        check(
+            len(keypoints) in _OPENPOSE_SKELETONS,
+            path,
+            f"expected people with {supported} joints, found {len(keypoints)}",
+            "run OpenPose with --model_pose BODY_25 or COCO, Pose2Sim with Body_with_feet",
+        )
+    return people
+
+
+def _parse_yolo_labels(path: Path) -> _FramePeople:
+    """Parse the text file of one frame, in normalized coordinates."""
+    with wrap_parse_errors(path, "an Ultralytics label file"):
+        rows = [np.array(line.split(), np.float64) for line in path.read_text().splitlines()]
+    expected = f"{_YOLO_KEYPOINTS_END} to {_YOLO_MAX_COLUMNS} numbers per line"
+    for row in rows:
+        check(
+            _YOLO_KEYPOINTS_END <= len(row) <= _YOLO_MAX_COLUMNS,
+            path,
+            f"expected {expected}, found {len(row)}",
+            "use a pose model, such as yolo11n-pose",
+        )
+    return [row[_YOLO_KEYPOINTS_START:_YOLO_KEYPOINTS_END].reshape(-1, 3) for row in rows]
+
+
+def _parse_yolo_json(path: Path) -> _FramePeople:
+    """Parse the JSON file of one frame, in px."""
+    with wrap_parse_errors(path, "an Ultralytics JSON file"):
+        entries = [entry["keypoints"] for entry in json.loads(path.read_text())]
+        people = [
+            np.array([entry["x"], entry["y"], entry["visible"]], np.float64).T for entry in entries
+        ]
+    other_counts = {len(keypoints) for keypoints in people} - {len(COCO_17)}
+    check(
+        not other_counts, path, f"expected people with {len(COCO_17)} joints, found {other_counts}"
+    )
+    return people

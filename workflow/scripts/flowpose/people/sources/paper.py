@@ -1,0 +1,179 @@
+"""Readers of METRO and DCPose, the estimators of the paper.
+
+The authors' files cover only the frames that they use. A file may also have every frame of the
+video: its length tells (`detect_numbering`).
+"""
+
+import json
+import logging
+import reprlib
+from collections.abc import Mapping
+from numbers import Integral
+from pathlib import Path
+from typing import Literal, NamedTuple, cast
+
+import numpy as np
+
+from flowpose.arrays import File
+from flowpose.errors import InputError, check, wrap_parse_errors
+from flowpose.geometry.skeletons import METRO_14, Skeleton
+from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.io.npz import read_pickled
+from flowpose.types.estimates import PEAKS_OR_FLAGS, Detections, Joints, clip_confidence
+
+# In PoseTrack's order. Hips, head and neck have other names because METRO defines them differently.
+DCPOSE_17 = Skeleton.from_names(
+    "nose neck_posetrack head_posetrack l_ear r_ear l_shoulder r_shoulder l_elbow r_elbow l_wrist "
+    "r_wrist l_hip_posetrack r_hip_posetrack l_knee r_knee l_ankle r_ankle"
+)
+# The paper's code also uses keypoints with a score of 0. Here, 0 would mean "not detected".
+_MIN_DCPOSE_CONFIDENCE = 1e-6
+# The joints are the largest array that is read from a record of METRO.
+_MAX_ARRAY_SIZE = 3 * len(METRO_14)
+
+_log = logging.getLogger(__name__)
+
+
+class _MetroRecord(NamedTuple):
+    """METRO's estimate for one person in one frame."""
+
+    joints: np.ndarray  # (14, 3), m
+    camera: np.ndarray  # s, tx, ty of the weak-perspective camera
+    crop_scale: float  # crop px per image px
+    crop_start: np.ndarray  # x, y in the scaled image, px
+    crop_size: int  # px
+
+
+def read_dcpose(file: File, numbering: str | None = None) -> Detections:
+    """Read DCPose's JSON, for every frame of the video or for those that are used.
+
+    DCPose is by Liu et al. (CVPR 2021); see docs/paper.md, 3 and B5.
+
+    Args:
+        file: JSON like `{"Info": [{"image_path": ".../00000012.jpg", "keypoints": ...}]}`. Each
+            entry has one person with 17 x `[x, y, score]`. The image's name is the frame number.
+        numbering: "video" if the file has every frame, and "used" if it has only those that are
+            used. None lets its length decide.
+
+    Returns:
+        The DCPOSE_17 keypoints in px.
+
+    Raises:
+        InputError: The file is malformed, or has values that are not finite.
+    """
+    problem = f"expected video or used, found {numbering!r}"
+    check(numbering in (None, "video", "used"), f"{file}: numbering", problem)
+    with wrap_parse_errors(file, "a DCPose result file"):
+        entries = json.loads(Path(file).read_text())["Info"]
+        frames = [int(Path(entry["image_path"]).stem) for entry in entries]
+        keypoints = np.array([entry["keypoints"] for entry in entries], np.float64)
+        keypoints = keypoints.reshape(len(frames), len(DCPOSE_17), 3)
+    check(np.isfinite(keypoints).all(), file, "keypoints that are not finite")
+    confidence = clip_confidence(keypoints[..., 2], keypoints[..., :2], PEAKS_OR_FLAGS, str(file))
+    return Detections(
+        source=str(file),
+        frames=np.array(frames, int),
+        skeleton=DCPOSE_17,
+        points=keypoints[..., :2],
+        confidence=confidence.clip(min=_MIN_DCPOSE_CONFIDENCE),
+        numbering=cast(Literal["video", "used", "either"], numbering or "either"),
+    )
+
+
+def read_metro(file: File) -> Joints:
+    """Read the npz in which the paper's authors have saved METRO's poses.
+
+    METRO is by Lin et al. (CVPR 2021), and itself writes no such file; see docs/paper.md, 2.
+
+    Args:
+        file: An npz whose pickled entry `results` has a record for each frame and person.
+
+    Returns:
+        The METRO_14 joints of the first person in m, with their weak-perspective cameras.
+
+    Raises:
+        InputError: The file is malformed, or its crops differ in size.
+    """
+    source = f"{file}: results"
+    results = read_pickled(file, "results")
+    people_by_frame = dict(enumerate(results)) if isinstance(results, list) else results
+    if not isinstance(people_by_frame, dict) or not people_by_frame:
+        raise InputError(f"{source}: expected a record for each frame, found none")
+    bad_keys = [key for key in people_by_frame if not isinstance(key, Integral)]
+    problem = f"expected records keyed by frame number, found {reprlib.repr(bad_keys)}"
+    check(not bad_keys, source, problem)
+
+    frames = sorted(people_by_frame)
+    records = [_parse_first_person(people_by_frame[t], f"{source}[{t}]") for t in frames]
+    if crowded := [t for t in frames if len(people_by_frame[t]) > 1]:
+        _log.warning("%s: frames %s have more than one person: the first is used", file, crowded)
+    crop_size = records[0].crop_size
+    for t, record in zip(frames, records, strict=True):
+        check(
+            record.crop_size == crop_size and crop_size > 0,
+            f"{source}[{t}]: proc_param: img_size",
+            f"crops of {crop_size}, {record.crop_size} px",
+        )
+
+    crop = Crop(
+        np.array([record.crop_scale for record in records]),
+        np.array([record.crop_start for record in records]),
+        crop_size,
+    )
+    return Joints(
+        source=source,
+        frames=np.array(frames),
+        skeleton=METRO_14,
+        points=np.array([record.joints for record in records], np.float32),
+        camera=WeakCamera(np.array([record.camera for record in records], np.float32), crop),
+        axes="crop",
+        numbering="either",
+        n_frames=int(frames[-1]) + 1,
+    )
+
+
+def _parse_first_person(people: object, where: str) -> _MetroRecord:
+    """Validate and convert the first record of a frame."""
+    record = people[0] if isinstance(people, list | Mapping) and len(people) > 0 else None
+    if not isinstance(record, Mapping):
+        raise InputError(f"{where}: expected a record of at least one person")
+    joints = _get_array(record, "pred_3d_joints_from_smpl", (len(METRO_14), 3), where)
+    camera = _get_array(record, "pred_camera", (3,), where)
+
+    crop = record.get("proc_param")
+    where = f"{where}: proc_param"
+    if not isinstance(crop, Mapping):
+        problem = f"expected scale, start_pt and img_size, found {reprlib.repr(crop)}"
+        raise InputError(f"{where}: {problem}")
+    scale = float(_get_array(crop, "scale", (), where))
+    check(scale > 0, f"{where}: scale", f"expected a number above 0, found {scale}")
+    start = _get_array(crop, "start_pt", (2,), where)
+    size = int(_get_array(crop, "img_size", (), where))
+    return _MetroRecord(joints, camera, scale, start, size)
+
+
+def _get_array(record: Mapping, key: str, shape: tuple[int, ...], where: str) -> np.ndarray:
+    """Convert an array, list or tensor of a record to finite float64, without a batch axis."""
+    check(key in record, where, f"METRO's {key} expected, found {reprlib.repr(list(record))}")
+    value = record[key]
+    where = f"{where}: {key}"
+    check(not _is_oversized(value), where, f"expected shape {shape}, found {reprlib.repr(value)}")
+    try:
+        # Tensors may require gradients.
+        array = np.asarray(value.detach() if hasattr(value, "detach") else value, np.float64)
+    except (TypeError, ValueError) as error:
+        raise InputError(f"{where}: expected numbers, found {reprlib.repr(value)}") from error
+    has_shape = array.shape in (shape, (1, *shape))
+    check(has_shape, where, f"expected shape {shape}, found {array.shape}")
+    check(np.isfinite(array).all(), where, "values that are not finite")
+    return array.reshape(shape)
+
+
+def _is_oversized(value: object) -> bool:
+    """Tell whether nested lists have too many elements, without converting them."""
+    # A small pickle can describe lists that fill the memory when they become an array.
+    size = 1
+    while isinstance(value, list | tuple) and len(value) > 0 and size <= _MAX_ARRAY_SIZE:
+        size *= len(value)
+        value = value[0]
+    return size > _MAX_ARRAY_SIZE

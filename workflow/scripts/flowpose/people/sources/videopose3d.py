@@ -1,0 +1,102 @@
+"""The reader of VideoPose3D's keypoints, which finds the frames that its script has filled."""
+
+import logging
+
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import File, FrameMask, Points2D
+from flowpose.errors import check, wrap_parse_errors
+from flowpose.geometry.interpolation import find_runs
+from flowpose.geometry.skeletons import COCO_17
+from flowpose.io.npz import as_float_array, read_pickled
+from flowpose.types.estimates import Detections, is_detected
+
+# The file has float32. So an interpolated frame is this near to its line, as a fraction of the
+# largest coordinate. That is below 0.001 px, and no detector is so steady.
+_ROUNDING = 4 * float(np.finfo(np.float32).eps)
+# From rest, the second step of a smooth motion is at least 3 times as long as the first. This
+# factor leaves a margin.
+_MIN_STEP_GROWTH = 2
+# Both steps also have the same direction. The jitter of a detector has not.
+_MIN_STEP_COSINE = 0.9
+
+_log = logging.getLogger(__name__)
+
+
+def read_videopose3d(file: File, video: str | None = None) -> Detections:
+    """Read VideoPose3D's `data_2d_custom_<name>.npz`.
+
+    Its script `prepare_data_2d_custom.py` keeps the most confident person of each frame. It fills
+    frames without anybody: by linear interpolation, and with copies at both ends of the video.
+
+    Args:
+        file: An npz whose pickled entries `positions_2d` and `metadata` have one or more videos.
+        video: The name of one of them, such as `walk.mp4`. None if there is only one.
+
+    Returns:
+        The COCO_17 keypoints in px. The file has no confidences, so they are 1, or 0 in the frames
+        that were filled.
+
+    Raises:
+        InputError: The file is malformed, or lacks the video.
+    """
+    where = f"{file}: positions_2d"
+    with wrap_parse_errors(file, "a file from VideoPose3D's prepare_data_2d_custom.py"):
+        videos = {name: item["custom"] for name, item in read_pickled(file, "positions_2d").items()}
+        name = next(iter(videos)) if video is None and len(videos) == 1 else video
+        remedy = f"set the key video to one of {', '.join(videos)}"
+        problem = f"no video {video}" if video else f"{len(videos)} videos"
+        check(name in videos, where, problem, remedy)
+        points = as_float_array(videos[name][0], f"{where}: {name}", "frames", len(COCO_17), 2)
+        size = read_pickled(file, "metadata")["video_metadata"][name]
+        image_size = int(size["w"]), int(size["h"])
+    points = points.astype(np.float64)
+    if (points == points[:1]).all():
+        _log.warning("%s: all frames are the same. Was somebody found in only one of them?", where)
+    is_filled = _find_interpolated(points)
+    is_filled[: _count_copies(points)] = True
+    is_filled[len(points) - _count_copies(points[::-1]) :] = True
+    return Detections(
+        source=where,
+        frames=np.arange(len(points)),
+        skeleton=COCO_17,
+        points=points,
+        confidence=(is_detected(points) & ~is_filled[:, None]).astype(float),
+        n_frames=len(points),
+        image_size=image_size,
+    )
+
+
+def _find_interpolated(points: Points2D) -> FrameMask:
+    """Find the frames whose keypoints (px) all lie on the lines between two other frames."""
+    tolerance = _ROUNDING * np.nanmax(np.abs(points), initial=0)
+    is_straight = np.abs(np.diff(points, 2, axis=0)).max((1, 2)) <= tolerance
+    is_interpolated = np.zeros(len(points), bool)
+    for run in find_runs(is_straight):
+        first, last = run.start, run.stop + 1
+        line = np.linspace(points[first], points[last], last - first + 1)
+        is_on_line = np.abs(points[first : last + 1] - line).max() <= tolerance
+        # Detections in two different images never have exactly the same shape. So this is a frame
+        # that the video repeats, or an exact figure that rests or glides.
+        keeps_shape = np.ptp(points[last] - points[first], axis=0).max() <= tolerance
+        is_interpolated[first + 1 : last] = is_on_line and not keeps_shape
+    return is_interpolated
+
+
+def _count_copies(points: Points2D) -> int:
+    """Count the frames at the start that are copies of the first detection."""
+    steps = np.diff(points, axis=0).reshape(-1, 2 * len(COCO_17))
+    moving = np.flatnonzero(steps.any(1))
+    if not len(moving) or _starts_from_rest(steps[moving[0] :]):
+        return 0
+    return int(moving[0])
+
+
+def _starts_from_rest(steps: Float[np.ndarray, "n coordinates"]) -> bool:
+    """Tell whether a motion begins smoothly, as that of exact keypoints after a rest does."""
+    if len(steps) < 2:
+        return False
+    first, second = np.linalg.norm(steps[:2], axis=1)
+    is_aligned = steps[0] @ steps[1] > _MIN_STEP_COSINE * first * second
+    return bool(is_aligned and second > _MIN_STEP_GROWTH * first)
