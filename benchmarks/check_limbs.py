@@ -174,7 +174,7 @@ def film(
 def measure(initial: InitialEstimate, truth: Joints3D, *, has_height: bool) -> pd.DataFrame:
     """Refine a pose, and return the true and the reported flexion of each knee and elbow."""
     height = 1 / compute_height_scale(truth, 1) if has_height else None
-    refined = refine_pose(initial, PoseSettings(), height=height).pose
+    refined = refine_pose(initial, PoseSettings(), height=height)
     pose = compare_poses(initial.pose, refined, initial.header)
     true, found = (
         angles["flexion"][:, LIMBS[:, 1]].ravel()

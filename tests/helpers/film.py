@@ -86,7 +86,7 @@ class Film:
         keypoints = Keypoints(self.pixels, self.confidence)
         flow = JointFlow(tracks, np.zeros((len(TIME) - 1, 14)))
         initial = InitialEstimate(self.header, self.estimate, keypoints, flow, background)
-        return refine_pose(initial, PoseSettings()).pose
+        return refine_pose(initial, PoseSettings())
 
     def path_error(self, pose):
         errors = (pose.joints_camera - self.truth)[:, HIPS].mean(1)

@@ -149,9 +149,7 @@ def check_pose(case: Case) -> Iterator[Row]:
     yield from compare_refined(refined, case["loss"], case["X_optim"], case["camera_optim"])
     stopped_alike = len(refined.loss) == len(case["loss"])
     tolerance = 1e-2 if stopped_alike else 0.5
-    yield absolute(
-        "joints_optim (px)", refined.pose.joints_2d, case["joints_optim"][:, 0], tolerance
-    )
+    yield absolute("joints_optim (px)", refined.joints_2d, case["joints_optim"][:, 0], tolerance)
 
 
 def energy_terms(energy: PaperEnergy, joints, camera) -> dict[str, np.ndarray]:

@@ -13,7 +13,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.io.datasets.h36m_labels import H36M_32
 from flowpose.paper.targets import draw_skeleton_target
-from flowpose.types.pose import Keypoints, Pose, RefinedPose
+from flowpose.types.pose import Keypoints, Pose
 
 # Tolerances. tests/golden/README.md gives the reasons.
 EXACT = 1e-9
@@ -84,7 +84,7 @@ def as_rounded(rows: Iterable[Row], device: torch.device) -> Iterator[Row]:
         yield row if rounds_alike else replace(row, tolerance=ROUNDING_FACTOR * row.tolerance)
 
 
-def refine_as_paper(pose: Pose, keypoints: Keypoints, flow: np.ndarray, steps: int) -> RefinedPose:
+def refine_as_paper(pose: Pose, keypoints: Keypoints, flow: np.ndarray, steps: int) -> Pose:
     """The pose as the paper's method refines it."""
     n = len(pose.joints_3d)
     camera = PinholeCamera(np.full((n, 2), 1000.0), np.full((n, 2), 500.0))
@@ -107,10 +107,10 @@ def compare_refined(refined, loss, joints, camera, prefix: str = "") -> Iterator
     )
     yield relative(f"{prefix}loss", refined.loss[:n], loss[:n], LOSS_LATE)
     tolerance = POSE_M if not step_difference else POSE_M_OTHER_STOP
-    yield absolute(f"{prefix}X_optim (m)", refined.pose.joints_3d, joints[:, 0], tolerance)
+    yield absolute(f"{prefix}X_optim (m)", refined.joints_3d, joints[:, 0], tolerance)
     yield absolute(
         f"{prefix}camera_optim",
-        refined.pose.paper.weak_camera.parameters,
+        refined.paper.weak_camera.parameters,
         camera.reshape(-1, 3),
         tolerance,
     )

@@ -36,7 +36,7 @@ from flowpose.io.npz import read_pickled
 from flowpose.io.video.frame_extraction import jpeg_round_trip
 from flowpose.people.initial_estimate import assemble_pose
 from flowpose.people.sources.paper import read_dcpose, read_metro
-from flowpose.types.pose import Pose, RefinedPose
+from flowpose.types.pose import Pose
 
 ITERATIONS = 20
 # Human3.6M's camera 60457274 in VideoPose3D's order.
@@ -108,8 +108,8 @@ class Run:
         names = ("pose1/loss", "pose1/X_optim", "pose1/camera_optim")
         golden = (self._golden(name) for name in names)
         yield from compare_refined(refined, *golden, f"{self._prefix}pose1/")
-        yield from self._cycle(1, model, refined.pose)
-        yield from self._compare_poses(refined.pose)
+        yield from self._cycle(1, model, refined)
+        yield from self._compare_poses(refined)
 
     def _cycle(self, cycle: int, model, pose: Pose) -> Iterator[Row]:
         """Compare a finetuning, and the flow before and after it."""
@@ -130,7 +130,7 @@ class Run:
         model.train(training)
         return np.stack(list(estimate_flow(model, self._frames, iterations=ITERATIONS)))
 
-    def _refine(self, flow: np.ndarray) -> RefinedPose:
+    def _refine(self, flow: np.ndarray) -> Pose:
         steps = int(self._case["pose_steps"])
         return refine_as_paper(self._metro, self._keypoints, flow, steps)
 

@@ -20,7 +20,7 @@ from flowpose.io.video.source import VideoSource
 from flowpose.people.person import read_pose_comparison
 from flowpose.people.scene import Scene
 from flowpose.types.ground_truth import GroundTruth
-from flowpose.types.pose import Keypoints, RefinedPose, Repairs
+from flowpose.types.pose import Keypoints, Repairs
 from flowpose.viz.evaluation import read_evaluation
 from flowpose.viz.flow_panels import FlowPanels
 from flowpose.viz.overlay import write_overlay
@@ -58,8 +58,8 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
     swapped[0, 3, 1] = True
     repairs = Repairs(*swapped, np.zeros((N, 14), bool))
     poses = [
-        RefinedPose(centered_pose(joints + shift, missing)),
-        RefinedPose(replace(centered_pose(joints, missing), repairs=repairs)),
+        centered_pose(joints + shift, missing),
+        replace(centered_pose(joints, missing), repairs=repairs),
     ][: 1 + cycles]
     header = FramesHeader(2 * np.arange(N), TIME, VideoInfo((WIDTH, HEIGHT), 20.0, 2 * N), crop)
     truth = GroundTruth(true, centered_pose(true).joints_2d, METRO_14.joints, TIME)
@@ -67,7 +67,7 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
     for name, stem in (("poses", "pose"), ("flows", "flow"), ("scores", "scores")):
         files[name] = [folder / f"{stem}_{k}.h5" for k in range(len(poses))]
     write_truth(files["truth"], truth, provenance)
-    keypoints = Keypoints(poses[-1].pose.joints_2d, np.ones((N, 14)))
+    keypoints = Keypoints(poses[-1].joints_2d, np.ones((N, 14)))
 
     has_truth = np.isfinite(np.diff(true, axis=0)).all(-1)
     for k, pose in enumerate(poses):
@@ -77,7 +77,7 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
         flows += 7
         write_flows(files["flows"][k], flows, provenance)
         errors = {"epe_px": np.where(has_truth, EPE, np.nan), "pose_flow_px": EPE}
-        scores = score_pose(pose.pose, poses[0].pose, truth, keypoints, crop)
+        scores = score_pose(pose, poses[0], truth, keypoints, crop)
         of_flow = {name: MetricValues(values / (1 + k)) for name, values in errors.items()}
         scores = replace(scores, metrics=scores.metrics | of_flow)
         write_scores(files["scores"][k], scores, truth.names_2d, provenance)

@@ -6,7 +6,7 @@ import numpy as np
 
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.io.storage.pose_file import write_pose
-from flowpose.types.pose import Pose, RefinedPose
+from flowpose.types.pose import Pose
 
 INDEX = np.array([1, 6, 11, 16, 21, 26])
 # Half the size, in the part of the video from (40, 20) on.
@@ -31,6 +31,6 @@ def write_pose_files(folder, joints, provenance, missing=(2,), camera_to_world=N
         for points, missing_frames in ((joints + 0.01, missing), (joints, ()))
     )
     after = replace(after, camera_to_world=camera_to_world)
-    write_pose(folder / "pose_0.h5", RefinedPose(before), provenance, HEADER)
-    write_pose(folder / "pose_2.h5", RefinedPose(after), provenance)
+    write_pose(folder / "pose_0.h5", before, provenance, HEADER)
+    write_pose(folder / "pose_2.h5", after, provenance)
     return folder / "pose_0.h5", folder / "pose_2.h5"

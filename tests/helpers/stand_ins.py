@@ -79,11 +79,9 @@ def _add_noise(array: np.ndarray, sigma: float, seed: int) -> np.ndarray:
 
 
 def _refine_pose(initial, settings, *, height=None, flows=None, **_):
-    from flowpose.types.pose import RefinedPose
-
     pose, seed = initial.pose, _hash(initial.keypoints.joints_2d, settings, height, *(flows or ()))
     in_3d, in_2d = _add_noise(pose.joints_3d, 0.05, seed), _add_noise(pose.joints_2d, 1, seed)
-    return RefinedPose(replace(pose, joints_3d=in_3d, joints_2d=in_2d))
+    return replace(pose, joints_3d=in_3d, joints_2d=in_2d)
 
 
 def _refine_pose_paper(initial, flows, settings, _):

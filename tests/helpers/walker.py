@@ -11,7 +11,7 @@ from refining import refine_pose
 
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import HIPS
-from flowpose.types.pose import EstimateTraits, Keypoints, Pose, RefinedPose
+from flowpose.types.pose import EstimateTraits, Keypoints, Pose
 
 # Width and height of the frames, px. A person of 1.7 m is about 60 px tall in them.
 SIZE = 160, 120
@@ -92,7 +92,7 @@ class Scene:
             traits=EstimateTraits(**traits),
         )
 
-    def refined(self, estimate: Pose, keypoints=None, flow=None, **options) -> RefinedPose:
+    def refined(self, estimate: Pose, keypoints=None, flow=None, **options) -> Pose:
         """The refined estimate, by default with exact detections and flow."""
         keypoints = keypoints or self.keypoints
         flow = flow or JointFlow(self.pixels, self.size)

@@ -31,7 +31,7 @@ def distances_from_flow(folder):
     refined = read_pose(folder / "guided/mediapipe.raft-int8.guided/pose_1.h5")
     with open_flows(folder / "flows/raft-int8/flow_0.h5") as flows:
         given = (estimate, keypoints, flows, PinholeCamera.from_header(header), header.time)
-        without = refine_pose(*given, fb_errors=flows.fb_errors, follow_flow=False).pose
+        without = refine_pose(*given, fb_errors=flows.fb_errors, follow_flow=False)
         return [
             np.nanmedian(np.abs(np.diff(joints, axis=0) - sample_flow_at_joints(joints, flows)))
             for joints in (refined.joints_2d, without.joints_2d)

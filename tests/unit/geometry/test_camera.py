@@ -123,7 +123,7 @@ def test_the_intrinsics_of_human36m_remove_the_errors_of_a_guessed_camera():
         )
         flow = JointFlow(pixels, view.size[::-1])
         keypoints = Keypoints(pixels, confidence)
-        pose = refine_pose(estimate, keypoints, flow, camera, scene.time, network=False).pose
+        pose = refine_pose(estimate, keypoints, flow, camera, scene.time, network=False)
         errors = root_relative(pose.joints_3d) - relative, pose.root_translation - root
         return [1000 * np.linalg.norm(error, axis=-1).mean() for error in errors]
 

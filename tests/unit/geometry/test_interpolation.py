@@ -14,7 +14,6 @@ from flowpose.io.storage import hdf5
 from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.people.initial_estimate import assemble_pose
 from flowpose.types.estimates import Detections, Joints
-from flowpose.types.pose import RefinedPose
 
 SIZE = (640, 480)
 FPS = 50
@@ -106,7 +105,7 @@ def test_gaps_are_interpolated_and_logged(
     assert pose.missing == tuple(missing)
     message = f"p.npz: no estimate in {len(missing)} of 61 frames, which are interpolated"
     assert message in caplog.text
-    write_pose(tmp_path / "pose_0.h5", RefinedPose(pose), provenance)
+    write_pose(tmp_path / "pose_0.h5", pose, provenance)
     assert read_pose(tmp_path / "pose_0.h5").missing == tuple(missing)
     with hdf5.open_file(tmp_path / "pose_0.h5") as h5:
         assert np.flatnonzero(~h5["estimated"][:]).tolist() == missing

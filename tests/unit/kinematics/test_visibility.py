@@ -13,7 +13,7 @@ from flowpose.geometry.skeletons import COCO_17, WITH_FEET
 from flowpose.io.storage.pose_file import write_pose
 from flowpose.people.person import read_pose_comparison
 from flowpose.people.sources.keypoints import BODY_25
-from flowpose.types.pose import Keypoints, RefinedPose
+from flowpose.types.pose import Keypoints
 
 RIGHT_FOOT = {"r_ankle", "r_heel", "r_toe"}
 RIGHT_LEG = RIGHT_FOOT | {"r_knee"}
@@ -95,7 +95,7 @@ def test_the_evidence_of_the_refinement_reaches_the_exports(tmp_path, provenance
     residual = np.zeros((len(time), 14))
     residual[:, ANKLE] = 0.3
     pose = replace(pose, residual=residual)
-    write_pose(tmp_path / "pose.h5", RefinedPose(pose), provenance, header)
+    write_pose(tmp_path / "pose.h5", pose, provenance, header)
     pose = read_pose_comparison(tmp_path / "pose.h5", tmp_path / "pose.h5")
 
     write_coco(tmp_path / "coco.json", pose)
@@ -112,6 +112,6 @@ def test_the_refinement_keeps_its_residuals():
     pixels, wrist = scene.pixels, WITH_FEET.index["r_wrist"]
     pixels[8:11, wrist, 1] -= 0.5 * scene.camera.focal[0, 1] / 5
     keypoints = Keypoints(pixels, np.full(pixels.shape[:2], 0.1))
-    pose = scene.refined(scene.estimate(), keypoints, JointFlow(scene.pixels), repair=False).pose
+    pose = scene.refined(scene.estimate(), keypoints, JointFlow(scene.pixels), repair=False)
     np.testing.assert_allclose(pose.residual[8:11, wrist], 0.5, atol=0.05)
     assert np.delete(pose.residual, wrist, axis=1).max() < 0.04

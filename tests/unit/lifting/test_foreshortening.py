@@ -129,9 +129,7 @@ def refine_doll(posture, *, holds):
     """Lift the exact keypoints of a doll, seen from the front. Also return its true joints."""
     rng = np.random.default_rng(0)
     initial, truth = film(rng, move_doll(rng, posture, holds=holds), "front", "exact keypoints")
-    return compare_poses(
-        initial.pose, refine_pose(initial, PoseSettings()).pose, initial.header
-    ), truth
+    return compare_poses(initial.pose, refine_pose(initial, PoseSettings()), initial.header), truth
 
 
 def test_the_limbs_of_a_wide_stance_are_straight_or_uncertain():

@@ -18,7 +18,7 @@ from flowpose.paper.targets import _draw_keypoint_target
 from flowpose.people.initial_estimate import assemble_pose
 from flowpose.people.sources.paper import DCPOSE_17, read_dcpose
 from flowpose.settings import PaperWeights
-from flowpose.types.pose import Keypoints, PaperVariables, Pose, RefinedPose
+from flowpose.types.pose import Keypoints, PaperVariables, Pose
 
 HEIGHT, WIDTH = 90, 120
 PAPER = PaperWeights(flow=300, prior=400)
@@ -98,8 +98,8 @@ def test_flow_and_detections_are_balanced_by_their_weights(moving):
     )
     expected = np.zeros((2, 15, 3))
     expected[:, WRIST, 0] = 0.75, -0.75
-    np.testing.assert_allclose(refined.pose.paper.keypoints - detections, expected, atol=1e-3)
-    correction = refined.pose.joints_2d - pose.joints_2d
+    np.testing.assert_allclose(refined.paper.keypoints - detections, expected, atol=1e-3)
+    correction = refined.joints_2d - pose.joints_2d
     np.testing.assert_allclose(correction, expected[:, :14, :2], atol=1e-3)
     assert 20 < len(refined.loss) < 1500
 
@@ -165,7 +165,7 @@ def assemble(points, folder):
 
 
 def test_detections_alone_become_a_pose(estimates, tmp_path, provenance, body):
-    write_pose(tmp_path / "pose.h5", RefinedPose(assemble(estimates, tmp_path)[0]), provenance)
+    write_pose(tmp_path / "pose.h5", assemble(estimates, tmp_path)[0], provenance)
     pose = read_pose(tmp_path / "pose.h5")
     joints = dict(zip(METRO_14.joints, pose.joints_2d.transpose(1, 0, 2), strict=True))
     position = {name: estimates[:, j, :2] for j, name in enumerate(DCPOSE_17.joints)}
@@ -189,7 +189,7 @@ def test_2d_joints_alone_become_a_3d_pose(estimates, tmp_path, rng):
     estimates[..., :2] += np.where(estimates[..., 2:] > 0, noise, 0)
     pose, keypoints, camera, time = assemble(estimates, tmp_path)
     flow = np.zeros((4, HEIGHT, WIDTH, 2), np.float32)
-    refined = refine_pose(pose, keypoints, flow, camera, time).pose
+    refined = refine_pose(pose, keypoints, flow, camera, time)
     before, after = pose.joints_2d, refined.joints_2d
     np.testing.assert_array_equal(np.isnan(after), np.isnan(before))
     np.testing.assert_array_equal(np.isnan(refined.joints_3d[..., 0]), np.isnan(before[..., 0]))
@@ -204,9 +204,9 @@ def test_joints_that_were_never_detected_change_no_others(estimates, tmp_path):
     """They have no position in the image, so the flow in its corner does not count."""
     inputs = assemble(estimates, tmp_path)
     flow = np.zeros((4, HEIGHT, WIDTH, 2), np.float32)
-    expected = refine_pose(*inputs[:2], flow, *inputs[2:]).pose.joints_2d
+    expected = refine_pose(*inputs[:2], flow, *inputs[2:]).joints_2d
     flow[:, :9, :9] = 4
-    actual = refine_pose(*inputs[:2], flow, *inputs[2:]).pose.joints_2d
+    actual = refine_pose(*inputs[:2], flow, *inputs[2:]).joints_2d
     np.testing.assert_array_equal(actual, expected)
 
 

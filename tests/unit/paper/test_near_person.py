@@ -46,9 +46,7 @@ def test_the_pose_and_all_scores_keep_every_bit(initial, flows, rng):
     results = []
     for fields in (flows, list(round_far_from_person(flows, initial))):
         settings = PaperSettings(steps=200)
-        pose = refine_joints_3d(
-            initial.pose, initial.keypoints, fields, initial.header, settings
-        ).pose
+        pose = refine_joints_3d(initial.pose, initial.keypoints, fields, initial.header, settings)
         scores = score_flow(fields, pose, truth, frames, initial)
         results.append([pose.joints_3d, *(item.values for item in scores.values())])
     for exact, rounded in zip(*results, strict=True):

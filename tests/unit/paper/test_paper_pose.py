@@ -170,11 +170,11 @@ def test_a_pose_that_agrees_with_everything_does_not_change(body):
     pose, keypoints = standing_still(body)
     result = refine(pose, keypoints, weights={})
     np.testing.assert_array_equal(result.loss, np.zeros(11))
-    np.testing.assert_array_equal(result.pose.joints_3d, np.float32(pose.joints_3d))
-    weak = result.pose.paper.weak_camera
+    np.testing.assert_array_equal(result.joints_3d, np.float32(pose.joints_3d))
+    weak = result.paper.weak_camera
     np.testing.assert_array_equal(weak.parameters, np.float32(pose.paper.weak_camera.parameters))
     assert weak.crop is pose.paper.weak_camera.crop
-    np.testing.assert_array_equal(result.pose.joints_2d, pose.joints_2d)
+    np.testing.assert_array_equal(result.joints_2d, pose.joints_2d)
 
 
 def test_estimates_without_such_a_camera_get_one_that_fits(body):
@@ -182,13 +182,11 @@ def test_estimates_without_such_a_camera_get_one_that_fits(body):
     other = Pose(pose.joints_3d, pose.root_translation, pose.joints_2d)
     result = refine(other, keypoints, weights={}, steps=1, learning_rate=1e-9)
     assert result.loss[0] < 1e-6
-    np.testing.assert_allclose(result.pose.joints_2d, pose.joints_2d, atol=1e-3)
+    np.testing.assert_allclose(result.joints_2d, pose.joints_2d, atol=1e-3)
 
 
 def test_joints_move_as_the_flow_does(body):
-    pose = refine(
-        *standing_still(body), [1.5, -0.5], weights=ZERO_WEIGHTS | {"flow": 1}, steps=400
-    ).pose
+    pose = refine(*standing_still(body), [1.5, -0.5], weights=ZERO_WEIGHTS | {"flow": 1}, steps=400)
     motion = np.diff(pose.joints_2d, axis=0)
     np.testing.assert_allclose(motion, np.broadcast_to([1.5, -0.5], motion.shape), atol=0.05)
 
@@ -199,7 +197,7 @@ def test_joints_go_to_where_they_were_detected(body):
     keypoints.confidence[1, 2:] = 0.1
     keypoints.confidence[1, :2] = 0
     keypoints.joints_2d[1, :2] = np.nan
-    result = refine(pose, keypoints, weights=ZERO_WEIGHTS | {"keypoints": 1}, steps=400).pose
+    result = refine(pose, keypoints, weights=ZERO_WEIGHTS | {"keypoints": 1}, steps=400)
     residual = result.joints_2d - keypoints.joints_2d
     assert np.isnan(residual[1, :2]).all()
     assert np.nanmax(np.abs(residual)) < 0.05

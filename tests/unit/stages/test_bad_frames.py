@@ -56,8 +56,8 @@ def test_the_file_has_both_confidences(initial):
     ids=["paper", "guided"],
 )
 def test_only_the_paper_uses_the_keypoints_of_bad_frames(initial, refine, uses_them):
-    joints = refine(initial).pose.joints_camera
-    used = refine(with_confidence(initial, initial.keypoints.raw_confidence)).pose.joints_camera
-    ignored = refine(with_confidence(initial, initial.keypoints.confidence)).pose.joints_camera
+    joints = refine(initial).joints_camera
+    used = refine(with_confidence(initial, initial.keypoints.raw_confidence)).joints_camera
+    ignored = refine(with_confidence(initial, initial.keypoints.confidence)).joints_camera
     assert np.abs(used - ignored).max() > 1e-3
     np.testing.assert_array_equal(joints, used if uses_them else ignored)

@@ -85,7 +85,7 @@ def test_the_papers_refinement(crop, has_3d_pose):
             )
         settings = PaperSettings(steps=40, weights={"flow": 1})
         refined = refine_pose_paper(initial, make_flows(crop, [7, 4]), settings)
-        return refined.loss, crop.to_video(refined.pose.joints_2d)
+        return refined.loss, crop.to_video(refined.joints_2d)
 
     (loss, joints), (expected_loss, expected) = refine(crop), refine(WHOLE)
     np.testing.assert_allclose(loss, expected_loss, rtol=1e-3)
@@ -120,5 +120,5 @@ def test_an_undetected_keypoint_may_be_far_outside_the_crop():
     initial = replace(
         initial, pose=replace(initial.pose, paper=PaperVariables(keypoints=detections))
     )
-    refined = refine_pose_paper(initial, make_flows(crop, [0, 0]), PaperSettings(steps=3)).pose
+    refined = refine_pose_paper(initial, make_flows(crop, [0, 0]), PaperSettings(steps=3))
     np.testing.assert_array_equal(refined.paper.keypoints, detections)

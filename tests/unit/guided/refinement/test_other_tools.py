@@ -39,21 +39,21 @@ def other_keypoints(scene, body, turns):
 
 
 def test_other_definitions_of_the_joints_hardly_move_a_right_pose(scene, other_keypoints):
-    error, _ = scene.errors(scene.refined(scene.estimate(), other_keypoints).pose)
+    error, _ = scene.errors(scene.refined(scene.estimate(), other_keypoints))
     assert error < 0.018
 
 
 def test_such_keypoints_still_correct_a_tilt(scene, other_keypoints):
     tilt = Rotation.from_rotvec([0, 0, np.radians(10)]).as_matrix()
     estimate = scene.estimate(lambda joints: joints @ tilt.T)
-    error, _ = scene.errors(scene.refined(estimate, other_keypoints).pose)
+    error, _ = scene.errors(scene.refined(estimate, other_keypoints))
     assert scene.errors(estimate)[0] > 0.08 and error < 0.02
 
 
 def test_an_error_of_one_side_in_some_frames_is_no_offset(scene):
     estimate = scene.estimate()
     estimate.joints_3d[20:35, 6, 1] += 0.15
-    refined = scene.refined(estimate).pose
+    refined = scene.refined(estimate)
     assert np.abs(refined.joints_camera - scene.joints)[22:33, 6, 1].mean() < 0.04
 
 
@@ -61,8 +61,8 @@ def test_bad_frames_are_interpolated_and_marked(scene):
     estimate = scene.estimate()
     estimate.joints_3d[20:23] *= 0.3
     traits = EstimateTraits(bad_frames=(20, 21, 22))
-    refined = scene.refined(replace(estimate, missing=traits.bad_frames, traits=traits)).pose
-    expected = scene.refined(scene.estimate()).pose
+    refined = scene.refined(replace(estimate, missing=traits.bad_frames, traits=traits))
+    expected = scene.refined(scene.estimate())
     assert np.abs(refined.joints_camera - expected.joints_camera).max() < 0.02
     assert refined.missing == (20, 21, 22) and not refined.traits.bad_frames
 
@@ -72,7 +72,7 @@ def test_an_error_of_both_wrists_is_no_offset(body):
     scene = film_joints(np.tile(body + [0, 0, 4], (T, 1, 1)), np.arange(T) / 10)
     estimate, wrists = scene.estimate(), METRO_14.sides("wrist")
     estimate.joints_3d[:, wrists, 1] -= 0.15
-    errors = norm(scene.refined(estimate).pose.joints_camera - scene.joints)
+    errors = norm(scene.refined(estimate).joints_camera - scene.joints)
     assert errors[:, wrists].mean() < 0.075
 
 
@@ -81,7 +81,7 @@ def test_keypoints_that_are_worse_than_the_pose_hardly_spoil_it(scene, rng):
     errors = gaussian_filter1d(rng.normal(0, 1, (T, 14, 3)), 5, axis=0)
     joints = scene.joints + 0.025 * errors / errors.std()
     keypoints = Keypoints(scene.camera.project(joints), np.ones((T, 14)))
-    error, _ = scene.errors(scene.refined(scene.estimate(), keypoints).pose)
+    error, _ = scene.errors(scene.refined(scene.estimate(), keypoints))
     assert error < 0.02
 
 
@@ -89,7 +89,7 @@ def test_the_smaller_the_stated_error_the_less_wrong_keypoints_move_a_pose(scene
     joints = scene.joints + 0.1 * gaussian_filter1d(rng.normal(0, 1, (T, 14, 3)), 5, axis=0)
     keypoints = Keypoints(scene.camera.project(joints), np.ones((T, 14)))
     poses = (
-        scene.refined(scene.estimate(), keypoints, error_mm=error_mm, network=False).pose
+        scene.refined(scene.estimate(), keypoints, error_mm=error_mm, network=False)
         for error_mm in (15, None, 60, 120)
     )
     small, default, usual, large = (scene.errors(pose)[0] for pose in poses)
@@ -101,7 +101,7 @@ def test_tilted_keypoints_do_not_tilt_a_good_pose_however_long_the_video_is(body
     scene = film_joints(np.tile(body + [0, 0, 4], (n_frames, 1, 1)), np.arange(n_frames) / 10)
     tilted = np.tile(Rotation.from_euler("z", 3, degrees=True).apply(body), (n_frames, 1, 1))
     keypoints = Keypoints(scene.camera.project(tilted + [0, 0, 4]), np.ones((n_frames, 14)))
-    pose = scene.refined(scene.estimate(), keypoints, error_mm=15).pose
+    pose = scene.refined(scene.estimate(), keypoints, error_mm=15)
     assert scene.errors(pose)[0] < 0.3 * norm(tilted - body).mean()
 
 
@@ -112,7 +112,7 @@ def test_the_network_corrects_a_lasting_error_of_the_depths_far_from_the_axis(rn
     moved = root_relative(scene.joints * rng.normal(1, 0.015, (14, 1)))
     estimate = scene.estimate(lambda _: moved)
     lifted, plain = (
-        scene.errors(scene.refined(estimate, error_mm=110, network=network).pose)[0]
+        scene.errors(scene.refined(estimate, error_mm=110, network=network))[0]
         for network in (True, False)
     )
     assert lifted < 0.8 * plain

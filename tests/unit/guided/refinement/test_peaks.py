@@ -44,7 +44,7 @@ def test_an_exact_runner_keeps_the_range_of_the_knees(yaw_deg):
     ones = np.ones(pixels.shape[:2])
     estimate = Pose(root_relative(joints), joints[:, HIPS].mean(1), pixels)
     flow = JointFlow(tracks, 0 * ones[1:])
-    refined = refine_pose(estimate, Keypoints(pixels, ones), flow, camera, time).pose
+    refined = refine_pose(estimate, Keypoints(pixels, ones), flow, camera, time)
     ranges = measure_knee_ranges(refined.joints_3d)
     np.testing.assert_allclose(ranges, measure_knee_ranges(joints), atol=2)
 

@@ -61,8 +61,8 @@ def test_a_pose_that_fits_everything_stays(body):
     time = np.arange(8) / 10
     scene = film_joints(body + [-0.3, 0, 4] + time[:, None, None] * [0.8, 0.1, -0.5], time)
     refined = scene.refined(scene.estimate(), error_mm=GOOD_MM)
-    np.testing.assert_allclose(refined.pose.joints_camera, scene.joints, atol=1e-5)
-    assert refined.pose.repairs.summary() == []
+    np.testing.assert_allclose(refined.joints_camera, scene.joints, atol=1e-5)
+    assert refined.repairs.summary() == []
     assert refined.loss.max() < 1e-3
 
 
@@ -78,7 +78,7 @@ def test_a_long_absence_does_not_change_the_size_of_a_person(body):
     confidence = np.ones((60, 14))
     confidence[missing] = 0
     keypoints = Keypoints(scene.camera.project(scene.joints), confidence)
-    joints = scene.refined(estimate, keypoints, network=False).pose.joints_3d
+    joints = scene.refined(estimate, keypoints, network=False).joints_3d
     shoulder_width = np.linalg.norm(joints[[3, 56], 8] - joints[[3, 56], 9], axis=-1)
     np.testing.assert_allclose(shoulder_width, 0.36, atol=0.04)
 
@@ -92,7 +92,7 @@ def test_the_root_and_the_translation_of_the_estimate_do_not_matter(walk, noise,
         joints_3d=estimate.joints_3d + offsets[:, None],
         root_translation=offsets + [0, 1, 9],
     )
-    one, other = (walk.refined(pose).pose for pose in (estimate, other))
+    one, other = (walk.refined(pose) for pose in (estimate, other))
     np.testing.assert_allclose(one.joints_camera, other.joints_camera, atol=1e-9)
 
 
@@ -100,7 +100,7 @@ def test_the_root_and_the_translation_of_the_estimate_do_not_matter(walk, noise,
 def test_an_estimate_that_is_only_rotated_is_rotated_back(walk, axis):
     estimate = walk.estimate(make_rotation(8, axis))
     assert walk.errors(estimate)[0] > 0.025
-    joints, hips = walk.errors(walk.refined(estimate, error_mm=70, network=False).pose)
+    joints, hips = walk.errors(walk.refined(estimate, error_mm=70, network=False))
     assert joints < 0.003
     assert hips < 0.01
 
@@ -108,7 +108,7 @@ def test_an_estimate_that_is_only_rotated_is_rotated_back(walk, axis):
 def test_noise_in_depth_falls_by_two_fifths(walk, rng):
     """Only there, keypoints do not correct it."""
     estimate = walk.estimate(lambda joints: joints + rng.normal(0, [0, 0, 0.05], joints.shape))
-    joints, hips = walk.errors(walk.refined(estimate).pose)
+    joints, hips = walk.errors(walk.refined(estimate))
     assert joints < 0.6 * walk.errors(estimate)[0]
     assert hips < 0.03
 
@@ -118,10 +118,10 @@ def test_an_estimate_of_the_wrong_size_gets_the_persons(walk, size):
     """Without a height, the person stays too small, and is seen nearer to the camera."""
     estimate = walk.estimate(lambda joints: size * joints)
     height = 1 / compute_height_scale(walk.joints, 1.0)
-    joints, hips = walk.errors(walk.refined(estimate, height=height, error_mm=GOOD_MM).pose)
+    joints, hips = walk.errors(walk.refined(estimate, height=height, error_mm=GOOD_MM))
     assert joints < 0.003
     assert hips < 0.01
-    small = walk.refined(estimate, error_mm=GOOD_MM).pose.root_translation[:, 2].mean()
+    small = walk.refined(estimate, error_mm=GOOD_MM).root_translation[:, 2].mean()
     assert small == pytest.approx(size * walk.joints[:, HIPS, 2].mean(), rel=0.005)
 
 
@@ -161,7 +161,7 @@ def test_other_frames_give_the_same_pose(walk, noise, factor, shift, size):
         scene.refined(
             scene.estimate(lambda joints: joints + noise),
             flow=AffineFlow(scene.pixels, scene.size),
-        ).pose
+        )
         for scene in (walk, scaled(walk, factor, shift, size))
     )
     np.testing.assert_allclose(other.joints_camera, one.joints_camera, atol=1e-5)
@@ -177,7 +177,7 @@ def test_frames_that_follow_the_person_give_the_same_pose(walk, noise, rng, grow
             scene.estimate(lambda joints: joints + noise),
             flow=AffineFlow(scene.pixels, scene.size),
             **energy,
-        ).pose
+        )
         for scene in (walk, scaled(walk, 1, rng.uniform(-15, 15, (T, 2)), (200, 160)))
     )
     assert distance(one, other) < (0.015 if grows else 1e-6)
@@ -199,8 +199,8 @@ def drifting(scene, noise):
 def test_other_frame_rates_give_nearly_the_same_pose(walk, noise, frames, tolerance_m):
     """Compared in the frames that both have. At 50 Hz, faster motion is kept than at 10 Hz."""
     scene = walker(frames)
-    result = scene.refined(scene.estimate(lambda joints: joints + drifting(scene, noise))).pose
-    expected = walk.refined(walk.estimate(lambda joints: joints + noise)).pose
+    result = scene.refined(scene.estimate(lambda joints: joints + drifting(scene, noise)))
+    expected = walk.refined(walk.estimate(lambda joints: joints + noise))
     _, ours, theirs = np.intersect1d(np.array(frames), np.arange(0, 100, 5), return_indices=True)
     assert len(ours) > 8
     offsets = np.linalg.norm(result.joints_camera[ours] - expected.joints_camera[theirs], axis=-1)
@@ -213,7 +213,7 @@ def test_the_flow_makes_joints_move_as_it_does(walk, rng):
     estimate = walk.estimate(lambda joints: joints + rng.normal(0, 0.03, (T, 14, 3)))
 
     def error(**options):
-        motion = np.diff(walk.refined(estimate, keypoints, **options).pose.joints_2d, axis=0)
+        motion = np.diff(walk.refined(estimate, keypoints, **options).joints_2d, axis=0)
         return np.abs(motion - np.diff(walk.pixels, axis=0)).mean()
 
     assert error() < 0.6 * error(follow_flow=False)
@@ -230,13 +230,11 @@ def test_flow_with_a_large_fb_error_is_ignored(walk, noise):
     fb_errors[7, y - 3 : y + 4, x - 3 : x + 4] = 1e6
     for error, maps in ((wrong, fb_errors), (np.array([5.0, 2.0]), np.full_like(fb_errors, 1e6))):
         one, other = (
-            walk.refined(
-                estimate, flow=JointFlow(walk.pixels, error=flow_error), fb_errors=maps
-            ).pose
+            walk.refined(estimate, flow=JointFlow(walk.pixels, error=flow_error), fb_errors=maps)
             for flow_error in (right, error)
         )
         np.testing.assert_allclose(one.joints_camera, other.joints_camera, atol=1e-9)
-        unweighted = walk.refined(estimate, flow=JointFlow(walk.pixels, error=error)).pose
+        unweighted = walk.refined(estimate, flow=JointFlow(walk.pixels, error=error))
         assert np.abs(unweighted.joints_camera - one.joints_camera).max() > 1e-4
 
 
@@ -247,19 +245,19 @@ def test_flow_is_ignored_at_joints_that_were_not_detected(walk, noise):
     error = np.zeros((T - 1, 14, 2))
     error[7:10, HEAD] = 4
     one, other = (
-        walk.refined(estimate, keypoints, JointFlow(walk.pixels, error=flow_error)).pose
+        walk.refined(estimate, keypoints, JointFlow(walk.pixels, error=flow_error))
         for flow_error in (0.0, error)
     )
     np.testing.assert_array_equal(one.joints_camera, other.joints_camera)
     error[10, HEAD] = 4
-    other = walk.refined(estimate, keypoints, JointFlow(walk.pixels, error=error)).pose
+    other = walk.refined(estimate, keypoints, JointFlow(walk.pixels, error=error))
     assert np.abs(one.joints_camera - other.joints_camera).max() > 1e-4
 
 
 def test_flow_outside_the_image_is_not_known(walk):
     """The man's legs are below the frames. If they stood still there, he would, too."""
     scene = replace(walk, size=(160, 70))
-    joints, hips = scene.errors(scene.refined(scene.estimate(), error_mm=GOOD_MM).pose)
+    joints, hips = scene.errors(scene.refined(scene.estimate(), error_mm=GOOD_MM))
     assert joints < 0.003
     assert hips < 0.01
 
@@ -276,7 +274,7 @@ def test_feet_that_do_not_move_in_the_image_do_not_slide(walk, rng):
     def steps(pose, joints):
         return np.linalg.norm(np.diff(pose.joints_camera[:, joints], axis=0), axis=-1)
 
-    refined = scene.refined(estimate, keypoints).pose
+    refined = scene.refined(estimate, keypoints)
     assert steps(estimate, FEET).mean() > 0.03
     assert steps(refined, FEET).mean() < 0.005
     assert steps(refined, FEET).mean() < 0.5 * steps(refined, KNEES).mean()
@@ -293,7 +291,7 @@ def test_a_fast_limb_keeps_its_range_of_motion(body):
     stroke = joints[4, WRIST] - joints[0, WRIST]
 
     def kept(result):
-        refined = result.pose.joints_3d[:, WRIST]
+        refined = result.joints_3d[:, WRIST]
         return (refined[4] - refined[0]) @ stroke / (stroke @ stroke)
 
     assert kept(scene.refined(scene.estimate())) > 0.9
@@ -314,7 +312,7 @@ def test_windows_of_a_long_sequence_fit_together(monkeypatch, rng):
         return starts
 
     def run():
-        return scene.refined(estimate, flow=flow, repair=False, progress=progress).pose
+        return scene.refined(estimate, flow=flow, repair=False, progress=progress)
 
     windowed = run()
     monkeypatch.setattr(solver, "_WINDOW_FRAMES", 5000)
@@ -349,12 +347,12 @@ def test_swapped_keypoints_are_swapped_back(walk, noise, noisy_keypoints, groups
     )
     estimate = walk.estimate(lambda joints: joints + noise)
     expected, result = (walk.refined(estimate, keypoints) for keypoints in (noisy_keypoints, wrong))
-    assert result.pose.repairs.repaired.sum() == 3
-    np.testing.assert_array_equal(result.pose.joints_camera, expected.pose.joints_camera)
-    np.testing.assert_array_equal(result.pose.fused_2d, expected.pose.fused_2d)
+    assert result.repairs.repaired.sum() == 3
+    np.testing.assert_array_equal(result.joints_camera, expected.joints_camera)
+    np.testing.assert_array_equal(result.fused_2d, expected.fused_2d)
     without = walk.refined(estimate, wrong, repair=False)
-    assert without.pose.repairs is None
-    assert distance(without.pose, expected.pose) > 0.003
+    assert without.repairs is None
+    assert distance(without, expected) > 0.003
 
 
 @pytest.mark.parametrize("groups", [EVERYTHING, LEGS, SHINS, ARMS])
@@ -362,11 +360,11 @@ def test_swapped_poses_are_swapped_back_and_count_less(walk, noise, noisy_keypoi
     """As little as the pose in frames without an estimate, which is interpolated."""
     estimate = walk.estimate(lambda joints: joints + noise)
     wrong = np.take_along_axis(estimate.joints_3d, swap_order(groups)[..., None], axis=1)
-    result = walk.refined(replace(estimate, joints_3d=wrong), noisy_keypoints).pose
+    result = walk.refined(replace(estimate, joints_3d=wrong), noisy_keypoints)
     missing = replace(estimate, missing=(5, 6, 15))
-    expected = walk.refined(missing, noisy_keypoints).pose
+    expected = walk.refined(missing, noisy_keypoints)
     np.testing.assert_allclose(result.joints_camera, expected.joints_camera, atol=1e-9)
-    assert distance(walk.refined(estimate, noisy_keypoints).pose, expected) > 1e-4
+    assert distance(walk.refined(estimate, noisy_keypoints), expected) > 1e-4
 
 
 def test_errors_of_unreliable_frames_are_reduced_more(walk):
@@ -378,8 +376,8 @@ def test_errors_of_unreliable_frames_are_reduced_more(walk):
         keypoints.joints_2d[9, WRIST] += outlier_px
         keypoints.confidence[9, WRIST] = confidence
         refined = walk.refined(estimate, keypoints)
-        assert refined.pose.repairs.outliers[9, WRIST] == (outlier_px > 0)
-        return refined.pose.joints_camera[9, WRIST, 2] - walk.joints[9, WRIST, 2]
+        assert refined.repairs.outliers[9, WRIST] == (outlier_px > 0)
+        return refined.joints_camera[9, WRIST, 2] - walk.joints[9, WRIST, 2]
 
     assert error(missing=(9,)) < 0.6 * error()
     assert error(outlier_px=30.0) < 0.6 * error(confidence=0.0)
@@ -392,11 +390,11 @@ def test_outliers_are_ignored(walk, noise):
     one = walk.refined(estimate, keypoints)
     keypoints.joints_2d[9, WRIST] += [10, 0]
     other = walk.refined(estimate, keypoints)
-    assert np.argwhere(one.pose.repairs.outliers).tolist() == [[9, WRIST]]
-    np.testing.assert_array_equal(one.pose.joints_camera, other.pose.joints_camera)
-    np.testing.assert_array_equal(one.pose.fused_2d[9, WRIST], one.pose.joints_2d[9, WRIST])
-    np.testing.assert_allclose(one.pose.fused_2d[8], walk.pixels[8], atol=1 / 256)
-    assert np.linalg.norm(one.pose.joints_2d[9, WRIST] - walk.pixels[9, WRIST]) < 1
+    assert np.argwhere(one.repairs.outliers).tolist() == [[9, WRIST]]
+    np.testing.assert_array_equal(one.joints_camera, other.joints_camera)
+    np.testing.assert_array_equal(one.fused_2d[9, WRIST], one.joints_2d[9, WRIST])
+    np.testing.assert_allclose(one.fused_2d[8], walk.pixels[8], atol=1 / 256)
+    assert np.linalg.norm(one.joints_2d[9, WRIST] - walk.pixels[9, WRIST]) < 1
 
 
 def test_confidence_is_from_a_twentieth_to_1(walk, noise):
@@ -406,7 +404,7 @@ def test_confidence_is_from_a_twentieth_to_1(walk, noise):
     for low, high in ((0.001, 3), (0.05, 1), (0, 1)):
         keypoints = walk.keypoints
         keypoints.confidence[:, ::2], keypoints.confidence[:, 1::2] = low, high
-        poses.append(walk.refined(estimate, keypoints).pose)
+        poses.append(walk.refined(estimate, keypoints))
     np.testing.assert_array_equal(poses[0].joints_camera, poses[1].joints_camera)
     assert distance(poses[1], poses[2]) > 0.001
 
@@ -426,22 +424,20 @@ def test_poses_of_crops_are_rotated(walk):
         scene.errors(
             scene.refined(
                 scene.estimate(as_in_crops, in_crop_camera=in_crop_camera), error_mm=GOOD_MM
-            ).pose
+            )
         )[0]
         for in_crop_camera in (True, False)
     ]
     assert errors[0] < 0.005
     assert errors[1] > 0.02
-    assert not scene.refined(
-        scene.estimate(as_in_crops, in_crop_camera=True)
-    ).pose.traits.in_crop_camera
+    assert not scene.refined(scene.estimate(as_in_crops, in_crop_camera=True)).traits.in_crop_camera
 
 
 def test_joints_that_were_never_detected_follow_the_others(walk, noise):
     keypoints = walk.keypoints
     keypoints.joints_2d[:, [0, 8, 12]], keypoints.confidence[:, [0, 8, 12]] = np.nan, 0
     estimate = walk.estimate(lambda joints: joints + noise)
-    refined = walk.refined(estimate, keypoints).pose
+    refined = walk.refined(estimate, keypoints)
     assert walk.errors(refined)[0] < 0.8 * walk.errors(estimate)[0]
     np.testing.assert_array_equal(refined.fused_2d[:, 8], refined.joints_2d[:, 8])
 
@@ -452,7 +448,7 @@ def test_a_person_who_is_not_detected_for_a_while_moves_on(walk, noise):
     estimate = walk.estimate(lambda joints: joints + noise, missing=(8, 9, 10, 11))
     # Nobody knows where the person was.
     estimate.root_translation[8:12] += 1
-    refined = walk.refined(estimate, keypoints).pose
+    refined = walk.refined(estimate, keypoints)
     assert np.linalg.norm((refined.joints_camera - walk.joints)[8:12], axis=-1).mean() < 0.1
     assert refined.missing == (8, 9, 10, 11)
 
@@ -472,7 +468,7 @@ def test_estimates_with_faults_become_as_good_as_those_without(noise, error_mm, 
             time = np.arange(len(one.truth)) / 10
             scene = Scene(one.truth, time, one.camera)
             inputs = one.pose, one.keypoints, one.flow, one.camera, time
-            refined = refine_pose(*inputs, error_mm=error_mm).pose
+            refined = refine_pose(*inputs, error_mm=error_mm)
             result.append([scene.errors(pose)[0] for pose in (one.pose, refined)])
         return np.mean(result, axis=0)
 
@@ -488,7 +484,7 @@ def test_few_frames_are_enough(noise, n):
     scene = walker(range(0, 5 * n, 5))
     estimate = scene.estimate(lambda joints: joints + noise[:n])
     refined = scene.refined(estimate)
-    assert scene.errors(refined.pose)[0] < 0.9 * scene.errors(estimate)[0]
+    assert scene.errors(refined)[0] < 0.9 * scene.errors(estimate)[0]
     assert (np.diff(refined.loss) < 0).all()
 
 
@@ -518,8 +514,8 @@ def test_every_sigma_of_the_energy_changes_the_pose(walk, noise, name):
     scene = replace(walk, joints=joints)
     estimate = scene.estimate(lambda joints: joints + noise)
     changed = {name: 2 * getattr(EnergySettings(), name)}
-    default = scene.refined(estimate, repair=False).pose
-    assert distance(scene.refined(estimate, repair=False, **changed).pose, default) > 1e-7
+    default = scene.refined(estimate, repair=False)
+    assert distance(scene.refined(estimate, repair=False, **changed), default) > 1e-7
 
 
 @pytest.mark.parametrize(("clip", "lost"), [("07_01", 1.5), ("09_01", 7)], ids=["walk", "run"])
@@ -528,9 +524,7 @@ def test_exact_steps_keep_the_range_of_the_knees(clip, lost):
     joints, time = captured(clip)
     # Toward the camera, where only the estimate shows how the knees bend.
     scene = film_joints((joints - joints.mean((0, 1))) * [1, -1, -1] + [0, 0, 6], time)
-    refined = scene.refined(
-        scene.estimate(), follow_flow=False, error_mm=GOOD_MM
-    ).pose.joints_camera
+    refined = scene.refined(scene.estimate(), follow_flow=False, error_mm=GOOD_MM).joints_camera
     result, true = (joint_angles(pose)["flexion"][:, KNEES] for pose in (refined, scene.joints))
     np.testing.assert_allclose(result.max(0), true.max(0), rtol=0.04)
     np.testing.assert_allclose(np.ptp(result, 0), np.ptp(true, 0), atol=lost)
@@ -540,9 +534,7 @@ def test_jumps_toward_the_camera_are_not_smoothed_away():
     """If the distance were smoothed alike everywhere, the hips would be more than 80 mm off."""
     joints, time = (values[:200] for values in captured("01_01"))
     scene = film_joints((joints - joints.mean((0, 1))) * [1, -1, -1] + [0, 0, 5], time)
-    refined = scene.refined(
-        scene.estimate(), follow_flow=False, repair=False, error_mm=GOOD_MM
-    ).pose
+    refined = scene.refined(scene.estimate(), follow_flow=False, repair=False, error_mm=GOOD_MM)
     assert scene.errors(refined)[1] < 0.055
 
 
@@ -558,6 +550,6 @@ def test_the_lifting_network_can_be_left_out(walk, monkeypatch):
     equalised = walk.refined(
         walk.estimate(lambda joints: equalise_bone_lengths(joints, np.ones(T, bool))),
         network=False,
-    ).pose
-    assert distance(walk.refined(unlifted, network=False).pose, equalised) < 0.002
-    assert distance(walk.refined(unlifted).pose, equalised) > 0.01
+    )
+    assert distance(walk.refined(unlifted, network=False), equalised) < 0.002
+    assert distance(walk.refined(unlifted), equalised) > 0.01

@@ -13,7 +13,7 @@ from walker import FOCAL_PX, SIZE, Scene, walker, walking
 
 from flowpose.geometry.skeletons import METRO_14, swap_permutations
 from flowpose.guided.adaptation.limbs import Body
-from flowpose.types.pose import EstimateTraits, Keypoints, Pose, RefinedPose
+from flowpose.types.pose import EstimateTraits, Keypoints, Pose
 
 # The man of `walking` has long legs: his joints are those of an average person of 1.8 m.
 HEIGHT = 1.8
@@ -71,7 +71,7 @@ def estimated() -> tuple[Pose, Keypoints]:
 
 
 @cache
-def refine(needs_lifting: bool) -> RefinedPose:
+def refine(needs_lifting: bool) -> Pose:
     """Refine the estimate. With `needs_lifting`, it is treated like MediaPipe's."""
     scene, flow, fb_errors = rendered()
     estimate, keypoints = estimated()
@@ -81,7 +81,7 @@ def refine(needs_lifting: bool) -> RefinedPose:
 
 @pytest.mark.parametrize("needs_lifting", [False, True])
 def test_all_faults_are_found_and_no_others(needs_lifting):
-    repairs = refine(needs_lifting).pose.repairs
+    repairs = refine(needs_lifting).repairs
     assert np.flatnonzero(repairs.repaired).tolist() == list(SWAPS)
     assert np.argwhere(repairs.outliers).tolist() == [list(OUTLIER)]
 
@@ -90,7 +90,7 @@ def test_all_faults_are_found_and_no_others(needs_lifting):
 def test_the_error_falls(needs_lifting, fraction):
     """Lifting moves the joints to where they are in people, and this man is a doll."""
     scene, (estimate, _) = rendered()[0], estimated()
-    joints, hips = scene.errors(refine(needs_lifting).pose)
+    joints, hips = scene.errors(refine(needs_lifting))
     assert joints < fraction * scene.errors(estimate)[0]
     # The distance follows from the height, and is within 3 % of 5 m.
     assert hips < 0.15
@@ -98,7 +98,7 @@ def test_the_error_falls(needs_lifting, fraction):
 
 def test_the_limbs_of_the_refined_pose_move_as_the_person_does():
     _, true_flows, _ = rendered()
-    limbs = Body(refine(False).pose)
+    limbs = Body(refine(False))
     errors, motions = [], []
     for t, true_flow in enumerate(true_flows):
         flow = limbs.render(t, SIZE[::-1]).flow

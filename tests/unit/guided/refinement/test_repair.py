@@ -12,7 +12,7 @@ from flowpose.guided.refinement.flow_weights import sample_joint_flow
 from flowpose.guided.refinement.repair import detect_swaps_and_outliers
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.pose_file import read_pose, write_pose
-from flowpose.types.pose import Keypoints, Pose, RefinedPose
+from flowpose.types.pose import Keypoints, Pose
 
 T, SIDE = 24, 96
 NO_SWAPS = np.zeros((T, 3), bool)
@@ -268,7 +268,7 @@ def test_the_log_and_the_file_say_what_was_repaired(body, tmp_path, provenance):
     repairs = scene.detect()
     assert repairs.summary() == ["keypoints: left and right arms swapped in frames [7, 8]"]
     pose = Pose(scene.joints, np.zeros((T, 3)), scene.keypoints)
-    write_pose(tmp_path / "pose_1.h5", RefinedPose(replace(pose, repairs=repairs)), provenance)
+    write_pose(tmp_path / "pose_1.h5", replace(pose, repairs=repairs), provenance)
     with hdf5.open_file(tmp_path / "pose_1.h5") as h5:
         assert np.flatnonzero(h5["repaired"]).tolist() == [7, 8]
         np.testing.assert_array_equal(h5["keypoints_swapped"][:], fault)

@@ -116,6 +116,6 @@ def test_feet_and_confidences_are_swapped_back_with_their_legs():
     for values in (keypoints.joints_2d, keypoints.confidence):
         values[5:8] = values[5:8, MIRRORED]
     keypoints.feet[5:8] = keypoints.feet[5:8, [2, 3, 0, 1]]
-    pose = refine_pose(estimate, keypoints, flow, PinholeCamera.from_header(header), time).pose
+    pose = refine_pose(estimate, keypoints, flow, PinholeCamera.from_header(header), time)
     np.testing.assert_allclose(pose.feet[6], pose.feet[0], atol=1e-3)
     np.testing.assert_allclose(pose.confidence[6], confidence, atol=1e-3)

@@ -12,7 +12,6 @@ from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.io.storage.provenance import Provenance
 from flowpose.people.person import compare_poses
 from flowpose.types.camera import CameraEstimate
-from flowpose.types.pose import RefinedPose
 
 
 @pytest.fixture(scope="module")
@@ -49,7 +48,7 @@ def test_files_keep_the_camera_and_feet_project_into_the_moving_image(pan, tmp_p
     film, pose = pan
     # Feet without a size must be seen at their ankles.
     pose = replace(pose, feet=np.zeros((len(TIME), 4, 3)), confidence=np.ones((len(TIME), 18)))
-    write_pose(tmp_path / "pose.h5", RefinedPose(pose), Provenance("test", {}, 1, "", {}))
+    write_pose(tmp_path / "pose.h5", pose, Provenance("test", {}, 1, "", {}))
     estimate = replace(film.estimate, feet=pose.feet)
     write_npz(
         tmp_path / "a.npz", compare_poses(estimate, read_pose(tmp_path / "pose.h5"), film.header)

@@ -6,9 +6,11 @@ import h5py
 import numpy as np
 import pyfive
 import pytest
+from pose_files import HEADER
 
 from flowpose._utils.rounding import round_joints
 from flowpose.errors import InputError
+from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.io.storage.hdf5 import (
@@ -32,7 +34,6 @@ from flowpose.types.pose import (
     Keypoints,
     PaperVariables,
     Pose,
-    RefinedPose,
     Repairs,
 )
 
@@ -53,7 +54,7 @@ def refined(walk, rng):
         ),
     )
     repairs = Repairs(*(rng.uniform(size=(6, n)) < 0.5 for n in (3, 3, 14)), np.arange(6) > 3)
-    return RefinedPose(replace(pose, repairs=repairs), np.arange(9.0))
+    return replace(pose, repairs=repairs, loss=np.arange(9.0))
 
 
 def assert_same(actual, expected):
@@ -68,18 +69,29 @@ def assert_same(actual, expected):
 
 def test_a_pose_survives_a_round_trip(tmp_path, provenance, refined):
     write_pose(tmp_path / "pose.h5", refined, provenance)
-    assert_same(read_pose(tmp_path / "pose.h5"), refined.pose)
-    assert_same(read_pose(tmp_path / "pose.h5").repairs, refined.pose.repairs)
+    assert_same(read_pose(tmp_path / "pose.h5"), replace(refined, loss=None))
+    assert_same(read_pose(tmp_path / "pose.h5").repairs, refined.repairs)
     with h5py.File(tmp_path / "pose.h5") as h5:
         np.testing.assert_array_equal(h5["loss"], np.arange(9))
         assert read_text_attribute(h5["joints_3d"], "joints").split() == list(METRO_14.joints)
         assert read_text_attribute(h5["joints_3d"], "unit") == "m"
 
 
+def test_a_changed_pose_does_not_keep_the_loss_of_the_refinement(tmp_path, provenance, refined):
+    write_pose(tmp_path / "pose_1.h5", refined, provenance)
+    joints, camera = 2 * refined.joints_3d, PinholeCamera.from_header(HEADER)
+    for pose in (
+        replace(read_pose(tmp_path / "pose_1.h5"), joints_3d=joints),
+        refined.with_joints(joints, refined.root_translation, camera),
+    ):
+        write_pose(tmp_path / "pose_2.h5", pose, provenance)
+        with h5py.File(tmp_path / "pose_2.h5") as h5:
+            assert "loss" not in h5
+
+
 def test_optional_fields_of_a_pose_may_be_missing(tmp_path, provenance, refined):
-    pose = refined.pose
-    minimal = Pose(pose.joints_3d, pose.root_translation, pose.joints_2d)
-    write_pose(tmp_path / "pose.h5", RefinedPose(minimal), provenance)
+    minimal = Pose(refined.joints_3d, refined.root_translation, refined.joints_2d)
+    write_pose(tmp_path / "pose.h5", minimal, provenance)
     assert_same(read_pose(tmp_path / "pose.h5"), minimal)
     assert read_pose(tmp_path / "pose.h5").repairs is None
 

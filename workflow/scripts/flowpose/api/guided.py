@@ -117,7 +117,7 @@ def refine_pose(
         error_mm=clip.error_mm,
         flows=[flow for flow, _ in dense] or None,
         fb_errors=[error for _, error in dense if error is not None] or None,
-    ).pose
+    )
 
 
 def adapt_flow(
@@ -185,4 +185,4 @@ def filter_pose(clip: Clip, *, refinement: str | FilterSettings | Keys = "gaussi
         >>> flowpose.steps.filter_pose(clip).joints_3d.shape
         (5, 14, 3)
     """
-    return filter_pose_stage(clip, parse_part("refinement", refinement, FilterSettings)).pose
+    return filter_pose_stage(clip, parse_part("refinement", refinement, FilterSettings))

@@ -207,7 +207,7 @@ def refine_pose_paper(
     settings = parse_part("refinement", refinement, PaperSettings)
     from flowpose.stages.refine_pose_paper import refine_pose_paper as stage
 
-    return stage(clip, parse_fields(clip, flows), settings).pose
+    return stage(clip, parse_fields(clip, flows), settings)
 
 
 def load_raft(path: File, model: str = "raft_large") -> Module:

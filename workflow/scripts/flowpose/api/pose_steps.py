@@ -205,7 +205,7 @@ class PoseSteps:
         refined = refine_pose(
             initial, self.refinement, height=height, error_mm=error_mm, progress=bar
         )
-        return Person(replace(initial, track=replace(initial.track, person=n)), refined.pose)
+        return Person(replace(initial, track=replace(initial.track, person=n)), refined)
 
     def _take(self, everybody: dict[int, _Candidate], found: People) -> list[int]:
         """Take only `person`, or each performer for whom there is room for long enough."""

@@ -19,7 +19,7 @@ from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
 from flowpose.paper.energy import PaperEnergy, PaperEnergy2D
 from flowpose.paper.sampling import VideoPixels
 from flowpose.settings import PaperSettings
-from flowpose.types.pose import Keypoints, PaperVariables, Pose, RefinedPose
+from flowpose.types.pose import Keypoints, PaperVariables, Pose
 
 # Adam stops when the loss has been equal to this many decimals for this many steps.
 _STOP_DECIMALS = 4
@@ -33,7 +33,7 @@ def refine_joints_3d(
     header: FramesHeader,
     settings: PaperSettings,
     progress: Progress = iter,
-) -> RefinedPose:
+) -> Pose:
     """Refine a pose and its weak-perspective camera against the flow.
 
     Args:
@@ -43,7 +43,7 @@ def refine_joints_3d(
         header: Where the frames are in the video, and their camera.
 
     Returns:
-        The refined pose, and the loss before each step.
+        The refined pose, with the loss before each step.
 
     Raises:
         InputError: The loss is not finite, or a joint is where the authors' code cannot read the
@@ -68,8 +68,9 @@ def refine_joints_3d(
         root_translation=solve_translation(joints_3d, joints_2d, equal_weights, camera),
         joints_2d=joints_2d,
         paper=PaperVariables(weak_camera),
+        loss=losses,
     )
-    return RefinedPose(pose.with_detections(keypoints.joints_2d, keypoints.weights()), loss=losses)
+    return pose.with_detections(keypoints.joints_2d, keypoints.weights())
 
 
 def fit_weak_perspective(joints_3d: Points3D, joints_2d: Points2D) -> WeakCamera:
@@ -98,7 +99,7 @@ def refine_joints_2d(
     header: FramesHeader,
     settings: PaperSettings,
     progress: Progress = iter,
-) -> RefinedPose:
+) -> Pose:
     """Refine 2D joints, so that they move with the flow and stay near their detections.
 
     Args:
@@ -123,12 +124,12 @@ def refine_joints_2d(
 
     refined = np.where(is_detected, pixels.to_frame(in_video), in_video)
     correction = np.where(is_detected, refined - keypoints, 0)
-    pose = replace(
+    return replace(
         estimate,
         joints_2d=estimate.joints_2d + correction[:, : len(METRO_14)],
         paper=PaperVariables(keypoints=np.dstack([refined, confidence]).astype(np.float32)),
+        loss=losses,
     )
-    return RefinedPose(pose, loss=losses)
 
 
 def _minimize(

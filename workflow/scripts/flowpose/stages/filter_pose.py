@@ -6,10 +6,10 @@ from flowpose.errors import check
 from flowpose.guided.refinement.smoothing import bridge_bad_frames, smooth_pose
 from flowpose.settings import FilterSettings
 from flowpose.types.initial_estimate import InitialEstimate
-from flowpose.types.pose import RefinedPose
+from flowpose.types.pose import Pose
 
 
-def filter_pose(initial: InitialEstimate, settings: FilterSettings) -> RefinedPose:
+def filter_pose(initial: InitialEstimate, settings: FilterSettings) -> Pose:
     """Smooth the joints and the root trajectory of the initial estimate over time.
 
     Raises:
@@ -19,4 +19,4 @@ def filter_pose(initial: InitialEstimate, settings: FilterSettings) -> RefinedPo
     check((np.diff(time) > 0).all(), "frames", "their timestamps are missing or do not increase")
     # The guided method does this, too. It must not gain on this baseline by interpolation alone.
     pose = bridge_bad_frames(pose, time)
-    return RefinedPose(smooth_pose(pose, time, initial.camera, settings.filter))
+    return smooth_pose(pose, time, initial.camera, settings.filter)

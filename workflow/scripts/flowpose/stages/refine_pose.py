@@ -33,7 +33,7 @@ from flowpose.settings import PoseSettings
 from flowpose.types.camera import Rotations
 from flowpose.types.flow import JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
-from flowpose.types.pose import EstimateTraits, Pose, RefinedPose
+from flowpose.types.pose import EstimateTraits, Pose
 
 # The default MPJPE of an estimator, and that of MediaPipe.
 _DEFAULT_ERROR_MM, _MEDIAPIPE_ERROR_MM = 60.0, 110.0
@@ -51,7 +51,7 @@ def refine_pose(
     flows: Flows | None = None,
     fb_errors: Stream[FbErrorMap] | None = None,
     progress: Progress = iter,
-) -> RefinedPose:
+) -> Pose:
     """Repair an estimated 3D pose, and refine it against the keypoints and the optical flow.
 
     Args:
@@ -76,7 +76,7 @@ def refine_pose(
     estimate, time = initial.pose, initial.header.time
     check((np.diff(time) > 0).all(), "frames", "their timestamps are missing or do not increase")
     if not estimate.estimated.any():
-        return RefinedPose(estimate)
+        return estimate
 
     # 1. The background shows how the camera turns. Until step 4, the pose is in its moving axes.
     motion = estimate_camera(initial.background, initial.header)
@@ -107,7 +107,7 @@ def refine_pose(
     pose = add_feet(pose, keypoints, camera, time)
     pose = pose.with_detections(keypoints.detected_joints(), observations.confidence)
     pose = add_world_frame(pose.in_first_camera(motion))
-    return RefinedPose(replace(pose.round(), repairs=repairs), energy_history)
+    return replace(pose.round(), repairs=repairs, loss=energy_history)
 
 
 def _get_default_error(estimate: Pose) -> float:

@@ -7,13 +7,13 @@ from flowpose.arrays import Flows, Progress
 from flowpose.paper.refine import refine_joints_2d, refine_joints_3d
 from flowpose.settings import PaperSettings
 from flowpose.types.initial_estimate import InitialEstimate
-from flowpose.types.pose import RefinedPose
+from flowpose.types.pose import Pose
 
 
 @default_torch_settings()
 def refine_pose_paper(
     initial: InitialEstimate, flows: Flows, settings: PaperSettings, progress: Progress = iter
-) -> RefinedPose:
+) -> Pose:
     """Minimise the paper's energy with Adam, as the authors' code does.
 
     If the estimate comes from 2D keypoints alone, these are refined instead of a 3D pose.
@@ -22,14 +22,14 @@ def refine_pose_paper(
         flows: The T-1 flows, px.
 
     Returns:
-        The refined pose, and the loss before each step.
+        The refined pose, with the loss before each step.
 
     Raises:
         InputError: The loss is not finite, or a joint is where the authors' code cannot read the
             flow.
     """
     if not initial.pose.estimated.any():
-        return RefinedPose(initial.pose)
+        return initial.pose
     if initial.pose.paper.keypoints is not None:
         return refine_joints_2d(initial.pose, flows, initial.header, settings, progress)
     keypoints = initial.keypoints

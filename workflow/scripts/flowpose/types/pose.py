@@ -111,6 +111,7 @@ class Pose:
             not searched for any.
         traits: What is still to be mended, if this is an estimate.
         paper: What only the paper's method needs.
+        loss: The energy at the start of the refinement, and after each of its iterations.
     """
 
     joints_3d: Joints3D
@@ -126,6 +127,7 @@ class Pose:
     repairs: Repairs | None = None
     traits: EstimateTraits = field(default_factory=EstimateTraits)
     paper: PaperVariables = field(default_factory=PaperVariables)
+    loss: Values | None = None
 
     @property
     def joints_camera(self) -> Joints3D:
@@ -234,12 +236,16 @@ class Pose:
             camera: The camera of the frames.
 
         Returns:
-            A copy with the new joints in 3D and 2D. Joints that were NaN stay NaN.
+            A copy with the new joints in 3D and 2D, and no `loss`. Joints that were NaN stay NaN.
         """
         joints = mask_points(joints, is_finite(self.joints_3d))
         joints_2d = camera.project(joints + root_translation[:, None])
         return replace(
-            self, joints_3d=joints, root_translation=root_translation, joints_2d=joints_2d
+            self,
+            joints_3d=joints,
+            root_translation=root_translation,
+            joints_2d=joints_2d,
+            loss=None,
         )
 
 
@@ -303,15 +309,3 @@ class Keypoints:
         order = swap_permutations(swapped)
         confidence = np.where(repairs.outliers, 0, self.confidence[frames, order])
         return Keypoints(self.joints_2d[frames, order], confidence, feet)
-
-
-@dataclass(frozen=True)
-class RefinedPose:
-    """The result of a refinement, or the initial estimate.
-
-    Attributes:
-        loss: The energy at the start and after each iteration. None for the initial estimate.
-    """
-
-    pose: Pose
-    loss: Values | None = None

@@ -26,21 +26,20 @@ from flowpose.types.pose import (
     Keypoints,
     PaperVariables,
     Pose,
-    RefinedPose,
     Repairs,
 )
 
 
 def write_pose(
     path: File,
-    refined: RefinedPose,
+    pose: Pose,
     provenance: Provenance,
     header: FramesHeader | None = None,
     track: TrackInfo | None = None,
 ) -> None:
     """Write pose_k.h5. An initial estimate also has the frames' header, and says who it is."""
     with create(path, provenance) as h5:
-        _add_pose(h5, refined)
+        _add_pose(h5, pose)
         if header is not None:
             add_header(h5, header)
         if track and track.person is not None:
@@ -57,9 +56,8 @@ def _add_track(h5: h5py.Group, track: TrackInfo) -> None:
         add(h5, "face", track.face, axes=axes, unit="px, px, 1", joints=FACE.joints)
 
 
-def _add_pose(h5: h5py.Group, refined: RefinedPose) -> None:
+def _add_pose(h5: h5py.Group, pose: Pose) -> None:
     """Store a pose in a file, so that `read_pose` can read it."""
-    pose = refined.pose
     for name in ("joints_3d", "joints_2d", "fused_2d", "feet", "confidence"):
         if (array := getattr(pose, name)) is not None:
             joints = FEET if name == "feet" else WITH_FEET.joints[: array.shape[1]]
@@ -76,14 +74,16 @@ def _add_pose(h5: h5py.Group, refined: RefinedPose) -> None:
         add(h5, "camera_rotation", rotation, axes="frame row column")
     if (focal_length := pose.camera_estimate.focal_length_px) is not None:
         h5.attrs["focal_length_px"] = focal_length
-    if refined.loss is not None:
-        add(h5, "loss", refined.loss, axes="step")
+    if pose.loss is not None:
+        add(h5, "loss", pose.loss, axes="step")
     if pose.repairs is not None:
         _add_repairs(h5, pose.repairs)
 
 
 def read_pose(path: File) -> Pose:
     """Read the pose of pose_k.h5, with 3D joints in m and 2D joints in px of the frames.
+
+    It has no `loss`. Otherwise, a job that changes the pose would write that of the job before.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.
@@ -100,6 +100,7 @@ def read_pose(path: File) -> Pose:
             repairs=read_fields(h5, Repairs) if "repaired" in h5 else None,
             traits=_read_traits(h5),
             paper=_read_paper_variables(h5),
+            loss=None,
         )
 
 
@@ -153,7 +154,7 @@ def write_initial_estimate(
     pose_path: File, keypoints_path: File, estimate: InitialEstimate, provenance: Provenance
 ) -> None:
     """Write pose_0.h5 with the header, and keypoints.h5 with the sparse flow."""
-    write_pose(pose_path, RefinedPose(estimate.pose), provenance, estimate.header, estimate.track)
+    write_pose(pose_path, estimate.pose, provenance, estimate.header, estimate.track)
     flow, background = estimate.joint_flow, estimate.background
     sparse_flow = SparseFlow(flow, background) if flow and background else None
     write_keypoints(keypoints_path, estimate.keypoints, provenance, sparse_flow)
