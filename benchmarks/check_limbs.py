@@ -25,7 +25,7 @@ from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import HEAD, HIPS, LIMBS, NECK
 from flowpose.geometry.vectors import norm, root_relative
 from flowpose.guided.refinement.initialisation import compute_height_scale
-from flowpose.people.person import compare_poses
+from flowpose.people.person import Person
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.types.flow import TRACK_STEPS, JointFlow
@@ -174,13 +174,12 @@ def film(
 def measure(initial: InitialEstimate, truth: Joints3D, *, has_height: bool) -> pd.DataFrame:
     """Refine a pose, and return the true and the reported flexion of each knee and elbow."""
     height = 1 / compute_height_scale(truth, 1) if has_height else None
-    refined = refine_pose(initial, PoseSettings(), height=height)
-    pose = compare_poses(initial.pose, refined, initial.header)
+    person = Person(initial, refine_pose(initial, PoseSettings(), height=height))
     true, found = (
         angles["flexion"][:, LIMBS[:, 1]].ravel()
-        for angles in (joint_angles(truth), pose.angles(pose.after))
+        for angles in (joint_angles(truth), person.compute_angles(person.joints_camera))
     )
-    uncertain = pose.uncertain["flexion"][:, LIMBS[:, 1]].ravel()
+    uncertain = person.find_uncertain_angles()["flexion"][:, LIMBS[:, 1]].ravel()
     return pd.DataFrame({"true": true, "found": found, "uncertain": uncertain})
 
 

@@ -14,10 +14,10 @@ from flowpose.evaluation.metrics.sequence import write_scores
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.storage.flow_file import read_pairs, write_flows
-from flowpose.io.storage.pose_file import write_pose
+from flowpose.io.storage.pose_file import write_keypoints, write_pose
 from flowpose.io.storage.truth_file import write_truth
 from flowpose.io.video.source import VideoSource
-from flowpose.people.person import read_pose_comparison
+from flowpose.people.person import read_person
 from flowpose.people.scene import Scene
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, Repairs
@@ -63,11 +63,12 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
     ][: 1 + cycles]
     header = FramesHeader(2 * np.arange(N), TIME, VideoInfo((WIDTH, HEIGHT), 20.0, 2 * N), crop)
     truth = GroundTruth(true, centered_pose(true).joints_2d, METRO_14.joints, TIME)
-    files = {"truth": folder / "truth.h5"}
+    files = {"truth": folder / "truth.h5", "keypoints": folder / "keypoints.h5"}
     for name, stem in (("poses", "pose"), ("flows", "flow"), ("scores", "scores")):
         files[name] = [folder / f"{stem}_{k}.h5" for k in range(len(poses))]
     write_truth(files["truth"], truth, provenance)
     keypoints = Keypoints(poses[-1].joints_2d, np.ones((N, 14)))
+    write_keypoints(files["keypoints"], keypoints, provenance)
 
     has_truth = np.isfinite(np.diff(true, axis=0)).all(-1)
     for k, pose in enumerate(poses):
@@ -84,6 +85,11 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
     return files
 
 
+def read_result(files):
+    """Read the person of these files."""
+    return read_person(files["poses"][0], files["keypoints"], files["poses"][-1])
+
+
 def evaluate(files):
     """Read the evaluation of these files."""
     return read_evaluation(files["poses"][-1], files["truth"], files["scores"])
@@ -96,7 +102,7 @@ def write_grey_video(folder):
 
 def draw_results(folder, files):
     """Write overlay.mp4 and page.html for these files and a grey video. Return the page's path."""
-    pose = read_pose_comparison(files["poses"][0], files["poses"][-1])
+    pose = read_result(files)
     page, overlay = folder / "page.html", folder / "overlay.mp4"
     scene, video = Scene.of_one(pose), write_grey_video(folder)
     versions = {file.stem: list(read_pairs(file, range(N - 1)).values()) for file in files["flows"]}

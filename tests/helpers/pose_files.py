@@ -5,8 +5,8 @@ from dataclasses import replace
 import numpy as np
 
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
-from flowpose.io.storage.pose_file import write_pose
-from flowpose.types.pose import Pose
+from flowpose.io.storage.pose_file import write_keypoints, write_pose
+from flowpose.types.pose import Keypoints, Pose
 
 INDEX = np.array([1, 6, 11, 16, 21, 26])
 # Half the size, in the part of the video from (40, 20) on.
@@ -24,7 +24,10 @@ def project(joints):
 
 
 def write_pose_files(folder, joints, provenance, missing=(2,), camera_to_world=None):
-    """Write the joints to pose_2.h5, and the same joints shifted by 1 cm to pose_0.h5."""
+    """Write the joints to pose_2.h5, and the same joints shifted by 1 cm to pose_0.h5.
+
+    Return the arguments of `read_person`.
+    """
     root_trajectory = np.tile(ROOT_TRANSLATION, (len(joints), 1))
     before, after = (
         Pose(points, root_trajectory, (project(points) - [40, 20] + 0.5) / 2 - 0.5, missing_frames)
@@ -33,4 +36,6 @@ def write_pose_files(folder, joints, provenance, missing=(2,), camera_to_world=N
     after = replace(after, camera_to_world=camera_to_world)
     write_pose(folder / "pose_0.h5", before, provenance, HEADER)
     write_pose(folder / "pose_2.h5", after, provenance)
-    return folder / "pose_0.h5", folder / "pose_2.h5"
+    keypoints = Keypoints(after.joints_2d, np.ones(joints.shape[:2]))
+    write_keypoints(folder / "keypoints.h5", keypoints, provenance)
+    return folder / "pose_0.h5", folder / "keypoints.h5", folder / "pose_2.h5"

@@ -8,7 +8,8 @@ from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.kinematics.visibility import find_visible_joints
 from flowpose.lifting.feet import add_feet
-from flowpose.people.person import compare_poses
+from flowpose.people.person import Person
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, Pose
 
 SIZE = 320, 240
@@ -66,7 +67,16 @@ def filmed(joints, time, confidence=1.0):
     """The pose of `detected`, with feet, as it is exported."""
     pose, keypoints, header = detected(joints, time, confidence)
     pose = add_feet(pose, keypoints, PinholeCamera.from_header(header), time)
-    return compare_poses(pose, pose, header)
+    return Person(InitialEstimate(header, pose, keypoints), pose)
+
+
+def changed(person, **attributes):
+    """A copy of a person with other attributes, and without caches."""
+    assert attributes.keys() <= vars(person).keys()
+    person = person.place(person.camera_to_world)
+    vars(person).update(attributes)
+    person.time = person.header.time
+    return person
 
 
 def black_video(folder, pose):

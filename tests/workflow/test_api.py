@@ -58,9 +58,9 @@ def demo(tmp_path_factory, downloads, shared_folder):
         "api.evaluation",
         "api.guided",
         "api.paper",
-        "api.people",
         "api.video_poses",
         "api.video_flow",
+        "people.person",
     ],
 )
 def test_the_examples_run(demo, name):

@@ -387,6 +387,7 @@ def exported(w):
 def exported_poses(w):
     return {
         "before": INITIAL_POSE.format(sequence=w.sequence, **exported(w).parts),
+        "keypoints": KEYPOINTS.format(sequence=w.sequence, **exported(w).parts),
         "after": study.locate(exported(w), "pose", w.sequence),
     }
 

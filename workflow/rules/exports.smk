@@ -1,5 +1,5 @@
 # Files for other tools, made where the config's `exports` lists them, or by name.
-from flowpose.exports.writers import POSE_WRITERS
+from flowpose.people.writers import POSE_WRITERS
 
 
 rule export_pose:

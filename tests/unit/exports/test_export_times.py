@@ -8,10 +8,9 @@ import c3d
 import ezc3d
 import numpy as np
 import pytest
-from puppet import filmed, squats
+from puppet import changed, filmed, squats
 
 from flowpose.errors import InputError
-from flowpose.exports.writers import export_pose
 
 FPS = 60
 
@@ -24,7 +23,7 @@ def film_squat(first, start_s=None):
     pose = filmed(*squats(1, fps=FPS // 2))
     index = first + 2 * pose.header.index
     time = pose.header.time + (start_s or first / FPS)
-    return replace(pose, header=replace(pose.header, index=index, time=time))
+    return changed(pose, header=replace(pose.header, index=index, time=time))
 
 
 def find_lowest(time, height):
@@ -53,8 +52,8 @@ def read_with_c3d(path, joint):
 def test_markers_are_lowest_at_the_true_time(tmp_path, first, start_s):
     pose = film_squat(first, start_s)
     for name in ("pose.trc", "pose.c3d"):
-        export_pose(tmp_path / name, pose)
-    hip = pose.skeleton.index["r_hip"]
+        pose.save(tmp_path / name)
+    hip = pose.joints.index("r_hip")
     table = np.loadtxt(tmp_path / "pose.trc", skiprows=6)
     for time, height in (
         (table[:, 1], table[:, 3 + 3 * hip]),
@@ -72,7 +71,7 @@ def test_opensim_reads_the_times_of_c3d_in_trc(tmp_path):
 
     pose = film_squat(150, 4.007)
     for name in ("pose.trc", "pose.c3d", "pose.bvh"):
-        export_pose(tmp_path / name, pose)
+        pose.save(tmp_path / name)
     time, _ = read_with_ezc3d(tmp_path / "pose.c3d", 0)
     markers = opensim.TimeSeriesTableVec3(str(tmp_path / "pose.trc"))
     np.testing.assert_allclose(markers.getIndependentColumn(), time, atol=1e-5)
@@ -89,4 +88,4 @@ def test_opensim_reads_the_times_of_c3d_in_trc(tmp_path):
 
 def test_c3d_is_refused_where_it_cannot_count_the_frames(tmp_path):
     with pytest.raises(InputError, match=r"pose\.c3d: .* frame 65535, .*pose\.trc.* 1092 s"):
-        export_pose(tmp_path / "pose.c3d", film_squat(65414))
+        film_squat(65414).save(tmp_path / "pose.c3d")

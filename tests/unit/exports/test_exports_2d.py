@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 from pose_files import INDEX, write_pose_files
 from pose_format.utils.openpose import load_openpose_directory
+from puppet import changed
 
 from flowpose.exports.flow_formats import _encode_kitti, export_flow
 from flowpose.exports.pose_formats import (
@@ -19,7 +20,7 @@ from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.io.datasets.flow_files import read_true_flow
 from flowpose.io.storage.atomic import sha256
 from flowpose.io.storage.flow_file import open_flows, write_flows
-from flowpose.people.person import read_pose_comparison
+from flowpose.people.person import read_person
 from flowpose.people.sources.keypoints import BODY_25, read_coco, read_openpose
 from flowpose.types.estimates import align_to_video
 
@@ -29,7 +30,7 @@ WIDTH = 20
 
 @pytest.fixture
 def exported(tmp_path, walk, provenance):
-    return read_pose_comparison(*write_pose_files(tmp_path, walk, provenance, missing=(2,)))
+    return read_person(*write_pose_files(tmp_path, walk, provenance, missing=(2,)))
 
 
 def test_openpose_is_what_our_reader_reads(tmp_path, exported):
@@ -38,7 +39,7 @@ def test_openpose_is_what_our_reader_reads(tmp_path, exported):
     assert detections.skeleton == BODY_25 and detections.numbering == "video"
     # Nobody where the pose was interpolated.
     assert detections.frames.tolist() == [*range(1, 7), *range(16, 27)]
-    joints = exported.after.joints_2d[exported.estimated]
+    joints = exported.joints_2d[exported.estimated]
     points = detections.points[np.isin(detections.frames, INDEX)]
     reloaded = convert_joints(points, BODY_25, METRO_14)
     # BODY_25 has no head.
@@ -58,7 +59,7 @@ def test_pose_format_reads_openpose(tmp_path, exported):
     points, confidence = loaded.body.data[:, 0], loaded.body.confidence[:, 0]
     assert np.flatnonzero(confidence.any(1)).tolist() == [*range(1, 7), *range(16, 27)]
     wrist = points[INDEX[exported.estimated], loaded.header.components[0].points.index("LWrist")]
-    expected = exported.after.joints_2d[exported.estimated, METRO_14.index["l_wrist"]]
+    expected = exported.joints_2d[exported.estimated, METRO_14.index["l_wrist"]]
     np.testing.assert_allclose(wrist.filled(np.nan), expected, atol=1e-3)
     # The face and the hands follow the body.
     assert confidence.shape == (30, 137) and not confidence[:, len(BODY_25) :].any()
@@ -66,7 +67,7 @@ def test_pose_format_reads_openpose(tmp_path, exported):
 
 def test_openpose_has_a_file_for_every_frame_of_the_video(tmp_path, exported):
     """The person moves to the right by 2 px in each frame."""
-    joints = exported.after.joints_2d
+    joints = exported.joints_2d
     joints[:] = joints[0] + INDEX[:, None, None] * [2, 0]
     write_openpose(tmp_path / "openpose", exported)
     names = sorted(path.name for path in (tmp_path / "openpose").iterdir())
@@ -82,7 +83,7 @@ def test_openpose_has_a_file_for_every_frame_of_the_video(tmp_path, exported):
 def test_our_reader_finds_the_frames_of_a_coco_file_that_begins_late(tmp_path, exported, filenames):
     video = replace(exported.header.video, filenames=filenames)
     header = replace(exported.header, index=INDEX + 3, video=video)
-    write_coco(tmp_path / "pose.coco.json", replace(exported, header=header))
+    write_coco(tmp_path / "pose.coco.json", changed(exported, header=header))
     detections = align_to_video(read_coco(tmp_path / "pose.coco.json"), video)
     assert detections.frames.tolist() == [4, 9, 19, 24, 29]
 
@@ -106,7 +107,7 @@ def test_coco_has_one_annotation_per_frame(tmp_path, exported):
         assert annotation["num_keypoints"] == 12
         for name, row in zip(category["keypoints"][5:], rows[5:], strict=True):
             side, _, joint = name.partition("_")
-            expected = exported.after.joints_2d[t, METRO_14.index[f"{side[0]}_{joint}"]]
+            expected = exported.joints_2d[t, METRO_14.index[f"{side[0]}_{joint}"]]
             np.testing.assert_allclose(row[:2], expected, atol=6e-4)
         x, y, width, height = annotation["bbox"]
         assert x == rows[5:, 0].min() and y == rows[5:, 1].min()
@@ -117,7 +118,7 @@ def test_coco_has_one_annotation_per_frame(tmp_path, exported):
 def test_no_coco_annotation_has_the_number_0(tmp_path, exported):
     """COCO's evaluation treats the id 0 as no annotation."""
     header = replace(exported.header, index=INDEX - 1)
-    write_coco(tmp_path / "pose.coco.json", replace(exported, header=header))
+    write_coco(tmp_path / "pose.coco.json", changed(exported, header=header))
     content = json.loads((tmp_path / "pose.coco.json").read_text())
     ids = {annotation["id"] for annotation in content["annotations"]}
     assert content["images"][0]["id"] == 0 and len(ids) == 5 and min(ids) > 0
@@ -125,7 +126,7 @@ def test_no_coco_annotation_has_the_number_0(tmp_path, exported):
 
 def test_joints_outside_the_image_are_not_labelled(tmp_path, exported):
     """In frame 1, only the right wrist is in the image, in its corner. In frame 6, no joint is."""
-    joints = exported.after.joints_2d
+    joints = exported.joints_2d
     joints[:2] = [-1, 700]
     joints[0, METRO_14.index["r_wrist"]] = [639.4, -0.4]
     write_coco(tmp_path / "pose.coco.json", exported)

@@ -27,12 +27,12 @@ INDEX = WITH_FEET.index
 def test_feet_follow_their_detections_and_stay_on_the_ground_in_a_squat(tmp_path):
     joints, time = squats(1)
     pose = filmed(joints, time)
-    np.testing.assert_allclose(pose.after.joints_3d, joints + [0, 0, 4], atol=0.01)
-    ankle = pose.angles(pose.after)["flexion"][:, INDEX["l_ankle"]]
+    np.testing.assert_allclose(pose.joints_camera, joints + [0, 0, 4], atol=0.01)
+    ankle = pose.compute_angles(pose.joints_camera)["flexion"][:, INDEX["l_ankle"]]
     np.testing.assert_allclose(ankle[[0, 30]], [0, 25], atol=1.5)
     markers = make_markers(pose, "pose.trc")
     np.testing.assert_allclose(markers[:, 14:, 1], 0, atol=0.015)
-    assert np.ptp(pose.after.joints_3d[:, INDEX["l_hip"], 1]) == pytest.approx(0.282, abs=0.002)
+    assert np.ptp(pose.joints_camera[:, INDEX["l_hip"], 1]) == pytest.approx(0.282, abs=0.002)
     write_bvh(tmp_path / "pose.bvh", pose)
     toe = read_back(tmp_path / "pose.bvh", len(time))["LeftToeBase"]
     np.testing.assert_allclose(toe, markers[:, INDEX["l_toe"]], atol=1e-4)
@@ -58,11 +58,14 @@ def test_a_hidden_joint_leaves_a_gap_unless_it_is_short():
     confidence = np.ones(joints.shape[:2])
     confidence[10:14, INDEX["l_ankle"]] = confidence[60:108, INDEX["l_ankle"]] = 0.3
     pose = filmed(joints, time, confidence)
-    angles = name_angles(pose.angles(pose.after))
+    angles = name_angles(pose.compute_angles(pose.joints_camera))
     gaps = {name: np.flatnonzero(np.isnan(angle)).tolist() for name, angle in angles.items()}
     assert gaps.pop("left ankle dorsiflexion") == [*range(60, 108)]
     assert not any(gaps.values())
-    marks = {name: np.flatnonzero(m).tolist() for name, m in name_angles(pose.uncertain).items()}
+    marks = {
+        name: np.flatnonzero(m).tolist()
+        for name, m in name_angles(pose.find_uncertain_angles()).items()
+    }
     assert marks.pop("left knee flexion") == [*range(60, 108)]
     assert not any(marks.values())
     assert summarise(pose)[-1] == "The left leg is not visible from 2.0 to 3.6 s."
@@ -83,7 +86,7 @@ def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, 
     assert (len(images), header.video.size, header.video.fps) == (n_frames, SIZE, 30)
 
     def colour(*ends):
-        x, y = pose.after.joints_2d[4, [INDEX[end] for end in ends]].mean(0).round().astype(int)
+        x, y = pose.joints_2d[4, [INDEX[end] for end in ends]].mean(0).round().astype(int)
         return images[4, y, x].astype(int)
 
     # Both sides are blue, and the left one is lighter.
@@ -115,8 +118,8 @@ def test_a_hidden_leg_that_swings_round_adds_no_turn_to_the_certain_angles():
     confidence = np.ones(joints.shape[:2])
     confidence[30:60, INDEX["r_knee"]] = 0.1
     pose = filmed(joints, time, confidence)
-    flexion = pose.angles(pose.after)["flexion"][:, INDEX["r_hip"]]
-    assert np.abs(flexion[~pose.uncertain["flexion"][:, INDEX["r_hip"]]]).max() < 1
+    flexion = pose.compute_angles(pose.joints_camera)["flexion"][:, INDEX["r_hip"]]
+    assert np.abs(flexion[~pose.find_uncertain_angles()["flexion"][:, INDEX["r_hip"]]]).max() < 1
 
 
 def test_the_joints_of_motion_capture_count_as_visible():

@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 from bvh_reader import read_back
 from pose_files import HEADER, write_pose_files
+from puppet import changed
 from scipy.spatial.transform import Rotation
 
 from flowpose.exports.bvh import (
@@ -19,7 +20,7 @@ from flowpose.exports.bvh import (
 )
 from flowpose.exports.trajectories import ground_aligned_joints
 from flowpose.geometry.skeletons import HIPS, METRO_14
-from flowpose.people.person import read_pose_comparison
+from flowpose.people.person import read_person
 
 NODE_NAMES = {node.joint: node.name for node in _NODES if node.joint in METRO_14.index}
 
@@ -50,7 +51,7 @@ def make_motion(body, n=6):
 def write(folder, joints, provenance):
     """Write pose.bvh; its path, and the joints that it should have."""
     path = folder / "pose.bvh"
-    pose = read_pose_comparison(*write_pose_files(folder, joints, provenance))
+    pose = read_person(*write_pose_files(folder, joints, provenance))
     write_bvh(path, pose)
     return path, ground_aligned_joints(pose, path)
 
@@ -58,8 +59,8 @@ def write(folder, joints, provenance):
 def test_forward_kinematics_gives_the_joints_back(tmp_path, body, provenance):
     """All frames are used here: between frames, bones would change their length."""
     path = tmp_path / "pose.bvh"
-    pose = read_pose_comparison(*write_pose_files(tmp_path, make_motion(body), provenance))
-    pose = replace(pose, header=replace(HEADER, index=np.arange(6), time=np.arange(6) / 10))
+    pose = read_person(*write_pose_files(tmp_path, make_motion(body), provenance))
+    pose = changed(pose, header=replace(HEADER, index=np.arange(6), time=np.arange(6) / 10))
     write_bvh(path, pose)
     positions = read_back(path, 6)
     expected = ground_aligned_joints(pose, path)

@@ -17,7 +17,7 @@ from flowpose.exports.pose_formats import (
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.npz import read_npz
-from flowpose.people.person import read_pose_comparison
+from flowpose.people.person import read_person
 
 PAGE = Path(__file__).parents[3] / "docs" / "exports.md"
 # Exports have single precision.
@@ -28,21 +28,24 @@ CSV_M, CSV_PX, CSV_DEG = 5e-5 + EXACT_M, 5e-3 + EXACT_PX, 5e-3 + EXACT_DEG
 
 @pytest.fixture
 def exported(tmp_path, walk, provenance):
-    return read_pose_comparison(*write_pose_files(tmp_path, walk, provenance))
+    return read_person(*write_pose_files(tmp_path, walk, provenance))
 
 
 def test_joints_are_in_camera_coordinates_and_in_px_of_the_video(exported, walk):
-    for video_pose, joints in ((exported.before, walk + 0.01), (exported.after, walk)):
-        np.testing.assert_allclose(video_pose.joints_3d, joints + ROOT_TRANSLATION, atol=EXACT_M)
-        np.testing.assert_allclose(video_pose.joints_2d, project(joints), atol=EXACT_PX)
+    for in_camera, in_video, joints in (
+        (exported.initial_joints_camera, exported.initial_joints_2d, walk + 0.01),
+        (exported.joints_camera, exported.joints_2d, walk),
+    ):
+        np.testing.assert_allclose(in_camera, joints + ROOT_TRANSLATION, atol=EXACT_M)
+        np.testing.assert_allclose(in_video, project(joints), atol=EXACT_PX)
     assert exported.estimated.tolist() == [True, True, False, True, True, True]
     assert exported.header.index.tolist() == INDEX.tolist()
 
 
 def test_angles_do_not_depend_on_the_blocks_of_frames(exported, monkeypatch):
-    whole = exported.angles(exported.after)
+    whole = exported.compute_angles(exported.joints_camera)
     monkeypatch.setattr("flowpose.people.person._BLOCK_FRAMES", 4)
-    np.testing.assert_equal(exported.angles(exported.after), whole)
+    np.testing.assert_equal(exported.compute_angles(exported.joints_camera), whole)
 
 
 def test_a_view_gives_back_the_video_px():
@@ -84,9 +87,7 @@ def test_the_example_of_the_documents_prints_the_angle_of_the_knee(tmp_path, wal
         joints[:, METRO_14.index[f"l_{name}"]] = walk[:, METRO_14.index["l_hip"]] + position
     path = tmp_path / "results/my/people/1/pose.npz"
     path.parent.mkdir(parents=True)
-    write_npz(
-        path, read_pose_comparison(*write_pose_files(tmp_path, joints, provenance, missing=()))
-    )
+    write_npz(path, read_person(*write_pose_files(tmp_path, joints, provenance, missing=())))
     (code,) = re.findall(r"```python\n(.*?)```", PAGE.read_text(), re.DOTALL)
     run = subprocess.run(
         [sys.executable, "-c", code], cwd=tmp_path, check=True, capture_output=True, text=True
@@ -113,6 +114,6 @@ def test_csv_has_one_row_per_frame_and_joint(tmp_path, exported, walk):
     assert np.isnan(table.loc[(11, "l_elbow"), "flexion_after_deg"])
     before = row[["x_before_m", "y_before_m", "z_before_m"]].to_numpy(float)
     np.testing.assert_allclose(before, walk[2, wrist] + 0.01 + ROOT_TRANSLATION, atol=CSV_M)
-    for stage, video_pose in (("before", exported.before), ("after", exported.after)):
+    for stage, joints_2d in (("before", exported.initial_joints_2d), ("after", exported.joints_2d)):
         pixels = row[[f"x_{stage}_px", f"y_{stage}_px"]].to_numpy(float)
-        np.testing.assert_allclose(pixels, video_pose.joints_2d[2, wrist], atol=CSV_PX)
+        np.testing.assert_allclose(pixels, joints_2d[2, wrist], atol=CSV_PX)

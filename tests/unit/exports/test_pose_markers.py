@@ -9,6 +9,7 @@ import numpy as np
 import pandas as pd
 import pytest
 from pose_files import HEADER, write_pose_files
+from puppet import changed
 
 from flowpose.errors import InputError
 from flowpose.exports.bvh import write_bvh
@@ -17,7 +18,7 @@ from flowpose.exports.markers import (
     write_trc,
 )
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.people.person import read_pose_comparison
+from flowpose.people.person import read_person
 
 ANKLE_Y = 0.85
 # The man faces a level camera, and his ankles are 8 cm above the ground.
@@ -37,7 +38,7 @@ def standing(body, rng):
 @pytest.fixture
 def exported(tmp_path, standing, provenance):
     files = write_pose_files(tmp_path, standing, provenance, (), CAMERA_TO_WORLD)
-    return read_pose_comparison(*files)
+    return read_person(*files)
 
 
 def ground_aligned(joints):
@@ -79,7 +80,7 @@ def test_c3d_is_what_another_library_reads(tmp_path, exported, standing):
 
 def test_c3d_marks_missing_joints_as_invalid(tmp_path, exported):
     """Without the residual -1, some readers turn NaN into a point at the origin."""
-    exported.after.joints_3d[2, 7] = np.nan
+    exported.joints_camera[2, 7] = np.nan
     write_c3d(tmp_path / "pose.c3d", exported)
     data = ezc3d.c3d(str(tmp_path / "pose.c3d"))["data"]
     with (tmp_path / "pose.c3d").open("rb") as stream, warnings.catch_warnings(action="ignore"):
@@ -91,7 +92,7 @@ def test_c3d_marks_missing_joints_as_invalid(tmp_path, exported):
 
 
 def test_frames_without_a_detection_have_no_markers(tmp_path, standing, provenance):
-    exported = read_pose_comparison(*write_pose_files(tmp_path, standing, provenance, missing=(2,)))
+    exported = read_person(*write_pose_files(tmp_path, standing, provenance, missing=(2,)))
     write_c3d(tmp_path / "pose.c3d", exported)
     residuals = ezc3d.c3d(str(tmp_path / "pose.c3d"))["data"]["meta_points"]["residuals"][0].T
     assert np.flatnonzero((residuals == -1).all(1)).tolist() == [8, 9, 10, 11, 12]
@@ -104,8 +105,8 @@ def test_c3d_is_resampled_to_uniform_times(tmp_path, exported, standing):
     """Here the man rises evenly in time, but the camera films the last frames more slowly."""
     time = np.array([0, 0.1, 0.2, 0.3, 0.6, 1.0])
     wrist = METRO_14.index["r_wrist"]
-    exported.after.joints_3d[:] = exported.after.joints_3d[0] - time[:, None, None] * [0, 1, 0]
-    slow = dataclasses.replace(exported, header=dataclasses.replace(HEADER, time=time))
+    exported.joints_camera[:] = exported.joints_camera[0] - time[:, None, None] * [0, 1, 0]
+    slow = changed(exported, header=dataclasses.replace(HEADER, time=time))
     write_c3d(tmp_path / "pose.c3d", slow)
     content = ezc3d.c3d(str(tmp_path / "pose.c3d"))
     height = content["data"]["points"][1, wrist] / 1000
@@ -124,7 +125,7 @@ def test_c3d_is_resampled_to_uniform_times(tmp_path, exported, standing):
 def test_missing_joints_that_a_format_needs_are_named(
     tmp_path, exported, write, missing_joints, named
 ):
-    exported.after.joints_3d[:, missing_joints] = np.nan
+    exported.joints_camera[:, missing_joints] = np.nan
     message = rf"pose\.x: the 3D positions of {named} are required but missing \(export pose\.csv"
     with pytest.raises(InputError, match=message):
         write(tmp_path / "pose.x", exported)
@@ -134,8 +135,8 @@ def test_trc_positions_match_their_timestamps(tmp_path, exported):
     """The man rises by 1 m/s, and the second frame is late."""
     time = HEADER.time + np.array([0, 0.013, 0, 0, 0, 0])
     wrist = METRO_14.index["r_wrist"]
-    exported.after.joints_3d[:] = exported.after.joints_3d[0] - time[:, None, None] * [0, 1, 0]
-    uneven = dataclasses.replace(exported, header=dataclasses.replace(HEADER, time=time))
+    exported.joints_camera[:] = exported.joints_camera[0] - time[:, None, None] * [0, 1, 0]
+    uneven = changed(exported, header=dataclasses.replace(HEADER, time=time))
     write_trc(tmp_path / "pose.trc", uneven)
     table = pd.read_csv(tmp_path / "pose.trc", sep="\t", skiprows=6, header=None)
     np.testing.assert_allclose(np.diff(table[3 + 3 * wrist]), np.diff(table[1]), atol=1e-5)

@@ -10,8 +10,8 @@ from walker import JointFlow, walker
 
 from flowpose.exports.pose_formats import write_coco, write_openpose
 from flowpose.geometry.skeletons import COCO_17, WITH_FEET
-from flowpose.io.storage.pose_file import write_pose
-from flowpose.people.person import read_pose_comparison
+from flowpose.io.storage.pose_file import write_keypoints, write_pose
+from flowpose.people.person import read_person
 from flowpose.people.sources.keypoints import BODY_25
 from flowpose.types.pose import Keypoints
 
@@ -91,12 +91,13 @@ def test_somebody_may_sprint_toward_the_camera_and_back():
 def test_the_evidence_of_the_refinement_reaches_the_exports(tmp_path, provenance):
     """The right ankle is far from its keypoint."""
     joints, time = squats(1)
-    pose, _, header = detected(joints, time)
+    pose, keypoints, header = detected(joints, time)
     residual = np.zeros((len(time), 14))
     residual[:, ANKLE] = 0.3
     pose = replace(pose, residual=residual)
     write_pose(tmp_path / "pose.h5", pose, provenance, header)
-    pose = read_pose_comparison(tmp_path / "pose.h5", tmp_path / "pose.h5")
+    write_keypoints(tmp_path / "keypoints.h5", keypoints, provenance)
+    pose = read_person(tmp_path / "pose.h5", tmp_path / "keypoints.h5", tmp_path / "pose.h5")
 
     write_coco(tmp_path / "coco.json", pose)
     write_openpose(tmp_path / "openpose", pose)

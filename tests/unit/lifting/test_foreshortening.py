@@ -1,9 +1,8 @@
 """Straight limbs are straight or left out, and limbs that really bend keep their angles."""
 
-from dataclasses import replace
-
 import numpy as np
 import pytest
+from puppet import changed
 from scipy.spatial.transform import Rotation
 
 from benchmarks.check_limbs import film, move_doll
@@ -11,7 +10,7 @@ from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK
 from flowpose.geometry.vectors import normalize
 from flowpose.lifting.foreshortening import find_uncertain_flexions, straighten_limbs
-from flowpose.people.person import compare_poses
+from flowpose.people.person import Person
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
 
@@ -129,30 +128,30 @@ def refine_doll(posture, *, holds):
     """Lift the exact keypoints of a doll, seen from the front. Also return its true joints."""
     rng = np.random.default_rng(0)
     initial, truth = film(rng, move_doll(rng, posture, holds=holds), "front", "exact keypoints")
-    return compare_poses(initial.pose, refine_pose(initial, PoseSettings()), initial.header), truth
+    return Person(initial, refine_pose(initial, PoseSettings())), truth
 
 
 def test_the_limbs_of_a_wide_stance_are_straight_or_uncertain():
     pose, _ = refine_doll("wide stance", holds=True)
-    flexion = pose.angles(pose.after)["flexion"][:, LIMBS[:, 1]]
-    is_certain = ~pose.uncertain["flexion"][:, LIMBS[:, 1]]
+    flexion = pose.compute_angles(pose.joints_camera)["flexion"][:, LIMBS[:, 1]]
+    is_certain = ~pose.find_uncertain_angles()["flexion"][:, LIMBS[:, 1]]
     assert flexion[is_certain].max() < 15 and is_certain.mean() >= 0.75
 
 
 def test_squats_from_the_front_keep_their_range():
     pose, truth = refine_doll("squat", holds=False)
-    flexion = pose.angles(pose.after)["flexion"][:, KNEES[0]]
+    flexion = pose.compute_angles(pose.joints_camera)["flexion"][:, KNEES[0]]
     assert np.ptp(flexion) == pytest.approx(np.ptp(flexion_of(truth)[:, 0, 0]), abs=15)
 
 
 def test_an_angle_that_this_view_does_not_show_is_given_but_marked():
     """This doll's straight knee gets 60 degrees."""
     pose, _ = refine_doll("warrior", holds=True)
-    uncertain = pose.uncertain["flexion"]
+    uncertain = pose.find_uncertain_angles()["flexion"]
     assert np.flatnonzero(uncertain.any(0)).tolist() == [KNEES[0]] and uncertain[:, KNEES[0]].all()
-    assert np.isfinite(pose.angles(pose.after)["flexion"][:, KNEES]).all()
+    assert np.isfinite(pose.compute_angles(pose.joints_camera)["flexion"][:, KNEES]).all()
     # The depth of another tool is not doubted.
-    assert not replace(pose, is_lifted=False).uncertain["flexion"].any()
+    assert not changed(pose, is_lifted=False).find_uncertain_angles()["flexion"].any()
 
 
 @pytest.mark.parametrize(
@@ -162,6 +161,8 @@ def test_an_angle_that_this_view_does_not_show_is_given_but_marked():
 def test_folded_elbows_from_the_front_are_right_or_marked(posture, flexion, is_uncertain):
     """With the elbows forward, the picture does not show whether a forearm leads back."""
     pose, _ = refine_doll(posture, holds=True)
-    is_right = np.abs(pose.angles(pose.after)["flexion"][:, LIMBS[1, 1]] - flexion) < 25
-    uncertain = pose.uncertain["flexion"][:, LIMBS[1, 1]]
+    is_right = (
+        np.abs(pose.compute_angles(pose.joints_camera)["flexion"][:, LIMBS[1, 1]] - flexion) < 25
+    )
+    uncertain = pose.find_uncertain_angles()["flexion"][:, LIMBS[1, 1]]
     assert (is_right | uncertain).all() and uncertain.any() == is_uncertain

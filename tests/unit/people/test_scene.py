@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from puppet import filmed, squats
+from puppet import changed, filmed, squats
 from scipy.spatial.transform import Rotation
 
 from flowpose.people.scene import place_people
@@ -17,11 +17,11 @@ JOINTS, TIME = squats(2)
 def film(frames, shift, turns):
     """Somebody in a part of the video, in the axes of the camera in their own first frame."""
     pose, start = filmed(JOINTS[frames] + shift, TIME[frames]), turns[frames][0]
-    return replace(
+    return changed(
         pose,
         header=replace(pose.header, index=np.arange(len(TIME))[frames]),
-        after=replace(pose.after, joints_3d=pose.after.joints_3d @ start),
-        camera=CameraEstimate(start.T @ turns[frames]),
+        joints_camera=pose.joints_camera @ start,
+        pose=replace(pose.pose, camera_estimate=CameraEstimate(start.T @ turns[frames])),
     )
 
 
@@ -58,7 +58,7 @@ def test_the_common_ground_gives_the_size_of_a_child(with_height, sizes):
 
 def test_an_unsure_track_neither_tilts_nor_scales_a_sure_one():
     tilted = JOINTS @ Rotation.from_euler("z", 20, degrees=True).as_matrix() + [1, -0.3, 0]
-    sure, unsure = filmed(JOINTS, TIME), replace(filmed(tilted, TIME), track=TrackInfo(doubt="low"))
+    sure, unsure = filmed(JOINTS, TIME), changed(filmed(tilted, TIME), track=TrackInfo(doubt="low"))
     placed = place_people({1: sure, 2: unsure})[1]
     np.testing.assert_allclose(placed.joints_world[..., 1], sure.joints_world[..., 1], atol=0.01)
 
@@ -68,5 +68,5 @@ def test_people_of_two_shots_keep_their_sizes_and_stand_on_the_ground():
     turns = np.tile(np.eye(3), (len(TIME), 1, 1))
     poses = {1: film(slice(0, 60), [0, 0, 0], turns), 2: film(slice(60, None), [0, 0.4, 0], turns)}
     for number, pose in place_people(poses).items():
-        np.testing.assert_allclose(pose.after.joints_3d, poses[number].after.joints_3d)
+        np.testing.assert_allclose(pose.joints_camera, poses[number].joints_camera)
         assert pose.joints_world[0, 0, 1] == pytest.approx(0.07, abs=0.05)

@@ -9,6 +9,7 @@ import sys
 
 import pytest
 
+from flowpose.people.writers import POSE_WRITERS
 from flowpose.settings import FlowSettings
 from planning.code_digest import SCRIPTS, digest_code
 from planning.networks import digest_library_code
@@ -109,8 +110,13 @@ def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_refinement():
 def test_pictures_and_exports_do_not_reach_a_network_through_the_pose():
     modules = list_modules("extract_frames", "assemble_estimates")
     modules |= list_modules("refine_pose", "refine_pose_paper")
-    late = ("viz.", "exports.", "io.video.encoding")
+    late = ("viz.", "exports.", "api.", "io.video.encoding")
     assert "lifting.network" in modules and not [name for name in modules if name.startswith(late)]
+
+
+def test_the_code_of_an_export_has_all_writers():
+    writers = {name.removeprefix("flowpose.").partition(":")[0] for name in POSE_WRITERS.values()}
+    assert writers <= list_modules("export_pose")
 
 
 def test_code_that_is_imported_on_demand_counts():

@@ -13,7 +13,7 @@ MODULES = [
     ".".join(path.relative_to(LIBRARY.parent).with_suffix("").parts)
     for path in sorted(LIBRARY.rglob("*.py"))
     # The examples of the API need a video: tests/workflow/test_api.py runs them.
-    if ">>> " in path.read_text() and "api" not in (path.stem, path.parent.name)
+    if ">>> " in path.read_text() and path.parent.name != "api" and path.name != "person.py"
 ]
 
 

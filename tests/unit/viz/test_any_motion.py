@@ -1,6 +1,7 @@
 """No motion can fail a run: each one gives its results or an InputError, and no warning."""
 
 import re
+import shutil
 from contextlib import suppress
 
 import numpy as np
@@ -11,15 +12,16 @@ from puppet import SIZE, black_video, puppet
 from stepper import on_treadmill, stepping
 
 from flowpose.errors import InputError
-from flowpose.exports.writers import POSE_WRITERS, export_pose
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, METRO_14
 from flowpose.io.video.source import VideoSource
-from flowpose.people.person import compare_poses, to_single_precision
+from flowpose.people.person import Person
 from flowpose.people.scene import Scene
-from flowpose.types.pose import Pose
+from flowpose.people.writers import POSE_WRITERS
+from flowpose.types.initial_estimate import InitialEstimate
+from flowpose.types.pose import Keypoints, Pose
 from flowpose.viz import page
 from flowpose.viz.summary import summarise
 
@@ -111,8 +113,8 @@ def film(
         feet=joints[:, len(METRO_14) :] - joints[:, ANKLE_OF] if has_feet else None,
         confidence=confidence if has_feet else confidence[:, : len(METRO_14)],
     )
-    pose = to_single_precision(pose)
-    return compare_poses(pose, pose, header)
+    keypoints = Keypoints(pose.joints_2d, confidence[:, : len(METRO_14)])
+    return Person(InitialEstimate(header, pose, keypoints), pose)
 
 
 FLAWS = {
@@ -152,9 +154,11 @@ def test_any_motion_has_a_summary_a_page_and_exports(tmp_path, monkeypatch, join
     pose = film(joints, **flaws)
     monkeypatch.setattr(page, "write_overlay", skip_overlay)
     write_results(tmp_path, pose, tmp_path / "unused.mp4")
+    # All examples share the folder, and `save` would refuse to replace this one.
+    shutil.rmtree(tmp_path / "openpose", ignore_errors=True)
     for name in POSE_WRITERS:
         with suppress(InputError):
-            export_pose(tmp_path / name, pose)
+            pose.save(tmp_path / name)
 
 
 @pytest.mark.slow

@@ -20,9 +20,11 @@ from page_content import (
     draw_results,
     evaluate,
     read_data,
+    read_result,
     write_grey_video,
     write_results,
 )
+from puppet import changed
 from scipy.spatial.transform import Rotation
 from video_files import decode, write_video
 
@@ -31,8 +33,8 @@ from flowpose.errors import InputError
 from flowpose.geometry.frames import TrackingCrop
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.video.source import VideoSource
-from flowpose.people.person import read_pose_comparison
 from flowpose.people.scene import Scene
+from flowpose.types.camera import CameraEstimate
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
 from flowpose.viz.overlay import write_overlay
@@ -125,7 +127,7 @@ def test_the_angle_charts_have_the_truth_and_the_initial_estimate(results, walk,
 
 
 def test_without_a_truth_only_the_page_has_the_initial_estimate(results, walk, tmp_path):
-    pose = read_pose_comparison(*results(walk)["poses"])
+    pose = read_result(results(walk))
     page, overlay = tmp_path / "page.html", tmp_path / "overlay.mp4"
     draw_page(page, overlay, Scene.of_one(pose), write_grey_video(tmp_path), title="")
     lines = read_data(page)["people"][0]["angles"]["Trunk lean right"]
@@ -137,10 +139,10 @@ def test_without_a_truth_only_the_page_has_the_initial_estimate(results, walk, t
 
 def test_the_true_lean_does_not_turn_with_the_camera(results, walk):
     files = results(walk)
-    evaluation, pose = evaluate(files), read_pose_comparison(*files["poses"])
+    evaluation, pose = evaluate(files), read_result(files)
     rotation = Rotation.from_rotvec(np.outer(TIME, [0, 0, 1])).as_matrix()
     truth = replace(evaluation.truth, joints_3d=walk @ rotation)
-    filmed = replace(pose, camera=replace(pose.camera, rotation=rotation))
+    filmed = changed(pose, pose=replace(pose.pose, camera_estimate=CameraEstimate(rotation)))
     actual = replace(evaluation, truth=truth).compute_true_angles(filmed)
     expected = evaluation.compute_true_angles(pose)
     np.testing.assert_allclose(actual["trunk lean right"], expected["trunk lean right"], atol=1e-3)
@@ -203,7 +205,7 @@ def test_the_overlay_has_the_poses_and_the_flows_of_a_crop_that_moves(results, w
     [((9, HEIGHT, WIDTH), "it ends before frame 10"), ((12, 32, 64), "64 x 32 px, expected 320")],
 )
 def test_another_video_is_refused(results, walk, tmp_path, shape, message):
-    pose = read_pose_comparison(*results(walk)["poses"])
+    pose = read_result(results(walk))
     video = write_video(tmp_path / "other.avi", np.zeros((*shape, 3), np.uint8), "ffv1")
     with pytest.raises(InputError, match=message):
         write_overlay(tmp_path / "overlay.mp4", VideoSource(video), Scene.of_one(pose), title="")

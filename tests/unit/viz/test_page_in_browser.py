@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 import pytest
 from page_content import EPE, GREY, TITLE, draw_results, write_results
-from puppet import black_video, filmed, squats
+from puppet import black_video, changed, filmed, squats
 
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.video.source import VideoSource
@@ -208,7 +208,7 @@ def test_the_3d_view_has_everybody_and_can_be_turned(browser, tmp_path, width):
     first, second = filmed(joints - [1, 0, 0], time), filmed(joints[30:] + [1, 0, 0], time[:-30])
     later = replace(first.header, index=first.header.index[30:], time=time[30:])
     scene, path = (
-        Scene(place_people({1: first, 2: replace(second, header=later)}), first.header),
+        Scene(place_people({1: first, 2: changed(second, header=later)}), first.header),
         tmp_path / "a.html",
     )
     draw_page(path, tmp_path / "a.mp4", scene, VideoSource(black_video(tmp_path, first)), title="")
@@ -251,7 +251,7 @@ def test_an_unsure_person_has_a_dashed_skeleton_and_a_question_mark(browser, tmp
     pose, path, parts = filmed(*squats(1)), tmp_path / "page.html", []
     video, page = VideoSource(black_video(tmp_path, pose)), browser.new_page(offline=True)
     for doubt in "", "it is dim":
-        scene = Scene.of_one(replace(pose, track=TrackInfo(1, doubt=doubt)))
+        scene = Scene.of_one(changed(pose, track=TrackInfo(1, doubt=doubt)))
         draw_page(path, tmp_path / "a.mp4", scene, video, title="")
         page.goto(path.as_uri())
         page.wait_for_function("video.readyState >= 2")
@@ -279,7 +279,7 @@ def test_the_angles_and_the_links_follow_the_shots_until_somebody_is_picked(brow
     whole, path = filmed(joints, time), tmp_path / "a.html"
     header = whole.header.with_cuts([40, 80])
     poses = {
-        n: replace(filmed(joints[rows], time[:40]), header=header.select(rows))
+        n: changed(filmed(joints[rows], time[:40]), header=header.select(rows))
         for n, rows in {1: range(40, 80), 2: range(40)}.items()
     }
     links = ["shots.csv", "people/1/pose.bvh", "people/2/pose.bvh"]

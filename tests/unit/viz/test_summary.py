@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from puppet import filmed, squats
+from puppet import changed, filmed, squats
 
 from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.types.initial_estimate import TrackInfo
@@ -39,13 +39,13 @@ def test_a_pose_without_gaps_has_two_sentences():
     ],
 )
 def test_a_tracked_person_is_named_by_their_number(n_others, end):
-    pose = replace(hide(), track=TrackInfo(2, n_others))
+    pose = changed(hide(), track=TrackInfo(2, n_others))
     assert summarise(pose)[0] == f"This page shows person 2 in {end}"
 
 
 def test_a_doubt_about_the_person_is_the_last_sentence():
     assert (
-        summarise(replace(hide(), track=TrackInfo(doubt="it is dim")))[-1]
+        summarise(changed(hide(), track=TrackInfo(doubt="it is dim")))[-1]
         == "The track is unsure, because it is dim."
     )
 
@@ -55,14 +55,14 @@ def test_a_short_track_has_the_seconds_of_its_video():
     header = pose.header
     video = replace(header.video, n_frames=20 * FPS)
     later = replace(header, index=header.index + 4 * FPS, time=header.time + 4, video=video)
-    assert summarise(replace(pose, header=later, track=TrackInfo(ends_at_crossing=True)))[1] == (
+    assert summarise(changed(pose, header=later, track=TrackInfo(ends_at_crossing=True)))[1] == (
         "It covers 4.0 to 10.0 s of the video's 20.0 s, "
         "and ends where this person cannot be told from another one."
     )
 
 
 def test_limbs_are_not_called_hidden_while_the_person_is_away():
-    pose = replace(hide(r_wrist=[(4, 5)]), estimated=(TIME < 0.5) | (TIME >= 2))
+    pose = changed(hide(r_wrist=[(4, 5)]), estimated=(TIME < 0.5) | (TIME >= 2))
     assert summarise(pose)[2] == (
         "The pose is missing from 0.5 to 2.0 s; the right arm is not visible from 4.0 to 5.0 s."
     )
@@ -80,7 +80,7 @@ def test_two_gaps_are_listed_and_more_are_counted():
 def test_a_gap_of_less_than_a_quarter_of_a_second_is_not_mentioned(n_frames, n_sentences):
     estimated = np.ones(len(TIME), bool)
     estimated[40 : 40 + n_frames] = False
-    assert len(summarise(replace(hide(), estimated=estimated))) == n_sentences
+    assert len(summarise(changed(hide(), estimated=estimated))) == n_sentences
 
 
 def test_a_body_that_flips_has_no_pose():
@@ -91,5 +91,5 @@ def test_a_body_that_flips_has_no_pose():
 
 
 def test_a_video_without_anybody_says_so():
-    nobody = replace(hide(), estimated=np.zeros(len(TIME), bool))
+    nobody = changed(hide(), estimated=np.zeros(len(TIME), bool))
     assert summarise(nobody) == ["Nobody was found in the video's 6.0 s."]

@@ -1,11 +1,8 @@
 """Write the pose before and after the method in a format of other tools."""
 
-from pathlib import Path
-
-from flowpose.exports.writers import export_pose
-from flowpose.people.person import read_pose_comparison
+from flowpose.people.person import read_person
 from jobs import job
 
 with job(snakemake):
-    pose = read_pose_comparison(snakemake.input.before, snakemake.input.after)
-    export_pose(Path(snakemake.output[0]), pose)
+    inputs = snakemake.input
+    read_person(inputs.before, inputs.keypoints, inputs.after).save(snakemake.output[0])

@@ -4,7 +4,7 @@ from contextlib import ExitStack
 
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.video.source import VideoSource
-from flowpose.people.person import read_pose_comparison
+from flowpose.people.person import read_person
 from flowpose.people.scene import Scene
 from flowpose.viz.evaluation import read_evaluation
 from flowpose.viz.flow_panels import FlowPanels
@@ -16,7 +16,7 @@ keep_freed_memory()
 
 with job(snakemake), ExitStack() as stack:
     inputs, contents = snakemake.input, {"title": snakemake.params.title}
-    scene = Scene.of_one(read_pose_comparison(inputs.before, inputs.after))
+    scene = Scene.of_one(read_person(inputs.before, inputs.keypoints, inputs.after))
     fps = read_settings(inputs.estimator)["fps"]
     video = VideoSource(inputs.video, snakemake.threads, fps, progress(snakemake, "frame"))
     if inputs.get("flow"):

@@ -71,8 +71,8 @@ def test_the_hips_cannot_turn_round_without_the_shoulders(degrees, is_possible):
 
 def test_a_flip_at_the_bottom_of_a_squat_does_not_double_the_range_of_the_hips():
     pose = filmed(blend(SQUATS, SQUATS * [1, 1, -1], 2.8, 3.3), TIME)
-    flexion = pose.angles(pose.after)["flexion"][:, HIPS]
-    flexion[pose.uncertain["flexion"][:, HIPS]] = np.nan
+    flexion = pose.compute_angles(pose.joints_camera)["flexion"][:, HIPS]
+    flexion[pose.find_uncertain_angles()["flexion"][:, HIPS]] = np.nan
     assert np.nanmax(flexion) - np.nanmin(flexion) == pytest.approx(65, abs=3)
 
 

@@ -10,8 +10,10 @@ from scipy.spatial.transform import Rotation
 from flowpose.exports.pose_formats import write_npz
 from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.io.storage.provenance import Provenance
-from flowpose.people.person import compare_poses
+from flowpose.people.person import Person
 from flowpose.types.camera import CameraEstimate
+from flowpose.types.initial_estimate import InitialEstimate
+from flowpose.types.pose import Keypoints
 
 
 @pytest.fixture(scope="module")
@@ -50,9 +52,8 @@ def test_files_keep_the_camera_and_feet_project_into_the_moving_image(pan, tmp_p
     pose = replace(pose, feet=np.zeros((len(TIME), 4, 3)), confidence=np.ones((len(TIME), 18)))
     write_pose(tmp_path / "pose.h5", pose, Provenance("test", {}, 1, "", {}))
     estimate = replace(film.estimate, feet=pose.feet)
-    write_npz(
-        tmp_path / "a.npz", compare_poses(estimate, read_pose(tmp_path / "pose.h5"), film.header)
-    )
+    initial = InitialEstimate(film.header, estimate, Keypoints(film.pixels, film.confidence))
+    write_npz(tmp_path / "a.npz", Person(initial, read_pose(tmp_path / "pose.h5")))
     with np.load(tmp_path / "a.npz") as npz:
         np.testing.assert_allclose(npz["focal_length_px"], 1300, rtol=0.02)
         pixels = npz["joints_2d_after"]

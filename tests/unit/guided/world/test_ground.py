@@ -58,7 +58,7 @@ def test_the_leans_do_not_depend_on_a_phone_on_the_floor():
     joints, time = squats(1, fps=10)
     turn = Rotation.from_euler("yx", [80, -20], degrees=True).as_matrix()
     pose = filmed((joints - [0, 0.5, 0]) @ turn.T - [0, 0.2, 0], time)
-    leans = pose.angles(pose.after)["lean_forward"]
+    leans = pose.compute_angles(pose.joints_camera)["lean_forward"]
     np.testing.assert_allclose(leans[:, NECK], 0, atol=5)
     assert leans[:, ANKLES].max() == pytest.approx(25, abs=5)
 

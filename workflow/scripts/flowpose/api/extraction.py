@@ -23,7 +23,6 @@ from flowpose.arrays import File, Flow
 from flowpose.errors import InputError, advise_key, check
 from flowpose.exports.flow_formats import export_flow, read_clipped_percent
 from flowpose.exports.mmaction import write_skeletons
-from flowpose.exports.writers import POSE_WRITERS
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS
 from flowpose.geometry.frames import FramesHeader
 from flowpose.guided.adaptation.candidates import resize_flow
@@ -40,6 +39,7 @@ from flowpose.io.storage.user_files import delete_bytecode, list_user_files
 from flowpose.io.video.file_names import list_files, name_video
 from flowpose.io.video.frame_selection import select_indices
 from flowpose.io.video.snapshot import Snapshot
+from flowpose.people.writers import POSE_WRITERS
 from flowpose.settings import ExtractionSettings
 from flowpose.tracking.overview import draw_people
 from flowpose.types.people import People, Tracks
@@ -247,8 +247,7 @@ class Extraction:
             results.update(_SINGLE_FILES["coco"], record, people.save)
         if "mmaction" in exports:
             header = self.select_frames("flow.h5")
-            poses = {number: person._comparison for number, person in people.items()}
-            write = partial(write_skeletons, poses=poses, header=header)
+            write = partial(write_skeletons, people=people, header=header)
             rows = {"frames": str(header.frame_range)}
             results.update(_SINGLE_FILES["mmaction"], {**record, **rows}, write)
         if "overlay" in exports:

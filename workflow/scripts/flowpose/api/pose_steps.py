@@ -14,7 +14,7 @@ import numpy as np
 from flowpose._utils.messages import collect_warnings, sum_up_warnings
 from flowpose.api.clip import find_tracks, make_progress_bar, read_files, run_models, to_sources
 from flowpose.api.networks import count_threads
-from flowpose.api.people import Person, VideoPoses
+from flowpose.api.people import VideoPoses
 from flowpose.api.settings import parse_part, parse_selection, parse_video
 from flowpose.arrays import Indices
 from flowpose.errors import InputError, advise_key, check
@@ -32,6 +32,7 @@ from flowpose.people.frame_choice import choose_frames
 from flowpose.people.join import assemble_estimates
 from flowpose.people.matching import Sources, select_keypoint_rows
 from flowpose.people.numbering import number_like_video
+from flowpose.people.person import Person
 from flowpose.people.scene import place_people
 from flowpose.people.sources.tracker import ShotCache
 from flowpose.settings import EstimateSettings, PoseSettings, VideoSettings
@@ -178,9 +179,7 @@ class PoseSteps:
                     people[number] = self._refine_one(video.source, tracks, number, shot, sources)
             for number in sorted(self._heights.keys() - people.keys()):
                 _log.warning("the height of person %d is not used, as they have no pose", number)
-        poses = {number: person._comparison for number, person in people.items()}
-        for number, placed in place_people(poses, self._heights).items():
-            people[number]._comparison = placed
+        people = place_people(people, self._heights)
         video.check_unchanged()
         all_warnings = [*found.warnings, *earlier, *warnings]
         return VideoPoses(people, video, _list_frames(found), self.settings, all_warnings)

@@ -189,7 +189,7 @@ def make_lazy_flow(
     network: Module | None = None,
 ) -> FlowSource:
     """Prepare the guided flow of these frames. Each loop over it loads its own estimator."""
-    poses = [person._guide for person in people.values()] if people else []
+    poses = [(person.header, person.pose) for person in people.values()] if people else []
     stage = GuidedFlow(video.source, header, poses, settings, fps=video.fps)
     states = {}
     if network is None:

@@ -9,11 +9,11 @@ from jaxtyping import Float
 from scipy.spatial.transform import Rotation
 
 from flowpose.arrays import File, Points3D, Vectors
-from flowpose.exports.trajectories import ground_aligned_joints
+from flowpose.exports.trajectories import ground_aligned_joints, measure_fps
 from flowpose.geometry.skeletons import HIPS, METRO_14, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import left_to_right, norm, normalize, orthonormal_axes
 from flowpose.io.storage.atomic import write_text
-from flowpose.people.person import PoseComparison
+from flowpose.people.person import Person
 
 # Intrinsic Euler angles. The gimbal lock of this order is far from common poses.
 _EULER_ORDER = "ZXY"
@@ -107,7 +107,7 @@ class _Animation:
         return norm(fitted - joints[:, : len(METRO_14)])
 
 
-def write_bvh(path: File, pose: PoseComparison) -> None:
+def write_bvh(path: File, person: Person) -> None:
     """Write the refined pose as BVH: m and degrees, y up, at the video's frame rate.
 
     Bones get their mean length, which moves the joints a little. The log says by how much. BVH has
@@ -116,9 +116,9 @@ def write_bvh(path: File, pose: PoseComparison) -> None:
     Raises:
         InputError: A joint of METRO_14 has no 3D position.
     """
-    joints = ground_aligned_joints(pose, path, range(len(METRO_14)))
-    rarely_in_image = pose.in_image.mean(0) < _MIN_IN_IMAGE_FRACTION
-    frozen_joints = np.array(pose.skeleton.joints)[rarely_in_image].tolist()
+    joints = ground_aligned_joints(person, path, range(len(METRO_14)))
+    rarely_in_image = person.in_image.mean(0) < _MIN_IN_IMAGE_FRACTION
+    frozen_joints = np.array(person.joints)[rarely_in_image].tolist()
     animation = _fit_animation(joints, frozen_joints)
     errors_mm = 1000 * animation.compute_errors(joints)
     amount = f"{errors_mm.mean():.2f} mm on average, at most {errors_mm.max():.2f} mm"
@@ -130,7 +130,7 @@ def write_bvh(path: File, pose: PoseComparison) -> None:
         *_format_hierarchy(animation, "Hips"),
         "MOTION",
         f"Frames: {len(channels)}",
-        f"Frame Time: {1 / pose.video_fps:.8f}",
+        f"Frame Time: {1 / measure_fps(person.header):.8f}",
         *(" ".join(f"{value:.6f}" for value in row) for row in channels),
     ]
     write_text(path, "\n".join(lines) + "\n")

@@ -9,7 +9,7 @@ from flowpose.geometry.frames import is_in_image
 from flowpose.geometry.skeletons import COCO_17, FACE, METRO_14
 from flowpose.geometry.vectors import mask_points
 from flowpose.kinematics.visibility import find_detected_joints
-from flowpose.people.person import PoseComparison
+from flowpose.people.person import Person
 
 _BODY = [METRO_14.index[joint] for joint in COCO_17.joints[len(FACE) :]]
 
@@ -28,15 +28,16 @@ class CocoKeypoints(NamedTuple):
     seen: Bool[np.ndarray, "T 17"]
 
 
-def convert_to_coco(pose: PoseComparison) -> CocoKeypoints:
+def convert_to_coco(person: Person) -> CocoKeypoints:
     """Join the face and the body. Only a person whom flowpose has tracked has a face."""
-    header, face = pose.header, pose.track.face
+    header, face = person.header, person.track.face
     if face is None:
         face = np.zeros((len(header.index), len(FACE), 3))
     face_2d, face_scores = face[..., :2], face[..., 2]
-    has_face = (face_scores > 0) & is_in_image(face_2d, header.video.size) & pose.estimated[:, None]
-    is_known = np.hstack([has_face, pose.observable[:, _BODY]])
-    points = np.hstack([face_2d, pose.after.joints_2d[:, _BODY]], dtype=float)
-    scores = np.nan_to_num(np.hstack([face_scores, pose.confidence[:, _BODY]], dtype=float))
-    seen = [find_detected_joints(has_face, face_scores, header.time), pose.visible[:, _BODY]]
+    in_image = is_in_image(face_2d, header.video.size)
+    has_face = (face_scores > 0) & in_image & person.estimated[:, None]
+    is_known = np.hstack([has_face, person.observable[:, _BODY]])
+    points = np.hstack([face_2d, person.joints_2d[:, _BODY]], dtype=float)
+    scores = np.nan_to_num(np.hstack([face_scores, person.confidence[:, _BODY]], dtype=float))
+    seen = [find_detected_joints(has_face, face_scores, header.time), person.seen[:, _BODY]]
     return CocoKeypoints(mask_points(points, is_known), scores * is_known, np.hstack(seen))

@@ -8,10 +8,10 @@ import numpy as np
 
 from flowpose.arrays import File
 from flowpose.errors import check
-from flowpose.exports.trajectories import make_markers, uniform_times
+from flowpose.exports.trajectories import make_markers, measure_fps, uniform_frames, uniform_times
 from flowpose.geometry.vectors import is_finite
 from flowpose.io.storage.atomic import atomic_write, write_text
-from flowpose.people.person import PoseComparison
+from flowpose.people.person import Person
 
 # C3D has 16 bits for the number of a frame. Readers ignore or misread its extensions for more.
 _MAX_C3D_FRAME = 2**16 - 2
@@ -19,7 +19,7 @@ _MAX_C3D_FRAME = 2**16 - 2
 _C3D_INVALID = -1
 
 
-def write_trc(path: File, pose: PoseComparison) -> None:
+def write_trc(path: File, person: Person) -> None:
     """Write the refined joints as markers for OpenSim: m, y up, at the video's frame rate.
 
     Joints that are not visible are NaN.
@@ -27,10 +27,10 @@ def write_trc(path: File, pose: PoseComparison) -> None:
     Raises:
         InputError: A hip or an ankle has no 3D position.
     """
-    markers = make_markers(pose, path)
+    markers = make_markers(person, path)
     n_frames, n_markers = markers.shape[:2]
-    first = pose.uniform_frames[0] + 1
-    rate = f"{pose.video_fps:.6f}"
+    first = uniform_frames(person.header)[0] + 1
+    rate = f"{measure_fps(person.header):.6f}"
     header = {
         "DataRate": rate,
         "CameraRate": rate,
@@ -46,11 +46,11 @@ def write_trc(path: File, pose: PoseComparison) -> None:
         list(header),
         [str(value) for value in header.values()],
         # A marker's name spans its three columns.
-        ["Frame#", "Time", *(f"{joint}\t\t" for joint in pose.skeleton.joints)],
+        ["Frame#", "Time", *(f"{joint}\t\t" for joint in person.joints)],
         ["", "", *(f"{axis}{number}" for number in range(1, n_markers + 1) for axis in "XYZ")],
         [],
     ]
-    rows = np.column_stack([uniform_times(pose), markers.reshape(n_frames, -1)])
+    rows = np.column_stack([uniform_times(person.header), markers.reshape(n_frames, -1)])
     # OpenSim refuses a row that ends in empty cells.
     for number, row in enumerate(rows, start=first):
         lines.append(
@@ -59,7 +59,7 @@ def write_trc(path: File, pose: PoseComparison) -> None:
     write_text(path, "".join("\t".join(line) + "\n" for line in lines))
 
 
-def write_c3d(path: File, pose: PoseComparison) -> None:
+def write_c3d(path: File, person: Person) -> None:
     """Write the refined joints as C3D points: mm, y up, at the video's frame rate.
 
     The number of the first frame gives its time. Joints that are not visible are marked as invalid.
@@ -67,8 +67,9 @@ def write_c3d(path: File, pose: PoseComparison) -> None:
     Raises:
         InputError: The pose ends after frame 65,534, or a hip or an ankle has no 3D position.
     """
-    first, last = (pose.uniform_frames[[0, -1]] + 1).tolist()
-    max_time_s = (_MAX_C3D_FRAME - 1) // pose.video_fps
+    first, last = (uniform_frames(person.header)[[0, -1]] + 1).tolist()
+    fps = measure_fps(person.header)
+    max_time_s = (_MAX_C3D_FRAME - 1) // fps
     check(
         last <= _MAX_C3D_FRAME,
         path,
@@ -76,14 +77,14 @@ def write_c3d(path: File, pose: PoseComparison) -> None:
         f"{_MAX_C3D_FRAME}",
         f"export pose.trc, or cut the video into files of at most {max_time_s:.0f} s",
     )
-    markers_mm = 1000 * make_markers(pose, path)
+    markers_mm = 1000 * make_markers(person, path)
     residuals = np.where(is_finite(markers_mm), 0, _C3D_INVALID)
     camera_masks = np.zeros_like(residuals)
     frames = np.dstack([markers_mm, residuals, camera_masks]).astype(np.float32)
 
-    writer = c3d.Writer(point_rate=pose.video_fps, point_units="mm")
+    writer = c3d.Writer(point_rate=fps, point_units="mm")
     writer.set_start_frame(first)
-    writer.set_point_labels(pose.skeleton.joints)
+    writer.set_point_labels(person.joints)
     writer.set_screen_axis("+X", "+Y")
     no_analog_data = np.empty((0, 0))
     writer.add_frames([(points, no_analog_data) for points in frames])

@@ -15,25 +15,25 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import COCO_17
 from flowpose.io.storage.atomic import atomic_write, wrap_read_errors
-from flowpose.people.person import PoseComparison
+from flowpose.people.person import Person
 
 # MMAction2 gives this label to a clip without one.
 _NO_LABEL = -1
 
 
-def write_skeletons(path: Path, poses: Mapping[int, PoseComparison], header: FramesHeader) -> None:
+def write_skeletons(path: Path, people: Mapping[int, Person], header: FramesHeader) -> None:
     """Write the keypoints of one video as an npz file, with a row for each frame of the header.
 
     Most models read only the first one or two skeletons. So each person takes the first place
     that is free in their time. A video without people has one place, which is all zeros.
 
     Args:
-        poses: The people by their numbers, the most prominent first.
+        people: By their numbers, the most prominent first.
     """
     n_frames, placed = len(header.index), []
     numbers = [np.zeros(n_frames, np.int32)]
-    for number, pose in poses.items():
-        rows, keypoints = _resample(pose, header.index)
+    for number, person in people.items():
+        rows, keypoints = _resample(person, header.index)
         place = next((m for m, taken in enumerate(numbers) if not taken[rows].any()), len(numbers))
         if place == len(numbers):
             numbers.append(np.zeros(n_frames, np.int32))
@@ -48,18 +48,18 @@ def write_skeletons(path: Path, poses: Mapping[int, PoseComparison], header: Fra
             keypoint=values[..., :2],
             keypoint_score=values[..., 2],
             track_id=numbers,
-            sure=np.isin(numbers, [n for n, pose in poses.items() if not pose.track.doubt]),
+            sure=np.isin(numbers, [n for n, person in people.items() if person.sure]),
             img_shape=header.video.size[::-1],
         )
 
 
-def _resample(pose: PoseComparison, frames: Indices) -> tuple[slice, Float[np.ndarray, "_ 17 3"]]:
+def _resample(person: Person, frames: Indices) -> tuple[slice, Float[np.ndarray, "_ 17 3"]]:
     """Interpolate x, y and the score in those of the frames that a pose spans. Unknown is 0."""
-    used = pose.header.frame_range
+    used = person.header.frame_range
     # If the pose skips frames, its last one also stands for those up to the next step.
-    stop = min(used[-1] + used.step, pose.header.video.find_shot(used[-1]).stop)
+    stop = min(used[-1] + used.step, person.header.video.find_shot(used[-1]).stop)
     rows = slice(*np.searchsorted(frames, [used[0], stop]))
-    points, scores, _ = convert_to_coco(pose)
+    points, scores, _ = convert_to_coco(person)
     values = resample_linear(
         np.dstack([points, scores]), np.array(used, float), frames[rows].astype(float)
     )

@@ -7,14 +7,14 @@ from typing import Any
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File, Points2D
+from flowpose.arrays import File, Points2D, Points3D
 from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import BODY_25, COCO_17, HIPS, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.io.storage.atomic import atomic_write, write_text
-from flowpose.people.person import PoseComparison
+from flowpose.people.person import Person
 from flowpose.people.sources.keypoints import COCO_INFO
 
 # COCO's visibility flag for "labelled and visible". 0 is "not labelled".
@@ -36,82 +36,90 @@ _JSON_DECIMALS = 3
 _CSV_DECIMALS = {"m": 4, "px": 2, "deg": 2}
 
 
-def write_npz(path: File, pose: PoseComparison) -> None:
+def _get_stages(person: Person) -> dict[str, tuple[Points3D, Points2D]]:
+    """Get the 3D and the 2D joints by the names that they have in the files."""
+    return {
+        "before": (person.initial_joints_camera, person.initial_joints_2d),
+        "after": (person.joints_camera, person.joints_2d),
+    }
+
+
+def write_npz(path: File, person: Person) -> None:
     """Write joints, joint angles and the camera as plain arrays, which docs/exports.md lists.
 
     The file has the pose before and after the refinement.
     """
-    header = pose.header
+    header, camera = person.header, person.pose.camera_estimate
     arrays: dict[str, Any] = {
-        "joints": pose.skeleton.joints,
+        "joints": person.joints,
         "frame": header.index,
         "time_s": header.time,
-        "shot": pose.shot,
+        "shot": person.shot,
         "fps": header.fps,
         "video_size_px": header.video.size,
-        "focal_length_px": get_focal_length(pose.camera.apply_focal_length(header).video),
-        "estimated": pose.estimated,
-        "score": pose.scores,
-        "sure": not pose.track.doubt,
+        "focal_length_px": get_focal_length(camera.apply_focal_length(header).video),
+        "estimated": person.estimated,
+        "score": person.score,
+        "sure": person.sure,
         "principal_point_px": get_principal_point(header.video),
-        "confidence": pose.confidence,
-        "seen": pose.visible,
-        "camera_to_world": pose.camera_to_world,
-        "joints_world": pose.joints_world.astype(pose.after.joints_3d.dtype),
+        "confidence": person.confidence,
+        "seen": person.seen,
+        "camera_to_world": person.camera_to_world,
+        "joints_world": person.joints_world.astype(person.joints_camera.dtype),
     }
-    if pose.camera.rotation is not None:
-        arrays["camera_rotation"] = pose.camera.rotation
-    for stage, stage_pose in (("before", pose.before), ("after", pose.after)):
-        arrays[f"joints_3d_{stage}"] = stage_pose.joints_3d
-        arrays[f"joints_2d_{stage}"] = stage_pose.joints_2d
-        for name, angles in pose.angles(stage_pose).items():
+    if camera.rotation is not None:
+        arrays["camera_rotation"] = camera.rotation
+    for stage, (joints_3d, joints_2d) in _get_stages(person).items():
+        arrays[f"joints_3d_{stage}"] = joints_3d
+        arrays[f"joints_2d_{stage}"] = joints_2d
+        for name, angles in person.compute_angles(joints_3d).items():
             arrays[f"{name}_deg_{stage}"] = angles
-    arrays |= {f"{name}_uncertain": mask for name, mask in pose.uncertain.items()}
+    arrays |= {f"{name}_uncertain": mask for name, mask in person.find_uncertain_angles().items()}
     with atomic_write(path) as temporary, temporary.open("wb") as stream:
         np.savez_compressed(stream, allow_pickle=False, **arrays)
 
 
-def write_csv(path: File, pose: PoseComparison) -> None:
+def write_csv(path: File, person: Person) -> None:
     """Write a table with a row for each frame and joint. Column names end in their unit.
 
     The table has the pose before and after the refinement. NaN is an empty cell.
     """
-    joints_world = pose.joints_world
+    joints_world, uncertain = person.joints_world, person.find_uncertain_angles()
     measurements = {}  # each of shape (T, J)
-    for stage, stage_pose in (("before", pose.before), ("after", pose.after)):
+    for stage, (joints_3d, joints_2d) in _get_stages(person).items():
         for i, axis in enumerate("xyz"):
-            measurements[f"{axis}_{stage}_m"] = stage_pose.joints_3d[..., i]
+            measurements[f"{axis}_{stage}_m"] = joints_3d[..., i]
         for i, axis in enumerate("xy"):
-            measurements[f"{axis}_{stage}_px"] = stage_pose.joints_2d[..., i]
-        for name, angles in pose.angles(stage_pose).items():
+            measurements[f"{axis}_{stage}_px"] = joints_2d[..., i]
+        for name, angles in person.compute_angles(joints_3d).items():
             measurements[f"{name}_{stage}_deg"] = angles
     for axis, values in zip("xyz", np.moveaxis(joints_world, -1, 0), strict=True):
         measurements[f"{axis}_world_m"] = values
     column_names = ["frame", "time_s", "joint", "estimated", "confidence", "seen", *measurements]
-    column_names += [f"{name}_uncertain" for name in pose.uncertain] + ["score", "sure"]
+    column_names += [f"{name}_uncertain" for name in uncertain] + ["score", "sure"]
     formats = [f"%.{_CSV_DECIMALS[name.rpartition('_')[2]]}f" for name in measurements]
-    formats += ["%d"] * len(pose.uncertain) + ["%.3f", "%d"]
+    formats += ["%d"] * len(uncertain) + ["%.3f", "%d"]
     row_format = ",".join(["%d,%.6f,%s,%d,%.3f,%d", *formats]) + "\n"
     joint_columns = [
-        pose.confidence,
-        pose.visible,
+        person.confidence,
+        person.seen,
         *measurements.values(),
-        *pose.uncertain.values(),
-        np.broadcast_to(pose.scores[:, None], pose.visible.shape),
-        np.broadcast_to(not pose.track.doubt, pose.visible.shape),
+        *uncertain.values(),
+        np.broadcast_to(person.score[:, None], person.seen.shape),
+        np.broadcast_to(person.sure, person.seen.shape),
     ]
 
     # Write frame by frame, because an hour of video has two million rows.
     with atomic_write(path) as temporary, temporary.open("w") as stream:
         stream.write(",".join(column_names) + "\n")
-        for t, (frame, time) in enumerate(zip(pose.header.index, pose.header.time, strict=True)):
+        for t, (frame, time) in enumerate(zip(person.frames, person.time, strict=True)):
             rows = np.column_stack([column[t] for column in joint_columns]).tolist()
-            for joint, row in zip(pose.skeleton.joints, rows, strict=True):
-                line = row_format % (frame, time, joint, pose.estimated[t], *row)
+            for joint, row in zip(person.joints, rows, strict=True):
+                line = row_format % (frame, time, joint, person.estimated[t], *row)
                 stream.write(line.replace("nan", ""))
 
 
-def write_openpose(path: File, pose: PoseComparison) -> None:
+def write_openpose(path: File, person: Person) -> None:
     """Write the refined 2D joints as OpenPose's BODY_25 in px of the video.
 
     Like OpenPose, this writes a file for every frame of the shot, because tools such as Pose2Sim
@@ -120,42 +128,42 @@ def write_openpose(path: File, pose: PoseComparison) -> None:
     Args:
         path: The folder to create or replace.
     """
-    header = pose.header
+    header = person.header
     first, last = map(header.video.find_shot, header.index[[0, -1]].tolist())
     used, frames = header.index.astype(float), np.arange(first.start, last.stop, dtype=float)
-    joints_2d = resample_cubic(pose.after.joints_2d.astype(float), used, frames)
-    # In a skipped frame, a joint has to be visible both before and after.
-    visible = resample_linear(pose.visible.astype(float), used, frames, 0)
+    joints_2d = resample_cubic(person.joints_2d.astype(float), used, frames)
+    # In a skipped frame, a joint has to be seen both before and after.
+    seen = resample_linear(person.seen.astype(float), used, frames, 0)
     with atomic_write(path) as temporary:
         _write_openpose_frames(
-            temporary, mask_points(joints_2d, visible == 1), pose.skeleton, first.start
+            temporary, mask_points(joints_2d, seen == 1), person.joints, first.start
         )
 
 
 def _write_openpose_frames(
-    folder: Path, joints_2d: Points2D, skeleton: Skeleton, first: int = 0
+    folder: Path, joints_2d: Points2D, joints: tuple[str, ...], first: int = 0
 ) -> None:
     """Create a folder with a file of OpenPose's BODY_25 for each frame, numbered from `first`.
 
     Args:
         joints_2d: Positions in px, shape (T, J, 2). NaN gets the confidence 0, and all others 1.
-        skeleton: METRO_14 or WITH_FEET.
+        joints: The names of METRO_14 or WITH_FEET.
     """
-    names = tuple(joint.replace("_toe", "_big_toe") for joint in skeleton.joints)
+    names = tuple(joint.replace("_toe", "_big_toe") for joint in joints)
     points = convert_joints(joints_2d, Skeleton(names), BODY_25)
     points[:, BODY_25.index["mid_hip"]] = joints_2d[:, HIPS].mean(1)
     empty_parts: dict[str, list[float]] = {part: [] for part in _OTHER_OPENPOSE_PARTS}
     folder.mkdir(parents=True)
-    for frame, person in enumerate(points, first):
+    for frame, row in enumerate(points, first):
         people = []
-        if is_finite(person).any():
-            keypoints = _flatten_keypoints(person, valid_flag=1)
+        if is_finite(row).any():
+            keypoints = _flatten_keypoints(row, valid_flag=1)
             people.append({"person_id": [-1], "pose_keypoints_2d": keypoints} | empty_parts)
         text = json.dumps({"version": 1.3, "people": people})
         (folder / f"pose_{frame:012}_keypoints.json").write_text(text)
 
 
-def write_coco(path: File, *poses: PoseComparison) -> None:
+def write_coco(path: File, *people: Person) -> None:
     """Write the refined 2D joints as COCO keypoint annotations, in px of the video.
 
     It lists only the frames that were used, because an image without an annotation counts as
@@ -163,28 +171,28 @@ def write_coco(path: File, *poses: PoseComparison) -> None:
     whom flowpose has tracked also have a face, `score` and `sure`.
 
     Args:
-        *poses: The people of one video. `track_id` is their number in people.png, or else counts
+        *people: Those of one video. `track_id` is their number in people.png, or else counts
             them from 1.
     """
-    video = poses[0].header.video
+    video = people[0].header.video
     width, height = video.size
     images = []
-    for frame in sorted({frame for pose in poses for frame in pose.header.index.tolist()}):
+    for frame in sorted({frame for person in people for frame in person.frames.tolist()}):
         name = video.filenames[frame] if video.filenames else f"{frame:06}"
         images.append({"id": frame, "file_name": f"{name}.png", "width": width, "height": height})
     annotations: list[dict[str, Any]] = []
-    for number, pose in enumerate(poses, 1):
-        points, scores, seen = convert_to_coco(pose)
+    for number, person in enumerate(people, 1):
+        points, scores, seen = convert_to_coco(person)
         points, scores = mask_points(points, seen), (scores * seen).round(_JSON_DECIMALS)
-        for t, frame in enumerate(pose.header.index.tolist()):
+        for t, frame in enumerate(person.frames.tolist()):
             if is_finite(points[t]).any():
                 # COCO's evaluation treats the id 0 as no annotation.
                 annotation = _make_coco_annotation(points[t], len(annotations) + 1, frame)
                 annotation["keypoint_scores"] = scores[t].tolist()
-                if pose.track.scores is not None:
-                    annotation["score"] = round(float(pose.scores[t]), _JSON_DECIMALS)
-                    annotation["sure"] = not pose.track.doubt
-                annotations.append(annotation | {"track_id": pose.track.person or number})
+                if person.track.scores is not None:
+                    annotation["score"] = round(float(person.score[t]), _JSON_DECIMALS)
+                    annotation["sure"] = person.sure
+                annotations.append(annotation | {"track_id": person.track.person or number})
     names = [joint.replace("l_", "left_").replace("r_", "right_") for joint in COCO_17.joints]
     content = {
         "info": COCO_INFO,

@@ -2,21 +2,38 @@
 
 from collections.abc import Sequence
 
-from flowpose.arrays import File, Points3D, Values
+import numpy as np
+
+from flowpose.arrays import File, Indices, Points3D, Values
 from flowpose.errors import check
+from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14
 from flowpose.geometry.vectors import is_finite, mask_points
-from flowpose.people.person import PoseComparison
+from flowpose.people.person import Person
 
 
-def uniform_times(pose: PoseComparison) -> Values:
+def measure_fps(header: FramesHeader) -> float:
+    """Measure the video's frame rate in Hz, from the first frame that is used to the last."""
+    return float(np.ptp(header.index) / np.ptp(header.time))
+
+
+def uniform_frames(header: FramesHeader) -> Indices:
+    """Number the frames from the first to the last, as if frame k were at k / `measure_fps` s.
+
+    These are the numbers of the video, unless its rate varies: phones film slower in the dark.
+    """
+    first = round(header.time[0] * measure_fps(header))
+    return first + np.arange(np.ptp(header.index) + 1)
+
+
+def uniform_times(header: FramesHeader) -> Values:
     """Make the times in s that all formats share. C3D can only begin at a whole frame."""
-    return pose.uniform_frames / pose.video_fps
+    return uniform_frames(header) / measure_fps(header)
 
 
 def ground_aligned_joints(
-    pose: PoseComparison, path: File, required: Sequence[int] = (*HIPS, *ANKLES)
+    person: Person, path: File, required: Sequence[int] = (*HIPS, *ANKLES)
 ) -> Points3D:
     """Convert the refined joints to world coordinates at a constant frame rate.
 
@@ -30,14 +47,15 @@ def ground_aligned_joints(
     Raises:
         InputError: A required joint has no 3D position.
     """
-    joints = pose.joints_world
+    joints = person.joints_world
     missing = [METRO_14.joints[j] for j in required if not is_finite(joints[:, j]).all()]
     problem = f"the 3D positions of {', '.join(missing)} are required but missing"
     check(not missing, path, problem, "export pose.csv, pose.npz, pose.coco.json or openpose")
-    return resample_cubic(joints, pose.header.time, uniform_times(pose))
+    return resample_cubic(joints, person.time, uniform_times(person.header))
 
 
-def make_markers(pose: PoseComparison, path: File) -> Points3D:
-    """Do what `ground_aligned_joints` does, with NaN for the joints that are not visible."""
-    visible = resample_linear(pose.visible.astype(float), pose.header.time, uniform_times(pose))
-    return mask_points(ground_aligned_joints(pose, path), visible >= 0.5)
+def make_markers(person: Person, path: File) -> Points3D:
+    """Do what `ground_aligned_joints` does, with NaN for the joints that are not seen."""
+    header = person.header
+    seen = resample_linear(person.seen.astype(float), header.time, uniform_times(header))
+    return mask_points(ground_aligned_joints(person, path), seen >= 0.5)

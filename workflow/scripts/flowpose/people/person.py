@@ -1,161 +1,204 @@
-"""A pose before and after the refinement, as exports and pictures need it."""
+"""One person's result, as users, exports and pictures get it."""
 
-from dataclasses import dataclass, field, replace
+from copy import copy
+from dataclasses import replace
 from functools import cached_property
+from pathlib import Path
+from pkgutil import resolve_name
+from typing import TYPE_CHECKING
 
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import (
-    File,
-    FrameMask,
-    Indices,
-    JointMask,
-    Points2D,
-    Points3D,
-    Transform,
-    Weights,
-)
+from flowpose.arrays import File, Indices, JointMask, Points2D, Points3D, Transform
+from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, is_in_image
-from flowpose.geometry.joint_angles import ANGLES, joint_angles, unwrap_degrees
-from flowpose.geometry.skeletons import HIPS, METRO_14, WITH_FEET, Skeleton
+from flowpose.geometry.joint_angles import ANGLES, joint_angles, name_angles, unwrap_degrees
+from flowpose.geometry.skeletons import HIPS, METRO_14, WITH_FEET
 from flowpose.geometry.vectors import mask_points, transform_points
 from flowpose.guided.world.ground import add_world_frame
+from flowpose.io.storage.atomic import check_no_files
 from flowpose.io.storage.frames_file import read_header
-from flowpose.io.storage.pose_file import read_pose, read_track
+from flowpose.io.storage.pose_file import read_keypoints, read_pose, read_track
 from flowpose.kinematics.visibility import find_detected_joints, find_visible_joints
 from flowpose.lifting.foreshortening import find_uncertain_flexions
-from flowpose.types.camera import CameraEstimate
-from flowpose.types.initial_estimate import TrackInfo
+from flowpose.people.writers import POSE_WRITERS
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose
+
+if TYPE_CHECKING:
+    import pandas as pd
 
 # Angles are computed for this many frames at a time, so that a long video needs little memory.
 _BLOCK_FRAMES = 2000
 
 
-@dataclass(frozen=True)
-class VideoPose:
-    """A pose in the coordinates of the video. Its J joints are METRO_14 or WITH_FEET.
+class Person:
+    """One person in T frames, with J joints: 14, or 18 with the feet.
+
+    Args:
+        clip: A `Clip`. You need this call only for your own experiments.
+        pose: A result for that clip, such as that of `refine_pose`.
 
     Attributes:
-        joints_3d: In the axes of the first frame's camera in m, shape (T, J, 3).
-        joints_2d: Positions in px of the video, shape (T, J, 2).
-    """
-
-    joints_3d: Points3D
-    joints_2d: Points2D
-
-    @classmethod
-    def from_pose(cls, pose: Pose, header: FramesHeader) -> "VideoPose":
-        """Convert a pose from the frames to the video. Its feet, if any, follow its joints."""
-        joints_3d = pose.joints_and_feet
-        joints_2d = np.empty_like(joints_3d[..., :2])
-        joints_2d[:, : len(METRO_14)] = header.crop.to_video(pose.joints_2d)
-        if pose.feet is not None:
-            feet = pose.in_moving_camera().joints_and_feet[:, len(METRO_14) :]
-            header = pose.camera_estimate.apply_focal_length(header)
-            feet_2d = PinholeCamera.from_header(header).project(feet)
-            joints_2d[:, len(METRO_14) :] = header.crop.to_video(feet_2d)
-        return cls(joints_3d, joints_2d)
-
-
-@dataclass(frozen=True)
-class PoseComparison:
-    """The pose of a sequence before and after the refinement.
-
-    Attributes:
+        joints: The names of the J joints.
+        joints_camera: The joints in m, shape (T, J, 3), from the camera of the person's first
+            frame: x right, y down and z forward.
+        joints_2d: The joints in px of the video, shape (T, J, 2).
+        initial_joints_camera: `joints_camera` before the refinement.
+        initial_joints_2d: `joints_2d` before the refinement.
+        time: The time of each frame, s after the first one of the video.
         estimated: False for frames without an estimate, in which the pose is interpolated.
-        confidence: The detector's confidence from 0 to 1, shape (T, J). It is NaN for joints that
-            the detector does not have, and 0 outside the image and in frames without an estimate.
-        camera_to_world: The world frame of the refined pose; see `Pose`.
-        camera: How the camera turns, and the focal length if it was estimated.
-        residual: The distance of each refined joint from its keypoint; see `Pose`.
+        confidence: The detector's, from 0 to 1, shape (T, J). It is NaN for joints that the
+            detector does not have, and 0 outside the image and in frames without an estimate.
+        camera_to_world: The transform from `joints_camera` to `joints_world`, shape (4, 4).
+        pose: The given `Pose`, which guides the flow. It is not scaled to fit other people.
+        header: Where the frames of `pose` are in the video.
         track: Who this is among the people whom flowpose has tracked.
-        is_lifted: Whether the refined pose has its depth from MediaPipe or our network alone.
+        is_refined: False if `pose` is the initial estimate.
+        is_lifted: Whether the depth is from MediaPipe or our network alone.
+
+    Examples:
+        >>> angles = flowpose.Person(clip, pose).angles
+        >>> bool(0 < angles["left shoulder elevation"].mean() < 90)
+        True
     """
 
-    header: FramesHeader
-    before: VideoPose
-    after: VideoPose
-    estimated: FrameMask
-    confidence: Float[np.ndarray, "T J"]
-    camera_to_world: Transform
-    camera: CameraEstimate = field(default_factory=CameraEstimate)
-    residual: Weights | None = None
-    track: TrackInfo = field(default_factory=TrackInfo)
-    is_lifted: bool = False
+    def __init__(self, clip: InitialEstimate, pose: Pose) -> None:
+        self.pose, self.header, self.track = pose, clip.header, clip.track
+        self.time, self.estimated = clip.header.time, clip.pose.estimated
+        self.is_refined = pose is not clip.pose
+        self.is_lifted = clip.pose.traits.needs_lifting
+
+        initial, refined = _to_single_precision(clip.pose), _to_single_precision(pose)
+        self.initial_joints_2d = _project_to_video(initial, clip.header)
+        self.joints_2d = _project_to_video(refined, clip.header)
+        if initial.camera_estimate.rotation is None:
+            initial = initial.in_first_camera(refined.camera_estimate)
+        self.initial_joints_camera = initial.joints_and_feet
+        self.joints_camera = refined.joints_and_feet
+        self.joints = (METRO_14 if pose.feet is None else WITH_FEET).joints
+
+        confidence = np.nan if refined.confidence is None else refined.confidence
+        self.confidence = np.where(self.observable, confidence, 0)
+        if refined.camera_to_world is None:
+            refined = add_world_frame(refined)
+        assert refined.camera_to_world is not None
+        self.camera_to_world = refined.camera_to_world
 
     @property
-    def skeleton(self) -> Skeleton:
-        """The J joints: METRO_14 or WITH_FEET."""
-        return WITH_FEET if self.confidence.shape[1] == len(WITH_FEET) else METRO_14
+    def joints_world(self) -> Points3D:
+        """The joints in m, shape (T, J, 3). A shot's people share the axes. The ground is y = 0."""
+        return transform_points(self.joints_camera, self.camera_to_world)
+
+    @cached_property
+    def seen(self) -> JointMask:
+        """Which joints are detected and possible, shape (T, J). The others are guessed."""
+        return find_visible_joints(
+            self.joints_camera,
+            self.time,
+            self.observable,
+            self.confidence,
+            self.pose.residual,
+        )
+
+    @property
+    def frames(self) -> Indices:
+        """The numbers of the T frames in the video."""
+        # The flows and the exports depend on the header, which a user must not change by mistake.
+        return self.header.index.copy()
 
     @property
     def shot(self) -> int:
-        """The number of the first frame's shot, from 1."""
+        """The number of the person's shot, from 1."""
         return int(self.header.shot[0])
 
     @property
-    def is_refined(self) -> bool:
-        """False if the initial estimate is also the last pose."""
-        return self.before is not self.after
+    def score(self) -> Float[np.ndarray, "T"]:
+        """How sure the tracker is of each frame's pose, from 0 to 1 (docs/detectors.md).
 
-    @property
-    def scores(self) -> Float[np.ndarray, "T"]:
-        """The scores of the track; NaN if another tool has found the person."""
+        It is 0 in frames without a pose, and NaN if another tool has found the person.
+        """
         scores = self.track.scores
         return np.full(len(self.estimated), np.nan, np.float32) if scores is None else scores
 
     @property
-    def joints_world(self) -> Points3D:
-        """The refined joints in m, with y up and the ground at y = 0, shape (T, J, 3)."""
-        return transform_points(self.after.joints_3d, self.camera_to_world)
+    def sure(self) -> bool:
+        """False if the track may be of an animal or an object. A warning then says why."""
+        return not self.track.doubt
+
+    @property
+    def angles(self) -> "pd.DataFrame":
+        """The joint angles in degrees, with a row for each time; NaN for undetected joints."""
+        return self._tabulate(self.compute_angles(self.joints_camera)).astype(float)
+
+    @property
+    def uncertain(self) -> "pd.DataFrame":
+        """Which of the `angles` may be far off. `angles.mask(uncertain)` leaves them out."""
+        return self._tabulate(self.find_uncertain_angles())
+
+    def save(self, path: File) -> None:
+        """Write the pose in the format that the suffix names (docs/exports.md).
+
+        Args:
+            path: Ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh` or `.coco.json`. Or it is a new
+                folder whose name ends with `openpose`.
+
+        Raises:
+            InputError: The suffix is unknown, or its format needs joints that are missing.
+        """
+        path = Path(path)
+        writers = {name.removeprefix("pose"): writer for name, writer in POSE_WRITERS.items()}
+        endings = [ending for ending in writers if path.name.endswith(ending)]
+        check(endings, path, "unknown format", f"end the name with one of {', '.join(writers)}")
+        if endings[0] == "openpose":
+            check_no_files(path)
+        resolve_name(writers[endings[0]])(path, self)
 
     @property
     def up(self) -> Float[np.ndarray, "3"]:
         """The vertical in the axes of the camera."""
         return self.camera_to_world[1, :3]
 
-    @cached_property
+    @property
     def in_image(self) -> JointMask:
-        """The mask of the refined joints that are inside the image."""
-        return is_in_image(self.after.joints_2d, self.header.video.size)
+        """The mask of the joints that are inside the image."""
+        return is_in_image(self.joints_2d, self.header.video.size)
 
     @property
     def observable(self) -> JointMask:
         """The mask of the joints that are inside the image, in frames with an estimate."""
         return self.in_image & self.estimated[:, None]
 
-    @cached_property
-    def visible(self) -> JointMask:
-        """The mask of the joints that are detected and possible. The others are only guessed."""
-        joints, time = self.after.joints_3d, self.header.time
-        return find_visible_joints(joints, time, self.observable, self.confidence, self.residual)
+    def place(self, camera_to_world: Transform, scale: float = 1) -> "Person":
+        """Copy the person into another world frame.
 
-    @property
-    def video_fps(self) -> float:
-        """The video's frame rate in Hz, from the first frame that is used to the last."""
-        return float(np.ptp(self.header.index) / np.ptp(self.header.time))
-
-    @property
-    def uniform_frames(self) -> Indices:
-        """The numbers of the frames that the pose spans, if frame k were at k / `video_fps` s.
-
-        They are those of the video, unless its rate varies: phones film slower in the dark.
+        Args:
+            camera_to_world: The new transform, shape (4, 4).
+            scale: The 3D joints are scaled by this about the camera, so the 2D joints stay.
         """
-        first = round(self.header.time[0] * self.video_fps)
-        return first + np.arange(np.ptp(self.header.index) + 1)
+        placed = copy(self)
+        placed.camera_to_world = camera_to_world
+        placed.joints_camera = scale * self.joints_camera
+        placed.initial_joints_camera = scale * self.initial_joints_camera
+        # These caches depend on the size and on the vertical.
+        for name in "seen", "_certain":
+            vars(placed).pop(name, None)
+        return placed
 
-    def angles(self, pose: VideoPose) -> dict[str, Float[np.ndarray, "T J"]]:
-        """Compute the angles of all detected joints in `before` or `after`; see `uncertain`.
+    def compute_angles(self, joints: Points3D) -> dict[str, Float[np.ndarray, "T J"]]:
+        """Compute the angles of all detected joints.
+
+        Args:
+            joints: `joints_camera` or `initial_joints_camera`.
 
         Returns:
             The result of `joint_angles` in degrees, unwrapped over time. An angle is NaN if its
             joint is not detected, or if it needs another joint that is never detected.
         """
-        detected = find_detected_joints(self.observable, self.confidence, self.header.time)
-        angles = self._compute_angles(pose, np.broadcast_to(detected.any(0), detected.shape))
+        detected = find_detected_joints(self.observable, self.confidence, self.time)
+        angles = self._compute_from(joints, np.broadcast_to(detected.any(0), detected.shape))
         # One hip tells where the other is.
         detected[:, HIPS] = detected[:, HIPS].any(1, keepdims=True)
         for name, values in angles.items():
@@ -167,97 +210,80 @@ class PoseComparison:
                     values[part, joint] = unwrapped[part]
         return angles
 
-    @cached_property
-    def uncertain(self) -> dict[str, JointMask]:
-        """For each of the `ANGLES`, the mask of the refined values that may be far off.
+    def find_uncertain_angles(self) -> dict[str, JointMask]:
+        """Find the angles that need an unseen joint, and the flexions that this view hides.
 
-        They need a joint that is not visible, or they are a flexion that this view does not show.
+        Returns:
+            For each of the `ANGLES`, the mask of the values that may be far off, shape (T, J).
         """
-        angles = self.angles(self.after)
+        angles = self.compute_angles(self.joints_camera)
         return {name: np.isfinite(angles[name]) & ~self._certain[name] for name in ANGLES}
 
     @cached_property
     def _certain(self) -> dict[str, JointMask]:
-        angles = self._compute_angles(self.after, self.visible)
+        angles = self._compute_from(self.joints_camera, self.seen)
         certain = {name: np.isfinite(values) for name, values in angles.items()}
         if self.is_lifted:
-            joints, time = self.after.joints_3d, self.header.time
-            certain["flexion"] &= ~find_uncertain_flexions(joints, time, self.visible)
+            joints, time = self.joints_camera, self.time
+            certain["flexion"] &= ~find_uncertain_flexions(joints, time, self.seen)
         return certain
 
-    def _compute_angles(
-        self, pose: VideoPose, seen: JointMask
+    def _compute_from(
+        self, joints: Points3D, seen: JointMask
     ) -> dict[str, Float[np.ndarray, "T J"]]:
-        """Compute the angles that need only these joints, in degrees. The others are NaN."""
+        """Compute the angles that need only the seen joints, in degrees. The others are NaN."""
         # The arms need only the rough direction of the trunk, for which inferred hips will do.
         usable = seen.copy()
         usable[:, HIPS] = True
-        is_arm = np.array([joint[2:] in ("shoulder", "elbow") for joint in self.skeleton.joints])
+        is_arm = np.array([joint[2:] in ("shoulder", "elbow") for joint in self.joints])
         valid = seen[:, HIPS].any(1, keepdims=True) | is_arm
-        angles = {name: np.empty(valid.shape, pose.joints_3d.dtype) for name in ANGLES}
+        angles = {name: np.empty(valid.shape, joints.dtype) for name in ANGLES}
         for start in range(0, len(valid), _BLOCK_FRAMES):
             block = slice(start, start + _BLOCK_FRAMES)
-            joints = mask_points(pose.joints_3d[block], usable[block])
-            for name, values in joint_angles(joints, self.up).items():
+            points = mask_points(joints[block], usable[block])
+            for name, values in joint_angles(points, self.up).items():
                 angles[name][block] = np.where(valid[block], values, np.nan)
         return angles
 
+    def _tabulate(self, angles: dict[str, np.ndarray]) -> "pd.DataFrame":
+        # Export jobs need no tables, and should not wait for this import.
+        import pandas as pd
 
-def compare_poses(
-    estimate: Pose, refined: Pose, header: FramesHeader, track: TrackInfo | None = None
-) -> PoseComparison:
-    """Combine the initial and the refined pose of a sequence, in the coordinates of the video.
-
-    Args:
-        refined: The refined pose. If it has no world frame yet, that is found here.
-        track: Who this is. None if another tool has found the keypoints.
-    """
-    after = VideoPose.from_pose(refined, header)
-    before = after if estimate is refined else VideoPose.from_pose(estimate, header)
-    camera = refined.camera_estimate
-    if camera.rotation is not None and estimate.camera_estimate.rotation is None:
-        before = replace(before, joints_3d=estimate.in_first_camera(camera).joints_and_feet)
-    estimated = estimate.estimated
-    observable = is_in_image(after.joints_2d, header.video.size) & estimated[:, None]
-    confidence = np.nan if refined.confidence is None else refined.confidence
-    confidence = np.where(observable, confidence, 0)
-    if refined.camera_to_world is None:
-        refined = add_world_frame(refined)
-    assert refined.camera_to_world is not None
-    return PoseComparison(
-        header,
-        before,
-        after,
-        estimated,
-        confidence,
-        refined.camera_to_world,
-        camera,
-        refined.residual,
-        track or TrackInfo(),
-        is_lifted=estimate.traits.needs_lifting,
-    )
+        return pd.DataFrame(name_angles(angles), index=pd.Index(self.time, name="time (s)"))
 
 
-def to_single_precision(pose: Pose) -> Pose:
-    """Copy a pose with the arrays that a comparison needs in float32: exact to a micrometre."""
-    names = ("joints_3d", "root_translation", "joints_2d", "feet", "confidence")
-    arrays = {name: getattr(pose, name) for name in names if getattr(pose, name) is not None}
-    single = {name: array.astype(np.float32) for name, array in arrays.items()}
-    return replace(pose, fused_2d=None, **single)
-
-
-def read_pose_comparison(before: File, after: File) -> PoseComparison:
-    """Read the initial and the refined pose of a sequence, for exports and pages.
-
-    Both have single precision, which is exact to a micrometre and halves the memory.
+def read_person(before: File, keypoints: File, after: File) -> Person:
+    """Read the person of a sequence in a study.
 
     Args:
         before: pose_0.h5, which also has the header of the frames.
+        keypoints: keypoints.h5. Its sparse flow is large, and is not read.
         after: The last pose_k.h5.
 
     Raises:
         InputError: A file is missing or damaged.
     """
-    estimate = to_single_precision(read_pose(before))
-    refined = estimate if after == before else to_single_precision(read_pose(after))
-    return compare_poses(estimate, refined, read_header(before), read_track(before))
+    estimate = _to_single_precision(read_pose(before))
+    refined = estimate if after == before else _to_single_precision(read_pose(after))
+    header, track = read_header(before), read_track(before)
+    return Person(
+        InitialEstimate(header, estimate, read_keypoints(keypoints), track=track), refined
+    )
+
+
+def _to_single_precision(pose: Pose) -> Pose:
+    """Halve the memory of the arrays that a person needs. They stay exact to a micrometre."""
+    names = ("joints_3d", "root_translation", "joints_2d", "feet", "confidence")
+    arrays = {name: getattr(pose, name) for name in names if getattr(pose, name) is not None}
+    single = {name: array.astype(np.float32, copy=False) for name, array in arrays.items()}
+    return replace(pose, fused_2d=None, **single)
+
+
+def _project_to_video(pose: Pose, header: FramesHeader) -> Points2D:
+    """Give the 2D joints in px of the video. The feet, if any, follow them."""
+    joints_2d = header.crop.to_video(pose.joints_2d)
+    if pose.feet is not None:
+        feet = pose.in_moving_camera().joints_and_feet[:, len(METRO_14) :]
+        camera = PinholeCamera.from_header(pose.camera_estimate.apply_focal_length(header))
+        joints_2d = np.hstack([joints_2d, header.crop.to_video(camera.project(feet))])
+    return joints_2d.astype(np.float32)

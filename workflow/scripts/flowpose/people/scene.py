@@ -1,7 +1,7 @@
 """Several people of one video, on one timeline. Each shot has its own world frame."""
 
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from statistics import median_low
 
 import numpy as np
@@ -12,7 +12,7 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import ANKLES
 from flowpose.geometry.vectors import norm, transform_points
 from flowpose.guided.world.ground import estimate_camera_to_world, measure_lowest_points
-from flowpose.people.person import PoseComparison
+from flowpose.people.person import Person
 
 # Somebody stands on the ground if an ankle is seen, and is slower than this, for this long.
 _MAX_RESTING_SPEED_M_S, _MIN_RESTING_S = 1.0, 0.2
@@ -32,14 +32,14 @@ class Scene:
         warnings: Those of the steps before.
     """
 
-    poses: Mapping[int, PoseComparison]
+    poses: Mapping[int, Person]
     header: FramesHeader
     warnings: tuple[str, ...] = ()
 
     @classmethod
-    def of_one(cls, pose: PoseComparison) -> "Scene":
+    def of_one(cls, person: Person) -> "Scene":
         """Make the scene of a single person."""
-        return cls({pose.track.person or 1: pose}, pose.header)
+        return cls({person.track.person or 1: person}, person.header)
 
     def get_label(self, number: int) -> str:
         """Get a person's number as text, with a question mark if their track is unsure."""
@@ -47,8 +47,8 @@ class Scene:
 
 
 def place_people(
-    poses: Mapping[int, PoseComparison], with_height: Collection[int] = ()
-) -> dict[int, PoseComparison]:
+    people: Mapping[int, Person], with_height: Collection[int] = ()
+) -> dict[int, Person]:
     """Give the people of each shot a common world frame. A single person keeps theirs.
 
     One image does not tell a tall person from a near one. So those who stand are scaled about the
@@ -57,111 +57,101 @@ def place_people(
     Args:
         with_height: The people whose size is known, and stays.
     """
-    shots: dict[int, dict[int, PoseComparison]] = {}
-    for number, pose in poses.items():
-        if pose.estimated.any():
-            shots.setdefault(pose.shot, {})[number] = pose
-    placed = dict(poses)
+    shots: dict[int, dict[int, Person]] = {}
+    for number, person in people.items():
+        if person.estimated.any():
+            shots.setdefault(person.shot, {})[number] = person
+    placed = dict(people)
     for found in shots.values():
         placed |= _place_in_shot(found, with_height)
     return placed
 
 
-def _place_in_shot(
-    found: dict[int, PoseComparison], with_height: Collection[int]
-) -> dict[int, PoseComparison]:
+def _place_in_shot(found: dict[int, Person], with_height: Collection[int]) -> dict[int, Person]:
     if len(found) < 2:
         return found
     to_common = _align_cameras(found)
     # Not every pose has feet.
-    n_joints = min(len(pose.skeleton) for pose in found.values())
+    n_joints = min(len(person.joints) for person in found.values())
     joints, confidence = [], []
-    for name, pose in _prefer_sure(found).items():
-        own = pose.after.joints_3d[pose.estimated, :n_joints]
+    for name, person in _prefer_sure(found).items():
+        own = person.joints_camera[person.estimated, :n_joints]
         joints.append(transform_points(own, to_common[name]))
-        confidence.append(pose.confidence[pose.estimated, :n_joints])
+        confidence.append(person.confidence[person.estimated, :n_joints])
     to_world = estimate_camera_to_world(np.concatenate(joints), np.concatenate(confidence))
-    placed = {
-        name: replace(pose, camera_to_world=to_world @ to_common[name])
-        for name, pose in found.items()
-    }
+    placed = {name: person.place(to_world @ to_common[name]) for name, person in found.items()}
     # Between two groups, the camera may have moved.
     for group in _group_by_time(placed):
         placed |= _put_on_ground(group, with_height)
     return placed
 
 
-def _prefer_sure(poses: Mapping[int, PoseComparison]) -> Mapping[int, PoseComparison]:
+def _prefer_sure(people: Mapping[int, Person]) -> Mapping[int, Person]:
     """Select the sure people, if there are any. A false one must not tilt or scale them."""
-    return {number: pose for number, pose in poses.items() if not pose.track.doubt} or poses
+    return {number: person for number, person in people.items() if person.sure} or people
 
 
-def _group_by_time(poses: Mapping[int, PoseComparison]) -> list[dict[int, PoseComparison]]:
+def _group_by_time(people: Mapping[int, Person]) -> list[dict[int, Person]]:
     """Begin a new group with each person who enters after all others have left."""
-    groups: list[dict[int, PoseComparison]] = []
+    groups: list[dict[int, Person]] = []
     end = -1
-    for number, pose in sorted(poses.items(), key=lambda item: item[1].header.index[0]):
-        if pose.header.index[0] > end:
+    for number, person in sorted(people.items(), key=lambda item: item[1].frames[0]):
+        if person.frames[0] > end:
             groups.append({})
-        groups[-1][number], end = pose, max(end, pose.header.index[-1])
+        groups[-1][number], end = person, max(end, person.frames[-1])
     return groups
 
 
-def _put_on_ground(
-    poses: dict[int, PoseComparison], with_height: Collection[int]
-) -> dict[int, PoseComparison]:
+def _put_on_ground(people: dict[int, Person], with_height: Collection[int]) -> dict[int, Person]:
     """Scale the people until the camera has the same height above everybody's feet."""
-    measured = {number: _measure_camera_height(pose) for number, pose in poses.items()}
+    measured = {number: _measure_camera_height(person) for number, person in people.items()}
     heights = {n: height for n, height in measured.items() if height > _MIN_CAMERA_HEIGHT_M}
     if not heights:
-        return poses
+        return people
     # Everybody starts with the size of an adult. So of two people, the taller one keeps it.
-    standing = {number: poses[number] for number in heights}
+    standing = {number: people[number] for number in heights}
     references = [n for n in standing if n in with_height] or _prefer_sure(standing)
     common = median_low(heights[n] for n in references)
     placed = {}
-    for number, pose in poses.items():
+    for number, person in people.items():
         scale = common / heights.get(number, common)
         if number in with_height or not 1 / _MAX_SCALE < scale < _MAX_SCALE:
             scale = 1
-        before, after = (
-            replace(p, joints_3d=scale * p.joints_3d) for p in (pose.before, pose.after)
-        )
-        to_world = pose.camera_to_world.copy()
+        to_world = person.camera_to_world.copy()
         to_world[1, 3] = common
-        placed[number] = replace(pose, before=before, after=after, camera_to_world=to_world)
+        placed[number] = person.place(to_world, scale)
     return placed
 
 
-def _measure_camera_height(pose: PoseComparison) -> float:
+def _measure_camera_height(person: Person) -> float:
     """Measure the camera's height above somebody's resting feet, m; 0 if they never rest."""
-    joints, time = pose.after.joints_3d, pose.header.time
+    joints, time = person.joints_camera, person.time
     speeds = norm(np.gradient(joints[:, ANKLES], time, axis=0))
-    rests = (pose.visible[:, ANKLES] & (speeds < _MAX_RESTING_SPEED_M_S)).any(1)
-    if rests.sum() < _MIN_RESTING_S * pose.header.fps:
+    rests = (person.seen[:, ANKLES] & (speeds < _MAX_RESTING_SPEED_M_S)).any(1)
+    if rests.sum() < _MIN_RESTING_S * person.header.fps:
         return 0.0
-    return -float(np.median(measure_lowest_points(joints[rests], pose.up)))
+    return -float(np.median(measure_lowest_points(joints[rests], person.up)))
 
 
-def _align_cameras(poses: Mapping[int, PoseComparison]) -> dict[int, Transform]:
+def _align_cameras(people: Mapping[int, Person]) -> dict[int, Transform]:
     """Find the rotation from each pose's axes to those of the earliest one.
 
     A pose has the axes of its own first frame, and the camera may have turned by then. Those who
     were there before show how far. While nobody is seen, the camera is taken to rest.
     """
     to_common: dict[int, Transform] = {}
-    for name in sorted(poses, key=lambda name: poses[name].header.index[0]):
+    for name in sorted(people, key=lambda name: people[name].frames[0]):
         transform = np.eye(4)
         if to_common:
-            witness = max(to_common, key=lambda other: poses[other].header.index[-1])
-            rotation = _get_rotation(poses[witness], int(poses[name].header.index[0]))
+            witness = max(to_common, key=lambda other: people[other].frames[-1])
+            rotation = _get_rotation(people[witness], int(people[name].frames[0]))
             transform[:3, :3] = to_common[witness][:3, :3] @ rotation
         to_common[name] = transform
     return to_common
 
 
-def _get_rotation(pose: PoseComparison, frame: int) -> Float[np.ndarray, "3 3"]:
+def _get_rotation(person: Person, frame: int) -> Float[np.ndarray, "3 3"]:
     """Get the camera's rotation in a frame of the video, or in the pose's last one before that."""
-    if pose.camera.rotation is None:
+    if (rotation := person.pose.camera_estimate.rotation) is None:
         return np.eye(3)
-    return np.asarray(pose.camera.rotation[np.searchsorted(pose.header.index, frame, "right") - 1])
+    return np.asarray(rotation[np.searchsorted(person.frames, frame, "right") - 1])

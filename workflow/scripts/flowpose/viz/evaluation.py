@@ -13,7 +13,7 @@ from flowpose.geometry.joint_angles import joint_angles, name_angles, unwrap_deg
 from flowpose.geometry.skeletons import LIMB_GROUPS, METRO_14, Skeleton, convert_joints
 from flowpose.io.storage.pose_file import read_pose
 from flowpose.io.storage.truth_file import read_truth
-from flowpose.people.person import PoseComparison
+from flowpose.people.person import Person
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
 
@@ -47,11 +47,11 @@ class Evaluation:
     scores: Sequence[Scores]
     repairs: Repairs | None
 
-    def compute_true_angles(self, pose: PoseComparison) -> dict[str, Angle]:
-        """Compute the `name_angles` of the truth in degrees, with the vertical of a pose."""
+    def compute_true_angles(self, person: Person) -> dict[str, Angle]:
+        """Compute the `name_angles` of the truth in degrees, with the vertical of a person."""
         # The vertical is known in the axes of the first frame.
-        joints = self.truth.in_first_camera(pose.camera.rotation)
-        angles = name_angles(joint_angles(joints, pose.up))
+        joints = self.truth.in_first_camera(person.pose.camera_estimate.rotation)
+        angles = name_angles(joint_angles(joints, person.up))
         return {name: unwrap_degrees(angle) for name, angle in angles.items()}
 
     def compute_errors(self) -> Iterator[tuple[Metric, dict[str, JointCurves]]]:

@@ -16,7 +16,7 @@ from flowpose.geometry.skeletons import FLOW_BONES, HIPS, METRO_14, WITH_FEET
 from flowpose.geometry.vectors import mask_points
 from flowpose.io.video.encoding import compute_slowdown, create_video
 from flowpose.io.video.source import VideoSource
-from flowpose.people.person import PoseComparison
+from flowpose.people.person import Person
 from flowpose.people.scene import Scene
 from flowpose.viz import palette
 from flowpose.viz.palette import COLOURS, WHITE, draw_lines, get_person_colour, shade, to_rgb
@@ -135,7 +135,7 @@ class Skeletons:
     """
 
     def __init__(
-        self, pose: PoseComparison, frames: range, size: Size, evaluation: "Evaluation | None"
+        self, pose: Person, frames: range, size: Size, evaluation: "Evaluation | None"
     ) -> None:
         header = pose.header
         self.rows = range(
@@ -151,13 +151,13 @@ class Skeletons:
         if evaluation:
             thin["truth"] = header.crop.to_video(evaluation.truth.metro_joints_2d())
         if pose.is_refined:
-            is_shown = pose.estimated[:, None] & pose.visible.any(0)
-            thin["before"] = mask_points(pose.before.joints_2d, is_shown)[:, : len(METRO_14)]
+            is_shown = pose.estimated[:, None] & pose.seen.any(0)
+            thin["before"] = mask_points(pose.initial_joints_2d, is_shown)[:, : len(METRO_14)]
         self.thin = {name: convert(item) for name, item in thin.items() if np.isfinite(item).any()}
         self.series = [*self.thin, "after"] if pose.is_refined else list(self.thin)
-        self.joints = convert(pose.after.joints_2d)
+        self.joints = convert(pose.joints_2d)
         time = np.interp(frames, header.index, header.time)
-        visible = resample_linear(pose.visible.astype(float), header.time, time) >= 0.5
+        visible = resample_linear(pose.seen.astype(float), header.time, time) >= 0.5
         self.visible = visible & is_in_image(self.joints, size)
 
     def draw(self, image: RgbImage, t: int, colour: str, label: str) -> None:

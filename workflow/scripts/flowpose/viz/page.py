@@ -21,7 +21,7 @@ from flowpose.geometry.vectors import mask_points
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.video.encoding import compute_slowdown
 from flowpose.io.video.source import VideoSource
-from flowpose.people.person import PoseComparison
+from flowpose.people.person import Person
 from flowpose.people.scene import Scene
 from flowpose.viz.overlay import BONES, Skeletons, choose_frames, write_overlay
 from flowpose.viz.palette import (
@@ -151,9 +151,9 @@ def _collect_person(number: int, scene: Scene, evaluation: "Evaluation | None") 
     pose, colour = scene.poses[number], get_person_colour(number)
     angles = {"truth": evaluation.compute_true_angles(pose)} if evaluation else {}
     if pose.is_refined:
-        angles["before"] = name_angles(pose.angles(pose.before))
-    angles["after"] = name_angles(pose.angles(pose.after))
-    names, bones = pose.skeleton.joints, BONES[BONES.max(1) < len(pose.skeleton)].tolist()
+        angles["before"] = name_angles(pose.compute_angles(pose.initial_joints_camera))
+    angles["after"] = name_angles(pose.compute_angles(pose.joints_camera))
+    names, bones = pose.joints, BONES[BONES.max(1) < len(pose.joints)].tolist()
     # Whole centimetres would make a resting person tremble.
     joints_cm = 100 * mask_points(pose.joints_world, pose.estimated[:, None])
     return {
@@ -165,13 +165,13 @@ def _collect_person(number: int, scene: Scene, evaluation: "Evaluation | None") 
         "summary": " ".join(summarise(pose)[1:]),
         "joints": (_to_list(row, 1) for row in joints_cm),
         "camera": (100 * pose.camera_to_world[:3, 3]).round().tolist(),
-        "hidden": [np.flatnonzero(~row).tolist() for row in pose.visible],
+        "hidden": [np.flatnonzero(~row).tolist() for row in pose.seen],
         "bones": [[a, b, names[a][:2] == names[b][:2] == "l_"] for a, b in bones],
-        "angles": _group_angles(angles, name_angles(pose.uncertain), colour),
+        "angles": _group_angles(angles, name_angles(pose.find_uncertain_angles()), colour),
     }
 
 
-def _collect_errors(pose: PoseComparison, evaluation: "Evaluation") -> dict:
+def _collect_errors(pose: Person, evaluation: "Evaluation") -> dict:
     """Collect the charts and the remarks of the section "Errors"."""
     charts = [
         {

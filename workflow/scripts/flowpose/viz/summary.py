@@ -6,7 +6,7 @@ from flowpose.arrays import FrameMask, Values
 from flowpose.errors import advise_key
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import LIMBS
-from flowpose.people.person import PoseComparison
+from flowpose.people.person import Person
 from flowpose.people.scene import Scene
 
 # A shorter gap is not worth mentioning.
@@ -31,53 +31,53 @@ def summarise_scene(scene: Scene) -> list[str]:
     sentences = [f"This page shows {names}.", *about_shots]
     if about_shots:
         sentences.append("Each shot has its own ground, and people get new numbers after a cut.")
-    if any(pose.track.doubt for pose in scene.poses.values()):
+    if any(person.track.doubt for person in scene.poses.values()):
         sentences.append("A question mark shows that a track is unsure.")
     if (n_left_out := first.track.n_other_people - len(others)) > 0:
         sentences.append(f"The tracker has found {n_left_out} more.")
-    if len({pose.shot for pose in scene.poses.values()}) < len(scene.poses):
+    if len({person.shot for person in scene.poses.values()}) < len(scene.poses):
         sentences.append("Unless their heights were given, their sizes assume a level ground.")
     return sentences
 
 
-def summarise(pose: PoseComparison) -> list[str]:
+def summarise(person: Person) -> list[str]:
     """Describe a pose in two sentences, and in further ones if it has gaps or doubts."""
-    header = pose.header
+    header = person.header
     duration = max(header.video.n_frames / header.video.fps, header.time[-1])
     # The start of each frame, and the end of the last one.
     edges = np.append(header.time, min(header.time[-1] + 1 / header.fps, duration))
-    if not pose.estimated.any():
+    if not person.estimated.any():
         return [f"Nobody was found in the video's {duration:.1f} s."]
 
     seconds = f"It covers {edges[0]:.1f} to {edges[-1]:.1f} s of the video's {duration:.1f} s"
-    if pose.track.ends_at_crossing:
+    if person.track.ends_at_crossing:
         seconds += ", and ends where this person cannot be told from another one"
-    sentences = [_name_person(pose), f"{seconds}."]
-    if gaps := "; ".join(_list_gaps(pose, edges)):
+    sentences = [_name_person(person), f"{seconds}."]
+    if gaps := "; ".join(_list_gaps(person, edges)):
         sentences.append(f"{gaps.capitalize()}.")
-    if pose.track.doubt:
-        sentences.append(f"The track is unsure, because {pose.track.doubt}.")
+    if person.track.doubt:
+        sentences.append(f"The track is unsure, because {person.track.doubt}.")
     return sentences
 
 
-def _name_person(pose: PoseComparison) -> str:
+def _name_person(person: Person) -> str:
     """Say who is shown, and how to choose somebody else."""
-    if pose.track.person is None:
+    if person.track.person is None:
         return "This page shows the person in the given estimates."
-    sentence = f"This page shows person {pose.track.person} in people.png"
-    if n := pose.track.n_other_people:
+    sentence = f"This page shows person {person.track.person} in people.png"
+    if n := person.track.n_other_people:
         others = "one other person" if n == 1 else f"{n} other people"
-        advice = advise_key("person", 2 if pose.track.person == 1 else 1)
+        advice = advise_key("person", 2 if person.track.person == 1 else 1)
         sentence += f", which has {others} (to choose, {advice})"
     return f"{sentence}."
 
 
-def _list_gaps(pose: PoseComparison, edges: Values) -> list[str]:
+def _list_gaps(person: Person, edges: Values) -> list[str]:
     """Return a clause for the frames without a pose, and one for each limb that is not visible."""
-    has_pose = np.any(pose.visible, axis=1)
+    has_pose = np.any(person.seen, axis=1)
     gaps = {"the pose is missing": _describe_times(~has_pose, edges)}
     for limb, outer_joints in zip(("leg", "arm"), LIMBS[:, 1:], strict=True):
-        is_hidden = has_pose[:, None] & ~pose.visible[:, outer_joints].all(1)
+        is_hidden = has_pose[:, None] & ~person.seen[:, outer_joints].all(1)
         right, left = (_describe_times(side, edges) for side in is_hidden.T)
         if right == left:
             gaps[f"the {limb}s are not visible"] = right
