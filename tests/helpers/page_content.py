@@ -18,7 +18,6 @@ from flowpose.io.storage.pose_file import write_keypoints, write_pose
 from flowpose.io.storage.truth_file import write_truth
 from flowpose.io.video.source import VideoSource
 from flowpose.people.person import read_person
-from flowpose.people.scene import Scene
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, Repairs
 from flowpose.viz.evaluation import read_evaluation
@@ -104,12 +103,12 @@ def draw_results(folder, files):
     """Write overlay.mp4 and page.html for these files and a grey video. Return the page's path."""
     pose = read_result(files)
     page, overlay = folder / "page.html", folder / "overlay.mp4"
-    scene, video = Scene.of_one(pose), write_grey_video(folder)
+    video = write_grey_video(folder)
     versions = {file.stem: list(read_pairs(file, range(N - 1)).values()) for file in files["flows"]}
     flows = FlowPanels(pose.header, versions) if versions else None
     contents = {"title": TITLE, "flows": flows, "evaluation": evaluate(files)}
-    draw_page(page, folder / "page.mp4", scene, video, **contents)
-    write_overlay(overlay, video, scene, **contents)
+    draw_page(page, folder / "page.mp4", {1: pose}, pose.header, video, **contents)
+    write_overlay(overlay, video, {1: pose}, pose.header, **contents)
     return page
 
 

@@ -17,7 +17,6 @@ from flowpose.exports.trajectories import make_markers
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import HIPS, WITH_FEET
 from flowpose.io.video.source import VideoSource
-from flowpose.people.scene import Scene
 from flowpose.viz.overlay import write_overlay
 from flowpose.viz.summary import summarise
 
@@ -79,7 +78,8 @@ def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, 
     write_overlay(
         tmp_path / "overlay.mp4",
         VideoSource(black_video(tmp_path, pose)),
-        Scene.of_one(pose),
+        {1: pose},
+        pose.header,
         title="",
     )
     header, images = decode(tmp_path / "overlay.mp4", range(99))

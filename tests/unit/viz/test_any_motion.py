@@ -18,7 +18,6 @@ from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, METRO_14
 from flowpose.io.video.source import VideoSource
 from flowpose.people.person import Person
-from flowpose.people.scene import Scene
 from flowpose.people.writers import POSE_WRITERS
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, Pose
@@ -142,7 +141,7 @@ def skip_overlay(path, *_, **__):
 def write_results(folder, pose, video):
     """Write the page, and check its summary."""
     paths = folder / "page.html", folder / "overlay.mp4"
-    page.draw_page(*paths, Scene.of_one(pose), VideoSource(video), title="a")
+    page.draw_page(*paths, {1: pose}, pose.header, VideoSource(video), title="a")
     sentences = summarise(pose)
     assert len(sentences) <= 3 and not re.search(r"\b(nan|inf)\b", " ".join(sentences))
 

@@ -33,7 +33,6 @@ from flowpose.errors import InputError
 from flowpose.geometry.frames import TrackingCrop
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.video.source import VideoSource
-from flowpose.people.scene import Scene
 from flowpose.types.camera import CameraEstimate
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
@@ -129,10 +128,10 @@ def test_the_angle_charts_have_the_truth_and_the_initial_estimate(results, walk,
 def test_without_a_truth_only_the_page_has_the_initial_estimate(results, walk, tmp_path):
     pose = read_result(results(walk))
     page, overlay = tmp_path / "page.html", tmp_path / "overlay.mp4"
-    draw_page(page, overlay, Scene.of_one(pose), write_grey_video(tmp_path), title="")
+    draw_page(page, overlay, {1: pose}, pose.header, write_grey_video(tmp_path), title="")
     lines = read_data(page)["people"][0]["angles"]["Trunk lean right"]
     assert [line["series"] for line in lines] == ["before", "after"]
-    write_overlay(overlay, write_grey_video(tmp_path), Scene.of_one(pose), title="")
+    write_overlay(overlay, write_grey_video(tmp_path), {1: pose}, pose.header, title="")
     red, _, blue = decode(overlay, range(1))[1][0].astype(int).T
     assert (red - blue).max() < 30 and (blue - red).max() > 60
 
@@ -208,7 +207,9 @@ def test_another_video_is_refused(results, walk, tmp_path, shape, message):
     pose = read_result(results(walk))
     video = write_video(tmp_path / "other.avi", np.zeros((*shape, 3), np.uint8), "ffv1")
     with pytest.raises(InputError, match=message):
-        write_overlay(tmp_path / "overlay.mp4", VideoSource(video), Scene.of_one(pose), title="")
+        write_overlay(
+            tmp_path / "overlay.mp4", VideoSource(video), {1: pose}, pose.header, title=""
+        )
     assert not list(tmp_path.glob("*overlay*"))
 
 

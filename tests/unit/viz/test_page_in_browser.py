@@ -13,7 +13,7 @@ from puppet import black_video, changed, filmed, squats
 
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.video.source import VideoSource
-from flowpose.people.scene import Scene, place_people
+from flowpose.people.scene import place_people
 from flowpose.types.initial_estimate import TrackInfo
 from flowpose.viz.page import draw_page
 
@@ -130,7 +130,7 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
     """Also on a phone, and in slow motion. The first squat is deepest after 1 s."""
     pose, overlay, path = filmed(*squats(2, fps)), tmp_path / "overlay.mp4", tmp_path / "page.html"
     video = VideoSource(black_video(tmp_path, pose))
-    draw_page(path, overlay, Scene.of_one(pose), video, title="<b>")
+    draw_page(path, overlay, {1: pose}, pose.header, video, title="<b>")
     overlay.unlink()
     page, errors = browser.new_page(viewport={"width": width, "height": 800}, offline=True), []
     page.on("pageerror", lambda error: errors.append(error))
@@ -161,7 +161,8 @@ def test_an_uncertain_angle_has_a_grey_line_and_a_question_mark(browser, tmp_pat
     draw_page(
         path,
         tmp_path / "a.mp4",
-        Scene.of_one(pose),
+        {1: pose},
+        pose.header,
         VideoSource(black_video(tmp_path, pose)),
         title="",
     )
@@ -207,11 +208,9 @@ def test_the_3d_view_has_everybody_and_can_be_turned(browser, tmp_path, width):
     joints, time = squats(2)
     first, second = filmed(joints - [1, 0, 0], time), filmed(joints[30:] + [1, 0, 0], time[:-30])
     later = replace(first.header, index=first.header.index[30:], time=time[30:])
-    scene, path = (
-        Scene(place_people({1: first, 2: changed(second, header=later)}), first.header),
-        tmp_path / "a.html",
-    )
-    draw_page(path, tmp_path / "a.mp4", scene, VideoSource(black_video(tmp_path, first)), title="")
+    people = place_people({1: first, 2: changed(second, header=later)})
+    path, video = tmp_path / "a.html", VideoSource(black_video(tmp_path, first))
+    draw_page(path, tmp_path / "a.mp4", people, first.header, video, title="")
     page = browser.new_page(viewport={"width": width, "height": 900}, offline=True)
     page.goto(path.as_uri())
     page.wait_for_function("video.readyState >= 2")
@@ -251,8 +250,8 @@ def test_an_unsure_person_has_a_dashed_skeleton_and_a_question_mark(browser, tmp
     pose, path, parts = filmed(*squats(1)), tmp_path / "page.html", []
     video, page = VideoSource(black_video(tmp_path, pose)), browser.new_page(offline=True)
     for doubt in "", "it is dim":
-        scene = Scene.of_one(changed(pose, track=TrackInfo(1, doubt=doubt)))
-        draw_page(path, tmp_path / "a.mp4", scene, video, title="")
+        people = {1: changed(pose, track=TrackInfo(1, doubt=doubt))}
+        draw_page(path, tmp_path / "a.mp4", people, pose.header, video, title="")
         page.goto(path.as_uri())
         page.wait_for_function("video.readyState >= 2")
         slide_to(page, 1)
@@ -266,7 +265,7 @@ def test_an_unsure_person_has_a_dashed_skeleton_and_a_question_mark(browser, tmp
 def test_a_page_without_people_explains_neither_the_3d_view_nor_the_curves(browser, tmp_path):
     pose, path = filmed(*squats(1)), tmp_path / "page.html"
     video = VideoSource(black_video(tmp_path, pose))
-    draw_page(path, tmp_path / "a.mp4", Scene({}, pose.header), video, title="empty")
+    draw_page(path, tmp_path / "a.mp4", {}, pose.header, video, title="empty")
     page = browser.new_page(offline=True)
     page.goto(path.as_uri())
     text = page.inner_text("body")
@@ -284,7 +283,7 @@ def test_the_angles_and_the_links_follow_the_shots_until_somebody_is_picked(brow
     }
     links = ["shots.csv", "people/1/pose.bvh", "people/2/pose.bvh"]
     video = VideoSource(black_video(tmp_path, whole))
-    draw_page(path, tmp_path / "a.mp4", Scene(poses, header), video, title="", links=links)
+    draw_page(path, tmp_path / "a.mp4", poses, header, video, title="", links=links)
     page = browser.new_page(offline=True)
     page.goto(path.as_uri())
     page.wait_for_function("video.readyState >= 2")

@@ -5,7 +5,6 @@ from contextlib import ExitStack
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.video.source import VideoSource
 from flowpose.people.person import read_person
-from flowpose.people.scene import Scene
 from flowpose.viz.evaluation import read_evaluation
 from flowpose.viz.flow_panels import FlowPanels
 from flowpose.viz.overlay import write_overlay
@@ -16,7 +15,8 @@ keep_freed_memory()
 
 with job(snakemake), ExitStack() as stack:
     inputs, contents = snakemake.input, {"title": snakemake.params.title}
-    scene = Scene.of_one(read_person(inputs.before, inputs.keypoints, inputs.after))
+    person = read_person(inputs.before, inputs.keypoints, inputs.after)
+    people, header = {person.track.person or 1: person}, person.header
     fps = read_settings(inputs.estimator)["fps"]
     video = VideoSource(inputs.video, snakemake.threads, fps, progress(snakemake, "frame"))
     if inputs.get("flow"):
@@ -24,10 +24,10 @@ with job(snakemake), ExitStack() as stack:
         if inputs.initial_flow == inputs.flow:
             files = {"flow": inputs.flow}
         flows = {title: stack.enter_context(open_flows(file)) for title, file in files.items()}
-        contents["flows"] = FlowPanels(scene.header, flows)
+        contents["flows"] = FlowPanels(header, flows)
     contents["evaluation"] = read_evaluation(inputs.after, inputs.truth, inputs.scores)
     if snakemake.output[0].endswith(".html"):
         parts = ", ".join(f"{part} {name}" for part, name in snakemake.params.parts.items())
-        draw_page(*snakemake.output, scene, video, method=f"Method: {parts}.", **contents)
+        draw_page(*snakemake.output, people, header, video, method=f"Method: {parts}.", **contents)
     else:
-        write_overlay(snakemake.output[0], video, scene, **contents)
+        write_overlay(snakemake.output[0], video, people, header, **contents)

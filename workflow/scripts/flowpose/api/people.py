@@ -21,7 +21,6 @@ from flowpose.io.video.frame_selection import select_span
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.io.video.source import VideoSource
 from flowpose.people.person import Person
-from flowpose.people.scene import Scene
 from flowpose.settings import VideoSettings
 from flowpose.viz.flow_panels import FlowPanels
 from flowpose.viz.overlay import write_overlay
@@ -73,17 +72,24 @@ class VideoPoses(dict[int, Person]):
         check(path.suffix in (".html", ".mp4"), path, "unknown format", remedy)
         (video := self._video).check_unchanged()
         video.check_output(path)
-        scene = Scene(self, self._header, tuple(self.warnings))
         title = name_video(str(video.source))
         images = VideoSource(video.source, count_threads(), video.fps, make_progress_bar("Drawing"))
         with ExitStack() as stack:
             panels = None if flows is None else self._open_panels(flows, stack)
             if path.suffix == ".html":
                 draw_page(
-                    path, f"{path}.mp4", scene, images, title=title, flows=panels, links=links
+                    path,
+                    f"{path}.mp4",
+                    self,
+                    self._header,
+                    images,
+                    title=title,
+                    flows=panels,
+                    links=links,
+                    warnings=self.warnings,
                 )
             else:
-                write_overlay(path, images, scene, title=title, flows=panels)
+                write_overlay(path, images, self, self._header, title=title, flows=panels)
 
     def _open_panels(self, flows: OpticalFlow, stack: ExitStack) -> FlowPanels:
         """The panels read some pairs twice, so lazy flows go into a temporary file."""

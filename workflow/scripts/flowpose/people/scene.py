@@ -1,14 +1,12 @@
-"""Several people of one video, on one timeline. Each shot has its own world frame."""
+"""Placing the people of a video. Each shot has its own world frame."""
 
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass
 from statistics import median_low
 
 import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import Transform
-from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import ANKLES
 from flowpose.geometry.vectors import norm, transform_points
 from flowpose.guided.world.ground import estimate_camera_to_world, measure_lowest_points
@@ -20,30 +18,6 @@ _MAX_RESTING_SPEED_M_S, _MIN_RESTING_S = 1.0, 0.2
 _MIN_CAMERA_HEIGHT_M = 0.3
 # If somebody would have to be scaled by more than this factor, they are on another level.
 _MAX_SCALE = 2.0
-
-
-@dataclass(frozen=True)
-class Scene:
-    """The people of one video.
-
-    Attributes:
-        poses: Their poses, by their numbers. Each has its own frames.
-        header: Frames that cover all of these.
-        warnings: Those of the steps before.
-    """
-
-    poses: Mapping[int, Person]
-    header: FramesHeader
-    warnings: tuple[str, ...] = ()
-
-    @classmethod
-    def of_one(cls, person: Person) -> "Scene":
-        """Make the scene of a single person."""
-        return cls({person.track.person or 1: person}, person.header)
-
-    def get_label(self, number: int) -> str:
-        """Get a person's number as text, with a question mark if their track is unsure."""
-        return f"{number}?" if self.poses[number].track.doubt else str(number)
 
 
 def place_people(

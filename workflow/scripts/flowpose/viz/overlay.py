@@ -1,7 +1,7 @@
 """The video with the poses, and perhaps with the flows beside it."""
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from itertools import combinations, repeat
 from typing import TYPE_CHECKING
 
@@ -17,7 +17,6 @@ from flowpose.geometry.vectors import mask_points
 from flowpose.io.video.encoding import compute_slowdown, create_video
 from flowpose.io.video.source import VideoSource
 from flowpose.people.person import Person
-from flowpose.people.scene import Scene
 from flowpose.viz import palette
 from flowpose.viz.palette import COLOURS, WHITE, draw_lines, get_person_colour, shade, to_rgb
 
@@ -50,10 +49,16 @@ def choose_frames(header: FramesHeader) -> range:
     return range(int(header.index[0]), int(header.index[-1]) + 1, step)
 
 
+def format_label(number: int, person: Person) -> str:
+    """Write a person's number, with a question mark if their track is unsure."""
+    return str(number) if person.sure else f"{number}?"
+
+
 def write_overlay(
     path: File,
     video: VideoSource,
-    scene: Scene,
+    people: Mapping[int, Person],
+    header: FramesHeader,
     *,
     title: str,
     flows: "FlowPanels | None" = None,
@@ -66,6 +71,8 @@ def write_overlay(
     and the initial estimate to compare with it.
 
     Args:
+        people: By their numbers. Each has their own frames.
+        header: Frames that cover all of these.
         is_plain: Whether to leave out the skeletons and the labels. A page draws these itself.
 
     Returns:
@@ -74,7 +81,6 @@ def write_overlay(
     Raises:
         InputError: The video is missing, or is not the one that the poses were estimated from.
     """
-    header = scene.header
     info = header.video
     slowdown = compute_slowdown(info.fps)
     frames = choose_frames(header)
@@ -89,15 +95,13 @@ def write_overlay(
     if flows:
         boxes += flows.arrange(size)
         panels = flows.colour(frames, boxes[1][2:])
-    poses = {} if is_plain else scene.poses
+    drawn = {} if is_plain else people
     titles = flows.titles if flows and not is_plain else []
-    people = {n: Skeletons(pose, frames, size, evaluation) for n, pose in poses.items()}
-    legend = [
-        series for person in people.values() if "truth" in person.thin for series in person.series
-    ]
+    skeletons = {n: Skeletons(person, frames, size, evaluation) for n, person in drawn.items()}
+    legend = [series for own in skeletons.values() if "truth" in own.thin for series in own.series]
     present: list[list[int]] = [[] for _ in frames]
-    for number, person in people.items():
-        for t in person.rows:
+    for number, own in skeletons.items():
+        for t in own.rows:
             present[t].append(number)
     left, top, width, height = boxes[-1]
     total = max(size[0], left + width), max(size[1], top + height)
@@ -111,9 +115,9 @@ def write_overlay(
             for view, content in zip(views, [image, *coloured], strict=True):
                 view[:] = content
             for number in present[t]:
-                has_label = len(people) > 1 or poses[number].track.doubt
-                label = scene.get_label(number) if has_label else ""
-                people[number].draw(views[0], t, get_person_colour(number), label)
+                has_label = len(people) > 1 or not people[number].sure
+                label = format_label(number, people[number]) if has_label else ""
+                skeletons[number].draw(views[0], t, get_person_colour(number), label)
             for line, series in enumerate(legend, 1):
                 corner = 0, max(0, size[1] - line * _LINE_PX)
                 _draw_label(views[0], _LEGEND[series], COLOURS[series], corner)
@@ -135,9 +139,9 @@ class Skeletons:
     """
 
     def __init__(
-        self, pose: Person, frames: range, size: Size, evaluation: "Evaluation | None"
+        self, person: Person, frames: range, size: Size, evaluation: "Evaluation | None"
     ) -> None:
-        header = pose.header
+        header = person.header
         self.rows = range(
             bisect_left(frames, header.index[0]), bisect_right(frames, header.index[-1])
         )
@@ -150,14 +154,14 @@ class Skeletons:
         thin = {}
         if evaluation:
             thin["truth"] = header.crop.to_video(evaluation.truth.metro_joints_2d())
-        if pose.is_refined:
-            is_shown = pose.estimated[:, None] & pose.seen.any(0)
-            thin["before"] = mask_points(pose.initial_joints_2d, is_shown)[:, : len(METRO_14)]
+        if person.is_refined:
+            is_shown = person.estimated[:, None] & person.seen.any(0)
+            thin["before"] = mask_points(person.initial_joints_2d, is_shown)[:, : len(METRO_14)]
         self.thin = {name: convert(item) for name, item in thin.items() if np.isfinite(item).any()}
-        self.series = [*self.thin, "after"] if pose.is_refined else list(self.thin)
-        self.joints = convert(pose.joints_2d)
+        self.series = [*self.thin, "after"] if person.is_refined else list(self.thin)
+        self.joints = convert(person.joints_2d)
         time = np.interp(frames, header.index, header.time)
-        visible = resample_linear(pose.seen.astype(float), header.time, time) >= 0.5
+        visible = resample_linear(person.seen.astype(float), header.time, time) >= 0.5
         self.visible = visible & is_in_image(self.joints, size)
 
     def draw(self, image: RgbImage, t: int, colour: str, label: str) -> None:

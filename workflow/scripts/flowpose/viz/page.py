@@ -15,6 +15,7 @@ import numpy as np
 
 from flowpose import __version__
 from flowpose.arrays import Angle, File, FrameMask
+from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import mask_points
@@ -22,8 +23,7 @@ from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.video.encoding import compute_slowdown
 from flowpose.io.video.source import VideoSource
 from flowpose.people.person import Person
-from flowpose.people.scene import Scene
-from flowpose.viz.overlay import BONES, Skeletons, choose_frames, write_overlay
+from flowpose.viz.overlay import BONES, Skeletons, choose_frames, format_label, write_overlay
 from flowpose.viz.palette import (
     COLOURS,
     format_joint,
@@ -31,7 +31,7 @@ from flowpose.viz.palette import (
     render_colour_wheel,
     shade,
 )
-from flowpose.viz.summary import summarise, summarise_scene
+from flowpose.viz.summary import summarise, summarise_people
 
 if TYPE_CHECKING:
     from flowpose.viz.evaluation import Evaluation
@@ -45,7 +45,8 @@ _WHEEL_PX = 72
 def draw_page(
     page: File,
     video_file: File,
-    scene: Scene,
+    people: Mapping[int, Person],
+    header: FramesHeader,
     video: VideoSource,
     *,
     title: str,
@@ -53,34 +54,49 @@ def draw_page(
     flows: "FlowPanels | None" = None,
     evaluation: "Evaluation | None" = None,
     links: Sequence[str] = (),
+    warnings: Sequence[str] = (),
 ) -> None:
     """Write page.mp4 with the plain video and the flows, and then page.html, which works offline.
 
-    Both must be in the same folder. An evaluation adds one person's ground truth and errors.
-    `method` is a sentence that says how the pose was computed. `links` are paths from that folder.
+    Both must be in the same folder.
+
+    Args:
+        people: By their numbers. Each has their own frames.
+        header: Frames that cover all of these.
+        method: A sentence that says how the pose was computed.
+        evaluation: It adds the first person's ground truth and errors.
+        links: Paths from the page's folder.
+        warnings: Those of the steps before.
 
     Raises:
         InputError: The video is missing, or is not the one that the pose was estimated from.
     """
     panels = write_overlay(
-        video_file, video, scene, title=title, flows=flows, evaluation=evaluation, is_plain=True
+        video_file,
+        video,
+        people,
+        header,
+        title=title,
+        flows=flows,
+        evaluation=evaluation,
+        is_plain=True,
     )
-    poses, frames = list(scene.poses.values()), choose_frames(scene.header)
+    frames = choose_frames(header)
     data = {
-        "time": scene.header.time.round(4).tolist(),
-        "slowdown": compute_slowdown(scene.header.video.fps),
+        "time": header.time.round(4).tolist(),
+        "slowdown": compute_slowdown(header.video.fps),
         "panels": panels,
-        "shots": [_collect_shot(rows, scene, flows) for rows in scene.header.split_at_cuts()],
+        "shots": [_collect_shot(rows, header, flows) for rows in header.split_at_cuts()],
         "links": links,
-        "videoTime": np.interp(frames, scene.header.index, scene.header.time).round(4).tolist(),
+        "videoTime": np.interp(frames, header.index, header.time).round(4).tolist(),
         "titles": ["video", *(flows.titles if flows else [])],
-        "warnings": scene.warnings,
-        "evaluation": _collect_errors(poses[0], evaluation) if evaluation else None,
+        "warnings": warnings,
+        "evaluation": _collect_errors(people[min(people)], evaluation) if evaluation else None,
     }
-    people = (
-        _collect_person(number, scene, evaluation)
-        | _collect_skeletons(Skeletons(pose, frames, panels[0][2:], evaluation))
-        for number, pose in scene.poses.items()
+    collected = (
+        _collect_person(number, person, header, evaluation)
+        | _collect_skeletons(Skeletons(person, frames, panels[0][2:], evaluation))
+        for number, person in people.items()
     )
     wheel = cv2.imencode(".png", render_colour_wheel(_WHEEL_PX)[..., ::-1])[1].tobytes()
     fragments = COLOURS | {
@@ -88,7 +104,7 @@ def draw_page(
         "version": __version__,
         "method": html.escape(method),
         "video": _link_video(Path(video_file)),
-        "summary": html.escape(" ".join(summarise_scene(scene))),
+        "summary": html.escape(" ".join(summarise_people(people, header))),
         "wheel": "data:image/png;base64," + base64.b64encode(wheel).decode(),
     }
     template = Path(__file__).with_suffix(".html").read_text("utf-8")
@@ -97,7 +113,7 @@ def draw_page(
         for half in template.split("{{data}}")
     )
     with atomic_write(page) as temporary, temporary.open("w", encoding="utf-8") as file:
-        file.writelines(chain([before], _encode(data | {"people": people}), [after]))
+        file.writelines(chain([before], _encode(data | {"people": collected}), [after]))
 
 
 def _encode(value: object) -> Iterator[str]:
@@ -124,12 +140,12 @@ def _link_video(path: Path) -> str:
     return "data:video/mp4;base64," + base64.b64encode(path.read_bytes()).decode()
 
 
-def _collect_shot(rows: range, scene: Scene, flows: "FlowPanels | None") -> dict:
+def _collect_shot(rows: range, header: FramesHeader, flows: "FlowPanels | None") -> dict:
     """Collect a shot's place on the timeline, and the flow that has the full colour in it."""
-    header = scene.header.select(rows)
-    magnitude = f"{flows.get_magnitude(int(header.index[0])):.3g}" if flows else ""
+    shot = header.select(rows)
+    magnitude = f"{flows.get_magnitude(int(shot.index[0])):.3g}" if flows else ""
     return {
-        "number": int(header.shot[0]),
+        "number": int(shot.shot[0]),
         "first": rows[0],
         "last": rows[-1],
         "magnitude": magnitude,
@@ -146,32 +162,34 @@ def _collect_skeletons(skeletons: Skeletons) -> dict:
     return {"skeletons": rows, "firstInVideo": skeletons.rows.start}
 
 
-def _collect_person(number: int, scene: Scene, evaluation: "Evaluation | None") -> dict:
+def _collect_person(
+    number: int, person: Person, header: FramesHeader, evaluation: "Evaluation | None"
+) -> dict:
     """Collect the joints and the angles in a person's own frames. They begin at `first`."""
-    pose, colour = scene.poses[number], get_person_colour(number)
-    angles = {"truth": evaluation.compute_true_angles(pose)} if evaluation else {}
-    if pose.is_refined:
-        angles["before"] = name_angles(pose.compute_angles(pose.initial_joints_camera))
-    angles["after"] = name_angles(pose.compute_angles(pose.joints_camera))
-    names, bones = pose.joints, BONES[BONES.max(1) < len(pose.joints)].tolist()
+    colour = get_person_colour(number)
+    angles = {"truth": evaluation.compute_true_angles(person)} if evaluation else {}
+    if person.is_refined:
+        angles["before"] = name_angles(person.compute_angles(person.initial_joints_camera))
+    angles["after"] = name_angles(person.compute_angles(person.joints_camera))
+    names, bones = person.joints, BONES[BONES.max(1) < len(person.joints)].tolist()
     # Whole centimetres would make a resting person tremble.
-    joints_cm = 100 * mask_points(pose.joints_world, pose.estimated[:, None])
+    joints_cm = 100 * mask_points(person.joints_world, person.estimated[:, None])
     return {
         "number": number,
-        "label": scene.get_label(number),
-        "unsure": bool(pose.track.doubt),
+        "label": format_label(number, person),
+        "unsure": not person.sure,
         "colours": [colour, shade(colour, "left")],
-        "first": int(np.searchsorted(scene.header.index, pose.header.index[0])),
-        "summary": " ".join(summarise(pose)[1:]),
+        "first": int(np.searchsorted(header.index, person.frames[0])),
+        "summary": " ".join(summarise(person)[1:]),
         "joints": (_to_list(row, 1) for row in joints_cm),
-        "camera": (100 * pose.camera_to_world[:3, 3]).round().tolist(),
-        "hidden": [np.flatnonzero(~row).tolist() for row in pose.seen],
+        "camera": (100 * person.camera_to_world[:3, 3]).round().tolist(),
+        "hidden": [np.flatnonzero(~row).tolist() for row in person.seen],
         "bones": [[a, b, names[a][:2] == names[b][:2] == "l_"] for a, b in bones],
-        "angles": _group_angles(angles, name_angles(pose.find_uncertain_angles()), colour),
+        "angles": _group_angles(angles, name_angles(person.find_uncertain_angles()), colour),
     }
 
 
-def _collect_errors(pose: Person, evaluation: "Evaluation") -> dict:
+def _collect_errors(person: Person, evaluation: "Evaluation") -> dict:
     """Collect the charts and the remarks of the section "Errors"."""
     charts = [
         {
@@ -185,8 +203,8 @@ def _collect_errors(pose: Person, evaluation: "Evaluation") -> dict:
     return {
         "charts": charts,
         "joints": [*map(format_joint, METRO_14.joints), "all joints (mean)"],
-        "frames": pose.header.index.tolist(),
-        "remarks": evaluation.describe_frames(pose.estimated),
+        "frames": person.frames.tolist(),
+        "remarks": evaluation.describe_frames(person.estimated),
     }
 
 

@@ -1,13 +1,15 @@
 """The sentences at the top of the page: whom it shows, when, and what is not visible."""
 
+from collections.abc import Mapping
+
 import numpy as np
 
 from flowpose.arrays import FrameMask, Values
 from flowpose.errors import advise_key
+from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import LIMBS
 from flowpose.people.person import Person
-from flowpose.people.scene import Scene
 
 # A shorter gap is not worth mentioning.
 _MIN_GAP_S = 0.25
@@ -15,27 +17,27 @@ _MIN_GAP_S = 0.25
 _MAX_LISTED_GAPS, _MAX_LISTED_PEOPLE = 2, 8
 
 
-def summarise_scene(scene: Scene) -> list[str]:
+def summarise_people(people: Mapping[int, Person], header: FramesHeader) -> list[str]:
     """Say who is shown. A single person gets the sentences of `summarise`."""
-    n_shots = len(scene.header.video.cuts) + 1
+    n_shots = len(header.video.cuts) + 1
     about_shots = [f"The video has {n_shots} shots."] if n_shots > 1 else []
-    if not scene.poses:
+    if not people:
         return ["Nobody has a pose.", *about_shots]
-    first, *others = scene.poses.values()
+    first, *others = people.values()
     if not others:
         return summarise(first) + about_shots
-    *labels, last = map(str, scene.poses)
+    *labels, last = map(str, people)
     names = f"the people {', '.join(labels)} and {last}"
-    if len(scene.poses) > _MAX_LISTED_PEOPLE:
-        names = f"{len(scene.poses)} people"
+    if len(people) > _MAX_LISTED_PEOPLE:
+        names = f"{len(people)} people"
     sentences = [f"This page shows {names}.", *about_shots]
     if about_shots:
         sentences.append("Each shot has its own ground, and people get new numbers after a cut.")
-    if any(person.track.doubt for person in scene.poses.values()):
+    if not all(person.sure for person in people.values()):
         sentences.append("A question mark shows that a track is unsure.")
     if (n_left_out := first.track.n_other_people - len(others)) > 0:
         sentences.append(f"The tracker has found {n_left_out} more.")
-    if len({person.shot for person in scene.poses.values()}) < len(scene.poses):
+    if len({person.shot for person in people.values()}) < len(people):
         sentences.append("Unless their heights were given, their sizes assume a level ground.")
     return sentences
 
