@@ -332,7 +332,7 @@ class Extraction:
             yield OpticalFlow(replace(source, results=stored.results))
 
     def _make_flow(self, name: str, people: VideoPoses) -> FlowSource:
-        flow, header = self._flow, self.select_frames(name).with_cuts(people._header.video.cuts)
+        flow, header = self._flow, self.select_frames(name).with_cuts(people.header.video.cuts)
         if name == "preview.h5" and not flow.crop_area_px:
             flow = flow.model_copy(update={"crop_area_px": _PREVIEW_CROP_AREA_PX})
         return make_lazy_flow(self.video, header, people, flow, self._keys.device, self._keys.jobs)

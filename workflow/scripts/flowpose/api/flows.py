@@ -94,26 +94,28 @@ class OpticalFlow:
         has_pose: For each pair, whether the guided method has used anybody's pose.
         is_cut: For each pair, whether its frames are of two shots. `video_flow` then gives zero.
         shape: (T-1, H, W, 2).
+        source: What keeps or computes the flows. All slices share it.
+        pairs: Which of the source's pairs these are.
     """
 
     def __init__(self, source: FlowSource, pairs: range | None = None) -> None:
-        self._source, header = source, source.header
-        self._pairs = range(len(source.has_pose)) if pairs is None else pairs
-        self.has_pose = source.has_pose[self._pairs]
-        self.is_cut = header.is_cut[self._pairs]
+        self.source, header = source, source.header
+        self.pairs = range(len(source.has_pose)) if pairs is None else pairs
+        self.has_pose = source.has_pose[self.pairs]
+        self.is_cut = header.is_cut[self.pairs]
         width, height = header.video.size if source.is_whole else header.crop.size
-        self.shape = len(self._pairs), height, width, 2
+        self.shape = len(self.pairs), height, width, 2
 
     @property
     def frames(self) -> Indices:
         """The numbers of the T frames in the video."""
-        return self._header.index.copy()
+        return self.header.index.copy()
 
     @property
     def fb_error(self) -> Float[np.ndarray, "pairs rows columns"] | None:
         """The forward-backward error in px, on a coarser grid. Only a clip's flows may have it."""
-        results = self._source.results
-        errors = [None] if callable(results) else [results[t].fb_error for t in self._pairs]
+        results = self.source.results
+        errors = [None] if callable(results) else [results[t].fb_error for t in self.pairs]
         return None if any(error is None for error in errors) else np.array(errors)
 
     def with_backward(self) -> Iterator[FlowPair]:
@@ -139,9 +141,9 @@ class OpticalFlow:
         Raises:
             InputError: The format is unknown, or the folder has other files.
         """
-        path, header = Path(path), self._header
-        header = header.scale_to(None) if self._source.is_whole else header
-        self._source.video.check_output(path)
+        path, header = Path(path), self.header
+        header = header.scale_to(None) if self.source.is_whole else header
+        self.source.video.check_output(path)
         kind = format or path.suffix.lower()
         remedy = 'use .h5 or .mp4, or a folder with format="flo", "kitti" or "denseflow"'
         check(kind in (*get_args(FlowExport), ".h5", ".mp4"), path, "unknown format", remedy)
@@ -164,31 +166,31 @@ class OpticalFlow:
 
     def __getitem__(self, index: Any) -> Any:
         if isinstance(index, slice):
-            return OpticalFlow(self._source, self._pairs[index])
+            return OpticalFlow(self.source, self.pairs[index])
         if not isinstance(index, int | np.integer):
             problem, remedy = "expected one index or a slice", "use numpy.asarray(flows)"
-            check(not callable(self._source.results), "flows", problem, remedy)
+            check(not callable(self.source.results), "flows", problem, remedy)
             return np.asarray(self)[index]
-        t = self._pairs[index]
-        (flow,) = OpticalFlow(self._source, range(t, t + 1))
+        t = self.pairs[index]
+        (flow,) = OpticalFlow(self.source, range(t, t + 1))
         return flow
 
     def __array__(self, dtype: Any = None, copy: bool | None = None) -> np.ndarray:
         return np.fromiter(self, np.dtype((dtype or np.float32, self.shape[1:])), len(self))
 
     @property
-    def _header(self) -> FramesHeader:
-        """The frames of these pairs, at the size of the source."""
+    def header(self) -> FramesHeader:
+        """The frames of these pairs, at the size of the source. The pairs must be consecutive."""
         problem, remedy = "this needs consecutive pairs", "take a slice without a step"
-        check(self._pairs and self._pairs.step == 1, "flows", problem, remedy)
-        return self._source.header.select(range(self._pairs.start, self._pairs.stop + 1))
+        check(self.pairs and self.pairs.step == 1, "flows", problem, remedy)
+        return self.source.header.select(range(self.pairs.start, self.pairs.stop + 1))
 
     def _read(self, *, backward: bool = False) -> Iterator[list[Flow]]:
-        for results in self._source.read(self._pairs, backward=backward):
+        for results in self.source.read(self.pairs, backward=backward):
             yield [resize_flow(result.flow, self.shape[1:3]) for result in results]
 
     def _write_hdf5(self, path: Path, backward: bool) -> None:
-        provenance = Provenance("save", self._source.settings, 0, "", {}, get_software_versions())
+        provenance = Provenance("save", self.source.settings, 0, "", {}, get_software_versions())
         with hdf5.create(path, provenance) as h5:
             hdf5.add(h5, "frames", self.frames, "frame")
             hdf5.add(h5, "has_pose", self.has_pose, "pair")
@@ -215,14 +217,14 @@ def parse_flows(clip: Clip, flows: ArrayLike) -> list[FlowResult]:
     """
     n_pairs, header = len(clip.frames) - 1, clip.header
     if isinstance(flows, OpticalFlow):
-        own, given = header.frame_range, flows._header.frame_range
+        own, given = header.frame_range, flows.header.frame_range
         problem = f"they are of the frames {given}, but the clip has {own}"
-        check(given == own or not flows._source.is_whole, "flows", problem, "use the same frames")
-        if not flows._source.is_whole:
+        check(given == own or not flows.source.is_whole, "flows", problem, "use the same frames")
+        if not flows.source.is_whole:
             expected = (n_pairs, *header.crop.size[::-1], 2)
             problem = f"expected the shape {expected}, found {flows.shape}"
             check(flows.shape == expected, "flows", problem, "are they of another clip?")
-            return [result for (result,) in flows._source.read(flows._pairs)]
+            return [result for (result,) in flows.source.read(flows.pairs)]
     fields = to_floats(flows, "flows", n_pairs, "H", "W", 2).astype(np.float32, copy=False)
     check_flow_size(fields[0], header, "flows")
     check(np.isfinite(fields).all(), "flows", "values that are not finite", "give a dense flow")

@@ -161,7 +161,7 @@ def adapt_flow(
         flow,
         fps=clip.video.fps,
         initial=parse_flows(clip, flows),
-        is_dis=isinstance(flows, OpticalFlow) and flows._source.is_dis,
+        is_dis=isinstance(flows, OpticalFlow) and flows.source.is_dis,
     )
     with load_estimator(flow, network, device) as estimator:
         results = (forward for (forward,) in stage.run(estimator))

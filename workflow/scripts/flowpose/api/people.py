@@ -33,6 +33,10 @@ class VideoPoses(dict[int, Person]):
     Attributes:
         shots: A table with the first and the last frame of each shot, and their times in s.
         warnings: Those of the call.
+        video: The video as it was in the call. It tells whether the file has changed since.
+        settings: The call's keys for the video, such as `frames` and `cuts`.
+        span: The numbers of all frames from the start to the end.
+        header: Those of these frames that are used, and the cuts.
     """
 
     def __init__(
@@ -44,9 +48,9 @@ class VideoPoses(dict[int, Person]):
         warnings: list[str],
     ) -> None:
         super().__init__(people)
-        self._video, self._header, self.warnings = video, header, warnings
-        self._settings, self._span = settings, select_span(settings.frames, video.header.time)
-        self.shots = tabulate_shots(video.header.select(self._span).with_cuts(header.video.cuts))
+        self.video, self.header, self.warnings = video, header, warnings
+        self.settings, self.span = settings, select_span(settings.frames, video.header.time)
+        self.shots = tabulate_shots(video.header.select(self.span).with_cuts(header.video.cuts))
 
     def save(
         self, path: File, flows: OpticalFlow | None = None, *, links: Sequence[str] = ()
@@ -70,7 +74,7 @@ class VideoPoses(dict[int, Person]):
             return write_coco(path, *self.values())
         remedy = "use .html, .mp4 or .coco.json, or save one person"
         check(path.suffix in (".html", ".mp4"), path, "unknown format", remedy)
-        (video := self._video).check_unchanged()
+        (video := self.video).check_unchanged()
         video.check_output(path)
         title = name_video(str(video.source))
         images = VideoSource(video.source, count_threads(), video.fps, make_progress_bar("Drawing"))
@@ -81,7 +85,7 @@ class VideoPoses(dict[int, Person]):
                     path,
                     f"{path}.mp4",
                     self,
-                    self._header,
+                    self.header,
                     images,
                     title=title,
                     flows=panels,
@@ -89,17 +93,17 @@ class VideoPoses(dict[int, Person]):
                     warnings=self.warnings,
                 )
             else:
-                write_overlay(path, images, self, self._header, title=title, flows=panels)
+                write_overlay(path, images, self, self.header, title=title, flows=panels)
 
     def _open_panels(self, flows: OpticalFlow, stack: ExitStack) -> FlowPanels:
         """The panels read some pairs twice, so lazy flows go into a temporary file."""
-        source, pairs, index = flows._source, flows._pairs, self._header.index
-        frames = flows._header.frame_range
+        source, pairs, index = flows.source, flows.pairs, self.header.index
+        frames = flows.header.frame_range
         covers = frames[0] <= index[0] and index[-1] < frames[-1] + frames.step
-        is_same = source.video.digest == self._video.digest
+        is_same = source.video.digest == self.video.digest
         check(covers and is_same, "flows", "they are of other frames than these people")
         if not callable(results := source.results):
-            return FlowPanels(flows._header, {"flow": LazyStream(lambda t: results[t].flow, pairs)})
+            return FlowPanels(flows.header, {"flow": LazyStream(lambda t: results[t].flow, pairs)})
         file = Path(stack.enter_context(TemporaryDirectory()), "flow.h5")
         write_flows(file, (item for (item,) in source.read(pairs)), Provenance("", {}, 0, "", {}))
-        return FlowPanels(flows._header, {"flow": stack.enter_context(open_flows(file))})
+        return FlowPanels(flows.header, {"flow": stack.enter_context(open_flows(file))})

@@ -95,11 +95,11 @@ def video_flow(
     video_settings = parse_video(None, fps=fps, cuts=cuts)
     max_side, fps, poses = keys.max_side, video_settings.fps, None
     if isinstance(people, VideoPoses):
-        snapshot, poses = people._video, people
+        snapshot, poses = people.video, people
         check(fps in (None, snapshot.fps), "fps", "video_poses has got another value")
-        has_same_cuts = video_settings.cuts in ("auto", people._settings.cuts)
+        has_same_cuts = video_settings.cuts in ("auto", people.settings.cuts)
         check(has_same_cuts, "cuts", "video_poses has got another value")
-        video_settings = people._settings
+        video_settings = people.settings
         snapshot.check_unchanged()
         is_same = parse_source(video, snapshot.fps).digest == snapshot.digest
         check(is_same, "people", "they are of another video", "call video_poses with this one")
@@ -129,8 +129,8 @@ def _get_cuts(
     video: Snapshot, frames: range, poses: VideoPoses | None, settings: VideoSettings
 ) -> Sequence[int]:
     """Take the cuts of the poses, unless these frames reach beyond their part of the video."""
-    if poses is not None and frames[0] in poses._span and frames[-1] in poses._span:
-        return poses._header.video.cuts
+    if poses is not None and frames[0] in poses.span and frames[-1] in poses.span:
+        return poses.header.video.cuts
     bar = make_progress_bar("Finding the shots")
     return find_cuts(video.source, frames, settings, threads=count_threads(), progress=bar)
 
