@@ -197,10 +197,10 @@ def test_estimates_are_of_a_pose_and_of_keypoints(short, pose, keypoints):
             [
                 "keypoints.file: unknown key; allowed: format, folder",
                 "keypoints.folder: this key must be set",
-                "pose.format: expected one of mediapipe, metro, mmpose_3d, ",
+                "pose.format: expected one of mediapipe, metro, model, ",
             ],
         ),
-        ({"pose": DCPOSE}, ["pose.format: expected one of mediapipe, metro, mmpose_3d, "]),
+        ({"pose": DCPOSE}, ["pose.format: expected one of mediapipe, metro, model, "]),
     ],
 )
 def test_a_format_wants_its_own_keys_and_no_others(estimates, lines):

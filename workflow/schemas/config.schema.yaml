@@ -87,21 +87,6 @@ $defs:
           - additionalProperties: false
             properties:
               format:
-                const: mmpose_3d
-                title: Format
-                type: string
-              file:
-                pattern: ^([^{}]|\{\w+\})+$
-                title: File
-                type: string
-            required:
-            - format
-            - file
-            title: mmpose_3d
-            type: object
-          - additionalProperties: false
-            properties:
-              format:
                 const: model
                 title: Format
                 type: string
@@ -123,21 +108,6 @@ $defs:
             - format
             - file
             title: model
-            type: object
-          - additionalProperties: false
-            properties:
-              format:
-                const: motionbert
-                title: Format
-                type: string
-              file:
-                pattern: ^([^{}]|\{\w+\})+$
-                title: File
-                type: string
-            required:
-            - format
-            - file
-            title: motionbert
             type: object
           - additionalProperties: false
             properties:

@@ -53,9 +53,7 @@ FORMATS: dict[str, dict[str, Format]] = {
     "pose": {
         "mediapipe": Format("people.sources.poses:read_mediapipe_joints", ("file", "camera")),
         "metro": Format("people.sources.paper:read_metro", needs_torch=True),
-        "mmpose_3d": Format("people.sources.lifters:read_mmpose_3d"),
         "model": Format("people.sources.models:read_model_joints", optional=("axes",)),
-        "motionbert": Format("people.sources.lifters:read_motionbert"),
         "none": Format("people.sources.poses:read_no_pose", ()),
         "npz": Format("people.sources.poses:read_npz_joints", optional=("axes",)),
         "people": Format("people.sources.people:read_tracks", optional=("person",)),

@@ -161,7 +161,7 @@ def test_joint_names_of_other_tools_are_recognised():
             read_mmpose,
             "a.json",
             '[{"frame_id": 0, "instances": [{"keypoints": [[1, 2, 3]], "keypoint_scores": [1]}]}]',
-            r"3D joints, not keypoints \(give it as the pose, with format: mmpose_3d\)",
+            r"expected 17, 26, 133 joints in 2D, found \(1, 3\)",
         ),
         (
             read_mmpose,

@@ -302,9 +302,7 @@ def _list_detected(shared: Sources, shot: Shot, video: VideoInfo) -> Iterator[_C
     found, spectators = track_keypoints(align_to_video(keypoints, video), used, video)
     for n, own in enumerate(found, 1):
         frames = np.intersect1d(own.frames[own.detected.any(1)], used)
-        # A pose in the image has the same rows as its keypoints, so these must all stay.
-        if not (isinstance(shared.pose, Joints) and shared.pose.in_image):
-            own = own.select_rows((own.frames >= used[0]) & (own.frames <= used[-1]))
+        own = own.select_rows((own.frames >= used[0]) & (own.frames <= used[-1]))
         if len(frames):
             own = replace(own, frame_range=range(frames[0], frames[-1] + 1))
             yield _Candidate(shot, frames, n in spectators, Sources(shared.pose, own))
@@ -313,7 +311,7 @@ def _list_detected(shared: Sources, shot: Shot, video: VideoInfo) -> Iterator[_C
 def _number_like_video(sources: Sources, header: FramesHeader) -> Sources:
     """Convert another tool's frame numbers, which may count only the frames of this header."""
     pose, keypoints = sources.pose, sources.keypoints
-    if isinstance(pose, Joints) and not pose.in_image:
+    if isinstance(pose, Joints):
         pose = number_like_video(pose, header)
     if isinstance(keypoints, Detections):
         keypoints = number_like_video(keypoints, header)

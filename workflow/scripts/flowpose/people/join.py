@@ -12,7 +12,6 @@ from flowpose.geometry.skeletons import FACE, convert_joints
 from flowpose.geometry.vectors import mask_points
 from flowpose.io.video.image_array import VideoInput
 from flowpose.people.agreement import check_keypoints
-from flowpose.people.back_projection import back_project, back_project_boxes
 from flowpose.people.initial_estimate import assemble_pose, make_empty_estimates
 from flowpose.people.matching import (
     Sources,
@@ -136,7 +135,7 @@ def _add_intrinsics(
 def _selects_keypoints(pose: Joints | Tracks | None) -> bool:
     """Tell whether a pose shows which of several people in the keypoints is meant."""
     if isinstance(pose, Joints):
-        return pose.in_image or pose.joints_2d is not None or pose.camera is not None
+        return pose.joints_2d is not None or pose.camera is not None
     return pose is not None
 
 
@@ -168,12 +167,6 @@ def _select_joints(
     sources: Sources, detections: Detections, header: FramesHeader, settings: VideoSettings
 ) -> Joints | None:
     """Get the 3D joints of the person who has these keypoints."""
-    if isinstance(sources.pose, Joints) and sources.pose.in_image:
-        in_video = convert_detections_to_video(detections, header)
-        return back_project(sources.pose, in_video, header.video)
-    if isinstance(sources.pose, Joints) and sources.pose.in_boxes:
-        in_video = convert_detections_to_video(detections, header)
-        return back_project_boxes(sources.pose, in_video, header.video)
     if isinstance(sources.pose, Joints) and sources.pose.centres is not None:
         in_video = convert_detections_to_video(detections, header)
         keypoints = mask_points(in_video.points, in_video.detected)

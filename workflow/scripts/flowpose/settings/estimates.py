@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache
-from typing import Annotated, Any, Literal, Self, get_args
+from typing import Annotated, Any, Literal, get_args
 
 from pydantic import (
     AfterValidator,
@@ -157,14 +157,6 @@ class EstimateSettings(Model):
     def __get_pydantic_json_schema__(cls, schema: CoreSchema, handler: Any) -> dict[str, Any]:
         short_forms = [{"type": "object", "required": [name]} for name in ("file", "model")]
         return {"anyOf": [handler(schema), *short_forms]}
-
-    @model_validator(mode="after")
-    def _check_keypoints(self) -> Self:
-        if self.pose and self.pose.get("format") == "motionbert" and not self.keypoints:
-            example = "{format: coco, file: alphapose-results.json}"
-            problem = f"motionbert needs the keypoints that it has lifted, such as {example}"
-            raise make_error([(("keypoints",), problem)])
-        return self
 
     @property
     def models(self) -> dict[str, PoseModelSettings]:

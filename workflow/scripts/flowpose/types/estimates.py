@@ -122,10 +122,6 @@ class Joints(Estimates):
         camera: The estimator's weak-perspective camera, if it has one.
         axes: Those of each frame's "camera"; of a virtual camera that looks at the person, if the
             estimator saw only a "crop"; or any fixed ones of the "world".
-        in_image: Whether the joints are in image coordinates instead of m. Their rows are then
-            those of the keypoints, and not frames. `back_project` converts them.
-        in_boxes: Whether the joints are in the coordinates of each person's box instead of m. A
-            frame may then have rows of several people. `back_project_boxes` converts them.
         centres: If the rows are of several people, where each is in px of the video, shape (n, 2).
             `select_pose_rows` picks one of them.
     """
@@ -134,8 +130,6 @@ class Joints(Estimates):
     joints_2d: Float[np.ndarray, "n J 2"] | None = None
     camera: WeakCamera | None = None
     axes: PoseAxes = "camera"
-    in_image: bool = False
-    in_boxes: bool = False
     centres: Float[np.ndarray, "n 2"] | None = None
 
     @property
@@ -150,7 +144,7 @@ class Joints(Estimates):
     @property
     def is_in_metres(self) -> bool:
         """Whether the joints are in m, and their rows are known frames."""
-        return not (self.in_image or self.in_boxes or self.numbering == "either")
+        return self.numbering != "either"
 
 
 _EstimatesT = TypeVar("_EstimatesT", bound=Estimates)

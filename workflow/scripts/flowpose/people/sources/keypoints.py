@@ -117,8 +117,6 @@ def read_mmpose(file: File) -> Detections:
         InputError: The file is malformed, has no people, or has another skeleton.
     """
     frames, points, confidence, n_frames = parse_mmpose(file)
-    remedy = "give it as the pose, with format: mmpose_3d"
-    check(points.shape[2:] != (3,), file, "these are 3D joints, not keypoints", remedy)
     supported = ", ".join(map(str, _MMPOSE_SKELETONS))
     check(
         points.shape[2:] == (2,) and points.shape[1] in _MMPOSE_SKELETONS,
