@@ -66,15 +66,16 @@ def list_spans(people):
     return sorted(person.frames[[0, -1]].tolist() for person in people.values())
 
 
-@pytest.mark.parametrize("fps", [25, 60])
-def test_a_shot_has_the_same_poses_in_a_film_as_alone(fps):
+@pytest.mark.parametrize(("fps", "step"), [(25, 1), (60, 2)])
+def test_a_shot_has_the_same_poses_in_a_film_as_the_same_frames_alone(fps, step):
     people = flowpose.video_poses(FILM, fps=fps, people=1)
     assert "1 of 4 shots are too short" in people.warnings[0]
     assert people.shots.first_frame.tolist() == STARTS
     assert sorted(person.shot for person in people.values()) == [1, 2, 4]
     for person in people.values():
-        (alone,) = flowpose.video_poses(SHOTS[person.shot - 1], fps=fps).values()
-        np.testing.assert_array_equal(person.frames, alone.frames + STARTS[person.shot - 1])
+        shot, start = SHOTS[person.shot - 1], STARTS[person.shot - 1]
+        (alone,) = flowpose.video_poses(shot, fps=fps, frames={"first": -start % step}).values()
+        np.testing.assert_array_equal(person.frames, alone.frames + start)
         np.testing.assert_allclose(person.joints_world, alone.joints_world, atol=1e-4)
 
 
@@ -164,7 +165,7 @@ def test_a_model_in_boxes_gets_only_the_shot_of_its_person(only_used, counts):
 
     pose = {"model": model, "skeleton": "mediapipe33", "boxes": True, "only_used_frames": only_used}
     people = flowpose.video_poses(FILM, fps=60, estimator={"pose": pose})
-    assert list_spans(people) == [[0, 12], [13, 27], [31, 43]]
+    assert list_spans(people) == [[0, 12], [14, 28], [32, 44]]
     assert sorted(lengths) == counts
 
 

@@ -363,7 +363,6 @@ class Extraction:
         shots: dict[str, Any] = {"video": self.video.digest, "version": __version__}
         shots["shots"] = {"frames": str(self._span), "fps": settings.fps, "cuts": settings.cuts}
         tracks = shots | {"tracks": hashes["detector"]}
-        tracks["tracks"]["restarts_step"] = steps.restarts_step and self._used.step > 1
         tracks["tracks"]["frames"] = str(self._used)
         tracks["tracks"] |= settings.model_dump(include={"crop", "detector"})
         model = tracks | {"models": models, "boxes": chosen if steps.estimator.has_boxes else None}

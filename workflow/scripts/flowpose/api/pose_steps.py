@@ -101,12 +101,6 @@ class PoseSteps:
             check(not model.conda, f"estimator.{kind}.conda", "only a study has this key")
         built = [keys.detector, *(item.model for item in estimator.models.values() if item.gpu)]
         self.uses_device = any(isinstance(name, str) and name != "mediapipe" for name in built)
-        # A file, or a model that runs only once, may lack the frames between the steps.
-        self.restarts_step = all(
-            "model" in source and (source.get("boxes") or not source.get("only_used_frames"))
-            for source in filter(None, (estimator.pose, estimator.keypoints))
-            if source.get("format") != "none"
-        )
 
     def run(self, video: Snapshot) -> VideoPoses:
         """Do all four steps."""
@@ -133,7 +127,7 @@ class PoseSteps:
     def track(self, video: Snapshot, cuts: list[int], cache: ShotCache | None = None) -> Tracks:
         """Find everybody, also those who will not be taken."""
         settings = self.settings.model_copy(update={"cuts": cuts})
-        options = {"allow_nobody": True, "restart_step": self.restarts_step, "cache": cache}
+        options = {"allow_nobody": True, "cache": cache}
         return find_tracks(video.source, settings, self._keys.device, **options)
 
     def run_models(self, video: Snapshot, tracks: Tracks) -> tuple[Outputs, list[str]]:

@@ -48,7 +48,6 @@ def find_people(
     settings: VideoSettings,
     *,
     allow_nobody: bool = False,
-    restart_step: bool = False,
     cache: ShotCache | None = None,
     device: str = "cpu",
     progress: Progress = iter,
@@ -61,8 +60,6 @@ def find_people(
             `frames.count`, only the start is searched, if the main person there is sure and
             has enough frames.
         allow_nobody: Whether a video without people gives an empty result instead of an error.
-        restart_step: Whether the step is counted from each shot's first frame, as if the shot were
-            a video of its own. Otherwise, all frames are evenly spaced.
         device: Where the detector runs, unless it is MediaPipe's: "cpu", "cuda" or "auto".
 
     Returns:
@@ -87,7 +84,7 @@ def find_people(
         selection = frames.model_copy(update={"count": count})
         used, span = select_indices(selection, whole.time), select_span(selection, whole.time)
         cuts = find_cuts(video, span, settings, progress=progress)
-        shots = _split_frames([span.start, *cuts, span.stop], used.step, restart_step)
+        shots = _split_frames([span.start, *cuts, span.stop], used.step)
         if n_short := len(cuts) + 1 - len(shots):
             message = "%d of %d shots are too short for a pose, which needs %d used frames"
             _log.warning(message, n_short, len(cuts) + 1, MIN_FRAMES)
@@ -139,12 +136,9 @@ def find_people(
     )
 
 
-def _split_frames(bounds: list[int], step: int, restart_step: bool) -> list[range]:
+def _split_frames(bounds: list[int], step: int) -> list[range]:
     """List the used frames of the shots between these bounds, if they are enough for a pose."""
-    shots = []
-    for start, stop in pairwise(bounds):
-        offset = 0 if restart_step else (bounds[0] - start) % step
-        shots.append(range(start + offset, stop, step))
+    shots = (range(a + (bounds[0] - a) % step, b, step) for a, b in pairwise(bounds))
     return [shot for shot in shots if len(shot) >= MIN_FRAMES]
 
 
