@@ -10,7 +10,10 @@ estimators:
   dcpose:
     pose: {format: none}
     # If you have these files already, name their folder instead of the download.
-    keypoints: {format: dcpose, file: "resources/downloads/dcpose/{subject}/result_{action}.{camera}.json"}
+    keypoints:
+      format: dcpose
+      file: "resources/downloads/dcpose/{subject}/result_{action}.{camera}.json"
+      frames: {first: 1, step: 5}
 flows:
   raft-int8: {weights: resources/downloads/raft-things/raft-things.pth}
 refinements:

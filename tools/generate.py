@@ -161,9 +161,7 @@ def describe_formats() -> str:
         [
             f"`{kind}`",
             f"`{name}`",
-            ", ".join(
-                [*map("`{}`".format, item.required), *map("`{}` (optional)".format, item.optional)]
-            ),
+            ", ".join([*map("`{}`".format, item.required), *map("(`{}`)".format, item.optional)]),
             item.load().__doc__.splitlines()[0].removeprefix("Read "),
         ]
         for kind in ("pose", "keypoints", "truth", "true_flow")

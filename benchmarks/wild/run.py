@@ -77,7 +77,7 @@ def score_clip(labelled: LabelledClip, tables: list[str], detector: str = "media
     video, rows = labelled.read_frames(), {}
     settings = parse_video(None, fps=labelled.fps, detector=load_detector(detector))
     source, start = parse_frames(video, labelled.fps), time.process_time()
-    tracked = find_tracks(source, settings, "cpu", allow_nobody=True).people
+    tracked = find_tracks(source, settings, "cpu", allow_nobody=True)
     poses = people.list_poses(tracked)
     found = {
         "seconds": (time.process_time() - start) / len(video),

@@ -244,7 +244,8 @@ def _dcpose(recording: Recording, truth: Truth, rng: np.random.Generator) -> lis
 def locate_estimates(folder: Path | str) -> dict[str, Any]:
     """The estimator that reads the files of METRO and DCPose in a folder."""
     return {
-        kind: source | {"file": f"{folder}/{source['file']}"}
+        kind: source
+        | {"file": f"{folder}/{source['file']}", "frames": {"first": FIRST, "step": STEP}}
         for kind, source in PAPER_ESTIMATES.items()
     }
 

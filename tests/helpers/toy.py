@@ -27,7 +27,12 @@ VIDEOS = {"Walking 1": "Walking 1.60457274.avi", "right": "right.avi"}
 FIRST, STEP = 0, 2
 # Each sequence has another estimator, so that tests can change the reader of one of them.
 ESTIMATES = {
-    "Walking 1": {"format": "metro", "file": "inputs/metro.npz", "keypoints": "inputs/dcpose.json"},
+    "Walking 1": {
+        "format": "metro",
+        "file": "inputs/metro.npz",
+        "keypoints": "inputs/dcpose.json",
+        "frames": {"first": FIRST, "step": STEP},
+    },
     "right": {"file": "inputs/estimates.npz", "camera": "right"},
 }
 DOWNLOAD = "resources/downloads/mediapipe"

@@ -27,7 +27,7 @@ FAULTS = {
 # What is wrong with each bad sequence.
 MESSAGES = {
     "no_video_file": "inputs/no_video_file.avi: not a video that can be opened",
-    "nobody_found": "inputs/nobody_found.npz: world_m: estimates in 1 of the 5 frames that are",
+    "nobody_found": "inputs/nobody_found.npz: estimates in 1 of the 5 frames that are",
     "damaged": f"results/toy/damaged/{INITIAL_FLOW}: damaged: ",
     "no_gpu": "needs a GPU, but PyTorch finds no GPU",
     "unexpected": "extract_frames unexpected: OSError: [Errno 5] Input/output error",

@@ -11,7 +11,6 @@ from toy import CONFIG, ROOT, new_project, use_spots
 from toy_jobs import without_settings
 from video_files import write_video
 
-from flowpose.io.storage.model_file import read_model_output
 from flowpose.io.storage.people_file import read_people
 from flowpose.io.storage.pose_file import read_pose, read_track
 
@@ -146,12 +145,13 @@ def test_a_single_pose_is_never_given_to_two_people(study):
 @pytest.mark.slow
 def test_a_model_gets_the_tracked_persons_box_in_every_frame(boxed):
     (file,) = boxed.folder.glob("results/video/spot/models/mine-*.h5")
-    corners = read_model_output(file, "keypoints").values[..., :2]
-    people = read_people(file.parents[1] / "people.h5")
-    assert np.isnan(corners[:24]).all() and people.frames.tolist() == list(range(24, 80, 2))
-    low, high = corners[people.frames, :1], corners[people.frames, 1:]
+    output, people = read_people(file, "keypoints"), read_people(file.parents[1] / "people.h5")
+    assert output.frames.tolist() == list(range(24, 79))
+    assert people.frames.tolist() == list(range(24, 80, 2))
+    corners = output.joints_2d
+    low, high = corners[::2, :1], corners[::2, 1:]
     assert ((low < people.joints_2d) & (people.joints_2d < high)).all()
-    np.testing.assert_allclose(np.diff(corners[24:79].mean(1)[:, 0]), 2, atol=1)
+    np.testing.assert_allclose(np.diff(corners.mean(1)[:, 0]), 2, atol=1)
 
 
 WHOLE_BODY = """
@@ -230,10 +230,11 @@ def test_an_example_finds_keypoints_in_the_box_with_random_weights(boxed, packag
     run = project.snakemake("--until", "run_pose_model")
     assert run.ok, run.text
     files = sorted(project.folder.glob("results/video/spot/models/*.h5"))
-    points, corners = (read_model_output(file, "keypoints").values[..., :2] for file in files)
-    assert np.isnan(points[:24]).all()
+    example, boxes = (read_people(file, "keypoints") for file in files)
+    assert example.frames.tolist() == list(range(24, 79))
+    points, corners = example.joints_2d, boxes.joints_2d
     # Both tools enlarge the box by a quarter.
-    offsets = (points - corners.mean(1, keepdims=True))[24:] / np.ptp(corners[24:], 1).max()
+    offsets = (points - corners.mean(1, keepdims=True)) / np.ptp(corners, 1).max()
     assert np.mean(np.abs(offsets) < 0.85) > 0.9 and offsets.std() > 0.1
 
 

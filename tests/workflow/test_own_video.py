@@ -14,7 +14,8 @@ from video_files import all_frames
 
 from flowpose.io.video.decoding import open_video
 from flowpose.people.person_crop import find_person_box
-from flowpose.people.sources.poses import read_mediapipe_detections
+from flowpose.people.sources.poses import read_mediapipe
+from flowpose.people.sources.timeline import Timeline
 
 pytestmark = pytest.mark.slow
 
@@ -53,9 +54,9 @@ def project(finished, tmp_path_factory):
 
 def test_frames_are_those_of_the_table_and_the_crop_is_found(project):
     inputs = project.folder / "inputs"
-    found = read_mediapipe_detections(inputs / "estimates.npz", "right")
-    used, times = range(0, N_FRAMES, 2), np.arange(N_FRAMES) / 50
-    x, y, width, height = crop = find_person_box(found, used, all_frames(times, (SIDE, SIDE)))
+    used, header = range(0, N_FRAMES, 2), all_frames(np.arange(N_FRAMES) / 50, (SIDE, SIDE))
+    found = read_mediapipe(inputs / "estimates.npz", Timeline(header), "right")
+    x, y, width, height = crop = find_person_box(found, used, header)
     assert min(x, y) > 0 and max(width, height) < SIDE
     whole, cut = (h5py.File(project.folder / path) for path in FRAMES)
     with open_video(inputs / "right.avi") as video, whole, cut:

@@ -3,10 +3,13 @@
 import numpy as np
 import pytest
 import yaml
+from coco_file import write_coco_results
+from fake_mediapipe import BODY, FakeMediaPipe
 from toy import ROOT, Project, copy_sources, use_spots
 from toy_jobs import without_settings
 from video_files import write_video
 
+import flowpose
 from flowpose.geometry.skeletons import MEDIAPIPE_33
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.people_file import read_people
@@ -92,6 +95,38 @@ def test_a_study_picks_another_person_without_a_new_search(project, two_people):
     assert without_settings(project.planned(target="results/other/two/people.h5")) == {
         "find_people": 1
     }
+
+
+def test_the_keypoints_number_the_people_and_each_gets_their_own_pose(project, monkeypatch):
+    """The left person is the first for the tracker, but the second in the file."""
+    use_spots(project)
+    monkeypatch.setattr("flowpose.api.clip.MediaPipe", lambda *_: FakeMediaPipe())
+    monkeypatch.setattr("flowpose.api.clip.locate_file", str)
+    pictures = np.zeros((20, 240, 320, 3), np.uint8)
+    # The right person's pose is smaller by a fifth.
+    pictures[:, 100:112, 80:92], pictures[:, 101:112, 228:239] = 255, 204
+    video = write_video(project.folder / "two.mkv", pictures, "ffv1", fps=30)
+    rows = [[size * BODY[:, :2] + [x, 106]] * 20 for x, size in ((86, 55), (233, 60))]
+    estimator = {"keypoints": write_coco_results(project.folder / "a.json", rows, MEDIAPIPE_33)}
+    sequences = {f"p{n}": {"video": "two.mkv", "person": n} for n in (1, 2)}
+    config = {"dataset": "two", "sequences": sequences, "estimators": {"mine": estimator}}
+    config |= {"crop": "person", "follow": "mine", "frames": {"first": 0, "step": 1}}
+    project.write_config(config | {"methods": [{"algorithm": "initial", "estimator": "mine"}]})
+    files = [f"results/two/{name}/estimators/mine/pose_0.h5" for name in sequences]
+    run = project.snakemake(target=files)
+    assert run.ok, run.text
+    assert flowpose.video_poses(video)[1].joints_2d[..., 0].mean() < 160
+    people = flowpose.video_poses(video, estimator=estimator)
+    for number, x, size in (1, 233, 0.8), (2, 86, 1):
+        clip = flowpose.Clip.from_video(video, estimator=estimator, person=number)
+        person, pose = people[number], read_pose(project.folder / files[number - 1])
+        assert person.initial_joints_2d[..., 0].mean() == pytest.approx(x, abs=2)
+        assert np.ptp(pose.joints_3d[:, :3, 1]) == pytest.approx(0.8 * size, abs=0.02)
+        for name in "joints_3d", "root_translation":
+            np.testing.assert_allclose(getattr(clip.pose, name), getattr(pose, name), atol=1e-3)
+        alone = flowpose.Person(clip, flowpose.refine_pose(clip))
+        np.testing.assert_allclose(person.joints_2d, alone.joints_2d, atol=0.01)
+        np.testing.assert_allclose(person.pose.joints_3d, alone.pose.joints_3d, atol=1e-4)
 
 
 def test_mediapipe_says_what_the_demo_ships(tmp_path):

@@ -464,8 +464,9 @@ def checked_sequences(w):
     return {
         name: {
             "video": item.video,
-            "settings": item.select(*ESTIMATE_KEYS),
+            "settings": item.select(*ESTIMATE_KEYS, estimator=w.estimator),
             "calibrated_size": item.entry["calibrated_size"],
+            "only_with_person": item.get_estimator(w.estimator).are_tracked,
             **item.locate_estimates(w.estimator),
             **item.truth,
         }

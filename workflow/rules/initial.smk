@@ -34,7 +34,6 @@ rule assemble_estimates:
     """An estimator's pose and keypoints in the frames that are used, and the flow at the keypoints."""
     input:
         unpack(lambda w: all_given(estimates(w).files)),
-        unpack(lambda w: all_given(dataset[w.sequence].locate_used_tracks(w.estimator).files)),
         code=code("assemble_estimates"),
         estimator=settings("sequences/{sequence}/estimators/{estimator}"),
         frames=FRAMES,

@@ -63,6 +63,25 @@ $defs:
                 minLength: 1
                 title: Camera
                 type: string
+              frames:
+                anyOf:
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
+                - type: 'null'
+                default: null
             required:
             - format
             - file
@@ -79,6 +98,25 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
+              frames:
+                anyOf:
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
+                - type: 'null'
+                default: null
             required:
             - format
             - file
@@ -129,6 +167,25 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
+              frames:
+                anyOf:
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
+                - type: 'null'
+                default: null
               axes:
                 anyOf:
                 - enum:
@@ -154,15 +211,6 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
-              person:
-                anyOf:
-                - minimum: 1
-                  type: integer
-                - const: largest
-                  type: string
-                - type: 'null'
-                default: null
-                title: Person
             required:
             - format
             - file
@@ -203,6 +251,25 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
+              frames:
+                anyOf:
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
+                - type: 'null'
+                default: null
               axes:
                 anyOf:
                 - enum:
@@ -228,6 +295,25 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
+              frames:
+                anyOf:
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
+                - type: 'null'
+                default: null
               axes:
                 anyOf:
                 - enum:
@@ -253,6 +339,25 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
+              frames:
+                anyOf:
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
+                - type: 'null'
+                default: null
               axes:
                 anyOf:
                 - enum:
@@ -364,13 +469,25 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
-              idx:
+              frames:
                 anyOf:
-                - minimum: 0
-                  type: integer
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
                 - type: 'null'
                 default: null
-                title: Idx
             required:
             - format
             - file
@@ -386,13 +503,25 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
-              numbering:
+              frames:
                 anyOf:
-                - minLength: 1
-                  type: string
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
                 - type: 'null'
                 default: null
-                title: Numbering
             required:
             - format
             - file
@@ -412,6 +541,25 @@ $defs:
                 minLength: 1
                 title: Camera
                 type: string
+              frames:
+                anyOf:
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
+                - type: 'null'
+                default: null
             required:
             - format
             - file
@@ -428,6 +576,25 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
+              frames:
+                anyOf:
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
+                - type: 'null'
+                default: null
             required:
             - format
             - file
@@ -458,6 +625,25 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
+              frames:
+                anyOf:
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
+                - type: 'null'
+                default: null
             required:
             - format
             - file
@@ -473,6 +659,25 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
+              frames:
+                anyOf:
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
+                - type: 'null'
+                default: null
             required:
             - format
             - file
@@ -488,6 +693,25 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})*([^{}/]|\{\w+\})$
                 title: Folder
                 type: string
+              frames:
+                anyOf:
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
+                - type: 'null'
+                default: null
             required:
             - format
             - folder
@@ -503,15 +727,6 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
-              person:
-                anyOf:
-                - minimum: 1
-                  type: integer
-                - const: largest
-                  type: string
-                - type: 'null'
-                default: null
-                title: Person
             required:
             - format
             - file
@@ -552,6 +767,25 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
+              frames:
+                anyOf:
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
+                - type: 'null'
+                default: null
             required:
             - format
             - file
@@ -567,6 +801,25 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})*([^{}/]|\{\w+\})$
                 title: Folder
                 type: string
+              frames:
+                anyOf:
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
+                - type: 'null'
+                default: null
             required:
             - format
             - folder
@@ -582,6 +835,25 @@ $defs:
                 pattern: ^([^{}]|\{\w+\})+$
                 title: File
                 type: string
+              frames:
+                anyOf:
+                - additionalProperties: false
+                  description: 'Which frames of the video a file has: its number n is the frame `first
+                    + n * step`.'
+                  properties:
+                    first:
+                      default: 0
+                      title: First
+                      type: integer
+                    step:
+                      default: 1
+                      minimum: 1
+                      title: Step
+                      type: integer
+                  title: FileFrames
+                  type: object
+                - type: 'null'
+                default: null
               video:
                 anyOf:
                 - minLength: 1
@@ -1204,7 +1476,7 @@ $defs:
           type: string
         default: largest
         description: '`largest` is the person who is largest, most central and moves most. Or a number
-          in `people.png`; other tools'' people are numbered in the same order'
+          in `people.png`. Another tool''s keypoints number their people by the same rule'
         title: Person
       detector:
         default: mediapipe
@@ -1588,7 +1860,7 @@ properties:
       type: string
     default: largest
     description: '`largest` is the person who is largest, most central and moves most. Or a number in
-      `people.png`; other tools'' people are numbered in the same order'
+      `people.png`. Another tool''s keypoints number their people by the same rule'
     title: Person
   detector:
     default: mediapipe

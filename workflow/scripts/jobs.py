@@ -13,6 +13,7 @@ import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -92,26 +93,20 @@ def read_settings(path: str) -> dict[str, Any]:
     return _read_json(path)["values"]
 
 
-def get_source(inputs, kind: str, formats) -> dict[str, Any] | None:
-    """Join the format of an input with the paths of its files.
+def get_sources(inputs, formats) -> dict[str, dict[str, Any]]:
+    """Join the format of each input with the paths of its files.
 
     Args:
         inputs: The job's `snakemake.input`, with names such as `pose_file`.
-        kind: "pose", "keypoints", "boxes", "truth" or "true_flow".
-        formats: The format of each kind, with its other keys.
-
-    Returns:
-        The argument for `read_source`. None if the job does not read this input.
+        formats: The format of some of "pose", "keypoints", "truth" and "true_flow", with its other
+            keys.
     """
-    if not (source := formats.get(kind)):
-        return None
-    files = {
-        # A manifest stands for its folder.
-        name.removeprefix(f"{kind}_"): path.removesuffix(f"/{FOLDER_MANIFEST}")
-        for name, path in inputs.items()
-        if name.startswith(f"{kind}_")
-    }
-    return source | files
+    sources = {kind: dict(keys) for kind, keys in formats.items()}
+    for (kind, source), (name, path) in product(sources.items(), inputs.items()):
+        if name.startswith(f"{kind}_"):
+            # A manifest stands for its folder.
+            source[name.removeprefix(f"{kind}_")] = path.removesuffix(f"/{FOLDER_MANIFEST}")
+    return sources
 
 
 def get_video_settings(values: Mapping[str, Any]) -> VideoSettings:

@@ -34,9 +34,10 @@ def build(device):
 
 def keypoints(device):
     rows = 60 * np.load("body.npy")[:, :2] + [[[242, 106]], [[86, 106]]]
-    return lambda frames: (rows for _ in frames)
+    return lambda frames, *boxes: (rows for _ in frames)
 """
 POSE = {"model": "mine.py:build", "skeleton": "mediapipe33", "axes": "camera", "boxes": True}
+KEYPOINTS = {"model": "mine.py:keypoints", "skeleton": "mediapipe33"}
 
 
 @pytest.fixture(autouse=True)
@@ -197,6 +198,7 @@ def test_a_run_that_stops_while_it_moves_its_files_is_finished_by_the_next(monke
         ("", {"frames": {"count": 8}}, "frames.count: only a Clip or a study"),
         ("", {"refinement": {"flow": "dense"}}, "refinement: only a Clip or a study"),
         ("", {"estimator": POSE | {"conda": "a.yaml"}}, "conda: only a study"),
+        ("", {"estimator": {"pose": POSE, "keypoints": KEYPOINTS}}, "needs keypoints with boxes"),
         ("", {"device": "cuda"}, "device: no effect"),
         ("--page", {"flow": {"weights": "no.pth"}}, "no.pth: no such file"),
     ],
@@ -219,10 +221,13 @@ def test_a_model_runs_again_only_if_its_code_changes(searches, caplog):
         read_sizes() == pytest.approx([1, 1.1]) and list_dates()["model.h5"] == before["model.h5"]
     )
     Path("sizes.py").write_text("right = lambda: 1/0")
+    assert "ZeroDivisionError" in run(estimator={"pose": POSE}, status=1)
+    Path("sizes.py").write_text("right = lambda: 1")
     for _ in range(2):
         caplog.clear()
         run(estimator={"pose": POSE})
-        assert caplog.text.count("person 2: left out") == len(read_sizes()) == 1
+        assert caplog.text.count("the same pose in all frames") == 1
+        assert read_sizes() == pytest.approx([1, 1], abs=0.01)
     run()
     assert len(searches) == 1 and not (OUT / "model.h5").exists()
 
@@ -232,10 +237,33 @@ def test_a_model_without_boxes_serves_one_person():
     assert list(people) == [1] and "set boxes: true" in " ".join(people.warnings)
 
 
-def test_a_pose_in_boxes_is_matched_with_the_keypoints_of_everybody():
-    keypoints = {"model": "mine.py:keypoints", "skeleton": "mediapipe33"}
-    people = flowpose.video_poses("two.mkv", estimator={"pose": POSE, "keypoints": keypoints})
-    assert [p.joints_2d[..., 0].mean() for p in people.values()] == pytest.approx([86, 242], abs=5)
+def test_a_model_in_boxes_must_yield_one_person():
+    estimator = {"keypoints": KEYPOINTS | {"boxes": True}}
+    assert "frame 0: 2 people in one box" in run("--end 0.2", estimator=estimator, status=1)
+
+
+def test_a_file_with_every_third_frame_needs_its_key_frames():
+    x = 86 + 2 * np.arange(1, 24, 3)
+    points = 60 * BODY[:, :2] + np.column_stack([x, [106] * 8])[:, None]
+    np.savez("mine.npz", joints="mediapipe33", joints_2d=points, joints_3d=[BODY] * 8)
+    file = {"format": "npz", "file": "mine.npz"}
+    assert "it has 8 frames, but the video has 24" in run(estimator=file, status=1)
+    every_third = {"first": 1, "step": 3}
+    run(estimator=file | {"frames": every_third}, frames=every_third)
+    pose = np.load(OUT / "people/1/pose.npz")
+    assert pose["frame"].tolist() == list(range(1, 24, 3))
+    assert pose["joints_2d_before"][:, 2:4, 0].mean(1) == pytest.approx(x, abs=1)
+
+
+def test_nobody_is_tracked_if_the_estimator_gives_both_and_the_picture_has_its_people(searches):
+    """Its only person is between the two spots."""
+    points = np.tile(60 * BODY[:, :2] + [160, 106], (24, 1, 1))
+    np.savez("mine.npz", joints="mediapipe33", joints_2d=points, joints_3d=[BODY] * 24)
+    run(estimator={"format": "npz", "file": "mine.npz"})
+    assert not searches and not (OUT / "tracks.h5").exists()
+    picture = cv2.imread(str(OUT / "people.png"))
+    columns = np.flatnonzero(np.ptp(picture[picture.shape[0] // 2 :], axis=-1).any(0))
+    assert columns[[0, -1]] * 320 / picture.shape[1] == pytest.approx([148, 172], abs=8)
 
 
 def test_each_person_gets_their_own_height():

@@ -65,8 +65,10 @@ def test_a_model_may_leave_gaps_reuse_its_buffer_and_draw_on_the_frames():
 
     outputs, expected = run(model), POSES.copy()
     expected[[3, 5]] = np.nan
-    np.testing.assert_array_equal(outputs["pose"].values, expected)
-    assert outputs["keypoints"].as_detections().confidence[:5, 0].tolist() == [1, 1, 1, 0, 1]
+    has_row = np.arange(T) != 3
+    assert outputs["keypoints"].frames.tolist() == np.flatnonzero(has_row).tolist()
+    np.testing.assert_array_equal(outputs["pose"].joints_3d, expected[has_row])
+    assert (outputs["keypoints"].confidence == 1).all()
 
 
 @pytest.mark.parametrize(
@@ -97,7 +99,6 @@ def test_a_wrong_result_stops_the_model_at_its_frame(result, message):
     [
         (POSES[:-1], ", frame 11: no result, but it has got 12 frames"),
         (iter(POSES[0].tolist, None), ": more results than its 12 frames"),
-        ([None] * T, ": no pose in any of the 12 frames"),
         (None, r": it returns NoneType \(yield one"),
         ((POSES, KEYPOINTS), ": it returns a tuple for the whole video"),
         (print, ": it returns a function"),
@@ -106,6 +107,16 @@ def test_a_wrong_result_stops_the_model_at_its_frame(result, message):
 def test_each_frame_needs_one_result(results, message):
     with pytest.raises(flowpose.InputError, match=f"^<lambda>{message}"):
         run(lambda frames: results, {"pose": "metro14"})
+
+
+@pytest.mark.parametrize("kind", BOTH)
+def test_a_model_that_finds_nobody_is_refused(kind):
+    estimator = {
+        name: {"model": lambda _, rows=rows: rows, "skeleton": "metro14"}
+        for name, rows in ({"pose": POSES, "keypoints": KEYPOINTS} | {kind: [None] * T}).items()
+    }
+    with pytest.raises(flowpose.InputError, match=f"^<lambda>: {kind}: (nobody|estimates in 0 of)"):
+        flowpose.Clip.from_video(FRAMES, fps=25, estimator=estimator)
 
 
 @pytest.mark.parametrize(
@@ -193,7 +204,7 @@ def test_a_model_may_ask_for_only_the_frames_that_are_used():
         return POSES[1::4]
 
     output = run(model, {"pose": "metro14"}, frames=flowpose.settings.FrameSettings(step=4))["pose"]
-    assert np.flatnonzero(np.isfinite(output.values[:, 0, 0])).tolist() == [1, 5, 9]
+    assert output.frames.tolist() == [1, 5, 9]
 
 
 def test_a_model_gets_the_number_of_its_gpu(tmp_path, monkeypatch):

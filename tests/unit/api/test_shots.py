@@ -18,12 +18,9 @@ from flowpose._utils import resources
 from flowpose._utils.messages import sum_up_warnings
 from flowpose.api.video_flow import _count_jobs
 from flowpose.geometry.frames import FramesHeader, VideoInfo
-from flowpose.geometry.skeletons import MEDIAPIPE_33
-from flowpose.people.numbering import number_like_video
 from flowpose.people.sources import tracker
 from flowpose.stages import adapt_flow
 from flowpose.steps import extract_video
-from flowpose.types.estimates import Joints
 
 
 def film(seed, n_frames, *spots, speed=0):
@@ -79,8 +76,18 @@ def test_a_shot_has_the_same_poses_in_a_film_as_the_same_frames_alone(fps, step)
         np.testing.assert_allclose(person.joints_world, alone.joints_world, atol=1e-4)
 
 
-def test_black_bars_shorten_only_the_focal_length_of_their_own_shot():
-    for person in flowpose.video_poses(FILM, fps=25).values():
+def find_spots(frames):
+    """Another tool's model, which gives the pose and the keypoints."""
+    for frame in frames:
+        spot = np.argwhere(frame[..., 0] == 255)[:, ::-1]
+        yield (BODY, 60 * BODY[:, :2] + spot.mean(0)) if len(spot) else None
+
+
+@pytest.mark.parametrize(
+    "estimator", ["mediapipe", {"model": find_spots, "skeleton": "mediapipe33"}]
+)
+def test_black_bars_shorten_only_the_focal_length_of_their_own_shot(estimator):
+    for person in flowpose.video_poses(FILM, fps=25, estimator=estimator).values():
         person.save(f"{person.shot}.npz")
     plain, with_bars = (np.load(f"{shot}.npz")["focal_length_px"] for shot in (1, 4))
     assert with_bars / plain == pytest.approx(240 / 320)
@@ -133,6 +140,12 @@ def test_a_study_warns_of_a_cut(caplog):
     assert "has 4 shots, and the second begins at 0.52 s" in caplog.text
 
 
+def test_a_clip_keeps_its_cuts_if_the_keypoints_are_of_a_model_in_boxes():
+    keys = {"model": lambda frames, _: find_spots(frames), "skeleton": "mediapipe33", "boxes": True}
+    clip = flowpose.Clip.from_video(FILM[:29], fps=25, estimator=keys)
+    assert np.flatnonzero(clip.header.is_cut).tolist() == [12]
+
+
 def test_the_people_of_another_tool_end_at_the_cuts():
     def model(frames):
         return (60 * BODY[:, :2] + [100 + t, 106] if t < 29 else None for t in range(len(frames)))
@@ -141,17 +154,6 @@ def test_the_people_of_another_tool_end_at_the_cuts():
     assert list_spans(flowpose.video_poses(FILM, fps=25, estimator=estimator)) == [
         [0, 12],
         [13, 28],
-    ]
-
-
-def test_a_file_of_the_used_frames_gets_the_numbers_of_the_video():
-    whole = FramesHeader.for_all_frames(VideoInfo((320, 240), 25.0, 20), np.arange(20) / 25)
-    joints = Joints("a", np.arange(4), MEDIAPIPE_33, np.array([BODY] * 4), numbering="used")
-    assert number_like_video(joints, whole.select(range(1, 20, 5))).frames.tolist() == [
-        1,
-        6,
-        11,
-        16,
     ]
 
 

@@ -22,7 +22,7 @@ from flowpose.io.storage.atomic import sha256
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.people.person import read_person
 from flowpose.people.sources.keypoints import BODY_25, read_coco, read_openpose
-from flowpose.types.estimates import align_to_video
+from flowpose.people.sources.timeline import Timeline
 
 HEIGHT = 12
 WIDTH = 20
@@ -33,14 +33,19 @@ def exported(tmp_path, walk, provenance):
     return read_person(*write_pose_files(tmp_path, walk, provenance, missing=(2,)))
 
 
+def read_back(reader, path, video):
+    time = np.arange(video.n_frames) / video.fps
+    return reader(path, Timeline(FramesHeader.for_all_frames(video, time)))
+
+
 def test_openpose_is_what_our_reader_reads(tmp_path, exported):
     write_openpose(tmp_path / "openpose", exported)
-    detections = align_to_video(read_openpose(tmp_path / "openpose"), exported.header.video)
-    assert detections.skeleton == BODY_25 and detections.numbering == "video"
+    detections = read_back(read_openpose, tmp_path / "openpose", exported.header.video)
+    assert detections.skeleton == BODY_25
     # Nobody where the pose was interpolated.
     assert detections.frames.tolist() == [*range(1, 7), *range(16, 27)]
     joints = exported.joints_2d[exported.estimated]
-    points = detections.points[np.isin(detections.frames, INDEX)]
+    points = detections.joints_2d[np.isin(detections.frames, INDEX)]
     reloaded = convert_joints(points, BODY_25, METRO_14)
     # BODY_25 has no head.
     np.testing.assert_allclose(reloaded[:, :13], joints[:, :13], atol=6e-4)
@@ -72,8 +77,8 @@ def test_openpose_has_a_file_for_every_frame_of_the_video(tmp_path, exported):
     write_openpose(tmp_path / "openpose", exported)
     names = sorted(path.name for path in (tmp_path / "openpose").iterdir())
     assert names == [f"pose_{frame:012}_keypoints.json" for frame in range(30)]
-    detections = align_to_video(read_openpose(tmp_path / "openpose"), exported.header.video)
-    x = detections.points[:, BODY_25.index["neck"], 0]
+    detections = read_back(read_openpose, tmp_path / "openpose", exported.header.video)
+    x = detections.joints_2d[:, BODY_25.index["neck"], 0]
     np.testing.assert_allclose(x - x[0], 2 * (detections.frames - 1), atol=2e-3)
 
 
@@ -84,7 +89,7 @@ def test_our_reader_finds_the_frames_of_a_coco_file_that_begins_late(tmp_path, e
     video = replace(exported.header.video, filenames=filenames)
     header = replace(exported.header, index=INDEX + 3, video=video)
     write_coco(tmp_path / "pose.coco.json", changed(exported, header=header))
-    detections = align_to_video(read_coco(tmp_path / "pose.coco.json"), video)
+    detections = read_back(read_coco, tmp_path / "pose.coco.json", video)
     assert detections.frames.tolist() == [4, 9, 19, 24, 29]
 
 
@@ -140,7 +145,7 @@ def test_joints_outside_the_image_are_not_labelled(tmp_path, exported):
     assert (first["bbox"], first["area"]) == ([639.4, -0.4, 0, 0], 0)
 
     write_openpose(tmp_path / "openpose", exported)
-    detections = align_to_video(read_openpose(tmp_path / "openpose"), exported.header.video)
+    detections = read_back(read_openpose, tmp_path / "openpose", exported.header.video)
     assert detections.frames.tolist() == [1, *range(16, 27)]
     wrist = BODY_25.index["r_wrist"]
     assert (

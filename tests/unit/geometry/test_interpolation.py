@@ -1,19 +1,15 @@
 """Gaps in estimates are interpolated and flagged."""
 
-from dataclasses import replace
-
 import numpy as np
 import pytest
+from given_people import from_arrays
 
-from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.interpolation import fill_gaps
-from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.people.initial_estimate import assemble_pose
-from flowpose.types.estimates import Detections, Joints
 
 SIZE = (640, 480)
 FPS = 50
@@ -31,10 +27,6 @@ def make_header(first=0, step=5, count=None):
     return FramesHeader(index, index / FPS, info, CropTransform.from_video_size(SIZE, None, None))
 
 
-def assemble(joints, detections, header):
-    return assemble_pose(joints, detections, header, PinholeCamera.from_header(header))
-
-
 @pytest.fixture
 def world(body, rng):
     """A man who sways, in all frames of the video, m."""
@@ -43,42 +35,22 @@ def world(body, rng):
 
 
 @pytest.fixture
-def detections(world):
-    joints_camera = world + ROOT_TRANSLATION
-    return Detections(
-        source="d.json",
-        frames=np.arange(N_VIDEO),
-        points=FOCAL * joints_camera[..., :2] / joints_camera[..., 2:] + [319.5, 239.5],
-        confidence=np.ones((N_VIDEO, 14)),
-        skeleton=METRO_14,
-    )
+def estimates(world):
+    """The keypoints and a pose that lack frames: as MediaPipe gives them, or DCPose and METRO."""
 
-
-@pytest.fixture
-def estimates(world, detections):
-    """The pose and keypoints that lack frames: as MediaPipe gives them, or METRO and DCPose."""
-
-    def make_estimates(estimator, header, pose=(), keypoints=()):
+    def make_estimates(estimator, header, pose=slice(0), keypoints=slice(0)):
         """`pose`, `keypoints`: the indices of the missing frames among those used."""
-        index = header.index
-        estimated = np.setdiff1d(np.arange(len(index)), pose)
-        joints = Joints(
-            source="p.npz",
-            frames=index[estimated],
-            points=world[index[estimated]],
-            skeleton=METRO_14,
-            n_frames=N_VIDEO,
-        )
+        estimated, detected = np.delete(header.index, pose), np.delete(header.index, keypoints)
+        camera, n = None, len(estimated)
         if estimator == "metro":
-            n = len(estimated)
-            crop = Crop(np.full(n, 1.0), np.tile(ROOT_PX, (n, 1)).astype(float))
+            crop = Crop(np.ones(n), np.tile(ROOT_PX, (n, 1)))
             camera = WeakCamera(np.tile([PX_PER_M / 112, 0, 0], (n, 1)), crop)
-            joints = replace(
-                joints, frames=estimated, numbering="used", n_frames=len(index), camera=camera
-            )
-        detected = np.setdiff1d(np.arange(N_VIDEO), index[list(keypoints)])
-        rows = {"frames": detected, "points": detections.points[detected]}
-        return joints, replace(detections, **rows, confidence=np.ones((len(detected), 14))), header
+        joints = world[detected] + ROOT_TRANSLATION
+        pixels = FOCAL * joints[..., :2] / joints[..., 2:] + [319.5, 239.5]
+        poses = from_arrays(
+            "p.npz", header, estimated, joints_3d=world[estimated], weak_camera=camera
+        )
+        return from_arrays("d.json", header, detected, joints_2d=pixels), poses, header
 
     return make_estimates
 
@@ -101,7 +73,7 @@ def test_gaps_are_interpolated_and_logged(
     estimates, estimator, missing, caplog, tmp_path, provenance
 ):
     header = make_header()
-    pose, _ = assemble(*estimates(estimator, header, pose=missing))
+    pose, _ = assemble_pose(*estimates(estimator, header, pose=missing))
     assert pose.missing == tuple(missing)
     message = f"p.npz: no estimate in {len(missing)} of 61 frames, which are interpolated"
     assert message in caplog.text
@@ -113,12 +85,12 @@ def test_gaps_are_interpolated_and_logged(
 
 def test_keypoints_may_be_missing_for_long_if_the_pose_has_a_camera(estimates):
     gap = range(20, 40)
-    pose, keypoints = assemble(*estimates("metro", make_header(), keypoints=gap))
+    pose, keypoints = assemble_pose(*estimates("metro", make_header(), keypoints=gap))
     assert np.flatnonzero(~keypoints.confidence.any(1)).tolist() == list(gap)
     assert pose.missing == ()
 
 
 def test_the_root_is_interpolated_where_keypoints_are_missing(estimates):
     """The person does not move."""
-    pose, _ = assemble(*estimates("mediapipe", make_header(), keypoints=range(20, 40)))
+    pose, _ = assemble_pose(*estimates("mediapipe", make_header(), keypoints=range(20, 40)))
     np.testing.assert_allclose(pose.root_translation, np.tile(ROOT_TRANSLATION, (61, 1)), atol=1e-9)

@@ -5,6 +5,7 @@ import json
 import numpy as np
 import pytest
 import torch
+from given_people import read
 from refining import refine_as_authors, refine_pose, unscaled_pixels
 from scipy.optimize import approx_fprime
 from video_files import all_frames
@@ -16,7 +17,7 @@ from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.paper.energy import PaperEnergy2D
 from flowpose.paper.targets import _draw_keypoint_target
 from flowpose.people.initial_estimate import assemble_pose
-from flowpose.people.sources.paper import DCPOSE_17, read_dcpose
+from flowpose.people.sources.paper import DCPOSE_17
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
 
@@ -156,12 +157,8 @@ def assemble(points, folder):
     (folder / "dcpose.json").write_text(json.dumps({"Info": info}))
     time = np.arange(5) / 10
     header = all_frames(time, (WIDTH, HEIGHT))
-    camera = PinholeCamera.from_header(header)
-    return (
-        *assemble_pose(None, read_dcpose(folder / "dcpose.json"), header, camera),
-        camera,
-        time,
-    )
+    person = read("dcpose", header, file=folder / "dcpose.json")
+    return *assemble_pose(person, None, header), PinholeCamera.from_header(header), time
 
 
 def test_detections_alone_become_a_pose(estimates, tmp_path, provenance, body):

@@ -73,7 +73,7 @@ def test_2d_joints_in_the_order_of_coco_are_refused(estimate):
     """The names and the 3D joints have the order of Human3.6M."""
     in_coco = [METRO_14.index.get(name, -1) for name in COCO_17.joints]
     order = [in_coco[HUMAN36M_17.index[name]] for name in METRO_14.joints]
-    with pytest.raises(InputError, match=r"pose\.npz: joints_3d: .*the same order"):
+    with pytest.raises(InputError, match=r"pose\.npz: .*the same order"):
         estimate(JOINTS, project(JOINTS)[:, order])
 
 
@@ -120,12 +120,12 @@ def test_half_an_adult_needs_a_height(estimate, caplog):
     estimate(JOINTS / 2.2, height=1.7)
     assert not caplog.text
     estimate(JOINTS / 2.2)
-    assert "pose.npz: joints_3d: the body has 4" in caplog.text
+    assert "pose.npz: the body has 4" in caplog.text
 
 
 def test_a_pose_without_depth_gets_a_warning(estimate, caplog):
     estimate(np.insert(project(JOINTS) / 100, 2, 0, axis=-1))
-    assert "pose.npz: joints_3d: all joints have the same depth" in caplog.text
+    assert "pose.npz: all joints have the same depth" in caplog.text
 
 
 @pytest.mark.parametrize("is_2d", [False, True])

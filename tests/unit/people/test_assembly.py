@@ -4,17 +4,14 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
+from given_people import from_arrays
 
 from flowpose.errors import InputError
-from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import HIPS, MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.people.initial_estimate import assemble_pose
-from flowpose.people.selection import select_person
-from flowpose.types.estimates import Detections, Joints
+from flowpose.types.people import People
 
 F, SIZE, FPS = 10, (640, 480), 30
 USED = np.array([1, 4, 7, 8])
@@ -38,8 +35,13 @@ def in_frames(pixels):
     return (pixels[USED] - [40, 60] + 0.5) / 2 - 0.5
 
 
-def assemble(joints, detections, header):
-    return assemble_pose(joints, detections, header, PinholeCamera.from_header(header))
+def assemble(poses, detections, header):
+    return assemble_pose(detections, poses, header)
+
+
+def make(source, **arrays):
+    """A person in all frames of the video."""
+    return from_arrays(source, header(range(F)), **arrays)
 
 
 def project_pinhole(world):
@@ -62,7 +64,7 @@ def world(body, rng):
 @pytest.fixture
 def joints(world):
     """The person, without a camera."""
-    return Joints(source="p.npz", frames=np.arange(F), points=world, skeleton=METRO_14, n_frames=F)
+    return make("p.npz", joints_3d=world)
 
 
 @pytest.fixture
@@ -70,43 +72,22 @@ def metro_joints(joints):
     """The person as METRO sees it: in crops of 224 px, scaled by 2."""
     camera = np.tile([2 * PX_PER_M / 112, 0, 0], (F, 1))
     crop = Crop(np.full(F, 2.0), np.tile(2.0 * CENTRE, (F, 1)))
-    return replace(joints, camera=WeakCamera(camera, crop))
+    return replace(joints, weak_camera=WeakCamera(camera, crop))
 
 
 @pytest.fixture
 def detections(world):
     """The person in the image, px of the video."""
-    return Detections(
-        source="d.json",
-        frames=np.arange(F),
-        points=project_pinhole(world),
-        confidence=np.ones((F, 14)),
-        skeleton=METRO_14,
-    )
-
-
-def add_bystander(detections, shift=300):
-    """Somebody else, in every frame, who is also detected; the rows of both are mixed."""
-    order = np.argsort(np.tile(np.arange(F), 2), kind="stable")[::-1]
-
-    def both(first, second):
-        return np.concatenate([first, second])[order]
-
-    return replace(
-        detections,
-        frames=both(detections.frames, detections.frames),
-        points=both(detections.points, detections.points + shift),
-        confidence=both(detections.confidence, detections.confidence),
-    )
+    return make("d.json", joints_2d=project_pinhole(world))
 
 
 def test_both_are_in_the_frames_and_px_that_are_used(metro_joints, detections):
     pose, keypoints = assemble(metro_joints, detections, header())
-    np.testing.assert_array_equal(pose.joints_3d, metro_joints.points[USED])
-    np.testing.assert_allclose(keypoints.joints_2d, in_frames(detections.points))
-    expected = in_frames(project_weak(metro_joints.points))
+    np.testing.assert_array_equal(pose.joints_3d, metro_joints.joints_3d[USED])
+    np.testing.assert_allclose(keypoints.joints_2d, in_frames(detections.joints_2d))
+    expected = in_frames(project_weak(metro_joints.joints_3d))
     np.testing.assert_allclose(pose.joints_2d, expected, atol=1e-3)
-    in_video = project_weak(metro_joints.points)[USED]
+    in_video = project_weak(metro_joints.joints_3d)[USED]
     np.testing.assert_allclose(pose.paper.weak_camera.project(pose.joints_3d), in_video, atol=1e-3)
     assert pose.missing == () and (keypoints.confidence == 1).all()
 
@@ -114,7 +95,7 @@ def test_both_are_in_the_frames_and_px_that_are_used(metro_joints, detections):
 def test_a_pose_is_placed_in_front_of_the_camera(joints, metro_joints, detections):
     """Exactly where it is; for METRO's, where its own projection is about the same."""
     pose, keypoints = assemble(joints, detections, header())
-    np.testing.assert_allclose(pose.joints_camera, joints.points[USED] + TRANSLATION, atol=1e-6)
+    np.testing.assert_allclose(pose.joints_camera, joints.joints_3d[USED] + TRANSLATION, atol=1e-6)
     np.testing.assert_allclose(pose.joints_2d, keypoints.joints_2d)
     pose, _ = assemble(metro_joints, detections, header())
     np.testing.assert_allclose(pose.root_translation, np.tile(TRANSLATION, (4, 1)), atol=0.2)
@@ -134,22 +115,21 @@ def test_pixels_that_are_not_square_become_so(metro_joints, detections):
     """A px is as wide as 4/3 of its height. METRO's camera has the same scale in both axes."""
     pose, keypoints = assemble(metro_joints, detections, header(width=None, aspect=4 / 3))
     for actual, pixels in (
-        (keypoints.joints_2d, detections.points),
-        (pose.joints_2d, project_weak(metro_joints.points)),
+        (keypoints.joints_2d, detections.joints_2d),
+        (pose.joints_2d, project_weak(metro_joints.joints_3d)),
     ):
         expected = (pixels[USED] - [40, 60] + 0.5) * [533 / 400, 1] - 0.5
         np.testing.assert_allclose(actual, expected, atol=1e-3)
     assert pose.paper.weak_camera is None
 
 
-def test_skeletons_are_converted(rng, detections):
+def test_skeletons_are_converted(rng):
     world = rng.normal(0, 0.2, (F, 33, 3))
-    both = {"frames": np.arange(F), "skeleton": MEDIAPIPE_33}
     visibility = rng.uniform(0.1, 1, (F, 33))
     pixels = PX_PER_M * world[..., :2] + CENTRE
     pose, keypoints = assemble(
-        Joints(source="m", points=world, **both),
-        Detections(source="m", points=pixels, confidence=visibility, **both),
+        make("m", joints_3d=world, skeleton=MEDIAPIPE_33, axes="camera"),
+        make("m", joints_2d=pixels, confidence=visibility, skeleton=MEDIAPIPE_33),
         header(crop=None, width=None),
     )
     np.testing.assert_array_equal(
@@ -160,54 +140,17 @@ def test_skeletons_are_converted(rng, detections):
     np.testing.assert_array_equal(keypoints.confidence[:, 12], visibility[USED, 11:13].min(1))
 
 
-def select_rows(estimates, kept, **changes):
-    """Some rows of estimates."""
-    arrays = {
-        name: getattr(estimates, name)[kept]
-        for name in ("frames", "points", "confidence")
-        if hasattr(estimates, name)
-    }
-    return replace(estimates, **arrays | changes)
-
-
-@pytest.mark.parametrize("first", [0, 1])
-def test_detections_may_be_numbered_among_those_used_from_zero_or_one(
-    metro_joints, detections, first
-):
-    numbered = {"numbering": "used", "frames": np.arange(len(USED)) + first}
-    short = select_rows(detections, USED, **numbered)
-    _, keypoints = assemble(metro_joints, short, header())
-    np.testing.assert_allclose(keypoints.joints_2d, in_frames(detections.points))
-
-
-@pytest.mark.parametrize("first", [0, 1])
-def test_the_pose_shows_whether_frames_count_from_0_or_1(metro_joints, detections, first, caplog):
-    """Numbers 1 to 3 of four frames are of the last three, counted from 0, or of the first."""
-    caplog.set_level("INFO")
-    covered = np.arange(1, 4) - first
-    numbered = select_rows(detections, USED[covered], numbering="used", frames=np.arange(1, 4))
-    _, keypoints = assemble(metro_joints, numbered, header())
-    np.testing.assert_allclose(keypoints.joints_2d[covered], in_frames(detections.points)[covered])
-    assert "d.json: median distance from the pose" in caplog.text
-
-
 def test_a_pose_without_the_first_frame_is_not_shifted(joints, detections):
-    """As METRO's may be, where decoders differ in the last frame."""
-    later = select_rows(joints, [4, 7, 8, 9], numbering="used", frames=np.arange(1, 5), n_frames=5)
-    pose, _ = assemble(later, detections.select_rows(USED), header())
+    pose, _ = assemble(
+        joints.select_rows(np.array([4, 7, 8, 9])), detections.select_rows(USED), header()
+    )
     assert pose.missing == (0,)
-    np.testing.assert_array_equal(pose.joints_3d[1:], joints.points[[4, 7, 8]])
+    np.testing.assert_array_equal(pose.joints_3d[1:], joints.joints_3d[[4, 7, 8]])
 
 
 def test_half_of_the_frames_will_do(metro_joints, detections):
-    _, keypoints = assemble(metro_joints, select_rows(detections, USED[:2]), header())
+    _, keypoints = assemble(metro_joints, detections.select_rows(USED[:2]), header())
     assert keypoints.confidence.any(1).tolist() == [True, True, False, False]
-
-
-def test_joints_out_of_order_are_refused(metro_joints, detections):
-    frames = np.array([0, 1, 2, 3, 4, 5, 6, 7, 8, 8])
-    with pytest.raises(InputError, match=r"p.npz: the frame numbers do not increase"):
-        assemble(replace(metro_joints, frames=frames), detections, header())
 
 
 def without(joint):
@@ -225,7 +168,7 @@ def test_joints_missing_in_the_pose_are_named(metro_joints, detections):
 def test_a_head_that_the_estimator_does_not_know_is_above_the_neck(joints, detections, caplog):
     """By 40 % of the distance between the hips and the neck."""
     pose, _ = assemble(replace(joints, skeleton=without("head")), detections, header())
-    hips, neck = joints.points[USED][:, HIPS].mean(1), joints.points[USED, 12]
+    hips, neck = joints.joints_3d[USED][:, HIPS].mean(1), joints.joints_3d[USED, 12]
     np.testing.assert_allclose(pose.joints_3d[:, 13], neck + 0.4 * (neck - hips))
     assert "p.npz: no head" in caplog.text
 
@@ -236,7 +179,7 @@ def test_a_frame_with_few_joints_has_an_interpolated_translation_if_none_fits(
 ):
     """The few are mirrored, as if the person were behind the camera."""
     detections.confidence[4, n_detected:] = 0
-    detections.points[4] = 2 * CENTRE - detections.points[4]
+    detections.joints_2d[4] = 2 * CENTRE - detections.joints_2d[4]
     pose, keypoints = assemble(joints, detections, header())
     np.testing.assert_allclose(
         pose.root_translation[1], (pose.root_translation[0] + pose.root_translation[2]) / 2
@@ -247,47 +190,39 @@ def test_a_frame_with_few_joints_has_an_interpolated_translation_if_none_fits(
 def test_a_fragment_does_not_take_the_place_of_the_person(metro_joints, detections):
     """One joint, at exactly the right position; the whole person is detected 4 px off."""
     fragment = np.full((1, 14, 2), np.nan)
-    fragment[0, L_WRIST] = detections.points[4, L_WRIST]
-    more = replace(
-        detections,
-        frames=np.append(detections.frames, 4),
-        points=np.concatenate([detections.points + 4, fragment]),
-        confidence=np.concatenate([detections.confidence, np.eye(14)[[L_WRIST]] * 0.1]),
-    )
-    _, keypoints = assemble(metro_joints, more, header())
+    fragment[0, L_WRIST] = detections.joints_2d[4, L_WRIST]
+    points = np.concatenate([fragment, detections.joints_2d + 4])
+    more = make("d.json", frames=[4, *range(F)], joints_2d=points)
+    _, keypoints = assemble(metro_joints, more.select_person(1), header())
     assert (keypoints.confidence == 1).all()
 
 
 def test_a_frame_without_a_pose_is_interpolated_and_flagged(metro_joints, detections):
     """The second of those used; the frames after it keep their positions."""
-    kept_frames = np.flatnonzero(np.arange(F) != 4)
-    camera = WeakCamera(
-        np.arange(F)[kept_frames, None] * [0.001, 0, 0] + [2.0, 0, 0],
-        Crop(
-            metro_joints.camera.crop.scale[kept_frames], metro_joints.camera.crop.start[kept_frames]
-        ),
-    )
-    pose, _ = assemble(select_rows(metro_joints, kept_frames, camera=camera), detections, header())
+    metro_joints.weak_camera.parameters[:, 0] = 2 + 0.001 * np.arange(F)
+    pose, _ = assemble(metro_joints.select_rows(np.arange(F) != 4), detections, header())
     assert pose.missing == (1,)
     np.testing.assert_allclose(
-        pose.joints_3d[1], (metro_joints.points[1] + metro_joints.points[7]) / 2
+        pose.joints_3d[1], (metro_joints.joints_3d[1] + metro_joints.joints_3d[7]) / 2
     )
     scale = pose.paper.weak_camera.parameters[:, 0]
     np.testing.assert_allclose(scale, 2 + 0.001 * np.array([1, 4, 7, 8]))
-    np.testing.assert_array_equal(pose.joints_3d[2], metro_joints.points[7])
+    np.testing.assert_array_equal(pose.joints_3d[2], metro_joints.joints_3d[7])
 
 
 def test_only_the_missing_joint_of_a_frame_is_interpolated(metro_joints, detections):
-    metro_joints.points[4, L_WRIST] = np.nan
+    metro_joints.joints_3d[4, L_WRIST] = np.nan
     pose, _ = assemble(metro_joints, detections, header())
-    expected = metro_joints.points[USED]
-    expected[1, L_WRIST] = (metro_joints.points[1, L_WRIST] + metro_joints.points[7, L_WRIST]) / 2
+    expected = metro_joints.joints_3d[USED]
+    expected[1, L_WRIST] = (
+        metro_joints.joints_3d[1, L_WRIST] + metro_joints.joints_3d[7, L_WRIST]
+    ) / 2
     np.testing.assert_allclose(pose.joints_3d, expected)
     assert pose.missing == (1,)
 
 
 def test_a_frame_without_detections_has_an_interpolated_translation(joints, detections, caplog):
-    fewer = select_rows(detections, np.flatnonzero(np.arange(F) != 4))
+    fewer = detections.select_rows(np.flatnonzero(np.arange(F) != 4))
     pose, keypoints = assemble(joints, fewer, header())
     assert keypoints.confidence.any(1).tolist() == [True, False, True, True]
     assert np.isnan(keypoints.joints_2d[1]).all()
@@ -300,21 +235,13 @@ def test_a_frame_without_detections_has_an_interpolated_translation(joints, dete
 @pytest.fixture
 def joints_with_2d(joints, detections):
     """The joints, of an estimator that also says where they are in the image."""
-    return replace(joints, joints_2d=detections.points + 1)
-
-
-@pytest.mark.parametrize("which", ["metro_joints", "joints_with_2d"])
-def test_the_person_nearest_to_the_pose_is_used(which, detections, request):
-    estimates = request.getfixturevalue(which)
-    _, alone = assemble(estimates, detections, header())
-    _, chosen = assemble(estimates, add_bystander(detections), header())
-    np.testing.assert_array_equal(chosen.joints_2d, alone.joints_2d)
+    return make("p.npz", joints_3d=joints.joints_3d, joints_2d=detections.joints_2d + 1)
 
 
 def test_detections_of_somebody_else_are_noticed_though_the_pose_fits_them(
     joints_with_2d, detections
 ):
-    elsewhere = replace(detections, points=0.7 * detections.points)
+    elsewhere = replace(detections, joints_2d=0.7 * detections.joints_2d)
     with pytest.raises(
         InputError, match=r"d.json: the distance between detections and pose is 0\.\d times"
     ):
@@ -329,85 +256,6 @@ def test_joints_that_were_not_detected_have_weight_0(metro_joints, detections):
     assert weights.sum() == len(USED) * 13 - 1
 
 
-@pytest.mark.parametrize(
-    ("change", "message"),
-    [
-        (
-            {"image_size": (480, 640)},
-            "a video of 480 x 640 px, but this one has 640 x 480 px .*another vid",
-        ),
-        ({"n_frames": 7}, "7 rows, but the video has 10 frames .*a row for every frame"),
-        ({"n_frames": 20}, "20 rows, but the video has 10 frames .*or frame rate"),
-        ({"numbering": "used", "n_frames": 7}, "of 7 frames, but 4 are used .*frames.step differ"),
-    ],
-)
-def test_estimates_of_another_video_are_refused(joints, detections, change, message):
-    for estimates in (
-        (replace(joints, **change), detections),
-        (joints, replace(detections, **change)),
-    ):
-        with pytest.raises(InputError, match=message):
-            assemble(*estimates, header())
-
-
-def only_rows(estimates, rows, **changes):
-    """Some rows of estimates, which get the frame numbers 0, 1, 2 and so on."""
-    return select_rows(estimates, rows, frames=np.arange(len(rows)), **changes)
-
-
-@pytest.mark.parametrize("index", [[0, 2, 4, 6, 8], [1, 3, 5], range(1, F), range(F)])
-@pytest.mark.parametrize("has_every_frame", [False, True])
-def test_metro_and_dcpose_may_have_more_frames_than_are_used(
-    joints, detections, index, has_every_frame
-):
-    """They have the used frames up to the end of the video, or all its frames."""
-    rows = np.arange(F) if has_every_frame else np.arange(index[0], F, index[1] - index[0])
-    pose, keypoints = assemble(
-        only_rows(joints, rows, numbering="either", n_frames=len(rows)),
-        only_rows(detections, rows, numbering="either"),
-        header(index, crop=None, width=None),
-    )
-    np.testing.assert_array_equal(pose.joints_3d, joints.points[list(index)])
-    np.testing.assert_allclose(keypoints.joints_2d, detections.points[list(index)])
-
-
-@pytest.mark.parametrize(
-    ("frames", "used", "numbering", "outcome"),
-    [
-        (range(100), range(1, 500, 5), "either", "used"),
-        (range(1, 501), range(1, 500, 5), "either", "video, from 1"),
-        (range(400), range(1, 500, 5), "either", "video"),
-        # Somebody leaves early, or is not in the last frame.
-        (range(240), range(0, 500, 2), "either", "used, with a warning"),
-        (range(499), range(1, 500), "either", "used, with a warning"),
-        (range(240), range(1, 300, 5), "either", "set numbering: video"),
-        (range(240), range(1, 300, 5), "video", "video"),
-        (range(240), range(0, 500, 2), "used", "used"),
-        # With frames.count, a file of every fifth frame must not pass for one that ends early.
-        (range(100), range(1, 100, 2), "either", "estimates of 100 frames, but 50 are used of 250"),
-    ],
-)
-def test_the_numbering_of_dcpose_is_right_or_in_doubt(
-    body, caplog, frames, used, numbering, outcome
-):
-    """The video has 500 frames. The x of a keypoint shows its row in the file."""
-    points = project_pinhole(body) + np.arange(len(frames))[:, None, None] * [0.1, 0]
-    confidence = np.ones(points.shape[:2])
-    detections = Detections(
-        "d.json", np.array(frames), METRO_14, points, confidence, numbering=numbering
-    )
-    whole = header(used, crop=None, width=None)
-    whole = replace(whole, video=replace(whole.video, n_frames=500))
-    if not outcome.startswith(("used", "video")):
-        with pytest.raises(InputError, match=outcome):
-            assemble(None, detections, whole)
-        return
-    _, keypoints = assemble(None, detections, whole)
-    row = 10 if outcome.startswith("used") else used[10]
-    np.testing.assert_allclose(keypoints.joints_2d[10], points[row])
-    assert ("Set the key numbering" in caplog.text) == ("warning" in outcome)
-
-
 def test_keypoints_in_few_frames_give_a_warning(metro_joints, detections, caplog):
     _, keypoints = assemble(metro_joints, detections.select_rows(USED[:1]), header())
     assert keypoints.confidence.any(1).tolist() == [True, False, False, False]
@@ -416,30 +264,26 @@ def test_keypoints_in_few_frames_give_a_warning(metro_joints, detections, caplog
         assemble(metro_joints, detections.select_rows(np.array([0])), header())
 
 
+def test_a_pose_in_few_frames_is_refused(joints, detections):
+    with pytest.raises(InputError, match=r"p.npz: estimates in 1 of the 4 frames .* than half"):
+        assemble(joints.select_rows(USED[:1]), detections, header())
+
+
 def test_mediapipes_own_joints_stand_in_where_a_frame_has_no_keypoints(
-    joints, detections, monkeypatch
+    joints_with_2d, detections, monkeypatch
 ):
     """Otherwise the lifting network would hold the last pose that has keypoints."""
-    monkeypatch.setattr(Joints, "needs_lifting", True)
-    mediapipe = replace(joints, joints_2d=detections.points + 1)
+    monkeypatch.setattr(People, "needs_lifting", True)
     detections.confidence[:, L_WRIST] = 0
-    _, keypoints = assemble(mediapipe, detections.select_rows(USED[:2]), header())
-    expected = in_frames(detections.points + (np.arange(F) > USED[1])[:, None, None])
+    _, keypoints = assemble(joints_with_2d, detections.select_rows(USED[:2]), header())
+    expected = in_frames(detections.joints_2d + (np.arange(F) > USED[1])[:, None, None])
     expected[:, L_WRIST] = np.nan
     np.testing.assert_allclose(keypoints.detected_joints(), expected)
     assert keypoints.confidence[:, 0].tolist() == [1, 1, 0.5, 0.5]
 
 
-def test_a_folder_whose_last_files_are_missing_gives_a_warning(metro_joints, detections, caplog):
-    first_files = only_rows(detections, np.arange(5), files=tuple("01234"))
-    _, keypoints = assemble(metro_joints, first_files, header())
-    np.testing.assert_allclose(keypoints.joints_2d[:2], in_frames(detections.points)[:2])
-    assert not keypoints.confidence[2:].any()
-    assert "d.json: the files end at frame 4, but the video has 10 frames" in caplog.text
-
-
 def test_fractions_of_the_image_are_refused(joints, detections):
-    fractions = replace(detections, points=detections.points / SIZE)
+    fractions = replace(detections, joints_2d=detections.joints_2d / SIZE)
     message = r"p.npz: the person is 0.\d px in size in frames of 200 x 200 px, .*fractions"
     with pytest.raises(InputError, match=message):
         assemble(joints, fractions, header())
@@ -452,7 +296,7 @@ def test_a_crop_that_misses_the_person_is_refused(metro_joints, detections):
 
 
 def test_detections_of_somebody_elsewhere_are_refused(metro_joints, detections):
-    shifted = replace(detections, points=detections.points + 150)
+    shifted = replace(detections, joints_2d=detections.joints_2d + 150)
     with pytest.raises(
         InputError, match=r"d.json: the distance between detections and pose is 0.\d times"
     ):
@@ -463,7 +307,7 @@ def test_detections_of_somebody_elsewhere_are_refused(metro_joints, detections):
 def test_joints_in_mm_are_refused_with_and_without_a_camera(which, detections, request):
     estimates = request.getfixturevalue(which)
     with pytest.raises(InputError, match=r"p.npz: .* .are the joints in mm instead of m"):
-        assemble(replace(estimates, points=1000 * estimates.points), detections, header())
+        assemble(replace(estimates, joints_3d=1000 * estimates.joints_3d), detections, header())
 
 
 @pytest.mark.parametrize("which", ["joints", "joints_with_2d"])
@@ -480,12 +324,14 @@ def test_a_pose_in_the_axes_of_the_world_is_rotated_to_those_of_the_camera(
     which, axes, degrees, detections, request, caplog
 ):
     estimates = request.getfixturevalue(which)
-    rotated = np.stack(axes(*np.moveaxis(estimates.points, -1, 0)), -1)
-    pose, _ = assemble(replace(estimates, points=rotated, axes="world"), detections, header())
-    np.testing.assert_allclose(pose.joints_camera, estimates.points[USED] + TRANSLATION, atol=0.01)
+    rotated = np.stack(axes(*np.moveaxis(estimates.joints_3d, -1, 0)), -1)
+    pose, _ = assemble(replace(estimates, joints_3d=rotated, axes="world"), detections, header())
+    np.testing.assert_allclose(
+        pose.joints_camera, estimates.joints_3d[USED] + TRANSLATION, atol=0.01
+    )
     assert not caplog.text
     with pytest.raises(InputError, match=f"p.npz: .* by {degrees} degrees .* set axes: world"):
-        assemble(replace(estimates, points=rotated), detections, header())
+        assemble(replace(estimates, joints_3d=rotated), detections, header())
 
 
 @pytest.mark.parametrize("source", ["p.npz", "d.json"])
@@ -495,19 +341,17 @@ def test_estimates_that_change_to_another_person_are_refused(metro_joints, detec
     # To the right, m and px.
     shift = 2.0 * (np.arange(F) > 5)
     if source == "p.npz":
-        camera = metro_joints.camera.parameters + shift[:, None] * [0, 1, 0]
-        metro_joints = replace(metro_joints, camera=replace(metro_joints.camera, parameters=camera))
+        metro_joints.weak_camera.parameters[:, 1] += shift
     else:
-        points = detections.points + shift[:, None, None] * [PX_PER_M, 0]
-        detections = replace(detections, points=points)
+        detections.joints_2d[:] += shift[:, None, None] * [PX_PER_M, 0]
     with pytest.raises(InputError, match=rf"{source}: the person jumps .* between frames 5 and 6"):
         assemble(metro_joints, detections, used)
 
 
 def test_a_pose_is_refused_only_if_it_fits_the_image_in_few_frames(monkeypatch, joints, detections):
-    points = detections.points.copy()
+    points = detections.joints_2d.copy()
     points[4] = 2 * CENTRE - points[4]
-    pose, _ = assemble(joints, replace(detections, points=points), header())
+    pose, _ = assemble(joints, replace(detections, joints_2d=points), header())
     assert header().index[list(pose.traits.bad_frames)].tolist() == [4]
     np.testing.assert_array_equal(
         pose.joints_3d, assemble(joints, detections, header())[0].joints_3d
@@ -517,20 +361,4 @@ def test_a_pose_is_refused_only_if_it_fits_the_image_in_few_frames(monkeypatch, 
     # Otherwise, the pose would be refused earlier, for being upside down.
     monkeypatch.setattr("flowpose.people.placement._MAX_ROTATION_DEG", 360)
     with pytest.raises(InputError, match=message):
-        assemble(joints, replace(detections, points=points), header())
-
-
-@given(st.permutations(range(F)), st.integers(2, 5))
-def test_the_order_of_detections_does_not_matter(order, step):
-    rng = np.random.default_rng(0)
-    points = rng.uniform(0, 400, (F, 14, 2))
-    estimates = Detections(
-        source="d",
-        frames=np.array(order),
-        points=points[order],
-        confidence=np.ones((F, 14)),
-        skeleton=METRO_14,
-    )
-    used = header(range(0, F, step), None, None)
-    joints_2d, _ = select_person(estimates, used, None, METRO_14)
-    np.testing.assert_allclose(joints_2d, points[::step])
+        assemble(joints, replace(detections, joints_2d=points), header())

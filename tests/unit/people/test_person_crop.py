@@ -2,6 +2,7 @@
 
 import numpy as np
 import pytest
+from given_people import from_arrays
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from video_files import all_frames
@@ -9,7 +10,6 @@ from video_files import all_frames
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import Skeleton
 from flowpose.people.person_crop import find_person_box
-from flowpose.types.estimates import Detections
 
 SIZE = (1000, 800)
 WIDE = (100_000, 800)
@@ -19,12 +19,10 @@ BODY = Skeleton.from_names("head r_ankle l_wrist")
 POINTS = np.array([[40.0, 0], [0, 200], [50, 100]])
 
 
-def make_detections(*shifts, **changes):
+def make_person(*shifts, frames=None):
     """Make a person at one position for each frame, px; NaN where there is none."""
     points = POINTS + np.array(shifts, float)[:, None]
-    confidence = np.where(np.isnan(points[..., 0]), 0, 0.7)
-    fields = {"source": "landmarks.h5", "frames": np.arange(len(points)), "skeleton": BODY}
-    return Detections(**fields | {"points": points, "confidence": confidence} | changes)
+    return from_arrays("landmarks.h5", all_frames(TIMES, SIZE), frames, BODY, joints_2d=points)
 
 
 def find_box(keypoints, used):
@@ -32,7 +30,7 @@ def find_box(keypoints, used):
 
 
 def test_the_crop_contains_all_joints_with_a_margin():
-    keypoints = make_detections((300, 200), (900, 20), (340.5, 199), (320, 210))
+    keypoints = make_person((300, 200), (900, 20), (340.5, 199), (320, 210))
     # In frames 0 and 2, joints from (300, 199) to (390.5, 400), and 40 px around them.
     crop = find_box(keypoints, range(0, 4, 2))
     assert crop == (260, 159, 172, 282)
@@ -41,62 +39,36 @@ def test_the_crop_contains_all_joints_with_a_margin():
 
 
 def test_it_ends_where_the_image_does():
-    assert find_box(make_detections((-20, 780)), range(1)) == (0, 740, 71, 60)
-    whole = find_person_box(make_detections((10, 10)), range(1), all_frames(TIMES, (60, 100)))
+    assert find_box(make_person((-20, 780)), range(1)) == (0, 740, 71, 60)
+    whole = find_person_box(make_person((10, 10)), range(1), all_frames(TIMES, (60, 100)))
     assert whole == (0, 0, 60, 100)
 
 
 def test_the_margin_is_as_wide_as_high_in_the_image_that_players_show():
     """Here px are shown 4/3 as wide as high: of 40 px around the person, 30 are stored across."""
-    keypoints = make_detections((300, 200))
-    keypoints.points[..., 0] = 300 + (keypoints.points[..., 0] - 300) * 3 / 4
+    keypoints = make_person((300, 200))
+    keypoints.joints_2d[..., 0] = 300 + (keypoints.joints_2d[..., 0] - 300) * 3 / 4
     crop = find_person_box(keypoints, range(1), all_frames(TIMES, SIZE, 4 / 3))
     np.testing.assert_allclose(crop, (270, 160, 98.5, 281), atol=1)
 
 
 def test_joints_and_frames_that_were_not_found_do_not_count():
-    keypoints = make_detections((300, 200), (np.nan, np.nan), (300, 200))
-    keypoints.points[2, 1], keypoints.confidence[2, 1] = (990, 790), 0
-    keypoints.points[0, 2] = np.nan
+    keypoints = make_person((300, 200), (np.nan, np.nan), (300, 200))
+    keypoints.joints_2d[1, 1], keypoints.confidence[1, 1] = (990, 790), 0
+    keypoints.joints_2d[0, 2] = np.nan
     # Sizes of 200 and 100 px.
     assert find_box(keypoints, range(3)) == (270, 170, 111, 261)
-
-
-def test_detections_that_count_the_frames_used_are_all_of_these():
-    keypoints = make_detections((300, 200), (340, 200), (320, 200), numbering="used")
-    assert find_box(keypoints, range(100, 400, 100)) == (260, 160, 171, 281)
-
-
-def test_files_are_of_the_images_whose_names_they_have():
-    keypoints = make_detections((300, 200), (900, 20), files=("0007", "0002"))
-    pictures = ("0002", "0007", "0009")
-    header = all_frames(TIMES[:3], SIZE, pictures=pictures)
-    assert find_person_box(keypoints, range(1, 3), header) == (260, 160, 131, 281)
-
-
-def test_joints_at_the_corner_were_not_found():
-    keypoints = make_detections((300, 200), (300, 200))
-    keypoints.points[1, 2] = 0
-    assert find_box(keypoints, range(2)) == (260, 160, 131, 281)
 
 
 @pytest.mark.parametrize(
     ("keypoints", "message"),
     [
         (
-            make_detections((5, 5), n_frames=90),
-            "landmarks.h5: 90 rows, but the video has 400 frames",
-        ),
-        (
-            make_detections((np.nan, np.nan)),
+            make_person((np.nan, np.nan)),
             r"landmarks.h5: nobody was found in the 2 frames that are",
         ),
-        (make_detections((5, 5), frames=np.array([7])), r"nobody was found in the 2 frames"),
-        (make_detections((1200, 200)), r"all joints lie outside the image of \(1000, 800\) px"),
-        (
-            make_detections((5, 5), image_size=(800, 1000)),
-            r"800 x 1000 px, but this one has 1000 x 800 px \(",
-        ),
+        (make_person((5, 5), frames=[7]), r"nobody was found in the 2 frames"),
+        (make_person((1200, 200)), r"all joints lie outside the image of \(1000, 800\) px"),
     ],
 )
 def test_errors_if_there_is_no_person_to_crop_to(keypoints, message):
@@ -106,7 +78,7 @@ def test_errors_if_there_is_no_person_to_crop_to(keypoints, message):
 
 def make_standing(n, **changes):
     """Make a person at one position, in n frames."""
-    return make_detections(*[(300, 200)] * n, **changes)
+    return make_person(*[(300, 200)] * n, **changes)
 
 
 def test_outliers_do_not_count():
@@ -114,48 +86,42 @@ def test_outliers_do_not_count():
     keypoints = make_standing(20)
     box = find_box(keypoints, range(20))
     assert box == (260, 160, 131, 281)
-    keypoints.points[0, 1] += (30, 150)
-    keypoints.points[1] += (-90, 60)
-    keypoints.points[8:11, 2] += 400
-    keypoints.points[19, 0] -= 100
+    keypoints.joints_2d[0, 1] += (30, 150)
+    keypoints.joints_2d[1] += (-90, 60)
+    keypoints.joints_2d[8:11, 2] += 400
+    keypoints.joints_2d[19, 0] -= 100
     assert find_box(keypoints, range(20)) == box
     assert find_box(keypoints, range(0, 20, 2)) == box
 
 
 def test_a_lasting_shift_is_no_outlier():
     keypoints = make_standing(18)
-    keypoints.points[8:] += (400, 0)
+    keypoints.joints_2d[8:] += (400, 0)
     assert find_box(keypoints, range(18)) == (260, 160, 531, 281)
     assert find_box(keypoints, range(0, 18, 6)) == (260, 160, 531, 281)
 
 
 def test_all_detections_count_if_there_are_few():
     keypoints = make_standing(4)
-    keypoints.points[0] += (400, 0)
+    keypoints.joints_2d[0] += (400, 0)
     assert find_box(keypoints, range(4)) == (260, 160, 531, 281)
 
 
 def test_where_ten_frames_a_second_are_detected_all_of_them_count():
-    keypoints = make_standing(20, numbering="used")
-    keypoints.points[0] += (200, 0)
+    keypoints = make_standing(20, frames=range(0, 60, 3))
+    keypoints.joints_2d[0] += (200, 0)
     used = range(0, 60, 3)
     assert find_box(keypoints, used) == (260, 160, 331, 281)
     # The same at 30 a second: then the others tell.
+    keypoints.frames[:] = range(20)
     assert find_box(keypoints, range(20)) == (260, 160, 131, 281)
 
 
 def test_all_keypoints_count_if_all_are_outliers():
     x = np.random.default_rng(0).integers(1000, 90_000, 20)
-    keypoints = make_detections(*np.stack([x, 0 * x + 300], -1))
+    keypoints = make_person(*np.stack([x, 0 * x + 300], -1))
     crop = find_person_box(keypoints, range(20), all_frames(TIMES, WIDE))
     assert crop == (x.min() - 40, 260, np.ptp(x) + 131, 281)
-
-
-def test_others_in_the_image_of_frames_that_are_not_used_do_not_confirm_an_outlier():
-    keypoints = make_standing(29, frames=np.concatenate([np.arange(20), np.repeat([1, 2, 3], 3)]))
-    keypoints.points[20:] += (400, 0)
-    keypoints.points[0] += (400, 0)
-    assert find_box(keypoints, range(0, 20, 4)) == (260, 160, 131, 281)
 
 
 @settings(max_examples=15)
@@ -169,10 +135,12 @@ def test_a_person_who_runs_across_the_image_stays_inside(fps, speed, reversal, n
     """In heights a second, until it turns round; detections err by a few percent of the height."""
     time = np.arange(fps) / fps
     path = 50_000 + 200 * speed * np.abs(time - reversal)
-    keypoints = make_detections(*np.stack([path, 0 * path + 300], -1))
-    keypoints.points[:] += np.random.default_rng(noise).uniform(-8, 8, keypoints.points.shape)
+    keypoints = make_person(*np.stack([path, 0 * path + 300], -1))
+    keypoints.joints_2d[:] += np.random.default_rng(noise).uniform(-8, 8, keypoints.joints_2d.shape)
     x, y, width, height = find_person_box(keypoints, range(fps), all_frames(time, WIDE))
-    inside = (keypoints.points >= (x, y)) & (keypoints.points <= (x + width - 1, y + height - 1))
+    inside = (keypoints.joints_2d >= (x, y)) & (
+        keypoints.joints_2d <= (x + width - 1, y + height - 1)
+    )
     assert inside.all()
 
 
@@ -182,9 +150,9 @@ def test_a_hand_that_goes_out_and_comes_back_stays_inside(fps, out, seconds):
     time = np.arange(2 * fps) / fps
     keypoints = make_standing(2 * fps)
     phase = 2 * np.pi * np.clip((time - 0.9) / seconds, 0, 1)
-    keypoints.points[:, 2, 0] += 200 * out * (1 - np.cos(phase)) / 2
+    keypoints.joints_2d[:, 2, 0] += 200 * out * (1 - np.cos(phase)) / 2
     x, _, width, _ = find_person_box(keypoints, range(2 * fps), all_frames(time, SIZE))
-    assert keypoints.points[..., 0].max() <= x + width - 1
+    assert keypoints.joints_2d[..., 0].max() <= x + width - 1
 
 
 @settings(max_examples=15)
@@ -201,12 +169,12 @@ def test_outliers_in_up_to_three_frames_change_nothing(
 ):
     """Whenever they are, and whoever they are of, a person who goes at any speed."""
     path = 50_000 + 200 * speed * np.arange(30) / fps
-    keypoints = make_detections(*np.stack([path, 0 * path + 300], -1))
+    keypoints = make_person(*np.stack([path, 0 * path + 300], -1))
     times = np.arange(30) / fps
     # Where the person really was in these frames cannot be known.
     others = keypoints.select_rows(np.r_[:first, first + n_outliers : 30])
     expected = find_person_box(others, range(30), all_frames(times, WIDE))
-    keypoints.points[first : first + n_outliers] += (
+    keypoints.joints_2d[first : first + n_outliers] += (
         200 * distance * np.array([np.cos(direction), np.sin(direction)])
     )
     assert find_person_box(keypoints, range(30), all_frames(times, WIDE)) == expected

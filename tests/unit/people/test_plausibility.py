@@ -6,11 +6,11 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from given_people import from_arrays, read
 
 from flowpose.errors import InputError
-from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
-from flowpose.geometry.skeletons import METRO_14, MIRRORED
+from flowpose.geometry.skeletons import MIRRORED
 from flowpose.io.video.frame_selection import select_indices
 from flowpose.people.initial_estimate import assemble_pose
 from flowpose.people.plausibility import (
@@ -19,9 +19,7 @@ from flowpose.people.plausibility import (
     find_bad_frames,
     warn_of_small_body,
 )
-from flowpose.people.sources.poses import read_mediapipe_detections, read_mediapipe_joints
 from flowpose.settings import FrameSettings
-from flowpose.types.estimates import Joints
 
 DEMO = Path(__file__).parents[3] / "resources" / "demo" / "mediapipe.npz"
 SIZE, PX_PER_M = (640, 480), 150
@@ -140,20 +138,14 @@ def test_a_child_in_metres_gives_no_warning(moving, joints_2d, caplog):
 )
 def test_real_estimates_are_accepted(camera, step, caplog):
     """In cam02, left and right are exchanged in a third of the frames."""
-    joints = read_mediapipe_joints(DEMO, camera)
-    index = np.arange(0, 100, step)
-    info = VideoInfo(joints.image_size, 60.0, 100)
-    used = FramesHeader(
-        index, index / 60, info, CropTransform.from_video_size(joints.image_size, None, 432)
-    )
-    detections = read_mediapipe_detections(DEMO, camera)
-    pose, _ = assemble_pose(joints, detections, used, PinholeCamera.from_header(used))
+    size = (1080 if camera < "cam03" else 1088), 1920
+    used = header(100, 60.0, size, 432).select(range(0, 100, step))
+    person = read("mediapipe", used, file=DEMO, camera=camera)
+    pose, _ = assemble_pose(person, person, used)
     assert pose.missing == () and "axes differ" not in caplog.text
 
 
-ESTIMATES = Joints(
-    source="p.npz", frames=np.arange(0), points=np.zeros((0, 14, 3)), skeleton=METRO_14
-)
+ESTIMATES = from_arrays("p.npz", header(1), joints_2d=np.ones((1, 14, 2)))
 
 
 def shift_person(body, heights):
@@ -196,13 +188,6 @@ def test_another_shot_of_the_same_place_is_noticed_by_its_scale(body):
     assert np.flatnonzero(find_bad_frames(joints_2d, header(18), ESTIMATES, near)).tolist() == [5]
 
 
-def test_estimates_of_the_frames_used_are_to_be_made_again(body):
-    with pytest.raises(InputError, match="with one person, and only its estimates"):
-        find_bad_frames(
-            shift_person(body, [0] * 9 + [2] * 9), header(18), replace(ESTIMATES, numbering="used")
-        )
-
-
 def test_frames_without_anybody_do_not_hide_a_change(body):
     joints_2d = shift_person(body, [0] * 9 + [2] * 9)
     joints_2d[8:10] = np.nan
@@ -214,7 +199,7 @@ def test_frames_without_anybody_do_not_hide_a_change(body):
 def test_short_outliers_are_no_identity_switch(body, outliers):
     joints_2d = shift_person(body, 3 * np.isin(np.arange(18), outliers))
     assert np.flatnonzero(find_bad_frames(joints_2d, header(18), ESTIMATES)).tolist() == outliers
-    own = replace(ESTIMATES, is_external=False)
+    own = replace(ESTIMATES, needs_checks=False)
     assert not find_bad_frames(joints_2d, header(18), own).any()
 
 

@@ -2,13 +2,13 @@
 
 import numpy as np
 import pytest
+from given_people import from_arrays
 from video_files import all_frames
 
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.geometry.skeletons import Skeleton
 from flowpose.people.person_crop import choose_person_crop, find_person_box
-from flowpose.types.estimates import Detections
 
 FPS = 30
 TIMES = np.arange(300) / FPS
@@ -19,18 +19,11 @@ POINTS = np.array([[40.0, 0], [0, 200], [50, 100]])
 
 
 def walk(x, y=300.0, size=1.0, missing=slice(0)):
-    """Detections of a person in each frame, px; none in the frames that are missing."""
+    """The keypoints of a person in each frame, px; none in the frames that are missing."""
     positions = np.stack(np.broadcast_arrays(x, y), -1)
     points = POINTS * np.broadcast_to(size, len(TIMES))[:, None, None] + positions[:, None]
-    confidence = np.ones(points.shape[:2])
-    confidence[missing] = 0
-    return Detections(
-        source="landmarks.h5",
-        frames=np.arange(len(points)),
-        skeleton=BODY,
-        points=points,
-        confidence=confidence,
-    )
+    points[missing] = np.nan
+    return from_arrays("landmarks.h5", all_frames(TIMES, SIZE), skeleton=BODY, joints_2d=points)
 
 
 def choose_crop(keypoints, used=range(300), max_side=320):
@@ -39,7 +32,7 @@ def choose_crop(keypoints, used=range(300), max_side=320):
 
 def check_inside(view, keypoints, used):
     """All joints are in the frames, with half the usual margin at least."""
-    joints = view.to_frame(keypoints.points[used.start : used.stop : used.step])
+    joints = view.to_frame(keypoints.joints_2d[used.start : used.stop : used.step])
     margin = 0.1 * np.ptp(joints[..., 1], axis=1).min()
     assert joints.min() >= margin
     assert (joints <= np.array(view.size) - margin).all()

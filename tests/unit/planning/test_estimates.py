@@ -81,6 +81,10 @@ def test_placeholders_are_filled(config, name, pattern, path):
             with_pose({"sequences": {"a": {"video": "a.mp4"}, "b": {"video": "b.mp4"}}}, "a.npz"),
             "estimators.mine.pose: a and b would have the same file (put {sequence} into its path)",
         ),
+        (
+            with_mine(THREEDPW, keypoints={"format": "coco", "file": "{action}.json"}),
+            "estimators.mine.keypoints: walk_0 and walk_1 would have the same file",
+        ),
         (VIDEOS | {"follow": "mine"}, "sequences.a.estimators: there is no mine"),
     ],
 )
@@ -111,8 +115,6 @@ def test_3dpw_takes_what_is_left_out_from_the_labelled_track():
     sequence = read_dataset(config)["walk_1"]
     pose = sequence.locate_estimates("mine")["pose"]
     assert (pose["file"], pose["person_id"]) == ("results/d/walk_0/people.h5", 1)
-    # The keypoints may show both people.
-    assert "pose" in sequence.followed_sources
 
 
 def test_a_sequence_replaces_an_estimator_as_a_whole():

@@ -5,14 +5,22 @@ import inspect
 from flowpose.evaluation.metrics.names import METRIC_NAMES
 from flowpose.evaluation.metrics.sequence import METRICS
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS
+from flowpose.settings import ESTIMATE_KINDS
 
 
 def test_a_reader_takes_the_keys_of_its_format():
-    for item in (item for formats in FORMATS.values() for item in formats.values()):
-        parameters = inspect.signature(item.load()).parameters
-        assert list(parameters) == [*item.required, *item.optional], item
+    formats = [(kind, item) for kind in FORMATS for item in FORMATS[kind].values()]
+    for kind, item in formats:
+        parameters = dict(inspect.signature(item.load()).parameters)
+        # The key `frames` is part of the timeline.
+        assert bool(parameters.pop("timeline", None)) == (kind in ESTIMATE_KINDS), item
         optional = [key for key, value in parameters.items() if value.default is not value.empty]
-        assert optional == list(item.optional), item
+        # A reader of both the pose and the keypoints has the keys of both.
+        keys = {
+            key for _, other in formats if other.reader == item.reader for key in other.optional
+        }
+        assert set(optional) == keys - {"frames"}, item
+        assert list(parameters) == [*item.required, *optional], item
         paths = {key for key, value in parameters.items() if "Path" in str(value.annotation)}
         assert paths == parameters.keys() & {*FILE_KEYS, *FOLDER_KEYS}, item
         assert item.load().__doc__.startswith("Read "), item

@@ -11,7 +11,7 @@ from plans import read_dataset, touch
 from snakemake.cli import parse_config
 from snakemake.utils import update_config
 
-from flowpose.api.pose_steps import PoseSteps
+from flowpose.api.poses import plan_poses
 from flowpose.api.video_flow import parse_video_flow
 from flowpose.settings import EnergySettings, ExtractionSettings
 from planning.configuration import Config
@@ -101,7 +101,7 @@ def test_the_examples_of_configs_are_valid(name, tmp_path, monkeypatch):
     mini_3dpw.write_pickle(Path("data/3dpw/sequenceFiles/test/flat_guitar_01.pkl"), {})
     for files, keys in list_configs((ROOT / name).read_text()):
         if "estimator" in keys:
-            assert PoseSteps(ExtractionSettings.parse(keys)) and parse_video_flow(keys["flow"])
+            assert plan_poses(ExtractionSettings.parse(keys)) and parse_video_flow(keys["flow"])
             continue
         values = {}
         for file in files or ([] if Config.names_videos(keys) else ["config/config.yaml"]):

@@ -4,17 +4,14 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
+from given_people import from_arrays, video
 from walker import FOCAL_PX, SIZE, JointFlow, walker
 
-from flowpose.geometry.frames import FramesHeader, VideoInfo
-from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.storage.pose_file import read_initial_estimate, write_initial_estimate
 from flowpose.people.join import assemble_estimates
-from flowpose.people.matching import Sources
 from flowpose.settings import PaperSettings, PoseSettings, VideoSettings
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.stages.refine_pose_paper import refine_pose_paper
-from flowpose.types.estimates import Detections, Joints
 
 SCENE, T, BAD = walker(), 20, 1
 FLOWS = JointFlow(SCENE.pixels)
@@ -23,16 +20,18 @@ FLOWS = JointFlow(SCENE.pixels)
 @pytest.fixture
 def initial(tmp_path, provenance):
     """The initial estimate, as read from its files. In one frame, the keypoints jump away."""
-    points, frames = SCENE.pixels.copy(), np.arange(T)
+    points, header = SCENE.pixels.copy(), video(T, SIZE)
     points[BAD, :, 0] += SIZE[0] - 5 - points[BAD, :, 0].max()
-    sources = Sources(
-        Joints("pose.npz", frames, METRO_14, SCENE.estimate().joints_3d, joints_2d=SCENE.pixels),
-        Detections("keypoints.npz", frames, METRO_14, points, np.full((T, 14), 0.75)),
+    keypoints = from_arrays(
+        "keypoints.npz", header, joints_2d=points, confidence=np.full((T, 14), 0.75)
     )
-    header = FramesHeader.for_all_frames(VideoInfo(SIZE, 30.0, T), frames / 30)
+    poses = from_arrays(
+        "pose.npz", header, joints_3d=SCENE.estimate().joints_3d, joints_2d=SCENE.pixels
+    )
     settings = VideoSettings(focal_length=f"{FOCAL_PX} px")
     paths = tmp_path / "pose_0.h5", tmp_path / "keypoints.h5"
-    write_initial_estimate(*paths, assemble_estimates(sources, settings, header=header), provenance)
+    estimate = assemble_estimates(keypoints, poses, settings, header=header)
+    write_initial_estimate(*paths, estimate, provenance)
     return read_initial_estimate(*paths)
 
 

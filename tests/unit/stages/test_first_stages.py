@@ -10,12 +10,12 @@ from first_stages import assemble_tracks
 from video_files import write_video
 
 from flowpose.errors import InputError
-from flowpose.people.matching import Sources
-from flowpose.people.sources.keypoints import read_coco
+from flowpose.io.storage.people_file import write_people
+from flowpose.io.video.decoding import probe_video
+from flowpose.people.sources.files import read_files
 from flowpose.people.sources.tracker import find_people
 from flowpose.settings import VideoSettings
 from flowpose.stages.extract_frames import extract_frames
-from flowpose.types.people import Tracks
 
 
 def settings(**values):
@@ -37,15 +37,15 @@ def video(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def tracks(video):
-    return Tracks(find_people(video, FakeMediaPipe(), settings()), "people.h5")
+    return find_people(video, FakeMediaPipe(), settings())
 
 
 # While somebody is tracked, the detector runs at every fourth keyframe: in frames 0, 12, ...
 @pytest.mark.parametrize(("person", "used"), [(1, range(0, 60, 2)), (2, range(12, 40, 2))])
 def test_both_stages_choose_the_frames_that_have_the_person(video, tracks, person, used):
-    sources, chosen = Sources(tracks, tracks), settings(person=person)
+    chosen = settings(person=person)
     initial = assemble_tracks(tracks, chosen)
-    frames = extract_frames(video, sources, chosen, only_with_person=True)
+    frames = extract_frames(video, tracks, chosen, only_with_person=True)
     assert len(list(frames)) == len(initial.pose.joints_3d) == len(used)
     assert initial.header.frame_range == frames.header.frame_range == used
     assert initial.header.crop == frames.header.crop
@@ -53,27 +53,28 @@ def test_both_stages_choose_the_frames_that_have_the_person(video, tracks, perso
 
 def test_the_count_of_frames_begins_where_the_person_enters(video):
     chosen = settings(person=2, frames={"first": 0, "step": 2, "count": 4})
-    tracks = Tracks(find_people(video, FakeMediaPipe(), chosen), "people.h5")
+    tracks = find_people(video, FakeMediaPipe(), chosen)
     assert assemble_tracks(tracks, chosen).header.index.tolist() == [12, 14, 16, 18]
 
 
 def test_another_tools_pose_keeps_all_frames(video, tracks):
     """METRO's poses are of the frames used, wherever MediaPipe sees the person."""
-    frames = extract_frames(video, Sources(None, tracks), settings(person=2))
+    frames = extract_frames(video, tracks, settings(person=2))
     assert frames.header.frame_range == range(0, 60, 2)
 
 
-def test_in_a_crowd_the_crop_is_around_the_one_whose_pose_is_used(video, tracks, tmp_path):
-    joints = np.array([[[80, 100], [92, 112]] * 8, [[240, 110], [250, 120]] * 8])
+def test_in_a_crowd_the_crop_is_around_the_one_who_is_chosen(video, tmp_path):
+    joints = np.array([[[60, 60], [112, 160]] * 8, [[230, 80], [260, 150]] * 8])
     keypoints = [
         {"image_id": frame, "keypoints": np.insert(points, 2, 1, axis=1).ravel().tolist()}
         for frame in range(60)
         for points in np.pad(joints, ((0, 0), (0, 1), (0, 0)), mode="edge")
     ]
     (tmp_path / "coco.json").write_text(json.dumps(keypoints))
-    sources = Sources(tracks, read_coco(tmp_path / "coco.json"))
-    x, _, width, _ = extract_frames(video, sources, settings(person=2)).header.crop.box
-    assert 100 < x < 240 and x + width > 250
+    source = {"format": "coco", "file": tmp_path / "coco.json"}
+    (people,) = read_files({"keypoints": source}, probe_video(video)).values()
+    x, _, width, _ = extract_frames(video, people, settings(person=2)).header.crop.box
+    assert 112 < x < 230 and x + width > 260
 
 
 def test_tracks_of_other_frames_get_their_flow_from_the_video(video, tracks):
@@ -105,17 +106,17 @@ def test_nobody_is_an_error_unless_the_flow_can_be_scored_without_a_person(tmp_p
     search = tmp_path / "empty.mkv", FakeMediaPipe(), settings(crop=None)
     with pytest.raises(InputError, match="nobody was found"):
         find_people(*search)
-    tracks = Tracks(find_people(*search, allow_nobody=True), "people.h5")
+    tracks = find_people(*search, allow_nobody=True)
     initial = assemble_tracks(tracks, settings(crop=None))
     assert initial.pose.missing == (0, 1, 2)
-    with pytest.raises(InputError, match=r"people.h5: nobody was found"):
+    with pytest.raises(InputError, match=r"empty.mkv: nobody was found"):
         assemble_tracks(tracks, settings())
 
 
 @pytest.mark.parametrize(
     ("change", "message"),
     [
-        ({"person": 3}, r"person: 3: people.h5 has 2"),
+        ({"person": 3}, r"person: 3: .*two.mkv has 2"),
         ({"crop": [300, 0, 100, 100]}, r"the crop extends to \(400, 100\)"),
         ({"frames": {"start": 5}}, "60 frames, of which 0 are used"),
     ],
@@ -125,13 +126,15 @@ def test_settings_that_do_not_fit_the_video_are_refused(tracks, change, message)
         assemble_tracks(tracks, settings(**change))
 
 
-def test_tracks_of_another_video_are_refused(tracks, tmp_path):
-    write_video(tmp_path / "other.mkv", np.zeros((60, 480, 480, 3), np.uint8), "ffv1", fps=30)
+@pytest.mark.parametrize("shape", [(60, 480, 480, 3), (30, 240, 320, 3)])
+def test_tracks_of_another_video_are_refused(tracks, shape, tmp_path, provenance):
+    other = write_video(tmp_path / "other.mkv", np.zeros(shape, np.uint8), "ffv1", fps=30)
+    write_people(file := tmp_path / "people.h5", {"tracks": tracks}, provenance)
     with pytest.raises(InputError, match=r"people\.h5"):
-        assemble_tracks(tracks, settings(crop=None), video=tmp_path / "other.mkv")
+        read_files({"keypoints": {"format": "people", "file": file}}, probe_video(other))
 
 
 def test_a_file_that_is_no_video_is_refused(tmp_path):
     (tmp_path / "a.avi").write_text("This is not a video.")
     with pytest.raises(InputError, match=r"a.avi: not a video that can be opened"):
-        extract_frames(tmp_path / "a.avi", Sources(), settings(crop=None))
+        extract_frames(tmp_path / "a.avi", None, settings(crop=None))

@@ -8,6 +8,8 @@ import pytest
 from fake_mediapipe import FakeMediaPipe
 
 import flowpose
+from flowpose.api.clip import find_tracks
+from flowpose.api.settings import parse_video
 from flowpose.errors import InputError
 from flowpose.io.video.image_array import ImageArray
 from flowpose.people.sources.tracker import find_people
@@ -101,6 +103,10 @@ def test_a_detectors_box_persists_although_the_pose_is_never_sure():
     assert people.doubts == {1: "its score is below 0.43"}
 
 
+def track_images(images, detector="mediapipe"):
+    return find_tracks(ImageArray(list(images), 10.0), parse_video(None, detector=detector), "cpu")
+
+
 def test_a_man_upside_down_outranks_his_larger_photograph_and_a_small_one_is_a_spectator(
     downloads, monkeypatch
 ):
@@ -109,7 +115,7 @@ def test_a_man_upside_down_outranks_his_larger_photograph_and_a_small_one_is_a_s
     large = cv2.resize(video[0, 20:-20, 11:-11], (270, 480))
     small = np.pad(cv2.resize(video[0], (180, 320)), ((80, 80), (0, 0), (0, 0)), "edge")
     frames = [np.hstack([large, image[::-1], small]) for image in video]
-    people = flowpose.Clip.from_video(frames, fps=10).tracks.people
+    people = track_images(frames)
     man = people.select_person(1).joints_2d
     assert len(man) == 8 and 270 < man[..., 0].mean() < 540
     assert (man[:, 0, 1] > man[:, 27, 1]).all()  # The nose is below the ankle.
@@ -125,7 +131,7 @@ def test_detr_finds_a_man_who_is_too_small_for_mediapipe(downloads, monkeypatch)
     with pytest.raises(InputError, match=r"nobody was found .*the key detector"):
         flowpose.Clip.from_video(frames, fps=10)
     near, far = (
-        flowpose.Clip.from_video(images, fps=10, detector=detector).tracks.people.select_person(1)
+        track_images(images, detector).select_person(1)
         for images, detector in ((video, "mediapipe"), (frames, DETR))
     )
     assert np.median(np.abs(far.joints_2d - [300, 0] - near.joints_2d)) < 3

@@ -10,16 +10,13 @@ from fake_mediapipe import BODY, FakeMediaPipe
 from video_files import write_video
 
 from flowpose.errors import InputError
-from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
 from flowpose.people.initial_estimate import assemble_pose
-from flowpose.people.matching import select_detections, select_joints
 from flowpose.people.sources.tracker import find_people
 from flowpose.settings import FrameSettings, VideoSettings
 from flowpose.tracking import backward, frame_search
 from flowpose.tracking.detection import TiledDetector
 from flowpose.tracking.mediapipe_pose import DETECTOR_INPUT_PX
-from flowpose.types.people import Tracks
 from planning import code_digest
 
 EVERY_FRAME = FrameSettings(first=0)
@@ -223,9 +220,7 @@ def test_who_comes_back_in_the_same_clothes_is_the_same_person(tmp_path, second_
 def test_somebody_who_is_away_for_most_of_the_time_gets_a_pose(tmp_path):
     path = write_visitors(tmp_path / "a.mkv", (90, 0, 0), None, None, None, (90, 0, 0))
     people = track_people(path, NETWORKS, frames=EVERY_FRAME)
-    tracks = Tracks(people, "a")
-    estimates = select_joints(tracks, 1), select_detections(tracks, 1)
-    pose, _ = assemble_pose(*estimates, people.header, PinholeCamera.from_header(people.header))
+    pose, _ = assemble_pose(people, people, people.header)
     assert pose.missing == tuple(range(10, 40))
 
 
@@ -257,7 +252,8 @@ def test_an_edit_of_the_estimator_runs_it_again_and_one_of_a_reader_does_not():
     counted = code_digest.list_code(code_digest.SCRIPTS / "people/find_people.py")
     names = {path.relative_to(code_digest.SCRIPTS).as_posix() for path in counted}
     assert "flowpose/tracking/mediapipe_pose.py" in names
-    assert not [name for name in names if name.startswith("flowpose/people/sources/")]
+    sources = {path.stem for path in counted if path.parent.name == "sources"}
+    assert sources == {"__init__", "tracker"}
 
 
 @pytest.mark.slow

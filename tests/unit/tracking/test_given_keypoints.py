@@ -1,22 +1,18 @@
 """One person among several in another tool's keypoints."""
 
-from dataclasses import replace
+from itertools import product
 
 import numpy as np
 import pytest
+from given_people import from_arrays, video
 
 from flowpose.errors import InputError
-from flowpose.geometry.frames import FramesHeader, VideoInfo
-from flowpose.geometry.skeletons import METRO_14
+from flowpose.people.frame_choice import choose_frames
 from flowpose.people.join import assemble_estimates
-from flowpose.people.matching import Sources
-from flowpose.people.person_crop import choose_person_crop
+from flowpose.people.person_crop import find_person_box
 from flowpose.settings import VideoSettings
-from flowpose.tracking.given_keypoints import follow_person
-from flowpose.types.estimates import Detections, Joints
 
-FPS, FRAMES = 30, range(90)
-HEADER = FramesHeader.for_all_frames(VideoInfo((1600, 900), FPS, 90), np.arange(90) / FPS)
+FRAMES, HEADER = range(90), video(90, (1600, 900))
 
 
 @pytest.fixture
@@ -32,17 +28,20 @@ def place(body):
     return place
 
 
-def detect(*figures):
+def detect(*figures, header=HEADER):
     """Shuffle the rows, because the order of people means nothing."""
     frames, points, confidence = map(np.concatenate, zip(*figures, strict=True))
     order = np.random.default_rng(0).permutation(len(frames))
-    return Detections("a.json", frames, METRO_14, points, confidence).select_rows(order)
+    return from_arrays(
+        "a.json", header, frames[order], joints_2d=points[order], confidence=confidence[order]
+    )
 
 
 def follow(*figures, person="largest", used=FRAMES):
     """Return the frames of the person, the confidences of their rows, and the number of people."""
-    followed, n_people = follow_person(detect(*figures), person, used, HEADER.video)
-    return sorted(followed.frames.tolist()), set(followed.confidence.max(1).tolist()), n_people
+    people = detect(*figures, header=HEADER.select(used))
+    followed = people.select_person(person)
+    return followed.frames.tolist(), set(followed.confidence.max(1).tolist()), people.count
 
 
 def test_a_central_person_who_comes_late_is_preferred_to_one_at_the_edge(place):
@@ -94,6 +93,17 @@ def test_the_largest_is_that_of_the_frames_that_are_used(place):
     assert follow(*figures, used=range(55, 90))[1] == {1}
 
 
+@pytest.mark.parametrize("is_crowded", [False, True])
+def test_each_shot_has_its_own_people(place, is_crowded):
+    """After the cut, somebody else stands in the same place. The small one is in both shots."""
+    figures = [place(FRAMES, 800, confidence=1.0)] + is_crowded * [place(FRAMES, 200, px_per_m=60)]
+    people = detect(*figures, header=HEADER.with_cuts([30]))
+    found = [people.select_person(n + 1) for n in range(people.count)]
+    shots, confidences = (range(30), range(30, 90)), (1, 0.5)[: len(figures)]
+    assert [(p.span, p.confidence.max()) for p in found] == list(product(shots, confidences))
+    assert people.spectators == ((2, 4) if is_crowded else ())
+
+
 def test_a_missing_person_is_refused(place):
     with pytest.raises(InputError, match=r"person: 2: a\.json has 1"):
         follow(place(FRAMES, 400), person=2)
@@ -102,18 +112,18 @@ def test_a_missing_person_is_refused(place):
 @pytest.mark.parametrize(("person", "index"), [("largest", 0), (2, 1)])
 @pytest.mark.parametrize("has_pose", [False, True])
 def test_the_crop_and_the_pose_are_of_the_same_person(place, body, caplog, has_pose, person, index):
-    """The files of the frames end before the video, as if their tool had been stopped."""
-    figures = place(range(80), 400, speed=2), place(range(80), 1200, px_per_m=150)
-    detections = replace(detect(*figures), files=tuple(f"a_{t:012}" for t in range(80)))
-    box = choose_person_crop(detections, FRAMES, HEADER, max_side=None, person=person)
-    assert box == choose_person_crop(detect(figures[index]), FRAMES, HEADER, max_side=None)
+    figures = place(range(80), 400, speed=2), place(range(80), 1200, px_per_m=180)
+    people, settings = detect(*figures), VideoSettings(person=person, crop="person")
+    crop = choose_frames("a.mp4", HEADER, people, settings, only_with_person=False).crop
+    assert crop.box == find_person_box(
+        detect(figures[index]), FRAMES[settings.frames.first :], HEADER
+    )
 
-    joints = Joints("a.trc", np.arange(90), METRO_14, np.tile(body, (90, 1, 1)))
-    sources = Sources(joints if has_pose else None, detections)
-    settings = VideoSettings(person=person)
-    estimate = assemble_estimates(sources, settings, header=HEADER)
+    poses = from_arrays("a.trc", HEADER, joints_3d=np.tile(body, (90, 1, 1))) if has_pose else None
+    estimate = assemble_estimates(people, poses, settings, header=HEADER)
     np.testing.assert_allclose(estimate.keypoints.joints_2d[:80], figures[index][1])
-    assert f"a.json: 2 people, and person={person} is used" in caplog.text
+    assert ("a.trc: it has one pose for 2 people" in caplog.text) == has_pose
+    assert ("a.json has 2 people" in caplog.text) == (not has_pose and person == "largest")
 
 
 def test_somebody_who_moves_outranks_a_larger_person_who_rests(place):

@@ -17,7 +17,6 @@ from flowpose.settings.parts import OWN_VIDEO
 from flowpose.tracking.identity import Tracklet, identify_people, measure_slip
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.types.initial_estimate import TrackInfo
-from flowpose.types.people import Tracks
 
 GREY, DARK, RED = (25.0, 0, 0), (17.0, 0, 0), (25.0, 50, 30)
 DEMO = "resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"
@@ -160,19 +159,19 @@ def test_mediapipe_slides_to_the_next_person_but_the_pose_ends(downloads, tmp_pa
     shares = np.interp(np.arange(45), [20, 26], [0, 1])[:, None, None, None]
     images = ((1 - shares) * first + shares * second).astype(np.uint8)
     video = write_video(tmp_path / "a.mp4", images, "libx264", fps=15)
-    write_people(tmp_path / "people.h5", find_people(video, networks, settings), provenance)
+    found = find_people(video, networks, settings)
+    write_people(tmp_path / "people.h5", {"tracks": found}, provenance)
 
     people = read_people(tmp_path / "people.h5")
     x = convert_joints(people.joints_2d, people.skeleton, METRO_14)[:, HIPS, 0].mean(1)
     man, copy = (people.numbers == people.numbers[row] for row in (0, -1))
     assert x[copy].min() - x[man].max() > 30 and min(man.sum(), copy.sum()) > 12
-    tracks = Tracks(people, "people.h5", int(people.numbers[0]))
-    estimate = assemble_tracks(tracks, settings)
+    number = int(people.numbers[0])
+    estimate = assemble_tracks(people, settings.model_copy(update={"person": number}))
     assert 1 < estimate.header.time[-1] < 1.6
-    assert estimate.track == TrackInfo(tracks.person, 1, ends_at_crossing=True)
+    assert estimate.track == TrackInfo(number, 1, ends_at_crossing=True)
 
-    first = Tracks(replace(people, doubts={1: "a doubt"}), "people.h5", 1)
-    estimate = assemble_tracks(first, settings)
+    estimate = assemble_tracks(replace(people, doubts={1: "a doubt"}), settings)
     write_initial_estimate(tmp_path / "pose_0.h5", tmp_path / "keypoints.h5", estimate, provenance)
     assert (
         read_track(tmp_path / "pose_0.h5") == estimate.track and estimate.track.doubt == "a doubt"

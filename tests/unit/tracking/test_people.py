@@ -10,38 +10,14 @@ from flowpose.errors import InputError
 from flowpose.geometry.frames import FramesHeader, TrackingCrop
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
 from flowpose.io.storage.people_file import read_people, write_people
-from flowpose.people.matching import match_person, select_detections, select_joints
-from flowpose.people.sources.people import read_tracks
-from flowpose.types.estimates import Detections, joints_from_detections
+from flowpose.people.matching import match_poses
+from flowpose.people.selection import select_pose_rows
+from flowpose.people.sources.files import read_tracks
+from flowpose.people.sources.timeline import Timeline
 from flowpose.types.flow import BackgroundFlow
 from flowpose.types.people import People
 
 F, SIZE = 6, (640, 480)
-
-
-@pytest.fixture
-def landmarks(rng):
-    """Nobody was found in frames 0 and 3."""
-    world = rng.normal(0, 0.4, (F, 33, 3)).astype(np.float32)
-    pixels = 150 * world[..., :2] + np.float32([250, 240])
-    confidence = rng.uniform(0.1, 1, (F, 33)).astype(np.float32)
-    world[[0, 3]], pixels[[0, 3]], confidence[[0, 3]] = np.nan, np.nan, 0
-    return Detections("2D", np.arange(F), MEDIAPIPE_33, pixels, confidence), world
-
-
-def test_frames_count_in_which_joints_that_are_used_are_known(landmarks):
-    detections, world = landmarks
-    world[:, MEDIAPIPE_33.index["nose"]] = np.nan
-    detections.points[:, MEDIAPIPE_33.index["nose"]] = np.nan
-    world[1, MEDIAPIPE_33.index["l_ear"]] = 0
-    detections.points[2] = np.nan
-    detections.points[2, MEDIAPIPE_33.index["nose"]] = 7
-    joints = joints_from_detections(detections, world, "3D")
-    assert joints.frames.tolist() == [1, 4, 5]
-    unknown = [
-        MEDIAPIPE_33.joints[joint] for joint in np.flatnonzero(np.isnan(joints.points[0, :, 0]))
-    ]
-    assert unknown == ["nose", "l_ear"]
 
 
 @pytest.fixture
@@ -57,24 +33,28 @@ def people(rng):
     shifts = np.tile(np.eye(3), (F, 1, 1))
     shifts[:, 0, 2] = range(F)
     background = BackgroundFlow(shifts, np.ones((F, 2)), np.ones((F, 2)))
-    arrays = (
-        frames,
-        numbers,
-        np.hstack([pixels.min(1), pixels.max(1)]),
-        pixels,
-        world,
-        confidence,
-        confidence[:, 0],
-        flow,
-        fb_error,
+    return People(
+        source="a.mp4",
+        header=all_frames(np.arange(F) / 3, SIZE),
+        skeleton=skeleton,
+        frames=frames,
+        numbers=numbers,
+        boxes=np.hstack([pixels.min(1), pixels.max(1)]),
+        joints_2d=pixels,
+        confidence=confidence,
+        joints_3d=world,
+        scores=confidence[:, 0],
+        flow=flow,
+        fb_error=fb_error,
+        background=background,
+        searched=range(F),
+        estimator="Estimator 1",
     )
-    header = all_frames(np.arange(F) / 3, SIZE)
-    return People(*arrays, skeleton, header, range(F), background, "Estimator 1")
 
 
 @pytest.fixture
 def file(people, tmp_path, provenance):
-    write_people(tmp_path / "people.h5", people, provenance)
+    write_people(tmp_path / "people.h5", {"tracks": people}, provenance)
     return tmp_path / "people.h5"
 
 
@@ -93,21 +73,20 @@ def test_people_come_back_as_they_were(people, file):
 
 
 @pytest.mark.parametrize(
-    ("person", "rows", "frame_range"),
-    [("largest", [0, 2, 4], range(1, 5)), (2, [1, 3], range(2, 4))],
+    ("person", "rows", "span"), [("largest", [0, 2, 4], range(1, 5)), (2, [1, 3], range(2, 4))]
 )
-def test_a_reader_gives_one_person(people, file, person, rows, frame_range):
-    detections, joints = (
-        select_detections(read_tracks(file), person),
-        select_joints(read_tracks(file), person),
-    )
-    assert joints.frames.tolist() == people.frames[rows].tolist()
-    np.testing.assert_array_equal(joints.points, people.joints_3d[rows])
-    np.testing.assert_array_equal(joints.joints_2d, people.joints_2d[rows])
-    assert detections.frame_range == frame_range
-    assert detections.frames[detections.detected.any(1)].tolist() == people.frames[rows].tolist()
-    for read in (detections, joints):
-        assert (read.n_frames, read.image_size, read.numbering) == (F, SIZE, "video")
+def test_one_person_is_selected_from_the_file(people, file, person, rows, span):
+    track = read_tracks(file, Timeline(people.header)).select_person(person)
+    for name in ("frames", "joints_2d", "joints_3d", "confidence"):
+        np.testing.assert_array_equal(getattr(track, name), getattr(people, name)[rows])
+    assert (track.span, track.header.video.n_frames, track.header.video.size) == (span, F, SIZE)
+
+
+def test_frames_count_in_which_joints_that_are_used_are_known(people):
+    nose, track = MEDIAPIPE_33.index["nose"], people.select_person(1)
+    track.joints_3d[:, nose], track.confidence[:, nose] = np.nan, 0
+    track.confidence[1] = np.arange(33) == nose
+    assert select_pose_rows(track, people.header).frames.tolist() == [1, 4]
 
 
 def test_the_flow_of_a_sequence_is_in_px_of_its_frames(people):
@@ -128,31 +107,18 @@ def test_the_flow_of_a_sequence_is_in_px_of_its_frames(people):
     assert track.select_flow(keypoints, every_other) is None
 
 
-def test_a_number_that_nobody_has_is_refused(file):
-    with pytest.raises(InputError, match=r"person: 3: .*people.h5 has 2 .*people.png shows"):
-        select_joints(read_tracks(file), 3)
+def test_a_number_that_nobody_has_is_refused(people, file):
+    with pytest.raises(InputError, match=r"person: 3: .*people.h5 has 2 .*has the number 1"):
+        read_tracks(file, Timeline(people.header)).select_person(3)
 
 
-def test_keypoints_of_another_tool_tell_the_person(people, file):
-    """They are a little off, and the other person is nearer in one frame."""
-    second = replace(select_detections(read_tracks(file), 2), source="k.json")
-    points = second.points + 10
-    assert match_person(read_tracks(file), replace(second, points=points)) == 2
-    # Trackers of several animals have rows for each of them in every frame.
-    rows = {"frames": second.frames.repeat(2), "confidence": second.confidence.repeat(2, 0)}
-    empty = np.stack([points, np.full_like(points, np.nan)], 1).reshape(-1, *points.shape[1:])
-    assert match_person(read_tracks(file), replace(second, points=empty, **rows)) == 2
-    # Of several people, it is the largest, even if another one is detected more often.
-    rows = {"frames": people.frames[1:4], "confidence": people.confidence[1:4]}
-    assert (
-        match_person(read_tracks(file), replace(second, points=people.joints_2d[1:4], **rows)) == 1
-    )
-    with pytest.raises(InputError, match=r"k.json: .*people.h5 has nobody in these frames"):
-        match_person(read_tracks(file), replace(second, frames=second.frames + 100))
-
-
-def test_a_person_in_the_source_comes_before_that_of_the_sequence(file):
-    assert select_joints(read_tracks(file, 2), "largest").frames.tolist() == [2, 3]
+def test_keypoints_of_another_tool_tell_the_person(people):
+    """They are a little off, and their person has another number."""
+    second = people.select_person(2)
+    other = replace(second, source="k.json", numbers=np.array([1, 1]), boxes=second.boxes + 10)
+    assert match_poses(people, other, 1).numbers.tolist() == [2, 2]
+    with pytest.raises(InputError, match=r"a.mp4: none of its poses lies on person 1 of k.json"):
+        match_poses(people, replace(other, frames=other.frames + 100), 1)
 
 
 @pytest.mark.parametrize(

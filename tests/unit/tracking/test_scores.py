@@ -51,7 +51,7 @@ def test_hidden_legs_do_not_lower_the_score_but_flat_heatmaps_and_a_tilt_do():
 
 def test_a_small_sure_person_outranks_a_large_unsure_one(tmp_path, provenance):
     found = track((420, 5, [SURE] * 20), (240, 9, [UNSURE] * 20), (70, 9, [FALSE] * 20))
-    write_people(tmp_path / "people.h5", found, provenance)
+    write_people(tmp_path / "people.h5", {"tracks": found}, provenance)
     people = read_people(tmp_path / "people.h5")
     assert people.count == 2 and list(people.doubts) == [2] and not people.spectators
     for number, score in (1, SURE), (2, UNSURE):
@@ -161,7 +161,8 @@ def test_a_warning_names_an_unsure_person_if_they_are_used(video, estimator, cap
 def test_an_unsure_pose_is_named_although_another_tool_gives_the_keypoints(video, caplog):
     keypoints = np.tile(60 * BODY[:, :2] + 120, (12, 1, 1))
     flowpose.Clip.from_arrays(video, 10, keypoints=keypoints, skeleton="mediapipe33")
-    assert list_doubted(caplog) == ["person 2"]
+    # They are the tracker's person 2.
+    assert list_doubted(caplog) == ["person 1"]
 
 
 def test_the_api_and_the_exports_have_the_score(video, tmp_path):

@@ -24,8 +24,8 @@ def hide(**stretches):
 
 
 def test_a_pose_without_gaps_has_two_sentences():
-    assert summarise(hide()) == [
-        "This page shows the person in the given estimates.",
+    assert summarise(changed(hide(), track=TrackInfo(1))) == [
+        "This page shows person 1.",
         "It covers 0.0 to 6.0 s of the video's 6.0 s.",
     ]
 
@@ -33,14 +33,14 @@ def test_a_pose_without_gaps_has_two_sentences():
 @pytest.mark.parametrize(
     ("n_others", "end"),
     [
-        (0, "people.png."),
-        (1, "people.png, which has one other person (to choose, pass person=1)."),
-        (3, "people.png, which has 3 other people (to choose, pass person=1)."),
+        (0, "."),
+        (1, ", beside one other person (to choose, pass person=1)."),
+        (3, ", beside 3 other people (to choose, pass person=1)."),
     ],
 )
 def test_a_tracked_person_is_named_by_their_number(n_others, end):
     pose = changed(hide(), track=TrackInfo(2, n_others))
-    assert summarise(pose)[0] == f"This page shows person 2 in {end}"
+    assert summarise(pose)[0] == f"This page shows person 2{end}"
 
 
 def test_a_doubt_about_the_person_is_the_last_sentence():

@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from pkgutil import resolve_name
 from typing import Any, Literal
 
-Kind = Literal["pose", "keypoints", "truth", "true_flow"]
 # The key `axes` of a pose (docs/own-estimates.md).
 PoseAxes = Literal["camera", "crop", "world"]
 # The names of `geometry.skeletons.SKELETONS`.
@@ -27,10 +26,10 @@ class Format:
     """A file format.
 
     Attributes:
-        reader: Its function in `flowpose`, as `module:function`. That returns `Joints` for a pose,
-            `Detections` for keypoints, `Labels` for the truth, and `FlowFiles` for a true flow.
+        reader: Its function in `flowpose`, as `module:function`. That returns `People` for a pose
+            and for keypoints, `Labels` for the truth, and `FlowFiles` for a true flow.
         required: The parameters of that function, which are keys of the config.
-        optional: Those that may be left out.
+        optional: Those that may be left out. The key `frames` reaches it in its `Timeline`.
         needs_torch: Whether it needs the conda environment with PyTorch.
     """
 
@@ -49,39 +48,43 @@ class Format:
         return resolve_name(f"flowpose.{self.reader}")
 
 
+def _tool(reader: str, *optional: str, required: str = "file", needs_torch: bool = False) -> Format:
+    """Describe the file of another tool. Its reader is in `flowpose.people.sources`."""
+    keys = tuple(required.split())
+    return Format(f"people.sources.{reader}", keys, ("frames", *optional), needs_torch)
+
+
+_TRACKS = {
+    "people": Format("people.sources.files:read_tracks"),
+    "people_3dpw": Format(
+        "people.sources.threedpw:read_labelled_track", ("file", "labels", "person_id")
+    ),
+}
 FORMATS: dict[str, dict[str, Format]] = {
     "pose": {
-        "mediapipe": Format("people.sources.poses:read_mediapipe_joints", ("file", "camera")),
-        "metro": Format("people.sources.paper:read_metro", needs_torch=True),
-        "model": Format("people.sources.models:read_model_joints", optional=("axes",)),
+        "mediapipe": _tool("poses:read_mediapipe", required="file camera"),
+        "metro": _tool("paper:read_metro", needs_torch=True),
+        "model": Format("people.sources.files:read_model_poses", optional=("axes",)),
         "none": Format("people.sources.poses:read_no_pose", ()),
-        "npz": Format("people.sources.poses:read_npz_joints", optional=("axes",)),
-        "people": Format("people.sources.people:read_tracks", optional=("person",)),
-        "people_3dpw": Format(
-            "io.datasets.threedpw:read_labelled_track", ("file", "labels", "person_id")
-        ),
-        "phalp": Format(
-            "people.sources.poses:read_phalp_joints", optional=("axes",), needs_torch=True
-        ),
-        "trc": Format("people.sources.poses:read_trc", optional=("axes",)),
-        "videopose3d": Format("people.sources.lifters:read_videopose3d_joints", optional=("axes",)),
+        "npz": _tool("poses:read_npz", "axes"),
+        **_TRACKS,
+        "phalp": _tool("poses:read_phalp", "axes", needs_torch=True),
+        "trc": _tool("poses:read_trc", "axes"),
+        "videopose3d": _tool("videopose3d:read_poses", "axes"),
     },
     "keypoints": {
-        "coco": Format("people.sources.keypoints:read_coco", optional=("idx",)),
-        "dcpose": Format("people.sources.paper:read_dcpose", optional=("numbering",)),
-        "mediapipe": Format("people.sources.poses:read_mediapipe_detections", ("file", "camera")),
-        "mmpose": Format("people.sources.keypoints:read_mmpose"),
-        "model": Format("people.sources.models:read_model_detections"),
-        "movement": Format("people.sources.keypoints:read_movement"),
-        "npz": Format("people.sources.poses:read_npz_detections"),
-        "openpose": Format("people.sources.keypoints:read_openpose", ("folder",)),
-        "people": Format("people.sources.people:read_tracks", optional=("person",)),
-        "people_3dpw": Format(
-            "io.datasets.threedpw:read_labelled_track", ("file", "labels", "person_id")
-        ),
-        "phalp": Format("people.sources.poses:read_phalp_detections", needs_torch=True),
-        "ultralytics": Format("people.sources.keypoints:read_ultralytics", ("folder",)),
-        "videopose3d": Format("people.sources.videopose3d:read_videopose3d", optional=("video",)),
+        "coco": _tool("keypoints:read_coco"),
+        "dcpose": _tool("paper:read_dcpose"),
+        "mediapipe": _tool("poses:read_mediapipe", required="file camera"),
+        "mmpose": _tool("keypoints:read_mmpose"),
+        "model": Format("people.sources.files:read_model_keypoints"),
+        "movement": _tool("keypoints:read_movement"),
+        "npz": _tool("poses:read_npz"),
+        "openpose": _tool("keypoints:read_openpose", required="folder"),
+        **_TRACKS,
+        "phalp": _tool("poses:read_phalp", needs_torch=True),
+        "ultralytics": _tool("keypoints:read_ultralytics", required="folder"),
+        "videopose3d": _tool("videopose3d:read_keypoints", "video"),
     },
     "truth": {
         "3dpw": Format("io.datasets.threedpw:read_labels", ("file", "person_id")),
@@ -105,8 +108,8 @@ FORMATS: dict[str, dict[str, Format]] = {
 }
 
 
-def read_source(kind: Kind, source: Source) -> Any:
-    """Read an input with the reader of its format.
+def read_source(kind: Literal["truth", "true_flow"], source: Source) -> Any:
+    """Read a ground truth with the reader of its format.
 
     Args:
         source: The `format`, and the arguments of its reader.

@@ -1,20 +1,24 @@
 """Decode, crop and scale the frames that are used."""
 
 from flowpose.io.storage.atomic import write_text
+from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.frame_extraction import write_frames
-from flowpose.people.matching import read_sources
+from flowpose.io.video.frame_selection import select_used
+from flowpose.people.sources.files import read_files
 from flowpose.stages.extract_frames import extract_frames
-from jobs import get_source, get_video_settings, job, progress, read_settings
+from jobs import get_sources, get_video_settings, job, progress, read_settings
 
 with job(snakemake) as provenance:
     inputs, values = snakemake.input, read_settings(snakemake.input.settings)
-    sources = [get_source(inputs, kind, values["formats"]) for kind in ("pose", "keypoints")]
+    video, settings, threads = inputs.video, get_video_settings(values), snakemake.threads
+    used = select_used(video, probe_video(video, threads, settings.fps), settings.frames)
+    sources = get_sources(inputs, values["formats"])
     frames = extract_frames(
-        inputs.video,
-        read_sources(*sources),
-        get_video_settings(values),
+        video,
+        read_files(sources, used).get("keypoints"),
+        settings,
         only_with_person=values["only_with_person"],
-        threads=snakemake.threads,
+        threads=threads,
         progress=progress(snakemake, "frame"),
     )
     write_frames(snakemake.output[0], frames, provenance)

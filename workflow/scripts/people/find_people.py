@@ -19,5 +19,5 @@ with job(snakemake) as provenance, print_to_log(snakemake):
         device=get_device(snakemake),
         progress=bar,
     )
-    write_people(output.people, people, provenance)
+    write_people(output.people, {"tracks": people}, provenance)
     draw_people(output.picture, people, inputs.video, settings.fps)

@@ -287,17 +287,13 @@ class Dataset:
         self, one: VideoSequence, other: VideoSequence, estimator: str, kind: str
     ) -> None:
         """Raise an InputError unless two sequences can have the same pose or keypoints."""
-        is_same_video = one.video == other.video
-        if self.config.videos or self.config.human36m or self.config.threedpw:
-            # The keypoints of a video may show all its people.
-            is_possible = is_same_video and kind == "keypoints"
-        else:
-            # Two sequences may be copies of one video, if each names the file itself.
-            is_own = all(estimator in item.entry.get("estimators", {}) for item in (one, other))
-            is_possible = is_same_video or is_own
+        # Two sequences may be copies of one video, if each names the file itself.
+        is_own = all(estimator in item.entry.get("estimators", {}) for item in (one, other))
+        # The people of 3DPW have no key `person`, which could choose among those of one file.
+        has_choice = one.video == other.video and not self.config.threedpw
         problem = f"{one.name} and {other.name} would have the same file"
         remedy = "put {sequence} into its path"
-        check(is_possible, f"estimators.{estimator}.{kind}", problem, remedy)
+        check(is_own or has_choice, f"estimators.{estimator}.{kind}", problem, remedy)
 
     def _check_flows(self) -> None:
         """Refuse weights that this run may write, and one folder of flows for several sequences."""

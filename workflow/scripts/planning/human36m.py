@@ -114,7 +114,7 @@ def locate_paper_estimates(downloads: Collection[str]) -> dict[str, Any]:
         name, (folder, _, file) = source["format"], source["file"].partition("/")
         is_downloaded = name in downloads and not Path(folder).exists()
         path = f"{DOWNLOADS}/{name}/{file}" if is_downloaded else source["file"]
-        estimator[kind] = source | {"file": path}
+        estimator[kind] = source | {"file": path, "frames": _TEST_FRAMES}
     return estimator
 
 

@@ -20,7 +20,7 @@ class SourceFiles(dict[str, Source]):
 
     @cached_property
     def files(self) -> dict[str, str]:
-        """The paths, with the names that `jobs.get_source` expects, such as `pose_file`."""
+        """The paths, with the names that `jobs.get_sources` expects, such as `pose_file`."""
         paths = {}
         for kind, source in self.items():
             for key, path in source.items():
@@ -41,9 +41,8 @@ class SourceFiles(dict[str, Source]):
 
     @property
     def readers(self) -> list[Format]:
-        """The reader of each source. Boxes come from tracks, which are read as keypoints."""
-        formats = FORMATS | {"boxes": FORMATS["keypoints"]}
-        return [formats[kind][source["format"]] for kind, source in self.items()]
+        """The reader of each source."""
+        return [FORMATS[kind][source["format"]] for kind, source in self.items()]
 
 
 @dataclass(eq=False)
@@ -83,9 +82,13 @@ class VideoSequence:
         """Tell whether it has a "truth" or a "true_flow"."""
         return bool(getattr(self, kind).files)
 
-    def select(self, *keys: str) -> dict[str, Any]:
-        """Get some of its settings, as a config has them."""
-        return self.settings.model_dump(mode="json", include=set(keys))
+    def select(self, *keys: str, estimator: str | None = None) -> dict[str, Any]:
+        """Get some of its settings, as a config has them, or as they apply to an estimator."""
+        values = self.settings.model_dump(mode="json", include=set(keys))
+        if estimator and not self.get_estimator(estimator).may_have_several_people:
+            # The number is meant for the other estimators.
+            values["person"] = "largest"
+        return values
 
     def get_estimator(self, name: str) -> EstimateSettings:
         """Get an estimator with its placeholders, or raise an InputError if there is none."""
@@ -114,11 +117,6 @@ class VideoSequence:
             else:
                 sources[kind] = self._tracks
         return sources
-
-    def locate_used_tracks(self, estimator: str) -> SourceFiles:
-        """Locate the tracks as the source "boxes", if a model of this estimator gets boxes."""
-        has_boxes = self.get_estimator(estimator).has_boxes
-        return SourceFiles(boxes=self._tracks) if has_boxes else SourceFiles()
 
     @cached_property
     def models(self) -> dict[str, ModelRun]:
@@ -157,14 +155,10 @@ class VideoSequence:
 
     @property
     def followed_sources(self) -> SourceFiles:
-        """The estimates that decide which frames are used, and where the person is."""
+        """The keypoints that decide which frames are used, and where the person is."""
         if not (self.follows_tracker or self.settings.crop == "person"):
             return SourceFiles()
-        sources = self.locate_estimates(self.followed)
-        # Another tool's keypoints may show several people. Then MediaPipe's pose selects one.
-        if not self.follows_tracker and sources["pose"]["format"] in ("people", "people_3dpw"):
-            return sources
-        return SourceFiles(keypoints=sources["keypoints"])
+        return SourceFiles(keypoints=self.locate_estimates(self.followed)["keypoints"])
 
     def _fill(self, value: Any, where: str) -> Any:
         is_text = isinstance(value, str)

@@ -128,14 +128,14 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
         case ["frames"]:
             content = _describe_sources(
                 sequence.followed_sources,
-                **sequence.select(*FRAME_KEYS),
+                **sequence.select(*FRAME_KEYS, estimator=sequence.followed),
                 only_with_person=sequence.follows_tracker,
             )
             return _with_video(sequence, content)
         case ["estimators", name]:
             content = _describe_sources(
-                SourceFiles(sequence.locate_estimates(name) | sequence.locate_used_tracks(name)),
-                **sequence.select(*ESTIMATE_KEYS),
+                sequence.locate_estimates(name),
+                **sequence.select(*ESTIMATE_KEYS, estimator=name),
                 calibrated_size=sequence.entry.get("calibrated_size"),
             )
             return _with_video(sequence, content)

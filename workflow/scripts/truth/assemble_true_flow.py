@@ -5,12 +5,12 @@ from flowpose.io.storage.frames_file import open_frames, read_header
 from flowpose.io.storage.true_flow_file import open_true_flow, write_true_flow
 from flowpose.stages.assemble_true_flow import assemble_true_flow, check_true_flows
 from flowpose.types.ground_truth import without_masks
-from jobs import get_source, job, read_settings
+from jobs import get_sources, job, read_settings
 
 inputs = snakemake.input
 
 with job(snakemake) as provenance:
-    source = get_source(inputs, "true_flow", read_settings(inputs.settings)["formats"])
+    source = get_sources(inputs, read_settings(inputs.settings)["formats"])["true_flow"]
     files, header = read_source("true_flow", source), read_header(inputs.frames)
     write_true_flow(snakemake.output[0], assemble_true_flow(files, header), provenance)
     with open_true_flow(snakemake.output[0]) as true, open_frames(inputs.frames) as frames:

@@ -1,5 +1,6 @@
 """A user's own labels, in 2D and in 3D."""
 
+import given_people
 import numpy as np
 import pytest
 
@@ -7,7 +8,6 @@ from flowpose.errors import InputError
 from flowpose.formats import read_source
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.datasets.joint_labels import read_npz_labels
-from flowpose.people.sources.poses import read_npz_joints
 
 F = 5
 NAMES = ("l_wrist", "watch", "head")
@@ -114,7 +114,10 @@ def test_labels_in_other_coordinates_are_refused(read, in_3d, change, message):
         read(**in_3d | {"joints_3d": change(in_3d["joints_3d"])})
 
 
-@pytest.mark.parametrize("reader", [read_npz_labels, read_npz_joints])
+@pytest.mark.parametrize(
+    "reader",
+    [read_npz_labels, lambda file: given_people.read("npz", given_people.video(F), file=file)],
+)
 def test_no_array_is_ignored_in_silence(in_3d, tmp_path, caplog, reader):
     np.savez(tmp_path / "a.npz", **in_3d, visibility=np.ones((F, 14)))
     reader(tmp_path / "a.npz")

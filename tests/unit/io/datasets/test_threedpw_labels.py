@@ -7,16 +7,18 @@ import mini_3dpw as mini
 import numpy as np
 import pytest
 from far_poses import UNSCALED
+from given_people import video
 from scipy.spatial.transform import Rotation
 
 from flowpose.errors import InputError
 from flowpose.evaluation.metrics.pose import score_pose
 from flowpose.geometry.skeletons import METRO_14, MIRRORED
-from flowpose.io.datasets.threedpw import read_labels, read_recording, select_labelled_rows
+from flowpose.io.datasets.threedpw import read_labels, read_recording
 from flowpose.io.storage.truth_file import read_truth, write_truth
+from flowpose.people.sources.conversion import make_rows
+from flowpose.people.sources.threedpw import select_labelled_rows
 from flowpose.types.camera import CameraEstimate
 from flowpose.types.ground_truth import GroundTruth
-from flowpose.types.people import People
 from flowpose.types.pose import Keypoints, Pose
 
 PEOPLE = [mini.make_joints(60, 12), mini.make_joints(300, 10)]
@@ -86,11 +88,8 @@ def select(file, person_id, *tracks):
     frames = np.concatenate([frames for frames, _ in tracks])
     numbers = np.concatenate([[n + 1] * len(frames) for n, (frames, _) in enumerate(tracks)])
     joints = np.concatenate([joints[frames] for frames, joints in tracks])
-    order = np.argsort(frames, kind="stable")
-    people = object.__new__(People)
-    vars(people).update(
-        frames=frames[order], numbers=numbers[order], joints_2d=joints[order], skeleton=METRO_14
-    )
+    people = make_rows("people.h5", video(40), frames, METRO_14, joints_2d=joints)
+    people.numbers[:] = numbers[np.argsort(frames, kind="stable")]
     rows = select_labelled_rows(people, read_recording(file), person_id)
     return people.frames[rows].tolist(), people.numbers[rows].tolist()
 

@@ -16,7 +16,6 @@ from flowpose.io.video.black_bars import BlackBarDetector
 from flowpose.io.video.frame_extraction import jpeg_round_trip
 from flowpose.people.sources.tracker import find_people
 from flowpose.settings import VideoSettings
-from flowpose.types.people import Tracks
 
 PICTURE = make_texture(0)
 
@@ -74,7 +73,7 @@ def test_the_bars_reach_the_camera_through_the_file_of_the_tracks(tmp_path, prov
     picture[114:126, 62:74] = 255
     video = write_video(tmp_path / "a.mkv", np.array([add_bars(picture, 146, 0)] * 12), "ffv1")
     settings = VideoSettings.parse({"frames": {"first": 0, "step": 1}})
-    write_people(tmp_path / "a.h5", find_people(video, FakeMediaPipe(), settings), provenance)
-    tracks = Tracks(read_people(tmp_path / "a.h5"), "a.h5")
-    header = assemble_tracks(tracks, settings).header
+    tracks = find_people(video, FakeMediaPipe(), settings)
+    write_people(tmp_path / "a.h5", {"tracks": tracks}, provenance)
+    header = assemble_tracks(read_people(tmp_path / "a.h5"), settings).header
     assert get_focal_length(header.video) == pytest.approx(0.85 * 240)

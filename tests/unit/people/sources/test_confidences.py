@@ -4,24 +4,30 @@ import json
 
 import numpy as np
 import pytest
+from given_people import read, video
 
 from flowpose.api.arrays import parse_keypoints
 from flowpose.errors import InputError
 from flowpose.formats import read_source
 from flowpose.geometry.skeletons import COCO_17
 from flowpose.people.sources.model_results import parse_result
+from flowpose.people.sources.poses import convert_arrays
+from flowpose.people.sources.timeline import Timeline
 
 WITH_HEATMAPS = ["array", "coco", "dcpose", "mmpose", "model", "npz", "openpose"]
 WITH_PROBABILITIES = ["mediapipe", "ultralytics"]
 
 
-def read(name, scores, folder, position=50.0):
+def load(name, scores, folder, first_at=50.0):
     """Write one person whose first joints have these scores, and read their confidences."""
     n_joints = {"mediapipe": 33, "openpose": 25}.get(name, 17)
-    points, padded = np.full((n_joints, 2), position), np.resize(scores, n_joints)
-    keypoints = np.column_stack([points, padded])
+    points, padded = np.full((n_joints, 2), 50.0), np.full(n_joints, 0.5)
+    points[0], padded[: len(scores)] = first_at, scores
+    keypoints, header = np.column_stack([points, padded]), video(1, (99, 99))
     if name == "array":
-        return parse_keypoints([keypoints], COCO_17, 1).confidence[0, : len(scores)]
+        arrays = parse_keypoints([keypoints], COCO_17, 1)
+        people = convert_arrays("keypoints", Timeline(header), COCO_17, arrays, None)
+        return people.confidence[0, : len(scores)]
     if name == "model":
         return parse_result(keypoints, {"keypoints": COCO_17}, "m")["keypoints"][
             0, : len(scores), 2
@@ -44,15 +50,15 @@ def read(name, scores, folder, position=50.0):
     elif name == "mediapipe":
         keys["camera"] = "a"
         arrays = {"image_px": [[points]], "visibility": [[padded]], "image_size_px": [[99, 99]]}
-        np.savez(file, cameras=["a"], **arrays)
+        np.savez(file, cameras=["a"], world_m=np.ones((1, 1, 33, 3)), **arrays)
     else:
         file.write_text(json.dumps(contents[name]))
-    return read_source("keypoints", {"format": name, **keys}).confidence[0, : len(scores)]
+    return read(name, header, **keys).confidence[0, : len(scores)]
 
 
 @pytest.mark.parametrize("name", WITH_HEATMAPS)
 def test_the_peaks_of_heatmaps_are_clipped(name, tmp_path):
-    np.testing.assert_allclose(read(name, [1.3, 0.4, -0.01], tmp_path), [1, 0.4, 0], atol=1e-6)
+    np.testing.assert_allclose(load(name, [1.3, 0.4, -0.01], tmp_path), [1, 0.4, 0], atol=1e-6)
 
 
 @pytest.mark.parametrize("score", [-0.5, -4, 87, np.inf, -np.inf])
@@ -60,7 +66,7 @@ def test_the_peaks_of_heatmaps_are_clipped(name, tmp_path):
 def test_logits_percentages_and_infinities_are_refused(name, score, tmp_path):
     message = rf"({tmp_path}|keypoints).*(confidences from 0 to 1, found {score}|not finite)"
     with pytest.raises(InputError, match=message):
-        read(name, [0.4, score], tmp_path)
+        load(name, [0.4, score], tmp_path)
 
 
 @pytest.mark.parametrize(
@@ -74,14 +80,14 @@ def test_logits_percentages_and_infinities_are_refused(name, score, tmp_path):
     ],
 )
 def test_each_format_has_its_own_limit(name, largest, too_large, tmp_path):
-    assert read(name, [largest, 0.5], tmp_path).tolist() == [1, 0.5]
+    assert load(name, [largest, 0.5], tmp_path).tolist() == [1, 0.5]
     with pytest.raises(InputError, match=f"found {too_large}"):
-        read(name, [too_large, 0.5], tmp_path)
+        load(name, [too_large, 0.5], tmp_path)
 
 
 @pytest.mark.parametrize("name", ["array", "coco", "mediapipe", "npz"])
 def test_a_missing_keypoint_may_have_any_score(name, tmp_path):
-    assert read(name, [-1], tmp_path, position=-1.0).tolist() == [0]
+    assert load(name, [-1], tmp_path, first_at=-1.0).tolist() == [0]
 
 
 def test_the_confidences_of_ground_truth_are_checked(tmp_path):

@@ -1,9 +1,9 @@
 import numpy as np
 import pytest
+from given_people import read, video
 
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import MEDIAPIPE_33
-from flowpose.people.sources.poses import read_mediapipe_detections, read_mediapipe_joints
 
 F = 8
 SIZE = (640, 480)
@@ -23,28 +23,25 @@ def arrays(rng):
 
 
 @pytest.fixture
-def read(arrays, tmp_path):
+def load(arrays, tmp_path):
     """Reads the arrays from a file, with some of them replaced."""
 
     def run(camera="cam02", **changes):
         np.savez(tmp_path / "mediapipe.npz", **arrays | changes)
-        file = tmp_path / "mediapipe.npz"
-        return read_mediapipe_detections(file, camera), read_mediapipe_joints(file, camera)
+        return read("mediapipe", video(F, SIZE), file=tmp_path / "mediapipe.npz", camera=camera)
 
     return run
 
 
-def test_estimates_are_those_of_the_camera(read, arrays):
-    detections, joints = read()
-    np.testing.assert_array_equal(joints.points, arrays["world_m"][1])
-    np.testing.assert_array_equal(detections.points, arrays["image_px"][1])
-    np.testing.assert_array_equal(detections.confidence, arrays["visibility"][1])
-    for estimates in (detections, joints):
-        np.testing.assert_array_equal(estimates.frames, np.arange(F))
-        assert (estimates.n_frames, estimates.numbering, estimates.image_size) == (F, "video", SIZE)
-        assert estimates.skeleton == MEDIAPIPE_33
-    assert joints.camera is None
-    assert read("cam01")[0].image_size == (100, 100)
+def test_estimates_are_those_of_the_camera(load, arrays):
+    people = load()
+    np.testing.assert_array_equal(people.joints_3d, arrays["world_m"][1])
+    np.testing.assert_array_equal(people.joints_2d, arrays["image_px"][1])
+    np.testing.assert_array_equal(people.confidence, arrays["visibility"][1])
+    np.testing.assert_array_equal(people.frames, np.arange(F))
+    assert people.skeleton == MEDIAPIPE_33 and people.needs_lifting and people.weak_camera is None
+    with pytest.raises(InputError, match="a video of 100 x 100 px, but this one has 640 x 480"):
+        load("cam01")
 
 
 @pytest.mark.parametrize(
@@ -56,18 +53,17 @@ def test_estimates_are_those_of_the_camera(read, arrays):
         ("image_size_px", np.zeros((1, 2), int), r"\(2, 2\), found .*\(1, 2"),
     ],
 )
-def test_arrays_of_another_shape_are_named(read, name, array, shapes):
+def test_arrays_of_another_shape_are_named(load, name, array, shapes):
     with pytest.raises(InputError, match=f"mediapipe.npz: {name}: expected .*{shapes}"):
-        read(**{name: array})
+        load(**{name: array})
 
 
-def test_a_frame_without_a_detection_is_left_out(read, arrays):
+def test_a_frame_without_a_detection_is_left_out(load, arrays):
     world, pixels, visibility = (arrays[n].copy() for n in ("world_m", "image_px", "visibility"))
     world[1, 3], pixels[1, 3], visibility[1, 3] = np.nan, np.nan, np.nan
     pixels[1, 5, 7, 1] = np.nan
-    detections, joints = read(world_m=world, image_px=pixels, visibility=visibility)
-    assert joints.frames.tolist() == [0, 1, 2, 4, 5, 6, 7] and joints.n_frames == F
-    np.testing.assert_array_equal(joints.points, arrays["world_m"][1, joints.frames])
-    undetected = np.argwhere(~detections.detected)
-    assert undetected.tolist() == [[3, joint] for joint in range(33)] + [[5, 7]]
-    np.testing.assert_array_equal(detections.confidence[4], arrays["visibility"][1, 4])
+    people = load(world_m=world, image_px=pixels, visibility=visibility)
+    assert people.frames.tolist() == [0, 1, 2, 4, 5, 6, 7]
+    np.testing.assert_array_equal(people.joints_3d, arrays["world_m"][1, people.frames])
+    assert np.argwhere(people.confidence == 0).tolist() == [[4, 7]]
+    np.testing.assert_array_equal(people.confidence[3], arrays["visibility"][1, 4])

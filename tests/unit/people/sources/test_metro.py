@@ -3,10 +3,10 @@ from pathlib import Path
 import numpy as np
 import pytest
 import torch
+from given_people import read, video
 from pickled_npz import save
 
 from flowpose.errors import InputError
-from flowpose.people.sources.paper import read_metro
 
 CUDA_FILE = Path(__file__).parents[3] / "golden" / "metro_cuda_fixture_results.npz"
 
@@ -26,27 +26,27 @@ def results(rng):
     }
 
 
-def read(tmp_path, results):
+def load(tmp_path, results):
     save(tmp_path / "walk_results.npz", results)
-    return read_metro(tmp_path / "walk_results.npz")
+    return read("metro", video(3), "pose", file=tmp_path / "walk_results.npz")
 
 
 def test_tensors_from_a_gpu_are_read_without_one():
-    joints = read_metro(CUDA_FILE)
-    assert joints.points.shape == (6, 14, 3) and joints.n_frames == 6
-    assert np.isfinite(joints.points).all() and np.isfinite(joints.camera.parameters).all()
+    pose = read("metro", video(6), "pose", file=CUDA_FILE)
+    assert pose.joints_3d.shape == (6, 14, 3)
+    assert np.isfinite(pose.joints_3d).all() and np.isfinite(pose.weak_camera.parameters).all()
 
 
 @pytest.mark.parametrize("kind", [dict, list])
 def test_frames_come_in_order_from_a_dictionary_or_a_list(tmp_path, results, kind):
     stored = dict(reversed(results.items())) if kind is dict else list(results.values())
-    joints = read(tmp_path, stored)
-    assert (joints.frames.tolist(), joints.numbering, joints.n_frames) == ([0, 1, 2], "either", 3)
+    pose = load(tmp_path, stored)
+    assert pose.frames.tolist() == [0, 1, 2]
     for t in range(3):
         np.testing.assert_array_equal(
-            joints.points[t], results[t][0]["pred_3d_joints_from_smpl"][0]
+            pose.joints_3d[t], results[t][0]["pred_3d_joints_from_smpl"][0]
         )
-    camera = joints.camera
+    camera = pose.weak_camera
     np.testing.assert_allclose(camera.parameters[:, 1], [0, 0.1, 0.2])
     np.testing.assert_array_equal(camera.crop.scale, [0.5, 1.5, 2.5])
     np.testing.assert_array_equal(camera.crop.start, [[100, 90]] * 3)
@@ -56,23 +56,23 @@ def test_frames_come_in_order_from_a_dictionary_or_a_list(tmp_path, results, kin
 def test_a_missing_frame_is_left_out(tmp_path, results):
     """Later frames keep their numbers."""
     del results[1]
-    joints = read(tmp_path, results)
-    assert (joints.frames.tolist(), joints.n_frames) == ([0, 2], 3)
-    np.testing.assert_allclose(joints.camera.parameters[:, 1], [0, 0.2])
+    pose = load(tmp_path, results)
+    assert pose.frames.tolist() == [0, 2]
+    np.testing.assert_allclose(pose.weak_camera.parameters[:, 1], [0, 0.2])
 
 
 def test_the_first_of_several_people_is_used_with_a_warning(tmp_path, results, caplog):
     other = results[1][0] | {"pred_camera": np.float32([9, 9, 9])}
     results[1] = {0: results[1][0], 1: other}
-    assert read(tmp_path, results).camera.parameters.max() < 1
+    assert load(tmp_path, results).weak_camera.parameters.max() < 1
     assert "frames [1] have more than one person: the first is used" in caplog.text
 
 
 def test_a_tensor_that_requires_gradients_is_read(tmp_path, results):
     camera = torch.tensor([0.8, 0.3, 0], requires_grad=True)
     results[1][0]["pred_camera"] = camera
-    joints = read(tmp_path, results)
-    np.testing.assert_array_equal(joints.camera.parameters[1], camera.detach())
+    pose = load(tmp_path, results)
+    np.testing.assert_array_equal(pose.weak_camera.parameters[1], camera.detach())
 
 
 def test_the_error_of_a_small_file_that_describes_a_huge_list_is_short(tmp_path, results):
@@ -82,7 +82,7 @@ def test_the_error_of_a_small_file_that_describes_a_huge_list_is_short(tmp_path,
         nested = [nested, nested]
     results[1][0]["pred_camera"] = nested
     with pytest.raises(InputError, match=r"pred_camera: expected") as error:
-        read(tmp_path, results)
+        load(tmp_path, results)
     assert len(str(error.value)) < 10_000
 
 
@@ -105,20 +105,20 @@ def test_an_invalid_crop_is_named(tmp_path, results, key, value, message):
     else:
         crop[key] = value
     with pytest.raises(InputError, match=rf"results\[2\]: {message}"):
-        read(tmp_path, results)
+        load(tmp_path, results)
 
 
 def test_a_record_of_another_form_is_named(tmp_path, results):
     results[1][0]["proc_param"] = [0.5, 100, 90]
     with pytest.raises(InputError, match=r"results\[1\]: proc_param: expected scale, start_pt and"):
-        read(tmp_path, results)
+        load(tmp_path, results)
 
 
 def test_a_file_without_frames_is_named(tmp_path):
     with pytest.raises(InputError, match="expected a record for each frame, found none"):
-        read(tmp_path, {})
+        load(tmp_path, {})
 
 
 def test_records_that_are_not_by_frame_are_named(tmp_path, results):
     with pytest.raises(InputError, match=r"keyed by frame number, found \['walk'\]"):
-        read(tmp_path, results | {"walk": results[0]})
+        load(tmp_path, results | {"walk": results[0]})

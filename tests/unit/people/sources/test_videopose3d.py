@@ -1,10 +1,10 @@
 """VideoPose3D's file of keypoints for a user's own videos."""
 
+import given_people
 import numpy as np
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.formats import read_source
 from flowpose.geometry.skeletons import COCO_17
 
 POINTS = np.arange(1, 1 + 5 * 17 * 2, dtype=np.float32).reshape(5, 17, 2)
@@ -14,27 +14,27 @@ POINTS = np.arange(1, 1 + 5 * 17 * 2, dtype=np.float32).reshape(5, 17, 2)
 def read(tmp_path):
     """Writes videos as `prepare_data_2d_custom.py` does, and reads them with some keys."""
 
-    def run(videos, **keys):
+    def run(videos, format="videopose3d", size=(640, 360), **keys):
         sizes = {name: {"w": 640, "h": 360} for name in videos}
         metadata = {"layout_name": "coco", "num_joints": 17, "video_metadata": sizes}
         positions = {name: {"custom": [points]} for name, points in videos.items()}
         file = tmp_path / "data_2d_custom_mine.npz"
         np.savez_compressed(file, positions_2d=positions, metadata=metadata)
-        return read_source("keypoints", {"format": "videopose3d", "file": file} | keys)
+        header = given_people.video(max(map(len, videos.values())), size)
+        return given_people.read(format, header, file=file, **keys)
 
     return run
 
 
 def test_the_only_video_needs_no_name(read):
-    detections = read({"walk.mp4": POINTS})
-    np.testing.assert_array_equal(detections.points, POINTS)
-    assert detections.skeleton == COCO_17 and (detections.confidence == 1).all()
-    assert (detections.n_frames, detections.image_size) == (5, (640, 360))
+    people = read({"walk.mp4": POINTS})
+    np.testing.assert_array_equal(people.joints_2d, POINTS)
+    assert people.skeleton == COCO_17 and (people.confidence == 1).all()
 
 
 def test_a_name_selects_one_of_several(read):
-    detections = read({"run.mp4": POINTS[:3], "walk.mp4": 2 * POINTS}, video="walk.mp4")
-    np.testing.assert_array_equal(detections.points, 2 * POINTS)
+    people = read({"run.mp4": POINTS[:3], "walk.mp4": 2 * POINTS}, video="walk.mp4")
+    np.testing.assert_array_equal(people.joints_2d, 2 * POINTS)
 
 
 def fill(points, found):
@@ -45,7 +45,7 @@ def fill(points, found):
 
 
 def find_detected(read, points):
-    return np.flatnonzero(read({"a.mp4": points.astype(np.float32)}).detected.any(1)).tolist()
+    return read({"a.mp4": points.astype(np.float32)}).frames.tolist()
 
 
 @pytest.mark.parametrize(("speed_px", "jitter_px"), [(0, 0.05), (0, 2), (10, 0), (10, 2)])
@@ -82,6 +82,7 @@ def test_a_file_without_any_motion_is_kept_with_a_warning(read, caplog):
         ({}, r"2 videos \(set the key video to one of a.mp4, b.mp4\)"),
         ({"video": "a"}, r"no video a \(set the key video"),
         ({"video": "b.mp4"}, r"b.mp4: expected numbers of shape \(frames, 17, 2\)"),
+        ({"video": "a.mp4", "size": (64, 36)}, "a video of 640 x 360 px, but this one has 64 x"),
         ({"format": "npz"}, "a VideoPose3D file .*set format: videopose3d"),
     ],
 )

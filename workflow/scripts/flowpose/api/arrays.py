@@ -10,10 +10,9 @@ from flowpose._utils.tensors import to_numpy
 from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.geometry.skeletons import Skeleton, find_skeleton
-from flowpose.io.npz import as_float_array
+from flowpose.io.npz import Arrays, as_float_array
 from flowpose.io.video.image_array import ImageArray
 from flowpose.io.video.snapshot import Snapshot
-from flowpose.types.estimates import Detections, make_detections
 
 # The name of a known skeleton, or the names of the joints.
 SkeletonLike = str | Sequence[str]
@@ -78,14 +77,15 @@ def parse_frames(frames: ArrayLike, fps: float | None) -> ImageArray:
     return ImageArray(list(rgb), fps or 0)
 
 
-def parse_keypoints(keypoints: ArrayLike, skeleton: Skeleton, n_frames: int) -> Detections:
-    """Take keypoints with x, y and perhaps a confidence in their last axis.
+def parse_keypoints(keypoints: ArrayLike, skeleton: Skeleton, n_frames: int) -> Arrays:
+    """Split keypoints with x, y and perhaps a confidence in their last axis, as an npz has them.
 
     Raises:
-        InputError: They have another shape, or a confidence is not from 0 to 1.
+        InputError: They have another shape.
     """
     values = to_numpy(keypoints, "keypoints")
     has_confidence = values.shape[-1:] == (3,)
     values = to_floats(values, "keypoints", n_frames, len(skeleton), 2 + has_confidence)
-    confidence = values[..., 2] if has_confidence else None
-    return make_detections(values[..., :2], confidence, skeleton, "keypoints", "keypoints")
+    return {"joints_2d": values[..., :2]} | (
+        {"confidence": values[..., 2]} if has_confidence else {}
+    )

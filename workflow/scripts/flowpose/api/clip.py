@@ -1,6 +1,5 @@
 """The first step: finding the person in a video, and the initial estimate of their pose."""
 
-import logging
 import os
 import sys
 from collections import deque
@@ -29,30 +28,23 @@ from flowpose.arrays import File, Frames, Points3D
 from flowpose.errors import check
 from flowpose.flow.networks.opening import Device
 from flowpose.formats import PoseAxes
+from flowpose.io.video.frame_selection import select_used
 from flowpose.io.video.image_array import VideoInput
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.kinematics.retargeting import retarget_pose
 from flowpose.people.join import assemble_estimates
-from flowpose.people.matching import (
-    Sources,
-    read_sources,
-    select_pose_rows,
-    select_track,
-)
-from flowpose.people.numbering import index_in_used_frames
-from flowpose.people.sources.model import run_pose_model
+from flowpose.people.matching import match_poses
+from flowpose.people.sources.estimator import open_sources
+from flowpose.people.sources.poses import convert_arrays
+from flowpose.people.sources.timeline import Timeline
 from flowpose.people.sources.tracker import find_people
 from flowpose.settings import DETECTOR, LANDMARKS, EstimateSettings, FrameSettings, VideoSettings
 from flowpose.stages.extract_frames import extract_frames
 from flowpose.tracking.detectors import Detector
 from flowpose.tracking.mediapipe_pose import MediaPipe
-from flowpose.types.estimates import Joints, make_joints
 from flowpose.types.initial_estimate import InitialEstimate
-from flowpose.types.model_output import ModelOutput
-from flowpose.types.people import People, Tracks
+from flowpose.types.people import People
 from flowpose.types.pose import Pose
-
-_log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -66,7 +58,6 @@ class Clip(InitialEstimate):
         video: The video file, the folder of images, or the images in memory.
         settings: The keys of the video, such as `height`.
         frames: T images (H, W, 3) in RGB. They are decoded when they are first needed.
-        tracks: Everybody whom MediaPipe has found. None if `estimator` has another source.
         joints: The 3D joints as another tool has given them. None if they are MediaPipe's.
         error_mm: The usual MPJPE of the estimator, if it was stated.
     """
@@ -74,8 +65,7 @@ class Clip(InitialEstimate):
     video: Snapshot
     settings: VideoSettings
     frames: Frames
-    tracks: Tracks | None = None
-    joints: Joints | None = field(default=None, repr=False)
+    joints: People | None = field(default=None, repr=False)
     error_mm: float | None = None
 
     @staticmethod
@@ -129,7 +119,7 @@ class Clip(InitialEstimate):
         )
         source = parse_source(video, settings.fps)
         part = parse_part("estimator", estimator, EstimateSettings)
-        return _make_clip(source, Sources(), part, settings, device)
+        return _make_clip(source, {}, part, settings, device)
 
     @staticmethod
     def from_arrays(
@@ -199,21 +189,20 @@ class Clip(InitialEstimate):
             intrinsics=intrinsics,
             cuts=cuts,
         )
-        video = parse_frames(frames, settings.fps)
-        n_frames, joints, detections = video.info.n_frames, None, None
+        video = Snapshot(parse_frames(frames, settings.fps), settings.fps)
+        timeline, n_frames, given = Timeline(video.header), len(video.header.index), {}
         if joints_3d is not None:
             names = parse_skeleton(skeleton, "skeleton")
-            points = to_floats(joints_3d, "joints_3d", n_frames, len(names), 3)
-            joints = make_joints(points, names, "joints_3d").with_axes(axes)
+            arrays = {"joints_3d": to_floats(joints_3d, "joints_3d", n_frames, len(names), 3)}
+            given["pose"] = convert_arrays("joints_3d", timeline, names, arrays, axes)
         if keypoints is not None:
             if keypoint_skeleton is None:
                 names = parse_skeleton(skeleton, "skeleton")
             else:
                 names = parse_skeleton(keypoint_skeleton, "keypoint_skeleton")
-            detections = parse_keypoints(keypoints, names, n_frames)
-        return _make_clip(
-            Snapshot(video, settings.fps), Sources(joints, detections), part, settings, "auto"
-        )
+            arrays = parse_keypoints(keypoints, names, n_frames)
+            given["keypoints"] = convert_arrays("keypoints", timeline, names, arrays, None)
+        return _make_clip(video, given, part, settings, "auto")
 
     def to_skeleton(self, pose: Pose) -> Points3D:
         """Convert a refined pose to the skeleton and the order in which the joints were given.
@@ -228,16 +217,16 @@ class Clip(InitialEstimate):
             axes are the given ones. But the guided method turns those of a crop into the camera's.
 
         Raises:
-            InputError: The pose is of another clip, or no joints in m were given.
+            InputError: The pose is of another clip, or no 3D joints were given.
         """
         self.check_owns(pose)
         joints = self.joints
-        problem, remedy = "its pose was not given in m for each frame", "use pose.joints_camera"
+        problem, remedy = "its pose was not given by another tool", "use pose.joints_camera"
         check(joints, "clip", problem, remedy)
         assert joints is not None
         given = np.full((len(self.frames), len(joints.skeleton), 3), np.nan)
-        rows = index_in_used_frames(joints.frames, joints, self.header)
-        given[rows[rows >= 0]] = joints.points[rows >= 0]
+        is_used = np.isin(joints.frames, self.header.index)
+        given[np.isin(self.header.index, joints.frames)] = joints.joints_3d[is_used]
         return retarget_pose(given, joints.skeleton, self.pose, pose, self.header.time)
 
     def check_owns(self, pose: Pose) -> None:
@@ -253,7 +242,7 @@ class Clip(InitialEstimate):
 
 def _make_clip(
     snapshot: Snapshot,
-    arrays: Sources,
+    given: dict[str, People],
     estimator: EstimateSettings,
     settings: VideoSettings,
     device: Device,
@@ -261,34 +250,25 @@ def _make_clip(
     """Make the initial estimate from arrays, or else with an estimator, or else with MediaPipe."""
     check_device(device)
     video = snapshot.source
-    get_tracks = cache(partial(find_tracks, video, settings, device))
-    run = partial(run_models, video, estimator, settings, device)
-    given = read_files(estimator) | to_sources(run(None), estimator)
-    if estimator.has_boxes:
-        given |= to_sources(run(select_track(get_tracks(), settings.person)), estimator)
-    pose, keypoints = arrays.pose or given.pose, arrays.keypoints or given.keypoints
-    # The format `none` gives no pose, but MediaPipe's must not take its place.
-    needs_pose = not (pose or estimator.pose)
-    tracks = get_tracks() if needs_pose or not keypoints else None
-    sources = Sources(tracks if needs_pose else pose, keypoints or tracks)
-    if (
-        estimator.has_single_pose
-        and tracks
-        and tracks.people.count > 1 + len(tracks.people.spectators)
-    ):
-        _log.warning(
-            "%s shows several people, so the pose may be of somebody else (set boxes: true)",
-            video,
-        )
-    are_tracked = estimator.are_tracked and not (arrays.pose or arrays.keypoints)
-    frames = extract_frames(video, sources, settings, only_with_person=are_tracked)
+    keypoints, poses, _ = open_sources(
+        video,
+        select_used(video, snapshot.header, settings.frames),
+        estimator,
+        settings,
+        track=partial(find_tracks, video, settings, device),
+        choose=lambda _: [settings.person],
+        given=given,
+        device=device,
+        progress=make_progress_bar("Running the pose model"),
+    )
+    are_tracked = estimator.are_tracked and not given
+    frames = extract_frames(video, keypoints, settings, only_with_person=are_tracked)
     # Only decoding shows how many frames there are. They are not kept, as the pose needs none.
     deque(frames, maxlen=0)
-    boxes = get_tracks() if estimator.has_boxes else None
-    initial = assemble_estimates(sources, settings, video=video, header=frames.header, boxes=boxes)
-    if isinstance(pose, Joints):
-        in_video = initial.header.crop.to_video(initial.keypoints.detected_joints())
-        pose = select_pose_rows(pose, initial.header.index, in_video)
+    initial = assemble_estimates(keypoints, poses, settings, header=frames.header, video=video)
+    joints = None
+    if poses and (estimator.pose or "pose" in given):
+        joints = match_poses(poses, keypoints, initial.track.person or 1)
 
     @cache
     def decode() -> Frames:
@@ -301,81 +281,18 @@ def _make_clip(
         video=snapshot,
         settings=settings,
         frames=LazyStream(lambda t: decode()[t], range(len(initial.header.index))),
-        tracks=tracks if needs_pose and not keypoints else None,
-        joints=pose if isinstance(pose, Joints) and pose.is_in_metres else None,
+        joints=joints,
         error_mm=estimator.error_mm,
     )
 
 
 def find_tracks(
     video: VideoInput, settings: VideoSettings, device: Device, **options: Any
-) -> Tracks:
-    """Run the stage `find_people` with its options. The first call downloads MediaPipe."""
+) -> People:
+    """Run `find_people` with its options. The first call downloads MediaPipe."""
     networks = load_once(MediaPipe, locate_file(DETECTOR), locate_file(LANDMARKS), count_threads())
     bar = make_progress_bar("Tracking")
-    people = find_people(video, networks, settings, device=device, progress=bar, **options)
-    return Tracks(people, str(video))
-
-
-def read_files(estimator: EstimateSettings) -> Sources:
-    """Read those of an estimator's sources that are files."""
-    return read_sources(
-        None if "pose" in estimator.models else estimator.pose,
-        None if "keypoints" in estimator.models else estimator.keypoints,
-    )
-
-
-def run_models(
-    video: VideoInput,
-    estimator: EstimateSettings,
-    settings: VideoSettings,
-    device: Device,
-    track: People | None,
-    *,
-    allow_nobody: bool = False,
-    only_shot: bool = False,
-) -> dict[str, ModelOutput]:
-    """Run the models that get the boxes of a track, or with None the others. Each runs once.
-
-    Args:
-        only_shot: Whether a model gets only the track's shot. With its key `only_used_frames`, it
-            then gets only the time in which the person is there.
-    """
-    models = {kind: keys for kind, keys in estimator.models.items() if keys.boxes == bool(track)}
-    outputs: dict[str, ModelOutput] = {}
-    # The frames of a track are counted from where the person enters.
-    frames = settings.frames.model_copy(update={"count": None}) if track else settings.frames
-    for kind, keys in models.items():
-        part = None
-        if track and only_shot:
-            shot = track.header.video.find_shot(track.span.start)
-            part = track.span if keys.only_used_frames else shot
-        if kind not in outputs:
-            outputs |= run_pose_model(
-                video,
-                keys.model,
-                {name: other.skeleton for name, other in models.items() if other.call == keys.call},
-                weights=keys.weights,
-                track=track,
-                part=part,
-                allow_nobody=allow_nobody,
-                fps=settings.fps,
-                frames=frames if keys.only_used_frames else None,
-                device=device if keys.gpu else "cpu",
-                progress=make_progress_bar("Running the pose model"),
-            )
-    return outputs
-
-
-def to_sources(
-    outputs: dict[str, ModelOutput], estimator: EstimateSettings, prefix: str = ""
-) -> Sources:
-    """Select the pose and the keypoints among the outputs of models. A prefix is like "2/"."""
-    pose, keypoints = outputs.get(f"{prefix}pose"), outputs.get(f"{prefix}keypoints")
-    return Sources(
-        pose.as_joints(estimator.models["pose"].axes) if pose else None,
-        keypoints.as_detections() if keypoints else None,
-    )
+    return find_people(video, networks, settings, device=device, progress=bar, **options)
 
 
 def make_progress_bar(stage: str) -> Callable[..., Any]:

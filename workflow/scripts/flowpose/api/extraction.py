@@ -13,10 +13,11 @@ from typing import Any
 
 from flowpose import __version__
 from flowpose._utils.messages import collect_warnings
+from flowpose.api.clip import find_tracks
 from flowpose.api.flows import FlowSource, OpticalFlow
 from flowpose.api.networks import check_device, count_threads, list_network_files, load_estimator
 from flowpose.api.people import VideoPoses
-from flowpose.api.pose_steps import Outputs, PoseSteps
+from flowpose.api.poses import check_span, estimate_poses, find_shots, plan_poses
 from flowpose.api.settings import Keys
 from flowpose.api.video_flow import make_lazy_flow, parse_video_flow, select_flow_frames
 from flowpose.arrays import File, Flow
@@ -29,8 +30,7 @@ from flowpose.guided.adaptation.candidates import resize_flow
 from flowpose.io.storage.atomic import format_size, hash_named_files, measure_free, read_state
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.locks import exclusive
-from flowpose.io.storage.model_file import read_model_outputs, write_model_outputs
-from flowpose.io.storage.people_file import read_people, write_people
+from flowpose.io.storage.people_file import read_groups, read_people, write_people
 from flowpose.io.storage.provenance import Provenance, get_software_versions
 from flowpose.io.storage.result_folder import Record, ResultFolder, status
 from flowpose.io.storage.shots_file import read_first_frames, write_shots
@@ -39,10 +39,11 @@ from flowpose.io.storage.user_files import delete_bytecode, list_user_files
 from flowpose.io.video.file_names import list_files, name_video
 from flowpose.io.video.frame_selection import select_indices
 from flowpose.io.video.snapshot import Snapshot
+from flowpose.people.sources.estimator import Found
 from flowpose.people.writers import POSE_WRITERS
 from flowpose.settings import ExtractionSettings
 from flowpose.tracking.overview import draw_people
-from flowpose.types.people import People, Tracks
+from flowpose.types.people import People
 
 # The page needs only a small flow: its longer side, and the area of the crops.
 _PREVIEW_SIDE_PX, _PREVIEW_CROP_AREA_PX = 352, 20_000
@@ -96,10 +97,10 @@ class ExtractionPlan:
     """
 
     def __init__(self, keys: ExtractionSettings) -> None:
-        self.steps = steps = PoseSteps(keys)
+        self.poses = plan = plan_poses(keys)
         self.flow = flow = parse_video_flow(keys.flow, jobs=keys.jobs)
         self.formats: list[Any] = [name for name in _FLOW_BYTES if name in keys.exports]
-        check_device(keys.device, is_used=steps.uses_device or flow.is_network)
+        check_device(keys.device, is_used=plan.uses_device or flow.is_network)
         given, advice = keys.model_fields_set, "export flo, kitti or denseflow"
         check(self.formats or keys.page or "flow" not in given, "flow", "no effect", advice)
         problem = "no effect without an exported flow"
@@ -107,14 +108,14 @@ class ExtractionPlan:
         has_bound = "denseflow" in self.formats
         check(has_bound or "bound" not in given, "bound", "no effect", "export denseflow")
 
-        lifter = [name for name in [steps.refinement.network] if isinstance(name, str)]
+        lifter = [name for name in [plan.refinement.network] if isinstance(name, str)]
         self.model_files = {
-            "detector": _list_files("detector", steps.settings.detector, []),
+            "detector": _list_files("detector", plan.video.detector, []),
             "refinement": _list_files("refinement", "", lifter),
             "flow": list_network_files(flow),
         }
         self.listed = list(flow.files)
-        for kind, item in steps.estimator.models.items():
+        for kind, item in plan.estimator.models.items():
             paths = list(filter(None, [item.weights, *item.files]))
             self.model_files[kind] = _list_files("estimator", item.model, paths)
             self.listed += paths
@@ -135,7 +136,7 @@ class Extraction:
 
     def __init__(self, video: File, name: str, keys: ExtractionSettings) -> None:
         plan = ExtractionPlan(keys)
-        self._keys, self._steps = keys, plan.steps
+        self._keys, self._plan = keys, plan.poses
         self._flow, self._formats = plan.flow, plan.formats
         # The JPEGs are for those who have no room for the full flow.
         self._keeps_flow = bool(set(plan.formats) - {"denseflow"})
@@ -144,9 +145,9 @@ class Extraction:
         self.model_states = read_states(chain(*plan.model_files.values()))
         others: list[File] = [video, *list_files(video), *plan.listed, *given, *estimates]
         self.input_states = self.model_states | read_states(others)
-        self.video = Snapshot(video, self._steps.settings.fps)
-        self._used = select_indices(self._steps.settings.frames, self.video.header.time)
-        self._span = self._steps.select_span(self.video)
+        self.video = Snapshot(video, self._plan.video.fps)
+        self._used = select_indices(self._plan.video.frames, self.video.header.time)
+        self._span = check_span(self.video, self._plan.video)
         self._records = self._make_records(plan.model_files | {"estimates": estimates})
 
     def run(self, folder: Path, *, overwrite: bool) -> VideoPoses:
@@ -186,7 +187,7 @@ class Extraction:
         exports = [_SINGLE_FILES.get(name, name) for name in self._keys.exports]
         exports += ["preview.h5", "page.html"] if self._keys.page else []
         exports += ["flow.h5"] if self._keeps_flow else []
-        return ["shots.csv", "tracks.h5", "people.png", "poses", *exports]
+        return ["shots.csv", "tracks.h5", "model.h5", "people.png", "poses", *exports]
 
     def estimate_bytes(self) -> float:
         """Estimate the disk space of all results."""
@@ -200,7 +201,7 @@ class Extraction:
         """Write shots.csv, and return the first frame of each shot but the first."""
 
         def write(path: Path) -> None:
-            cuts = self._steps.find_cuts(self.video)
+            cuts = find_shots(self.video, self._plan.video)
             self.video.check_unchanged()
             write_shots(path, self.video.header.select(self._span).with_cuts(cuts))
 
@@ -209,29 +210,23 @@ class Extraction:
         return cuts
 
     def find_poses(self, results: ResultFolder, cuts: list[int]) -> VideoPoses:
-        """Do the other steps of `video_poses`, with files between them."""
-        steps, video, records = self._steps, self.video, self._records
+        """Do what `video_poses` does, and keep the people of the tracker and of the models."""
+        video, records = self.video, self._records
 
-        def track(path: Path) -> None:
-            cache = partial(self._keep_shot, results.open_parts("tracks.h5", records["tracks.h5"]))
-            write_people(path, steps.track(video, cuts, cache).people, self._describe("tracks.h5"))
+        def track(*arguments: Any, **options: Any) -> People:
+            def run() -> Found:
+                parts = results.open_parts("tracks.h5", records["tracks.h5"])
+                cache = partial(self._keep_shot, parts)
+                return {"tracks": find_tracks(*arguments, cache=cache, **options)}
 
-        def run_models(path: Path) -> None:
-            outputs, warnings = steps.run_models(video, tracks)
-            write_model_outputs(path, outputs, self._describe("model.h5"), warnings)
+            return self._keep_people(results, "tracks.h5", run)["tracks"]
 
-        with collect_warnings() as shown:
-            found = read_people(results.update("tracks.h5", records["tracks.h5"], track))
-            draw = partial(draw_people, people=found, video=video.source, fps=video.fps)
-            results.update("people.png", records["tracks.h5"], draw)
-            tracks, outputs, warnings = Tracks(found, str(video.source)), Outputs(), list[str]()
-            if steps.estimator.models:
-                file = results.update("model.h5", records["model.h5"], run_models)
-                outputs, warnings = read_model_outputs(file)
-        for message in (*found.warnings, *warnings):
-            if message not in shown:
-                _log.warning(message)
-        people = steps.refine(video, tracks, outputs, warnings)
+        def show(people: People) -> None:
+            draw = partial(draw_people, people=people, video=video.source, fps=video.fps)
+            results.update("people.png", records["people.png"], draw)
+
+        cache = partial(self._keep_people, results, "model.h5")
+        people = estimate_poses(video, self._plan, cuts, track=track, show=show, cache=cache)
         for name in "poses", "preview.h5", "flow.h5":
             records[name] = {**records[name], "people": list(people)}
         return people
@@ -291,12 +286,25 @@ class Extraction:
         paths = {f"{name}/" for name in self._formats} | _list_paths(results)
         return sorted(path for path in paths if not path.endswith((".h5", ".html", ".html.mp4")))
 
+    def _keep_people(self, results: ResultFolder, name: str, run: Callable[[], Found]) -> Found:
+        """Keep the result of a source in a file. Its warnings are repeated when it is reused."""
+
+        def write(path: Path) -> None:
+            write_people(path, run(), self._describe(name))
+
+        with collect_warnings() as shown:
+            found = read_groups(results.update(name, self._records[name], write))
+        for message in chain.from_iterable(people.warnings for people in found.values()):
+            if message not in shown:
+                _log.warning(message)
+        return found
+
     def _keep_shot(self, folder: Path, first: int, track: Callable[[], People]) -> People:
         """Track the shot with this first frame, unless an interrupted run has finished it."""
         if not (file := folder / f"{first}.h5").exists():
             people = track()
             self.video.check_unchanged(people.searched)
-            write_people(file, people, _NO_PROVENANCE)
+            write_people(file, {"tracks": people}, _NO_PROVENANCE)
         return read_people(file)
 
     def _keep_flows(self, folder: Path, source: FlowSource) -> Iterator[Flow]:
@@ -341,13 +349,13 @@ class Extraction:
         """Select the frames of flow.h5, or of preview.h5, which has those of the poses."""
         if name == "flow.h5":
             return select_flow_frames(self.video, self._keys.frames, self._keys.max_side)
-        frames = self._steps.settings.frames.model_dump(exclude={"max_side", "jpeg"})
+        frames = self._plan.video.frames.model_dump(exclude={"max_side", "jpeg"})
         return select_flow_frames(self.video, frames, _PREVIEW_SIDE_PX)
 
     def _fill_in_name(self, name: str) -> list[str]:
         """Replace `{sequence}` in the paths of another tool's files, and list these."""
         paths = []
-        for source in filter(None, (self._steps.estimator.pose, self._steps.estimator.keypoints)):
+        for source in filter(None, (self._plan.estimator.pose, self._plan.estimator.keypoints)):
             for key in filter(source.get, (*FILE_KEYS, *FOLDER_KEYS)):
                 source[key] = source[key].replace("{sequence}", name)
                 paths.append(source[key])
@@ -355,9 +363,9 @@ class Extraction:
 
     def _make_records(self, files: dict[str, list[str]]) -> dict[str, Record]:
         """Say what each result is made from. Each record includes those of the steps before it."""
-        steps, keys, settings = self._steps, self._keys, self._steps.settings
+        plan, keys, settings = self._plan, self._keys, self._plan.video
         hashes = {part: _hash_files(paths) for part, paths in files.items()}
-        models = {kind: dict(item) | hashes[kind] for kind, item in steps.estimator.models.items()}
+        models = {kind: dict(item) | hashes[kind] for kind, item in plan.estimator.models.items()}
         chosen = {"people": keys.people, "person": keys.person}
 
         shots: dict[str, Any] = {"video": self.video.digest, "version": __version__}
@@ -365,10 +373,10 @@ class Extraction:
         tracks = shots | {"tracks": hashes["detector"]}
         tracks["tracks"]["frames"] = str(self._used)
         tracks["tracks"] |= settings.model_dump(include={"crop", "detector"})
-        model = tracks | {"models": models, "boxes": chosen if steps.estimator.has_boxes else None}
-        poses = model | settings.model_dump(include={"focal_length", "intrinsics"})
-        poses["estimator"] = steps.estimator.model_dump() | hashes["estimates"]
-        poses["refinement"] = steps.refinement.model_dump() | hashes["refinement"]
+        model = tracks | {"models": models, "boxes": chosen if plan.estimator.has_boxes else None}
+        found = model | {"estimator": plan.estimator.model_dump() | hashes["estimates"]}
+        poses = found | settings.model_dump(include={"focal_length", "intrinsics"})
+        poses["refinement"] = plan.refinement.model_dump() | hashes["refinement"]
         poses["heights"] = keys.heights
         preview = poses | {"flow": self._flow.model_dump() | hashes["flow"]}
         header = self.select_frames("flow.h5")
@@ -377,6 +385,7 @@ class Extraction:
             "shots.csv": shots,
             "tracks.h5": tracks,
             "model.h5": model,
+            "people.png": found,
             "poses": poses,
             "preview.h5": preview,
             "flow.h5": flow,

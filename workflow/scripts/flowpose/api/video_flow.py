@@ -16,7 +16,7 @@ from flowpose.api.clip import make_progress_bar
 from flowpose.api.flows import FlowSource, OpticalFlow
 from flowpose.api.networks import check_device, count_threads, list_network_files, load_estimator
 from flowpose.api.people import VideoPoses
-from flowpose.api.pose_steps import PoseSteps
+from flowpose.api.poses import estimate_poses, find_shots, plan_poses
 from flowpose.api.settings import (
     FlowPart,
     Keys,
@@ -112,9 +112,9 @@ def video_flow(
         snapshot = parse_source(video, fps)
         select_flow_frames(snapshot, frames, max_side)
         if people:
-            steps = PoseSteps(PeopleSettings(people=people, frames=frames, cuts=cuts, fps=fps))
-            if len(select_indices(steps.settings.frames, snapshot.header.time)) >= MIN_FRAMES:
-                poses = steps.run(snapshot)
+            plan = plan_poses(PeopleSettings(people=people, frames=frames, cuts=cuts, fps=fps))
+            if len(select_indices(plan.video.frames, snapshot.header.time)) >= MIN_FRAMES:
+                poses = estimate_poses(snapshot, plan, find_shots(snapshot, plan.video))
     header = select_flow_frames(snapshot, frames, max_side)
     header = header.with_cuts(_get_cuts(snapshot, header.frame_range, poses, video_settings))
     flows = OpticalFlow(

@@ -8,7 +8,7 @@ from numpy.typing import ArrayLike
 from flowpose.api.arrays import parse_source
 from flowpose.api.networks import check_device
 from flowpose.api.people import VideoPoses
-from flowpose.api.pose_steps import PoseSteps
+from flowpose.api.poses import estimate_poses, find_shots, plan_poses
 from flowpose.api.settings import EstimatorPart, Keys
 from flowpose.arrays import File
 from flowpose.flow.networks.opening import Device
@@ -71,6 +71,7 @@ def video_poses(
         (6, 18, 3)
     """
     keywords = {name: value for name, value in locals().items() if name != "video"}
-    steps = PoseSteps(PeopleSettings.parse(keywords))
-    check_device(device, is_used=steps.uses_device)
-    return steps.run(parse_source(video, steps.settings.fps))
+    plan = plan_poses(PeopleSettings.parse(keywords))
+    check_device(device, is_used=plan.uses_device)
+    snapshot = parse_source(video, plan.video.fps)
+    return estimate_poses(snapshot, plan, find_shots(snapshot, plan.video))

@@ -1,4 +1,4 @@
-"""A pose as COCO's 17 keypoints: the refined body, and MediaPipe's face."""
+"""A pose as COCO's 17 keypoints: the refined body, and the face of its keypoints."""
 
 from typing import NamedTuple
 
@@ -29,7 +29,7 @@ class CocoKeypoints(NamedTuple):
 
 
 def convert_to_coco(person: Person) -> CocoKeypoints:
-    """Join the face and the body. Only a person whom flowpose has tracked has a face."""
+    """Join the face and the body. Keypoints without a face give NaN there."""
     header, face = person.header, person.track.face
     if face is None:
         face = np.zeros((len(header.index), len(FACE), 3))

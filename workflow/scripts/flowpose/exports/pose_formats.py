@@ -168,7 +168,7 @@ def write_coco(path: File, *people: Person) -> None:
 
     It lists only the frames that were used, because an image without an annotation counts as
     empty. Image ids are frame numbers. Keypoints that are not visible are not labelled. People
-    whom flowpose has tracked also have a face, `score` and `sure`.
+    whom flowpose has tracked also have `score` and `sure`.
 
     Args:
         *people: Those of one video. `track_id` is their number in people.png, or else counts

@@ -4,6 +4,7 @@ The image is scaled by `scale`, and a square of `CROP_SIZE` px with its centre a
 out. A camera (s, tx, ty) projects a joint to s (X_xy + t) in the crop, whose sides are at -1 and 1.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass
 
 import numpy as np
@@ -65,3 +66,8 @@ class WeakCamera:
     def project(self, joints: Points3D) -> Points2D:
         """Project joints in m (T, J, 3) to px of the image (T, J, 2), in float32."""
         return self.crop.project(joints.astype(np.float32), self.parameters.astype(np.float32))
+
+    def apply(self, function: Callable[[np.ndarray], np.ndarray]) -> "WeakCamera":
+        """Select or resample the frames, with a function that gets each array."""
+        crop = Crop(function(self.crop.scale), function(self.crop.start), self.crop.size)
+        return WeakCamera(function(self.parameters), crop)

@@ -35,7 +35,7 @@ _MIN_CONFIDENCE = 0.5
 # --- Pose and keypoints ---
 # Keypoints that are usually farther from the pose's own 2D joints, as a fraction of the person's
 # size, are of somebody else.
-MAX_DISTANCE = 0.2
+_MAX_DISTANCE = 0.2
 # The mean distance of a projected pose from its keypoints, in heights of the person. Right poses
 # have up to the first value. Beyond the second, a pose is doubtful, and beyond the third, wrong.
 _USUAL_MISFIT, _DOUBTFUL_MISFIT, _MAX_MISFIT = 0.025, 0.06, 0.1
@@ -92,7 +92,7 @@ def check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> No
     size = np.median(measure_person_size(pose_2d[np.isfinite(distances).any(1)]))
     misfit = _summarise(distances) / size
     check(
-        misfit < MAX_DISTANCE,
+        misfit < _MAX_DISTANCE,
         where,
         f"the distance between detections and pose is {misfit:.1f} times the person's size",
         "are they from another sequence or person? For MediaPipe, the key person selects one",

@@ -4,13 +4,10 @@ import logging
 
 import numpy as np
 
+from flowpose.arrays import FrameMask
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite, measure_person_size
-from flowpose.types.estimates import (
-    Detections,
-    Estimates,
-)
 from flowpose.types.pose import Pose
 
 # Estimates that cover a smaller fraction of the frames are probably of another sequence.
@@ -23,20 +20,19 @@ _MIN_INSIDE_FRACTION = 0.5
 _log = logging.getLogger(__name__)
 
 
-def check_coverage(estimates: Estimates, n_covered: int, n_used: int) -> None:
-    """Raise an InputError, or warn, if there are estimates in too few frames."""
-    # Somebody whom flowpose has tracked may be away for most of the time.
-    if n_covered >= (_MIN_COVERED_FRACTION * n_used if estimates.is_external else 1):
-        return
-    problem = f"estimates in {n_covered} of the {n_used} frames that are used, fewer than half"
-    remedy = (
-        "are they from another sequence? If not, select their range with frames.start and "
-        "frames.end"
+def check_coverage(is_covered: FrameMask, where: str, *, is_pose: bool) -> None:
+    """Raise an InputError if a pose lacks most frames. Keypoints only get a warning."""
+    problem = (
+        f"estimates in {is_covered.sum()} of the {len(is_covered)} frames that are used, fewer "
+        "than half"
     )
-    # Keypoints with the video's own frame numbers cannot be of the wrong frames.
-    is_certain = isinstance(estimates, Detections) and estimates.numbering == "video"
-    check(is_certain and n_covered, estimates.source, problem, remedy)
-    _log.warning("%s: %s (%s)", estimates.source, problem, remedy)
+    remedy = (
+        "are they from another sequence? If not, select their frames with frames.start, "
+        "frames.end and frames.step"
+    )
+    if is_covered.mean() < _MIN_COVERED_FRACTION:
+        check(not is_pose, where, problem, remedy)
+        _log.warning("%s: %s (%s)", where, problem, remedy)
 
 
 def check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:

@@ -1,117 +1,121 @@
-"""The stage that makes the initial estimate from any tool's results, or from our own tracks."""
+"""Joining the keypoints and the poses of one person. Nothing after this knows their sources."""
 
 import logging
 from dataclasses import replace
 
 import numpy as np
 
-from flowpose.arrays import Joints2D, Person, Progress, Size
-from flowpose.geometry.camera import PinholeCamera, set_intrinsics
+from flowpose.arrays import Progress, Size
+from flowpose.geometry.camera import set_intrinsics
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import FACE, convert_joints
-from flowpose.geometry.vectors import mask_points
 from flowpose.io.video.image_array import VideoInput
 from flowpose.people.agreement import check_keypoints
 from flowpose.people.initial_estimate import assemble_pose, make_empty_estimates
-from flowpose.people.matching import (
-    Sources,
-    match_person,
-    select_detections,
-    select_joints,
-    select_pose_rows,
-    select_track,
-)
-from flowpose.people.numbering import convert_detections_to_video
+from flowpose.people.matching import match_poses
 from flowpose.people.placement import warn_of_turning_camera
 from flowpose.settings import VideoSettings
-from flowpose.tracking.given_keypoints import follow_person
-from flowpose.types.estimates import Detections, Joints
-from flowpose.types.flow import SparseFlow
 from flowpose.types.initial_estimate import InitialEstimate, TrackInfo
-from flowpose.types.people import Tracks
+from flowpose.types.people import People
 
 _log = logging.getLogger(__name__)
 
 
 def assemble_estimates(
-    sources: Sources,
+    keypoints: People,
+    poses: People | None,
     settings: VideoSettings,
     *,
-    video: VideoInput | None = None,
     header: FramesHeader,
+    video: VideoInput | None = None,
     calibrated_size: Size | None = None,
-    boxes: Tracks | None = None,
     progress: Progress = iter,
 ) -> InitialEstimate:
-    """Select the person and the frames from the estimates, and place the pose before the camera.
+    """Take one person's keypoints, find their poses, and check that both are plausible.
 
     Args:
-        sources: The pose and the keypoints. Without a pose, it is lifted from the keypoints.
-        settings: All its keys are used, but `height` only prevents a warning.
-        video: The video. Without it, there is a sparse flow only if the sources are tracks.
+        keypoints: Everybody's. They give the people their numbers.
+        poses: Everybody's. If None, the pose is lifted from the keypoints.
+        settings: Its key `person` says who is taken. Its key `height` only prevents a warning.
         header: The frames that are used.
+        video: Without it, there is a sparse flow only if the keypoints bring one.
         calibrated_size: The size of the video to which `intrinsics` belong, px, if that is known.
-        boxes: The tracks, if a model has made one of the sources in a person's boxes.
 
     Returns:
-        The pose in m and the keypoints in px of the frames, with the flow at these. If nobody was
-        found, no frame has an estimate.
+        The pose in m and the keypoints in px of the frames, with the flow at these. If the tracker
+        has found nobody, no frame has an estimate.
 
     Raises:
-        InputError: The estimates are of another video or person, or are not plausible.
+        InputError: There is no such person, or the estimates are of another video or person, or
+            are not plausible.
     """
-    assert sources.keypoints is not None
     header = _add_intrinsics(header, settings, calibrated_size)
-    if sources.has_nobody and not isinstance(sources.pose, Joints):
+    if not (keypoints.count or keypoints.needs_checks):
         _log.warning("nobody was found, so this sequence keeps its initial flow")
         return InitialEstimate(header, *make_empty_estimates(len(header.index)))
-
-    detections = select_detections(sources.keypoints, settings.person)
-    # The boxes have already selected `person`, unless the keypoints are of several people.
-    is_selected = boxes is not None and not len(detections.crowded_frames)
-    if detections.is_external and not (is_selected or _selects_keypoints(sources.pose)):
-        detections = _follow_person(detections, header, settings.person)
-    sources = _match_track(sources, detections, header, settings.person)
-    joints = _select_joints(sources, detections, header, settings)
-    camera = PinholeCamera.from_header(header)
-    pose, keypoints = assemble_pose(joints, detections, header, camera, settings.height)
-    track = TrackInfo()
-    if used := [x for x in (sources.keypoints, sources.pose, boxes) if isinstance(x, Tracks)]:
-        track = _describe_track(used[0], settings.person, header)
+    person = keypoints.select_person(settings.person)
+    _warn_of_others(keypoints, person, poses, settings)
+    poses = poses and match_poses(poses, keypoints, int(person.numbers[0]))
+    pose, selected = assemble_pose(person, poses, header, settings.height)
+    track = _describe_track(keypoints, person, poses, header)
     if track.doubt:
         message = "person %d: this track is unsure, because %s. It may be an animal or an object"
         _log.warning(message, track.person, track.doubt)
-    flow = _find_sparse_flow(
-        video, sources, keypoints.detected_joints(), header, settings, progress
-    )
-    if flow and detections.is_external:
-        check_keypoints(keypoints, flow.joints, header, detections.source)
+
+    points = selected.detected_joints()
+    flow = person.select_flow(points, header)
+    if flow is None and video is not None:
+        # This import takes longer than all the rest for the tracker's people.
+        from flowpose.flow.sparse.measurement import track_sparse_flow
+
+        flow = track_sparse_flow(video, points, header, fps=settings.fps, progress=progress)
+    if flow and person.needs_checks:
+        check_keypoints(selected, flow.joints, header, person.source)
     joint_flow, background = flow or (None, None)
-    if joints and joints.axes == "world":
-        warn_of_turning_camera(background, header, joints.source)
-    return InitialEstimate(header, pose, keypoints, joint_flow, background, track)
+    if poses and poses.axes == "world":
+        warn_of_turning_camera(background, header, poses.source)
+    return InitialEstimate(header, pose, selected, joint_flow, background, track)
 
 
-def _describe_track(tracks: Tracks, person: Person, header: FramesHeader) -> TrackInfo:
-    """Collect what the page and the exports say about a person's track in these frames."""
-    track = select_track(tracks, person)
-    number, used = int(track.numbers[0]), header.frame_range
-    is_at_end = track.frames[-1] < used[-1] + used.step
-    is_seen = np.isin(header.index, track.frames)
-    seen = track.select_rows(np.isin(track.frames, header.index))
-    scores = np.zeros(len(is_seen), np.float32)
-    scores[is_seen] = seen.scores
-    face = np.zeros((len(is_seen), len(FACE), 3), np.float32)
-    face[is_seen] = convert_joints(
-        np.dstack([seen.joints_2d, seen.confidence]), seen.skeleton, FACE
-    )
+def _warn_of_others(
+    everybody: People, person: People, poses: People | None, settings: VideoSettings
+) -> None:
+    """Warn if somebody else in the same shot may be meant."""
+    number, shot = int(person.numbers[0]), person.header.video.find_shot(person.span.start)
+    in_shot = everybody.numbers[(everybody.frames >= shot.start) & (everybody.frames < shot.stop)]
+    count = len(np.setdiff1d(in_shot, [number, *everybody.spectators])) + 1
+    if count > 1 and poses and not poses.has_boxes:
+        message = (
+            "%s: it has one pose for %d people. It is used for person %d, but may be of somebody "
+            "else (give a file its joints_2d, or for a model set boxes: true)"
+        )
+        _log.warning(message, poses.source, count, number)
+    elif count > 1 and everybody.needs_checks and settings.person == "largest":
+        message = "%s has %d people, and the most prominent one is used (see the key person)"
+        _log.warning(message, everybody.source, count)
+
+
+def _describe_track(
+    everybody: People, person: People, poses: People | None, header: FramesHeader
+) -> TrackInfo:
+    """Collect what the page and the exports say about a person in these frames."""
+
+    def spread(people: People, values: np.ndarray) -> np.ndarray:
+        result = np.zeros((len(header.index), *values.shape[1:]), np.float32)
+        result[np.isin(header.index, people.frames)] = values[np.isin(people.frames, header.index)]
+        return np.nan_to_num(result)
+
+    scored = poses if poses and np.isnan(person.scores).all() else person
+    face = convert_joints(np.dstack([person.joints_2d, person.confidence]), person.skeleton, FACE)
+    number, used = int(person.numbers[0]), header.frame_range
+    is_at_end = person.frames[-1] < used[-1] + used.step
     return TrackInfo(
         person=number,
-        n_other_people=tracks.people.count - 1,
-        ends_at_crossing=bool(is_at_end and number in track.ending_at_crossing),
-        doubt=track.doubts.get(number, ""),
-        scores=scores,
-        face=face,
+        n_other_people=max(everybody.count, len(everybody.prominence)) - 1,
+        ends_at_crossing=bool(is_at_end and number in person.ending_at_crossing),
+        doubt=scored.doubts.get(int(scored.numbers[0]), ""),
+        scores=None if np.isnan(scored.scores).all() else spread(scored, scored.scores),
+        face=None if np.isnan(face).all() else spread(person, face),
     )
 
 
@@ -130,68 +134,3 @@ def _add_intrinsics(
     elif settings.intrinsics is not None:
         video = set_intrinsics(video, settings.intrinsics)
     return replace(header, video=video)
-
-
-def _selects_keypoints(pose: Joints | Tracks | None) -> bool:
-    """Tell whether a pose shows which of several people in the keypoints is meant."""
-    if isinstance(pose, Joints):
-        return pose.joints_2d is not None or pose.camera is not None
-    return pose is not None
-
-
-def _follow_person(detections: Detections, header: FramesHeader, person: Person) -> Detections:
-    """Select one person from another tool's keypoints, and say so if there are others."""
-    in_video = convert_detections_to_video(detections, header)
-    followed, n_people = follow_person(in_video, person, header.frame_range, header.video)
-    if n_people > 1:
-        message = "%s: %d people, and person=%s is used. Number 1 is the most prominent"
-        _log.warning(message, detections.source, n_people, person)
-    # The numbering of a file with one person is still to be checked.
-    return followed if len(in_video.crowded_frames) else detections
-
-
-def _match_track(
-    sources: Sources, detections: Detections, header: FramesHeader, person: Person
-) -> Sources:
-    """If only the pose comes from our tracks, let another tool's keypoints select its person."""
-    tracks = sources.pose
-    if not (isinstance(tracks, Tracks) and detections.is_external):
-        return sources
-    if (tracks.person or person) != "largest":
-        return sources
-    number = match_person(tracks, convert_detections_to_video(detections, header))
-    return replace(sources, pose=replace(tracks, person=number))
-
-
-def _select_joints(
-    sources: Sources, detections: Detections, header: FramesHeader, settings: VideoSettings
-) -> Joints | None:
-    """Get the 3D joints of the person who has these keypoints."""
-    if isinstance(sources.pose, Joints) and sources.pose.centres is not None:
-        in_video = convert_detections_to_video(detections, header)
-        keypoints = mask_points(in_video.points, in_video.detected)
-        return select_pose_rows(sources.pose, in_video.frames, keypoints)
-    if not isinstance(sources.pose, Tracks):
-        return sources.pose
-    return select_joints(sources.pose, settings.person)
-
-
-def _find_sparse_flow(
-    video: VideoInput | None,
-    sources: Sources,
-    keypoints: Joints2D,
-    header: FramesHeader,
-    settings: VideoSettings,
-    progress: Progress,
-) -> SparseFlow | None:
-    """Take the flow at the keypoints from their track, or else measure it in the video."""
-    if isinstance(sources.keypoints, Tracks) and not isinstance(sources.pose, Joints):
-        track = select_track(sources.keypoints, settings.person)
-        if flow := track.select_flow(keypoints, header):
-            return flow
-    if video is None:
-        return None
-    # This import takes longer than all the rest for our own tracks.
-    from flowpose.flow.sparse.measurement import track_sparse_flow
-
-    return track_sparse_flow(video, keypoints, header, fps=settings.fps, progress=progress)

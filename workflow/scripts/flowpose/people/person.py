@@ -55,7 +55,7 @@ class Person:
         camera_to_world: The transform from `joints_camera` to `joints_world`, shape (4, 4).
         pose: The given `Pose`, which guides the flow. It is not scaled to fit other people.
         header: Where the frames of `pose` are in the video.
-        track: Who this is among the people whom flowpose has tracked.
+        track: Who this is among the people of the video.
         is_refined: False if `pose` is the initial estimate.
         is_lifted: Whether the depth is from MediaPipe or our network alone.
 

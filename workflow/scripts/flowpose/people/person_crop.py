@@ -1,19 +1,17 @@
 """Choosing the crop around a person's keypoints: a fixed box, or one that tracks them."""
 
 from contextlib import suppress
-from dataclasses import replace
 
 import numpy as np
 from jaxtyping import Float
 from numpy.lib.stride_tricks import sliding_window_view
 
-from flowpose.arrays import Box, Indices, Person, Pixels, Points2D, Times, Values
+from flowpose.arrays import Box, Indices, Pixels, Points2D, Times, Values
 from flowpose.errors import InputError, check
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
 from flowpose.geometry.interpolation import resample_linear
-from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
-from flowpose.tracking.given_keypoints import follow_person
-from flowpose.types.estimates import Detections, align_to_video, detect_numbering
+from flowpose.geometry.vectors import is_finite, norm, person_height
+from flowpose.types.people import People
 
 # The margin on each side, in heights of the person. Joints are inside the body, and RAFT needs
 # context.
@@ -33,42 +31,33 @@ _MIN_TRACKING_ZOOM = 1.25
 
 
 def choose_person_crop(
-    detections: Detections,
-    used: range,
-    whole: FramesHeader,
-    *,
-    max_side: int | None,
-    person: Person = "largest",
+    person: People, used: range, whole: FramesHeader, *, max_side: int | None
 ) -> Box | TrackingCrop:
     """Choose between a fixed box around a person and a crop that tracks them.
 
     A person who walks far would be small in a fixed box, once that is scaled down to `max_side`.
 
     Args:
+        person: The rows of one person.
         used: The numbers of the frames that are used.
         whole: The header of all frames of the video.
         max_side: The longer side of the frames after scaling, px. If None, they are not scaled down
             and the box is fixed.
-        person: Whom to follow, if the detections are of several people.
 
     Returns:
         The result of `find_person_box`, or a crop with a box for each used frame.
 
     Raises:
-        InputError: The detections are of nobody or of another video, or there is no such person.
+        InputError: The person is in none of these frames, or is outside the image.
     """
-    detections = detect_numbering(detections, used, whole.video)
-    if len(detections.crowded_frames):
-        in_video = align_to_video(detections, whole.video)
-        detections, _ = follow_person(in_video, person, used, whole.video)
-    fixed_box = find_person_box(detections, used, whole)
+    fixed_box = find_person_box(person, used, whole)
     fixed_side = max(fixed_box[2:])
-    if max_side is None or fixed_side <= max_side or detections.numbering == "used":
+    if max_side is None or fixed_side <= max_side:
         return fixed_box
     video = whole.video
     time = whole.time[used]
     keyframe_times = np.arange(time[0], time[-1] + _KEYFRAME_INTERVAL_S, _KEYFRAME_INTERVAL_S)
-    corners = _find_keyframe_boxes(detections, used, whole, keyframe_times)
+    corners = _find_keyframe_boxes(person, used, whole, keyframe_times)
     sides = _smooth_sides(corners[:, 2:] - corners[:, :2], max_side)
     if fixed_side < _MIN_TRACKING_ZOOM * np.median(sides.max(1)):
         return fixed_box
@@ -84,49 +73,32 @@ def choose_person_crop(
     return TrackingCrop(boxes, size)
 
 
-def find_person_box(detections: Detections, used: range, whole: FramesHeader) -> Box:
+def find_person_box(person: People, used: range, whole: FramesHeader) -> Box:
     """Find the box that contains a person in all used frames, with a margin. Outliers are ignored.
 
-    Args:
-        detections: The keypoints of one person.
-        used: The numbers of the frames that are used.
-        whole: The header of all frames of the video.
+    The arguments and the errors are those of `choose_person_crop`.
 
     Returns:
         x, y, width and height in px of the video. The box lies inside the image.
-
-    Raises:
-        InputError: The detections are of nobody, or of another video.
     """
-    detections = align_to_video(detections, whole.video)
-    frames = detections.frames
-    has_only_used = detections.numbering == "used"
-    is_used = frames <= len(used) if has_only_used else np.isin(frames, used)
-    rows = np.flatnonzero(is_used & detections.detected.any(1))
+    rows = np.flatnonzero(np.isin(person.frames, used) & person.confidence.any(1))
     check(
         len(rows),
-        detections.source,
+        person.source,
         f"nobody was found in the {len(used)} frames that are used",
         "use other frames of the video, or give your own estimates",
     )
-    if has_only_used:
-        # Some detectors count frames from 1, so only differences between these times are valid.
-        time = frames * used.step / whole.fps
-    else:
-        in_video = (frames >= 0) & (frames < len(whole.time))
-        time = np.where(in_video, whole.time.take(frames, mode="clip"), np.nan)
-
+    time = whole.time.take(person.frames, mode="clip")
     # Sizes and distances are measured in square px.
     to_square = np.array([whole.video.aspect, 1.0])
-    is_alone = ~np.isin(frames, detections.crowded_frames)[:, None]
-    points = mask_points(detections.points * to_square, detections.detected & is_alone)
+    points = person.keypoints * to_square
     margin = _MARGIN_HEIGHTS * float(np.nan_to_num(person_height(points[rows])))
     top_left, bottom_right = _find_inlier_bounds(points, rows, time, margin)
     start = np.maximum(np.floor((top_left - margin) / to_square), 0)
     stop = np.minimum(np.ceil((bottom_right + margin) / to_square) + 1, whole.video.size)
     check(
         (start < stop).all(),
-        detections.source,
+        person.source,
         f"all joints lie outside the image of {whole.video.size} px",
         "are joints given in px of the video, and not as fractions of it?",
     )
@@ -134,20 +106,17 @@ def find_person_box(detections: Detections, used: range, whole: FramesHeader) ->
 
 
 def _find_keyframe_boxes(
-    detections: Detections, used: range, whole: FramesHeader, keyframe_times: Values
+    person: People, used: range, whole: FramesHeader, keyframe_times: Values
 ) -> Float[np.ndarray, "n 4"]:
     """Find left, top, right and bottom of the person's box around each keyframe, px."""
-    detections = replace(align_to_video(detections, whole.video), n_frames=whole.video.n_frames)
-    detection_times = whole.time.take(detections.frames, mode="clip")
-    order = np.argsort(detection_times, kind="stable")
-    detection_times = detection_times[order]
+    person_times = whole.time.take(person.frames, mode="clip")
     used_times = whole.time[used]
     boxes = {}
     for time in keyframe_times:
         window = (time - _KEYFRAME_INTERVAL_S, time + _KEYFRAME_INTERVAL_S)
         first, last = np.searchsorted(used_times, window, "left")
         # The test for outliers also needs keypoints from beyond the window.
-        nearby = detections.select_rows(order[_find_near(detection_times, time)])
+        nearby = person.select_rows(np.r_[_find_near(person_times, time)])
         # Where nobody was found, the box is interpolated.
         with suppress(InputError):
             x, y, width, height = find_person_box(nearby, used[first : last + 1], whole)
@@ -189,12 +158,10 @@ def _find_inlier_bounds(points: Points2D, rows: Indices, time: Times, tolerance:
     detected = is_finite(points)
     selected, joints = np.nonzero(detected[rows])
     rows = rows[selected]
-    order = np.argsort(time, kind="stable")
-    sorted_times = time[order]
 
     def is_inlier(n: int) -> bool:
         row, joint = rows[n], joints[n]
-        nearby = order[_find_near(sorted_times, time[row])]
+        nearby = np.r_[_find_near(time, time[row])]
         others = nearby[detected[nearby, joint] & (nearby != row)]
         time_offsets = time[others] - time[row]
         return _fits_trajectory(points[row, joint], points[others, joint], time_offsets, tolerance)

@@ -11,7 +11,7 @@ import scipy  # Its submodules load lazily.
 from jaxtyping import Bool, Float, Int
 
 from flowpose.arrays import FrameMask, Indices, Joints2D, Joints3D, Times, Values
-from flowpose.errors import InputError, check
+from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader, frame_rate
 from flowpose.geometry.interpolation import Series, find_runs
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK
@@ -25,7 +25,7 @@ from flowpose.geometry.vectors import (
     root_relative,
     subtract_mean,
 )
-from flowpose.types.estimates import FLAT_POSE_REMEDY, Estimates
+from flowpose.types.people import People
 
 # Size is measured as the mean length of forearms, upper arms, shanks and thighs. Unlike the height,
 # it does not depend on posture. It is 0.08 m in a newborn, and 0.5 m in the tallest people.
@@ -41,6 +41,9 @@ _UNIT_MISTAKES = {1000: "mm instead of m", 100: "cm instead of m", 0.001: "m ins
 _MIN_USUAL_LIMB_M = 0.24
 # A thinner pose was estimated only in 2D.
 _MIN_THICKNESS_M = 0.001
+FLAT_POSE_REMEDY = (
+    "Is it a 2D estimate, such as Sports2D's? Then give it as keypoints, with pose: {format: none}"
+)
 
 # Knees flex forward: on average, 0.6 to 1 of their offset from the line between hip and ankle
 # points forward. If more than this fraction points backward, the pose is mirrored.
@@ -142,7 +145,7 @@ def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, whe
 
 
 def find_bad_frames(
-    joints_2d: Joints2D, header: FramesHeader, estimates: Estimates, px_per_m: Values | None = None
+    joints_2d: Joints2D, header: FramesHeader, people: People, px_per_m: Values | None = None
 ) -> FrameMask:
     """Find the frames in which the person jumps, or changes size, faster than anybody can.
 
@@ -150,27 +153,28 @@ def find_bad_frames(
 
     Args:
         joints_2d: The joints in px of the frames, shape (T, 14, 2).
-        estimates: The source of the joints, for the messages.
+        people: Where the joints are from.
         px_per_m: The scale of the person in each frame, shape (T,). NaN marks a frame as bad. If
             None, only the position is checked.
 
     Returns:
-        The mask of these frames, shape (T,). flowpose's own tracker has judged its frames already,
-        so its estimates have none.
+        The mask of these frames, shape (T,). People who need no checks have none.
 
     Raises:
         InputError: More than a few frames do not fit the others. The message gives the settings
-            that select the longest segments with one person. For flowpose's own tracks, it is only
-            a warning.
+            that select the longest segments with one person. For people who need no checks, it is
+            only a warning.
     """
     has_hips = np.isfinite(joints_2d[:, HIPS]).all((1, 2))
     scale = np.ones(len(joints_2d)) if px_per_m is None else px_per_m
     rows = np.flatnonzero(has_hips & (scale > 0))
-    max_bad = _MAX_BAD_FRACTION * len(rows) if estimates.is_external else 0
+    max_bad = _MAX_BAD_FRACTION * len(rows) * people.needs_checks
     segments = _split_at_switches(joints_2d[rows], scale[rows], header.time[rows], max_bad)
     if len(segments) > 1:
-        _report_switches([rows[segment] for segment in segments], header, estimates)
-    if not (segments and estimates.is_external):
+        problem = _describe_switches([rows[segment] for segment in segments], header)
+        check(not people.needs_checks, people.source, problem)
+        _log.warning("%s: %s", people.source, problem)
+    if not (segments and people.needs_checks):
         return np.zeros_like(has_hips)
     is_bad = has_hips & ~np.isin(range(len(has_hips)), rows[segments[0]])
     if is_bad.any():
@@ -178,7 +182,7 @@ def find_bad_frames(
         effect = "They count as interpolated, and are still scored"
         if px_per_m is None:
             effect = "The guided method ignores their keypoints"
-        _log.warning(message, estimates.source, format_frames(header.index, is_bad), effect)
+        _log.warning(message, people.source, format_frames(header.index, is_bad), effect)
     return is_bad
 
 
@@ -198,8 +202,8 @@ def compute_max_shift(dt: Float[np.ndarray, "*n"]) -> Float[np.ndarray, "*n"]:
     return _MAX_SHIFT_HEIGHTS + _MAX_SHIFT_HEIGHTS_PER_S * dt
 
 
-def _report_switches(segments: _Segments, header: FramesHeader, estimates: Estimates) -> None:
-    """Say where the person changes: by an InputError, or by a warning for our own tracks."""
+def _describe_switches(segments: _Segments, header: FramesHeader) -> str:
+    """Say where the person changes, and what to do."""
     time = header.time
     switches = [
         f"{header.index[before[-1]]} and {header.index[after[0]]} "
@@ -213,16 +217,11 @@ def _report_switches(segments: _Segments, header: FramesHeader, estimates: Estim
         start = f"frames.start {time[first - 1 : first + 1].mean():.3f}" if first > 0 else ""
         end = f"frames.end {time[last : last + 2].mean():.3f}" if last + 1 < len(time) else ""
         settings.append(", ".join(filter(None, (start, end))))
-    about_estimates = ", and only its estimates" if estimates.numbering == "used" else ""
-    message = (
-        f"{estimates.source}: the person jumps or changes size faster than anybody can move, "
-        f"between frames {'; '.join(switches[:3])}: is it somebody else, or another shot? "
-        f"(use a part of the video with one person{about_estimates}; the longest parts: "
-        f"{'; or '.join(settings)})"
+    return (
+        "the person jumps or changes size faster than anybody can move, between frames "
+        f"{'; '.join(switches[:3])}: is it somebody else, or another shot? (use a part of the "
+        f"video with one person; the longest parts: {'; or '.join(settings)})"
     )
-    if estimates.is_external:
-        raise InputError(message)
-    _log.warning("%s", message)
 
 
 def measure_limb_length(joints: Joints3D) -> float:

@@ -1,21 +1,16 @@
-"""Selecting the joints and the keypoints of one person in the frames that are used."""
+"""Taking the rows of one person in the frames that are used."""
 
 import logging
-from dataclasses import replace
+from functools import partial
 from itertools import compress
 
 import numpy as np
-from jaxtyping import Bool, Float, Int
+from jaxtyping import Bool, Float
 
-from flowpose.arrays import (
-    FrameMask,
-    Joints2D,
-    Points2D,
-    Size,
-)
+from flowpose.arrays import FrameMask, Joints2D, Joints3D, Points2D
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.interpolation import Samples, Series, fill_gaps, resample_linear
+from flowpose.geometry.interpolation import fill_gaps, resample_linear
 from flowpose.geometry.skeletons import (
     HEAD,
     HEAD_ABOVE_NECK,
@@ -25,25 +20,11 @@ from flowpose.geometry.skeletons import (
     Skeleton,
     convert_confidence,
     convert_joints,
+    find_sources,
 )
-from flowpose.geometry.vectors import (
-    is_finite,
-    mask_points,
-    measure_person_size,
-    norm,
-    root_relative,
-)
-from flowpose.geometry.weak_perspective import Crop, WeakCamera
-from flowpose.people.agreement import MAX_DISTANCE
-from flowpose.people.checks import check_coverage
-from flowpose.people.numbering import (
-    count_frames_from_zero,
-    index_in_used_frames,
-)
-from flowpose.types.estimates import (
-    Detections,
-    Joints,
-)
+from flowpose.geometry.vectors import is_finite, mask_points, measure_person_size, root_relative
+from flowpose.geometry.weak_perspective import WeakCamera
+from flowpose.types.people import People
 from flowpose.types.pose import Keypoints
 
 # A keypoint is at the edge of the image within this fraction of the person's size. A heatmap has
@@ -53,144 +34,90 @@ _EDGE_FRACTION = 0.03
 _log = logging.getLogger(__name__)
 
 
-def drop_joints_at_edge(joints: Joints, size: Size) -> Joints:
-    """Make the 2D joints of another tool's pose NaN at the edge of a video of this size, px."""
-    if joints.joints_2d is None or not joints.is_external:
-        return joints
-    at_edge = _is_at_edge(joints.joints_2d, size)
-    return replace(joints, joints_2d=mask_points(joints.joints_2d, ~at_edge))
-
-
-def _is_at_edge(points: Float[np.ndarray, "n K 2"], size: Size) -> Bool[np.ndarray, "n K"]:
-    """Tell which points (px) are near an edge of the image, on either side of it.
-
-    A detector with heatmaps cannot put a joint outside the image, so it puts it at the edge.
-    """
-    has_points = is_finite(points).any(1)
-    margin = np.zeros(len(points))
-    margin[has_points] = _EDGE_FRACTION * measure_person_size(points[has_points])
-    distances = np.minimum(np.abs(points), np.abs(points - np.subtract(size, 1)))
-    return np.asarray(distances.min(-1) < margin[:, None])
-
-
-def resample_joints(joints: Joints, header: FramesHeader) -> tuple[Joints, FrameMask]:
-    """Make METRO_14 joints with a row for each used frame, and tell which rows are interpolated."""
-    n_frames = len(header.index)
-    source = joints.source
-    check((np.diff(joints.frames) > 0).all(), source, "the frame numbers do not increase")
-    used_index = index_in_used_frames(joints.frames, joints, header)
-    is_used = used_index >= 0
-    points = np.full((n_frames, len(METRO_14), 3), np.nan, joints.points.dtype)
-    points[used_index[is_used]] = convert_joints(joints.points[is_used], joints.skeleton, METRO_14)
-    if np.isnan(points[:, HEAD]).all():
-        _log.warning("%s: no head joint; placing it above the neck", source)
-        points[:, HEAD] = points[:, NECK] + HEAD_ABOVE_NECK * root_relative(points)[:, NECK]
-
-    has_joint = np.any(is_finite(points), axis=0)
-    # Some tools put all joints on one point where they have found nobody.
-    points[(points == points[:, :1]).all((1, 2))] = np.nan
-    missing = ~(is_finite(points[:, has_joint]).all(1) & np.isin(range(n_frames), used_index))
-    check_coverage(joints, n_frames - int(missing.sum()), n_frames)
-    if missing_frames := header.index[missing].tolist():
-        message = "%s: no estimate in %d of %d frames, which are interpolated: %s"
-        # For an own video, the page says so.
-        level = logging.WARNING if joints.is_external else logging.INFO
-        _log.log(level, message, source, len(missing_frames), n_frames, missing_frames)
-    absent = list(compress(METRO_14.joints, ~has_joint))
-    check(not absent, source, f"all 14 joints are needed, but {absent} are missing")
-
-    def resample(values: Samples) -> Series:
-        return resample_linear(values[is_used], header.time[used_index[is_used]], header.time)
-
-    joints_2d = joints.joints_2d
-    if joints_2d is not None:
-        joints_2d = convert_joints(resample(joints_2d), joints.skeleton, METRO_14)
-    camera = joints.camera
-    if camera is not None:
-        crop = Crop(resample(camera.crop.scale), resample(camera.crop.start), camera.crop.size)
-        camera = WeakCamera(resample(camera.parameters), crop)
-    points = fill_gaps(points, header.time)
-    return Joints(source, header.index, METRO_14, points, joints_2d, camera), missing
-
-
-def select_keypoints(
-    detections: Detections, header: FramesHeader, pose_2d: Joints2D | None
-) -> Keypoints:
-    """Select the keypoints and feet of the person nearest to a pose (px of the video).
-
-    Another tool's keypoints at the edge of the video get the confidence 0.
-    """
-    rows = _select_rows(detections, header, pose_2d, WITH_FEET)
-    points, raw = _collect_rows(detections, rows, header, WITH_FEET)
-    check_coverage(detections, int((raw > 0).any(1).sum()), len(header.index))
-    confidence, n = raw, len(METRO_14)
-    if detections.is_external:
-        detected = mask_points(detections.points, detections.detected)
-        scores = np.where(_is_at_edge(detected, header.video.size), 0, detections.confidence)
-        _, confidence = _collect_rows(
-            replace(detections, confidence=scores), rows, header, WITH_FEET
-        )
+def select_keypoints(person: People, header: FramesHeader) -> Keypoints:
+    """Take a person's keypoints and feet. Those at the edge of the video get the confidence 0."""
+    points, raw = select_points(person, header, WITH_FEET, person.confidence)
+    inside = np.where(_is_at_edge(person), 0, person.confidence)
+    _, confidence = select_points(person, header, WITH_FEET, inside)
+    n = len(METRO_14)
     feet = np.dstack([points[:, n:], confidence[:, n:]]) if confidence[:, n:].any() else None
     raw_confidence = None if np.array_equal(raw, confidence) else raw[:, :n]
     return Keypoints(points[:, :n], confidence[:, :n], feet, raw_confidence)
 
 
-def select_person(
-    detections: Detections, header: FramesHeader, pose_2d: Joints2D | None, skeleton: Skeleton
+def select_points(
+    person: People, header: FramesHeader, skeleton: Skeleton, scores: Float[np.ndarray, "n K"]
 ) -> tuple[Points2D, Float[np.ndarray, "T J"]]:
-    """Select the detection nearest to a pose (px of the video) in each used frame.
+    """Convert a person's 2D joints to a skeleton and to px of the frames, with a score for each.
 
-    Without a pose, there must be only one person; `follow_person` selects one.
+    Frames in which none of these joints is detected have NaN, and the score 0.
+    """
+    converted = convert_confidence(scores, person.skeleton, skeleton)
+    rows = np.isin(person.frames, header.index) & converted.any(1)
+    used = np.searchsorted(header.index, person.frames[rows])
+    points = np.full((len(header.index), len(skeleton), 2), np.nan, person.joints_2d.dtype)
+    confidence = np.zeros(points.shape[:2], scores.dtype)
+    points[used] = convert_joints(person.joints_2d[rows], person.skeleton, skeleton)
+    confidence[used] = converted[rows]
+    return header.crop.to_frame(points), confidence
+
+
+def select_pose_rows(poses: People, header: FramesHeader) -> People:
+    """Keep the used frames with a joint of METRO_14 in 3D, and also in 2D if the poses have any."""
+    joints = [joint for ends in find_sources(poses.skeleton, METRO_14) for joint in ends]
+    rows = np.isin(poses.frames, header.index) & is_finite(poses.joints_3d[:, joints]).any(1)
+    if poses.confidence.any():
+        rows &= poses.confidence[:, joints].any(1)
+    return poses.select_rows(rows)
+
+
+def resample_joints(poses: People, header: FramesHeader) -> tuple[Joints3D, FrameMask]:
+    """Convert the rows of `select_pose_rows` to METRO_14, and tell which frames are interpolated.
+
+    Raises:
+        InputError: One of these joints is missing in all frames.
+    """
+    points = np.full((len(header.index), len(METRO_14), 3), np.nan, poses.joints_3d.dtype)
+    used = np.searchsorted(header.index, poses.frames)
+    points[used] = convert_joints(poses.joints_3d, poses.skeleton, METRO_14)
+    if np.isnan(points[:, HEAD]).all():
+        _log.warning("%s: no head joint; placing it above the neck", poses.source)
+        points[:, HEAD] = points[:, NECK] + HEAD_ABOVE_NECK * root_relative(points)[:, NECK]
+    absent = list(compress(METRO_14.joints, ~np.any(is_finite(points), axis=0)))
+    check(not absent, poses.source, f"all 14 joints are needed, but {absent} are missing")
+    # Some tools put all joints on one point where they have found nobody.
+    points[(points == points[:, :1]).all((1, 2))] = np.nan
+    return fill_gaps(points, header.time), ~np.all(is_finite(points), axis=1)
+
+
+def resample_projection(
+    poses: People, header: FramesHeader, joints_3d: Joints3D
+) -> tuple[Joints2D | None, WeakCamera | None]:
+    """Find where an estimator has seen the result of `resample_joints`, if it says so.
 
     Returns:
-        The joints of `skeleton` in px of the frames, and their confidence.
+        The joints in px of the frames, and its weak-perspective camera in each frame.
     """
-    rows = _select_rows(detections, header, pose_2d, skeleton)
-    return _collect_rows(detections, rows, header, skeleton)
+    times = header.time[np.searchsorted(header.index, poses.frames)]
+    resample = partial(resample_linear, sample_times=times, query_times=header.time)
+    if poses.weak_camera:
+        camera = poses.weak_camera.apply(resample)
+        # The authors' code draws METRO's projection in float32.
+        return header.crop.to_frame(camera.project(joints_3d)).astype(np.float32), camera
+    if not poses.confidence.any():
+        return None, None
+    points = resample(mask_points(poses.keypoints, ~_is_at_edge(poses)))
+    return header.crop.to_frame(convert_joints(points, poses.skeleton, METRO_14)), None
 
 
-def _convert(
-    detections: Detections, skeleton: Skeleton
-) -> tuple[Float[np.ndarray, "n J 2"], Float[np.ndarray, "n J"]]:
-    """Convert the points and the confidences of all rows to a skeleton."""
-    confidence = np.where(detections.detected, detections.confidence, 0)
-    return (
-        convert_joints(detections.points, detections.skeleton, skeleton),
-        convert_confidence(confidence, detections.skeleton, skeleton),
-    )
+def _is_at_edge(person: People) -> Bool[np.ndarray, "n K"]:
+    """Tell which keypoints are near an edge of the image, on either side of it.
 
-
-def _select_rows(
-    detections: Detections, header: FramesHeader, pose_2d: Joints2D | None, skeleton: Skeleton
-) -> Int[np.ndarray, "T"]:
-    """Find the row that is nearest to a pose in each used frame; -1 if there is none."""
-    points, confidence = _convert(detections, skeleton)
-    detected = confidence > 0
-    # The first joints of the skeleton are those that the pose has, too.
-    main_joints = mask_points(points, detected)[:, : len(METRO_14)]
-    frames = count_frames_from_zero(detections, header, main_joints, pose_2d)
-    used_index = index_in_used_frames(frames, detections, header)
-    rows = np.flatnonzero((used_index >= 0) & detected.any(1))
-    if pose_2d is not None:
-        # Undetected joints count as far away, so that a fragment does not win.
-        poses = pose_2d[used_index[rows]]
-        max_distance = MAX_DISTANCE * measure_person_size(poses)[:, None]
-        distances = np.fmin(norm(main_joints[rows] - poses), max_distance)
-        rows = rows[np.argsort(distances.mean(1), kind="stable")]
-    # The rows are sorted by distance, so the first row of each frame is the nearest person.
-    covered, first = np.unique(used_index[rows], return_index=True)
-    assert pose_2d is not None or len(covered) == len(rows)
-    selected = np.full(len(header.index), -1)
-    selected[covered] = rows[first]
-    return selected
-
-
-def _collect_rows(
-    detections: Detections, rows: Int[np.ndarray, "T"], header: FramesHeader, skeleton: Skeleton
-) -> tuple[Points2D, Float[np.ndarray, "T J"]]:
-    """Take a row for each used frame, in px of the frames. The row -1 has no joints."""
-    points, confidence = _convert(detections.select_rows(rows[rows >= 0]), skeleton)
-    all_points = np.full((len(rows), len(skeleton), 2), np.nan, points.dtype)
-    all_confidence = np.zeros((len(rows), len(skeleton)), confidence.dtype)
-    all_points[rows >= 0], all_confidence[rows >= 0] = points, confidence
-    return header.crop.to_frame(all_points), all_confidence
+    A detector with heatmaps cannot put a joint outside the image, so it puts it at the edge.
+    """
+    points, size = person.keypoints, person.header.video.size
+    has_points = is_finite(points).any(1)
+    margin = np.zeros(len(points))
+    margin[has_points] = _EDGE_FRACTION * measure_person_size(points[has_points])
+    distances = np.minimum(np.abs(points), np.abs(points - np.subtract(size, 1)))
+    return np.asarray(distances.min(-1) < margin[:, None]) & person.needs_checks

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache
-from typing import Annotated, Any, Literal, get_args
+from typing import Annotated, Any, Literal, Self, get_args
 
 from pydantic import (
     AfterValidator,
@@ -12,30 +12,39 @@ from pydantic import (
     create_model,
     model_validator,
 )
-from pydantic.json_schema import SkipJsonSchema
+from pydantic.json_schema import SkipJsonSchema, WithJsonSchema
 from pydantic_core import CoreSchema
 
 from flowpose._utils.validation import Model, expects, make_error
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS, PoseAxes, SkeletonName
 from flowpose.settings.fields import (
+    Count,
     File,
     FilePattern,
     Folder,
     FolderPattern,
     Index,
-    Person,
     PoseError,
     Text,
     key,
 )
 
 ESTIMATE_KINDS = ("pose", "keypoints")
+
+
+class FileFrames(Model):
+    """Which frames of the video a file has: its number n is the frame `first + n * step`."""
+
+    first: Annotated[int, expects("an integer")] = 0
+    step: Count = 1
+
+
 # The keys of formats that are neither paths nor any text.
 _OTHER_TYPES = {
-    "idx": Index,
     "person_id": Index,
-    "person": Person,
     "axes": PoseAxes,
+    # The schema of a source is inserted into that of the config, so it can have no references.
+    "frames": Annotated[FileFrames, WithJsonSchema(FileFrames.model_json_schema())],
 }
 
 
@@ -150,13 +159,26 @@ class EstimateSettings(Model):
         estimator = {"error_mm": source.pop("error_mm", None), "pose": source, "keypoints": source}
         if source.get("format") == "metro":
             file = {"file": source.pop("keypoints")} if "keypoints" in source else {}
-            estimator["keypoints"] = {"format": "dcpose"} | file
+            estimator["keypoints"] = {"format": "dcpose", "frames": source.get("frames")} | file
         return estimator
 
     @classmethod
     def __get_pydantic_json_schema__(cls, schema: CoreSchema, handler: Any) -> dict[str, Any]:
         short_forms = [{"type": "object", "required": [name]} for name in ("file", "model")]
         return {"anyOf": [handler(schema), *short_forms]}
+
+    @model_validator(mode="after")
+    def _check_boxes(self) -> Self:
+        # The boxes are of the tracker's people, and other keypoints number the people anew.
+        if (
+            self.pose
+            and self.pose.get("boxes")
+            and self.keypoints
+            and not self.keypoints.get("boxes")
+        ):
+            problem = "a pose with boxes needs keypoints with boxes, or else MediaPipe's"
+            raise make_error([(("keypoints",), f"{problem} (set boxes: true, or leave them out)")])
+        return self
 
     @property
     def models(self) -> dict[str, PoseModelSettings]:
@@ -168,13 +190,9 @@ class EstimateSettings(Model):
 
     @property
     def may_have_several_people(self) -> bool:
-        """Whether flowpose's own tracks or the keypoints may have people to choose from."""
-        if not self.pose or not self.keypoints or self.pose.get("format") == "people":
-            return True
-        if self.has_boxes:
-            return True
-        of_one_person = ("dcpose", "mediapipe", "npz", "people_3dpw", "videopose3d")
-        return self.keypoints.get("format") not in of_one_person
+        """Whether its keypoints may have people to choose from."""
+        of_one_person = ("mediapipe", "npz", "people_3dpw", "videopose3d")
+        return (self.keypoints or {}).get("format") not in of_one_person
 
     @property
     def has_boxes(self) -> bool:

@@ -90,7 +90,7 @@ class VideoSettings(Model):
     person: Person = key(
         "largest",
         "`largest` is the person who is largest, most central and moves most. Or a number in "
-        "`people.png`; other tools' people are numbered in the same order",
+        "`people.png`. Another tool's keypoints number their people by the same rule",
     )
     detector: Detector = key(
         "mediapipe",

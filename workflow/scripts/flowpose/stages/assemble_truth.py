@@ -12,8 +12,8 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.geometry.vectors import mask_points
+from flowpose.io.conventions import check_row_count, is_detected
 from flowpose.people.plausibility import check_size
-from flowpose.types.estimates import check_row_count, is_detected
 from flowpose.types.ground_truth import GroundTruth, Labels
 
 _log = logging.getLogger(__name__)

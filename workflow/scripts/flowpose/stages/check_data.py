@@ -8,13 +8,13 @@ from flowpose.errors import FlowposeError
 from flowpose.evaluation.metrics.metric import Scores
 from flowpose.evaluation.metrics.pose import score_pose
 from flowpose.formats import Source, read_source
+from flowpose.io.video.decoding import probe_video
+from flowpose.io.video.frame_selection import select_used
 from flowpose.people.join import assemble_estimates
-from flowpose.people.matching import read_sources
+from flowpose.people.sources.files import read_files
 from flowpose.settings import VideoSettings
 from flowpose.stages.assemble_truth import assemble_truth
 from flowpose.stages.extract_frames import extract_frames
-from flowpose.types.estimates import Joints
-from flowpose.types.people import Tracks
 
 
 @dataclass(frozen=True)
@@ -23,14 +23,16 @@ class SequenceFiles:
 
     Attributes:
         calibrated_size: The size of the video to which the intrinsics belong, px.
+        only_with_person: See `choose_frames`.
     """
 
     video: File
-    pose: Source | None
-    keypoints: Source | None
+    pose: Source
+    keypoints: Source
     truth: Source
     settings: VideoSettings
     calibrated_size: Size | None = None
+    only_with_person: bool = False
 
 
 def check_data(
@@ -55,13 +57,15 @@ def check_data(
 
 def _score_initial_estimate(files: SequenceFiles, threads: int) -> Scores:
     """Run the first stages on a sequence, and compare their pose with the ground truth."""
-    sources, settings = read_sources(files.pose, files.keypoints), files.settings
-    are_tracked = isinstance(sources.keypoints, Tracks) and not isinstance(sources.pose, Joints)
+    video, settings = files.video, files.settings
+    used = select_used(video, probe_video(video, threads, settings.fps), settings.frames)
+    found = read_files({"keypoints": files.keypoints, "pose": files.pose}, used)
+    keypoints, poses = found["keypoints"], found.get("pose")
     header = extract_frames(
-        files.video, sources, settings, only_with_person=are_tracked, threads=threads
+        video, keypoints, settings, only_with_person=files.only_with_person, threads=threads
     ).header
     initial = assemble_estimates(
-        sources, settings, header=header, calibrated_size=files.calibrated_size
+        keypoints, poses, settings, header=header, calibrated_size=files.calibrated_size
     )
     truth = assemble_truth(read_source("truth", files.truth), header)
     return score_pose(initial.pose, initial.pose, truth, initial.keypoints, header.crop)

@@ -9,16 +9,15 @@ from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.frame_extraction import FrameExtraction
 from flowpose.io.video.image_array import VideoInput
 from flowpose.people.frame_choice import choose_frames
-from flowpose.people.matching import Sources
 from flowpose.settings import VideoSettings
-from flowpose.types.people import Tracks
+from flowpose.types.people import People
 
 _log = logging.getLogger(__name__)
 
 
 def extract_frames(
     video: VideoInput,
-    sources: Sources,
+    keypoints: People | None,
     settings: VideoSettings,
     *,
     only_with_person: bool = False,
@@ -29,7 +28,7 @@ def extract_frames(
 
     Args:
         video: A video file, or a folder of images.
-        sources: The estimates, if the choice needs them; see `choose_frames`.
+        keypoints: Those that the frames follow; see `choose_frames`.
         settings: Its keys `fps`, `frames`, `cuts`, `crop` and `person` are used.
         only_with_person: Whether to use only the part of the video that has the person.
         threads: Number of decoder threads.
@@ -41,9 +40,9 @@ def extract_frames(
         InputError: The video is damaged, too short or too small, or the crop does not fit.
     """
     whole = probe_video(video, threads, settings.fps)
-    header = choose_frames(video, whole, sources, settings, only_with_person=only_with_person)
-    if isinstance(sources.keypoints, Tracks):
-        cuts = list(sources.keypoints.people.header.video.cuts)
+    header = choose_frames(video, whole, keypoints, settings, only_with_person=only_with_person)
+    if keypoints and keypoints.shots:
+        cuts = list(keypoints.header.video.cuts)
     else:
         cuts = find_cuts(video, header.frame_range, settings, threads=threads, progress=progress)
     header = header.with_cuts(cuts)

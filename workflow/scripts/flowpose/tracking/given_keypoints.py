@@ -1,22 +1,19 @@
 """Tracking the people in another tool's keypoints. Each row is a detection with its pose."""
 
 from collections import defaultdict
-from dataclasses import replace
 
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Person, Size, Values
-from flowpose.errors import check
+from flowpose.arrays import Indices, Size, Values
 from flowpose.geometry.frames import VideoInfo
-from flowpose.geometry.vectors import is_finite, mask_points
+from flowpose.geometry.vectors import is_finite
 from flowpose.tracking.association import BoxTrack, is_duplicate, match_boxes
 from flowpose.tracking.boxes import box_centre, box_size, enclose
 from flowpose.tracking.colours import BODY_PARTS
 from flowpose.tracking.identity import Tracklet
 from flowpose.tracking.prominence import measure_motion, measure_prominence
 from flowpose.tracking.selection import is_spectator, select_people
-from flowpose.types.estimates import Detections
 
 # The motion is measured over this time, because keypoints jitter from frame to frame.
 _MOTION_S = 0.3
@@ -27,54 +24,32 @@ _Keypoints = Float[np.ndarray, "n K 2"]  # px; NaN if they were not detected
 
 
 def track_keypoints(
-    detections: Detections, used: range, video: VideoInfo
-) -> tuple[list[Detections], tuple[int, ...]]:
-    """Group the rows by person. If no frame has several rows, all are of one person.
+    keypoints: _Keypoints, frames: Indices, video: VideoInfo
+) -> list[tuple[np.ndarray, bool]]:
+    """Group the rows of a shot by person. If no frame has several rows, all are of one person.
 
     Args:
-        detections: Keypoints in px and frame numbers of the video.
-        used: The numbers of the frames that are used. Only this part of the video counts.
+        keypoints: In px of the video, shape (n, K, 2); NaN where they were not detected.
+        frames: The frame number of each row, ascending.
 
     Returns:
-        The rows of each person, the most prominent first, and the numbers of the spectators.
+        For each person, the indices of their rows, and whether they are a spectator. The most
+        prominent one is first. Rows of false detections belong to nobody.
     """
-    # A person's rows may end before the video does.
-    detections, frames = replace(detections, n_frames=None), detections.frames
-    rows = np.flatnonzero((frames >= used[0]) & (frames <= used[-1]) & detections.detected.any(1))
-    part = detections.select_rows(rows[np.argsort(frames[rows], kind="stable")])
-    if not len(part.crowded_frames):
-        return [detections], ()
-    keypoints, time = mask_points(part.points, part.detected), part.frames / video.fps
+    if np.diff(frames).all():
+        return [(np.arange(len(frames)), False)] if len(frames) else []
+    rows = np.flatnonzero(is_finite(keypoints).any(1))
+    keypoints, time = keypoints[rows], frames[rows] / video.fps
     tracks = _associate(keypoints, time, video.size)
-    tracklets = [
-        _make_tracklet(i, keypoints[rows], time[rows], video.size) for i, rows in tracks.items()
-    ]
+    tracklets = [_make_tracklet(i, keypoints[n], time[n], video.size) for i, n in tracks.items()]
     people = select_people(tracklets, float(np.ptp(time)))
-    rows_by_person = [
-        np.concatenate([tracks[t.track_id][t.rows] for t in own.tracklets]) for own in people
+    return [
+        (
+            rows[np.concatenate([tracks[t.track_id][t.rows] for t in person.tracklets])],
+            is_spectator(person, people[0]),
+        )
+        for person in people
     ]
-    spectators = tuple(n for n, own in enumerate(people, 1) if is_spectator(own, people[0]))
-    return list(map(part.select_rows, rows_by_person)), spectators
-
-
-def follow_person(
-    detections: Detections, person: Person, used: range, video: VideoInfo
-) -> tuple[Detections, int]:
-    """Select one person of `track_keypoints`, by their number or as the `largest`.
-
-    Returns:
-        The person's rows, and the number of people.
-
-    Raises:
-        InputError: There is no such person.
-    """
-    people, _ = track_keypoints(detections, used, video)
-    number, problem = (
-        1 if person == "largest" else int(person),
-        f"{detections.source} has {len(people)}",
-    )
-    check(number <= len(people), f"person: {person}", problem, "the main person has the number 1")
-    return people[number - 1], len(people)
 
 
 def _associate(keypoints: _Keypoints, time: Values, image_size: Size) -> dict[int, np.ndarray]:

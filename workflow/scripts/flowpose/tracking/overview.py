@@ -5,7 +5,8 @@ import numpy as np
 
 from flowpose.arrays import File, RgbImage
 from flowpose.geometry.frames import CropTransform
-from flowpose.geometry.skeletons import FLOW_BONES, METRO_14, NECK, convert_joints
+from flowpose.geometry.skeletons import FLOW_BONES, METRO_14, convert_joints
+from flowpose.geometry.vectors import mask_points
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.video.decoding import open_video
 from flowpose.io.video.image_array import VideoInput
@@ -21,8 +22,8 @@ _SPECTATOR_COLOUR = 128, 128, 128
 def draw_people(path: File, people: People, video: VideoInput, fps: float | None) -> None:
     """Write people.png: up to 24 frames that show the people with their skeletons and numbers."""
     with open_video(video, fps=fps) as source:
-        images = source.read_images(_select_thumbnails(people))
-        thumbnails = [_draw_thumbnail(people, frame, image) for frame, image in images]
+        times, images = source.probe().time, source.read_images(_select_thumbnails(people))
+        thumbnails = [_draw_thumbnail(people, n, times[n], image) for n, image in images]
     n_columns = min(len(thumbnails), _THUMBNAILS_PER_ROW)
     thumbnails += [np.full_like(thumbnails[0], 255)] * (-len(thumbnails) % n_columns)
     rows = [np.hstack(thumbnails[n : n + n_columns]) for n in range(0, len(thumbnails), n_columns)]
@@ -38,25 +39,28 @@ def _select_thumbnails(people: People) -> list[int]:
         frames = people.frames[people.numbers == number]
         if not np.isin(selected, frames).any():
             selected.append(int(frames[len(frames) // 2]))
-    return selected[:_MAX_THUMBNAILS] or [people.searched.start]
+    return selected[:_MAX_THUMBNAILS] or [int(people.header.index[0])]
 
 
-def _draw_thumbnail(people: People, frame: int, image: RgbImage) -> np.ndarray:
+def _draw_thumbnail(people: People, frame: int, time: float, image: RgbImage) -> np.ndarray:
     """Scale a frame down, and draw its time and its people into it."""
     video = people.header.video
     transform = CropTransform.from_video_size(video.size, None, None, _THUMBNAIL_PX, video.aspect)
     thumbnail = transform.apply(image).copy()
     size = thumbnail.shape[1::-1]
-    _draw_label(thumbnail, f"{people.header.time[frame]:.1f} s", (0, 0), (0, 0, 0))
+    _draw_label(thumbnail, f"{time:.1f} s", (0, 0), (0, 0, 0))
     for row in np.flatnonzero(people.frames == frame):
         number = int(people.numbers[row])
         colour = _COLOURS[(number - 1) % len(_COLOURS)]
         colour = _SPECTATOR_COLOUR if number in people.spectators else colour
-        joints = convert_joints(people.joints_2d[row], people.skeleton, METRO_14)
-        joints = joints * size / people.header.video.size
-        bones = joints[np.array(FLOW_BONES)].round().astype(np.int32)
-        cv2.polylines(thumbnail, list(bones), False, colour, 2, cv2.LINE_AA)
-        x, y = np.clip(joints[NECK] - 10, 0, np.subtract(size, 30))
+        points = mask_points(people.joints_2d[row], people.confidence[row] > 0)
+        joints = convert_joints(points, people.skeleton, METRO_14) * size / video.size
+        bones = [bone for bone in joints[np.array(FLOW_BONES)] if np.isfinite(bone).all()]
+        cv2.polylines(
+            thumbnail, list(np.rint(bones).astype(np.int32)), False, colour, 2, cv2.LINE_AA
+        )
+        corner = people.boxes[row, :2] * size / video.size
+        x, y = np.clip(corner, 0, np.subtract(size, 30))
         label = f"{number}?" if number in people.doubts else str(number)
         _draw_label(thumbnail, label, (int(x), int(y)), colour)
     return thumbnail

@@ -95,6 +95,7 @@ def track_shot(
     numbered = list(enumerate(people, 1))
     return People(
         **_join_rows(people, tracks),
+        source=str(video),
         skeleton=MEDIAPIPE_33,
         header=replace(
             header.select(used), video=replace(bars.describe(header.video), filenames=())
@@ -110,13 +111,16 @@ def track_shot(
     )
 
 
-def join_shots(parts: list[People], header: FramesHeader, used: range, estimator: str) -> People:
+def join_shots(
+    parts: list[People], header: FramesHeader, used: range, estimator: str, source: str
+) -> People:
     """Join the results of `track_shot`, and number all people as `rank_people` does in a shot.
 
     Args:
         header: All frames of the video.
         used: The numbers of those that the key `frames` selects.
         estimator: The name of the pose estimator.
+        source: The name of the video.
     """
     ranked = sorted(
         (n in part.doubts, -prominence, shot, n)
@@ -138,7 +142,10 @@ def join_shots(parts: list[People], header: FramesHeader, used: range, estimator
     return People(
         **join(_EMPTY_COLUMNS | {"frames": np.empty(0, int)}, parts),
         numbers=np.array(renumber("numbers"), int),
+        source=source,
         skeleton=MEDIAPIPE_33,
+        axes="crop",
+        needs_checks=False,
         header=header,
         searched=used,
         background=BackgroundFlow(**join(no_background, [part.background for part in parts])),

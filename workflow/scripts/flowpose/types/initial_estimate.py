@@ -13,17 +13,17 @@ from flowpose.types.pose import Keypoints, Pose
 
 @dataclass(frozen=True)
 class TrackInfo:
-    """Who somebody is among the people whom flowpose has tracked in a video.
+    """Who somebody is among the people of a video.
 
     Attributes:
-        person: Their number in people.png. None if another tool has found them.
-        n_other_people: How many other people were tracked.
+        person: Their number. None if nobody was found.
+        n_other_people: How many other people were found.
         ends_at_crossing: Whether they cannot be told from another person after the last frame.
         doubt: Why the track is unsure, as a clause. It is empty for a sure one.
         scores: How sure the tracker's pose is in each frame, from 0 to 1, shape (T,). It is 0
             where there is none. None if another tool has found the person.
-        face: x and y in px of the video, and the confidence, of MediaPipe's FACE, shape (T, 5, 3).
-            It is 0 or None like the scores.
+        face: x and y in px of the video, and the confidence, of the FACE, shape (T, 5, 3). It is
+            0 where it is not detected. None if the keypoints have no face.
     """
 
     person: int | None = None

@@ -1,4 +1,4 @@
-"""The tracks of all people in a video."""
+"""The people whom a source has found in a video. CONTRIBUTING.md draws their way."""
 
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
@@ -7,8 +7,12 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import Indices, Joints2D, Person, Size
+from flowpose.errors import check
+from flowpose.formats import PoseAxes
 from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.skeletons import Skeleton
+from flowpose.geometry.skeletons import Skeleton, is_mediapipe
+from flowpose.geometry.vectors import mask_points
+from flowpose.geometry.weak_perspective import WeakCamera
 from flowpose.types.flow import BackgroundFlow, JointFlow, SparseFlow
 
 
@@ -19,27 +23,33 @@ class Shot(NamedTuple):
     bars: Size
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, kw_only=True)
 class People:
-    """The tracks of all people in a video, with one row for each person in each frame.
+    """Everybody in a video, with one row for each person in each frame. Unknown values are NaN.
 
     Attributes:
+        source: The video, the file or the model, for messages.
+        header: The video, and the times of at least the frames that are used.
+        skeleton: The J joints.
         frames: The frame number of each row in the video, ascending, shape (n,).
         numbers: The person of each row, from 1. People who are larger, move more, are more
             central or are visible for longer have smaller numbers.
         boxes: Left, top, right and bottom in px of the video, shape (n, 4).
         joints_2d: Positions in px of the video, shape (n, J, 2).
-        joints_3d: Positions relative to the middle of the hips in m, shape (n, J, 3). The axes are
-            x right, y down and z forward.
-        confidence: From 0 to 1, shape (n, J). It is 0 where another person occludes the joint.
+        confidence: Theirs, from 0 to 1, shape (n, J). It is 0 for joints that are not detected.
+        joints_3d: Positions in m with any origin, shape (n, J, 3).
         scores: How sure each pose is, from 0 to 1, shape (n,); see docs/detectors.md.
+        axes: Those of `joints_3d`: of each frame's "camera"; of a virtual camera that looks at the
+            person, if the estimator saw only a "crop"; or any fixed ones of the "world".
+        weak_camera: The estimator's own camera for each row, which projects `joints_3d`.
+        needs_checks: False if the rows are known to be of this video, to have the right units and
+            axes, and to follow one person each.
         flow: How far the optical flow has moved the METRO_14 joints after 1, 2, ... of the frames
-            that were searched, px of the video, shape (n, steps, 14, 2); NaN where unknown.
+            that were searched, px of the video, shape (n, steps, 14, 2).
         fb_error: The forward-backward error of its first step, px of the video, shape (n, 14).
-        skeleton: The J joints.
-        header: The video, and the times of all its frames.
-        searched: The numbers of the frames that the key `frames` selects.
         background: The flow of the background, with a row for each searched frame of the shots.
+        searched: The numbers of the frames that the key `frames` selects.
+        shots: Those that were searched. Each person is in one of them.
         estimator: The name, version and licence of the pose estimator.
         ending_at_crossing: The people whose track ends where they cannot be told from another one.
         doubts: Why a track may be no person, by the numbers of the unsure ones. These come last.
@@ -47,30 +57,33 @@ class People:
             hardly move.
         motionless: The numbers of those who do not move at all.
         prominence: That of each person, summed over their frames. It gives their order.
-        shots: Those with enough frames for a pose. Each person is in one of them.
         warnings: Those of the search.
     """
 
+    source: str
+    header: FramesHeader
+    skeleton: Skeleton
     frames: Indices
     numbers: Indices
     boxes: Float[np.ndarray, "n 4"]
     joints_2d: Float[np.ndarray, "n J 2"]
-    joints_3d: Float[np.ndarray, "n J 3"]
     confidence: Float[np.ndarray, "n J"]
+    joints_3d: Float[np.ndarray, "n J 3"]
     scores: Float[np.ndarray, "n"]
-    flow: Float[np.ndarray, "n steps 14 2"]
-    fb_error: Float[np.ndarray, "n 14"]
-    skeleton: Skeleton
-    header: FramesHeader
-    searched: range
-    background: BackgroundFlow
-    estimator: str
+    axes: PoseAxes = "camera"
+    weak_camera: WeakCamera | None = None
+    needs_checks: bool = True
+    flow: Float[np.ndarray, "n steps 14 2"] | None = None
+    fb_error: Float[np.ndarray, "n 14"] | None = None
+    background: BackgroundFlow | None = None
+    searched: range = range(0)
+    shots: tuple[Shot, ...] = ()
+    estimator: str = ""
     ending_at_crossing: tuple[int, ...] = ()
     doubts: dict[int, str] = field(default_factory=dict)
     spectators: tuple[int, ...] = ()
     motionless: tuple[int, ...] = ()
     prominence: tuple[float, ...] = ()
-    shots: tuple[Shot, ...] = ()
     warnings: tuple[str, ...] = ()
 
     @property
@@ -83,33 +96,55 @@ class People:
         """The frames from the first row to the last."""
         return range(self.frames[0], self.frames[-1] + 1)
 
-    def select_person(self, number: int) -> "People":
-        """Copy the rows of one person. `searched`, `background` and the bars are their shot's."""
-        rows = self.numbers == number
+    @property
+    def keypoints(self) -> Float[np.ndarray, "n J 2"]:
+        """`joints_2d`, with NaN where the confidence is 0."""
+        return mask_points(self.joints_2d, self.confidence > 0)
+
+    @property
+    def has_boxes(self) -> bool:
+        """Whether the source says where the people are. If not, it has only one in each shot."""
+        return not np.isnan(self.boxes).all()
+
+    @property
+    def needs_lifting(self) -> bool:
+        """Whether the 3D joints are as MediaPipe gives them. They are then lifted anew."""
+        return self.axes == "crop" and is_mediapipe(self.skeleton)
+
+    def select_person(self, person: Person) -> "People":
+        """Copy the rows of one person. `searched`, `background` and the bars are their shot's.
+
+        Args:
+            person: Their number, or "largest" for number 1.
+
+        Raises:
+            InputError: There is no such person.
+        """
+        check(self.count, self.source, "nobody was found in the frames that are used")
+        rows = self.numbers == (1 if person == "largest" else person)
+        problem = f"{self.source} has {self.count}"
+        check(rows.any(), f"person: {person}", problem, "the main person has the number 1")
         # A copy of an hour would take 100 MB.
         track, start = self if rows.all() else self.select_rows(rows), 0
-        for shot in self.shots if rows.any() else ():
-            if int(track.frames[0]) in shot.searched:
+        for shot in self.shots:
+            stop = start + len(shot.searched)
+            if shot.searched.start <= track.frames[0] < shot.searched.stop:
                 return replace(
                     track,
-                    header=self.describe_video(shot),
+                    header=replace(self.header, video=replace(self.header.video, bars=shot.bars)),
                     searched=shot.searched,
-                    background=self.background.select_frames(
-                        slice(start, start + len(shot.searched))
-                    ),
+                    background=self.background
+                    and self.background.select_frames(slice(start, stop)),
                     shots=(shot,),
                 )
-            start += len(shot.searched)
+            start = stop
         return track
-
-    def describe_video(self, shot: Shot) -> FramesHeader:
-        """Copy the header with the black bars of a shot, on which its focal length depends."""
-        return replace(self.header, video=replace(self.header.video, bars=shot.bars))
 
     def select_rows(self, rows: np.ndarray) -> "People":
         """Copy some rows, given by their indices or by a boolean mask of shape (n,)."""
-        arrays = {name: item for name, item in vars(self).items() if isinstance(item, np.ndarray)}
-        return replace(self, **{name: item[rows] for name, item in arrays.items()})
+        arrays = {name: x[rows] for name, x in vars(self).items() if isinstance(x, np.ndarray)}
+        camera = self.weak_camera and self.weak_camera.apply(lambda values: values[rows])
+        return replace(self, weak_camera=camera, **arrays)
 
     def select_flow(self, keypoints: Joints2D, header: FramesHeader) -> SparseFlow | None:
         """Select the flow of a sequence, after `select_person`.
@@ -118,9 +153,11 @@ class People:
             keypoints: This person's joints in px of the frames, shape (T, 14, 2).
 
         Returns:
-            The flow at the keypoints in px of the frames, and that of the background. None if the
-            frames are not consecutive ones of those that were searched.
+            The flow at the keypoints in px of the frames, and that of the background. None if it
+            was not measured in exactly these frames.
         """
+        if self.flow is None or self.fb_error is None or self.background is None:
+            return None
         used = header.frame_range
         first = self.searched.index(used.start) if used.start in self.searched else 0
         frames = slice(first, first + len(used))
@@ -130,17 +167,3 @@ class People:
         rows = np.searchsorted(self.frames, header.index).clip(max=len(self.frames) - 1)
         flow = JointFlow.from_video_px(self.flow[rows], self.fb_error[rows], keypoints, header)
         return SparseFlow(flow, self.background.select_frames(frames))
-
-
-@dataclass(frozen=True)
-class Tracks:
-    """The people of a video as a source of estimates.
-
-    Attributes:
-        source: Where they come from, for messages.
-        person: The one to use. None leaves the choice to the key `person`.
-    """
-
-    people: People
-    source: str
-    person: Person | None = None

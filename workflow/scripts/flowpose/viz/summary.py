@@ -64,13 +64,11 @@ def summarise(person: Person) -> list[str]:
 
 def _name_person(person: Person) -> str:
     """Say who is shown, and how to choose somebody else."""
-    if person.track.person is None:
-        return "This page shows the person in the given estimates."
-    sentence = f"This page shows person {person.track.person} in people.png"
+    sentence = f"This page shows person {person.track.person}"
     if n := person.track.n_other_people:
         others = "one other person" if n == 1 else f"{n} other people"
         advice = advise_key("person", 2 if person.track.person == 1 else 1)
-        sentence += f", which has {others} (to choose, {advice})"
+        sentence += f", beside {others} (to choose, {advice})"
     return f"{sentence}."
 
 

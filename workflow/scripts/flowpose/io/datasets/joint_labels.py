@@ -13,6 +13,7 @@ from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.camera import correlate_with_image
 from flowpose.geometry.skeletons import HIPS, METRO_14, Skeleton, convert_joints, find_skeleton
 from flowpose.geometry.vectors import is_finite, mask_points
+from flowpose.io.conventions import PEAKS_OR_FLAGS, clip_confidence
 from flowpose.io.npz import (
     Arrays,
     get_numbers,
@@ -21,7 +22,6 @@ from flowpose.io.npz import (
     read_joints_npz,
     read_npz,
 )
-from flowpose.types.estimates import PEAKS_OR_FLAGS, clip_confidence
 from flowpose.types.ground_truth import Labels
 
 _M_PER_MM = 1e-3

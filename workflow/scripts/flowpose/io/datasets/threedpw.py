@@ -5,32 +5,20 @@ for each of one or two people, and their arrays a row for each image. No real fi
 format is that which the dataset's README and public loaders describe.
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
 from jaxtyping import Float
-from scipy.ndimage import uniform_filter1d
 
-from flowpose.arrays import File, Joints2D, Values
+from flowpose.arrays import File
 from flowpose.errors import check, wrap_parse_errors
-from flowpose.geometry.skeletons import METRO_14, MIRRORED, OPENPOSE_18, SMPL_24, convert_joints
-from flowpose.geometry.vectors import is_finite, mask_points, norm
+from flowpose.geometry.skeletons import METRO_14, OPENPOSE_18, SMPL_24, convert_joints
+from flowpose.geometry.vectors import mask_points
 from flowpose.io.npz import as_float_array, read_pickle
-from flowpose.io.storage.people_file import read_people
-from flowpose.types.estimates import check_row_count
 from flowpose.types.ground_truth import Labels
-from flowpose.types.people import People, Tracks
 
 _KEYS = ("jointPositions", "poses2d", "campose_valid", "cam_poses", "cam_intrinsics")
-# A track shows a labelled person if its joints are nearer than this, as a fraction of the diagonal
-# of the person's box.
-_MAX_DISTANCE_FRACTION = 0.2
-# Fewer joints do not show how large the person is.
-_MIN_JOINTS = 6
-# The majority of this many frames decides, one second. Frame by frame, the labels would also
-# remove our worst estimates from the scores.
-_VOTING_FRAMES = 31
 
 
 @dataclass(frozen=True)
@@ -98,7 +86,7 @@ def read_labels(file: File, person_id: int) -> Labels:
     Raises:
         InputError: The file is malformed, or has no such person.
     """
-    recording = _read_with_person(file, person_id)
+    recording = read_with_person(file, person_id)
     return Labels(
         source=f"{file}: jointPositions",
         joints_3d=recording.joints_3d[person_id],
@@ -108,72 +96,8 @@ def read_labels(file: File, person_id: int) -> Labels:
     )
 
 
-def read_labelled_track(file: File, labels: File, person_id: int) -> Tracks:
-    """Read those tracks of a `people.h5` that show a labelled person of 3DPW.
-
-    A person who was hidden for a while has several tracks. They are joined.
-
-    Args:
-        file: The `people.h5` of the sequence's images.
-        labels: The `.pkl` of the sequence.
-        person_id: The place of the person in its lists, from 0.
-
-    Returns:
-        One track. It has MediaPipe's joints; the labels only select them.
-
-    Raises:
-        InputError: A file is malformed, the labels are of other images, or no track shows the
-            person.
-    """
-    people, recording = read_people(file), _read_with_person(labels, person_id)
-    check_row_count(str(labels), recording.keypoints.shape[1], people.header.video.n_frames)
-    rows = select_labelled_rows(people, recording, person_id)
-    problem = f"nobody in {file} matches the position of labelled person {person_id}"
-    check(len(rows), labels, problem, "people.png shows the people that MediaPipe detected")
-    track = replace(people.select_rows(rows), numbers=np.ones(len(rows), int))
-    return Tracks(track, str(file), person=1)
-
-
-def select_labelled_rows(people: People, recording: Recording, person_id: int) -> np.ndarray:
-    """Find the rows of tracks that show a labelled person.
-
-    Returns:
-        The indices of the rows, in the order of their frames. Each frame has at most one.
-    """
-    # The detections are also there where the camera's pose is not known.
-    is_detected = is_finite(recording.keypoints).sum(-1) >= _MIN_JOINTS
-    labelled = np.where(is_detected[..., None, None], recording.keypoints, recording.joints_2d)
-    joints = convert_joints(people.joints_2d, people.skeleton, METRO_14)
-    at_rows = labelled.take(people.frames, axis=1, mode="clip")
-    distances = np.stack([_measure_distance(joints, person) for person in at_rows])
-    own = distances[person_id]
-    is_match = (own < _MAX_DISTANCE_FRACTION) & (own == distances.min(0))
-
-    shares = np.zeros(len(joints))
-    for number in np.unique(people.numbers[np.isfinite(own)]):
-        rows = np.flatnonzero(people.numbers == number)
-        known = rows[np.isfinite(own[rows])]
-        votes = np.interp(people.frames[rows], people.frames[known], is_match[known])
-        shares[rows] = uniform_filter1d(votes, _VOTING_FRAMES)
-    rows = np.flatnonzero(shares > 0.5)
-    rows = rows[np.argsort(-shares[rows], kind="stable")]
-    return rows[np.unique(people.frames[rows], return_index=True)[1]]
-
-
-def _measure_distance(joints: Joints2D, labelled: Joints2D) -> Values:
-    """The mean distance in each row, per size of the labelled person; infinite without labels."""
-    distances = np.full(len(joints), np.inf)
-    rows = is_finite(joints + labelled).sum(1) >= _MIN_JOINTS
-    joints, labelled = joints[rows], labelled[rows]
-    size = norm(np.nanmax(labelled, axis=1) - np.nanmin(labelled, axis=1))
-    # A track that confuses left and right still shows this person.
-    both = [np.nanmean(norm(pose - labelled), axis=1) for pose in (joints, joints[:, MIRRORED])]
-    distances[rows] = np.fmin(*both) / np.maximum(size, 1)
-    return distances
-
-
-def _read_with_person(file: File, person_id: int) -> Recording:
-    """Read a recording, and check that it has a person."""
+def read_with_person(file: File, person_id: int) -> Recording:
+    """Read a recording, and raise an InputError unless it has this person."""
     recording = read_recording(file)
     n_people = len(recording.joints_3d)
     check(

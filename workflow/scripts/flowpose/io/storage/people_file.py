@@ -1,71 +1,91 @@
-"""Reading and writing people.h5: everybody in a video, and the flow that their poses need."""
+"""Reading and writing `People`: the tracker's people.h5, and the output of a user's model."""
 
 import json
+from collections.abc import Mapping
+from typing import Any
 
+import h5py
 import numpy as np
 
 from flowpose.arrays import File
+from flowpose.errors import check
+from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import METRO_14, Skeleton
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.background_flow import add_background_flow, read_background_flow
 from flowpose.io.storage.frames_file import add_header, read_header
-from flowpose.io.storage.hdf5 import read, read_fields, read_text_attribute
 from flowpose.io.storage.provenance import Provenance
 from flowpose.types.people import People, Shot
 
+# These fields are stored as attributes, in JSON.
+_VALUES = ("source", "axes", "needs_checks", "estimator")
+_TUPLES = ("ending_at_crossing", "spectators", "motionless", "prominence", "warnings")
 
-def write_people(path: File, people: People, provenance: Provenance) -> None:
-    """Write people.h5, with one row for each person in each frame."""
+
+def write_people(path: File, groups: Mapping[str, People], provenance: Provenance) -> None:
+    """Write people of one video into groups with the names "tracks", "pose" or "keypoints"."""
     with hdf5.create(path, provenance) as h5:
-        hdf5.add(h5, "frame", people.frames, axes="row")
-        hdf5.add(h5, "person", people.numbers, axes="row")
-        hdf5.add(h5, "boxes", people.boxes, axes="row left_top_right_bottom", unit="px")
-        hdf5.add(h5, "scores", people.scores, axes="row")
-        for name in ("joints_2d", "joints_3d", "confidence"):
-            hdf5.add_joints(h5, name, getattr(people, name), people.skeleton.joints, "row")
-        joints = METRO_14.joints
-        hdf5.add(h5, "flow", people.flow, axes="row step joint xy", unit="px", joints=joints)
-        hdf5.add(h5, "fb_error", people.fb_error, axes="row joint", unit="px", joints=joints)
-        add_background_flow(h5, people.background)
-        add_header(h5, people.header)
-        h5.attrs["searched"] = people.searched.start, people.searched.stop, people.searched.step
-        h5.attrs["ending_at_crossing"] = np.array(people.ending_at_crossing, int)
-        hdf5.write_text_attribute(h5, "estimator", people.estimator)
-        h5.attrs["spectators"] = np.array(people.spectators, int)
-        h5.attrs["motionless"] = np.array(people.motionless, int)
-        h5.attrs["prominence"] = np.array(people.prominence, float)
-        shots = [(used.start, used.stop, used.step, *bars) for used, bars in people.shots]
-        h5.attrs["shots"] = np.array(shots, int)
-        h5.attrs["warnings"] = json.dumps(people.warnings)
-        h5.attrs["doubts"] = json.dumps(list(people.doubts.items()))
+        add_header(h5, next(iter(groups.values())).header)
+        for name, people in groups.items():
+            _add_people(h5.create_group(name), people)
 
 
-def read_people(path: File) -> People:
-    """Read people.h5, which has one row for each person in each frame.
+def read_groups(path: File) -> dict[str, People]:
+    """Read all groups of such a file.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.
     """
     with hdf5.open_file(path) as h5:
-        return read_fields(
-            h5,
-            People,
-            frames=read(h5, "frame"),
-            numbers=read(h5, "person"),
-            scores=read(h5, "scores"),
-            header=read_header(path),
-            searched=range(*h5.attrs["searched"].tolist()),
-            background=read_background_flow(h5),
-            ending_at_crossing=tuple(map(int, h5.attrs.get("ending_at_crossing", ()))),
-            doubts=dict(json.loads(h5.attrs["doubts"])),
-            spectators=tuple(map(int, h5.attrs.get("spectators", ()))),
-            motionless=tuple(map(int, h5.attrs.get("motionless", ()))),
-            prominence=tuple(map(float, h5.attrs.get("prominence", ()))),
-            shots=tuple(
-                Shot(range(*frames), (int(width), int(height)))
-                for *frames, width, height in h5.attrs.get("shots", ())
-            ),
-            warnings=tuple(json.loads(h5.attrs.get("warnings", "[]"))),
-            skeleton=Skeleton.with_midpoints(hdf5.read_joint_names(h5, "joints_2d")),
-            estimator=read_text_attribute(h5, "estimator"),
-        )
+        header = read_header(path)
+        names = ("tracks", "pose", "keypoints")
+        return {name: _read_people(h5[name], header) for name in names if name in h5}
+
+
+def read_people(path: File, name: str = "tracks") -> People:
+    """Read one group, or raise an InputError if there is none with this name."""
+    groups = read_groups(path)
+    check(name in groups, path, f"it has no {name}", "is it of an older version of flowpose?")
+    return groups[name]
+
+
+def _read_people(h5: h5py.Group, header: FramesHeader) -> People:
+    def read_json(name: str) -> Any:
+        return json.loads(hdf5.read_text_attribute(h5, name))
+
+    shots = h5.attrs["shots"].tolist()
+    return hdf5.read_fields(
+        h5,
+        People,
+        header=header,
+        skeleton=Skeleton.with_midpoints(hdf5.read_joint_names(h5, "joints_2d")),
+        frames=hdf5.read(h5, "frame"),
+        numbers=hdf5.read(h5, "person"),
+        background=read_background_flow(h5),
+        searched=range(*h5.attrs["searched"].tolist()),
+        shots=tuple(Shot(range(*frames), (width, height)) for *frames, width, height in shots),
+        doubts=dict(read_json("doubts")),
+        **{name: read_json(name) for name in _VALUES},
+        **{name: tuple(read_json(name)) for name in _TUPLES},
+    )
+
+
+def _add_people(h5: h5py.Group, people: People) -> None:
+    hdf5.add(h5, "frame", people.frames, axes="row")
+    hdf5.add(h5, "person", people.numbers, axes="row")
+    hdf5.add(h5, "boxes", people.boxes, axes="row left_top_right_bottom", unit="px")
+    hdf5.add(h5, "scores", people.scores, axes="row")
+    for name in ("joints_2d", "joints_3d", "confidence"):
+        hdf5.add_joints(h5, name, getattr(people, name), people.skeleton.joints, "row")
+    if people.flow is not None:
+        joints = METRO_14.joints
+        hdf5.add(h5, "flow", people.flow, axes="row step joint xy", unit="px", joints=joints)
+        hdf5.add(h5, "fb_error", people.fb_error, axes="row joint", unit="px", joints=joints)
+    if people.background is not None:
+        add_background_flow(h5, people.background)
+    h5.attrs["searched"] = people.searched.start, people.searched.stop, people.searched.step
+    shots = [(used.start, used.stop, used.step, *bars) for used, bars in people.shots]
+    h5.attrs["shots"] = np.array(shots, int)
+    hdf5.write_text_attribute(h5, "doubts", json.dumps(list(people.doubts.items())))
+    for name in *_VALUES, *_TUPLES:
+        hdf5.write_text_attribute(h5, name, json.dumps(getattr(people, name)))

@@ -56,6 +56,17 @@ def select_span(settings: FrameSettings, times: VideoTimes) -> range:
     return select_indices(settings.model_copy(update={"step": 1, "rate": None}), times)
 
 
+def select_used(video: VideoInput, whole: FramesHeader, settings: FrameSettings) -> FramesHeader:
+    """Describe the frames that the key `frames` selects, whoever is in them, without a crop.
+
+    Raises:
+        InputError: They are too few.
+    """
+    indices = select_indices(settings, whole.time)
+    check_frame_count(video, whole.video.n_frames, indices)
+    return whole.select(indices)
+
+
 def select_frames(
     video: VideoInput,
     whole: FramesHeader,

@@ -1,4 +1,4 @@
-"""Readers of the 3D poses and 2D keypoints that other tools estimate (docs/own-estimates.md).
+"""The sources of people: the tracker, a user's model, and the files of other tools.
 
-`flowpose.formats` names each one's `format`. Its parameters are the other keys of the config.
+Each is a function that returns `People`. `flowpose.formats` names the readers of files.
 """

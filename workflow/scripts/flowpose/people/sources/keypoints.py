@@ -1,10 +1,11 @@
-"""Readers of 2D keypoint detectors. Each returns all people in all frames of a video."""
+"""The files of 2D keypoint detectors."""
 
 import json
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import h5py
 import numpy as np
@@ -13,9 +14,11 @@ from jaxtyping import Float
 from flowpose.arrays import File, Folder, Indices
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.skeletons import BODY_25, COCO_17, OPENPOSE_18, Skeleton, find_skeleton
-from flowpose.geometry.vectors import is_finite
+from flowpose.io.conventions import PEAKS_OR_FLAGS, PROBABILITIES
 from flowpose.io.storage.hdf5 import open_unlocked
-from flowpose.types.estimates import PEAKS_OR_FLAGS, PROBABILITIES, Detections, clip_confidence
+from flowpose.people.sources.conversion import make_people
+from flowpose.people.sources.timeline import Timeline
+from flowpose.types.people import People
 
 _HALPE_EXTRA = "head neck mid_hip l_big_toe r_big_toe l_small_toe r_small_toe l_heel r_heel"
 HALPE_26 = Skeleton((*COCO_17.joints, *_HALPE_EXTRA.split()))
@@ -27,8 +30,7 @@ _MMPOSE_SKELETONS = {17: COCO_17, 26: HALPE_26, 133: COCO_17}
 # AlphaPose's models of Halpe may add the hands (68), and also the face (136).
 _COCO_SKELETONS = {17: COCO_17, 26: HALPE_26, 68: HALPE_26, 133: COCO_17, 136: HALPE_26}
 
-# The `info` of our own COCO files. If the first frames are skipped, the names of the images do not
-# tell whether they count from 0 or from 1.
+# The `info` of our own COCO files. Their image ids are frame numbers, of any part of the video.
 COCO_INFO = {"description": "Keypoints by flowpose. The frames of the video count from 0."}
 
 # The scores of RTMW, which is MMPose's model `wholebody`, are not normalised. This limit only tells
@@ -45,130 +47,91 @@ _YOLO_MAX_COLUMNS = _YOLO_KEYPOINTS_END + 2
 _FramePeople = list[Float[np.ndarray, "K 3"]]
 
 
-def read_coco(file: File, idx: int | None = None) -> Detections:
+def read_coco(file: File, timeline: Timeline) -> People:
     """Read COCO's results or annotations, or AlphaPose's `alphapose-results.json`.
 
     https://cocodataset.org/#format-data describes the JSON format.
 
     Args:
         file: Either results, `[{"image_id": 0, "keypoints": [x, y, confidence, ...]}]`, whose image
-            ids are frame numbers or file names. Or annotations, `{"images", "annotations",
-            "categories"}`, whose file names identify the frames.
-        idx: The number of one of AlphaPose's tracks. None reads all people.
-
-    Returns:
-        The keypoints in px. Visibility flags above 0 become the confidence 1.
+            ids are frame numbers from 0 or file names. Or annotations, `{"images", "annotations",
+            "categories"}`, whose file names identify the frames. Their flags above 0 count as 1.
 
     Raises:
-        InputError: The file is malformed, or has no people, no such track, an unknown number of
-            joints, or images of different sizes.
+        InputError: The file is malformed, or has no people, an unknown number of joints, or images
+            of different sizes.
     """
     remedy = "if it is AlphaPose's, write it with --format coco"
     with wrap_parse_errors(file, "a JSON file of COCO keypoints", remedy):
         content = json.loads(Path(file).read_text())
-        if isinstance(content, dict):
-            people = content["annotations"]
-            skeleton = _parse_coco_skeleton(content["categories"], f"{file}: categories")
-            images = content["images"]
-            names_by_id = {image["id"]: Path(image["file_name"]).stem for image in images}
-            image_sizes = {(image.get("width"), image.get("height")) for image in images}
-            first_file = 0 if content.get("info") == COCO_INFO else None
-        else:
-            people = content
-            skeleton = None
-            ids = [person["image_id"] for person in people]
-            names_by_id = {image_id: Path(str(image_id)).stem for image_id in ids}
-            image_sizes = {(None, None)}
-            # Results have no entry for frames without people.
-            first_file = 0 if 0 in ids or all(map(_is_alphapose_frame, ids)) else None
+        people = content["annotations"] if isinstance(content, dict) else content
         check(people, file, "there are no people in it")
-        if idx is not None:
-            people = _select_track(people, idx, f"{file}: idx")
-        check(len(image_sizes) == 1, f"{file}: images", "they have different sizes")
-        (image_size,) = image_sizes
-
+        ids = [person["image_id"] for person in people]
         keypoints = np.array([person["keypoints"] for person in people], np.float64)
-        if skeleton is None:
-            keypoints = keypoints.reshape(len(people), -1, 3)
+        keypoints = keypoints.reshape(len(people), -1, 3)
+        if isinstance(content, dict):
+            skeleton = _parse_coco_skeleton(content["categories"], f"{file}: categories")
+            keypoints = keypoints.reshape(len(people), len(skeleton), 3)
+            names = {image["id"]: image["file_name"] for image in content["images"]}
+            sizes = {(image.get("width"), image.get("height")) for image in content["images"]}
+            check(len(sizes) == 1, f"{file}: images", "they have different sizes")
+            size = next(filter(all, sizes), None)
+        else:
             skeleton = _guess_coco_skeleton(keypoints.shape[1], f"{file}: keypoints")
-            keypoints = keypoints[:, : len(skeleton)]
-        keypoints = keypoints.reshape(len(people), len(skeleton), 3)
-        index_by_id = {image_id: index for index, image_id in enumerate(names_by_id)}
-        file_indices = [index_by_id[person["image_id"]] for person in people]
-        detections = _make_detections(file, file_indices, skeleton, keypoints)
-    return replace(
-        detections,
-        files=tuple(names_by_id.values()),
-        first_file=first_file,
-        image_size=image_size if all(image_size) else None,
-    )
+            names, size = {image_id: str(image_id) for image_id in ids}, None
+
+        if isinstance(content, dict) and content.get("info") == COCO_INFO:
+            every_frame = replace(timeline, frames=timeline.frames or {"first": 0, "step": 1})
+            frames = every_frame.locate(file, np.array(ids))
+        else:
+            first = 0 if all(map(_is_alphapose_frame, ids)) else None
+            found = timeline.locate_names(file, [Path(name).stem for name in names.values()], first)
+            frame_by_id = dict(zip(names, found, strict=True))
+            frames = np.array([frame_by_id[image_id] for image_id in ids])
+    return _make_people(file, timeline, frames, skeleton, keypoints, image_size=size)
 
 
-def read_mmpose(file: File) -> Detections:
-    """Read MMPose's JSON for a video.
+def read_mmpose(file: File, timeline: Timeline) -> People:
+    """Read MMPose's JSON for a video, with 2D keypoints.
 
     Args:
         file: The JSON of `MMPoseInferencer(...)(video, pred_out_dir=...)` or of a demo script.
 
-    Returns:
-        The keypoints in px, as COCO_17 or HALPE_26.
-
     Raises:
         InputError: The file is malformed, has no people, or has another skeleton.
-    """
-    frames, points, confidence, n_frames = parse_mmpose(file)
-    supported = ", ".join(map(str, _MMPOSE_SKELETONS))
-    check(
-        points.shape[2:] == (2,) and points.shape[1] in _MMPOSE_SKELETONS,
-        file,
-        f"expected {supported} joints in 2D, found {points.shape[1:]}",
-        "use the model human, body26 or wholebody",
-    )
-    skeleton = _MMPOSE_SKELETONS[points.shape[1]]
-    with wrap_parse_errors(file, "an MMPose file with a score for each joint"):
-        keypoints = np.dstack([points[:, : len(skeleton)], confidence[:, : len(skeleton)]])
-    detections = _make_detections(file, frames, skeleton, keypoints, _MMPOSE_SCORES)
-    return replace(detections, n_frames=n_frames)
-
-
-def parse_mmpose(file: File) -> tuple[Indices, np.ndarray, np.ndarray, int]:
-    """Parse MMPose's JSON for a video, with 2D or 3D joints.
-
-    Returns:
-        For each person in each frame: the frame number from 0, the joints and their scores as they
-        are stored. Then the number of frames.
-
-    Raises:
-        InputError: The file is malformed, or has no people.
     """
     with wrap_parse_errors(file, "an MMPose JSON file for a video"):
         content = json.loads(Path(file).read_text())
         # The demo scripts wrap the list of frames, and count from 1.
-        is_demo = isinstance(content, dict)
-        frames = content["instance_info"] if is_demo else content
-        first_id = 1 if is_demo else 0
+        items, first = (content["instance_info"], 1) if isinstance(content, dict) else (content, 0)
         instances = [
-            (frame["frame_id"] - first_id, person)
-            for frame in frames
-            for person in frame["instances"]
+            (item["frame_id"] - first, person)
+            for item in items
+            for person in item["instances"]
             if not _has_fallback_box(person)
         ]
-        check(instances, file, f"nobody was detected in any of the {len(frames)} frames")
+        check(instances, file, f"nobody was detected in any of the {len(items)} frames")
         points = np.array([person["keypoints"] for _, person in instances], np.float64)
-        scores = np.array([person["keypoint_scores"] for _, person in instances], np.float64)
-        return np.array([t for t, _ in instances], int), points, scores, len(frames)
+        supported = ", ".join(map(str, _MMPOSE_SKELETONS))
+        check(
+            points.shape[2:] == (2,) and points.shape[1] in _MMPOSE_SKELETONS,
+            file,
+            f"expected {supported} joints in 2D, found {points.shape[1:]}",
+            "use the model human, body26 or wholebody",
+        )
+        keypoints = np.dstack([points, [person["keypoint_scores"] for _, person in instances]])
+    frames = timeline.locate(file, np.array([number for number, _ in instances]), len(items))
+    skeleton = _MMPOSE_SKELETONS[points.shape[1]]
+    return _make_people(file, timeline, frames, skeleton, keypoints, limits=_MMPOSE_SCORES)
 
 
-def read_movement(file: File) -> Detections:
+def read_movement(file: File, timeline: Timeline) -> People:
     """Read the netCDF file into which movement converts DeepLabCut, SLEAP or Lightning Pose.
 
     https://movement.neuroinformatics.dev describes its datasets of 2D poses.
 
     Args:
         file: The netCDF4 file of `to_netcdf`.
-
-    Returns:
-        The keypoints in px, with a row for every individual in every frame.
 
     Raises:
         InputError: The file is malformed, is not 2D, or has no keypoint with a known name.
@@ -178,7 +141,7 @@ def read_movement(file: File) -> Detections:
         open_unlocked(file) as h5,
     ):
         # Times are in seconds if the file has a frame rate, and in frames otherwise.
-        frames = np.rint(h5["time"][()] * h5.attrs.get("fps", 1)).astype(int)
+        numbers = np.rint(h5["time"][()] * h5.attrs.get("fps", 1)).astype(int)
         names = h5["keypoint" if "keypoint" in h5 else "keypoints"].asstr()[()].tolist()
         points = _read_transposed(h5["position"], "time", "individual", "keypoint", "space")
         confidence = _read_transposed(h5["confidence"], "time", "individual", "keypoint")
@@ -188,69 +151,65 @@ def read_movement(file: File) -> Detections:
     confidence = np.nan_to_num(confidence, nan=1)
     keypoints = np.concatenate([points, confidence[..., None]], axis=-1).reshape(-1, n_keypoints, 3)
     skeleton = find_skeleton(names, f"{file}: keypoints")
-    return _make_detections(file, frames.repeat(n_people), skeleton, keypoints)
+    frames = timeline.locate(file, numbers).repeat(n_people)
+    return _make_people(file, timeline, frames, skeleton, keypoints)
 
 
-def read_openpose(folder: Folder) -> Detections:
+def read_openpose(folder: Folder, timeline: Timeline) -> People:
     """Read OpenPose's `--write_json` (BODY_25, COCO), or that of Pose2Sim (HALPE_26).
 
     Args:
-        folder: Has OpenPose's `<video>_000000000012_keypoints.json`, or Pose2Sim's
-            `<video>_000012.json`.
-
-    Returns:
-        The keypoints in px, as BODY_25, OPENPOSE_18 or HALPE_26.
+        folder: Has a file for every frame, counted from 0. These are OpenPose's
+            `<video>_000000000012_keypoints.json`, or Pose2Sim's `<video>_000012.json`.
 
     Raises:
         InputError: Files are missing or malformed, have no people, or have normalized coordinates.
     """
     files = _list_files(folder, ("*_keypoints.json", "*.json"), "made by --write_json?")
-    detections = _read_frame_files(folder, files, _parse_openpose_json, PEAKS_OR_FLAGS)
-    max_coordinate = np.abs(detections.points[detections.confidence > 0]).max(initial=0)
-    check(
-        max_coordinate > 1,
-        folder,
-        "expected px, found coordinates from -1 to 1",
-        "run OpenPose with --keypoint_scale 0",
-    )
-    names = tuple(name.removesuffix("_keypoints") for name in detections.files)
-    return replace(detections, files=names)
+    rows, skeleton, keypoints = _read_frame_files(folder, files, _parse_openpose_json)
+    has_px = (np.abs(keypoints[keypoints[..., 2] > 0, :2]) > 1).any()
+    problem = "expected px, found coordinates from -1 to 1"
+    check(has_px, folder, problem, "run OpenPose with --keypoint_scale 0")
+    names = [path.stem.removesuffix("_keypoints") for path in files]
+    first = 0 if all(re.fullmatch(r".*_\d{12}", name) for name in names) else None
+    frames = timeline.locate_names(folder, names, first, has_all=True)[rows]
+    return _make_people(folder, timeline, frames, skeleton, keypoints)
 
 
-def read_ultralytics(folder: Folder) -> Detections:
-    """Read YOLO's `save_txt=True` or `to_json()`, written without `vid_stride`.
+def read_ultralytics(folder: Folder, timeline: Timeline) -> People:
+    """Read YOLO's `save_txt=True` or `to_json()`.
 
     Args:
-        folder: Has the `.txt` files of `save_txt=True`, or `.json` files with the text of
-            `to_json()`.
-
-    Returns:
-        The COCO_17 keypoints: in px from JSON, and normalized by the image size from text files.
+        folder: Has the `.txt` files of `save_txt=True`, which count a video's frames from 1. Or it
+            has `.json` files with the text of `to_json()`, which count from 0.
 
     Raises:
         InputError: Files are missing or malformed, or have no people.
     """
     files = _list_files(folder, ("*.txt", "*.json"), "made with save_txt=True?")
+    names, first = [path.stem for path in files], None
     if files[0].suffix == ".json":
-        return _read_frame_files(folder, files, _parse_yolo_json, PROBABILITIES)
-    detections = _read_frame_files(folder, files, _parse_yolo_labels, PROBABILITIES)
-    # The files of a video are `<video>_1.txt`, `<video>_2.txt` and so on.
-    is_video = all(re.fullmatch(r".*_[1-9]\d*", name) for name in detections.files)
-    return replace(detections, normalized=True, first_file=1 if is_video else None)
+        rows, skeleton, keypoints = _read_frame_files(folder, files, _parse_yolo_json)
+    else:
+        rows, skeleton, keypoints = _read_frame_files(folder, files, _parse_yolo_labels)
+        keypoints[..., :2] *= timeline.header.video.size
+        first = 1 if all(re.fullmatch(r".*_[1-9]\d*", name) for name in names) else None
+    frames = timeline.locate_names(folder, names, first)[rows]
+    return _make_people(folder, timeline, frames, skeleton, keypoints, limits=PROBABILITIES)
 
 
-def _make_detections(
+def _make_people(
     source: File,
-    frames: Sequence[int] | Indices,
+    timeline: Timeline,
+    frames: Indices,
     skeleton: Skeleton,
-    keypoints: np.ndarray,
-    limits: tuple[float, float] = PEAKS_OR_FLAGS,
-) -> Detections:
-    """Split x, y and confidence, shape (n, K, 3). Keypoints with a NaN get the confidence 0."""
-    points = keypoints[..., :2]
-    confidence = clip_confidence(keypoints[..., 2], points, limits, str(source))
-    confidence = np.where(is_finite(keypoints), confidence, 0)
-    return Detections(str(source), np.array(frames, int), skeleton, points, confidence)
+    keypoints: Float[np.ndarray, "n K 3"],
+    **keys: Any,
+) -> People:
+    """Split x, y and confidence. Keypoints beyond those of the skeleton are left out."""
+    used = keypoints[:, : len(skeleton)]
+    keys |= {"joints_2d": used[..., :2], "confidence": used[..., 2]}
+    return make_people(source, timeline.header, frames, skeleton, **keys)
 
 
 def _parse_coco_skeleton(categories: list[dict], where: str) -> Skeleton:
@@ -270,16 +229,6 @@ def _guess_coco_skeleton(n_joints: int, where: str) -> Skeleton:
 def _is_alphapose_frame(image_id: int | str) -> bool:
     """Tell whether an id is AlphaPose's name for a frame of a video: `0.jpg`, `1.jpg` and so on."""
     return bool(re.fullmatch(r"(0|[1-9]\d*)\.jpg", str(image_id)))
-
-
-def _select_track(people: list[dict], idx: int, where: str) -> list[dict]:
-    """Select the entries of one of AlphaPose's tracks."""
-    ids = [person.get("idx") for person in people]
-    # Without a tracker, AlphaPose writes lists.
-    tracks = sorted({int(number) for number in ids if isinstance(number, int | float)})
-    check(tracks, where, "the people are not tracked", "run AlphaPose with --pose_track")
-    check(idx in tracks, where, f"there is no track {idx}", f"set the key idx to one of {tracks}")
-    return [person for person in people if person.get("idx") == idx]
 
 
 def _has_fallback_box(person: dict) -> bool:
@@ -303,21 +252,16 @@ def _list_files(folder: File, patterns: tuple[str, str], remedy: str) -> list[Pa
 
 
 def _read_frame_files(
-    folder: File,
-    files: list[Path],
-    parse: Callable[[Path], _FramePeople],
-    limits: tuple[float, float],
-) -> Detections:
-    """Parse one file per frame, and collect the people of all of them."""
+    folder: File, files: list[Path], parse: Callable[[Path], _FramePeople]
+) -> tuple[Indices, Skeleton, Float[np.ndarray, "n K 3"]]:
+    """Parse one file per frame. Return the file of each person, the skeleton, and the keypoints."""
     instances = [(index, person) for index, path in enumerate(files) for person in parse(path)]
     check(instances, folder, f"nobody was detected in any of the {len(files)} files")
     counts = sorted({len(person) for _, person in instances})
     check(len(counts) == 1, folder, f"people with {counts} joints", "made by several models?")
     skeleton = (_OPENPOSE_SKELETONS | _MMPOSE_SKELETONS)[counts[0]]
     keypoints = np.stack([person for _, person in instances])
-    frames = [index for index, _ in instances]
-    detections = _make_detections(folder, frames, skeleton, keypoints, limits)
-    return replace(detections, files=tuple(path.stem for path in files))
+    return np.array([index for index, _ in instances]), skeleton, keypoints
 
 
 def _parse_openpose_json(path: Path) -> _FramePeople:

@@ -1,25 +1,28 @@
-"""The stage that runs a user's pose model on a video (docs/own-model.md)."""
+"""A user's pose model as a source of people (docs/own-model.md)."""
 
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
+from jaxtyping import Float
 
+from flowpose._utils.messages import collect_warnings
 from flowpose._utils.user_code import explain_errors
 from flowpose._utils.user_models import name_model, open_model
-from flowpose.arrays import Progress
+from flowpose.arrays import Person, Progress
 from flowpose.errors import check
-from flowpose.geometry.skeletons import find_skeleton
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.skeletons import Skeleton, find_skeleton
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.frame_selection import select_indices
 from flowpose.io.video.image_array import VideoInput
 from flowpose.io.video.source import VideoFrames
-from flowpose.people.sources.model_inputs import compute_boxes
+from flowpose.people.sources.conversion import make_rows
 from flowpose.people.sources.model_results import parse_result
 from flowpose.settings import FrameSettings
-from flowpose.types.model_output import ModelOutput, join_results
 from flowpose.types.people import People
 
 # Marks the end of the results. None is a result.
@@ -28,69 +31,134 @@ _END = object()
 _log = logging.getLogger(__name__)
 
 
+class _Row(NamedTuple):
+    """One person in one frame: their number among the tracks or else 0, and the model's values."""
+
+    frame: int
+    number: int
+    values: dict[str, np.ndarray]
+
+
 def run_pose_model(
     video: VideoInput,
     model: str | Callable[..., Any],
     skeletons: Mapping[str, str | Sequence[str]],
     *,
     weights: str | None = None,
-    track: People | None = None,
+    tracks: People | None = None,
+    chosen: Sequence[Person] = (),
     frames: FrameSettings | None = None,
-    part: range | None = None,
     fps: float | None = None,
-    allow_nobody: bool = False,
     device: str = "cpu",
     progress: Progress = iter,
-) -> dict[str, ModelOutput]:
+) -> dict[str, People]:
     """Build a model, give it the frames of a video, and collect what it yields.
 
     Args:
         model: The function that builds it, such as `my_model.py:build`, or the built model.
         skeletons: The key `skeleton` of the "pose", of the "keypoints", or of both.
         weights: A path that this function gets after the device.
-        track: The person whose boxes the model gets. With None, it gets only the frames.
-        frames: Which frames it gets. None is all.
-        part: Consecutive frames to which these and the rows are limited. None is the whole video.
+        tracks: Their boxes are given to the model. With None, it is called once, without boxes.
+        chosen: The people among them for whom it is called, each with the frames of their shot.
+        frames: The frames that are used, if it gets only these.
         fps: The frame rate of a folder of images, Hz.
-        allow_nobody: Whether it is no error if the model finds nobody.
         device: "cpu", "cuda" or "auto".
 
     Returns:
-        The output for each key of `skeletons`.
+        The same rows for each key of `skeletons`; see `select_output`.
 
     Raises:
-        InputError: The model fails or finds nobody, or its results have a wrong shape, unit or
-            number.
+        InputError: The model fails, or its results have a wrong shape, unit or number.
     """
-    name, header = name_model(model), probe_video(video, fps=fps)
-    part = part or header.frame_range
-    numbers = select_indices(frames, header.time, part) if frames else part
+    name, whole = name_model(model), probe_video(video, fps=fps)
     joints = {
         kind: find_skeleton([names] if isinstance(names, str) else names, f"{name}: skeleton")
         for kind, names in skeletons.items()
     }
-    results: list[dict[str, np.ndarray]] = [{}] * len(part)
     # The model may change the working directory.
     video = Path(video).absolute() if isinstance(video, str | Path) else video
-    arguments: list[Any] = [VideoFrames(video, numbers, fps, progress)]
-    if track is not None:
-        arguments.append(compute_boxes(track, numbers))
+    rows: list[_Row] = []
     with open_model(model, weights, device) as built:
-        for frame, result in _call_model(built, arguments, name, numbers):
-            results[frame - part.start] = parse_result(result, joints, f"{name}, frame {frame}")
-    outputs = join_results(name, joints, results, part.start)
-    for kind, output in outputs.items():
-        array = output.values
-        check(
-            allow_nobody or np.isfinite(array).any(),
-            name,
-            f"no {kind} in any of the {len(numbers)} frames",
-        )
-        found = np.nan_to_num(array[np.isfinite(array).any((1, 2))])
+        for track in map(tracks.select_person, chosen) if tracks else [None]:
+            numbers = _select_frames(whole, frames, track)
+            arguments: list[Any] = [VideoFrames(video, numbers, fps, progress)]
+            arguments += [compute_boxes(track, numbers)] if track else []
+            for frame, result in _call_model(built, arguments, name, numbers):
+                rows += _split_result(result, joints, f"{name}, frame {frame}", frame, track)
+    rows.sort(key=lambda row: row.frame)
+    outputs = {kind: _join_rows(rows, kind, joints[kind], name, whole) for kind in joints}
+    if tracks:
+        return {kind: _add_tracks(output, tracks) for kind, output in outputs.items()}
+    if len(outputs) > 1:
+        # The keypoints show where each pose is.
+        outputs["pose"] = replace(outputs["pose"], boxes=outputs["keypoints"].boxes)
+    return outputs
+
+
+def compute_boxes(track: People, frames: range) -> list[Float[np.ndarray, "4"] | None]:
+    """Compute the box around one tracked person in the frames with these numbers.
+
+    Returns:
+        Left, top, right and bottom in px of the video, or None if the person is not there. The
+        tracker skips the frames that are not used, so their boxes are interpolated.
+    """
+    boxes = np.column_stack([np.interp(frames, track.frames, side) for side in track.boxes.T])
+    is_tracked = np.isin(frames, track.frames[:, None] + np.arange(track.searched.step))
+    has_box = is_tracked & (boxes[:, 2:] > boxes[:, :2]).all(1)
+    return [box if is_there else None for box, is_there in zip(boxes, has_box, strict=True)]
+
+
+def _select_frames(
+    whole: FramesHeader, frames: FrameSettings | None, track: People | None
+) -> range:
+    if track is None:
+        return select_indices(frames, whole.time) if frames else whole.frame_range
+    if frames:
+        return track.span[:: track.searched.step]
+    return track.header.video.find_shot(track.span.start)
+
+
+def _split_result(
+    result: Any, skeletons: Mapping[str, Skeleton], where: str, frame: int, track: People | None
+) -> list[_Row]:
+    """Check the result of a frame, and make a row for each of its people."""
+    parts = parse_result(result, skeletons, where)
+    people = [dict(zip(parts, values, strict=True)) for values in zip(*parts.values(), strict=True)]
+    if track is None:
+        return [_Row(frame, 0, values) for values in people]
+    check(len(people) < 2, where, f"{len(people)} people in one box", "yield only the one in it")
+    return [_Row(frame, int(track.numbers[0]), values) for values in people if frame in track.span]
+
+
+def _join_rows(
+    rows: list[_Row], kind: str, skeleton: Skeleton, name: str, whole: FramesHeader
+) -> People:
+    missing = np.full((len(skeleton), 3), np.nan)
+    values = np.array([row.values.get(kind, missing) for row in rows], float)
+    values = values.reshape(-1, *missing.shape)
+    with collect_warnings() as warnings:
+        found = np.nan_to_num(values[np.isfinite(values).any((1, 2))])
         if len(found) > 1 and (found == found[0]).all():
             message = "%s: it gives the same %s in all frames (does it look at the images?)"
             _log.warning(message, name, kind)
-    return outputs
+    arrays: dict[str, Any] = {"joints_3d": values}
+    if kind == "keypoints":
+        arrays = {"joints_2d": values[..., :2], "confidence": values[..., 2]}
+    frames, numbers = np.array([row[:2] for row in rows], int).reshape(-1, 2).T
+    people = make_rows(f"{name}: {kind}", whole, frames, skeleton, **arrays)
+    return replace(people, numbers=numbers, warnings=tuple(warnings))
+
+
+def _add_tracks(output: People, tracks: People) -> People:
+    """Give a model's rows the boxes and the scores of their tracks, and all else that is known."""
+    rows = np.empty(len(output.frames), int)
+    for number in np.unique(output.numbers):
+        own, is_own = np.flatnonzero(tracks.numbers == number), output.numbers == number
+        rows[is_own] = own[np.searchsorted(tracks.frames[own], output.frames[is_own], "right") - 1]
+    tracked = replace(tracks, flow=None, fb_error=None).select_rows(rows)
+    names = "source skeleton frames joints_2d confidence joints_3d axes needs_checks warnings"
+    scores = np.where(tracked.frames == output.frames, tracked.scores, 0)
+    return replace(tracked, scores=scores, **{name: vars(output)[name] for name in names.split()})
 
 
 def _call_model(

@@ -10,8 +10,8 @@ from flowpose._utils.tensors import to_numpy
 from flowpose.errors import check
 from flowpose.geometry.skeletons import Skeleton
 from flowpose.geometry.vectors import is_finite, norm
+from flowpose.io.conventions import PEAKS_OR_FLAGS, clip_confidence, is_detected
 from flowpose.io.npz import as_float_array
-from flowpose.types.estimates import PEAKS_OR_FLAGS, clip_confidence, is_detected
 
 # A pose outside this range has another unit. A single bad frame is still within it.
 _MIN_EXTENT_M, _MAX_EXTENT_M = 0.005, 20
@@ -30,7 +30,8 @@ def parse_result(
         where: The function and the frame, for messages.
 
     Returns:
-        The rows of `ModelOutput.values` that the result has, one for each person.
+        Those that the result has, with a row for each person: x, y and z of a pose in m, or x and y
+        of keypoints in px with their confidence.
 
     Raises:
         InputError: A shape or a unit is wrong.

@@ -1,7 +1,6 @@
-"""Readers of METRO and DCPose, the estimators of the paper.
+"""The files of METRO and DCPose, the estimators of the paper.
 
-The authors' files cover only the frames that they use. A file may also have every frame of the
-video: its length tells (`detect_numbering`).
+Both count from 0. The authors' files have the frames 1, 6, 11 and so on.
 """
 
 import json
@@ -10,7 +9,7 @@ import reprlib
 from collections.abc import Mapping
 from numbers import Integral
 from pathlib import Path
-from typing import Literal, NamedTuple, cast
+from typing import NamedTuple
 
 import numpy as np
 
@@ -18,8 +17,11 @@ from flowpose.arrays import File
 from flowpose.errors import InputError, check, wrap_parse_errors
 from flowpose.geometry.skeletons import METRO_14, Skeleton
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.io.conventions import PEAKS_OR_FLAGS, clip_confidence
 from flowpose.io.npz import read_pickled
-from flowpose.types.estimates import PEAKS_OR_FLAGS, Detections, Joints, clip_confidence
+from flowpose.people.sources.conversion import make_people
+from flowpose.people.sources.timeline import Timeline
+from flowpose.types.people import People
 
 # In PoseTrack's order. Hips, head and neck have other names because METRO defines them differently.
 DCPOSE_17 = Skeleton.from_names(
@@ -44,43 +46,36 @@ class _MetroRecord(NamedTuple):
     crop_size: int  # px
 
 
-def read_dcpose(file: File, numbering: str | None = None) -> Detections:
-    """Read DCPose's JSON, for every frame of the video or for those that are used.
+def read_dcpose(file: File, timeline: Timeline) -> People:
+    """Read DCPose's JSON.
 
     DCPose is by Liu et al. (CVPR 2021); see docs/paper.md, 3 and B5.
 
     Args:
         file: JSON like `{"Info": [{"image_path": ".../00000012.jpg", "keypoints": ...}]}`. Each
             entry has one person with 17 x `[x, y, score]`. The image's name is the frame number.
-        numbering: "video" if the file has every frame, and "used" if it has only those that are
-            used. None lets its length decide.
-
-    Returns:
-        The DCPOSE_17 keypoints in px.
 
     Raises:
-        InputError: The file is malformed, or has values that are not finite.
+        InputError: The file is malformed, or has no people or values that are not finite.
     """
-    problem = f"expected video or used, found {numbering!r}"
-    check(numbering in (None, "video", "used"), f"{file}: numbering", problem)
     with wrap_parse_errors(file, "a DCPose result file"):
         entries = json.loads(Path(file).read_text())["Info"]
-        frames = [int(Path(entry["image_path"]).stem) for entry in entries]
+        names = [Path(entry["image_path"]).stem for entry in entries]
         keypoints = np.array([entry["keypoints"] for entry in entries], np.float64)
-        keypoints = keypoints.reshape(len(frames), len(DCPOSE_17), 3)
+        keypoints = keypoints.reshape(len(names), len(DCPOSE_17), 3)
+    check(names, file, "there are no people in it")
     check(np.isfinite(keypoints).all(), file, "keypoints that are not finite")
-    confidence = clip_confidence(keypoints[..., 2], keypoints[..., :2], PEAKS_OR_FLAGS, str(file))
-    return Detections(
-        source=str(file),
-        frames=np.array(frames, int),
-        skeleton=DCPOSE_17,
-        points=keypoints[..., :2],
-        confidence=confidence.clip(min=_MIN_DCPOSE_CONFIDENCE),
-        numbering=cast(Literal["video", "used", "either"], numbering or "either"),
+    images, rows = np.unique(names, return_inverse=True)
+    frames = timeline.locate_names(file, images.tolist(), first=0)[rows]
+    points = keypoints[..., :2]
+    confidence = clip_confidence(keypoints[..., 2], points, PEAKS_OR_FLAGS, str(file))
+    confidence = confidence.clip(min=_MIN_DCPOSE_CONFIDENCE)
+    return make_people(
+        file, timeline.header, frames, DCPOSE_17, joints_2d=points, confidence=confidence
     )
 
 
-def read_metro(file: File) -> Joints:
+def read_metro(file: File, timeline: Timeline) -> People:
     """Read the npz in which the paper's authors have saved METRO's poses.
 
     METRO is by Lin et al. (CVPR 2021), and itself writes no such file; see docs/paper.md, 2.
@@ -89,7 +84,7 @@ def read_metro(file: File) -> Joints:
         file: An npz whose pickled entry `results` has a record for each frame and person.
 
     Returns:
-        The METRO_14 joints of the first person in m, with their weak-perspective cameras.
+        The first person, with METRO's weak-perspective cameras.
 
     Raises:
         InputError: The file is malformed, or its crops differ in size.
@@ -120,15 +115,14 @@ def read_metro(file: File) -> Joints:
         np.array([record.crop_start for record in records]),
         crop_size,
     )
-    return Joints(
-        source=source,
-        frames=np.array(frames),
-        skeleton=METRO_14,
-        points=np.array([record.joints for record in records], np.float32),
-        camera=WeakCamera(np.array([record.camera for record in records], np.float32), crop),
+    return make_people(
+        source,
+        timeline.header,
+        timeline.locate(source, np.array(frames), int(frames[-1]) + 1),
+        METRO_14,
+        joints_3d=np.array([record.joints for record in records], np.float32),
         axes="crop",
-        numbering="either",
-        n_frames=int(frames[-1]) + 1,
+        weak_camera=WeakCamera(np.array([record.camera for record in records], np.float32), crop),
     )
 
 

@@ -1,4 +1,4 @@
-"""The stage that tracks everybody in a video with MediaPipe Pose."""
+"""flowpose's own source of people: it tracks everybody in a video with MediaPipe Pose."""
 
 import logging
 from collections import deque
@@ -104,7 +104,7 @@ def find_people(
             parts.append(cache(shot.start, track) if cache else track())
             deque(ticks, maxlen=0)
         deque(bar, maxlen=0)
-        return join_shots(parts, whole.with_cuts(cuts), used, networks.name)
+        return join_shots(parts, whole.with_cuts(cuts), used, networks.name, str(video))
 
     with (
         open_detector(settings.detector, device) as detector,

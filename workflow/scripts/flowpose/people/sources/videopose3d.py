@@ -1,4 +1,4 @@
-"""The reader of VideoPose3D's keypoints, which finds the frames that its script has filled."""
+"""The files of VideoPose3D. In its keypoints, the frames that its script has filled are found."""
 
 import logging
 
@@ -7,10 +7,14 @@ from jaxtyping import Float
 
 from flowpose.arrays import File, FrameMask, Points2D
 from flowpose.errors import check, wrap_parse_errors
+from flowpose.formats import PoseAxes
 from flowpose.geometry.interpolation import find_runs
-from flowpose.geometry.skeletons import COCO_17
+from flowpose.geometry.skeletons import COCO_17, HUMAN36M_17
 from flowpose.io.npz import as_float_array, read_pickled
-from flowpose.types.estimates import Detections, is_detected
+from flowpose.people.sources.conversion import make_people
+from flowpose.people.sources.poses import convert_arrays
+from flowpose.people.sources.timeline import Timeline
+from flowpose.types.people import People
 
 # The file has float32. So an interpolated frame is this near to its line, as a fraction of the
 # largest coordinate. That is below 0.001 px, and no detector is so steady.
@@ -24,7 +28,22 @@ _MIN_STEP_COSINE = 0.9
 _log = logging.getLogger(__name__)
 
 
-def read_videopose3d(file: File, video: str | None = None) -> Detections:
+def read_poses(file: File, timeline: Timeline, axes: PoseAxes = "camera") -> People:
+    """Read the `.npy` that VideoPose3D's `run.py` writes with `--viz-export`.
+
+    Args:
+        file: The 17 joints of Human3.6M in every frame of the video, in m, shape (F, 17, 3).
+
+    Raises:
+        InputError: The file is malformed, or has another shape.
+    """
+    with wrap_parse_errors(file, "an npy file of plain numbers"):
+        content = np.load(file, allow_pickle=False)
+    points = as_float_array(content, str(file), "frames", len(HUMAN36M_17), 3)
+    return convert_arrays(file, timeline, HUMAN36M_17, {"joints_3d": points}, axes)
+
+
+def read_keypoints(file: File, timeline: Timeline, video: str | None = None) -> People:
     """Read VideoPose3D's `data_2d_custom_<name>.npz`.
 
     Its script `prepare_data_2d_custom.py` keeps the most confident person of each frame. It fills
@@ -35,8 +54,7 @@ def read_videopose3d(file: File, video: str | None = None) -> Detections:
         video: The name of one of them, such as `walk.mp4`. None if there is only one.
 
     Returns:
-        The COCO_17 keypoints in px. The file has no confidences, so they are 1, or 0 in the frames
-        that were filled.
+        The keypoints of the frames that were not filled. Their confidence is 1.
 
     Raises:
         InputError: The file is malformed, or lacks the video.
@@ -57,14 +75,9 @@ def read_videopose3d(file: File, video: str | None = None) -> Detections:
     is_filled = _find_interpolated(points)
     is_filled[: _count_copies(points)] = True
     is_filled[len(points) - _count_copies(points[::-1]) :] = True
-    return Detections(
-        source=where,
-        frames=np.arange(len(points)),
-        skeleton=COCO_17,
-        points=points,
-        confidence=(is_detected(points) & ~is_filled[:, None]).astype(float),
-        n_frames=len(points),
-        image_size=image_size,
+    frames = timeline.locate(where, np.arange(len(points)), len(points))[~is_filled]
+    return make_people(
+        where, timeline.header, frames, COCO_17, joints_2d=points[~is_filled], image_size=image_size
     )
 
 

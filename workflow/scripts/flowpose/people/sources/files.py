@@ -1,0 +1,83 @@
+"""Reading the people in a file of any format, and in flowpose's own files."""
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+from flowpose.arrays import File
+from flowpose.errors import check
+from flowpose.formats import FORMATS, PoseAxes, Source
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.vectors import is_finite
+from flowpose.io.conventions import check_row_count
+from flowpose.io.storage.people_file import read_groups, read_people
+from flowpose.people.sources.conversion import drop_empty_rows, number_people
+from flowpose.people.sources.timeline import Timeline
+from flowpose.types.people import People
+
+
+def read_files(sources: Mapping[str, Source], header: FramesHeader) -> dict[str, People]:
+    """Read the "keypoints", the "pose" or both. A file that has both is read once.
+
+    Args:
+        sources: The `format` of each, with its other keys. The format `none` gives no result.
+        header: The frames that are used. People are numbered within each of its shots.
+
+    Raises:
+        InputError: A file is missing, is not of its format, or does not fit the video.
+    """
+    found, results = {}, {}
+    for kind, source in sources.items():
+        keys = dict(source)
+        reader = FORMATS[kind][keys.pop("format")].load()
+        if (call := (reader, str(source))) not in results:
+            results[call] = reader(timeline=Timeline(header, keys.pop("frames", None)), **keys)
+        if people := results[call]:
+            points = people.joints_3d if kind == "pose" else people.joints_2d
+            problem = f"it has no joints_{points.shape[2]}d"
+            check(is_finite(points).any() or not people.count, people.source, problem)
+            found[kind] = people
+    return found
+
+
+def read_tracks(file: File, timeline: Timeline) -> People:
+    """Read the `people.h5` of an earlier run.
+
+    Raises:
+        InputError: The file is missing or damaged, or is of another video.
+    """
+    people, video = read_people(file), timeline.header.video
+    check_row_count(str(file), people.header.video.n_frames, video.n_frames)
+    check(people.header.video.size == video.size, file, "it is of a video with another size")
+    return replace(people, source=str(file))
+
+
+def read_model_poses(file: File, timeline: Timeline, axes: PoseAxes | None = None) -> People:
+    """Read the poses in `models/<name>.h5` of an earlier run."""
+    return select_output(read_groups(file), "pose", timeline.header, axes)
+
+
+def read_model_keypoints(file: File, timeline: Timeline) -> People:
+    """Read the keypoints in `models/<name>.h5` of an earlier run."""
+    return select_output(read_groups(file), "keypoints", timeline.header)
+
+
+def select_output(
+    outputs: Mapping[str, People], kind: str, header: FramesHeader, axes: PoseAxes | None = None
+) -> People:
+    """Number the people of a model in some frames. In the tracker's boxes, they have its numbers.
+
+    This is not done by `run_pose_model`, so that other frames or axes do not repeat a model.
+
+    Args:
+        outputs: The result of `run_pose_model`.
+        kind: "pose" or "keypoints".
+        axes: Those of the pose, if they are stated.
+
+    Raises:
+        InputError: The model has not given this kind.
+    """
+    check(kind in outputs, "format: model", f"the file has no {kind}")
+    rows = replace(outputs[kind], axes=axes or outputs[kind].axes)
+    if not rows.numbers.all():
+        rows = number_people(rows, header, outputs.get("keypoints"))
+    return drop_empty_rows(rows)

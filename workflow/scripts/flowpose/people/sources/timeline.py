@@ -1,0 +1,110 @@
+"""Which frames of the video a file has. Its format says how it counts; nothing is guessed."""
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from flowpose.arrays import File, Indices
+from flowpose.errors import check
+from flowpose.geometry.frames import FramesHeader
+from flowpose.io.conventions import FRAME_COUNT_TOLERANCE
+
+_REMEDY = (
+    "is it from another video or frame rate? If not, say which frames it has with its key frames: "
+    "{first: 1, step: 5} means the frames 1, 6, 11 and so on"
+)
+
+
+@dataclass(frozen=True)
+class Timeline:
+    """The video to which a file belongs.
+
+    Attributes:
+        header: The frames that are used. People are numbered within each of its shots.
+        frames: The file's key `frames`: its number n is the frame `first + n * step`. Without that
+            key, the file has every frame.
+    """
+
+    header: FramesHeader
+    frames: Mapping[str, int] | None = None
+
+    def locate(
+        self, source: File, numbers: Indices, length: int | None = None, *, has_all: bool = False
+    ) -> Indices:
+        """Convert the frame numbers of a file to those of the video.
+
+        Args:
+            source: The file, for messages.
+            numbers: That of each row, counted from 0.
+            length: How many frames the tool has processed. None if the file does not say so. It
+                may then end early, when the last person leaves.
+            has_all: Whether it also has the frames without people. Only its key lets it end early.
+
+        Raises:
+            InputError: The file has too many frames for the video, or too few.
+        """
+        first, step = (self.frames["first"], self.frames["step"]) if self.frames else (0, 1)
+        n_frames = self.header.video.n_frames
+        expected, found = len(range(first, n_frames, step)), length or int(numbers.max()) + 1
+        fits, remedy = abs(found - expected) <= FRAME_COUNT_TOLERANCE, _REMEDY
+        if length is None and found < expected:
+            # A file with every second frame must not pass for one that ends early.
+            fits = fits or bool(self.frames) or (found > expected / 2 + 1 and not has_all)
+            remedy += ". If it only ends early, set {step: 1}"
+        problem = f"it has {found} frames, but the video has {n_frames}"
+        if self.frames:
+            problem += f", of which its key frames selects {expected}"
+        check(fits, source, problem, remedy)
+        return first + step * numbers
+
+    def locate_names(
+        self, source: File, names: Sequence[str], first: int | None, *, has_all: bool = False
+    ) -> Indices:
+        """Find the frames that a tool has named: by the video's images, or else by their numbers.
+
+        Args:
+            source: The file or the folder, for messages.
+            names: One for each frame, without a suffix.
+            first: The number that the tool gives to the first frame of a video. None if the names
+                are those of images, which may count from anywhere.
+            has_all: Whether the tool also names the frames without people.
+
+        Returns:
+            The frame of each name; -1 for an image that was taken out of the video's folder.
+
+        Raises:
+            InputError: The names do not say which frames they are, or do not fit the video.
+        """
+        video = self.header.video
+        if not self.frames and set(video.filenames) & set(names):
+            return _match_images(names, video.filenames, source)
+        numbers = _parse_numbers(names, source) - (first or 0)
+        low, high = numbers.min(), numbers.max()
+        # Names that end at the number of frames may be of images that count from 1.
+        is_clear = low == 0 or first == 1 or (first == 0 and high != video.n_frames)
+        problem = f"its numbers begin at {low}, so it is not clear which is the first frame"
+        remedy = "set its key frames to {first: 0} if they count from 0, or {first: -1} if from 1"
+        check(is_clear or self.frames, source, problem, remedy)
+        return self.locate(source, numbers, has_all=has_all)
+
+
+def _match_images(names: Sequence[str], images: Sequence[str], source: File) -> Indices:
+    # Either may be a subset of the other. If neither is, they may be numbered differently.
+    extra, missing = sorted(set(names) - set(images)), sorted(set(images) - set(names))
+    problem = f"the file for {extra[:1]} has no image, and the image {missing[:1]} has no file"
+    check(not (extra and missing), source, problem, "give the files made from these images")
+    frame_by_name = {name: frame for frame, name in enumerate(images)}
+    return np.array([frame_by_name.get(name, -1) for name in names])
+
+
+def _parse_numbers(names: Sequence[str], source: File) -> Indices:
+    matches = [re.search(r"\d+$", name) for name in names]
+    numbers = np.array([int(match[0]) for match in matches if match], int)
+    problem = f"file names must end in a frame number, found {names[0]}"
+    remedy = "or match the image names, if the video is a folder of images"
+    check(len(numbers) == len(names), source, problem, remedy)
+    are_unique = len(set(numbers)) == len(names)
+    check(are_unique, source, "several files for one frame", "are they from several videos?")
+    return numbers
