@@ -237,6 +237,34 @@ def test_a_model_without_boxes_serves_one_person():
     assert list(people) == [1] and "set boxes: true" in " ".join(people.warnings)
 
 
+def test_the_file_of_a_model_must_be_of_this_video():
+    run(estimator={"keypoints": KEYPOINTS})
+    write_video(Path("short.mkv"), IMAGES[:12], "ffv1", fps=30)
+    estimator = {"keypoints": {"format": "model", "file": str(OUT / "model.h5")}}
+    assert "24 rows, but the video has 12" in run(video="short.mkv", estimator=estimator, status=1)
+
+
+def find_right(frames, boxes):
+    """A model in boxes that finds only the person on the right."""
+    is_right = boxes[-1][0] > 160
+    return (60 * BODY[:, :2] + [242 + t / 9, 106] if is_right else None for t in range(len(frames)))
+
+
+@pytest.mark.parametrize(
+    ("boxes", "person", "warning"),
+    [
+        (True, None, "it has found nothing for person 1"),
+        (False, None, "one pose for 2 people. It is used for person 2"),
+        (False, 2, "one pose for 2 people. It is used for person 2"),
+    ],
+)
+def test_a_model_in_boxes_may_find_only_one_of_two_people(boxes, person, warning):
+    keypoints = {"model": find_right, "skeleton": "mediapipe33", "boxes": True}
+    estimator = {"pose": POSE | {"boxes": boxes}, "keypoints": keypoints}
+    people = flowpose.video_poses("two.mkv", person=person, estimator=estimator)
+    assert list(people) == [2] and warning in " ".join(people.warnings)
+
+
 def test_a_model_in_boxes_must_yield_one_person():
     estimator = {"keypoints": KEYPOINTS | {"boxes": True}}
     assert "frame 0: 2 people in one box" in run("--end 0.2", estimator=estimator, status=1)
@@ -249,6 +277,8 @@ def test_a_file_with_every_third_frame_needs_its_key_frames():
     file = {"format": "npz", "file": "mine.npz"}
     assert "it has 8 frames, but the video has 24" in run(estimator=file, status=1)
     every_third = {"first": 1, "step": 3}
+    error = run("--step 3", estimator=file | {"frames": every_third}, status=1)
+    assert "estimates in 0 of the 8 frames" in error and "frames.first and frames.step" in error
     run(estimator=file | {"frames": every_third}, frames=every_third)
     pose = np.load(OUT / "people/1/pose.npz")
     assert pose["frame"].tolist() == list(range(1, 24, 3))

@@ -30,12 +30,14 @@ class Format:
             and for keypoints, `Labels` for the truth, and `FlowFiles` for a true flow.
         required: The parameters of that function, which are keys of the config.
         optional: Those that may be left out. The key `frames` reaches it in its `Timeline`.
+        is_single: Whether its files never have more than one person.
         needs_torch: Whether it needs the conda environment with PyTorch.
     """
 
     reader: str
     required: tuple[str, ...] = ("file",)
     optional: tuple[str, ...] = ()
+    is_single: bool = False
     needs_torch: bool = False
 
     @property
@@ -48,16 +50,18 @@ class Format:
         return resolve_name(f"flowpose.{self.reader}")
 
 
-def _tool(reader: str, *optional: str, required: str = "file", needs_torch: bool = False) -> Format:
+def _tool(reader: str, *optional: str, required: str = "file", **flags: bool) -> Format:
     """Describe the file of another tool. Its reader is in `flowpose.people.sources`."""
     keys = tuple(required.split())
-    return Format(f"people.sources.{reader}", keys, ("frames", *optional), needs_torch)
+    return Format(f"people.sources.{reader}", keys, ("frames", *optional), **flags)
 
 
 _TRACKS = {
     "people": Format("people.sources.files:read_tracks"),
     "people_3dpw": Format(
-        "people.sources.threedpw:read_labelled_track", ("file", "labels", "person_id")
+        "people.sources.threedpw:read_labelled_track",
+        ("file", "labels", "person_id"),
+        is_single=True,
     ),
 }
 FORMATS: dict[str, dict[str, Format]] = {
@@ -75,16 +79,16 @@ FORMATS: dict[str, dict[str, Format]] = {
     "keypoints": {
         "coco": _tool("keypoints:read_coco"),
         "dcpose": _tool("paper:read_dcpose"),
-        "mediapipe": _tool("poses:read_mediapipe", required="file camera"),
+        "mediapipe": _tool("poses:read_mediapipe", required="file camera", is_single=True),
         "mmpose": _tool("keypoints:read_mmpose"),
         "model": Format("people.sources.files:read_model_keypoints"),
         "movement": _tool("keypoints:read_movement"),
-        "npz": _tool("poses:read_npz"),
+        "npz": _tool("poses:read_npz", is_single=True),
         "openpose": _tool("keypoints:read_openpose", required="folder"),
         **_TRACKS,
         "phalp": _tool("poses:read_phalp", needs_torch=True),
         "ultralytics": _tool("keypoints:read_ultralytics", required="folder"),
-        "videopose3d": _tool("videopose3d:read_keypoints", "video"),
+        "videopose3d": _tool("videopose3d:read_keypoints", "video", is_single=True),
     },
     "truth": {
         "3dpw": Format("io.datasets.threedpw:read_labels", ("file", "person_id")),

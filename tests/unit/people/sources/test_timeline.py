@@ -62,16 +62,24 @@ def locate(tmp_path, body):
         (NPZ, range(N - 2), range(N - 2)),
         (NPZ, range(N + 2), range(N)),
         (YOLO, range(3, N + 2), range(2, N)),
-        # The person enters late, is not always found, and leaves after more than half.
-        (ALPHAPOSE, [1, 2, 11], [1, 2, 11]),
-        (DCPOSE, [1, 2, 11], [1, 2, 11]),
-        (YOLO, [3, 5, 12], [2, 4, 11]),
+        # The person enters late, and is not always found.
+        (ALPHAPOSE, [1, 2, 18], [1, 2, 18]),
+        (DCPOSE, [1, 2, 18], [1, 2, 18]),
+        (YOLO, [3, 5, 19], [2, 4, 18]),
         (OPENPOSE, [1, 3, 19], [1, 3, 19]),
         (OPENPOSE_IMAGES, [0, 2, 19], [0, 2, 19]),
     ],
 )
-def test_a_file_has_every_frame_and_its_format_says_how_it_counts(locate, tool, numbers, expected):
-    assert locate(tool, numbers) == list(expected)
+def test_a_file_has_every_frame_and_its_format_says_how_it_counts(
+    locate, tool, numbers, expected, caplog
+):
+    assert locate(tool, numbers) == list(expected) and not caplog.text
+
+
+def test_detections_that_end_in_the_second_half_may_be_of_another_rate(locate, caplog):
+    assert locate(ALPHAPOSE, [1, 2, 11], {"step": 1}) == [1, 2, 11] and not caplog.text
+    assert locate(ALPHAPOSE, [1, 2, 11]) == [1, 2, 11]
+    assert "it has 12 frames, but the video has 20 (is it from another video or" in caplog.text
 
 
 UNCLEAR = r"its numbers begin at \d+, .* \{first: -1\} if from 1"
@@ -121,7 +129,8 @@ def test_any_other_file_needs_the_key_frames(locate, tool, numbers, message, fra
         (DCPOSE, [3, 39], None, MISFIT.format(40)),
         (DCPOSE, range(N), {"step": 2}, "20 frames, .* its key frames selects 10"),
         # A row for every frame cannot end early.
-        (NPZ, range(17), {"step": 1}, "17 frames, .* its key frames selects 20 .* and so on.$"),
+        (NPZ, range(17), {"step": 1}, "17 frames, .* its key frames selects 20 .* Give NaN"),
+        (YOLO, range(1, N + 1), {"first": -1}, "counts from 1 .leave frames.first out"),
         (METRO, range(4), {"step": 2}, "4 frames, .* its key frames selects 10"),
         (("openpose", "{}_rgb.json"), range(N), None, "must end in a frame number, found 0_rgb"),
     ],

@@ -146,7 +146,7 @@ def estimate_poses(
             progress=make_progress_bar("Running the pose model"),
             **options,
         )
-        if poses and poses.count and not poses.has_boxes:
+        if poses and not poses.has_boxes:
             numbers = choose_main_people(keypoints, numbers)
         if not numbers:
             _warn_of_nobody(keypoints, settings)

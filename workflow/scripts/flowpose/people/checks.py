@@ -8,6 +8,7 @@ from flowpose.arrays import FrameMask
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite, measure_person_size
+from flowpose.types.people import People
 from flowpose.types.pose import Pose
 
 # Estimates that cover a smaller fraction of the frames are probably of another sequence.
@@ -16,8 +17,18 @@ _MIN_COVERED_FRACTION = 0.5
 _MIN_PERSON_SIZE_PX = 16
 # If a smaller fraction of the joints lies inside the frames, the crop probably misses the person.
 _MIN_INSIDE_FRACTION = 0.5
+_REMEDY = (
+    "are they from another sequence? If not, select their frames with frames.start and frames.end, "
+    "or with frames.first and frames.step"
+)
 
 _log = logging.getLogger(__name__)
+
+
+def check_any_frame(people: People, header: FramesHeader) -> None:
+    """Raise an InputError if none of these rows is in a frame that is used."""
+    problem = f"estimates in 0 of the {len(header.index)} frames that are used"
+    check(np.isin(people.frames, header.index).any(), people.source, problem, _REMEDY)
 
 
 def check_coverage(is_covered: FrameMask, where: str, *, is_pose: bool) -> None:
@@ -26,13 +37,9 @@ def check_coverage(is_covered: FrameMask, where: str, *, is_pose: bool) -> None:
         f"estimates in {is_covered.sum()} of the {len(is_covered)} frames that are used, fewer "
         "than half"
     )
-    remedy = (
-        "are they from another sequence? If not, select their frames with frames.start, "
-        "frames.end and frames.step"
-    )
     if is_covered.mean() < _MIN_COVERED_FRACTION:
-        check(not is_pose, where, problem, remedy)
-        _log.warning("%s: %s (%s)", where, problem, remedy)
+        check(not is_pose, where, problem, _REMEDY)
+        _log.warning("%s: %s (%s)", where, problem, _REMEDY)
 
 
 def check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:

@@ -7,6 +7,7 @@ import numpy as np
 
 from flowpose.errors import advise_key, check
 from flowpose.geometry.frames import FramesHeader
+from flowpose.people.checks import check_any_frame
 from flowpose.types.people import People
 
 # Somebody is taken with their whole track if there is room in most of it, or for this long.
@@ -29,10 +30,12 @@ def choose_people(
         Their numbers, ascending. A warning says if there was no room for somebody.
 
     Raises:
-        InputError: There is no such person.
+        InputError: There is no such person, or the people are only in other frames.
     """
     is_used = np.isin(people.frames, header.index)
     frames, numbers = people.frames[is_used], people.numbers[is_used]
+    if len(people.frames):
+        check_any_frame(people, header)
     if person:
         problem = f"the video has {people.count}"
         check(person in numbers, f"person: {person}", problem, "see people.png")
@@ -53,8 +56,9 @@ def choose_people(
 
 
 def choose_main_people(people: People, numbers: list[int]) -> list[int]:
-    """Keep the first of these people in each shot."""
-    video, main = people.header.video, dict[range, int]()
-    for number in numbers:
-        main.setdefault(video.find_shot(int(people.frames[people.numbers == number][0])), number)
-    return list(main.values())
+    """Keep the first of these people who has keypoints in each shot."""
+    numbers_by_shot: dict[range, int] = {}
+    for number in np.intersect1d(numbers, people.numbers).tolist():
+        first = int(people.frames[people.numbers == number][0])
+        numbers_by_shot.setdefault(people.header.video.find_shot(first), number)
+    return list(numbers_by_shot.values())

@@ -10,7 +10,6 @@ from dataclasses import replace
 import numpy as np
 
 from flowpose.arrays import FrameMask, Joints2D, Joints3D
-from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import fill_gaps
@@ -23,7 +22,7 @@ from flowpose.people.agreement import (
     check_pose_moves_with_keypoints,
     check_same_person,
 )
-from flowpose.people.checks import check_coverage, check_in_frames
+from flowpose.people.checks import check_any_frame, check_coverage, check_in_frames
 from flowpose.people.placement import (
     check_stated_axes,
     fit_root_translation,
@@ -71,17 +70,13 @@ def assemble_pose(
         InputError: The estimates are of another video or person, or are not plausible.
     """
     camera, is_seen = PinholeCamera.from_header(header), np.isin(header.index, person.frames)
-    check(
-        is_seen.any(), person.source, f"estimates in 0 of the {len(is_seen)} frames that are used"
-    )
+    check_any_frame(person, header)
     if person.needs_checks:
         check_coverage(is_seen, person.source, is_pose=False)
     if poses is None:
         pose, keypoints = _assemble_from_2d(person, header, camera)
     else:
-        pose, keypoints = _assemble_from_3d(person, select_pose_rows(poses, header), header, camera)
-        if poses.needs_checks and not poses.needs_lifting and height is None:
-            warn_of_small_body(pose.joints_3d, poses.source)
+        pose, keypoints = _assemble_from_3d(person, select_pose_rows(poses, header), header, height)
     is_bad = find_bad_frames(keypoints.detected_joints(), header, person)
     if is_bad.any():
         keypoints = keypoints.without_frames(is_bad)
@@ -100,20 +95,22 @@ def make_empty_estimates(n_frames: int) -> tuple[Pose, Keypoints]:
 
 
 def _assemble_from_3d(
-    person: People, poses: People, header: FramesHeader, camera: PinholeCamera
+    person: People, poses: People, header: FramesHeader, height: float | None
 ) -> tuple[Pose, Keypoints]:
     """Position an estimator's 3D joints in front of the camera."""
-    problem = f"estimates in 0 of the {len(header.index)} frames that are used"
-    check(len(poses.frames), poses.source, problem)
+    check_any_frame(poses, header)
     joints_3d, missing = resample_joints(poses, header)
     if poses.needs_checks:
         _check_joints(joints_3d, missing, header, poses.source)
+        if height is None and not poses.needs_lifting:
+            warn_of_small_body(joints_3d, poses.source)
     own_2d, weak_camera = resample_projection(poses, header, joints_3d)
     keypoints = select_keypoints(person, header)
     # The pose is fitted to the 2D joints of its own estimator if it has any.
     targets, where = keypoints, f"{poses.source} and {person.source}"
     if own_2d is not None:
         targets, where = Keypoints(own_2d, is_finite(own_2d).astype(np.float32)), poses.source
+    camera = PinholeCamera.from_header(header)
     pose, failed = _place_pose(poses, joints_3d, missing, targets, header, camera, where)
     if weak_camera:
         # The paper refines METRO's own projection, so that one is kept.

@@ -82,8 +82,10 @@ def _warn_of_others(
 ) -> None:
     """Warn if somebody else in the same shot may be meant."""
     number, shot = int(person.numbers[0]), person.header.video.find_shot(person.span.start)
-    in_shot = everybody.numbers[(everybody.frames >= shot.start) & (everybody.frames < shot.stop)]
-    count = len(np.setdiff1d(in_shot, [number, *everybody.spectators])) + 1
+    is_elsewhere = (everybody.frames < shot.start) | (everybody.frames >= shot.stop)
+    # A model in boxes has no rows of those who were not chosen, so all numbers count.
+    in_shot = set(range(1, everybody.count + 1)) - set(everybody.numbers[is_elsewhere])
+    count = len(in_shot - {number, *everybody.spectators}) + 1
     if count > 1 and poses and not poses.has_boxes:
         message = (
             "%s: it has one pose for %d people. It is used for person %d, but may be of somebody "
@@ -111,7 +113,7 @@ def _describe_track(
     is_at_end = person.frames[-1] < used[-1] + used.step
     return TrackInfo(
         person=number,
-        n_other_people=max(everybody.count, len(everybody.prominence)) - 1,
+        n_other_people=everybody.count - 1,
         ends_at_crossing=bool(is_at_end and number in person.ending_at_crossing),
         doubt=scored.doubts.get(int(scored.numbers[0]), ""),
         scores=None if np.isnan(scored.scores).all() else spread(scored, scored.scores),

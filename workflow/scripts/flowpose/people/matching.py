@@ -25,7 +25,7 @@ def match_poses(poses: People, keypoints: People, number: int) -> People:
     """
     if poses is keypoints:
         return poses.select_person(number)
-    if not poses.has_boxes:
+    if not (poses.has_boxes and len(poses.frames)):
         return poses
     own = np.flatnonzero(keypoints.numbers == number)
     best = _find_overlapping(keypoints, own, poses, _MIN_COVERED)

@@ -191,8 +191,8 @@ class EstimateSettings(Model):
     @property
     def may_have_several_people(self) -> bool:
         """Whether its keypoints may have people to choose from."""
-        of_one_person = ("mediapipe", "npz", "people_3dpw", "videopose3d")
-        return (self.keypoints or {}).get("format") not in of_one_person
+        name = (self.keypoints or {}).get("format")
+        return not (name and FORMATS["keypoints"][name].is_single)
 
     @property
     def has_boxes(self) -> bool:

@@ -43,13 +43,13 @@ class People:
             person, if the estimator saw only a "crop"; or any fixed ones of the "world".
         weak_camera: The estimator's own camera for each row, which projects `joints_3d`.
         needs_checks: False if the rows are known to be of this video, to have the right units and
-            axes, and to follow one person each.
+            axes, and to follow one person each. Their keypoints may also lie outside the image.
         flow: How far the optical flow has moved the METRO_14 joints after 1, 2, ... of the frames
             that were searched, px of the video, shape (n, steps, 14, 2).
         fb_error: The forward-backward error of its first step, px of the video, shape (n, 14).
         background: The flow of the background, with a row for each searched frame of the shots.
         searched: The numbers of the frames that the key `frames` selects.
-        shots: Those that were searched. Each person is in one of them.
+        shots: Those that were searched, if the cuts and the black bars are known.
         estimator: The name, version and licence of the pose estimator.
         ending_at_crossing: The people whose track ends where they cannot be told from another one.
         doubts: Why a track may be no person, by the numbers of the unsure ones. These come last.
@@ -88,8 +88,8 @@ class People:
 
     @property
     def count(self) -> int:
-        """The number of people, with the spectators."""
-        return int(self.numbers.max(initial=0))
+        """The number of people, with the spectators and with those who have no rows here."""
+        return max(int(self.numbers.max(initial=0)), len(self.prominence))
 
     @property
     def span(self) -> range:
@@ -104,7 +104,7 @@ class People:
     @property
     def has_boxes(self) -> bool:
         """Whether the source says where the people are. If not, it has only one in each shot."""
-        return not np.isnan(self.boxes).all()
+        return not (len(self.boxes) and np.isnan(self.boxes).all())
 
     @property
     def needs_lifting(self) -> bool:
@@ -121,9 +121,11 @@ class People:
             InputError: There is no such person.
         """
         check(self.count, self.source, "nobody was found in the frames that are used")
-        rows = self.numbers == (1 if person == "largest" else person)
-        problem = f"{self.source} has {self.count}"
-        check(rows.any(), f"person: {person}", problem, "the main person has the number 1")
+        number = 1 if person == "largest" else int(person)
+        problem, remedy = f"{self.source} has {self.count}", "the main person has the number 1"
+        check(number <= self.count, f"person: {person}", problem, remedy)
+        rows = self.numbers == number
+        check(rows.any(), self.source, f"it has found nothing for person {number}")
         # A copy of an hour would take 100 MB.
         track, start = self if rows.all() else self.select_rows(rows), 0
         for shot in self.shots:

@@ -9,7 +9,7 @@ from flowpose.formats import FORMATS, PoseAxes, Source
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite
 from flowpose.io.conventions import check_row_count
-from flowpose.io.storage.people_file import read_groups, read_people
+from flowpose.io.storage.people_file import read_groups
 from flowpose.people.sources.conversion import drop_empty_rows, number_people
 from flowpose.people.sources.timeline import Timeline
 from flowpose.types.people import People
@@ -34,7 +34,7 @@ def read_files(sources: Mapping[str, Source], header: FramesHeader) -> dict[str,
         if people := results[call]:
             points = people.joints_3d if kind == "pose" else people.joints_2d
             problem = f"it has no joints_{points.shape[2]}d"
-            check(is_finite(points).any() or not people.count, people.source, problem)
+            check(is_finite(points).any() or not len(people.frames), people.source, problem)
             found[kind] = people
     return found
 
@@ -45,20 +45,26 @@ def read_tracks(file: File, timeline: Timeline) -> People:
     Raises:
         InputError: The file is missing or damaged, or is of another video.
     """
-    people, video = read_people(file), timeline.header.video
-    check_row_count(str(file), people.header.video.n_frames, video.n_frames)
-    check(people.header.video.size == video.size, file, "it is of a video with another size")
-    return replace(people, source=str(file))
+    return replace(_read_own(file, "tracks", timeline)["tracks"], source=str(file))
 
 
 def read_model_poses(file: File, timeline: Timeline, axes: PoseAxes | None = None) -> People:
     """Read the poses in `models/<name>.h5` of an earlier run."""
-    return select_output(read_groups(file), "pose", timeline.header, axes)
+    return select_output(_read_own(file, "pose", timeline), "pose", timeline.header, axes)
 
 
 def read_model_keypoints(file: File, timeline: Timeline) -> People:
     """Read the keypoints in `models/<name>.h5` of an earlier run."""
-    return select_output(read_groups(file), "keypoints", timeline.header)
+    return select_output(_read_own(file, "keypoints", timeline), "keypoints", timeline.header)
+
+
+def _read_own(file: File, name: str, timeline: Timeline) -> dict[str, People]:
+    """Read all groups of a file. It must have one with this name, and be of this video."""
+    groups, video = read_groups(file), timeline.header.video
+    check(name in groups, file, f"it has no {name}", "is it of an older version of flowpose?")
+    check_row_count(str(file), groups[name].header.video.n_frames, video.n_frames)
+    check(groups[name].header.video.size == video.size, file, "it is of a video with another size")
+    return groups
 
 
 def select_output(
@@ -72,11 +78,7 @@ def select_output(
         outputs: The result of `run_pose_model`.
         kind: "pose" or "keypoints".
         axes: Those of the pose, if they are stated.
-
-    Raises:
-        InputError: The model has not given this kind.
     """
-    check(kind in outputs, "format: model", f"the file has no {kind}")
     rows = replace(outputs[kind], axes=axes or outputs[kind].axes)
     if not rows.numbers.all():
         rows = number_people(rows, header, outputs.get("keypoints"))

@@ -118,7 +118,7 @@ def read_metro(file: File, timeline: Timeline) -> People:
     return make_people(
         source,
         timeline.header,
-        timeline.locate(source, np.array(frames), int(frames[-1]) + 1),
+        timeline.locate(source, np.array(frames), is_array=True),
         METRO_14,
         joints_3d=np.array([record.joints for record in records], np.float32),
         axes="crop",

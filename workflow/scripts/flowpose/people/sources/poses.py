@@ -73,7 +73,7 @@ def convert_arrays(
         has_nan = np.isnan(arrays["confidence"][is_detected(arrays["joints_2d"])]).any()
         check(not has_nan, f"{source}: confidence", "NaN where joints_2d are known", "use 0")
     (length,) = set(map(len, arrays.values()))
-    frames = timeline.locate(source, np.arange(length), length)
+    frames = timeline.locate(source, np.arange(length), is_array=True)
     floats = {name: array.astype(float) for name, array in arrays.items()}
     return make_people(source, timeline.header, frames, skeleton, axes=axes, **floats)
 
@@ -94,7 +94,7 @@ def read_mediapipe(file: File, timeline: Timeline, camera: str) -> People:
     return make_people(
         file,
         timeline.header,
-        timeline.locate(file, np.arange(len(points)), len(points)),
+        timeline.locate(file, np.arange(len(points)), is_array=True),
         MEDIAPIPE_33,
         joints_2d=points,
         confidence=read_array("visibility", *shape),

@@ -1,5 +1,6 @@
 """Which frames of the video a file has. Its format says how it counts; nothing is guessed."""
 
+import logging
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -16,6 +17,8 @@ _REMEDY = (
     "{first: 1, step: 5} means the frames 1, 6, 11 and so on"
 )
 
+_log = logging.getLogger(__name__)
+
 
 @dataclass(frozen=True)
 class Timeline:
@@ -31,32 +34,35 @@ class Timeline:
     frames: Mapping[str, int] | None = None
 
     def locate(
-        self, source: File, numbers: Indices, length: int | None = None, *, has_all: bool = False
+        self, source: File, numbers: Indices, length: int | None = None, *, is_array: bool = False
     ) -> Indices:
         """Convert the frame numbers of a file to those of the video.
 
         Args:
             source: The file, for messages.
             numbers: That of each row, counted from 0.
-            length: How many frames the tool has processed. None if the file does not say so. It
-                may then end early, when the last person leaves.
-            has_all: Whether it also has the frames without people. Only its key lets it end early.
+            length: How many frames the tool has processed, if the file says so.
+            is_array: Whether the file has no numbers, but a row for each frame. It must then reach
+                the end of the video.
 
         Raises:
-            InputError: The file has too many frames for the video, or too few.
+            InputError: The file has nobody, or too many frames for the video, or too few.
         """
+        check(len(numbers), source, "there are no people in it")
         first, step = (self.frames["first"], self.frames["step"]) if self.frames else (0, 1)
         n_frames = self.header.video.n_frames
         expected, found = len(range(first, n_frames, step)), length or int(numbers.max()) + 1
-        fits, remedy = abs(found - expected) <= FRAME_COUNT_TOLERANCE, _REMEDY
-        if length is None and found < expected:
-            # A file with every second frame must not pass for one that ends early.
-            fits = fits or bool(self.frames) or (found > expected / 2 + 1 and not has_all)
-            remedy += ". If it only ends early, set {step: 1}"
         problem = f"it has {found} frames, but the video has {n_frames}"
         if self.frames:
             problem += f", of which its key frames selects {expected}"
-        check(fits, source, problem, remedy)
+        check(found <= expected + FRAME_COUNT_TOLERANCE, source, problem, _REMEDY)
+        if found < expected - FRAME_COUNT_TOLERANCE:
+            check(not is_array, source, problem, f"{_REMEDY}. Give NaN for frames without a pose")
+            if not self.frames:
+                # Without a length, the last person may have left. A step would halve the file.
+                remedy = f"{_REMEDY}. If it only ends early, set {{step: 1}}"
+                check(length is None and found > expected / 2 + 1, source, problem, remedy)
+                _log.warning("%s: %s (%s)", source, problem, remedy)
         return first + step * numbers
 
     def locate_names(
@@ -80,6 +86,8 @@ class Timeline:
         video = self.header.video
         if not self.frames and set(video.filenames) & set(names):
             return _match_images(names, video.filenames, source)
+        is_shifted_twice = first == 1 and self.frames and self.frames["first"] < 0
+        check(not is_shifted_twice, source, "this format counts from 1", "leave frames.first out")
         numbers = _parse_numbers(names, source) - (first or 0)
         low, high = numbers.min(), numbers.max()
         # Names that end at the number of frames may be of images that count from 1.
@@ -87,7 +95,7 @@ class Timeline:
         problem = f"its numbers begin at {low}, so it is not clear which is the first frame"
         remedy = "set its key frames to {first: 0} if they count from 0, or {first: -1} if from 1"
         check(is_clear or self.frames, source, problem, remedy)
-        return self.locate(source, numbers, has_all=has_all)
+        return self.locate(source, numbers, int(high) + 1 if has_all else None)
 
 
 def _match_images(names: Sequence[str], images: Sequence[str], source: File) -> Indices:

@@ -75,7 +75,7 @@ def read_keypoints(file: File, timeline: Timeline, video: str | None = None) -> 
     is_filled = _find_interpolated(points)
     is_filled[: _count_copies(points)] = True
     is_filled[len(points) - _count_copies(points[::-1]) :] = True
-    frames = timeline.locate(where, np.arange(len(points)), len(points))[~is_filled]
+    frames = timeline.locate(where, np.arange(len(points)), is_array=True)[~is_filled]
     return make_people(
         where, timeline.header, frames, COCO_17, joints_2d=points[~is_filled], image_size=image_size
     )
