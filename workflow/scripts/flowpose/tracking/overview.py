@@ -5,7 +5,7 @@ import numpy as np
 
 from flowpose.arrays import File, RgbImage
 from flowpose.geometry.frames import CropTransform
-from flowpose.geometry.skeletons import FLOW_BONES, METRO_14, convert_joints
+from flowpose.geometry.skeletons import FLOW_BONES, METRO_14, NECK, convert_joints
 from flowpose.geometry.vectors import mask_points
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.video.decoding import open_video
@@ -59,7 +59,9 @@ def _draw_thumbnail(people: People, frame: int, time: float, image: RgbImage) ->
         cv2.polylines(
             thumbnail, list(np.rint(bones).astype(np.int32)), False, colour, 2, cv2.LINE_AA
         )
-        corner = people.boxes[row, :2] * size / video.size
+        # Another tool's keypoints may lack the neck.
+        box_corner = people.boxes[row, :2] * size / video.size
+        corner = np.where(np.isnan(joints[NECK]), box_corner, joints[NECK] - 10)
         x, y = np.clip(corner, 0, np.subtract(size, 30))
         label = f"{number}?" if number in people.doubts else str(number)
         _draw_label(thumbnail, label, (int(x), int(y)), colour)
