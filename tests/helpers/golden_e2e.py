@@ -31,11 +31,11 @@ from golden_compare import (
 from video_files import decode
 
 from flowpose.flow.networks.raft.weights import load_raft
-from flowpose.geometry.camera import PinholeCamera
 from flowpose.io.npz import read_pickled
 from flowpose.io.video.frame_extraction import jpeg_round_trip
 from flowpose.people.initial_estimate import assemble_pose
 from flowpose.people.sources.paper import read_dcpose, read_metro
+from flowpose.people.sources.timeline import Timeline
 from flowpose.types.pose import Pose
 
 ITERATIONS = 20
@@ -80,11 +80,9 @@ class Run:
         detections = workspace / "dcpose_estimates_h36m" / subject / f"result_{video}.json"
         video_file = h36m / subject / "Videos" / f"{video}.mp4"
         header, images = decode(video_file, range(FIRST, sys.maxsize, STEP)[:n])
+        timeline = Timeline(header, {"first": FIRST, "step": STEP})
         self._metro, self._keypoints = assemble_pose(
-            read_metro(estimates),
-            read_dcpose(detections),
-            header,
-            PinholeCamera.from_header(header),
+            read_dcpose(detections, timeline), read_metro(estimates, timeline), header
         )
         labels = read_pickled(h36m / "data_2d_h36m_gt.npz", "positions_2d")[subject]
         self._labels = subsample(labels[video.rpartition(".")[0]][CAMERA], n)
