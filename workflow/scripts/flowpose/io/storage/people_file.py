@@ -30,23 +30,23 @@ def write_people(path: File, groups: Mapping[str, People], provenance: Provenanc
             _add_people(h5.create_group(name), people)
 
 
-def read_groups(path: File) -> dict[str, People]:
+def read_groups(path: File, *required: str) -> dict[str, People]:
     """Read all groups of such a file.
 
     Raises:
-        InputError: The file is missing or damaged, or an array has the wrong shape.
+        InputError: The file is missing or damaged, or lacks a required group.
     """
     with hdf5.open_file(path) as h5:
+        for name in required:
+            check(name in h5, path, f"it has no {name}", "is it of an older version of flowpose?")
         header = read_header(path)
         names = ("tracks", "pose", "keypoints")
         return {name: _read_people(h5[name], header) for name in names if name in h5}
 
 
 def read_people(path: File, name: str = "tracks") -> People:
-    """Read one group, or raise an InputError if there is none with this name."""
-    groups = read_groups(path)
-    check(name in groups, path, f"it has no {name}", "is it of an older version of flowpose?")
-    return groups[name]
+    """Read one group. The errors are those of `read_groups`."""
+    return read_groups(path, name)[name]
 
 
 def _read_people(h5: h5py.Group, header: FramesHeader) -> People:

@@ -60,8 +60,7 @@ def read_model_keypoints(file: File, timeline: Timeline) -> People:
 
 def _read_own(file: File, name: str, timeline: Timeline) -> dict[str, People]:
     """Read all groups of a file. It must have one with this name, and be of this video."""
-    groups, video = read_groups(file), timeline.header.video
-    check(name in groups, file, f"it has no {name}", "is it of an older version of flowpose?")
+    groups, video = read_groups(file, name), timeline.header.video
     check_row_count(str(file), groups[name].header.video.n_frames, video.n_frames)
     check(groups[name].header.video.size == video.size, file, "it is of a video with another size")
     return groups
