@@ -45,7 +45,7 @@ with (
         # The later cycles differ by the weights that they start from.
         if not snakemake.wildcards.get("cycle"):
             own_flows = [flows[0]] if flow.file else []
-            data += identify_estimates(checkpoints / "estimates" / data, pose, own_flows)
+            data += identify_estimates(checkpoints / "estimates" / data, pose, header, own_flows)
         name = compute_fingerprint(data, network)
         file = CheckpointFile(checkpoints / code / f"{name}.checkpoint", network.hardware)
         with resumable_training(

@@ -3,6 +3,7 @@
 import sys
 from dataclasses import replace
 
+import numpy as np
 import pytest
 import torch
 from guided_scene import make_scene
@@ -10,6 +11,7 @@ from one_convolution import make_network
 from torchvision.models.optical_flow import raft_small
 
 from flowpose.flow.networks.network import open_network
+from flowpose.geometry.frames import CropTransform
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages._fingerprint import compute_fingerprint, identify_estimates
@@ -41,14 +43,22 @@ def test_the_origin_counts_and_the_hardware_does_not():
 
 
 def test_estimates_keep_their_name_unless_they_change_by_more_than_rounding(tmp_path):
-    def identify(pose_factor, flow_factor):
-        pose = replace(SCENE.pose, joints_2d=pose_factor * SCENE.pose.joints_2d)
-        return identify_estimates(tmp_path, pose, [flow_factor * SCENE.true_flows[0]])
+    def identify(header=SCENE.header, flow=SCENE.true_flows[0], **changes):
+        return identify_estimates(tmp_path, replace(SCENE.pose, **changes), header, [flow])
 
     (tmp_path / "cut off.json").write_text("[[")
-    first = identify(1, 1)
-    assert len({first, identify(1.2, 1), identify(1, 1.2)}) == 3
-    assert identify(1.01, 0.99) == first
+    first, points = identify(), SCENE.pose.joints_2d
+    centre = points.mean((0, 1))
+    others = [
+        identify(joints_2d=points + 1),
+        identify(joints_2d=centre + 1.05 * (points - centre)),
+        identify(joints_2d=points + np.array([0.3, -0.3, 0.3])[:, None, None]),
+        identify(joints_3d=SCENE.pose.joints_3d + (0, 0, 0.03)),
+        identify(header=replace(SCENE.header, crop=CropTransform((2, 0, 128, 128)))),
+        identify(flow=1.2 * SCENE.true_flows[0]),
+    ]
+    assert len({first, *others}) == 7
+    assert identify(joints_2d=1.002 * points, flow=0.99 * SCENE.true_flows[0]) == first
 
 
 def test_the_stage_and_the_network_import_all_code_that_a_training_runs(tmp_path):

@@ -10,11 +10,13 @@ import numpy as np
 
 from flowpose.arrays import Flow
 from flowpose.flow.networks.network import Network
+from flowpose.geometry.frames import FramesHeader
 from flowpose.io.storage.atomic import wrap_disk_full
 from flowpose.types.pose import Pose
 
-# Motions that differ by a larger fraction have changed by more than rounding.
-_MAX_ROUNDING = 0.1
+# Rounding changes the mean motion by less than this fraction, the mean position in the image by
+# less than this fraction of the person's size, and the joints in 3D by less than this.
+_MOTION_TOLERANCE, _POSITION_TOLERANCE, _JOINT_TOLERANCE_M = 0.1, 0.005, 0.01
 _SAMPLE_STEP_PX = 16
 
 
@@ -34,7 +36,9 @@ def compute_fingerprint(origin: str, network: Network) -> str:
     return digest.hexdigest()[:32]
 
 
-def identify_estimates(folder: Path, pose: Pose, flows: Sequence[Flow]) -> str:
+def identify_estimates(
+    folder: Path, pose: Pose, header: FramesHeader, flows: Sequence[Flow]
+) -> str:
     """Name initial estimates. They get the name of earlier ones that differ only by rounding.
 
     A user's model may read files that nothing tracks. A forced run then gives other estimates,
@@ -42,17 +46,24 @@ def identify_estimates(folder: Path, pose: Pose, flows: Sequence[Flow]) -> str:
 
     Args:
         folder: It keeps samples of all estimates with this origin.
+        header: The frames of the pose. Their crop may have moved with it.
         flows: Some of the flows, px.
 
     Raises:
         FlowposeError: The disk is full.
     """
-    samples = [np.nan_to_num(np.diff(pose.joints_2d, axis=0))]
-    samples += [flow[::_SAMPLE_STEP_PX, ::_SAMPLE_STEP_PX] for flow in flows]
+    points = np.nan_to_num(header.crop.to_video(pose.joints_2d))
+    motions = [np.nan_to_num(np.diff(pose.joints_2d, axis=0))]
+    motions += [flow[::_SAMPLE_STEP_PX, ::_SAMPLE_STEP_PX] for flow in flows]
+    samples = [points, np.nan_to_num(pose.joints_3d), *motions]
+    limits = [_POSITION_TOLERANCE * np.ptp(points, axis=1).max(-1).mean(), _JOINT_TOLERANCE_M]
+    limits += [_MOTION_TOLERANCE * _measure_length(motion) for motion in motions]
     for path in sorted(folder.glob("*.json"), key=lambda path: path.stat().st_mtime):
         # The file may be cut off, or have another number of frames.
         with suppress(ValueError):
-            if all(map(_is_close, samples, json.loads(path.read_text()))):
+            pairs = zip(samples, json.loads(path.read_text()), strict=True)
+            changes = [_measure_length(sample - earlier) for sample, earlier in pairs]
+            if np.all(np.less_equal(changes, limits)):
                 return path.stem
     text = json.dumps([sample.tolist() for sample in samples])
     path = folder / f"{hashlib.sha256(text.encode()).hexdigest()[:12]}.json"
@@ -62,5 +73,5 @@ def identify_estimates(folder: Path, pose: Pose, flows: Sequence[Flow]) -> str:
     return path.stem
 
 
-def _is_close(motion: np.ndarray, earlier: list) -> bool:
-    return bool(np.abs(motion - earlier).sum() <= _MAX_ROUNDING * np.abs(motion).sum())
+def _measure_length(vectors: np.ndarray) -> float:
+    return float(np.linalg.norm(vectors, axis=-1).mean())
