@@ -116,3 +116,20 @@ def test_the_exact_raft_runs_all_iterations_as_torchvision_does():
         expected = raft(images[:1], images[1:], 20)[-1][0].permute(1, 2, 0).numpy()
     np.testing.assert_allclose(make_flows(network=raft, flow="raft-exact")[0], expected, atol=1e-3)
     assert np.abs(make_flows(network=raft, flow="raft")[0] - expected).max() > 0.1
+
+
+def test_one_flow_of_a_folder_touches_only_its_two_images(tmp_path, monkeypatch):
+    for t in range(40):
+        cv2.imwrite(f"{tmp_path}/{t}.png", FRAMES[t % 2])
+    flows, touched = make_flows(tmp_path), set()
+    with monkeypatch.context() as patch:
+        stat = os.stat
+        patch.setattr(os, "stat", lambda path, **keys: touched.add(str(path)) or stat(path, **keys))
+        patch.setattr(os, "scandir", None)
+        flow = flows[30]
+    np.testing.assert_array_equal(flow, flows[0])
+    images = {path for path in touched if path.endswith(".png")}
+    assert images == {f"{tmp_path}/30.png", f"{tmp_path}/31.png"}
+    cv2.imwrite(f"{tmp_path}/2a.png", FRAMES[0])
+    with pytest.raises(flowpose.InputError, match="it has changed"):
+        flows[30]

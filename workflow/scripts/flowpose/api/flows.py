@@ -172,8 +172,8 @@ class OpticalFlow:
             check(not callable(self.source.results), "flows", problem, remedy)
             return np.asarray(self)[index]
         t = self.pairs[index]
-        (flow,) = OpticalFlow(self.source, range(t, t + 1))
-        return flow
+        ((result,),) = self.source.read(range(t, t + 1))
+        return resize_flow(result.flow, self.shape[1:3])
 
     def __array__(self, dtype: Any = None, copy: bool | None = None) -> np.ndarray:
         return np.fromiter(self, np.dtype((dtype or np.float32, self.shape[1:])), len(self))

@@ -190,7 +190,7 @@ def make_lazy_flow(
 ) -> FlowSource:
     """Prepare the guided flow of these frames. Each loop over it loads its own estimator."""
     poses = [(person.header, person.pose) for person in people.values()] if people else []
-    stage = GuidedFlow(video.source, header, poses, settings, fps=video.fps)
+    stage = GuidedFlow(video.listed, header, poses, settings, fps=video.fps)
     states = {}
     if network is None:
         states = {file: read_state(file) for file in list_network_files(settings)}
@@ -200,7 +200,7 @@ def make_lazy_flow(
         network = copy_module(network)
 
     def compute(pairs: range, backward: bool) -> Iterator[list[FlowResult]]:
-        video.check_unchanged()
+        video.check_unchanged(header.frame_range[pairs.start : pairs.start + 2])
         for file, state in states.items():
             check(read_state(file) == state, file, "it has changed or moved", "start again")
         with load_estimator(settings, network, device, is_lazy=True) as estimator:

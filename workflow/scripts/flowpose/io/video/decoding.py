@@ -405,7 +405,7 @@ def open_video(
         InputError: The path is missing or is not a video, or it is a folder and `fps` is None.
         FlowposeError: The file cannot be read.
     """
-    if isinstance(path, ImageArray):
+    if isinstance(path, ImageFolder | ImageArray):
         yield path
         return
     if Path(path).is_dir():

@@ -1,12 +1,14 @@
 """Images in memory that stand in for a video."""
 
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import takewhile
 
 import cv2
 import numpy as np
 
 from flowpose.arrays import File, RgbImage, Size
 from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.io.video.image_folder import ImageFolder
 
 
 class ImageArray:
@@ -34,16 +36,15 @@ class ImageArray:
         """Do nothing, as nothing has to be decoded."""
 
     def read_images(
-        self, indices: Container[int], size: Size | None = None
+        self, indices: Iterable[int], size: Size | None = None
     ) -> Iterator[tuple[int, RgbImage]]:
-        """Yield the index and the image of selected frames, scaled to a size in px if given."""
-        for index, image in enumerate(self._images):
-            if index not in indices:
-                continue
+        """Yield the index and the image of ascending frames, scaled to a size in px if given."""
+        for index in takewhile(lambda n: n < len(self._images), indices):
+            image = self._images[index]
             if size not in (None, self.size):
                 image = cv2.resize(image, size, interpolation=cv2.INTER_AREA)
             yield index, image
 
 
-# A video file, a folder of images, or images in memory.
-VideoInput = File | ImageArray
+# A video file, a folder of images or its listing, or images in memory.
+VideoInput = File | ImageFolder | ImageArray

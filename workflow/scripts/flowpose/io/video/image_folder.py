@@ -1,8 +1,9 @@
 """A folder of images instead of a video."""
 
 import os
-from collections.abc import Container, Iterator
+from collections.abc import Iterable, Iterator
 from functools import lru_cache
+from itertools import takewhile
 from pathlib import Path
 
 import numpy as np
@@ -58,9 +59,9 @@ class ImageFolder:
         """Do nothing: `read_images` opens only the files that it needs."""
 
     def read_images(
-        self, indices: Container[int], size: Size | None = None
+        self, indices: Iterable[int], size: Size | None = None
     ) -> Iterator[tuple[int, RgbImage]]:
-        """Read selected images.
+        """Read the images with these ascending indices, as far as there are any.
 
         Args:
             size: Width and height to scale them to, px. None keeps their size.
@@ -71,10 +72,8 @@ class ImageFolder:
         Raises:
             InputError: An image is damaged, or has another size than the first.
         """
-        for index, file in enumerate(self._files):
-            if index not in indices:
-                continue
-            image = _read_image(file)
+        for index in takewhile(lambda n: n < len(self._files), indices):
+            image = _read_image(file := self._files[index])
             height, width = image.shape[:2]
             problem = (
                 f"{width} x {height} px, {self._files[0].name} has {self.size[0]} x {self.size[1]}"
