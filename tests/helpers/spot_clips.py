@@ -46,7 +46,8 @@ def load_spots(*_):
 
 def extract_spots(task, **options):
     """Do a worker's task. It dies or waits if the clip has a file with that suffix beside it."""
-    from flowpose.api import clip, data_set
+    from flowpose.api import clip
+    from flowpose.run import videos
 
     name, video = task
     note(name)
@@ -56,7 +57,7 @@ def extract_spots(task, **options):
         waits.rename("waiting")
         time.sleep(600)
     clip.MediaPipe, clip.locate_file = load_spots, str
-    return data_set._extract_clip(task, **options)
+    return videos._extract_clip(task, **options)
 
 
 def make_project(folder):
@@ -68,7 +69,7 @@ def make_project(folder):
     use_spots(project)
     # As after the light installation.
     project.edit("workflow/scripts/planning/networks.py", 'find_spec("torch")', "False")
-    file = "workflow/scripts/flowpose/api/data_set.py"
+    file = "workflow/scripts/flowpose/run/videos.py"
     project.edit(file, "partial(_extract_clip", "partial(extract_spots")
     imports = f"sys.path.append({str(Path(__file__).parent)!r})\nfrom spot_clips import *\n"
     project.edit(file, "import sys\n", f"import sys\n{imports}")

@@ -3,10 +3,10 @@
 import logging
 from pathlib import Path
 
-from flowpose.api.data_set import gather, read_rows
 from flowpose.errors import check
 from flowpose.io.storage.result_folder import status
 from flowpose.io.video.file_names import list_videos
+from flowpose.run.videos import gather, read_rows
 from flowpose.settings.extraction import ShardSettings
 from jobs import logged
 

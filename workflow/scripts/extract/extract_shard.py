@@ -3,10 +3,10 @@
 import os
 from pathlib import Path
 
-from flowpose.api.data_set import extract_shard, tabulate_rows, write_table
 from flowpose.errors import FlowposeError
 from flowpose.io.storage.summary_file import select_shard
 from flowpose.io.video.file_names import list_videos
+from flowpose.run.videos import extract_shard, tabulate_rows, write_table
 from flowpose.settings.extraction import ShardSettings
 from jobs import logged
 

@@ -71,6 +71,6 @@ class Shards:
         """
         # With conda, Snakemake's own environment lacks our packages.
         if self._section and not self._uses_conda:
-            from flowpose.api.data_set import check_data_set
+            from flowpose.run.videos import check_data_set
 
             check_data_set(Path(self.keys.out), self.keys)

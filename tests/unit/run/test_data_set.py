@@ -46,10 +46,10 @@ def build(device):
 
 def use_spots(monkeypatch, folder):
     monkeypatch.chdir(folder)
-    monkeypatch.setattr("flowpose.api.data_set._extract_clip", extract_spots)
+    monkeypatch.setattr("flowpose.run.videos._extract_clip", extract_spots)
     monkeypatch.setattr("flowpose.api.clip.MediaPipe", load_spots)
-    for module in "clip", "data_set":
-        monkeypatch.setattr(f"flowpose.api.{module}.locate_file", str)
+    for module in "api.clip", "run.videos":
+        monkeypatch.setattr(f"flowpose.{module}.locate_file", str)
 
 
 @pytest.fixture(autouse=True)

@@ -168,7 +168,7 @@ def test_the_tracks_belong_to_the_videos_content_and_the_version(searches, monke
     write_video(Path("copy/two.mkv"), IMAGES[::-1].copy(), "ffv1", fps=30)
     assert "or add --overwrite" in run("--end 0.2", "copy/two.mkv", status=1)
     run("--end 0.2", shutil.copy("copy/two.mkv", "."))
-    monkeypatch.setattr("flowpose.api.extraction.__version__", "9")
+    monkeypatch.setattr("flowpose.run.video.__version__", "9")
     run("--end 0.2")
     assert len(searches) == 3
 

@@ -19,7 +19,6 @@ from flowpose._utils.messages import collect_warnings
 from flowpose._utils.resources import count_cores, measure_free_memory
 from flowpose._utils.workers import Death, map_in_workers
 from flowpose.api.clip import make_progress_bar
-from flowpose.api.extraction import Extraction, ExtractionPlan
 from flowpose.api.networks import locate_file
 from flowpose.api.settings import Keys
 from flowpose.arrays import File
@@ -37,6 +36,7 @@ from flowpose.io.storage.summary_file import (
     read_summary,
     write_summary,
 )
+from flowpose.run.video import Extraction, ExtractionPlan
 from flowpose.settings import DETECTOR, LANDMARKS, ExtractionSettings
 from flowpose.settings.parts import WORKER_MB
 
