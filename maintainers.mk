@@ -34,11 +34,12 @@ test-release: test-footage test-sweeps test-histories test-architectures test-py
 test-sweeps: .venv/dev .venv/ptlflow
 	$(BIN)/python -m pytest $(PARALLEL) -m sweep
 
-# Random histories of changes and failures. Each must end with the table of a clean run.
+# Random histories of changes and failures. Each must end with the results of a clean run.
 HISTORIES ?= 200
 test-histories: .venv/dev
 	HISTORIES=$(HISTORIES) $(BIN)/python -m pytest --numprocesses 2 -m histories -rP \
 	  tests/workflow/test_histories.py
+	HISTORIES=$(HISTORIES) $(BIN)/python -m pytest --numprocesses 2 -k random_history tests/unit/run
 
 # Train each architecture of ptlflow for two steps, with random weights.
 test-architectures: .venv/dev .venv/ptlflow

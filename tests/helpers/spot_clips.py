@@ -15,7 +15,7 @@ MOTION = 3, -1
 START = 65.5, 75.5
 
 
-def write_clip(path, n_frames=6, spans=((0, 99),), fps=30):
+def write_clip(path, n_frames=6, spans=((0, 99),), fps=30, height=144):
     """Write a clip with a person in each span of the frames. They are 130 px apart."""
     Path(path).parent.mkdir(parents=True, exist_ok=True)
     noise = np.random.default_rng(0).integers(0, 90, (36, 72, 3), np.uint8)
@@ -23,7 +23,7 @@ def write_clip(path, n_frames=6, spans=((0, 99),), fps=30):
     for n, (start, stop) in enumerate(spans):
         images[start:stop, 70:82, 60 + 130 * n : 72 + 130 * n] = 255
     moved = [np.roll(image, np.multiply(t, MOTION), (1, 0)) for t, image in enumerate(images)]
-    return write_video(Path(path), np.array(moved), "ffv1", fps=fps)
+    return write_video(Path(path), np.array(moved)[:, :height], "ffv1", fps=fps)
 
 
 def note(event):
@@ -49,7 +49,7 @@ def extract_spots(task, **options):
     from flowpose.api import clip
     from flowpose.run import videos
 
-    name, video = task
+    name, video, *_ = task
     note(name)
     if Path(video).with_suffix(".dies").exists():
         os.kill(os.getpid(), 9)
@@ -58,6 +58,13 @@ def extract_spots(task, **options):
         time.sleep(600)
     clip.MediaPipe, clip.locate_file = load_spots, str
     return videos._extract_clip(task, **options)
+
+
+def pretend_version(monkeypatch, version):
+    """Let this process act as if it had been started after an update."""
+    monkeypatch.setattr("flowpose.run.video.read_version", lambda: version)
+    for module in "video", "videos", "lists":
+        monkeypatch.setattr(f"flowpose.run.{module}.VERSION", version)
 
 
 def make_project(folder):

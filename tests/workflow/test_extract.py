@@ -1,11 +1,13 @@
 """The command and the rule `extract` continue each other's work on a data set."""
 
 import os
+import pickle
 import signal
 import subprocess
 import sys
 import time
 
+import numpy as np
 import pytest
 from spot_clips import make_project, take_events
 
@@ -17,12 +19,18 @@ def project(tmp_path):
     return make_project(tmp_path / "project")
 
 
+def start_command(project, *options):
+    command = [sys.executable, "-m", "flowpose", "clips", "-oout", "--export=mmaction", "--jobs=1"]
+    environment = os.environ | {"PYTHONPATH": "workflow/scripts"}
+    return subprocess.Popen(
+        [*command, *options], cwd=project.folder, env=environment, stderr=subprocess.PIPE
+    )
+
+
 def interrupt_command(project, clip, number):
     """Send a signal to the command alone when it reaches a clip, and wait for its worker's end."""
     (project.folder / f"clips/golf/{clip}.waits").touch()
-    command = [sys.executable, "-m", "flowpose", "clips", "-oout", "--export=mmaction", "--jobs=1"]
-    environment = os.environ | {"PYTHONPATH": "workflow/scripts"}
-    process = subprocess.Popen(command, cwd=project.folder, env=environment, stderr=subprocess.PIPE)
+    process = start_command(project)
     while not (waiting := project.folder / "waiting").exists() and process.poll() is None:
         time.sleep(0.1)
     waiting.unlink()
@@ -37,18 +45,41 @@ def test_no_interruption_and_no_number_of_shards_repeats_a_clip(project):
     assert take_events(project.folder)[2:] == [f"golf/{n}" for n in (0, 1, 1, 2, 3)]
     (project.folder / "clips/golf/bad.dies").touch()
     run = project.snakemake(target="extract")
-    assert run.ok and "6 finished, 1 failed" in run.text, run.text
+    assert not run.ok and "6 finished, 1 failed" in run.text, run.text
+    assert "1 of 7 videos have failed" in run.text and "another version" not in run.text
+    assert (project.folder / "out/skeletons.pkl").exists()
     assert take_events(project.folder)[2:] == ["golf/3", "golf/4", "golf/5", "golf/bad"]
     assert "has died" in project.read_table("out/videos.csv")["error"][6]
 
     project.set("extract.shards", 5)
     assert project.planned(target="extract") == {"extract_shard": 1, "extract": 1}
     (project.folder / "clips/golf/bad.avi").unlink()
-    assert project.snakemake(target=[]).jobs() == {"extract": 1, "all": 1}
-    assert project.read_table("out/videos.csv")["people"].tolist() == [1] * 6
+    (project.folder / "workflow/scripts/flowpose/guided/adaptation/edges.onnx").write_text("new")
+    run = project.snakemake(target=[])
+    assert run.jobs() == {"extract": 1, "all": 1}
+    table = project.read_table("out/videos.csv")
+    assert table[["people", "differs"]].values.tolist() == [[1, "is of another version"]] * 6
+    assert "another version of flowpose: golf/0, golf/1" in run.text
     for n in range(2000):
-        (project.folder / f"clips/{n}.avi").touch()
+        (project.folder / f"clips/golf/more{n}.avi").touch()
     assert project.planned(target="extract") == {"extract_shard": 5, "extract": 1}
+
+
+def test_two_runs_at_once_never_list_clips_of_two_settings(project):
+    (project.folder / "clips/golf/bad.avi").unlink()
+    runs = [start_command(project, f"--step={step}") for step in (1, 2)]
+    errors = "".join(run.communicate(timeout=120)[1].decode() for run in runs)
+    assert "Traceback" not in errors and "has not written" not in errors
+    if (file := project.folder / "out/skeletons.pkl").exists():
+        clips = pickle.loads(file.read_bytes())["annotations"]
+        lengths = {clip["frame_dir"]: clip["total_frames"] for clip in clips}
+        for name, length in lengths.items():
+            assert np.load(project.folder / f"out/{name}/skeletons.npz")["sure"].shape[1] == length
+        assert len(set(lengths.values())) == 1
+    run = start_command(project, "--step=2")
+    run.communicate(timeout=120)
+    assert run.returncode == 0
+    assert project.read_table("out/videos.csv")["frames"].tolist() == [3] * 6
 
 
 @pytest.mark.parametrize(
@@ -56,6 +87,7 @@ def test_no_interruption_and_no_number_of_shards_repeats_a_clip(project):
     [
         ("shards", 0, "extract.shards: expected an integer"),
         ("videos", "clip", "extract.videos: clip: no such folder"),
+        ("labels", "labels.csv", "labels.csv: no such file"),
         ("bound", 5, "bound: no effect"),
     ],
 )

@@ -222,7 +222,8 @@ def test_a_shard_that_is_cancelled_or_loses_a_worker_continues_in_a_new_job(slur
         wait((project.folder / "waiting").exists, "the second clip of a shard")
         subprocess.run(["scancel", *jobs("rule_extract_shard_.*_0")], check=True, timeout=10)
         done = run.end()
-    assert done.ok and done.text.count("has been submitted") == 4, done.text
+    assert not done.ok and "2 of 7 videos have failed" in done.text, done.text
+    assert done.text.count("has been submitted") == 4, done.text
     clips = [f"golf/{name}" for name in (0, 1, 2, 2, 3, 4, 5, 5, "bad")]
     assert take_events(project.folder) == ["MediaPipe"] * 3 + clips
     assert project.read_table("out/videos.csv")["people"].fillna(0).tolist() == [1] * 5 + [0] * 2

@@ -4,18 +4,18 @@ from flowpose.settings.parts import WORKER_MB
 from planning.shards import Shards
 
 shards = Shards(CONFIG, USES_CONDA)
-# Each run has its own tables. So the clips decide which shards run, and the dates of files do not.
+# Each run has its own files. So the clips decide which shards run, and the dates of files do not.
 RUNS = f"{CONFIG.results}/logs/extract"
 SHARD = f"{RUNS}/{{run}}/{{shard}}"
 
 
 rule extract_shard:
-    """The unfinished clips among every n-th one. The table also has their errors."""
+    """The unfinished clips among every n-th one. The output has their errors."""
     input:
         DETECTOR,
         LANDMARKS,
     output:
-        f"{SHARD}.csv",
+        f"{SHARD}.json",
     log:
         f"{SHARD}.log",
     conda:
@@ -33,9 +33,9 @@ rule extract_shard:
 
 
 rule extract:
-    """Gather videos.csv and the files for MMAction2."""
+    """Gather videos.csv and the files for MMAction2. It fails if a clip has."""
     input:
-        lambda w: expand(f"{SHARD}.csv", run=shards.run, shard=shards.unfinished),
+        lambda w: expand(f"{SHARD}.json", run=shards.run, shard=shards.unfinished),
     output:
         touch(f"{RUNS}/{shards.run}/gathered"),
     log:

@@ -14,10 +14,12 @@ import pytest
 import yaml
 from click.testing import CliRunner
 from fake_mediapipe import BODY, FakeMediaPipe
+from spot_clips import pretend_version
 from video_files import write_video
 
 import flowpose
 from flowpose.__main__ import command
+from flowpose.run.plan import VERSION
 
 OUT = Path("results/two")
 # One spot rests. A second one enters 2.6 m to its right, in frame 6.
@@ -90,8 +92,8 @@ def test_all_exports_show_both_people_and_the_poses_come_first(caplog):
     assert size_mb < float(re.search(r"about (\d+) MB", caplog.text)[1]) < 2 * size_mb
     with h5py.File(OUT / "flow.h5") as h5:
         record = json.loads(h5.attrs["parameters"])
-    assert (record["version"], record["flow"]["model"]) == (flowpose.__version__, "dis")
-    run("--page", exports=names.split())
+    assert (record["version"], record["flow"]) == (VERSION, "dis")
+    run("--page", exports=names.split()[::-1])
     assert list_dates() == dates
 
 
@@ -120,10 +122,11 @@ def test_a_file_in_the_way_is_an_error_also_with_overwrite(name):
     assert (OUT / name).read_text() == "mine"
 
 
-def test_neither_equivalent_settings_nor_a_run_that_must_fail_cost_any_result():
-    run("--end 0.2 --export bvh")
-    dates = list_dates()
-    run("--start 0 --end 0.2 --people 3")
+def test_neither_the_same_poses_nor_a_run_that_must_fail_cost_the_flow():
+    run("--end 0.2 --export flo")
+    date = list_dates()["flow.h5"]
+    run("--end 0.2 --people 3")
+    assert (dates := list_dates())["flow.h5"] == date
     run("--end 0.3 --page", status=1, flow={"model": "mine.py:missing"})
     assert list_dates() == dates
     (OUT / "people/1/pose.csv").write_text("mine")
@@ -160,7 +163,7 @@ def test_an_entry_cannot_delete_a_file_outside_its_folder():
     assert Path("results/people.png").exists()
 
 
-def test_the_tracks_belong_to_the_videos_content_and_the_version(searches, monkeypatch):
+def test_the_tracks_belong_to_the_videos_content_and_the_version(searches, monkeypatch, caplog):
     run("--end 0.2")
     shutil.copytree(OUT, "copy/two", copy_function=shutil.copy)
     run("--end 0.2 -o copy", shutil.copy("two.mkv", "copy"))
@@ -168,9 +171,9 @@ def test_the_tracks_belong_to_the_videos_content_and_the_version(searches, monke
     write_video(Path("copy/two.mkv"), IMAGES[::-1].copy(), "ffv1", fps=30)
     assert "or add --overwrite" in run("--end 0.2", "copy/two.mkv", status=1)
     run("--end 0.2", shutil.copy("copy/two.mkv", "."))
-    monkeypatch.setattr("flowpose.run.video.__version__", "9")
+    pretend_version(monkeypatch, "9")
     run("--end 0.2")
-    assert len(searches) == 3
+    assert len(searches) == 3 and "because flowpose has been updated" in caplog.text
 
 
 def test_a_run_that_stops_while_it_moves_its_files_is_finished_by_the_next(monkeypatch):
@@ -192,6 +195,8 @@ def test_a_run_that_stops_while_it_moves_its_files_is_finished_by_the_next(monke
         ("--step 0", {}, "--step: expected an integer"),
         ("--start 9", {}, "of which 0 are used"),
         ("--max-side 99", {}, r"--max-side: no effect .*export flo"),
+        ("--export rgb", {}, "--export: rgb has the frames of denseflow"),
+        ("--labels a.csv", {}, "--labels: no effect"),
         ("--person 2 --people 3", {}, "--people: no effect"),
         ("--detector no.py:build", {}, "--detector: no.py:build: no such file"),
         ("--focal-length 26mm", {"intrinsics": [1, 1, 1, 1]}, "no effect with intrinsics"),

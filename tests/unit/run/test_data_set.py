@@ -3,6 +3,7 @@
 import json
 import os
 import pickle
+import re
 import shutil
 import subprocess
 import sys
@@ -19,6 +20,7 @@ from spot_clips import MOTION, START, extract_spots, load_spots, take_events, wr
 import flowpose
 from flowpose.__main__ import command
 from flowpose.io.storage.people_file import read_people
+from flowpose.io.video.source import VideoFrames
 from flowpose.steps import extract_video, extract_videos, list_videos
 
 # COCO's joints among MediaPipe's.
@@ -75,7 +77,7 @@ def out(tmp_path_factory):
         write_clip("clips/train/golf/a.mkv", 8, [(0, 8), (0, 8)])
         write_clip("clips/train/high jump/-a(1).mkv", spans=[])
         write_clip("clips/val/golf/a.mkv", 10, fps=60)
-        arguments = "clips -o out --export denseflow --export mmaction --jobs 1"
+        arguments = "clips -o out --export denseflow --export mmaction --export rgb --jobs 1"
         assert CliRunner().invoke(command, arguments, standalone_mode=False).return_value == 1
         return Path("out").absolute()
 
@@ -92,6 +94,7 @@ def test_the_table_has_every_clip_and_no_failure_stops_the_others(out):
     assert take_events(out.parent) == ["MediaPipe", *table["name"]]
     assert {file.name for file in out.rglob("*.h*")} == {"tracks.h5", "tracks.h5.json"}
     assert (out / "classes.txt").read_text() == "catch\ngolf\nhigh jump\n"
+    assert (out / "flows_val.txt").read_text() == "val/golf/a/denseflow 9 1\n"
 
 
 @pytest.mark.slow
@@ -137,6 +140,68 @@ def test_mmaction2_reads_the_flows(out):
         assert np.abs(values - MOTION)[:, 16:-16, 16:-16].mean() < 0.15
 
 
+def run_example(first_line):
+    """Run the example of docs/data-set.md that begins with this line, and return its variables."""
+    text = (Path(__file__).parents[3] / "docs/data-set.md").read_text()
+    (code,) = re.findall(f"```python\n({first_line}\n.*?)```", text, re.S)
+    exec(code, variables := {})
+    return variables
+
+
+@pytest.mark.slow
+def test_the_pipelines_of_the_docs_give_the_true_motion(out, monkeypatch):
+    monkeypatch.chdir(out.parent)
+    example = run_example("import numpy as np")
+    np.random.seed(0)  # noqa: NPY002
+    directions = set()
+    for _ in range(8):
+        stacks = example["flows"][0]["inputs"].numpy()
+        assert stacks.shape == (3, 10, 224, 224)
+        motions = np.median(stacks.reshape(15, 2, -1), axis=-1) / 255 * 40 - 20
+        directions.add(sign := np.sign(motions[0, 0]))
+        np.testing.assert_allclose(motions, [[sign * MOTION[0], MOTION[1]]] * 15, atol=0.2)
+    assert directions == {-1, 1}
+    (inputs,) = example["skeletons"][0]["inputs"].numpy()
+    left, right = sorted((inputs[..., :2] + 1) * (144, 72), key=np.sum)
+    # The sampler repeats the 8 frames.
+    errors = np.abs(left[:, None] - expect_keypoints(8)).max((2, 3))
+    assert errors.min(1).max() < 4
+    assert (right - left).mean((0, 1)) == pytest.approx([130, 0], abs=1)
+
+
+def test_the_official_lists_of_ucf101_become_labels():
+    """As in the real ones, the classes are not sorted, and only the training lists have labels."""
+    files = {
+        "classInd": "1 Hammering\r\n2 HammerThrow\r\n",
+        "trainlist01": "Hammering/v_1.avi 1\r\nHammerThrow/v_2.avi 2\r\n",
+        "testlist02": "HammerThrow/v_2.avi\r\n",
+    }
+    Path("ucfTrainTestlist").mkdir()
+    for name, text in files.items():
+        Path(f"ucfTrainTestlist/{name}.txt").write_text(text)
+    run_example("from pathlib import Path")
+    for name in "Hammering/v_1", "HammerThrow/v_2":
+        write_clip(f"clips/{name}.mkv", 3)
+    arguments = "clips -o out --export mmaction --jobs 1 --labels labels.csv"
+    assert CliRunner().invoke(command, arguments, standalone_mode=False).return_value == 0
+    content = pickle.loads(Path("out/skeletons.pkl").read_bytes())
+    labels = {item["frame_dir"]: item["label"] for item in content["annotations"]}
+    assert labels == {"Hammering/v_1": 0, "HammerThrow/v_2": 1}
+    assert content["split"]["testlist02"] == ["HammerThrow/v_2"]
+    assert content["split"]["trainlist01"] == content["split"]["all"]
+
+
+def test_an_unknown_joint_never_jumps_to_the_corner():
+    """The person enters in frame 3, and their ankles are always below the image."""
+    keys = {"page": False, "exports": ["mmaction"]}
+    extract_video(write_clip("a.mkv", 10, [(3, 10)], height=110), "out", keys)
+    arrays = np.load("out/skeletons.npz")
+    (points,), (scores,) = arrays["keypoint"], arrays["keypoint_score"]
+    assert not scores[:3].any() and not scores[:, 15:].any() and scores[3:, :15].all()
+    assert (points[:3] == points[3]).all()
+    np.testing.assert_allclose(points[:, 15], points[:, :15].mean(1), atol=1e-3)
+
+
 @pytest.mark.slow
 def test_numpy_1_loads_the_skeletons(out):
     """1.26.0 is the last version without `numpy._core`. It needs Python 3.11 or 3.12."""
@@ -166,28 +231,39 @@ def test_each_shot_has_its_person_in_the_first_place_and_coco_has_the_same_value
     extract_video(write_clip("a.mkv", 13), "out", keys)
     arrays = np.load("out/skeletons.npz")
     assert arrays["track_id"].tolist() == [[1] * 6 + [0] * 2 + [2] * 5]
-    assert not arrays["keypoint"][0, 6:8].any() and not arrays["keypoint_score"][0, 6:8].any()
+    assert (arrays["keypoint"][0, 6:8] == arrays["keypoint"][0, 5]).all()
+    assert not arrays["keypoint_score"][0, 6:8].any()
     last = json.loads(Path("out/pose.coco.json").read_text())["annotations"][-1]
     expected = np.column_stack([arrays["keypoint"][0, -1], [2] * 17])
     np.testing.assert_allclose(last["keypoints"], expected.ravel(), atol=1e-3)
     assert last["keypoint_scores"] == pytest.approx([0.9] * 17, abs=0.01)
 
 
-def test_the_bound_clips_the_jpegs_and_they_do_not_depend_on_other_exports(caplog):
+def test_the_jpegs_have_the_size_and_the_bound_and_do_not_depend_on_other_exports(caplog):
+    """At half the size, the motion is 1.5 px to the right and 0.5 px up."""
     caplog.set_level("INFO", "flowpose.status")
-    keys = {"page": False, "exports": ["denseflow"], "bound": 2, "max_side": 200}
-    extract_video(write_clip("a.mkv", 3), "alone", keys)
-    extract_video("a.mkv", "both", keys | {"exports": ["denseflow", "flo"], "bound": 9})
-    extract_video("a.mkv", "both", keys)
-    flows = np.array([cv2.readOpticalFlow(str(f)) for f in sorted(Path("both").glob("flo/*.flo"))])
-    for n, axis in enumerate("xy"):
-        alone, both = (
-            cv2.imread(f"{f}/denseflow/flow_{axis}_00001.jpg", -1) for f in ("alone", "both")
-        )
-        expected = np.interp(flows[1, ..., n], [-2, 2], [0, 255])
-        assert np.array_equal(alone, both) and np.abs(alone - expected).mean() < 0.5
-    percent = 100 * (np.abs(flows) > 2).any(-1).mean()
-    assert percent > 90 and f"{percent:.2f} % of the pixels are clipped to 2 px" in caplog.text
+    keys = {"page": False, "exports": ["denseflow", "rgb"], "bound": 1, "max_side": 144}
+    extract_video(write_clip("a.mkv", 5), "alone", keys | {"frames": {"first": 2}})
+    more = {"exports": ["denseflow", "flo"], "bound": 9, "frames": {"first": 2}}
+    extract_video("a.mkv", "both", keys | more)
+    extract_video("a.mkv", "both", keys | {"frames": {"first": 2}})
+    flows = flowpose.video_flow("a.mkv", frames={"first": 2}, max_side=144)
+    flows.save("api/denseflow", "denseflow", bound=1)
+    for axis, expected in ("x", 255), ("y", 64):
+        files = (f"{name}/denseflow/flow_{axis}_00001.jpg" for name in ("alone", "both", "api"))
+        alone, *others = (cv2.imread(file, -1) for file in files)
+        assert alone.shape == (72, 144) and np.median(alone) == pytest.approx(expected, abs=4)
+        np.testing.assert_array_equal(others, [alone] * 2)
+    assert cv2.readOpticalFlow("both/flo/000002_000003.flo").shape == (144, 288, 2)
+    table = pd.read_csv("alone/denseflow/pixels.csv")
+    assert table[["width", "height", "bound", "dx"]].values.tolist() == [[144, 72, 1, 2]] * 2
+    percent = 100 * table["clipped"].mean()
+    assert percent > 90 and f"{percent:.2f} % of the pixels are clipped to 1 px" in caplog.text
+    images = sorted(Path("alone/denseflow").glob("img_*"))
+    frames = [cv2.resize(frame, (144, 72)) for frame in VideoFrames("a.mkv", range(2, 5))]
+    assert [file.name for file in images] == [f"img_0000{t}.jpg" for t in range(3)]
+    decoded = np.array([cv2.imread(str(file), cv2.IMREAD_COLOR_RGB) for file in images], float)
+    assert np.abs(decoded - frames).mean() < 0.5 * np.abs(decoded[..., ::-1] - frames).mean()
 
 
 def test_a_second_run_takes_only_the_new_changed_and_unfinished_clips(capsys):
@@ -208,7 +284,8 @@ def test_a_second_run_takes_only_the_new_changed_and_unfinished_clips(capsys):
     # New poses need no tracker, but the file of all skeletons no longer fits them.
     extract(heights=[1.5], exports=["bvh"])
     assert take_events() == list(lengths) and not Path("out/skeletons.pkl").exists()
-    assert "Deleted in same, as they were outdated: skeletons.npz" in capsys.readouterr().err
+    note = "Changed since the earlier results: heights. Deleted, as they were outdated: skeletons"
+    assert f"same: {note}" in capsys.readouterr().err
 
 
 @pytest.mark.slow
@@ -263,19 +340,3 @@ def test_a_wrong_setting_or_a_table_of_the_user_stops_the_run_before_any_clip():
 )
 def test_only_another_network_limits_the_workers(keys, expected):
     assert flowpose.settings.ExtractionSettings.parse(keys).has_other_network == expected
-
-
-def test_a_tree_has_videos_and_folders_of_images_but_not_our_results(caplog):
-    files = "cover.png a/v.1.AVI a/.b.avi a/b/0.png a/b/1.png a/b/2.png docs/logo.png c/v.1.mp4"
-    for name in f"{files} c/v.dv out/.flowpose/shots.csv.json out/overlay.mp4".split():
-        Path("set", name).parent.mkdir(parents=True, exist_ok=True)
-        Path("set", name).touch()
-    Path("set/a/loop").symlink_to("..")
-    expected = {"a/b": "set/a/b", "a/v.1": "set/a/v.1.AVI", "c/v.1": "set/c/v.1.mp4"}
-    assert list_videos("set") == expected
-    Path("set/a/loop").unlink()
-    assert list_videos("set/a", "set/c/") == expected
-    assert "3 in all, such as set/c/v.dv" in caplog.text
-    for name in "0.avi", "1.avi":
-        Path("set/a/b", name).touch()
-    assert list(list_videos("set/a")) == ["b/0", "b/1", "v.1"]

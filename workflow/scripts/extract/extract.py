@@ -1,18 +1,25 @@
-"""Write the files that describe all videos of a data set."""
+"""Write the files that describe all videos of a data set. Then fail if a video has."""
 
+import json
 import logging
+import os
 from pathlib import Path
 
 from flowpose.errors import check
 from flowpose.io.storage.result_folder import status
-from flowpose.io.video.file_names import list_videos
-from flowpose.run.videos import gather, read_rows
+from flowpose.io.video.search import list_videos
+from flowpose.run.data_set import DataSet
+from flowpose.run.lists import gather
 from flowpose.settings.extraction import ShardSettings
 from jobs import logged
 
 with logged(snakemake):
+    os.environ["FLOWPOSE_COMMAND"] = "extract"
     status.addHandler(logging.StreamHandler())
-    keys = ShardSettings.parse(snakemake.config["extract"])
-    videos, out = list_videos(keys.videos), Path(keys.out)
-    errors = gather(videos, out, keys, read_rows(videos, out, keys, snakemake.input))["error"]
-    check(not all(errors), out / "videos.csv", "all videos have failed", errors[0])
+    keys, errors = ShardSettings.parse(snakemake.config["extract"]), {}
+    for file in snakemake.input:
+        errors |= json.loads(Path(file).read_bytes())
+    table = gather(DataSet(list_videos(keys.videos), Path(keys.out), keys), errors)
+    if failed := list(filter(None, table["error"])):
+        problem = f"{len(failed)} of {len(table)} videos have failed, such as {failed[0]}"
+        check(False, Path(keys.out, "videos.csv"), problem)

@@ -1,12 +1,14 @@
-"""Extract every n-th video of a data set, and write their table."""
+"""Extract every n-th video of a data set, and write their errors."""
 
+import json
 import os
 from pathlib import Path
 
 from flowpose.errors import FlowposeError
-from flowpose.io.storage.summary_file import select_shard
-from flowpose.io.video.file_names import list_videos
-from flowpose.run.videos import extract_shard, tabulate_rows, write_table
+from flowpose.io.storage.atomic import write_text
+from flowpose.io.video.search import list_videos
+from flowpose.run.data_set import DataSet
+from flowpose.run.videos import extract_clips
 from flowpose.settings.extraction import ShardSettings
 from jobs import logged
 
@@ -17,10 +19,13 @@ if __name__ == "__main__":
         # A node may show GPUs that are reserved for other jobs.
         device = {} if snakemake.resources.gpu else {"device": "cpu"}
         keys = ShardSettings.parse(snakemake.config["extract"] | device)
-        videos = select_shard(list_videos(keys.videos), int(snakemake.wildcards.shard), keys.shards)
-        rows = extract_shard(videos, Path(keys.out), keys, snakemake.threads)
-        # If a second attempt on a cluster does not help, the table gets the error.
-        deaths = [row["error"] for row in rows.values() if "has_died" in row]
+        data = DataSet(list_videos(keys.videos), Path(keys.out), keys)
+        data.check_folder()
+        names = data.select_shard(int(snakemake.wildcards.shard), keys.shards)
+        outcomes = extract_clips(data, names, snakemake.threads)
+        # If a second attempt on a cluster does not help, videos.csv gets the error.
+        deaths = [outcome.error for outcome in outcomes.values() if outcome.has_died]
         if deaths and snakemake.resources.can_get_more_memory:
             raise FlowposeError(deaths[0])
-        write_table(snakemake.output[0], tabulate_rows(videos, rows))
+        errors = {name: outcome.error for name, outcome in outcomes.items() if outcome.error}
+        write_text(snakemake.output[0], json.dumps(errors))

@@ -41,8 +41,14 @@ _FRAME_KEYS = ("start", "end", "step")
 @click.option("--people", type=int, metavar="N", help="Take the main N of each moment (5).")
 @click.option("--person", type=int, metavar="N", help="Take only this one of people.png.")
 @click.option("--detector", metavar="NAME", help="Such as facebook/detr-resnet-50.")
-@click.option("--max-side", type=int, metavar="PX", help="Compute an exported flow at this size.")
+@click.option(
+    "--max-side",
+    type=int,
+    metavar="PX",
+    help="Compute an exported flow at this size.",
+)
 @click.option("--bound", type=float, metavar="PX", help="Clip denseflow's values to this (20).")
+@click.option("--labels", metavar="FILE", help="A CSV file with the columns name,class,split.")
 @click.option("--jobs", type=int, metavar="N", help="Do N videos, or N flows of one, at a time.")
 @click.option("--config", type=click.File("rb"), metavar="FILE", help="Further settings, in YAML.")
 @click.option("--overwrite", is_flag=True, help="Reuse no earlier result.")
@@ -62,7 +68,8 @@ def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **o
     named = flowpose.steps.list_videos(*videos)
     try:
         is_single = len(videos) == 1 and videos[0] in named.values()
-        if is_single and "mmaction" not in ExtractionSettings.parse(settings).exports:
+        keys = ExtractionSettings.parse(settings)
+        if is_single and "mmaction" not in keys.exports and not keys.labels:
             return _extract_one(videos[0], Path(out, *named), settings, overwrite)
         return _extract_many(named, Path(out), settings, overwrite)
     except Exception as error:

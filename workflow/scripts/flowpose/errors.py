@@ -18,6 +18,10 @@ class InputError(FlowposeError):
     """An invalid file or setting."""
 
 
+class ModelError(InputError):
+    """A failure of the user's own model or network. It is never kept as a result."""
+
+
 def check(condition: object, where: object, problem: str, remedy: str = "") -> None:
     """Validate an input. `where` is the file and the field in it, or the config key.
 
@@ -52,6 +56,15 @@ def describe_error(error: Exception, video: str) -> str:
         return str(error)
     remedy = "for the traceback, call flowpose.steps.extract_video in Python"
     return f"{video}: {type(error).__name__}: {error} ({remedy})"
+
+
+@contextmanager
+def blame_model() -> Iterator[None]:
+    """Turn an InputError within a `with` into a ModelError."""
+    try:
+        yield
+    except InputError as error:
+        raise ModelError(str(error)) from error
 
 
 @contextmanager

@@ -9,7 +9,8 @@ from snakemake.utils import update_config
 
 from flowpose.errors import InputError, advise_key, check
 from flowpose.io.storage.user_files import suggest_path
-from flowpose.io.video.file_names import list_sequences, name_sequence
+from flowpose.io.video.file_names import name_sequence
+from flowpose.io.video.search import list_sequences
 
 
 def check_same_video(video: str, earlier: str, results: str) -> None:

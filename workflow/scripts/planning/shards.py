@@ -5,8 +5,8 @@ from functools import cached_property
 from pathlib import Path
 
 from flowpose.errors import InputError, check
-from flowpose.io.storage.summary_file import read_summary, select_shard
-from flowpose.io.video.file_names import list_videos
+from flowpose.io.video.search import list_videos
+from flowpose.run.data_set import DataSet
 from flowpose.settings.extraction import ShardSettings
 from planning.configuration import Config
 from planning.given_files import exit_on_input_error
@@ -35,20 +35,23 @@ class Shards:
             raise InputError("\n".join(f"extract.{line}" for line in lines)) from None
 
     @cached_property
+    def data(self) -> DataSet:
+        """The clips and their labels."""
+        keys = self.keys
+        check(Path(keys.videos).exists(), f"extract.videos: {keys.videos}", "no such folder")
+        return DataSet(list_videos(keys.videos), Path(keys.out), keys)
+
+    @cached_property
     def unfinished(self) -> list[int]:
         """The numbers of the shards with a clip that is new, changed, unfinished or damaged."""
         with exit_on_input_error():
-            keys, clip_keys = self.keys, self.keys.for_clips()
-            check(Path(keys.videos).exists(), f"extract.videos: {keys.videos}", "no such folder")
-            videos = list_videos(keys.videos)
+            data, n_shards = self.data, self.keys.shards
 
         def is_finished(shard: int) -> bool:
-            clips = select_shard(videos, shard, keys.shards).items()
-            return all(
-                read_summary(video, Path(keys.out, name), clip_keys) for name, video in clips
-            )
+            names = data.select_shard(shard, n_shards)
+            return len(data.read_finished(names)) == len(names)
 
-        return [shard for shard in range(keys.shards) if not is_finished(shard)]
+        return [shard for shard in range(n_shards) if not is_finished(shard)]
 
     @property
     def gpus(self) -> int:
@@ -71,6 +74,7 @@ class Shards:
         """
         # With conda, Snakemake's own environment lacks our packages.
         if self._section and not self._uses_conda:
-            from flowpose.run.videos import check_data_set
+            from flowpose.run.videos import prepare_networks
 
-            check_data_set(Path(self.keys.out), self.keys)
+            prepare_networks(self.keys)
+            self.data.check_folder()

@@ -3,7 +3,7 @@
 import logging
 import re
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 
@@ -63,6 +63,12 @@ def sum_up_warnings(prefix: str = "") -> Iterator[None]:
                 _log.warning(prefix + message.removeprefix(prefix))
 
 
+def name_some(names: Sequence[str]) -> str:
+    """List the first few of many names for a message, and count the others."""
+    more = f" and {len(names) - _MAX_NAMED} more" if names[_MAX_NAMED:] else ""
+    return ", ".join(names[:_MAX_NAMED]) + more
+
+
 def _hold_back(record: logging.LogRecord) -> bool:
     held = _held.get()
     if held is None or record.levelno != logging.WARNING:
@@ -74,6 +80,5 @@ def _hold_back(record: logging.LogRecord) -> bool:
 def _sum_up(first: str, *others: str) -> str:
     people = [match[1] for other in others if (match := re.match(r"person (\d+)", other))]
     people = list(dict.fromkeys(people))
-    names = ", ".join(people[:_MAX_NAMED]) + (" and others" if people[_MAX_NAMED:] else "")
-    about = f", about the people {names}" if people else ""
+    about = f", about the people {name_some(people)}" if people else ""
     return f"{first}. There are {len(others)} more warnings of this kind{about}"

@@ -12,7 +12,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from flowpose.errors import FlowposeError, InputError, check
+from flowpose.errors import FlowposeError, ModelError, check
 
 # The folder of the user's file is imported as a package of this name.
 _PACKAGE = "_user_network"
@@ -41,7 +41,7 @@ def explain_errors(where: str) -> Iterator[None]:
     """Shorten an exception within a `with` to its message and the user's last line.
 
     Raises:
-        InputError: Its message begins with `where`. The log has the whole traceback.
+        ModelError: Its message begins with `where`. The log has the whole traceback.
     """
     try:
         yield
@@ -57,7 +57,7 @@ def explain_errors(where: str) -> Iterator[None]:
             if _is_users_file(call.filename)
         ]
         last_line = own_lines[-1] if own_lines else ""
-        raise InputError(f"{where}: {type(error).__name__}: {error}{last_line}") from error
+        raise ModelError(f"{where}: {type(error).__name__}: {error}{last_line}") from error
 
 
 def _is_users_file(name: str) -> bool:

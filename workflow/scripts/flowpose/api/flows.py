@@ -135,6 +135,7 @@ class OpticalFlow:
         Args:
             path: An `.h5` file, or an `.mp4` with colours. With a `format`, it is a new folder.
             format: Files for each pair: Middlebury's `.flo`, KITTI's PNG, or denseflow's JPEGs.
+                These have the size of the computation, and their vectors are in px of that size.
             backward: Whether an `.h5` file also gets the backward flows and the occlusions.
             bound: denseflow clips x and y to this, px.
 
@@ -142,7 +143,8 @@ class OpticalFlow:
             InputError: The format is unknown, or the folder has other files.
         """
         path, header = Path(path), self.header
-        header = header.scale_to(None) if self.source.is_whole else header
+        if self.source.is_whole and format != "denseflow":
+            header = header.scale_to(None)
         self.source.video.check_output(path)
         kind = format or path.suffix.lower()
         remedy = 'use .h5 or .mp4, or a folder with format="flo", "kitti" or "denseflow"'
@@ -156,7 +158,8 @@ class OpticalFlow:
             write_flow_video(path, self, header)
         else:
             check_no_files(path)
-            export_flow(path, self, header, kind, bound)
+            flows = (result.flow for (result,) in self.source.read(self.pairs))
+            export_flow(path, flows if kind == "denseflow" else self, header, kind, bound)
 
     def __len__(self) -> int:
         return self.shape[0]

@@ -13,7 +13,7 @@ from flowpose.api.clip import find_tracks, make_progress_bar
 from flowpose.api.networks import count_threads
 from flowpose.api.people import Person, VideoPoses
 from flowpose.api.settings import parse_part, parse_selection, parse_video
-from flowpose.errors import InputError, advise_key, check
+from flowpose.errors import InputError, ModelError, advise_key, check
 from flowpose.flow.shots import find_cuts
 from flowpose.geometry.frames import CropTransform
 from flowpose.io.video.frame_extraction import FrameExtraction
@@ -80,10 +80,9 @@ def plan_poses(keys: PeopleSettings) -> PosePlan:
     if keys.person:
         check(keys.people == MAX_PEOPLE, "people", "no effect if one person is chosen")
         check(len(keys.heights) < 2, "heights", "give only that of the chosen person")
-    needs_tracks = estimator.has_boxes or not (estimator.pose and estimator.keypoints)
     problem = "no effect, as the estimator finds the people itself"
-    check(needs_tracks or keys.detector == "mediapipe", "detector", problem)
-    check(needs_tracks or not keys.crop, "crop", problem)
+    check(estimator.needs_tracks or keys.detector == "mediapipe", "detector", problem)
+    check(estimator.needs_tracks or not keys.crop, "crop", problem)
     for kind, model in estimator.models.items():
         check(not model.conda, f"estimator.{kind}.conda", "only a study has this key")
     return PosePlan(keys, video, estimator, refinement)
@@ -192,6 +191,8 @@ def _warn_of_failure(number: int) -> Iterator[None]:
     with sum_up_warnings(f"person {number}: "):
         try:
             yield
+        except ModelError:
+            raise
         # Degenerate poses can also fail in the numerics.
         except (InputError, ArithmeticError, ValueError) as error:
             _log.info("person %d has failed", number, exc_info=error)

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File, Flow
+from flowpose.arrays import File, Flow, Frame
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.io.storage.atomic import atomic_write
@@ -20,6 +20,8 @@ _FLO_MAGIC = b"PIEH"
 # KITTI stores 64 * flow + 2^15 as uint16.
 _KITTI_STEPS_PER_PX = 64
 _KITTI_ZERO = 2**15
+# The further columns of denseflow's pixels.csv.
+_BOUNDED = ",width,height,bound,clipped"
 
 
 def _encode_flo(flow: Flow) -> bytes:
@@ -78,10 +80,11 @@ def export_flow(
         header: Describes the T frames. Their numbers in the video make the file names.
         file_format: `flo` for Middlebury's format, `kitti` for PNGs rounded to 1/64 px, or
             `denseflow` for two JPEGs, which are counted from 0.
-        bound: denseflow clips x and y to this, px. The table has the fraction of such pixels.
+        bound: denseflow clips x and y to this, px. The table then has the size of the files,
+            the bound, and the fraction of the clipped pixels.
     """
     is_bounded = file_format == "denseflow"
-    lines = ["file,time_s,next_time_s,x0,y0,dx,dy,is_cut" + (",clipped" if is_bounded else "")]
+    lines = ["file,time_s,next_time_s,x0,y0,dx,dy,is_cut" + (_BOUNDED if is_bounded else "")]
     is_cut = header.is_cut
     with atomic_write(path) as temporary:
         temporary.mkdir()
@@ -101,9 +104,19 @@ def export_flow(
             cells = [min(files), *(f"{number:.6f}" for number in numbers), f"{is_cut[t]:d}"]
             if is_bounded:
                 larger = np.maximum(np.abs(flow[..., 0]), np.abs(flow[..., 1]))
-                cells.append(f"{np.mean(larger > bound):.6g}")
+                numbers = *larger.shape[::-1], bound, np.mean(larger > bound)
+                cells += [f"{number:.6g}" for number in numbers]
             lines.append(",".join(cells))
         (temporary / "pixels.csv").write_text("\n".join(lines) + "\n")
+
+
+def export_frames(folder: Path, frames: Iterable[Frame]) -> None:
+    """Write RGB frames as denseflow does: `img_00000.jpg` and so on, into a new folder."""
+    with atomic_write(folder) as temporary:
+        temporary.mkdir()
+        for t, frame in enumerate(frames):
+            _, jpeg = cv2.imencode(".jpg", cv2.cvtColor(frame, cv2.COLOR_RGB2BGR))
+            (temporary / f"img_{t:05}.jpg").write_bytes(jpeg.tobytes())
 
 
 def read_clipped_percent(folder: Path) -> float:

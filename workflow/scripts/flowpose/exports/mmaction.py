@@ -1,12 +1,12 @@
 """The skeletons and the labels that MMAction2 and pyskl read (docs/data-set.md)."""
 
 import pickle
-from collections import defaultdict
-from collections.abc import Iterable, Mapping
-from pathlib import Path, PurePosixPath
+from collections.abc import Mapping
+from pathlib import Path
 from typing import Any
 
 import numpy as np
+import pandas as pd
 from jaxtyping import Float
 
 from flowpose.arrays import Indices
@@ -14,11 +14,9 @@ from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import COCO_17
+from flowpose.io.datasets.class_labels import ClassLabels
 from flowpose.io.storage.atomic import atomic_write, wrap_read_errors
 from flowpose.people.person import Person
-
-# MMAction2 gives this label to a clip without one.
-_NO_LABEL = -1
 
 
 def write_skeletons(path: Path, people: Mapping[int, Person], header: FramesHeader) -> None:
@@ -26,6 +24,7 @@ def write_skeletons(path: Path, people: Mapping[int, Person], header: FramesHead
 
     Most models read only the first one or two skeletons. So each person takes the first place
     that is free in their time. A video without people has one place, which is all zeros.
+    An unknown joint has the score 0.
 
     Args:
         people: By their numbers, the most prominent first.
@@ -39,14 +38,14 @@ def write_skeletons(path: Path, people: Mapping[int, Person], header: FramesHead
             numbers.append(np.zeros(n_frames, np.int32))
         numbers[place][rows] = number
         placed.append((place, rows, keypoints))
-    values = np.zeros((len(numbers), n_frames, len(COCO_17), 3), np.float32)
+    values = np.full((len(numbers), n_frames, len(COCO_17), 3), np.nan, np.float32)
     for place, rows, keypoints in placed:
         values[place, rows] = keypoints
     with atomic_write(path) as temporary, temporary.open("wb") as stream:
         np.savez_compressed(
             stream,
-            keypoint=values[..., :2],
-            keypoint_score=values[..., 2],
+            keypoint=[_hold_positions(points) for points in values[..., :2]],
+            keypoint_score=np.nan_to_num(values[..., 2]),
             track_id=numbers,
             sure=np.isin(numbers, [n for n, person in people.items() if person.sure]),
             img_shape=header.video.size[::-1],
@@ -54,7 +53,7 @@ def write_skeletons(path: Path, people: Mapping[int, Person], header: FramesHead
 
 
 def _resample(person: Person, frames: Indices) -> tuple[slice, Float[np.ndarray, "_ 17 3"]]:
-    """Interpolate x, y and the score in those of the frames that a pose spans. Unknown is 0."""
+    """Interpolate x, y and the score in those of the frames that a pose spans. Unknown is NaN."""
     used = person.header.frame_range
     # If the pose skips frames, its last one also stands for those up to the next step.
     stop = min(used[-1] + used.step, person.header.video.find_shot(used[-1]).stop)
@@ -63,24 +62,26 @@ def _resample(person: Person, frames: Indices) -> tuple[slice, Float[np.ndarray,
     values = resample_linear(
         np.dstack([points, scores]), np.array(used, float), frames[rows].astype(float)
     )
-    return rows, np.where(np.isfinite(values[..., :1]), values, 0)
+    return rows, np.where(np.isfinite(values[..., :1]), values, np.nan)
 
 
-def list_classes(names: Iterable[str]) -> list[str]:
-    """List the folders in which clips such as `train/golf/a` are. A label indexes this list."""
-    return sorted({PurePosixPath(name).parent.name for name in names} - {""})
+def _hold_positions(points: Float[np.ndarray, "T 17 2"]) -> Float[np.ndarray, "T 17 2"]:
+    """Fill the gaps of each joint with its last position, or else with its first one.
+
+    The graph networks would take zeros for a jump to the corner. A joint that is never known is
+    put into the middle of the others.
+    """
+    held = pd.DataFrame(points.reshape(len(points), -1)).ffill().bfill()
+    points = held.to_numpy(copy=True).reshape(points.shape)
+    is_known = np.isfinite(points[0, :, 0])
+    points[:, ~is_known] = points[:, is_known].mean(1, keepdims=True) if is_known.any() else 0
+    return points
 
 
-def find_label(name: str, classes: list[str]) -> int:
-    """Find the label of a clip in the result of `list_classes`. Outside a folder, it is -1."""
-    folder = PurePosixPath(name).parent.name
-    return classes.index(folder) if folder else _NO_LABEL
-
-
-def write_annotations(path: Path, files: Mapping[str, Path], classes: list[str]) -> None:
+def write_annotations(path: Path, files: Mapping[str, Path], labels: ClassLabels) -> None:
     """Join the files of `write_skeletons` to the pickle of a `PoseDataset`.
 
-    It has the split `all`, and one for each folder above the classes, such as `train`.
+    It has the splits of the labels, and the split `all`.
 
     Args:
         files: By the names of their clips.
@@ -88,15 +89,14 @@ def write_annotations(path: Path, files: Mapping[str, Path], classes: list[str])
     Raises:
         InputError: A file is damaged.
     """
-    annotations, splits = [], defaultdict(list)
+    annotations = []
     for name, file in files.items():
         with wrap_read_errors(file), np.load(file) as arrays:
             item = dict(arrays)
         item["img_shape"] = item["original_shape"] = tuple(item["img_shape"].tolist())
         item["total_frames"] = item["keypoint"].shape[1]
-        annotations.append(item | {"frame_dir": name, "label": find_label(name, classes)})
-        if split := PurePosixPath(name).parent.parent.name:
-            splits[split].append(name)
+        annotations.append(item | {"frame_dir": name, "label": labels.labels[name]})
+    splits = {key: [name for name in own if name in files] for key, own in labels.splits.items()}
     content = {"split": {**splits, "all": list(files)}, "annotations": annotations}
     with atomic_write(path) as temporary, temporary.open("wb") as stream:
         # Python 3.7, which pyskl uses, knows no later protocol.

@@ -17,7 +17,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File, Joints2D, Joints3D, Pixels, Points3D, Times, Values, Weights
-from flowpose.errors import check
+from flowpose.errors import blame_model, check
 from flowpose.geometry.camera import PinholeCamera, look_at_rotation
 from flowpose.geometry.interpolation import Samples, fill_gaps, resample_linear
 from flowpose.geometry.skeletons import (
@@ -30,6 +30,7 @@ from flowpose.geometry.skeletons import (
 )
 from flowpose.geometry.vectors import bone_lengths, is_finite, mask_points, root_relative
 from flowpose.io.npz import read_npz
+from flowpose.io.storage.atomic import read_state
 
 WEIGHTS_FILE = Path(__file__).with_suffix(".npz")
 # The network has the joints of the limbs, but not neck and head, the last two of METRO_14.
@@ -252,7 +253,8 @@ def _run_network(
     features: Float[np.ndarray, "n features"], file: File = WEIGHTS_FILE
 ) -> tuple[Float[np.ndarray, "n 12 3"], Float[np.ndarray, "n 12"]]:
     """Compute joints and their expected errors (m), like `Network` in training/train_lifter.py."""
-    first, *hidden, last = _load_layers(file, features.shape[1])
+    with blame_model():
+        first, *hidden, last = _load_layers(file, read_state(file), features.shape[1])
     x = _gelu(first(features))
     for linear_1, linear_2 in zip(hidden[::2], hidden[1::2], strict=True):
         x = x + linear_2(_gelu(linear_1(_layer_norm(x))))
@@ -262,8 +264,8 @@ def _run_network(
 
 
 @cache
-def _load_layers(file: File, n_features: int) -> list[Callable[..., np.ndarray]]:
-    """Load the linear layers of a network, in order."""
+def _load_layers(file: File, _state: object, n_features: int) -> list[Callable[..., np.ndarray]]:
+    """Load the linear layers of a network, in order. An edit gives the file another state."""
     arrays = list(read_npz(file).values())
     fits = len(arrays) >= 4 and arrays[0].shape[1:] == (n_features,)
     check(fits, file, "not the weights of this network", "training/train_lifter.py writes them")

@@ -3,58 +3,64 @@
 import logging
 import math
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from dataclasses import replace
-from functools import lru_cache, partial
-from itertools import chain, dropwhile, islice, product
+from functools import partial
+from itertools import dropwhile, islice, product
 from pathlib import Path
 from typing import Any
 
-from flowpose import __version__
 from flowpose._utils.messages import collect_warnings
-from flowpose.api.clip import find_tracks
+from flowpose.api.clip import find_tracks, make_progress_bar
 from flowpose.api.flows import FlowSource, OpticalFlow
-from flowpose.api.networks import check_device, count_threads, list_network_files, load_estimator
+from flowpose.api.networks import count_threads, load_estimator
 from flowpose.api.people import VideoPoses
-from flowpose.api.poses import check_span, estimate_poses, find_shots, plan_poses
+from flowpose.api.poses import check_span, estimate_poses, find_shots
 from flowpose.api.settings import Keys
-from flowpose.api.video_flow import make_lazy_flow, parse_video_flow, select_flow_frames
+from flowpose.api.video_flow import make_lazy_flow, select_flow_frames
 from flowpose.arrays import File, Flow
-from flowpose.errors import InputError, advise_key, check
-from flowpose.exports.flow_formats import export_flow, read_clipped_percent
+from flowpose.errors import InputError, blame_model, check
+from flowpose.exports.flow_formats import export_flow, export_frames, read_clipped_percent
 from flowpose.exports.mmaction import write_skeletons
-from flowpose.formats import FILE_KEYS, FOLDER_KEYS
 from flowpose.geometry.frames import FramesHeader
-from flowpose.guided.adaptation.candidates import resize_flow
-from flowpose.io.storage.atomic import format_size, hash_named_files, measure_free, read_state
+from flowpose.io.storage.atomic import format_size, measure_free
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.people_file import read_groups, read_people, write_people
 from flowpose.io.storage.provenance import Provenance, get_software_versions
-from flowpose.io.storage.result_folder import Record, ResultFolder, status
+from flowpose.io.storage.result_folder import HIDDEN, status
 from flowpose.io.storage.shots_file import read_first_frames, write_shots
-from flowpose.io.storage.summary_file import read_states
-from flowpose.io.storage.user_files import delete_bytecode, list_user_files
-from flowpose.io.video.file_names import list_files, name_video
-from flowpose.io.video.frame_selection import select_indices
+from flowpose.io.video.file_names import name_video
 from flowpose.io.video.snapshot import Snapshot
+from flowpose.io.video.source import VideoFrames
 from flowpose.people.sources.estimator import Found
 from flowpose.people.writers import POSE_WRITERS
+from flowpose.run.clip_folder import (
+    ClipFolder,
+    Row,
+    Summary,
+    read_states,
+    read_summary,
+    read_video_state,
+)
+from flowpose.run.data_set import warn_of_missing_locks
+from flowpose.run.inputs import MADE_FROM, Digest, Task, list_results
+from flowpose.run.plan import VERSION, Plan, read_version
 from flowpose.settings import ExtractionSettings
 from flowpose.tracking.overview import draw_people
 from flowpose.types.people import People
 
 # The page needs only a small flow: its longer side, and the area of the crops.
 _PREVIEW_SIDE_PX, _PREVIEW_CROP_AREA_PX = 352, 20_000
-# Typical bytes for each pixel of a flow, in an export and in our own file.
-_FLOW_BYTES, _HDF5_BYTES = {"flo": 8, "kitti": 2, "denseflow": 0.1}, 1.3
+# Typical bytes for each pixel of a frame, at the video's size or at that of the flow.
+_BYTES_AT_FULL_SIZE = {"flo": 8, "kitti": 2}
+_BYTES_AT_FLOW_SIZE = {"flow.h5": 1.3, "denseflow": 0.1, "rgb": 0.3}
 # The pose files and the page take about this for each frame.
 _FRAME_BYTES = 20_000
 # An interruption loses at most this many flows.
 _PART_PAIRS = 16
 _NO_PROVENANCE = Provenance("part", {}, 0, "", {})
-_SINGLE_FILES = {"coco": "pose.coco.json", "mmaction": "skeletons.npz", "overlay": "overlay.mp4"}
 
 _log = logging.getLogger(__name__)
 
@@ -64,7 +70,7 @@ def extract_video(
 ) -> VideoPoses:
     """Write the results of `video_poses` and `video_flow` into a folder (docs/own-video.md).
 
-    Results of the same video, settings and version are reused, and outdated ones are deleted.
+    Results of the same video, settings and code are reused, and outdated ones are deleted.
     No other file is deleted or replaced. An interrupted call continues at the shot or the part of
     the flow that it has not finished. The logger `flowpose.status` names each result.
 
@@ -81,242 +87,233 @@ def extract_video(
         FlowposeError: The disk is full, or a download has failed.
     """
     keys = ExtractionSettings.parse(settings or {})
-    return Extraction(video, name_video(video), keys).run(Path(folder), overwrite=overwrite)
-
-
-class ExtractionPlan:
-    """The settings, checked as far as that is possible without a video.
-
-    Attributes:
-        formats: Those of the flow's exports.
-        model_files: The files of the user's own networks, by their parts.
-        listed: The paths that the settings name for these, which may be folders.
-
-    Raises:
-        InputError: A setting is not valid or has no effect, or a network's file is missing.
-    """
-
-    def __init__(self, keys: ExtractionSettings) -> None:
-        self.poses = plan = plan_poses(keys)
-        self.flow = flow = parse_video_flow(keys.flow, jobs=keys.jobs)
-        self.formats: list[Any] = [name for name in _FLOW_BYTES if name in keys.exports]
-        check_device(keys.device, is_used=plan.uses_device or flow.is_network)
-        given, advice = keys.model_fields_set, "export flo, kitti or denseflow"
-        check(self.formats or keys.page or "flow" not in given, "flow", "no effect", advice)
-        problem = "no effect without an exported flow"
-        check(self.formats or "max_side" not in given, "max_side", problem, advice)
-        has_bound = "denseflow" in self.formats
-        check(has_bound or "bound" not in given, "bound", "no effect", "export denseflow")
-
-        lifter = [name for name in [plan.refinement.network] if isinstance(name, str)]
-        self.model_files = {
-            "detector": _list_files("detector", plan.video.detector, []),
-            "refinement": _list_files("refinement", "", lifter),
-            "flow": list_network_files(flow),
-        }
-        self.listed = list(flow.files)
-        for kind, item in plan.estimator.models.items():
-            paths = list(filter(None, [item.weights, *item.files]))
-            self.model_files[kind] = _list_files("estimator", item.model, paths)
-            self.listed += paths
+    check(not keys.labels, "labels", "no effect for one video", "call extract_videos")
+    return Extraction(Task(name_video(video), Path(video), Path(folder), keys)).run(overwrite)
 
 
 class Extraction:
     """The steps for one video. All settings are checked before the first one.
 
-    Args:
-        name: It replaces `{sequence}` in the paths of another tool's files.
-
     Attributes:
-        model_states: Those of the files of the user's networks, before they were read.
-        input_states: The same with the video and with another tool's files.
-        result_states: After `run`, those of the results, by their paths within the folder.
-        deleted: After `run`, the names of the outdated results that it has not written again.
+        digests: Those of the code, of the video and of the user's files.
+        notes: After `run`, they say why earlier results were outdated, and which are gone.
     """
 
-    def __init__(self, video: File, name: str, keys: ExtractionSettings) -> None:
-        plan = ExtractionPlan(keys)
-        self._keys, self._plan = keys, plan.poses
-        self._flow, self._formats = plan.flow, plan.formats
-        # The JPEGs are for those who have no room for the full flow.
-        self._keeps_flow = bool(set(plan.formats) - {"denseflow"})
-        given = self._fill_in_name(name)
-        estimates, video = _list_files("estimator", "", given), Path(video).absolute()
-        self.model_states = read_states(chain(*plan.model_files.values()))
-        others: list[File] = [video, *list_files(video), *plan.listed, *given, *estimates]
-        self.input_states = self.model_states | read_states(others)
-        self.video = Snapshot(video, self._plan.video.fps)
-        self._used = select_indices(self._plan.video.frames, self.video.header.time)
-        self._span = check_span(self.video, self._plan.video)
-        self._records = self._make_records(plan.model_files | {"estimates": estimates})
+    def __init__(self, task: Task) -> None:
+        self._task, self._keys, self._plan = task, task.keys, Plan(task.keys)
+        self._plan.fill_in_name(task.name)
+        self._settings, self._asked = self._plan.poses.video, list_results(task.keys)
+        # The states come first, so that an edit during the hashing shows later.
+        self._video_state = read_video_state(task.video)
+        self._states = {path: read_states(path) for path in self._plan.paths}
+        self._video = Snapshot(task.video, self._settings.fps)
+        check(task.video.exists(), task.video, "no such video")
+        self.digests = self._plan.read_digests()
+        self.digests |= {"version": VERSION, "video": self._video.digest}
+        self.notes: list[str] = []
+        self._check_unchanged()
 
-    def run(self, folder: Path, *, overwrite: bool) -> VideoPoses:
+    def confirm(self) -> bool:
+        """Tell whether the clip is finished, by any version, although its files have new dates."""
+        if not (self._task.folder / HIDDEN).is_dir():
+            return False
+        with exclusive(self._task.folder / HIDDEN / "lock"):
+            if not (summary := read_summary(self._task.folder)):
+                return False
+            digests: dict[Digest, str] = {**self.digests, "version": summary.digests["version"]}
+            results = ClipFolder(self._task, digests)
+            if is_finished := results.is_finished():
+                results.finish(Summary(self._video_state, self._states, digests, summary.row))
+        return is_finished
+
+    def run(self, overwrite: bool = False) -> VideoPoses:
         """Write all results; see `extract_video`."""
-        self.video.check_output(folder)
+        folder, device = self._task.folder, self._keys.device
+        self._video.check_output(folder)
+        with collect_warnings() as warnings:
+            check_span(self._video, self._settings)
         # A network that cannot be loaded must not cost the earlier results.
-        with load_estimator(self._flow, None, self._keys.device, is_lazy=True) as estimator:
-            self._hardware: Keys = {"precision": estimator.precision, "device": estimator.device}
-        sizes = map(format_size, (self.estimate_bytes(), measure_free(folder)))
+        with blame_model(), load_estimator(self._plan.flow, None, device, is_lazy=True) as network:
+            self._hardware: Keys = {"precision": network.precision, "device": network.device}
+        sizes = map(format_size, (self._estimate_bytes(), measure_free(folder)))
         status.info("%s: the results take about %s of disk, and %s are free.", folder, *sizes)
-        with exclusive(folder / ".flowpose/lock"):
-            results = self._open_folder(folder, overwrite)
+        with exclusive(folder / HIDDEN / "lock") as is_locked:
+            if not is_locked:
+                warn_of_missing_locks(folder)
+            self._results = results = ClipFolder(self._task, self.digests, overwrite=overwrite)
+            results.check_usable()
+            self._note(results.explain_changes())
+            earlier = set(results.entries)
             try:
-                people = self.find_poses(results, self.find_cuts(results))
-                self.write_poses(results, people)
-                self.write_flows(results, people)
+                with collect_warnings() as later_warnings:
+                    people = self._find_poses(self._find_cuts())
+                    self._write_poses(people)
+                    self._write_flows(people)
+                row = self._make_row(people, warnings + later_warnings)
+                results.finish(Summary(self._video_state, self._states, self.digests, row))
             finally:
-                self.deleted = results.report_deleted()
-            self.result_states = read_states(_list_paths(results), folder)
+                if deleted := sorted(earlier - results.entries.keys()):
+                    self._note(f"Deleted, as they were outdated: {', '.join(deleted)}")
+        if kept := results.list_kept():
+            status.info("Kept from an earlier run with other exports: %s", ", ".join(kept))
         return people
 
-    def _open_folder(self, folder: Path, overwrite: bool) -> ResultFolder:
-        """Raise an InputError if it has another video's results, or if a file is in the way."""
-        path = str(Path(str(self.video.source)).resolve())
-        results = ResultFolder(folder, path, overwrite=overwrite)
-        for entry in results.entries.values():
-            # A video may be edited or moved. But if both have happened, it is another one.
-            is_same = entry["video"] == path or entry["record"].get("video") == self.video.digest
-            remedy = f"use another folder, or {advise_key('overwrite', True)}"
-            check(is_same or overwrite, folder, f"it has the results of {entry['video']}", remedy)
-        for name in self.list_results():
-            results.check_unedited(name)
-        return results
+    def _note(self, message: str) -> None:
+        if message:
+            status.info(message)
+            self.notes.append(message)
 
-    def list_results(self) -> list[str]:
-        """Name the results that these settings ask for."""
-        exports = [_SINGLE_FILES.get(name, name) for name in self._keys.exports]
-        exports += ["preview.h5", "page.html"] if self._keys.page else []
-        exports += ["flow.h5"] if self._keeps_flow else []
-        return ["shots.csv", "tracks.h5", "model.h5", "people.png", "poses", *exports]
+    def _update(self, name: str, write: Callable[[Path], None]) -> Path:
+        """Make a result unless it is current. It is thrown away if its inputs change meanwhile."""
 
-    def estimate_bytes(self) -> float:
-        """Estimate the disk space of all results."""
-        preview, flow = map(self.select_frames, ("preview.h5", "flow.h5"))
-        for_page = self._keys.page * _HDF5_BYTES * math.prod(preview.crop.size)
-        for_flow = bool(self._formats) * _HDF5_BYTES * math.prod(flow.crop.size)
-        for_flow += sum(_FLOW_BYTES[name] for name in self._formats) * math.prod(flow.video.size)
+        def write_and_check(path: Path) -> None:
+            write(path)
+            self._video.check_unchanged()
+            self._check_unchanged()
+
+        return self._results.update(name, write_and_check)
+
+    def _check_unchanged(self) -> None:
+        """Code and weights are loaded when they are needed, so a later edit would reach them."""
+        remedy = "run the same command again"
+        check(read_version() == VERSION, "flowpose", "it has been updated during the run", remedy)
+        for path, state in self._states.items():
+            check(read_states(path) == state, path, "it has changed during the run", remedy)
+
+    def _estimate_bytes(self) -> float:
+        preview, flow = map(self._select_frames, ("preview.h5", "flow.h5"))
+        for_page = self._keys.page * _BYTES_AT_FLOW_SIZE["flow.h5"] * math.prod(preview.crop.size)
+        for_flow = sum(
+            _BYTES_AT_FULL_SIZE.get(name, 0) * math.prod(flow.video.size)
+            + _BYTES_AT_FLOW_SIZE.get(name, 0) * math.prod(flow.crop.size)
+            for name in self._asked
+        )
         return len(preview.index) * (_FRAME_BYTES + for_page) + len(flow.index) * for_flow
 
-    def find_cuts(self, results: ResultFolder) -> list[int]:
+    def _make_row(self, people: VideoPoses, warnings: list[str]) -> Row:
+        """Describe the whole folder, as a later run may ask for a result that is only kept now."""
+        entries = self._results.entries
+        kept = [message for name in self._results.list_kept() for message in entries[name].warnings]
+        row = {
+            "frames": len(self._select_frames("flow.h5").index),
+            "shots": len(people.shots),
+            "people": len(people),
+            "warnings": "; ".join(dict.fromkeys(warnings + kept)),
+        }
+        if "denseflow" in entries and self._results.has("denseflow", entries["denseflow"].record):
+            row["clipped_percent"] = round(read_clipped_percent(self._task.folder / "denseflow"), 4)
+        return row
+
+    def _find_cuts(self) -> list[int]:
         """Write shots.csv, and return the first frame of each shot but the first."""
 
         def write(path: Path) -> None:
-            cuts = find_shots(self.video, self._plan.video)
-            self.video.check_unchanged()
-            write_shots(path, self.video.header.select(self._span).with_cuts(cuts))
+            header = self._video.header.select(check_span(self._video, self._settings))
+            write_shots(path, header.with_cuts(find_shots(self._video, self._settings)))
 
-        _, *cuts = read_first_frames(results.update("shots.csv", self._records["shots.csv"], write))
+        _, *cuts = read_first_frames(self._update("shots.csv", write))
         status.info("The video has %s.", f"{len(cuts) + 1} shots" if cuts else "1 shot")
         return cuts
 
-    def find_poses(self, results: ResultFolder, cuts: list[int]) -> VideoPoses:
+    def _find_poses(self, cuts: list[int]) -> VideoPoses:
         """Do what `video_poses` does, and keep the people of the tracker and of the models."""
-        video, records = self.video, self._records
 
         def track(*arguments: Any, **options: Any) -> People:
             def run() -> Found:
-                parts = results.open_parts("tracks.h5", records["tracks.h5"])
-                cache = partial(self._keep_shot, parts)
+                cache = partial(self._keep_shot, self._results.open_parts("tracks.h5"))
                 return {"tracks": find_tracks(*arguments, cache=cache, **options)}
 
-            return self._keep_people(results, "tracks.h5", run)["tracks"]
+            return self._keep_people("tracks.h5", run)["tracks"]
 
         def show(people: People) -> None:
             draw = partial(draw_people, people=people, video=video.source, fps=video.fps)
-            results.update("people.png", records["people.png"], draw)
+            self._update("people.png", draw)
 
-        cache = partial(self._keep_people, results, "model.h5")
-        people = estimate_poses(video, self._plan, cuts, track=track, show=show, cache=cache)
-        for name in "poses", "preview.h5", "flow.h5":
-            records[name] = {**records[name], "people": list(people)}
-        return people
+        video, cache = self._video, partial(self._keep_people, "model.h5")
+        return estimate_poses(video, self._plan.poses, cuts, track=track, show=show, cache=cache)
 
-    def write_poses(self, results: ResultFolder, people: VideoPoses) -> None:
-        """Write the results that need no dense flow."""
-        exports, record = self._keys.exports, self._records["poses"]
-        results.update("poses", record, partial(_save_each, people, ["pose.npz", "pose.csv"]))
-        for file in POSE_WRITERS:
-            if (name := file.removeprefix("pose.")) in exports:
-                results.update(name, record, partial(_save_each, people, [file]))
-        if "coco" in exports and people:
-            results.update(_SINGLE_FILES["coco"], record, people.save)
-        if "mmaction" in exports:
-            header = self.select_frames("flow.h5")
-            write = partial(write_skeletons, people=people, header=header)
-            rows = {"frames": str(header.frame_range)}
-            results.update(_SINGLE_FILES["mmaction"], {**record, **rows}, write)
-        if "overlay" in exports:
-            results.update(_SINGLE_FILES["overlay"], record, people.save)
-
-    def write_flows(self, results: ResultFolder, people: VideoPoses) -> None:
-        """Write the page with its small flow, and then the exports of the flow."""
-        if self._keys.page:
-            with self._open_flow(results, "preview.h5", people) as flows:
-                links = self._list_links(results)
-                draw = partial(people.save, flows=flows, links=links)
-                results.update("page.html", {**self._records["preview.h5"], "links": links}, draw)
-        if self._keeps_flow:
-            with self._open_flow(results, "flow.h5", people) as flows:
-                for name in sorted(set(self._formats) - {"denseflow"}):
-                    results.update(name, self._records["flow.h5"], partial(flows.save, format=name))
-        if "denseflow" in self._formats:
-            record = {**self._records["flow.h5"], "bound": self._keys.bound}
-            folder = results.update(
-                "denseflow", record, partial(self._write_jpegs, results, people)
-            )
-            message = "denseflow: %.2f %% of the pixels are clipped to %g px."
-            status.info(message, read_clipped_percent(folder), self._keys.bound)
-
-    def _write_jpegs(self, results: ResultFolder, people: VideoPoses, path: Path) -> None:
-        """Write denseflow's files from flow.h5, or else from parts that are deleted afterwards."""
-        record, bound = self._records["flow.h5"], self._keys.bound
-        if results.is_current("flow.h5", record):
-            with self._open_flow(results, "flow.h5", people) as stored:
-                return stored.save(path, "denseflow", bound=bound)
-        source = self._make_flow("flow.h5", people)
-        folder = results.open_parts("denseflow", {**record, **self._hardware})
-        header = source.header.scale_to(None)
-        flows = (
-            resize_flow(flow, header.video.size[::-1]) for flow in self._keep_flows(folder, source)
-        )
-        export_flow(path, flows, header, "denseflow", bound)
-
-    def _list_links(self, results: ResultFolder) -> list[str]:
-        """List the exports of this run and of earlier ones."""
-        paths = {f"{name}/" for name in self._formats} | _list_paths(results)
-        return sorted(path for path in paths if not path.endswith((".h5", ".html", ".html.mp4")))
-
-    def _keep_people(self, results: ResultFolder, name: str, run: Callable[[], Found]) -> Found:
-        """Keep the result of a source in a file. Its warnings are repeated when it is reused."""
-
+    def _keep_people(self, name: str, run: Callable[[], Found]) -> Found:
         def write(path: Path) -> None:
-            write_people(path, run(), self._describe(name))
+            with blame_model():
+                found = run()
+            write_people(path, found, self._describe(name))
 
-        with collect_warnings() as shown:
-            found = read_groups(results.update(name, self._records[name], write))
-        for message in chain.from_iterable(people.warnings for people in found.values()):
-            if message not in shown:
-                _log.warning(message)
-        return found
+        return read_groups(self._update(name, write))
 
     def _keep_shot(self, folder: Path, first: int, track: Callable[[], People]) -> People:
         """Track the shot with this first frame, unless an interrupted run has finished it."""
         if not (file := folder / f"{first}.h5").exists():
             people = track()
-            self.video.check_unchanged(people.searched)
+            self._video.check_unchanged(people.searched)
+            self._check_unchanged()
             write_people(file, {"tracks": people}, _NO_PROVENANCE)
         return read_people(file)
 
-    def _keep_flows(self, folder: Path, source: FlowSource) -> Iterator[Flow]:
-        """Compute the parts of a flow that are missing in a folder. Then yield all its pairs."""
-        n_pairs, lossless = len(source.has_pose), self._flow.inference == "exact"
+    def _write_poses(self, people: VideoPoses) -> None:
+        """Write the results that need no dense flow."""
+        writers = {"poses": partial(_save_each, people, ["pose.npz", "pose.csv"])}
+        for file in POSE_WRITERS:
+            writers[file.removeprefix("pose.")] = partial(_save_each, people, [file])
+        header = self._select_frames("flow.h5")
+        others: dict[str, Callable[[Path], None]] = {
+            "pose.coco.json": people.save if people else lambda _: None,
+            "skeletons.npz": partial(write_skeletons, people=people, header=header),
+            "overlay.mp4": people.save,
+        }
+        for name, write in (writers | others).items():
+            if name in self._asked:
+                self._update(name, write)
+
+    def _write_flows(self, people: VideoPoses) -> None:
+        """Write the page with its small flow, and then the exports of the flow."""
+        if self._keys.page:
+            with self._open_flow("preview.h5", people) as flows:
+                self._update("page.html", partial(people.save, flows=flows, links=self._link()))
+        if "flow.h5" in self._asked:
+            with self._open_flow("flow.h5", people) as flows:
+                for name in "flo", "kitti":
+                    if name in self._asked:
+                        self._update(name, partial(flows.save, format=name))
+        if "denseflow" in self._asked:
+            folder = self._update("denseflow", partial(self._write_jpegs, people))
+            message = "denseflow: %.2f %% of the pixels are clipped to %g px."
+            status.info(message, read_clipped_percent(folder), self._keys.bound)
+        if "rgb" in self._asked:
+            header, bar = self._select_frames("flow.h5"), make_progress_bar("Writing the frames")
+            images = VideoFrames(self._video.source, header.frame_range, self._video.fps, bar)
+            frames = map(header.crop.at(0).apply, images)
+            self._update("rgb", lambda path: export_frames(path.with_name("denseflow"), frames))
+
+    def _write_jpegs(self, people: VideoPoses, path: Path) -> None:
+        """Write denseflow's files from flow.h5, or else from parts that are deleted afterwards."""
+        if self._results.is_current("flow.h5"):
+            with self._open_flow("flow.h5", people) as stored:
+                return stored.save(path, "denseflow", bound=self._keys.bound)
+        source = self._make_flow("flow.h5", people)
+        flows = self._keep_flows("denseflow", source)
+        export_flow(path, flows, source.header, "denseflow", self._keys.bound)
+
+    def _link(self) -> list[str]:
+        """List the exports for the page. A folder stands for its files, if each frame has one."""
+        entries = self._results.entries
+        files = [file for name in self._asked if name in entries for file in entries[name].files]
+        paths = {re.sub(r"\b(flo|kitti|denseflow|openpose)/.*", r"\1/", file) for file in files}
+        paths |= {f"{name}/" for name in ("flo", "kitti", "denseflow") if name in self._asked}
+        return sorted(path for path in paths if not path.endswith((".h5", ".html", ".html.mp4")))
+
+    def _keep_flows(self, name: str, source: FlowSource) -> Iterator[Flow]:
+        """Compute the parts of a flow that are missing. Then yield all its pairs."""
+        folder = self._results.open_parts(name, **self._hardware)
+        n_pairs, lossless = len(source.has_pose), self._plan.flow.inference == "exact"
         files = {start: folder / f"{start}.h5" for start in range(0, n_pairs, _PART_PAIRS)}
         if missing := list(dropwhile(lambda start: files[start].exists(), files)):
             # All parts come from one loop, so that no core waits at the end of a part.
             with closing(source.read(range(missing[0], n_pairs))) as results:
                 for start in missing:
                     flows = (forward for (forward,) in islice(results, _PART_PAIRS))
-                    write_flows(files[start], flows, _NO_PROVENANCE, lossless=lossless)
+                    write_flows(draft := folder / "draft", flows, _NO_PROVENANCE, lossless=lossless)
+                    self._check_unchanged()
+                    draft.replace(files[start])
                 # This completes the progress bar.
                 next(results, None)
         for file in files.values():
@@ -324,103 +321,38 @@ class Extraction:
                 yield from (part[t] for t in range(len(part)))
 
     @contextmanager
-    def _open_flow(
-        self, results: ResultFolder, name: str, people: VideoPoses
-    ) -> Iterator[OpticalFlow]:
+    def _open_flow(self, name: str, people: VideoPoses) -> Iterator[OpticalFlow]:
         """Do what `video_flow` does, and keep the flows in a file."""
         source = self._make_flow(name, people)
 
         def write(path: Path) -> None:
-            options = {"lossless": self._flow.inference == "exact", **self._hardware}
-            folder = results.open_parts(name, {**self._records[name], **self._hardware})
-            flows = self._keep_flows(folder, source)
+            options = {"lossless": self._plan.flow.inference == "exact", **self._hardware}
+            flows = self._keep_flows(name, source)
             write_flows(path, flows, self._describe(name), header=source.header, **options)
 
-        with open_flows(results.update(name, self._records[name], write)) as stored:
+        with open_flows(self._update(name, write)) as stored:
             yield OpticalFlow(replace(source, results=stored.results))
 
     def _make_flow(self, name: str, people: VideoPoses) -> FlowSource:
-        flow, header = self._flow, self.select_frames(name).with_cuts(people.header.video.cuts)
+        flow, keys = self._plan.flow, self._keys
+        header = self._select_frames(name).with_cuts(people.header.video.cuts)
         if name == "preview.h5" and not flow.crop_area_px:
             flow = flow.model_copy(update={"crop_area_px": _PREVIEW_CROP_AREA_PX})
-        return make_lazy_flow(self.video, header, people, flow, self._keys.device, self._keys.jobs)
+        return make_lazy_flow(self._video, header, people, flow, keys.device, keys.jobs)
 
-    def select_frames(self, name: str) -> FramesHeader:
+    def _select_frames(self, name: str) -> FramesHeader:
         """Select the frames of flow.h5, or of preview.h5, which has those of the poses."""
         if name == "flow.h5":
-            return select_flow_frames(self.video, self._keys.frames, self._keys.max_side)
-        frames = self._plan.video.frames.model_dump(exclude={"max_side", "jpeg"})
-        return select_flow_frames(self.video, frames, _PREVIEW_SIDE_PX)
-
-    def _fill_in_name(self, name: str) -> list[str]:
-        """Replace `{sequence}` in the paths of another tool's files, and list these."""
-        paths = []
-        for source in filter(None, (self._plan.estimator.pose, self._plan.estimator.keypoints)):
-            for key in filter(source.get, (*FILE_KEYS, *FOLDER_KEYS)):
-                source[key] = source[key].replace("{sequence}", name)
-                paths.append(source[key])
-        return paths
-
-    def _make_records(self, files: dict[str, list[str]]) -> dict[str, Record]:
-        """Say what each result is made from. Each record includes those of the steps before it."""
-        plan, keys, settings = self._plan, self._keys, self._plan.video
-        hashes = {part: _hash_files(paths) for part, paths in files.items()}
-        models = {kind: dict(item) | hashes[kind] for kind, item in plan.estimator.models.items()}
-        chosen = {"people": keys.people, "person": keys.person}
-
-        shots: dict[str, Any] = {"video": self.video.digest, "version": __version__}
-        shots["shots"] = {"frames": str(self._span), "fps": settings.fps, "cuts": settings.cuts}
-        tracks = shots | {"tracks": hashes["detector"]}
-        tracks["tracks"]["frames"] = str(self._used)
-        tracks["tracks"] |= settings.model_dump(include={"crop", "detector"})
-        model = tracks | {"models": models, "boxes": chosen if plan.estimator.has_boxes else None}
-        found = model | {"estimator": plan.estimator.model_dump() | hashes["estimates"]}
-        poses = found | settings.model_dump(include={"focal_length", "intrinsics"})
-        poses["refinement"] = plan.refinement.model_dump() | hashes["refinement"]
-        poses["heights"] = keys.heights
-        preview = poses | {"flow": self._flow.model_dump() | hashes["flow"]}
-        header = self.select_frames("flow.h5")
-        flow = preview | {"frames": str(header.frame_range), "size": header.crop.size}
-        return {
-            "shots.csv": shots,
-            "tracks.h5": tracks,
-            "model.h5": model,
-            "people.png": found,
-            "poses": poses,
-            "preview.h5": preview,
-            "flow.h5": flow,
-        }
+            return select_flow_frames(self._video, self._keys.frames, self._keys.max_side)
+        frames = self._settings.frames.model_dump(exclude={"max_side", "jpeg"})
+        return select_flow_frames(self._video, frames, _PREVIEW_SIDE_PX)
 
     def _describe(self, name: str) -> Provenance:
         """Make the attributes of an HDF5 file."""
-        self.video.check_unchanged()
-        inputs, versions = {str(self.video.source): self.video.digest}, get_software_versions()
-        return Provenance("flowpose", self._records[name], count_threads(), "", inputs, versions)
-
-
-def _list_files(key: str, model: object, paths: Iterable[str]) -> list[str]:
-    """List a user's model and further files; see `list_user_files`."""
-    problem = "a function cannot be compared with that of an earlier run"
-    check(isinstance(model, str), key, problem, "give its name, such as my.py:build")
-    return list_user_files(key, str(model), paths)
-
-
-def _hash_files(files: list[str]) -> dict[str, Any]:
-    delete_bytecode(files)
-    states = tuple((Path(file).absolute(), read_state(file)) for file in files)
-    return {"sha256": _hash_unchanged(states)} if files else {}
-
-
-@lru_cache(maxsize=16)
-def _hash_unchanged(states: tuple[tuple[Path, object], ...]) -> str:
-    """A worker hashes large weights only once. The names count, as OpenPose's number the frames."""
-    return hash_named_files(file for file, _ in states)
-
-
-def _list_paths(results: ResultFolder) -> set[str]:
-    """List the files of all results. A folder stands for its files, if each frame has one."""
-    files = (file for entry in results.entries.values() for file in entry["files"])
-    return {re.sub(r"\b(flo|kitti|denseflow|openpose)/.*", r"\1/", file) for file in files}
+        settings = self._keys.model_dump(mode="json", include=set(map(str, MADE_FROM[name])))
+        record = self._results.make_record(name) | settings
+        inputs, versions = {str(self._video.source): self._video.digest}, get_software_versions()
+        return Provenance("flowpose", record, count_threads(), VERSION, inputs, versions)
 
 
 def _save_each(people: VideoPoses, names: list[str], path: Path) -> None:

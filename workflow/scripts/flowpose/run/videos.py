@@ -1,56 +1,35 @@
-"""Extracting many videos in worker processes, and gathering their results (docs/data-set.md)."""
+"""Extracting many videos in worker processes (docs/data-set.md)."""
 
-import hashlib
-import json
 import logging
 import sys
-from collections import Counter
 from collections.abc import Iterable, Mapping
 from contextlib import closing
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import NamedTuple
 
 import pandas as pd
 from tqdm import tqdm
 
 from flowpose._utils.loading import keep_networks
-from flowpose._utils.messages import collect_warnings
 from flowpose._utils.resources import count_cores, measure_free_memory
 from flowpose._utils.workers import Death, map_in_workers
 from flowpose.api.clip import make_progress_bar
 from flowpose.api.networks import locate_file
 from flowpose.api.settings import Keys
 from flowpose.arrays import File
-from flowpose.errors import describe_error
-from flowpose.exports.flow_formats import read_clipped_percent
-from flowpose.exports.mmaction import find_label, list_classes, write_annotations
-from flowpose.io.storage.atomic import format_size, write_text
-from flowpose.io.storage.locks import exclusive
-from flowpose.io.storage.result_folder import ResultFolder, status
-from flowpose.io.storage.summary_file import (
-    Row,
-    mark_for_overwriting,
-    must_overwrite,
-    read_states,
-    read_summary,
-    write_summary,
-)
-from flowpose.run.video import Extraction, ExtractionPlan
+from flowpose.errors import ModelError, describe_error
+from flowpose.io.storage.atomic import format_size
+from flowpose.io.storage.result_folder import HIDDEN, status
+from flowpose.run.clip_folder import OVERWRITE
+from flowpose.run.data_set import DataSet
+from flowpose.run.inputs import Task
+from flowpose.run.lists import gather
+from flowpose.run.plan import VERSION, Plan
+from flowpose.run.video import Extraction
 from flowpose.settings import DETECTOR, LANDMARKS, ExtractionSettings
 from flowpose.settings.parts import WORKER_MB
 
-_COLUMNS: dict[str, Any] = {
-    "name": object,
-    "video": object,
-    "frames": "Int64",
-    "shots": "Int64",
-    "people": "Int64",
-    "clipped_percent": float,
-    "disk_mb": float,
-    "warnings": object,
-    "error": object,
-}
 _WORKER_VARIABLES = {
     "TQDM_DISABLE": "1",
     "OPENCV_FOR_THREADS_NUM": "1",
@@ -60,6 +39,18 @@ _WORKER_VARIABLES = {
 }
 # The terminal names this many of the clips that fail, and of those that lose results.
 _MAX_SHOWN = 10
+# A run stops if the user's model has failed for this many clips, and has worked for none.
+_MAX_FIRST_FAILURES = 5
+_STOPPED = f"the model has failed for the first {_MAX_FIRST_FAILURES} clips"
+
+
+class Outcome(NamedTuple):
+    """How the work on a clip has ended. `error` is empty if it is finished."""
+
+    error: str = ""
+    may_be_the_model: bool = False
+    has_died: bool = False
+    notes: str = ""
 
 
 def extract_videos(
@@ -80,78 +71,89 @@ def extract_videos(
         The table videos.csv. Its column `error` is empty for a finished clip.
 
     Raises:
-        InputError: A setting is not valid, or another file is in the way of the table.
+        InputError: A setting or a label is not valid, or another file is in the way of a list.
         FlowposeError: The disk is full, or a download has failed.
     """
-    keys, out = ExtractionSettings.parse(settings or {}), Path(out)
-    check_data_set(out, keys)
-    if overwrite:
-        for name in videos:
-            mark_for_overwriting(out / name)
-    return gather(videos, out, keys, extract_shard(videos, out, keys, count_cores()))
+    keys = ExtractionSettings.parse(settings or {})
+    prepare_networks(keys)
+    data = DataSet(videos, Path(out), keys)
+    data.check_folder()
+    for task in data.tasks.values():
+        if overwrite and (task.folder / HIDDEN).is_dir():
+            (task.folder / OVERWRITE).touch()
+    outcomes = extract_clips(data, list(videos), count_cores())
+    return gather(data, {name: outcome.error for name, outcome in outcomes.items()})
 
 
-def check_data_set(out: Path, keys: ExtractionSettings) -> None:
-    """Check what all clips have in common, and download the weights of their flow network.
+def prepare_networks(keys: ExtractionSettings) -> None:
+    """Check the settings that all clips share, and download the weights of their flow network.
 
     Raises:
         FlowposeError: See `extract_videos`.
     """
-    flow = ExtractionPlan(keys.for_clips()).flow
-    with exclusive(out / ".flowpose/lock"):
-        for name in "videos.csv", *_name_lists(keys):
-            ResultFolder(out, "").check_unedited(name)
+    flow = Plan(keys.for_clips()).flow
     if flow.is_network and flow.weights_file:
         locate_file(str(flow.weights))
 
 
-def extract_shard(
-    videos: Mapping[str, str], out: Path, keys: ExtractionSettings, cores: int
-) -> dict[str, Row]:
-    """Extract those of some clips that are not finished. Return the rows of all, by their names."""
-    clip_keys = keys.for_clips()
-    rows = _read_finished(videos, out, clip_keys)
-    tasks = [(name, video) for name, video in videos.items() if name not in rows]
-    status.info("%d of %d videos are up to date.", len(rows), len(videos))
+def extract_clips(data: DataSet, names: list[str], cores: int) -> dict[str, Outcome]:
+    """Extract those of some clips that are not finished, and say how each of these has ended."""
+    # After an update, a data set keeps its finished clips, because they may have taken days.
+    keeps_versions = len(data.tasks) > 1
+    rows = data.read_finished(names)
+    rows = {name: row for name, row in rows.items() if keeps_versions or row["version"] == VERSION}
+    status.info("%d of %d videos are finished.", len(rows), len(names))
+    # Those that were tried last come last. So a few bad clips cannot stop every run.
+    tasks = sorted((data.tasks[name] for name in names if name not in rows), key=_find_last_try)
     if not tasks:
-        return rows
+        return {}
     # The workers must not all download these at once.
     for path in DETECTOR, LANDMARKS:
         locate_file(path)
-    n_workers = min(keys.jobs or _count_workers(clip_keys, cores), len(tasks))
+    n_workers = min(data.keys.jobs or _count_workers(data.keys, cores), len(tasks))
     variables = _WORKER_VARIABLES | {"OMP_NUM_THREADS": str(max(1, cores // n_workers))}
-    extract = partial(_extract_clip, out=out, keys=clip_keys)
+    extract = partial(_extract_clip, keeps_version=keeps_versions)
+    has_worked = any(row["people"] for row in rows.values())
     with closing(map_in_workers(extract, tasks, n_workers, variables)) as results:
-        return rows | _collect_rows(results, len(tasks))
+        outcomes = _wait_for(results, data, len(tasks), has_worked)
+    untried = {task.name: Outcome(f"{task.video}: not tried, as {_STOPPED}") for task in tasks}
+    return untried | outcomes
 
 
-def _collect_rows(results: Iterable[tuple[Any, Row | Death]], n_tasks: int) -> dict[str, Row]:
-    """Wait for the workers, and show one bar with the first errors and deletions above it."""
-    rows, counts, disk_mb = {}, Counter[str](), 0.0
+def _wait_for(
+    results: Iterable[tuple[Task, Outcome | Death]], data: DataSet, n_tasks: int, has_worked: bool
+) -> dict[str, Outcome]:
+    """Show one bar with the first errors and notes above it. Stop if the model always fails."""
+    outcomes, disk_mb, n_errors, n_notes, n_failures = {}, 0.0, 0, 0, 0
     with make_progress_bar("Videos")(total=n_tasks, smoothing=0, delay=0) as bar:
-        for (name, video), row in results:
-            if isinstance(row, Death):
+        for task, outcome in results:
+            if isinstance(outcome, Death):
                 remedy = "if the memory was too small, use fewer jobs"
-                error = f"{video}: its worker has died: {row.cause} ({remedy})"
-                row = {"error": error, "has_died": True}
-            rows[name] = row
-            labels = {"error": "Error", "deleted": f"Deleted in {name}, as they were outdated"}
-            for kind in filter(row.get, labels):
-                counts[kind] += 1
-                if counts[kind] <= _MAX_SHOWN:
-                    tqdm.write(f"{labels[kind]}: {row[kind]}", sys.stderr)
+                error = f"{task.video}: its worker has died: {outcome.cause} ({remedy})"
+                outcome = Outcome(error, may_be_the_model=True, has_died=True)
+            outcomes[task.name] = outcome
+            if outcome.error and (n_errors := n_errors + 1) <= _MAX_SHOWN:
+                tqdm.write(f"Error: {outcome.error}", sys.stderr)
+            if outcome.notes and (n_notes := n_notes + 1) <= _MAX_SHOWN:
+                tqdm.write(f"{task.name}: {outcome.notes}", sys.stderr)
+            row = data.read_finished([task.name]).get(task.name, {})
             disk_mb += row.get("disk_mb", 0)
-            disk = format_size(1e6 * disk_mb / len(rows) * n_tasks)
-            bar.set_postfix_str(f"{counts['error']} failed, about {disk} in all", refresh=False)
+            disk = format_size(1e6 * disk_mb / len(outcomes) * n_tasks)
+            bar.set_postfix_str(f"{n_errors} failed, about {disk} in all", refresh=False)
             bar.update()
-    return rows
+
+            # In a clip without people, a model may not even be called.
+            has_worked |= bool(row.get("people"))
+            n_failures += outcome.may_be_the_model and data.keys.has_other_network
+            if not has_worked and n_failures == _MAX_FIRST_FAILURES and len(outcomes) < n_tasks:
+                tqdm.write(f"Error: the run has stopped, because {_STOPPED}", sys.stderr)
+                break
+    return outcomes
 
 
-def _read_finished(
-    videos: Mapping[str, str], out: Path, keys: ExtractionSettings
-) -> dict[str, Row]:
-    rows = {name: read_summary(video, out / name, keys) for name, video in videos.items()}
-    return {name: row for name, row in rows.items() if row}
+def _find_last_try(task: Task) -> int:
+    hidden = task.folder / HIDDEN
+    return hidden.stat().st_mtime_ns if hidden.is_dir() else 0
 
 
 def _count_workers(keys: ExtractionSettings, cores: int) -> int:
@@ -161,131 +163,18 @@ def _count_workers(keys: ExtractionSettings, cores: int) -> int:
     return max(1, min(cores, int(measure_free_memory() / 1e6 / WORKER_MB)))
 
 
-def _extract_clip(task: tuple[str, str], out: Path, keys: ExtractionSettings) -> Row:
-    """Extract one clip in a worker. Its warnings and its error go into its row."""
+def _extract_clip(task: Task, keeps_version: bool) -> Outcome:
+    """Extract one clip in a worker. Its warnings go into its summary, and are not shown."""
     logging.basicConfig(handlers=[logging.NullHandler()], force=True)
-    name, video = task
-    folder = out / name
+    extraction = None
     try:
-        with collect_warnings() as warnings:
-            extraction = Extraction(video, name, keys)
-            keep_networks(extraction.model_states)
-            people = extraction.run(folder, overwrite=must_overwrite(folder))
-        n_bytes = sum(file.stat().st_size for file in folder.rglob("*") if file.is_file())
-        row = {
-            "frames": len(extraction.select_frames("flow.h5").index),
-            "shots": len(people.shots),
-            "people": len(people),
-            "disk_mb": round(n_bytes / 1e6, 2),
-            "warnings": "; ".join(dict.fromkeys(warnings)),
-        }
-        if "denseflow" in keys.exports:
-            row["clipped_percent"] = round(read_clipped_percent(folder / "denseflow"), 4)
-        write_summary(folder, keys, row, extraction.input_states, extraction.result_states)
-        return row | {"deleted": extraction.deleted}
+        extraction = Extraction(task)
+        keep_networks(extraction.digests | {"video": "", "estimates": ""})
+        if not (keeps_version and extraction.confirm()):
+            extraction.run()
+        outcome = Outcome()
     except Exception as error:
-        message = "; ".join(map(str.strip, describe_error(error, video).splitlines()))
-        return {"error": message if str(Path(video)) in message else f"{video}: {message}"}
-
-
-def tabulate_rows(videos: Mapping[str, str], rows: Mapping[str, Row]) -> pd.DataFrame:
-    """Make the table of these clips, with the columns of videos.csv."""
-    empty = {"warnings": "", "error": ""}
-    cells = [{"name": name, "video": video} | empty | rows[name] for name, video in videos.items()]
-    return pd.DataFrame(cells, columns=list(_COLUMNS), dtype=object).astype(_COLUMNS)
-
-
-def write_table(path: File, table: pd.DataFrame) -> None:
-    """Write such a table as CSV."""
-    write_text(path, table.to_csv(index=False))
-
-
-def read_rows(
-    videos: Mapping[str, str], out: Path, keys: ExtractionSettings, tables: Iterable[File]
-) -> dict[str, Row]:
-    """Collect the rows of all clips: the summaries, and the errors in the tables of the shards."""
-    problem = "it has changed during the run (run the same command again)"
-    rows = {name: {"error": f"{video}: {problem}"} for name, video in videos.items()}
-    for file in tables:
-        table = pd.read_csv(file, dtype=object, keep_default_na=False)
-        rows |= {row.name: {"error": row.error} for row in table.itertuples() if row.error}
-    return rows | _read_finished(videos, out, keys.for_clips())
-
-
-def gather(
-    videos: Mapping[str, str], out: Path, keys: ExtractionSettings, rows: Mapping[str, Row]
-) -> pd.DataFrame:
-    """Write videos.csv and the files for MMAction2, and say how the run has ended.
-
-    Returns:
-        That table.
-
-    Raises:
-        FlowposeError: Another file is in the way, or the disk is full.
-    """
-    table, classes = tabulate_rows(videos, rows), list_classes(videos)
-    finished = table[table["error"] == ""]
-    skeletons = {name: out / name / "skeletons.npz" for name in finished["name"]}
-    writers = {
-        "classes.txt": partial(write_text, text="".join(f"{name}\n" for name in classes)),
-        "skeletons.pkl": partial(write_annotations, files=skeletons, classes=classes),
-        "flows.txt": partial(_write_flow_list, out=out, finished=finished, classes=classes),
-    }
-    # A list that this run does not write is deleted if one of these has changed.
-    record = {
-        "clips": _hash([list(videos), finished["frames"].tolist()]),
-        "skeletons": _hash(list(read_states(skeletons.values()).values())),
-        "flows": _hash([(out / name / "denseflow").exists() for name in skeletons]),
-    }
-    with exclusive(out / ".flowpose/lock"):
-        results = ResultFolder(out, "a data set")
-        # If all clips have failed, a setting is probably wrong. That must not cost the lists.
-        content = (record if skeletons else {}) | {"rows": _hash(table.to_csv())}
-        results.update("videos.csv", content, partial(write_table, table=table))
-        for name in _name_lists(keys) if skeletons else ():
-            results.update(name, record, writers[name])
-        results.report_deleted()
-    _sum_up(finished, len(table), keys)
-    if "mmaction" in keys.exports:
-        n_unlabelled = sum(find_label(name, classes) < 0 for name in videos)
-        status.info("Classes: %d. Videos without a class: %d.", len(classes), n_unlabelled)
-    return table
-
-
-def _name_lists(keys: ExtractionSettings) -> list[str]:
-    """Name the files that MMAction2 gets for all clips together."""
-    flows = ["flows.txt"] if "denseflow" in keys.exports else []
-    return ["classes.txt", "skeletons.pkl", *flows] if "mmaction" in keys.exports else []
-
-
-def _hash(value: object) -> str:
-    return hashlib.sha256(json.dumps(value).encode()).hexdigest()[:16]
-
-
-def _write_flow_list(path: Path, out: Path, finished: pd.DataFrame, classes: list[str]) -> None:
-    """Write the list of a `RawframeDataset`: each folder, its number of flows, and its label."""
-    lines = []
-    for name, n_frames in zip(finished["name"], finished["frames"], strict=True):
-        folder = f"{name}/denseflow"
-        # MMAction2 splits each line at its spaces, so such a folder gets a link without any.
-        if folder.split() != [folder]:
-            link = out / ".flowpose/links" / _hash(name)
-            link.parent.mkdir(exist_ok=True)
-            link.unlink(missing_ok=True)
-            link.symlink_to(f"../../{folder}")
-            folder = link.relative_to(out).as_posix()
-        lines.append(f"{folder} {n_frames - 1} {find_label(name, classes)}\n")
-    write_text(path, "".join(lines))
-
-
-def _sum_up(finished: pd.DataFrame, n_videos: int, keys: ExtractionSettings) -> None:
-    n_empty, n_warned = (finished["people"] == 0).sum(), (finished["warnings"] != "").sum()
-    message = (
-        "Videos: %d finished, %d failed, %d without people, %d with warnings (see videos.csv)."
-    )
-    status.info(message, len(finished), n_videos - len(finished), n_empty, n_warned)
-    if "denseflow" in keys.exports and len(finished):
-        clipped = finished["clipped_percent"]
-        message = "denseflow: %.2f %% of the pixels are clipped to %g px, "
-        message += "and %.2f %% in the worst video."
-        status.info(message, clipped.mean(), keys.bound, clipped.max())
+        message = "; ".join(map(str.strip, describe_error(error, str(task.video)).splitlines()))
+        message = message if str(task.video) in message else f"{task.video}: {message}"
+        outcome = Outcome(message, may_be_the_model=isinstance(error, ModelError))
+    return outcome._replace(notes=" ".join(extraction.notes) if extraction else "")

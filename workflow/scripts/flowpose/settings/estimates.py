@@ -200,6 +200,11 @@ class EstimateSettings(Model):
         return any(model.boxes for model in self.models.values())
 
     @property
+    def needs_tracks(self) -> bool:
+        """Whether the tracker gives the boxes, the pose or the keypoints."""
+        return self.has_boxes or not (self.pose and self.keypoints)
+
+    @property
     def has_single_pose(self) -> bool:
         """Whether its pose comes from a model that gets no boxes, and gives no keypoints.
 

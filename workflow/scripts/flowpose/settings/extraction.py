@@ -10,7 +10,7 @@ from flowpose.settings.merging import get_value
 from flowpose.settings.parts import DENSEFLOW_BOUND_PX, MAX_PEOPLE, WORKING_SIDE_PX
 
 FlowExport = Literal["flo", "kitti", "denseflow"]
-Export = Literal["bvh", "trc", "c3d", "openpose", "coco", "mmaction", "overlay", FlowExport]
+Export = Literal["bvh", "trc", "c3d", "openpose", "coco", "mmaction", "overlay", FlowExport, "rgb"]
 
 
 def only_guides(flow: Any) -> bool:
@@ -46,6 +46,7 @@ class ExtractionSettings(PeopleSettings):
     exports: list[Export] = Field(default_factory=list)
     bound: Positive = DENSEFLOW_BOUND_PX
     page: bool = True
+    labels: Text | None = None
 
     @property
     def has_other_network(self) -> bool:

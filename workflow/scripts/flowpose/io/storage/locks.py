@@ -5,17 +5,20 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from filelock import FileLock, Timeout
-
 
 @contextmanager
-def exclusive(path: Path, *, quiet: bool = False) -> Iterator[None]:
+def exclusive(path: Path, *, quiet: bool = False) -> Iterator[bool]:
     """Lock a file within a `with`. If another process has locked it, say so, and wait for it.
 
     `quiet` is for a short wait that is usual.
+
+    Yields:
+        False if the file system has no locks.
     """
+    # Snakemake imports this module while it plans, perhaps without our packages.
+    from filelock import FileLock, Timeout
+
     lock = FileLock(path, fallback_to_soft=False)
-    # Some file systems have no locks.
     with suppress(OSError):
         try:
             lock.acquire(blocking=False)
@@ -25,6 +28,6 @@ def exclusive(path: Path, *, quiet: bool = False) -> Iterator[None]:
                 print(message, file=sys.stderr)
             lock.acquire(poll_interval=0.5)
     try:
-        yield
+        yield lock.is_locked
     finally:
         lock.release()

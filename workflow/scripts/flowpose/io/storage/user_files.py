@@ -64,7 +64,7 @@ def digest_network(
     """
     digests = _follow_imports(Path(model.rpartition(":")[0]).resolve())
     for listed in files:
-        for path in _list_files(Path(listed).resolve()):
+        for path in list_files_below(Path(listed).resolve()):
             is_code = path.suffix == ".py"
             digests[path] = _parse(path.read_bytes())[0] if is_code else str(digest_file(path))
     return {os.path.relpath(path): digests[path][:12] for path in sorted(digests)}
@@ -80,7 +80,7 @@ def list_user_files(key: str, model: str, paths: Iterable[str | None]) -> list[s
     for path in filter(None, paths):
         if not Path(path).exists():
             raise InputError(f"{key}: {path}: no such file or folder ({suggest_path(path)})")
-        files += sorted(_list_files(Path(path)))
+        files += sorted(list_files_below(Path(path)))
     if is_function(model):
         check_function(key, model)
         files += sorted(_follow_imports(Path(model.rpartition(":")[0]).resolve()))
@@ -94,12 +94,12 @@ def delete_bytecode(paths: Iterable[str]) -> None:
             Path(cache_from_source(path)).unlink()
 
 
-def _list_files(path: Path) -> list[Path]:
+def list_files_below(path: Path) -> list[Path]:
     """List a file, or those below a folder. Hidden files and Python's bytecode are left out."""
     if not path.is_dir():
         return [path]
     entries = (entry for entry in path.glob("[!.]*") if entry.name != "__pycache__")
-    return [file for entry in entries for file in _list_files(entry)]
+    return [file for entry in entries for file in list_files_below(entry)]
 
 
 def _follow_imports(file: Path) -> dict[Path, str]:

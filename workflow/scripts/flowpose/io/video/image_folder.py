@@ -1,5 +1,6 @@
 """A folder of images instead of a video."""
 
+import logging
 import os
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
@@ -13,7 +14,7 @@ from flowpose.arrays import File, RgbImage, Size
 from flowpose.errors import InputError, check
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.io.storage.atomic import check_readable
-from flowpose.io.video.file_names import IMAGE_SUFFIXES, is_image_file, list_files
+from flowpose.io.video.file_names import IMAGE_SUFFIXES, find_break, is_image_file, list_files
 
 _FOCAL_LENGTH_TAG = ExifTags.Base.FocalLengthIn35mmFilm
 
@@ -88,7 +89,10 @@ class ImageFolder:
 @lru_cache(maxsize=4)
 def _list_images(folder: Path, names: frozenset[str]) -> list[Path]:
     """Sort a folder only once while it has these names, although each shot opens it."""
-    return list(filter(is_image_file, list_files(folder)))
+    images = list(filter(is_image_file, list_files(folder)))
+    if problem := find_break(images):
+        logging.getLogger(__name__).warning("%s: %s", folder, problem)
+    return images
 
 
 def _read_image(path: Path) -> RgbImage:

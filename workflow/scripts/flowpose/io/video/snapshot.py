@@ -10,7 +10,7 @@ from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.storage.atomic import hash_named_files, read_state, sha256
 from flowpose.io.video.decoding import probe_video
-from flowpose.io.video.file_names import is_image_file, list_files
+from flowpose.io.video.file_names import list_frames
 from flowpose.io.video.image_array import ImageArray, VideoInput
 from flowpose.io.video.image_folder import ImageFolder
 
@@ -70,6 +70,4 @@ class Snapshot:
         check(not is_video, path, "this is the video itself", "put the results elsewhere")
 
     def _list_files(self) -> list[Path]:
-        if isinstance(self.source, ImageArray):
-            return []
-        return list(filter(is_image_file, list_files(self.source))) or [self.source]
+        return [] if isinstance(self.source, ImageArray) else list_frames(self.source)

@@ -1,0 +1,79 @@
+"""The classes and the splits of clips are never guessed."""
+
+import pytest
+
+from flowpose import InputError
+from flowpose.io.datasets.class_labels import find_labels, read_labels
+
+
+@pytest.mark.parametrize(
+    ("names", "labels", "splits"),
+    [
+        ("a b", [-1, -1], {}),
+        ("walk/a golf/b", [1, 0], {}),
+        ("UCF-101/walk/a UCF-101/golf/b", [1, 0], {}),
+        ("train/walk/a val_256/walk/a train/golf/b", [1, 1, 0], {"train": [0, 2], "val_256": [1]}),
+        ("s1/train/golf/a s2/train/golf/b", [0, 0], {"s1_train": [0], "s2_train": [1]}),
+    ],
+)
+def test_a_folder_is_a_class_below_its_split(names, labels, splits):
+    found = find_labels(names := names.split())
+    assert list(found.labels.values()) == labels
+    assert found.splits == {split: [names[n] for n in own] for split, own in splits.items()}
+
+
+@pytest.mark.parametrize(
+    ("names", "message"),
+    [
+        ("train/golf/a test/b", "train/golf/a and test/b: they are at different depths"),
+        ("golf/a stray", "different depths"),
+        ("train/a test/b", "train may be a split or a class"),
+        ("golf/train/a walk/train/b", "train may be a split or a class"),
+        ("golf/anna/a walk/anna/b", "its class may be anna or golf"),
+        ("train/golf/a old/golf/a", "golf or old, which is no split"),
+        ("a_b/c/train/golf/a a/b_c/train/golf/a", "two splits would have one name"),
+    ],
+)
+def test_a_tree_that_can_be_read_in_two_ways_is_refused(names, message):
+    with pytest.raises(InputError, match=f"{message}.*labels"):
+        find_labels(names.split())
+
+
+@pytest.fixture
+def read(tmp_path):
+    def read(text):
+        (tmp_path / "labels.csv").write_text(text.replace("|", "\r\n"), "utf-8-sig")
+        return read_labels(tmp_path / "labels.csv", ["a", "x/b.1", "c"])
+
+    return read
+
+
+def test_a_table_gives_the_classes_also_of_clips_that_are_not_there(read, caplog):
+    rows = 'a.avi,"jump, high",train|a,"jump, high",test2||./x/b.1,walk|gone,golf,train'
+    classes, labels, splits = read(f"name, class, split|{rows}")
+    assert classes == ["golf", "jump, high", "walk"] and labels == {"a": 1, "x/b.1": 2, "c": -1}
+    assert splits == {"test2": ["a"], "train": ["a"]}
+    assert "no class: c\n" in caplog.text and "have no clip: gone\n" in caplog.text
+
+
+def test_numbers_are_their_own_labels(read):
+    classes, labels, _ = read("class,name|10,a|02,x/b.1|-1,c")
+    assert labels == {"a": 10, "x/b.1": 2, "c": -1} and classes == list(map(str, range(11)))
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("", "expected the columns"),
+        ("name,class,splits|a,golf,train", "found name, class, splits"),
+        ("name,class|a,golf|a.avi,walk", "row 2: a has the classes 'golf' and 'walk'"),
+        ("name,class|a,jump, high", "row 1: too many cells"),
+        ("name,class|,golf", "the name is empty"),
+        ("name,class,split|a,golf,train test", "a row of its own"),
+        ("name,class,split|a,golf,all", "cannot be called 'all'"),
+        ("name,class|ucf/a,golf", "none of its names .* such as a"),
+    ],
+)
+def test_a_wrong_table_is_refused(read, text, message):
+    with pytest.raises(InputError, match=f"labels.csv.*{message}"):
+        read(text)

@@ -1,0 +1,122 @@
+"""The classes and the splits of a data set's clips, from a table or from their folders."""
+
+import csv
+import logging
+import re
+from collections import defaultdict
+from collections.abc import Mapping
+from pathlib import Path, PurePosixPath
+from typing import NamedTuple
+
+from flowpose._utils.messages import name_some
+from flowpose.errors import check, wrap_parse_errors
+from flowpose.io.video.file_names import drop_suffix
+
+# MMAction2 gives this label to a clip without one.
+NO_LABEL = -1
+# The usual names of a split's folder, such as train, test1 or val_256.
+_SPLIT = re.compile(r"(train(ing)?|val(id|idation)?|trainval|test(ing)?|dev|eval)[\W\d_]*", re.I)
+# A class with at most this many digits is its own label.
+_NUMBER = re.compile(r"[0-9]{1,5}")
+
+_log = logging.getLogger(__name__)
+
+
+class ClassLabels(NamedTuple):
+    """What a classifier learns.
+
+    Attributes:
+        classes: Their names, in the order of their labels.
+        labels: That of each clip, by its name.
+        splits: The names of the clips in each.
+    """
+
+    classes: list[str]
+    labels: dict[str, int]
+    splits: dict[str, list[str]]
+
+
+def find_labels(names: list[str]) -> ClassLabels:
+    """Read names such as `train/golf/a`: the folder of a clip is its class, below its split.
+
+    Raises:
+        InputError: The folders can be read in two ways.
+    """
+    folders = {name: PurePosixPath(name).parent for name in names}
+    remedy = "move the folders, or name a CSV file with --labels or with the key labels"
+    depths = {len(folder.parts): name for name, folder in folders.items()}
+    problem = "they are at different depths, so the classes are not clear"
+    check(len(depths) < 2, " and ".join(depths.values()), problem, remedy)
+    above = {folder.parent for folder in folders.values()}
+    splits = defaultdict(list)
+    for name, folder in folders.items():
+        problem = f"its folder {folder.name} may be a split or a class"
+        check(not _SPLIT.fullmatch(folder.name), name, problem, remedy)
+        if _SPLIT.fullmatch(folder.parent.name):
+            splits["_".join(folder.parent.parts)].append(name)
+        else:
+            problem = f"its class may be {folder.name} or {folder.parent.name}, which is no split"
+            check(len(above) == 1, name, problem, remedy)
+    check(len(splits) in (0, len(above)), names[0], "two splits would have one name", remedy)
+    classes = sorted({folder.name for folder in folders.values()} - {""})
+    return _collect(names, classes, {name: path.name for name, path in folders.items()}, splits)
+
+
+def read_labels(path: Path | str, names: list[str]) -> ClassLabels:
+    """Read a CSV file with the columns `name`, `class` and perhaps `split`.
+
+    A clip has a row for each of its splits. The classes are sorted, unless they are all numbers,
+    which are then the labels. A warning names the clips without a row, and the rows without a clip.
+
+    Args:
+        names: Those of the clips. The file may add the suffix of a video.
+
+    Raises:
+        InputError: The file is not valid, or has none of these clips.
+    """
+    with wrap_parse_errors(path, "a CSV file in UTF-8"):
+        reader = csv.DictReader(Path(path).read_text("utf-8-sig").splitlines(), restval="")
+        columns = reader.fieldnames = [name.strip() for name in reader.fieldnames or ()]
+        rows = list(reader)
+    problem = f"expected the columns name, class and perhaps split, found {', '.join(columns)}"
+    check(set(columns) - {"split"} == {"name", "class"}, path, problem)
+    class_of: dict[str, str] = {}
+    splits: dict[str, dict[str, None]] = defaultdict(dict)
+    for number, row in enumerate(rows, 1):
+        where = f"{path}, row {number}"
+        check(None not in row, where, "too many cells", "put quotes around a text with a comma")
+        name, kind, split = (row.get(key, "").strip() for key in ("name", "class", "split"))
+        check(name, where, "the name is empty")
+        name = drop_suffix(PurePosixPath(name)).as_posix()
+        kind = "" if kind == str(NO_LABEL) else kind
+        problem = f"{name} has the classes {class_of.get(name)!r} and {kind!r}"
+        check(class_of.setdefault(name, kind) == kind, where, problem)
+        problem, remedy = f"a split cannot be called {split!r}", "give each split a row of its own"
+        check(split != "all", where, problem, "it has all clips anyway")
+        check(re.fullmatch(r"[\w.-]*", split), where, problem, remedy)
+        if split:
+            splits[split][name] = None
+
+    remedy = f"a name is the path below the data set's folder, such as {names[0]}"
+    check(class_of.keys() & names, path, "none of its names is that of a clip", remedy)
+    if missing := [name for name in names if name not in class_of]:
+        _log.warning("%s: these clips have no row, and so no class: %s", path, name_some(missing))
+    if absent := sorted(class_of.keys() - names):
+        _log.warning("%s: these names have no clip: %s", path, name_some(absent))
+    classes = sorted(set(class_of.values()) - {""})
+    if classes and all(map(_NUMBER.fullmatch, classes)):
+        class_of = {name: kind and str(int(kind)) for name, kind in class_of.items()}
+        classes = list(map(str, range(max(map(int, classes)) + 1)))
+    members = {split: [name for name in names if name in own] for split, own in splits.items()}
+    return _collect(names, classes, class_of, members)
+
+
+def _collect(
+    names: list[str],
+    classes: list[str],
+    class_of: Mapping[str, str],
+    splits: Mapping[str, list[str]],
+) -> ClassLabels:
+    numbers = {kind: n for n, kind in enumerate(classes)}
+    labels = {name: numbers.get(class_of.get(name, ""), NO_LABEL) for name in names}
+    return ClassLabels(classes, labels, dict(sorted(splits.items())))

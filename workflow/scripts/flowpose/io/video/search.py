@@ -1,0 +1,116 @@
+"""Finding the videos in a folder. Planning uses this, so it has no third-party imports."""
+
+import logging
+import os
+from collections.abc import Iterable
+from pathlib import Path
+
+from flowpose._utils.messages import name_some
+from flowpose.errors import check
+from flowpose.io.storage.result_folder import ResultFolder
+from flowpose.io.video.file_names import (
+    VIDEO_SUFFIXES,
+    drop_suffix,
+    find_break,
+    is_image_file,
+    list_files,
+    list_frames,
+    name_sequence,
+    name_video,
+)
+
+# Fewer images than this are only pictures.
+_MIN_FRAMES = 3
+
+_log = logging.getLogger(__name__)
+
+
+def list_sequences(path: Path | str) -> dict[str, str]:
+    """List a video, or those in a folder, by names that Snakemake can use.
+
+    Raises:
+        InputError: The folder has no video, or two videos have the same name.
+    """
+    return _collect_names((name_sequence(video), video) for video in _find_videos(path, deep=False))
+
+
+def list_videos(*paths: Path | str) -> dict[str, str]:
+    """List videos by the names of their results, such as `golf/a` for `ucf101/golf/a.avi`.
+
+    Args:
+        *paths: Videos, or folders with videos at any depth. A folder without videos is one itself
+            if the names of its images form one even sequence. Hidden files and our own results
+            are skipped, and a warning names all else. If there are several paths, the names
+            begin with that of their folder.
+
+    Raises:
+        InputError: A folder has no video, or two videos have the same name. Or a name is not
+            valid text.
+    """
+    named = []
+    for path in paths:
+        for video in _find_videos(path, deep=True):
+            below = drop_suffix(Path(video).relative_to(path)).parts
+            parts = below if below and len(paths) == 1 else (name_video(path), *below)
+            is_text = video.encode(errors="replace").decode() == video
+            check(is_text, repr(video), "its name is not in UTF-8", "rename it")
+            named.append(("/".join(parts), video))
+    return _collect_names(named)
+
+
+def _find_videos(path: Path | str, *, deep: bool) -> list[str]:
+    skipped: list[Path] = []
+    videos = _search(Path(path), deep, skipped) if Path(path).is_dir() else [Path(path)]
+    if videos in ([], [Path(path)]):
+        has_images = list_frames(Path(path)) != [Path(path)]
+        check(videos or has_images, path, "a folder without images or videos")
+        problem = find_break(list_frames(Path(path)))
+        check(not problem, path, problem, "put only the frames into it, and number them evenly")
+        return [str(path)]
+    if deep and skipped:
+        examples = list({file.suffix: str(file) for file in skipped}.values())
+        message = "%s: other files are skipped, %d in all, such as %s"
+        _log.warning(message, path, len(skipped), name_some(examples))
+    return list(map(str, videos))
+
+
+def _search(
+    folder: Path, deep: bool, skipped: list[Path], above: tuple[Path, ...] = ()
+) -> list[Path]:
+    """List the videos in a folder, or a subfolder that is one. Add the rest to `skipped`."""
+    # A link may lead back to a folder above.
+    if folder.resolve() in above:
+        return []
+    entries = ResultFolder(folder).entries.values()
+    own = {file.partition("/")[0] for entry in entries for file in entry.files}
+    videos, images = [], []
+    for path in (path for path in list_files(folder) if path.name not in own):
+        if is_image_file(path):
+            images.append(path)
+        elif path.suffix.lower() in VIDEO_SUFFIXES:
+            videos.append(path)
+        elif deep and path.is_dir() and os.access(path, os.R_OK | os.X_OK):
+            videos += _search(path, deep, skipped, (*above, folder.resolve()))
+        else:
+            skipped.append(path)
+    # An image with the name of a video is its thumbnail.
+    are_frames = len({image.stem for image in images} - {v.stem for v in videos}) >= _MIN_FRAMES
+    if are_frames and videos:
+        remedy = "frames need a folder of their own"
+        _log.warning("%s: its images are skipped, as it also has videos (%s)", folder, remedy)
+    elif are_frames and above:
+        if not (problem := find_break(images)):
+            return [folder]
+        _log.warning("%s is skipped, as %s", folder, problem)
+    else:
+        skipped += images
+    return videos
+
+
+def _collect_names(videos: Iterable[tuple[str, str]]) -> dict[str, str]:
+    named: dict[str, str] = {}
+    for name, video in videos:
+        where = f"{named.get(name)} and {video}"
+        check(name not in named, where, f"both would have the name {name!r}", "rename one")
+        named[name] = video
+    return named

@@ -1,0 +1,222 @@
+"""The folder of one video's results. Snakemake plans with this, so it needs no NumPy."""
+
+import json
+import logging
+import os
+import shutil
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from flowpose.errors import advise_key, check
+from flowpose.io.storage.atomic import read_state, write_text
+from flowpose.io.storage.locks import exclusive
+from flowpose.io.storage.result_folder import HIDDEN, Entry, Record, ResultFolder, status
+from flowpose.io.storage.user_files import list_files_below
+from flowpose.io.video.file_names import list_frames
+from flowpose.run.inputs import (
+    MADE_FROM,
+    Digest,
+    Task,
+    collect_inputs,
+    digest_value,
+    list_results,
+    list_used_inputs,
+)
+
+# The entries of a data set's lists have this in the place of a video.
+DATA_SET = "a data set"
+# This file stays until the earlier results are gone, so that an interrupted run still overwrites.
+OVERWRITE = f"{HIDDEN}/overwrite"
+_SUMMARY = f"{HIDDEN}/summary"
+
+# What is known of a clip, by the columns of videos.csv.
+Row = dict[str, Any]
+
+_log = logging.getLogger(__name__)
+
+
+class Summary(NamedTuple):
+    """What a finished run has found. It is deleted before any result changes.
+
+    Attributes:
+        video: Its path, and its state.
+        states: Those of the user's files and folders, by their paths. As long as all states stay
+            the same, so do the digests, and no file needs to be read.
+    """
+
+    video: list[str]
+    states: dict[str, str]
+    digests: dict[Digest, str]
+    row: Row
+
+
+def read_summary(folder: Path) -> Summary | None:
+    """Read the summary of a clip. It is None if the clip is new or unfinished."""
+    with suppress(OSError, ValueError, TypeError):
+        return Summary(**json.loads((folder / _SUMMARY).read_bytes()))
+    return None
+
+
+def read_video_state(video: Path) -> list[str]:
+    """Return the path of a video, and a hash of its state or of those of its images."""
+    states = [(file.name, read_state(file)) for file in list_frames(video)]
+    return [str(video.resolve()), digest_value(states)]
+
+
+def read_states(path: str) -> str:
+    """Hash the state of a file, or those of all files below a folder. Every edit changes it."""
+    return digest_value([(str(f), read_state(f)) for f in sorted(list_files_below(Path(path)))])
+
+
+class ClipFolder(ResultFolder):
+    """Makes each result only once, and deletes those that `MADE_FROM` shows to be outdated.
+
+    Args:
+        overwrite: Whether all earlier results count as outdated.
+    """
+
+    def __init__(
+        self, task: Task, digests: Mapping[Digest, str], *, overwrite: bool = False
+    ) -> None:
+        super().__init__(task.folder, str(task.video.resolve()))
+        self._inputs = collect_inputs(task, digests)
+        self._asked, self._used = list_results(task.keys), list_used_inputs(task.keys)
+        self._overwrites = overwrite or (self.path / OVERWRITE).exists()
+        self._has_changed = False
+
+    def make_record(self, name: str) -> Record:
+        """Say what a result would be made from now."""
+        inputs = dict(self._inputs)
+        if "poses" in self.entries:
+            files = self.entries["poses"].files
+            inputs["poses"] = digest_value({file: sha for file, (*_, sha) in files.items()})
+        return {key: inputs[key] for key in MADE_FROM[name] if key in inputs}
+
+    def list_kept(self) -> list[str]:
+        """Name the results of earlier runs that this one does not ask for."""
+        return [name for name in MADE_FROM if name in self.entries and name not in self._asked]
+
+    def check_usable(self) -> None:
+        """Raise an InputError if it has another video's results, or if a file is in the way."""
+        summary = read_summary(self.path)
+        remedy = f"delete them, use another folder, or {advise_key('overwrite', True)}"
+        for entry in self._list_earlier().values():
+            # A video may be edited or moved. But if both have happened, it is another one.
+            is_same = entry.record.get("video") == self._inputs["video"]
+            is_same |= self.video == (summary.video[0] if summary else entry.video)
+            check(is_same, self.path, f"it has the results of {entry.video}", remedy)
+        for name in self._asked:
+            earlier = self.entries[name].files if name in self.entries else ()
+            for file in [name] if "." in name else earlier:
+                self.check_free(file)
+
+    def explain_changes(self) -> str:
+        """Say why earlier results are outdated, if any are."""
+        changes = set().union(*map(self._list_changes, self._list_earlier())) - {"poses"}
+        if "version" in changes:
+            return "The earlier results are outdated, because flowpose has been updated."
+        names = ", ".join(sorted(changes))
+        return f"Changed since the earlier results: {names}." if changes else ""
+
+    def is_current(self, name: str) -> bool:
+        """Tell whether a result can be reused."""
+        return not self._overwrites and self.has(name, self.make_record(name))
+
+    def is_finished(self) -> bool:
+        """Tell whether all results are current that the settings ask for, and none is outdated."""
+        has_outdated = any(map(self._must_go, self.list_kept()))
+        return not has_outdated and all(map(self.is_current, self._asked))
+
+    def update(self, name: str, write: Callable[[Path], None]) -> Path:
+        """Make a result unless it is current, and return the path with its name; see `write`."""
+        if self.is_current(name):
+            status.info("Up to date: %s", self.describe(name))
+            for message in self.entries[name].warnings:
+                _log.warning(message)
+        else:
+            self.write(name, self.make_record(name), write)
+            shutil.rmtree(self.hidden / "parts" / name, ignore_errors=True)
+            # New poses outdate the flows.
+            self._delete_outdated()
+        return self.path / name
+
+    def open_parts(self, name: str, **more: str) -> Path:
+        """Name the folder in which an interrupted run keeps the finished parts of a result.
+
+        Parts with another record, or with other values in `more`, are deleted.
+        """
+        folder = self.hidden / "parts" / name / digest_value(self.make_record(name) | more)
+        if folder.exists():
+            status.info("Continuing: %s", self.path / name)
+        else:
+            shutil.rmtree(folder.parent, ignore_errors=True)
+        return folder
+
+    def make_way(self, name: str) -> None:
+        """Delete the earlier files of a result, and all results that contradict the new ones."""
+        self._begin_change()
+        self._delete_outdated(but=name)
+        super().make_way(name)
+        if self._overwrites:
+            shutil.rmtree(self.hidden / "parts", ignore_errors=True)
+            (self.path / OVERWRITE).unlink(missing_ok=True)
+            self._overwrites = False
+
+    def finish(self, summary: Summary) -> None:
+        """Delete what is still outdated, and write the summary."""
+        self._delete_outdated()
+        write_text(self.path / _SUMMARY, json.dumps(summary._asdict()))
+
+    def sum_up(self) -> Row:
+        """Give the columns of videos.csv that follow from the entries, and a digest of these."""
+        files = [item for entry in self.entries.values() for item in entry.files.values()]
+        return {
+            "disk_mb": round(sum(size for size, *_ in files) / 1e6, 2),
+            "version": self._inputs["version"],
+            "kept": " ".join(self.list_kept()),
+            "digest": digest_value(sorted(sha for *_, sha in files)),
+        }
+
+    def _list_earlier(self) -> dict[str, Entry]:
+        names = () if self._overwrites else MADE_FROM.keys() & self.entries.keys()
+        return {name: self.entries[name] for name in names if self.entries[name].record}
+
+    def _list_changes(self, name: str) -> set[str]:
+        """Name the inputs of an earlier result that have changed.
+
+        Those without an effect in this run do not count. So a run without denseflow keeps it,
+        whatever its bound is.
+        """
+        old, new = self.entries[name].record, self.make_record(name)
+        return {key for key in self._used & {*MADE_FROM[name]} if old.get(key) != new.get(key)}
+
+    def _must_go(self, name: str) -> bool:
+        files = self.entries[name].files
+        is_deleted = bool(files) and not any((self.path / file).exists() for file in files)
+        return self._overwrites or is_deleted or bool(self._list_changes(name))
+
+    def _delete_outdated(self, but: str = "") -> None:
+        for name in MADE_FROM:
+            if name in self.entries and name != but and self._must_go(name):
+                self._begin_change()
+                self.delete(name)
+
+    def _begin_change(self) -> None:
+        """Withdraw the summary, and then the lists of each data set that has this clip.
+
+        A data set gathers its lists under its lock. So it either misses the summary, or its new
+        lists are withdrawn here.
+        """
+        if self._has_changed:
+            return
+        self._has_changed = True
+        (self.path / _SUMMARY).unlink(missing_ok=True)
+        for path in {Path(os.path.normpath(self.path.absolute())), self.path.resolve()}:
+            for out in (folder for folder in path.parents if (folder / HIDDEN).is_dir()):
+                with exclusive(out / HIDDEN / "lock", quiet=True):
+                    lists, clip = ResultFolder(out), path.relative_to(out).as_posix()
+                    for name, entry in list(lists.entries.items()):
+                        if entry.video == DATA_SET and clip in entry.record.get("names", [clip]):
+                            lists.delete(name)

@@ -1,0 +1,102 @@
+"""What each result of a video is made from. Snakemake plans with this, so it needs no NumPy.
+
+A result is current if each of its inputs has the value that its record says. Otherwise it is
+outdated. Nothing else decides that, for one video or for a data set.
+"""
+
+import hashlib
+import json
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, Literal, NamedTuple
+
+from flowpose.settings import EstimateSettings, ExtractionSettings
+
+# These are digests. "poses" is that of the result with this name. "models" has the settings and
+# the files of the user's pose models, and the choice of people if the models get their boxes.
+Digest = Literal[
+    "version", "video", "detector files", "models", "estimates", "lifter", "poses", "flow files"
+]
+# These are the keys of the settings that can change a result.
+PoseKey = Literal["people", "person", "heights", "focal_length", "intrinsics", "refinement"]
+FlowKey = Literal["flow", "max_side", "bound"]
+Key = Literal["fps", "frames", "cuts", "crop", "detector", "estimator", "exports", PoseKey, FlowKey]
+Input = Literal[Digest, Key]
+Inputs = tuple[Input, ...]
+
+_SHOTS: Inputs = ("version", "video", "fps", "frames", "cuts")
+_TRACKS: Inputs = (*_SHOTS, "crop", "detector", "detector files")
+_PEOPLE: Inputs = (*_TRACKS, "models", "estimator", "estimates")
+_CHOSEN: Inputs = (*_PEOPLE, "people", "person")
+_POSES: Inputs = (*_CHOSEN, "heights", "focal_length", "intrinsics", "refinement", "lifter")
+# A flow takes most of the time. So it stays if other settings give the same poses.
+_FLOW: Inputs = (*_SHOTS, "poses", "flow", "flow files")
+
+# The results, in the order in which they are made.
+MADE_FROM: dict[str, Inputs] = {
+    "shots.csv": _SHOTS,
+    "tracks.h5": _TRACKS,
+    "model.h5": (*_TRACKS, "models"),
+    "people.png": _PEOPLE,
+    "poses": _POSES,
+    **dict.fromkeys(["bvh", "trc", "c3d", "openpose"], _POSES),
+    **dict.fromkeys(["pose.coco.json", "skeletons.npz", "overlay.mp4"], _POSES),
+    "preview.h5": _FLOW,
+    "page.html": (*_POSES, *_FLOW, "exports"),
+    **dict.fromkeys(["flow.h5", "flo", "kitti"], (*_FLOW, "max_side")),
+    "denseflow": (*_FLOW, "max_side", "bound"),
+    "rgb": (*_SHOTS, "max_side"),
+}
+_RESULT_NAMES = {
+    "coco": "pose.coco.json",
+    "mmaction": "skeletons.npz",
+    "overlay": "overlay.mp4",
+}
+
+
+class Task(NamedTuple):
+    """One video, the folder of its results, and its settings.
+
+    Attributes:
+        name: It replaces `{sequence}` in the paths of another tool's files.
+    """
+
+    name: str
+    video: Path
+    folder: Path
+    keys: ExtractionSettings
+
+
+def list_results(keys: ExtractionSettings) -> list[str]:
+    """Name the results that these settings ask for."""
+    estimator = EstimateSettings.parse({} if keys.estimator == "mediapipe" else keys.estimator)
+    names = ["shots.csv", "people.png", "poses"]
+    names += ["tracks.h5"] if estimator.needs_tracks else []
+    names += ["model.h5"] if estimator.models else []
+    names += [_RESULT_NAMES.get(name, name) for name in keys.exports]
+    names += ["preview.h5", "page.html"] if keys.page else []
+    # denseflow is for those who have no room for the full flow.
+    return names + ["flow.h5"] if {"flo", "kitti"} & set(keys.exports) else names
+
+
+def list_used_inputs(keys: ExtractionSettings) -> set[Input]:
+    """Name the inputs of these results. The others have no effect."""
+    return {"poses", *(name for result in list_results(keys) for name in MADE_FROM[result])}
+
+
+def collect_inputs(task: Task, digests: Mapping[Digest, str]) -> dict[str, Any]:
+    """Give the inputs their values, as JSON has them. Defaults and empty digests are left out."""
+    values = task.keys.model_dump(mode="json", exclude_unset=True)
+    defaults = ExtractionSettings().model_dump(mode="json")
+    inputs = {key: value for key, value in values.items() if value != defaults.get(key)}
+    if "exports" in inputs:
+        inputs["exports"] = sorted(set(task.keys.exports))
+    if "estimator" in inputs:
+        text = json.dumps(inputs["estimator"], sort_keys=True)
+        inputs["estimator"] = text.replace("{sequence}", task.name)
+    return inputs | {name: digest for name, digest in digests.items() if digest}
+
+
+def digest_value(value: object) -> str:
+    """Hash anything that JSON can hold, as 16 hexadecimal digits."""
+    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:16]

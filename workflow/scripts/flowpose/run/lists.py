@@ -1,0 +1,140 @@
+"""Gathering videos.csv and the lists for MMAction2 from the records of the clips."""
+
+import logging
+import os
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import pandas as pd
+
+from flowpose._utils.messages import name_some
+from flowpose.exports.mmaction import write_annotations
+from flowpose.io.datasets.class_labels import NO_LABEL, ClassLabels
+from flowpose.io.storage.atomic import write_text
+from flowpose.io.storage.locks import exclusive
+from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, status
+from flowpose.run.clip_folder import DATA_SET, Row
+from flowpose.run.data_set import DataSet
+from flowpose.run.inputs import digest_value
+from flowpose.run.plan import VERSION
+
+_COLUMNS: dict[str, Any] = {
+    **dict.fromkeys(["name", "video"], object),
+    **dict.fromkeys(["frames", "shots", "people"], "Int64"),
+    **dict.fromkeys(["clipped_percent", "disk_mb"], float),
+    **dict.fromkeys(["version", "differs", "warnings", "error"], object),
+}
+
+_log = logging.getLogger(__name__)
+
+
+def gather(data: DataSet, errors: Mapping[str, str]) -> pd.DataFrame:
+    """Write videos.csv and the files for MMAction2, and say how the run has ended.
+
+    Args:
+        errors: Why clips have failed, by their names.
+
+    Returns:
+        That table.
+
+    Raises:
+        FlowposeError: Another file is in the way, or the disk is full.
+    """
+    # No listed clip can change while this lock is held; see `ClipFolder`.
+    with exclusive(data.out / HIDDEN / "lock"):
+        rows = data.read_finished(data.tasks)
+        table = _tabulate(data, rows, errors)
+        lists = ResultFolder(data.out, DATA_SET)
+
+        def update(name: str, content: object, write: Callable[[Path], None]) -> None:
+            record = {"names": list(data.tasks), "content": digest_value([content, VERSION])}
+            if not lists.has(name, record):
+                lists.write(name, record, write)
+
+        # If all clips have failed, a setting is probably wrong. That must not cost the lists.
+        wanted = ("videos.csv", "lists") if data.labels or not rows else ("videos.csv",)
+        for name, entry in list(lists.entries.items()):
+            if entry.video == DATA_SET and name not in wanted:
+                status.info("Deleted, as this run does not write it: %s", lists.describe(name))
+                lists.delete(name)
+        update("videos.csv", text := table.to_csv(index=False), partial(write_text, text=text))
+        if data.labels and rows:
+            folders = {name: data.link_flows(name) for name in rows if data.flow_lists}
+            write = partial(_write_lists, data=data, labels=data.labels, rows=rows, folders=folders)
+            update("lists", [rows, data.labels, folders], write)
+    _warn_of_differences(data, rows)
+    _sum_up(data, table[table["error"] == ""], len(table))
+    return table
+
+
+def _tabulate(data: DataSet, rows: Mapping[str, Row], errors: Mapping[str, str]) -> pd.DataFrame:
+    cells = []
+    for name, task in data.tasks.items():
+        row = {"name": name, "video": str(task.video), "differs": "", "warnings": "", "error": ""}
+        if name in rows:
+            row |= rows[name]
+            differences = ["is of another version"] if row["version"] != VERSION else []
+            differences += [f"also has {row['kept']}"] if row["kept"] else []
+            row["differs"] = "; ".join(differences)
+        else:
+            problem = "the video, a model or a result has changed during the run"
+            row["error"] = errors.get(name) or f"{task.video}: {problem} (run it again)"
+        cells.append(row)
+    return pd.DataFrame(cells, columns=list(_COLUMNS), dtype=object).astype(_COLUMNS)
+
+
+def _write_lists(
+    path: Path, data: DataSet, labels: ClassLabels, rows: Mapping[str, Row], folders: dict[str, str]
+) -> None:
+    """Write the classes, the skeletons, and the lists of a `RawframeDataset` beside a path."""
+    write_text(path.with_name("classes.txt"), "".join(f"{name}\n" for name in labels.classes))
+    skeletons = {name: data.out / name / "skeletons.npz" for name in rows}
+    write_annotations(path.with_name("skeletons.pkl"), skeletons, labels)
+    for file, names in data.flow_lists.items():
+        lines = (
+            f"{folders[name]} {rows[name]['frames'] - 1} {labels.labels[name]}\n"
+            for name in names
+            if name in rows
+        )
+        write_text(path.with_name(file), "".join(lines))
+
+
+def _warn_of_differences(data: DataSet, rows: Mapping[str, Row]) -> None:
+    """Say in what the folder differs from that of a fresh run."""
+    if names := [name for name, row in rows.items() if row["version"] != VERSION]:
+        message = "these clips are of another version of flowpose: %s (%s)"
+        _log.warning(message, name_some(names), "to redo a clip, delete its folder of results")
+    if names := [name for name, row in rows.items() if row["kept"]]:
+        message = "these clips also have other exports of an earlier run: %s (see videos.csv)"
+        _log.warning(message, name_some(names))
+    if names := sorted(_find_other_clips(data)):
+        message = "%s also has the results of videos that are not in this run: %s"
+        _log.warning(message, data.out, name_some(names))
+
+
+def _find_other_clips(data: DataSet) -> Iterator[str]:
+    for folder, subfolders, _ in os.walk(data.out):
+        name = Path(folder).relative_to(data.out).as_posix()
+        if Path(folder, HIDDEN, "shots.csv.json").exists() and name != ".":
+            subfolders.clear()
+            if name not in data.tasks:
+                yield name
+
+
+def _sum_up(data: DataSet, finished: pd.DataFrame, n_videos: int) -> None:
+    n_empty, n_warned = (finished["people"] == 0).sum(), (finished["warnings"] != "").sum()
+    message = (
+        "Videos: %d finished, %d failed, %d without people, %d with warnings (see videos.csv)."
+    )
+    status.info(message, len(finished), n_videos - len(finished), n_empty, n_warned)
+    if "denseflow" in data.keys.exports and len(finished):
+        clipped = finished["clipped_percent"]
+        message = "denseflow: %.2f %% of the pixels are clipped to %g px, "
+        message += "and %.2f %% in the worst video."
+        status.info(message, clipped.mean(), data.keys.bound, clipped.max())
+    if labels := data.labels:
+        n_unlabelled = list(labels.labels.values()).count(NO_LABEL)
+        message = "Classes: %d. Videos without a class: %d. Splits: %s."
+        status.info(message, len(labels.classes), n_unlabelled, ", ".join([*labels.splits, "all"]))

@@ -1,0 +1,106 @@
+"""The checked settings of the command, and the digests of the code and of the user's files."""
+
+from collections.abc import Iterable
+from functools import lru_cache
+from importlib.metadata import distributions
+from pathlib import Path
+
+import flowpose
+from flowpose.api.networks import check_device, list_network_files
+from flowpose.api.poses import plan_poses
+from flowpose.api.video_flow import parse_video_flow
+from flowpose.errors import check
+from flowpose.formats import FILE_KEYS, FOLDER_KEYS
+from flowpose.io.storage.atomic import hash_named_files, read_state
+from flowpose.io.storage.user_files import delete_bytecode, list_files_below, list_user_files
+from flowpose.run.inputs import Digest, digest_value, list_used_inputs
+from flowpose.settings import ExtractionSettings
+
+# These decode the video, find its cuts and its flow, and run MediaPipe.
+_PACKAGES = ("av", "scenedetect-headless", "opencv-python-headless", "ai-edge-litert")
+# Snakemake adds its own packages to a job's path. Only the first of each name is imported.
+_VERSIONS = [next((item.version for item in distributions(name=n)), None) for n in _PACKAGES]
+# These keys have an effect only with an export.
+_EXPORTS_OF_KEY = {
+    "flow": "flo, kitti or denseflow",
+    "max_side": "flo, kitti or denseflow",
+    "bound": "denseflow",
+}
+
+
+class Plan:
+    """The settings, checked as far as that is possible without a video.
+
+    Attributes:
+        paths: The user's files, and the folders that the settings name.
+
+    Raises:
+        InputError: A setting is not valid or has no effect, or a network's file is missing.
+    """
+
+    def __init__(self, keys: ExtractionSettings) -> None:
+        self.poses, self.flow = plan_poses(keys), parse_video_flow(keys.flow, jobs=keys.jobs)
+        check_device(keys.device, is_used=self.poses.uses_device or self.flow.is_network)
+        given = keys.model_fields_set
+        for key in given & _EXPORTS_OF_KEY.keys() - list_used_inputs(keys):
+            check(False, key, "no effect", f"export {_EXPORTS_OF_KEY[key]}")
+        needs_flows = "rgb" in keys.exports and "denseflow" not in keys.exports
+        check(not needs_flows, "exports", "rgb has the frames of denseflow", "export that, too")
+        has_lists = "mmaction" in keys.exports
+        check(has_lists or not keys.labels, "labels", "no effect", "export mmaction")
+
+        self._files: dict[Digest, list[str]] = {"flow files": list_network_files(self.flow)}
+        self.paths = [*self.flow.files, *self._files["flow files"]]
+        detector, lifter = self.poses.video.detector, self.poses.refinement.network
+        has_folder = isinstance(detector, str) and "/" in detector and Path(detector).is_dir()
+        self._add("detector files", "detector", detector, [str(detector)] if has_folder else [])
+        self._add("lifter", "refinement", "", [lifter] if isinstance(lifter, str) else [])
+        for item in self.poses.estimator.models.values():
+            self._add("models", "estimator", item.model, filter(None, [item.weights, *item.files]))
+
+    def fill_in_name(self, name: str) -> None:
+        """Replace `{sequence}` in the paths of another tool's files, which must exist."""
+        for source in filter(None, (self.poses.estimator.pose, self.poses.estimator.keypoints)):
+            for key in filter(source.get, (*FILE_KEYS, *FOLDER_KEYS)):
+                source[key] = source[key].replace("{sequence}", name)
+                self._add("estimates", "estimator", "", [source[key]])
+
+    def read_digests(self) -> dict[Digest, str]:
+        """Hash the user's files. Python will compile their code anew."""
+        delete_bytecode(self.paths)
+        digests = {name: _digest_files(files) for name, files in self._files.items()}
+        keys, estimator = self.poses.keys, self.poses.estimator
+        if models := {kind: dict(item) for kind, item in estimator.models.items()}:
+            chosen = estimator.has_boxes and [keys.people, keys.person]
+            digests["models"] = digest_value([digests["models"], models, chosen])
+        return digests
+
+    def _add(self, digest: Digest, key: str, model: object, paths: Iterable[str]) -> None:
+        problem = "a function cannot be compared with that of an earlier run"
+        check(isinstance(model, str), key, problem, "give its name, such as my.py:build")
+        files = list_user_files(key, str(model), paths := list(paths))
+        self._files.setdefault(digest, []).extend(files)
+        # A folder stands for its files.
+        self.paths += paths + [file for file in files if file.endswith(".py")]
+
+
+def read_version() -> str:
+    """Name the installed code and weights. The code has the SHA-256 of each download."""
+    files = sorted(list_files_below(Path(flowpose.__file__).parent))
+    return f"{flowpose.__version__}+{digest_value([_digest_files(files), _VERSIONS])[:8]}"
+
+
+def _digest_files(files: Iterable[Path | str]) -> str:
+    """Hash the contents and the names of some files, as OpenPose's names number the frames."""
+    states = tuple((Path(file).absolute(), read_state(file)) for file in files)
+    return _hash_unchanged(states) if states else ""
+
+
+@lru_cache(maxsize=16)
+def _hash_unchanged(states: tuple[tuple[Path, object], ...]) -> str:
+    """A worker hashes large weights only once."""
+    return hash_named_files(file for file, _ in states)
+
+
+# The version that runs. An update may replace its files later.
+VERSION = read_version()
