@@ -16,6 +16,7 @@ from flowpose.io.storage.user_files import delete_bytecode, list_files_below, li
 from flowpose.run.inputs import Digest, digest_value, list_used_inputs
 from flowpose.settings import ExtractionSettings
 
+_CODE = sorted(list_files_below(Path(flowpose.__file__).parent))
 # These decode the video, find its cuts and its flow, and run MediaPipe.
 _PACKAGES = ("av", "scenedetect-headless", "opencv-python-headless", "ai-edge-litert")
 # Snakemake adds its own packages to a job's path. Only the first of each name is imported.
@@ -86,7 +87,7 @@ class Plan:
 
 def read_version() -> str:
     """Name the installed code and weights. The code has the SHA-256 of each download."""
-    files = sorted(list_files_below(Path(flowpose.__file__).parent))
+    files = filter(Path.exists, _CODE)
     return f"{flowpose.__version__}+{digest_value([_digest_files(files), _VERSIONS])[:8]}"
 
 
