@@ -58,7 +58,7 @@ def test_no_interruption_and_no_number_of_shards_repeats_a_clip(project):
     run = project.snakemake(target=[])
     assert run.jobs() == {"extract": 1, "all": 1}
     table = project.read_table("out/videos.csv")
-    assert table[["people", "differs"]].values.tolist() == [[1, "is of another version"]] * 6
+    assert table["people"].tolist() == [1] * 6 and table["differs"].str.contains("version").all()
     assert "another version of flowpose: golf/0, golf/1" in run.text
     for n in range(2000):
         (project.folder / f"clips/golf/more{n}.avi").touch()

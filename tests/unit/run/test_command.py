@@ -94,7 +94,8 @@ def test_all_exports_show_both_people_and_the_poses_come_first(caplog):
         record = json.loads(h5.attrs["parameters"])
     assert (record["version"], record["flow"]) == (VERSION, "dis")
     run("--page", exports=names.split()[::-1])
-    assert list_dates() == dates
+    run("--export bvh")
+    assert list_dates() == dates and "other exports: trc, c3d," in caplog.text
 
 
 def test_new_settings_delete_only_our_own_outdated_files_and_track_nobody(searches, caplog):

@@ -50,8 +50,7 @@ def use_spots(monkeypatch, folder):
     monkeypatch.chdir(folder)
     monkeypatch.setattr("flowpose.run.videos._extract_clip", extract_spots)
     monkeypatch.setattr("flowpose.api.clip.MediaPipe", load_spots)
-    for module in "api.clip", "run.videos":
-        monkeypatch.setattr(f"flowpose.{module}.locate_file", str)
+    monkeypatch.setattr("flowpose.api.clip.locate_file", str)
 
 
 @pytest.fixture(autouse=True)
@@ -284,8 +283,8 @@ def test_a_second_run_takes_only_the_new_changed_and_unfinished_clips(capsys):
     # New poses need no tracker, but the file of all skeletons no longer fits them.
     extract(heights=[1.5], exports=["bvh"])
     assert take_events() == list(lengths) and not Path("out/skeletons.pkl").exists()
-    note = "Changed since the earlier results: heights. Deleted, as they were outdated: skeletons"
-    assert f"same: {note}" in capsys.readouterr().err
+    notes = r"same: Changed since the earlier results: heights\..* outdated: skeletons.npz"
+    assert re.search(notes, capsys.readouterr().err)
 
 
 @pytest.mark.slow

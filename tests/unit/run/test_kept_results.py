@@ -15,6 +15,7 @@ from contextlib import suppress
 from itertools import count
 from pathlib import Path
 from typing import get_args
+from unittest.mock import Mock
 
 import cv2
 import h5py
@@ -26,6 +27,7 @@ from spot_clips import pretend_version, write_clip
 
 import flowpose
 from flowpose._utils.loading import keep_networks
+from flowpose.io.video.decoding import open_video
 from flowpose.io.video.source import VideoFrames
 from flowpose.lifting.network import WEIGHTS_FILE
 from flowpose.run.inputs import Key
@@ -97,8 +99,7 @@ class Project:
         self.update("1")
         monkeypatch.setattr("flowpose.run.videos.map_in_workers", self._work)
         monkeypatch.setattr("logging.basicConfig", lambda **_: None)
-        for module in "api.clip", "run.videos":
-            monkeypatch.setattr(f"flowpose.{module}.locate_file", str)
+        monkeypatch.setattr("flowpose.api.clip.locate_file", lambda path: Path(path).name)
 
     def _work(self, function, tasks, *_):
         try:
@@ -244,7 +245,7 @@ def test_finished_clips_stay_after_an_update_also_in_a_copy_but_none_mixes_two(p
     table = project.run(keys, clips="moved")
     assert table[["version", "differs"]].values.tolist() == [
         ["2", ""],
-        ["1", "is of another version"],
+        ["1", "is of another version of flowpose"],
     ]
     assert "another version of flowpose: high jump/b (" in caplog.text
     files = read_files("out")
@@ -293,9 +294,42 @@ def test_a_model_that_fails_for_the_first_clips_stops_the_run_but_damaged_clips_
         write_clip(f"clips/a{n}.mkv", 3)
     Path("no memory").write_text("3")
     errors = project.run(keys)["error"]
-    assert len(project.tasks) == 6 + 5 and "not tried, as the model has failed" in errors["a5"]
+    assert len(project.tasks) == 6 + 5 and "not tried, as a model has failed" in errors["a5"]
     errors = project.run(keys)["error"]
     assert len(project.tasks) == 14 and errors.index[errors == ""].tolist() == list(CLIPS)
+    # Known failures do not stop a run, so the one that has passed is finished now.
+    write_clip("clips/a5.mkv", 4)
+    assert not project.run(keys)["error"]["a5"]
+
+
+def test_a_video_that_cannot_be_read_for_a_moment_leaves_nobody_out(project):
+    def fail(*_, **__):
+        with open_video("gone.mkv"):
+            pass
+
+    keys = {"page": False, "estimator": {"format": "npz", "file": "golf/a.npz"}}
+    project.patch.setattr("flowpose.api.poses.assemble_estimates", fail)
+    assert "no such video" in project.run(keys, clips="clips/golf")["error"]["a"]
+
+
+def test_other_weights_of_the_tracker_count_and_the_same_poses_keep_their_flow(project, caplog):
+    caplog.set_level("INFO", "flowpose.status")
+    Path("pose_landmark_full.tflite").write_text("full")
+    project.run(BASE, clips="clips/golf")
+    files = Path("out/a/tracks.h5"), Path("out/a/denseflow/pixels.csv")
+    dates = [file.stat().st_mtime_ns for file in files]
+    Path("pose_landmark_full.tflite").write_text("heavy")
+    project.run(BASE, clips="clips/golf")
+    assert np.equal([file.stat().st_mtime_ns for file in files], dates).tolist() == [False, True]
+    assert "Changed since the earlier results: detector files." in caplog.text
+
+
+def test_a_kill_after_the_last_result_leaves_no_row_of_the_earlier_settings(project):
+    project.run({"page": False}, clips="clips/golf")
+    with pytest.MonkeyPatch.context() as patch, pytest.raises(Killed):
+        patch.setattr("flowpose.run.clip_folder.ClipFolder.finish", Mock(side_effect=Killed))
+        project.run({"page": False, "people": 1}, clips="clips/golf")
+    assert project.run({"page": False, "people": 1}, clips="clips/golf")["people"]["a"] == 1
 
 
 def test_a_run_on_one_clip_withdraws_only_the_lists_that_have_it(project, caplog):
@@ -364,7 +398,7 @@ def test_an_export_that_a_kill_has_left_incomplete_is_not_kept(project):
         shutil.rmtree("out")
         shutil.copytree("before", "out")
         project.kill(keys, step)
-        if 0 < len(list(Path("out").rglob("*_keypoints.json"))) < 12:
+        if 0 < len(list(Path("out/golf/a/people").rglob("*_keypoints.json"))) < 12:
             break
     assert step < n_steps - 1 and not project.run({"page": False})["differs"].any()
     assert not list_differences(read_files("out"), read_files("before"))

@@ -2,11 +2,9 @@
 
 import json
 import os
-from pathlib import Path
 
 from flowpose.errors import FlowposeError
 from flowpose.io.storage.atomic import write_text
-from flowpose.io.video.search import list_videos
 from flowpose.run.data_set import DataSet
 from flowpose.run.videos import extract_clips
 from flowpose.settings.extraction import ShardSettings
@@ -19,7 +17,7 @@ if __name__ == "__main__":
         # A node may show GPUs that are reserved for other jobs.
         device = {} if snakemake.resources.gpu else {"device": "cpu"}
         keys = ShardSettings.parse(snakemake.config["extract"] | device)
-        data = DataSet(list_videos(keys.videos), Path(keys.out), keys)
+        data = DataSet.from_section(keys)
         data.check_folder()
         names = data.select_shard(int(snakemake.wildcards.shard), keys.shards)
         outcomes = extract_clips(data, names, snakemake.threads)

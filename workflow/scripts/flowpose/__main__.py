@@ -65,7 +65,7 @@ def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **o
     if "cuts" in given:
         given["cuts"] = _parse_cuts(given["cuts"])
     settings = merge(_read_config(config) if config else {}, given)
-    named = flowpose.steps.list_videos(*videos)
+    named = flowpose.steps.list_videos(*videos, fps=settings.get("fps"))
     try:
         is_single = len(videos) == 1 and videos[0] in named.values()
         keys = ExtractionSettings.parse(settings)

@@ -22,6 +22,10 @@ class ModelError(InputError):
     """A failure of the user's own model or network. It is never kept as a result."""
 
 
+class DecodingError(InputError):
+    """A video that cannot be read. It is never kept as a result either, as it may pass."""
+
+
 def check(condition: object, where: object, problem: str, remedy: str = "") -> None:
     """Validate an input. `where` is the file and the field in it, or the config key.
 

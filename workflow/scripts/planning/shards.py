@@ -2,10 +2,8 @@
 
 from datetime import datetime
 from functools import cached_property
-from pathlib import Path
 
 from flowpose.errors import InputError, check
-from flowpose.io.video.search import list_videos
 from flowpose.run.data_set import DataSet
 from flowpose.settings.extraction import ShardSettings
 from planning.configuration import Config
@@ -37,9 +35,7 @@ class Shards:
     @cached_property
     def data(self) -> DataSet:
         """The clips and their labels."""
-        keys = self.keys
-        check(Path(keys.videos).exists(), f"extract.videos: {keys.videos}", "no such folder")
-        return DataSet(list_videos(keys.videos), Path(keys.out), keys)
+        return DataSet.from_section(self.keys)
 
     @cached_property
     def unfinished(self) -> list[int]:

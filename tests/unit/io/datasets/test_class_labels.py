@@ -11,6 +11,7 @@ from flowpose.io.datasets.class_labels import find_labels, read_labels
     [
         ("a b", [-1, -1], {}),
         ("walk/a golf/b", [1, 0], {}),
+        ("10/a 2/b", [1, 0], {}),
         ("UCF-101/walk/a UCF-101/golf/b", [1, 0], {}),
         ("train/walk/a val_256/walk/a train/golf/b", [1, 1, 0], {"train": [0, 2], "val_256": [1]}),
         ("s1/train/golf/a s2/train/golf/b", [0, 0], {"s1_train": [0], "s2_train": [1]}),
@@ -28,6 +29,8 @@ def test_a_folder_is_a_class_below_its_split(names, labels, splits):
         ("train/golf/a test/b", "train/golf/a and test/b: they are at different depths"),
         ("golf/a stray", "different depths"),
         ("train/a test/b", "train may be a split or a class"),
+        ("TrainSet/a test_videos/b", "TrainSet may be a split or a class"),
+        ("train/golf/a test/unknown/b", "unknown may be no class"),
         ("golf/train/a walk/train/b", "train may be a split or a class"),
         ("golf/anna/a walk/anna/b", "its class may be anna or golf"),
         ("train/golf/a old/golf/a", "golf or old, which is no split"),
@@ -57,7 +60,7 @@ def test_a_table_gives_the_classes_also_of_clips_that_are_not_there(read, caplog
 
 
 def test_numbers_are_their_own_labels(read):
-    classes, labels, _ = read("class,name|10,a|02,x/b.1|-1,c")
+    classes, labels, _ = read("class,name|10.0,a|02,x/b.1|-1,c")
     assert labels == {"a": 10, "x/b.1": 2, "c": -1} and classes == list(map(str, range(11)))
 
 
@@ -68,6 +71,7 @@ def test_numbers_are_their_own_labels(read):
         ("name,class,splits|a,golf,train", "found name, class, splits"),
         ("name,class|a,golf|a.avi,walk", "row 2: a has the classes 'golf' and 'walk'"),
         ("name,class|a,jump, high", "row 1: too many cells"),
+        ("name,class|a,1|c,NA", "some classes are numbers, but not NA"),
         ("name,class|,golf", "the name is empty"),
         ("name,class,split|a,golf,train test", "a row of its own"),
         ("name,class,split|a,golf,all", "cannot be called 'all'"),

@@ -286,11 +286,16 @@ def _make_clip(
     )
 
 
+def locate_mediapipe() -> list[str]:
+    """Find the files of its two networks. The first call downloads them."""
+    return [str(locate_file(path)) for path in (DETECTOR, LANDMARKS)]
+
+
 def find_tracks(
     video: VideoInput, settings: VideoSettings, device: Device, **options: Any
 ) -> People:
     """Run `find_people` with its options. The first call downloads MediaPipe."""
-    networks = load_once(MediaPipe, locate_file(DETECTOR), locate_file(LANDMARKS), count_threads())
+    networks = load_once(MediaPipe, *locate_mediapipe(), count_threads())
     bar = make_progress_bar("Tracking")
     return find_people(video, networks, settings, device=device, progress=bar, **options)
 

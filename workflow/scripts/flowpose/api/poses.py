@@ -13,7 +13,7 @@ from flowpose.api.clip import find_tracks, make_progress_bar
 from flowpose.api.networks import count_threads
 from flowpose.api.people import Person, VideoPoses
 from flowpose.api.settings import parse_part, parse_selection, parse_video
-from flowpose.errors import InputError, ModelError, advise_key, check
+from flowpose.errors import DecodingError, InputError, ModelError, advise_key, check
 from flowpose.flow.shots import find_cuts
 from flowpose.geometry.frames import CropTransform
 from flowpose.io.video.frame_extraction import FrameExtraction
@@ -191,7 +191,7 @@ def _warn_of_failure(number: int) -> Iterator[None]:
     with sum_up_warnings(f"person {number}: "):
         try:
             yield
-        except ModelError:
+        except (DecodingError, ModelError):
             raise
         # Degenerate poses can also fail in the numerics.
         except (InputError, ArithmeticError, ValueError) as error:

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from flowpose.errors import advise_key, check
 from flowpose.io.storage.atomic import read_state, write_text
 from flowpose.io.storage.locks import exclusive
-from flowpose.io.storage.result_folder import HIDDEN, Entry, Record, ResultFolder, status
+from flowpose.io.storage.result_folder import HIDDEN, Record, ResultFolder, status
 from flowpose.io.storage.user_files import list_files_below
 from flowpose.io.video.file_names import list_frames
 from flowpose.run.inputs import (
@@ -65,7 +65,7 @@ def read_video_state(video: Path) -> list[str]:
     return [str(video.resolve()), digest_value(states)]
 
 
-def read_states(path: str) -> str:
+def read_user_state(path: str) -> str:
     """Hash the state of a file, or those of all files below a folder. Every edit changes it."""
     return digest_value([(str(f), read_state(f)) for f in sorted(list_files_below(Path(path)))])
 
@@ -75,6 +75,9 @@ class ClipFolder(ResultFolder):
 
     Args:
         overwrite: Whether all earlier results count as outdated.
+
+    Attributes:
+        notes: They say why results were outdated, and what was deleted. They are logged, too.
     """
 
     def __init__(
@@ -85,40 +88,51 @@ class ClipFolder(ResultFolder):
         self._asked, self._used = list_results(task.keys), list_used_inputs(task.keys)
         self._overwrites = overwrite or (self.path / OVERWRITE).exists()
         self._has_changed = False
+        self.notes: list[str] = []
 
     def make_record(self, name: str) -> Record:
         """Say what a result would be made from now."""
         inputs = dict(self._inputs)
         if "poses" in self.entries:
             files = self.entries["poses"].files
-            inputs["poses"] = digest_value({file: sha for file, (*_, sha) in files.items()})
+            inputs["pose files"] = digest_value({file: sha for file, (*_, sha) in files.items()})
         return {key: inputs[key] for key in MADE_FROM[name] if key in inputs}
 
     def list_kept(self) -> list[str]:
         """Name the results of earlier runs that this one does not ask for."""
         return [name for name in MADE_FROM if name in self.entries and name not in self._asked]
 
-    def check_usable(self) -> None:
-        """Raise an InputError if it has another video's results, or if a file is in the way."""
+    def note(self, message: str) -> None:
+        """Log a message, and add it to the notes."""
+        status.info(message)
+        self.notes.append(message)
+
+    def begin(self) -> None:
+        """Say why earlier results are outdated, if any are.
+
+        Raises:
+            InputError: The folder has another video's results, or a file is in the way.
+        """
+        for name in self._asked:
+            # Only a result with a suffix is known to be one file with that name.
+            earlier = self.entries[name].files if name in self.entries else ()
+            for file in [name] if Path(name).suffix else earlier:
+                self.check_free(file)
+        names = [name for name in MADE_FROM if name in self.entries and self.entries[name].record]
+        if self._overwrites and names:
+            return self.note("The earlier results are replaced, as a run has asked to overwrite.")
         summary = read_summary(self.path)
         remedy = f"delete them, use another folder, or {advise_key('overwrite', True)}"
-        for entry in self._list_earlier().values():
+        for entry in (self.entries[name] for name in names):
             # A video may be edited or moved. But if both have happened, it is another one.
             is_same = entry.record.get("video") == self._inputs["video"]
             is_same |= self.video == (summary.video[0] if summary else entry.video)
             check(is_same, self.path, f"it has the results of {entry.video}", remedy)
-        for name in self._asked:
-            earlier = self.entries[name].files if name in self.entries else ()
-            for file in [name] if "." in name else earlier:
-                self.check_free(file)
-
-    def explain_changes(self) -> str:
-        """Say why earlier results are outdated, if any are."""
-        changes = set().union(*map(self._list_changes, self._list_earlier())) - {"poses"}
+        changes = set().union(*map(self._list_changes, names))
         if "version" in changes:
-            return "The earlier results are outdated, because flowpose has been updated."
-        names = ", ".join(sorted(changes))
-        return f"Changed since the earlier results: {names}." if changes else ""
+            self.note("The earlier results are outdated, because flowpose has been updated.")
+        elif changes:
+            self.note(f"Changed since the earlier results: {', '.join(sorted(changes))}.")
 
     def is_current(self, name: str) -> bool:
         """Tell whether a result can be reused."""
@@ -157,7 +171,7 @@ class ClipFolder(ResultFolder):
     def make_way(self, name: str) -> None:
         """Delete the earlier files of a result, and all results that contradict the new ones."""
         self._begin_change()
-        self._delete_outdated(but=name)
+        self._delete_outdated()
         super().make_way(name)
         if self._overwrites:
             shutil.rmtree(self.hidden / "parts", ignore_errors=True)
@@ -173,33 +187,31 @@ class ClipFolder(ResultFolder):
         """Give the columns of videos.csv that follow from the entries, and a digest of these."""
         files = [item for entry in self.entries.values() for item in entry.files.values()]
         return {
-            "disk_mb": round(sum(size for size, *_ in files) / 1e6, 2),
+            "disk_mb": self.measure_mb(),
             "version": self._inputs["version"],
             "kept": " ".join(self.list_kept()),
             "digest": digest_value(sorted(sha for *_, sha in files)),
         }
 
-    def _list_earlier(self) -> dict[str, Entry]:
-        names = () if self._overwrites else MADE_FROM.keys() & self.entries.keys()
-        return {name: self.entries[name] for name in names if self.entries[name].record}
-
     def _list_changes(self, name: str) -> set[str]:
         """Name the inputs of an earlier result that have changed.
 
-        Those without an effect in this run do not count. So a run without denseflow keeps it,
-        whatever its bound is.
+        Those without an effect in this run do not count, so a run without denseflow keeps it with
+        any bound. The pose files count as soon as there are any.
         """
         old, new = self.entries[name].record, self.make_record(name)
-        return {key for key in self._used & {*MADE_FROM[name]} if old.get(key) != new.get(key)}
+        known = self._used - {"pose files"}
+        known |= {"pose files"} if "poses" in self.entries else set()
+        return {key for key in MADE_FROM[name] if key in known and old.get(key) != new.get(key)}
 
     def _must_go(self, name: str) -> bool:
         files = self.entries[name].files
         is_deleted = bool(files) and not any((self.path / file).exists() for file in files)
         return self._overwrites or is_deleted or bool(self._list_changes(name))
 
-    def _delete_outdated(self, but: str = "") -> None:
+    def _delete_outdated(self) -> None:
         for name in MADE_FROM:
-            if name in self.entries and name != but and self._must_go(name):
+            if name in self.entries and self._must_go(name):
                 self._begin_change()
                 self.delete(name)
 
@@ -219,4 +231,5 @@ class ClipFolder(ResultFolder):
                     lists, clip = ResultFolder(out), path.relative_to(out).as_posix()
                     for name, entry in list(lists.entries.items()):
                         if entry.video == DATA_SET and clip in entry.record.get("names", [clip]):
+                            self.note(f"Withdrawn: {lists.describe(name)}.")
                             lists.delete(name)

@@ -7,13 +7,21 @@ from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
-from flowpose.errors import InputError
+from flowpose.errors import InputError, check
 from flowpose.io.datasets.class_labels import ClassLabels, find_labels, read_labels
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder
-from flowpose.run.clip_folder import ClipFolder, Row, read_states, read_summary, read_video_state
+from flowpose.io.video.search import list_videos
+from flowpose.run.clip_folder import (
+    ClipFolder,
+    Row,
+    read_summary,
+    read_user_state,
+    read_video_state,
+)
 from flowpose.run.inputs import Task, digest_value
 from flowpose.settings import ExtractionSettings
+from flowpose.settings.extraction import ShardSettings
 
 _log = logging.getLogger(__name__)
 
@@ -50,13 +58,19 @@ class DataSet:
                 self.flow_lists = {"flows.txt": names}
                 self.flow_lists |= {f"flows_{n}.txt": own for n, own in self.labels.splits.items()}
 
+    @classmethod
+    def from_section(cls, keys: ShardSettings) -> "DataSet":
+        """Find the clips of the config's section `extract`."""
+        check(Path(keys.videos).exists(), f"extract.videos: {keys.videos}", "no such folder")
+        return cls(list_videos(keys.videos, fps=keys.fps), Path(keys.out), keys)
+
     def select_shard(self, shard: int, n_shards: int) -> list[str]:
         """Name every n-th clip, so that the shards, which count from 0, take about equally long."""
         return list(self.tasks)[shard::n_shards]
 
     def read_finished(self, names: Iterable[str]) -> dict[str, Row]:
         """Read the rows of those clips that are finished. They may be of another version."""
-        rows, read_once = {}, cache(read_states)
+        rows, read_once = {}, cache(read_user_state)
         for task in map(self.tasks.__getitem__, names):
             summary = read_summary(task.folder)
             if not summary or summary.video != read_video_state(task.video):

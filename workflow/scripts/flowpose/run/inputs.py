@@ -1,7 +1,7 @@
 """What each result of a video is made from. Snakemake plans with this, so it needs no NumPy.
 
-A result is current if each of its inputs has the value that its record says. Otherwise it is
-outdated. Nothing else decides that, for one video or for a data set.
+A result's record has the values of its inputs. If one of them changes, the result is outdated.
+This holds in the same way for one video and for a data set.
 """
 
 import hashlib
@@ -12,11 +12,10 @@ from typing import Any, Literal, NamedTuple
 
 from flowpose.settings import EstimateSettings, ExtractionSettings
 
-# These are digests. "poses" is that of the result with this name. "models" has the settings and
-# the files of the user's pose models, and the choice of people if the models get their boxes.
-Digest = Literal[
-    "version", "video", "detector files", "models", "estimates", "lifter", "poses", "flow files"
-]
+# These come from files. "pose files" are those of the result "poses". "models" also has the
+# settings of the user's pose models, and the choice of people if the models get their boxes.
+UserFiles = Literal["detector files", "models", "estimates", "lifter", "flow files"]
+Digest = Literal["version", "video", "title", "pose files", UserFiles]
 # These are the keys of the settings that can change a result.
 PoseKey = Literal["people", "person", "heights", "focal_length", "intrinsics", "refinement"]
 FlowKey = Literal["flow", "max_side", "bound"]
@@ -30,7 +29,7 @@ _PEOPLE: Inputs = (*_TRACKS, "models", "estimator", "estimates")
 _CHOSEN: Inputs = (*_PEOPLE, "people", "person")
 _POSES: Inputs = (*_CHOSEN, "heights", "focal_length", "intrinsics", "refinement", "lifter")
 # A flow takes most of the time. So it stays if other settings give the same poses.
-_FLOW: Inputs = (*_SHOTS, "poses", "flow", "flow files")
+_FLOW: Inputs = (*_SHOTS, "pose files", "flow", "flow files")
 
 # The results, in the order in which they are made.
 MADE_FROM: dict[str, Inputs] = {
@@ -40,9 +39,10 @@ MADE_FROM: dict[str, Inputs] = {
     "people.png": _PEOPLE,
     "poses": _POSES,
     **dict.fromkeys(["bvh", "trc", "c3d", "openpose"], _POSES),
-    **dict.fromkeys(["pose.coco.json", "skeletons.npz", "overlay.mp4"], _POSES),
+    **dict.fromkeys(["pose.coco.json", "skeletons.npz"], _POSES),
+    "overlay.mp4": (*_POSES, "title"),
     "preview.h5": _FLOW,
-    "page.html": (*_POSES, *_FLOW, "exports"),
+    "page.html": (*_POSES, *_FLOW, "title", "exports"),
     **dict.fromkeys(["flow.h5", "flo", "kitti"], (*_FLOW, "max_side")),
     "denseflow": (*_FLOW, "max_side", "bound"),
     "rgb": (*_SHOTS, "max_side"),
@@ -81,7 +81,7 @@ def list_results(keys: ExtractionSettings) -> list[str]:
 
 def list_used_inputs(keys: ExtractionSettings) -> set[Input]:
     """Name the inputs of these results. The others have no effect."""
-    return {"poses", *(name for result in list_results(keys) for name in MADE_FROM[result])}
+    return {name for result in list_results(keys) for name in MADE_FROM[result]}
 
 
 def collect_inputs(task: Task, digests: Mapping[Digest, str]) -> dict[str, Any]:

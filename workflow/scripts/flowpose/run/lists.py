@@ -26,6 +26,7 @@ _COLUMNS: dict[str, Any] = {
     **dict.fromkeys(["clipped_percent", "disk_mb"], float),
     **dict.fromkeys(["version", "differs", "warnings", "error"], object),
 }
+_CHANGED = "the video, a model or a result has changed during the run (run it again)"
 
 _log = logging.getLogger(__name__)
 
@@ -54,9 +55,10 @@ def gather(data: DataSet, errors: Mapping[str, str]) -> pd.DataFrame:
                 lists.write(name, record, write)
 
         # If all clips have failed, a setting is probably wrong. That must not cost the lists.
-        wanted = ("videos.csv", "lists") if data.labels or not rows else ("videos.csv",)
+        keeps_lists = data.labels is not None or not rows
         for name, entry in list(lists.entries.items()):
-            if entry.video == DATA_SET and name not in wanted:
+            is_wanted = name == "videos.csv" or (name == "lists" and keeps_lists)
+            if entry.video == DATA_SET and not is_wanted:
                 status.info("Deleted, as this run does not write it: %s", lists.describe(name))
                 lists.delete(name)
         update("videos.csv", text := table.to_csv(index=False), partial(write_text, text=text))
@@ -64,7 +66,9 @@ def gather(data: DataSet, errors: Mapping[str, str]) -> pd.DataFrame:
             folders = {name: data.link_flows(name) for name in rows if data.flow_lists}
             write = partial(_write_lists, data=data, labels=data.labels, rows=rows, folders=folders)
             update("lists", [rows, data.labels, folders], write)
-    _warn_of_differences(data, rows)
+    if changed := [name for name in data.tasks if name not in rows and not errors.get(name)]:
+        _log.warning("%s: %s", name_some(changed), _CHANGED)
+    _warn_of_differences(data, table)
     _sum_up(data, table[table["error"] == ""], len(table))
     return table
 
@@ -75,12 +79,11 @@ def _tabulate(data: DataSet, rows: Mapping[str, Row], errors: Mapping[str, str])
         row = {"name": name, "video": str(task.video), "differs": "", "warnings": "", "error": ""}
         if name in rows:
             row |= rows[name]
-            differences = ["is of another version"] if row["version"] != VERSION else []
+            differences = ["is of another version of flowpose"] if row["version"] != VERSION else []
             differences += [f"also has {row['kept']}"] if row["kept"] else []
-            row["differs"] = "; ".join(differences)
+            row["differs"] = ", and ".join(differences)
         else:
-            problem = "the video, a model or a result has changed during the run"
-            row["error"] = errors.get(name) or f"{task.video}: {problem} (run it again)"
+            row["error"] = errors.get(name) or f"{task.video}: {_CHANGED}"
         cells.append(row)
     return pd.DataFrame(cells, columns=list(_COLUMNS), dtype=object).astype(_COLUMNS)
 
@@ -101,14 +104,12 @@ def _write_lists(
         write_text(path.with_name(file), "".join(lines))
 
 
-def _warn_of_differences(data: DataSet, rows: Mapping[str, Row]) -> None:
+def _warn_of_differences(data: DataSet, table: pd.DataFrame) -> None:
     """Say in what the folder differs from that of a fresh run."""
-    if names := [name for name, row in rows.items() if row["version"] != VERSION]:
-        message = "these clips are of another version of flowpose: %s (%s)"
-        _log.warning(message, name_some(names), "to redo a clip, delete its folder of results")
-    if names := [name for name, row in rows.items() if row["kept"]]:
-        message = "these clips also have other exports of an earlier run: %s (see videos.csv)"
-        _log.warning(message, name_some(names))
+    for difference, names in table[table["differs"] != ""].groupby("differs")["name"]:
+        message = "unlike in a fresh run, each of these clips %s: %s (%s)"
+        remedy = "to redo a clip, delete its folder of results"
+        _log.warning(message, difference, name_some(names.tolist()), remedy)
     if names := sorted(_find_other_clips(data)):
         message = "%s also has the results of videos that are not in this run: %s"
         _log.warning(message, data.out, name_some(names))

@@ -1,12 +1,14 @@
 """The checked settings of the command, and the digests of the code and of the user's files."""
 
+import os
 from collections.abc import Iterable
 from functools import lru_cache
 from importlib.metadata import distributions
 from pathlib import Path
 
 import flowpose
-from flowpose.api.networks import check_device, list_network_files
+from flowpose.api.clip import locate_mediapipe
+from flowpose.api.networks import check_device, list_network_files, locate_file
 from flowpose.api.poses import plan_poses
 from flowpose.api.video_flow import parse_video_flow
 from flowpose.errors import check
@@ -43,8 +45,9 @@ class Plan:
         self.poses, self.flow = plan_poses(keys), parse_video_flow(keys.flow, jobs=keys.jobs)
         check_device(keys.device, is_used=self.poses.uses_device or self.flow.is_network)
         given = keys.model_fields_set
-        for key in given & _EXPORTS_OF_KEY.keys() - list_used_inputs(keys):
-            check(False, key, "no effect", f"export {_EXPORTS_OF_KEY[key]}")
+        for key, exports in _EXPORTS_OF_KEY.items():
+            has_effect = key in list_used_inputs(keys)
+            check(has_effect or key not in given, key, "no effect", f"export {exports}")
         needs_flows = "rgb" in keys.exports and "denseflow" not in keys.exports
         check(not needs_flows, "exports", "rgb has the frames of denseflow", "export that, too")
         has_lists = "mmaction" in keys.exports
@@ -59,12 +62,20 @@ class Plan:
         for item in self.poses.estimator.models.values():
             self._add("models", "estimator", item.model, filter(None, [item.weights, *item.files]))
 
-    def fill_in_name(self, name: str) -> None:
-        """Replace `{sequence}` in the paths of another tool's files, which must exist."""
+    def add_clip_files(self, name: str) -> None:
+        """Download the default weights, and find another tool's files for this `{sequence}`."""
+        if self.poses.estimator.needs_tracks:
+            self._add("detector files", "detector", "", filter(os.path.exists, locate_mediapipe()))
+        self._add("flow files", "flow", "", self.locate_flow_weights())
         for source in filter(None, (self.poses.estimator.pose, self.poses.estimator.keypoints)):
             for key in filter(source.get, (*FILE_KEYS, *FOLDER_KEYS)):
                 source[key] = source[key].replace("{sequence}", name)
                 self._add("estimates", "estimator", "", [source[key]])
+
+    def locate_flow_weights(self) -> list[str]:
+        """Find the file of the flow network, if it has one. RAFT's is downloaded."""
+        has_file = self.flow.is_network and self.flow.weights_file
+        return [str(locate_file(str(self.flow.weights)))] if has_file else []
 
     def read_digests(self) -> dict[Digest, str]:
         """Hash the user's files. Python will compile their code anew."""
@@ -86,7 +97,7 @@ class Plan:
 
 
 def read_version() -> str:
-    """Name the installed code and weights. The code has the SHA-256 of each download."""
+    """Name the installed code, with the weights of its own networks."""
     files = filter(Path.exists, _CODE)
     return f"{flowpose.__version__}+{digest_value([_digest_files(files), _VERSIONS])[:8]}"
 

@@ -40,8 +40,8 @@ from flowpose.run.clip_folder import (
     ClipFolder,
     Row,
     Summary,
-    read_states,
     read_summary,
+    read_user_state,
     read_video_state,
 )
 from flowpose.run.data_set import warn_of_missing_locks
@@ -96,25 +96,30 @@ class Extraction:
 
     Attributes:
         digests: Those of the code, of the video and of the user's files.
-        notes: After `run`, they say why earlier results were outdated, and which are gone.
+        notes: Those of its `ClipFolder`.
     """
 
     def __init__(self, task: Task) -> None:
         self._task, self._keys, self._plan = task, task.keys, Plan(task.keys)
-        self._plan.fill_in_name(task.name)
+        self._plan.add_clip_files(task.name)
         self._settings, self._asked = self._plan.poses.video, list_results(task.keys)
         # The states come first, so that an edit during the hashing shows later.
         self._video_state = read_video_state(task.video)
-        self._states = {path: read_states(path) for path in self._plan.paths}
+        self._states = {path: read_user_state(path) for path in self._plan.paths}
         self._video = Snapshot(task.video, self._settings.fps)
         check(task.video.exists(), task.video, "no such video")
         self.digests = self._plan.read_digests()
         self.digests |= {"version": VERSION, "video": self._video.digest}
+        self.digests["title"] = name_video(task.video)
         self.notes: list[str] = []
         self._check_unchanged()
 
-    def confirm(self) -> bool:
-        """Tell whether the clip is finished, by any version, although its files have new dates."""
+    def renew_summary(self) -> bool:
+        """Note the new states of a finished clip's files, such as after a move of the data set.
+
+        Returns:
+            Whether the clip is finished. It may be of any version.
+        """
         if not (self._task.folder / HIDDEN).is_dir():
             return False
         with exclusive(self._task.folder / HIDDEN / "lock"):
@@ -141,9 +146,8 @@ class Extraction:
             if not is_locked:
                 warn_of_missing_locks(folder)
             self._results = results = ClipFolder(self._task, self.digests, overwrite=overwrite)
-            results.check_usable()
-            self._note(results.explain_changes())
-            earlier = set(results.entries)
+            self.notes, earlier = results.notes, set(results.entries)
+            results.begin()
             try:
                 with collect_warnings() as later_warnings:
                     people = self._find_poses(self._find_cuts())
@@ -153,15 +157,10 @@ class Extraction:
                 results.finish(Summary(self._video_state, self._states, self.digests, row))
             finally:
                 if deleted := sorted(earlier - results.entries.keys()):
-                    self._note(f"Deleted, as they were outdated: {', '.join(deleted)}")
+                    results.note(f"Deleted, as they were outdated: {', '.join(deleted)}.")
         if kept := results.list_kept():
             status.info("Kept from an earlier run with other exports: %s", ", ".join(kept))
         return people
-
-    def _note(self, message: str) -> None:
-        if message:
-            status.info(message)
-            self.notes.append(message)
 
     def _update(self, name: str, write: Callable[[Path], None]) -> Path:
         """Make a result unless it is current. It is thrown away if its inputs change meanwhile."""
@@ -178,7 +177,7 @@ class Extraction:
         remedy = "run the same command again"
         check(read_version() == VERSION, "flowpose", "it has been updated during the run", remedy)
         for path, state in self._states.items():
-            check(read_states(path) == state, path, "it has changed during the run", remedy)
+            check(read_user_state(path) == state, path, "it has changed during the run", remedy)
 
     def _estimate_bytes(self) -> float:
         preview, flow = map(self._select_frames, ("preview.h5", "flow.h5"))

@@ -2,8 +2,8 @@
 
 import logging
 import sys
-from collections.abc import Iterable, Mapping
-from contextlib import closing
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import closing, suppress
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
@@ -14,20 +14,19 @@ from tqdm import tqdm
 from flowpose._utils.loading import keep_networks
 from flowpose._utils.resources import count_cores, measure_free_memory
 from flowpose._utils.workers import Death, map_in_workers
-from flowpose.api.clip import make_progress_bar
-from flowpose.api.networks import locate_file
+from flowpose.api.clip import locate_mediapipe, make_progress_bar
 from flowpose.api.settings import Keys
 from flowpose.arrays import File
 from flowpose.errors import ModelError, describe_error
-from flowpose.io.storage.atomic import format_size
-from flowpose.io.storage.result_folder import HIDDEN, status
-from flowpose.run.clip_folder import OVERWRITE
+from flowpose.io.storage.atomic import format_size, write_text
+from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, status
+from flowpose.run.clip_folder import OVERWRITE, read_summary
 from flowpose.run.data_set import DataSet
 from flowpose.run.inputs import Task
 from flowpose.run.lists import gather
 from flowpose.run.plan import VERSION, Plan
 from flowpose.run.video import Extraction
-from flowpose.settings import DETECTOR, LANDMARKS, ExtractionSettings
+from flowpose.settings import ExtractionSettings
 from flowpose.settings.parts import WORKER_MB
 
 _WORKER_VARIABLES = {
@@ -39,9 +38,11 @@ _WORKER_VARIABLES = {
 }
 # The terminal names this many of the clips that fail, and of those that lose results.
 _MAX_SHOWN = 10
-# A run stops if the user's model has failed for this many clips, and has worked for none.
+# A run stops if a model fails for this many clips before it has worked for any. A clip for which
+# one has failed before has this file, and does not count.
+_FAILED = f"{HIDDEN}/failed"
 _MAX_FIRST_FAILURES = 5
-_STOPPED = f"the model has failed for the first {_MAX_FIRST_FAILURES} clips"
+_STOPPED = f"a model has failed for the first {_MAX_FIRST_FAILURES} clips"
 
 
 class Outcome(NamedTuple):
@@ -50,6 +51,8 @@ class Outcome(NamedTuple):
     error: str = ""
     may_be_the_model: bool = False
     has_died: bool = False
+    has_people: bool = False
+    disk_mb: float = 0.0
     notes: str = ""
 
 
@@ -91,9 +94,7 @@ def prepare_networks(keys: ExtractionSettings) -> None:
     Raises:
         FlowposeError: See `extract_videos`.
     """
-    flow = Plan(keys.for_clips()).flow
-    if flow.is_network and flow.weights_file:
-        locate_file(str(flow.weights))
+    Plan(keys.for_clips()).locate_flow_weights()
 
 
 def extract_clips(data: DataSet, names: list[str], cores: int) -> dict[str, Outcome]:
@@ -103,57 +104,66 @@ def extract_clips(data: DataSet, names: list[str], cores: int) -> dict[str, Outc
     rows = data.read_finished(names)
     rows = {name: row for name, row in rows.items() if keeps_versions or row["version"] == VERSION}
     status.info("%d of %d videos are finished.", len(rows), len(names))
-    # Those that were tried last come last. So a few bad clips cannot stop every run.
-    tasks = sorted((data.tasks[name] for name in names if name not in rows), key=_find_last_try)
+    # Clips for which a model has failed come last, so that they cannot stop every run.
+    tasks = sorted((data.tasks[name] for name in names if name not in rows), key=_has_failed)
     if not tasks:
         return {}
+    summaries = filter(None, (read_summary(task.folder) for task in tasks))
+    if n_old := sum(summary.digests["version"] != VERSION for summary in summaries):
+        message = "%d clips are of another version. Those that need more work lose all old results."
+        status.info(message, n_old)
     # The workers must not all download these at once.
-    for path in DETECTOR, LANDMARKS:
-        locate_file(path)
+    locate_mediapipe()
     n_workers = min(data.keys.jobs or _count_workers(data.keys, cores), len(tasks))
     variables = _WORKER_VARIABLES | {"OMP_NUM_THREADS": str(max(1, cores // n_workers))}
-    extract = partial(_extract_clip, keeps_version=keeps_versions)
-    has_worked = any(row["people"] for row in rows.values())
+    extract = partial(_extract_clip, keeps_versions=keeps_versions)
+    outcomes = {task.name: Outcome(f"{task.video}: not tried, as {_STOPPED}") for task in tasks}
+    has_worked, n_failures = False, 0
     with closing(map_in_workers(extract, tasks, n_workers, variables)) as results:
-        outcomes = _wait_for(results, data, len(tasks), has_worked)
-    untried = {task.name: Outcome(f"{task.video}: not tried, as {_STOPPED}") for task in tasks}
-    return untried | outcomes
-
-
-def _wait_for(
-    results: Iterable[tuple[Task, Outcome | Death]], data: DataSet, n_tasks: int, has_worked: bool
-) -> dict[str, Outcome]:
-    """Show one bar with the first errors and notes above it. Stop if the model always fails."""
-    outcomes, disk_mb, n_errors, n_notes, n_failures = {}, 0.0, 0, 0, 0
-    with make_progress_bar("Videos")(total=n_tasks, smoothing=0, delay=0) as bar:
-        for task, outcome in results:
-            if isinstance(outcome, Death):
-                remedy = "if the memory was too small, use fewer jobs"
-                error = f"{task.video}: its worker has died: {outcome.cause} ({remedy})"
-                outcome = Outcome(error, may_be_the_model=True, has_died=True)
+        for task, outcome in _show_progress(results, len(tasks)):
             outcomes[task.name] = outcome
-            if outcome.error and (n_errors := n_errors + 1) <= _MAX_SHOWN:
-                tqdm.write(f"Error: {outcome.error}", sys.stderr)
-            if outcome.notes and (n_notes := n_notes + 1) <= _MAX_SHOWN:
-                tqdm.write(f"{task.name}: {outcome.notes}", sys.stderr)
-            row = data.read_finished([task.name]).get(task.name, {})
-            disk_mb += row.get("disk_mb", 0)
-            disk = format_size(1e6 * disk_mb / len(outcomes) * n_tasks)
-            bar.set_postfix_str(f"{n_errors} failed, about {disk} in all", refresh=False)
-            bar.update()
-
             # In a clip without people, a model may not even be called.
-            has_worked |= bool(row.get("people"))
-            n_failures += outcome.may_be_the_model and data.keys.has_other_network
-            if not has_worked and n_failures == _MAX_FIRST_FAILURES and len(outcomes) < n_tasks:
+            has_worked |= outcome.has_people
+            n_failures += outcome.may_be_the_model and not _has_failed(task)
+            _mark_failure(task, outcome)
+            if n_failures == _MAX_FIRST_FAILURES and not has_worked:
                 tqdm.write(f"Error: the run has stopped, because {_STOPPED}", sys.stderr)
                 break
     return outcomes
 
 
-def _find_last_try(task: Task) -> int:
-    hidden = task.folder / HIDDEN
-    return hidden.stat().st_mtime_ns if hidden.is_dir() else 0
+def _show_progress(
+    results: Iterable[tuple[Task, Outcome | Death]], n_tasks: int
+) -> Iterator[tuple[Task, Outcome]]:
+    """Show one bar, with the first errors and notes above it. A death becomes an outcome."""
+    disk_mb, n_errors, n_notes = 0.0, 0, 0
+    with make_progress_bar("Videos")(total=n_tasks, smoothing=0, delay=0) as bar:
+        for n_done, (task, outcome) in enumerate(results, 1):
+            if isinstance(outcome, Death):
+                remedy = "if the memory was too small, use fewer jobs"
+                error = f"{task.video}: its worker has died: {outcome.cause} ({remedy})"
+                outcome = Outcome(error, may_be_the_model=True, has_died=True)
+            if outcome.error and (n_errors := n_errors + 1) <= _MAX_SHOWN:
+                tqdm.write(f"Error: {outcome.error}", sys.stderr)
+            if outcome.notes and (n_notes := n_notes + 1) <= _MAX_SHOWN:
+                tqdm.write(f"{task.name}: {outcome.notes}", sys.stderr)
+            disk_mb += outcome.disk_mb
+            disk = format_size(1e6 * disk_mb / n_done * n_tasks)
+            bar.set_postfix_str(f"{n_errors} failed, about {disk} in all", refresh=False)
+            bar.update()
+            yield task, outcome
+
+
+def _has_failed(task: Task) -> bool:
+    return (task.folder / _FAILED).exists()
+
+
+def _mark_failure(task: Task, outcome: Outcome) -> None:
+    with suppress(OSError):
+        if outcome.may_be_the_model:
+            write_text(task.folder / _FAILED, outcome.error)
+        else:
+            (task.folder / _FAILED).unlink()
 
 
 def _count_workers(keys: ExtractionSettings, cores: int) -> int:
@@ -163,16 +173,16 @@ def _count_workers(keys: ExtractionSettings, cores: int) -> int:
     return max(1, min(cores, int(measure_free_memory() / 1e6 / WORKER_MB)))
 
 
-def _extract_clip(task: Task, keeps_version: bool) -> Outcome:
+def _extract_clip(task: Task, keeps_versions: bool) -> Outcome:
     """Extract one clip in a worker. Its warnings go into its summary, and are not shown."""
     logging.basicConfig(handlers=[logging.NullHandler()], force=True)
     extraction = None
     try:
         extraction = Extraction(task)
-        keep_networks(extraction.digests | {"video": "", "estimates": ""})
-        if not (keeps_version and extraction.confirm()):
-            extraction.run()
-        outcome = Outcome()
+        keep_networks(extraction.digests | {"video": "", "title": "", "estimates": ""})
+        is_finished = keeps_versions and extraction.renew_summary()
+        has_people = not is_finished and bool(extraction.run())
+        outcome = Outcome(has_people=has_people, disk_mb=ResultFolder(task.folder).measure_mb())
     except Exception as error:
         message = "; ".join(map(str.strip, describe_error(error, str(task.video)).splitlines()))
         message = message if str(task.video) in message else f"{task.video}: {message}"

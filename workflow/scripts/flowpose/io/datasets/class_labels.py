@@ -15,9 +15,13 @@ from flowpose.io.video.file_names import drop_suffix
 # MMAction2 gives this label to a clip without one.
 NO_LABEL = -1
 # The usual names of a split's folder, such as train, test1 or val_256.
-_SPLIT = re.compile(r"(train(ing)?|val(id|idation)?|trainval|test(ing)?|dev|eval)[\W\d_]*", re.I)
-# A class with at most this many digits is its own label.
-_NUMBER = re.compile(r"[0-9]{1,5}")
+_SPLIT = re.compile(
+    r"(train(ing)?|val(id|idation)?|trainval|test(ing)?|dev|eval)"
+    r"[\W_]*(set|split|data|videos?|clips|frames)?[\W\d_]*",
+    re.IGNORECASE,
+)
+# Such a class is its own label. pandas writes 2.0 if the column has an empty cell.
+_NUMBER = re.compile(r"-1(\.0)?|[0-9]{1,5}(\.0)?")
 
 _log = logging.getLogger(__name__)
 
@@ -58,7 +62,12 @@ def find_labels(names: list[str]) -> ClassLabels:
             problem = f"its class may be {folder.name} or {folder.parent.name}, which is no split"
             check(len(above) == 1, name, problem, remedy)
     check(len(splits) in (0, len(above)), names[0], "two splits would have one name", remedy)
+    trained = {f.name for f in folders.values() if f.parent.name.lower().startswith("train")}
+    for name, folder in folders.items():
+        problem = f"{folder.name} may be no class, as the training split lacks it"
+        check(folder.name in trained or not (splits and trained), name, problem, remedy)
     classes = sorted({folder.name for folder in folders.values()} - {""})
+    classes = sorted(classes, key=int) if all(map(str.isdecimal, classes)) else classes
     return _collect(names, classes, {name: path.name for name, path in folders.items()}, splits)
 
 
@@ -80,15 +89,16 @@ def read_labels(path: Path | str, names: list[str]) -> ClassLabels:
         rows = list(reader)
     problem = f"expected the columns name, class and perhaps split, found {', '.join(columns)}"
     check(set(columns) - {"split"} == {"name", "class"}, path, problem)
-    class_of: dict[str, str] = {}
+    clips, class_of = set(names), dict[str, str]()
     splits: dict[str, dict[str, None]] = defaultdict(dict)
     for number, row in enumerate(rows, 1):
         where = f"{path}, row {number}"
         check(None not in row, where, "too many cells", "put quotes around a text with a comma")
         name, kind, split = (row.get(key, "").strip() for key in ("name", "class", "split"))
         check(name, where, "the name is empty")
-        name = drop_suffix(PurePosixPath(name)).as_posix()
-        kind = "" if kind == str(NO_LABEL) else kind
+        name = name if name in clips else drop_suffix(PurePosixPath(name)).as_posix()
+        if _NUMBER.fullmatch(kind):
+            kind = "" if float(kind) == NO_LABEL else str(int(float(kind)))
         problem = f"{name} has the classes {class_of.get(name)!r} and {kind!r}"
         check(class_of.setdefault(name, kind) == kind, where, problem)
         problem, remedy = f"a split cannot be called {split!r}", "give each split a row of its own"
@@ -104,8 +114,9 @@ def read_labels(path: Path | str, names: list[str]) -> ClassLabels:
     if absent := sorted(class_of.keys() - names):
         _log.warning("%s: these names have no clip: %s", path, name_some(absent))
     classes = sorted(set(class_of.values()) - {""})
-    if classes and all(map(_NUMBER.fullmatch, classes)):
-        class_of = {name: kind and str(int(kind)) for name, kind in class_of.items()}
+    if any(map(_NUMBER.fullmatch, classes)):
+        texts = [kind for kind in classes if not _NUMBER.fullmatch(kind)]
+        check(not texts, path, f"some classes are numbers, but not {name_some(texts)}")
         classes = list(map(str, range(max(map(int, classes)) + 1)))
     members = {split: [name for name in names if name in own] for split, own in splits.items()}
     return _collect(names, classes, class_of, members)

@@ -57,14 +57,14 @@ class ResultFolder:
     def __init__(self, path: Path, video: str = "") -> None:
         self.path, self.video, self.hidden = path, video, path / HIDDEN
         self.entries: dict[str, Entry] = {}
-        for file in [*self.hidden.glob("*.json"), *self.hidden.glob(f"*{_INCOMPLETE}")]:
+        for file in [*self.hidden.glob("[!.]*.json"), *self.hidden.glob(f"[!.]*{_INCOMPLETE}")]:
             try:
                 entry = Entry(**json.loads(file.read_bytes()))
             except FileNotFoundError:
                 # Another process has just deleted it.
                 continue
             except (ValueError, TypeError) as error:
-                raise InputError(f"{file}: damaged (delete the results in {path})") from error
+                raise InputError(f"{file}: damaged (delete it, and run it again)") from error
             self.entries[file.stem] = entry if file.suffix == ".json" else entry._replace(record={})
 
     def has(self, name: str, record: Record) -> bool:
@@ -125,6 +125,11 @@ class ResultFolder:
         check(is_own or not os.path.lexists(self.path / file), self.path / file, problem, remedy)
         for folder in (self.path / parent for parent in Path(file).parents):
             check(folder.is_dir() or not os.path.lexists(folder), folder, problem, remedy)
+
+    def measure_mb(self) -> float:
+        """Add up the sizes of all results, MB."""
+        sizes = (size for entry in self.entries.values() for size, *_ in entry.files.values())
+        return round(sum(sizes) / 1e6, 2)
 
     def describe(self, name: str) -> str:
         """Name the files of a result for a message."""

@@ -21,7 +21,7 @@ from av.sidedata.sidedata import Type
 from av.video.reformatter import Interpolation, VideoReformatter
 
 from flowpose.arrays import File, RgbImage, Size, VideoTimes
-from flowpose.errors import InputError, advise_key, check
+from flowpose.errors import DecodingError, InputError, advise_key, check
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.io.storage.atomic import check_readable, read_state
 from flowpose.io.video.image_array import ImageArray, VideoInput
@@ -108,7 +108,7 @@ class Video:
         self._frames = self._decode_frames()
         first = next(self._frames, None)
         if first is None:
-            raise InputError(f"{path}: no frame of the video can be decoded")
+            raise DecodingError(f"{path}: no frame of the video can be decoded")
         self._first = first
         self._frames = chain([first], self._frames)
         self.size = _rotate_size((first.width, first.height), first)
@@ -334,7 +334,7 @@ class Video:
                         self._undecodable_timestamps.append(timestamp)
         except av.error.FFmpegError as error:
             check_readable(self._path)
-            raise InputError(f"{self._path}: the video is damaged ({error.strerror})") from error
+            raise DecodingError(f"{self._path}: the video is damaged ({error.strerror})") from error
 
     def _check_complete(self) -> None:
         """Raise an InputError if frames are missing at the end, or cannot be decoded."""
@@ -413,12 +413,13 @@ def open_video(
         check(fps is not None, path, "a folder of images has no frame rate", remedy)
         yield ImageFolder(path, fps or 0)
         return
-    check(Path(path).is_file(), path, "no such video")
+    if not Path(path).is_file():
+        raise DecodingError(f"{path}: no such video")
     try:
         container = _open_container(path)
     except av.error.FFmpegError as error:
         check_readable(path)
-        raise InputError(
+        raise DecodingError(
             f"{path}: not a video that can be opened (truncated, or of an unknown format)"
         ) from error
     with container:

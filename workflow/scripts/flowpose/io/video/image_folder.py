@@ -11,7 +11,7 @@ import numpy as np
 from PIL import ExifTags, Image, ImageOps
 
 from flowpose.arrays import File, RgbImage, Size
-from flowpose.errors import InputError, check
+from flowpose.errors import DecodingError, check
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.io.storage.atomic import check_readable
 from flowpose.io.video.file_names import IMAGE_SUFFIXES, find_break, is_image_file, list_files
@@ -105,4 +105,4 @@ def _read_image(path: Path) -> RgbImage:
             return np.asarray(ImageOps.exif_transpose(image).convert("RGB"))
     except (OSError, SyntaxError, ValueError) as error:
         check_readable(path)
-        raise InputError(f"{path}: not a readable image ({error})") from error
+        raise DecodingError(f"{path}: not a readable image ({error})") from error

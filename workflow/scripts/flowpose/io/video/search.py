@@ -31,10 +31,11 @@ def list_sequences(path: Path | str) -> dict[str, str]:
     Raises:
         InputError: The folder has no video, or two videos have the same name.
     """
-    return _collect_names((name_sequence(video), video) for video in _find_videos(path, deep=False))
+    videos = _find_videos(path, deep=False, sequences=[])
+    return _collect_names((name_sequence(video), video) for video in videos)
 
 
-def list_videos(*paths: Path | str) -> dict[str, str]:
+def list_videos(*paths: Path | str, fps: object = None) -> dict[str, str]:
     """List videos by the names of their results, such as `golf/a` for `ucf101/golf/a.avi`.
 
     Args:
@@ -42,46 +43,58 @@ def list_videos(*paths: Path | str) -> dict[str, str]:
             if the names of its images form one even sequence. Hidden files and our own results
             are skipped, and a warning names all else. If there are several paths, the names
             begin with that of their folder.
+        fps: That of the settings, if any.
 
     Raises:
         InputError: A folder has no video, or two videos have the same name. Or a name is not
-            valid text.
+            valid text. Or `fps` may be meant for images that are skipped.
     """
-    named = []
+    named, sequences = [], list[Path]()
     for path in paths:
-        for video in _find_videos(path, deep=True):
+        for video in _find_videos(path, deep=True, sequences=sequences):
             below = drop_suffix(Path(video).relative_to(path)).parts
             parts = below if below and len(paths) == 1 else (name_video(path), *below)
             is_text = video.encode(errors="replace").decode() == video
             check(is_text, repr(video), "its name is not in UTF-8", "rename it")
             named.append(("/".join(parts), video))
+    if fps and sequences and not any(Path(video).is_dir() for _, video in named):
+        problem = f"it would retime the videos, as the images in {sequences[0]} are skipped"
+        check(False, "fps", problem, "leave it out, or move these images")
     return _collect_names(named)
 
 
-def _find_videos(path: Path | str, *, deep: bool) -> list[str]:
-    skipped: list[Path] = []
-    videos = _search(Path(path), deep, skipped) if Path(path).is_dir() else [Path(path)]
-    if videos in ([], [Path(path)]):
-        has_images = list_frames(Path(path)) != [Path(path)]
-        check(videos or has_images, path, "a folder without images or videos")
-        problem = find_break(list_frames(Path(path)))
-        check(not problem, path, problem, "put only the frames into it, and number them evenly")
+def _find_videos(path: Path | str, *, deep: bool, sequences: list[Path]) -> list[str]:
+    if not Path(path).is_dir():
         return [str(path)]
+    skipped: list[Path] = []
+    videos = _search(Path(path), deep, skipped, sequences)
+    if not videos:
+        images = list_frames(Path(path))
+        check(images != [Path(path)], path, "a folder without images or videos")
+        problem = find_break(images)
+        check(not problem, path, problem, "put only the frames into it, and number them evenly")
+        skipped = sorted(set(skipped) - set(images))
     if deep and skipped:
         examples = list({file.suffix: str(file) for file in skipped}.values())
         message = "%s: other files are skipped, %d in all, such as %s"
         _log.warning(message, path, len(skipped), name_some(examples))
-    return list(map(str, videos))
+    return list(map(str, videos or [path]))
 
 
 def _search(
-    folder: Path, deep: bool, skipped: list[Path], above: tuple[Path, ...] = ()
+    folder: Path,
+    deep: bool,
+    skipped: list[Path],
+    sequences: list[Path],
+    above: tuple[Path, ...] = (),
 ) -> list[Path]:
-    """List the videos in a folder, or a subfolder that is one. Add the rest to `skipped`."""
-    # A link may lead back to a folder above.
-    if folder.resolve() in above:
-        return []
-    entries = ResultFolder(folder).entries.values()
+    """List the videos in a folder, or a subfolder that is one.
+
+    Args:
+        skipped: Gets the other files.
+        sequences: Gets the folders whose images look like frames, but are skipped.
+    """
+    entries, above = ResultFolder(folder).entries.values(), (*above, folder.resolve())
     own = {file.partition("/")[0] for entry in entries for file in entry.files}
     videos, images = [], []
     for path in (path for path in list_files(folder) if path.name not in own):
@@ -89,21 +102,23 @@ def _search(
             images.append(path)
         elif path.suffix.lower() in VIDEO_SUFFIXES:
             videos.append(path)
-        elif deep and path.is_dir() and os.access(path, os.R_OK | os.X_OK):
-            videos += _search(path, deep, skipped, (*above, folder.resolve()))
-        else:
+        elif not deep or path.is_file():
             skipped.append(path)
+        elif not (path.is_dir() and os.access(path, os.R_OK | os.X_OK)):
+            _log.warning("%s is skipped, as it cannot be read", path)
+        elif path.is_symlink() and (path.resolve() in above or path.resolve().parent == above[-1]):
+            _log.warning("%s is skipped, as it is only a link to %s", path, path.readlink())
+        else:
+            videos += _search(path, deep, skipped, sequences, above)
     # An image with the name of a video is its thumbnail.
     are_frames = len({image.stem for image in images} - {v.stem for v in videos}) >= _MIN_FRAMES
-    if are_frames and videos:
-        remedy = "frames need a folder of their own"
-        _log.warning("%s: its images are skipped, as it also has videos (%s)", folder, remedy)
-    elif are_frames and above:
-        if not (problem := find_break(images)):
-            return [folder]
-        _log.warning("%s is skipped, as %s", folder, problem)
-    else:
+    if not are_frames or not (videos or above[1:]):
         skipped += images
+    elif problem := "its images are beside videos" if videos else find_break(images):
+        _log.warning("%s is no clip, as %s", folder, problem)
+        sequences.append(folder)
+    else:
+        return [folder]
     return videos
 
 
