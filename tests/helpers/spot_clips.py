@@ -56,7 +56,7 @@ def extract_spots(task, **options):
     if (waits := Path(video).with_suffix(".waits")).exists():
         waits.rename("waiting")
         time.sleep(600)
-    clip.MediaPipe, clip.locate_file = load_spots, str
+    clip.MediaPipe, clip.locate_file = load_spots, lambda _: __file__
     return videos._extract_clip(task, **options)
 
 

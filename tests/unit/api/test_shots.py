@@ -46,7 +46,7 @@ FILM, STARTS = np.concatenate(SHOTS), [0, 13, 29, 31]
 def folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("flowpose.api.clip.MediaPipe", lambda *_: FakeMediaPipe())
-    monkeypatch.setattr("flowpose.api.clip.locate_file", str)
+    monkeypatch.setattr("flowpose.api.clip.locate_file", lambda _: __file__)
 
 
 @pytest.fixture

@@ -51,7 +51,7 @@ def searches(tmp_path, monkeypatch, caplog):
     monkeypatch.setattr(
         "flowpose.api.clip.MediaPipe", lambda *_: calls.append(1) or FakeMediaPipe()
     )
-    monkeypatch.setattr("flowpose.api.clip.locate_file", str)
+    monkeypatch.setattr("flowpose.api.clip.locate_file", lambda _: __file__)
     caplog.set_level(logging.INFO, "flowpose.status")
     write_video(Path("two.mkv"), IMAGES, "ffv1", fps=30)
     np.save("body.npy", BODY)

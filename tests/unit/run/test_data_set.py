@@ -50,7 +50,7 @@ def use_spots(monkeypatch, folder):
     monkeypatch.chdir(folder)
     monkeypatch.setattr("flowpose.run.videos._extract_clip", extract_spots)
     monkeypatch.setattr("flowpose.api.clip.MediaPipe", load_spots)
-    monkeypatch.setattr("flowpose.api.clip.locate_file", str)
+    monkeypatch.setattr("flowpose.api.clip.locate_file", lambda _: __file__)
 
 
 @pytest.fixture(autouse=True)

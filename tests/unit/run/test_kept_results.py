@@ -95,11 +95,12 @@ class Project:
         self.patch, self.tasks, self.after_clip = monkeypatch, [], lambda: None
         self._fresh = map("fresh{}".format, count())
         Path("mine.py").write_text(MODELS)
+        Path("mediapipe.tflite").write_text("full")
         self.edit_models(1)
         self.update("1")
         monkeypatch.setattr("flowpose.run.videos.map_in_workers", self._work)
         monkeypatch.setattr("logging.basicConfig", lambda **_: None)
-        monkeypatch.setattr("flowpose.api.clip.locate_file", lambda path: Path(path).name)
+        monkeypatch.setattr("flowpose.api.clip.locate_file", lambda _: "mediapipe.tflite")
 
     def _work(self, function, tasks, *_):
         try:
@@ -314,11 +315,10 @@ def test_a_video_that_cannot_be_read_for_a_moment_leaves_nobody_out(project):
 
 def test_other_weights_of_the_tracker_count_and_the_same_poses_keep_their_flow(project, caplog):
     caplog.set_level("INFO", "flowpose.status")
-    Path("pose_landmark_full.tflite").write_text("full")
     project.run(BASE, clips="clips/golf")
     files = Path("out/a/tracks.h5"), Path("out/a/denseflow/pixels.csv")
     dates = [file.stat().st_mtime_ns for file in files]
-    Path("pose_landmark_full.tflite").write_text("heavy")
+    Path("mediapipe.tflite").write_text("heavy")
     project.run(BASE, clips="clips/golf")
     assert np.equal([file.stat().st_mtime_ns for file in files], dates).tolist() == [False, True]
     assert "Changed since the earlier results: detector files." in caplog.text

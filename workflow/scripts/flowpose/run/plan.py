@@ -1,6 +1,5 @@
 """The checked settings of the command, and the digests of the code and of the user's files."""
 
-import os
 from collections.abc import Iterable
 from functools import lru_cache
 from importlib.metadata import distributions
@@ -65,7 +64,7 @@ class Plan:
     def add_clip_files(self, name: str) -> None:
         """Download the default weights, and find another tool's files for this `{sequence}`."""
         if self.poses.estimator.needs_tracks:
-            self._add("detector files", "detector", "", filter(os.path.exists, locate_mediapipe()))
+            self._add("detector files", "detector", "", locate_mediapipe())
         self._add("flow files", "flow", "", self.locate_flow_weights())
         for source in filter(None, (self.poses.estimator.pose, self.poses.estimator.keypoints)):
             for key in filter(source.get, (*FILE_KEYS, *FOLDER_KEYS)):

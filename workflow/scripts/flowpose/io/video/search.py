@@ -78,7 +78,7 @@ def _find_videos(path: Path | str, *, deep: bool, sequences: list[Path]) -> list
         examples = list({file.suffix: str(file) for file in skipped}.values())
         message = "%s: other files are skipped, %d in all, such as %s"
         _log.warning(message, path, len(skipped), name_some(examples))
-    return list(map(str, videos or [path]))
+    return list(map(str, videos)) or [str(path)]
 
 
 def _search(
