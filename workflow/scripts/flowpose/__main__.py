@@ -41,12 +41,7 @@ _FRAME_KEYS = ("start", "end", "step")
 @click.option("--people", type=int, metavar="N", help="Take the main N of each moment (5).")
 @click.option("--person", type=int, metavar="N", help="Take only this one of people.png.")
 @click.option("--detector", metavar="NAME", help="Such as facebook/detr-resnet-50.")
-@click.option(
-    "--max-side",
-    type=int,
-    metavar="PX",
-    help="Compute an exported flow at this size.",
-)
+@click.option("--max-side", type=int, metavar="PX", help="Compute an exported flow at this size.")
 @click.option("--bound", type=float, metavar="PX", help="Clip denseflow's values to this (20).")
 @click.option("--labels", metavar="FILE", help="A CSV file with the columns name,class,split.")
 @click.option("--jobs", type=int, metavar="N", help="Do N videos, or N flows of one, at a time.")

@@ -135,7 +135,7 @@ class OpticalFlow:
         Args:
             path: An `.h5` file, or an `.mp4` with colours. With a `format`, it is a new folder.
             format: Files for each pair: Middlebury's `.flo`, KITTI's PNG, or denseflow's JPEGs.
-                These have the size of the computation, and their vectors are in px of that size.
+                The JPEGs have the size of the computation, and their vectors are in px of it.
             backward: Whether an `.h5` file also gets the backward flows and the occlusions.
             bound: denseflow clips x and y to this, px.
 

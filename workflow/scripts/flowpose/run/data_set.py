@@ -39,6 +39,7 @@ class DataSet:
     """
 
     def __init__(self, videos: Mapping[str, str], out: Path, keys: ExtractionSettings) -> None:
+        check(videos, "videos", "there are none")
         self.out, self.keys, self.tasks = out, keys, {}
         for_images = for_files = keys.for_clips()
         folders = {video for video in videos.values() if Path(video).is_dir()}

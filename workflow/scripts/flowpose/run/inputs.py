@@ -47,11 +47,7 @@ MADE_FROM: dict[str, Inputs] = {
     "denseflow": (*_FLOW, "max_side", "bound"),
     "rgb": (*_SHOTS, "max_side"),
 }
-_RESULT_NAMES = {
-    "coco": "pose.coco.json",
-    "mmaction": "skeletons.npz",
-    "overlay": "overlay.mp4",
-}
+_RESULT_NAMES = {"coco": "pose.coco.json", "mmaction": "skeletons.npz", "overlay": "overlay.mp4"}
 
 
 class Task(NamedTuple):
