@@ -168,6 +168,7 @@ def test_the_pipelines_of_the_docs_give_the_true_motion(out, monkeypatch):
     assert (right - left).mean((0, 1)) == pytest.approx([130, 0], abs=1)
 
 
+@pytest.mark.slow
 def test_the_official_lists_of_ucf101_become_labels():
     """As in the real ones, the classes are not sorted, and only the training lists have labels."""
     files = {

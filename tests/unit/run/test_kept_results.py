@@ -237,6 +237,7 @@ def test_a_run_after_an_edit_of_a_users_file_equals_a_fresh_one(project, keys):
     assert list_differences(before, expected)
 
 
+@pytest.mark.slow
 def test_finished_clips_stay_after_an_update_also_in_a_copy_but_none_mixes_two(project, caplog):
     project.run(keys := {"exports": ["mmaction"]})
     before = read_files("out")
@@ -273,6 +274,7 @@ def test_nothing_is_kept_that_an_edit_during_the_run_may_have_reached(project, e
     assert [path.name for path in Path("out").rglob("*.[ch]*")] == ["shots.csv", "shots.csv.json"]
 
 
+@pytest.mark.slow
 def test_a_failed_model_is_tried_again_but_an_implausible_pose_is_not(project):
     keys = {"exports": ["mmaction"], "estimator": {"pose": POSE}}
     Path("no memory").write_text("7")
@@ -288,6 +290,7 @@ def test_a_failed_model_is_tried_again_but_an_implausible_pose_is_not(project):
     assert project.run({"refinement": {"network": "lifter.npz"}, "page": False})["error"].all()
 
 
+@pytest.mark.slow
 def test_a_model_that_fails_for_the_first_clips_stops_the_run_but_damaged_clips_do_not(project):
     keys = {"page": False, "estimator": {"pose": POSE}}
     for n in range(6):
@@ -313,6 +316,7 @@ def test_a_video_that_cannot_be_read_for_a_moment_leaves_nobody_out(project):
     assert "no such video" in project.run(keys, clips="clips/golf")["error"]["a"]
 
 
+@pytest.mark.slow
 def test_other_weights_of_the_tracker_count_and_the_same_poses_keep_their_flow(project, caplog):
     caplog.set_level("INFO", "flowpose.status")
     project.run(BASE, clips="clips/golf")
@@ -332,6 +336,7 @@ def test_a_kill_after_the_last_result_leaves_no_row_of_the_earlier_settings(proj
     assert project.run({"page": False, "people": 1}, clips="clips/golf")["people"]["a"] == 1
 
 
+@pytest.mark.slow
 def test_a_run_on_one_clip_withdraws_only_the_lists_that_have_it(project, caplog):
     project.run(BASE)
     extract_video("clips/golf/a.mkv", "out/other", {"page": False})
@@ -343,6 +348,7 @@ def test_a_run_on_one_clip_withdraws_only_the_lists_that_have_it(project, caplog
     assert "videos that are not in this run: other\n" in caplog.text
 
 
+@pytest.mark.slow
 def test_a_clip_that_another_run_has_changed_is_an_error(project):
     def run_another():
         project.after_clip = lambda: None
@@ -355,6 +361,7 @@ def test_a_clip_that_another_run_has_changed_is_an_error(project):
 
 
 @pytest.mark.parametrize("held", ["out/golf/a", "out"])
+@pytest.mark.slow
 def test_no_clip_changes_while_another_run_has_it_or_gathers_it(project, held):
     Path(held, ".flowpose").mkdir(parents=True)
     with ThreadPoolExecutor() as pool:
@@ -366,6 +373,7 @@ def test_no_clip_changes_while_another_run_has_it_or_gathers_it(project, held):
         assert len(run.result()) == 2
 
 
+@pytest.mark.slow
 def test_a_disk_without_locks_gives_a_warning_and_one_without_links_an_error(project, caplog):
     def refuse(*_, **__):
         raise OSError(errno.EOPNOTSUPP, "Operation not supported")
