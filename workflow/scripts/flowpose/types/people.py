@@ -57,7 +57,6 @@ class People:
             hardly move.
         motionless: The numbers of those who do not move at all.
         prominence: That of each person, summed over their frames. It gives their order.
-        warnings: Those of the search.
     """
 
     source: str
@@ -84,7 +83,6 @@ class People:
     spectators: tuple[int, ...] = ()
     motionless: tuple[int, ...] = ()
     prominence: tuple[float, ...] = ()
-    warnings: tuple[str, ...] = ()
 
     @property
     def count(self) -> int:

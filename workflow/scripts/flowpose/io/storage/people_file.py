@@ -19,7 +19,7 @@ from flowpose.types.people import People, Shot
 
 # These fields are stored as attributes, in JSON.
 _VALUES = ("source", "axes", "needs_checks", "estimator")
-_TUPLES = ("ending_at_crossing", "spectators", "motionless", "prominence", "warnings")
+_TUPLES = ("ending_at_crossing", "spectators", "motionless", "prominence")
 
 
 def write_people(path: File, groups: Mapping[str, People], provenance: Provenance) -> None:

@@ -9,7 +9,6 @@ from typing import Any, NamedTuple
 import numpy as np
 from jaxtyping import Float
 
-from flowpose._utils.messages import collect_warnings
 from flowpose._utils.user_code import explain_errors
 from flowpose._utils.user_models import name_model, open_model
 from flowpose.arrays import Person, Progress
@@ -136,17 +135,16 @@ def _join_rows(
     missing = np.full((len(skeleton), 3), np.nan)
     values = np.array([row.values.get(kind, missing) for row in rows], float)
     values = values.reshape(-1, *missing.shape)
-    with collect_warnings() as warnings:
-        found = np.nan_to_num(values[np.isfinite(values).any((1, 2))])
-        if len(found) > 1 and (found == found[0]).all():
-            message = "%s: it gives the same %s in all frames (does it look at the images?)"
-            _log.warning(message, name, kind)
+    found = np.nan_to_num(values[np.isfinite(values).any((1, 2))])
+    if len(found) > 1 and (found == found[0]).all():
+        message = "%s: it gives the same %s in all frames (does it look at the images?)"
+        _log.warning(message, name, kind)
     arrays: dict[str, Any] = {"joints_3d": values}
     if kind == "keypoints":
         arrays = {"joints_2d": values[..., :2], "confidence": values[..., 2]}
     frames, numbers = np.array([row[:2] for row in rows], int).reshape(-1, 2).T
     people = make_rows(f"{name}: {kind}", whole, frames, skeleton, **arrays)
-    return replace(people, numbers=numbers, warnings=tuple(warnings))
+    return replace(people, numbers=numbers)
 
 
 def _add_tracks(output: People, tracks: People) -> People:
@@ -156,7 +154,7 @@ def _add_tracks(output: People, tracks: People) -> People:
         own, is_own = np.flatnonzero(tracks.numbers == number), output.numbers == number
         rows[is_own] = own[np.searchsorted(tracks.frames[own], output.frames[is_own], "right") - 1]
     tracked = replace(tracks, flow=None, fb_error=None).select_rows(rows)
-    names = "source skeleton frames joints_2d confidence joints_3d axes needs_checks warnings"
+    names = "source skeleton frames joints_2d confidence joints_3d axes needs_checks"
     scores = np.where(tracked.frames == output.frames, tracked.scores, 0)
     return replace(tracked, scores=scores, **{name: vars(output)[name] for name in names.split()})
 

@@ -8,7 +8,7 @@ from functools import partial
 from itertools import islice, pairwise
 from pathlib import Path
 
-from flowpose._utils.messages import collect_warnings, sum_up_warnings
+from flowpose._utils.messages import sum_up_warnings
 from flowpose._utils.rounding import round_joints
 from flowpose.arrays import Progress
 from flowpose.errors import check
@@ -106,11 +106,7 @@ def find_people(
         deque(bar, maxlen=0)
         return join_shots(parts, whole.with_cuts(cuts), used, networks.name, str(video))
 
-    with (
-        open_detector(settings.detector, device) as detector,
-        collect_warnings() as warnings,
-        sum_up_warnings(),
-    ):
+    with open_detector(settings.detector, device) as detector, sum_up_warnings():
         people = None
         if frames.count and settings.person == "largest":
             people = search(detector, frames.count + _MARGIN_FRAMES)
@@ -130,7 +126,6 @@ def find_people(
     # A small confidence must not be rounded to 0, which means that there is no joint.
     return replace(
         people,
-        warnings=tuple(warnings),
         joints_2d=round_joints(people.joints_2d, "px"),
         joints_3d=round_joints(people.joints_3d, "m"),
     )
