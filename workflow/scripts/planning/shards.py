@@ -70,7 +70,7 @@ class Shards:
         """
         # With conda, Snakemake's own environment lacks our packages.
         if self._section and not self._uses_conda:
-            from flowpose.run.videos import prepare_networks
+            from flowpose.run.plan import Plan
 
-            prepare_networks(self.keys)
+            Plan(self.keys.for_clips()).locate_flow_weights()
             self.data.check_folder()

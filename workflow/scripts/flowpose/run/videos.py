@@ -78,7 +78,8 @@ def extract_videos(
         FlowposeError: The disk is full, or a download has failed.
     """
     keys = ExtractionSettings.parse(settings or {})
-    prepare_networks(keys)
+    # This checks the settings, and downloads RAFT before the workers start.
+    Plan(keys.for_clips()).locate_flow_weights()
     data = DataSet(videos, Path(out), keys)
     data.check_folder()
     for task in data.tasks.values():
@@ -86,15 +87,6 @@ def extract_videos(
             (task.folder / OVERWRITE).touch()
     outcomes = extract_clips(data, list(videos), count_cores())
     return gather(data, {name: outcome.error for name, outcome in outcomes.items()})
-
-
-def prepare_networks(keys: ExtractionSettings) -> None:
-    """Check the settings that all clips share, and download the weights of their flow network.
-
-    Raises:
-        FlowposeError: See `extract_videos`.
-    """
-    Plan(keys.for_clips()).locate_flow_weights()
 
 
 def extract_clips(data: DataSet, names: list[str], cores: int) -> dict[str, Outcome]:
