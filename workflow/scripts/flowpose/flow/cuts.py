@@ -2,10 +2,13 @@
 
 PySceneDetect's adaptive detector proposes the frames in which the picture changes suddenly. A cut
 is such a change that neither the optical flow nor a flash explains. A dissolve has no sudden
-change. It is cut at the frame that is the mean of two unrelated ones.
+change. It is cut at the frame that is the mean of two unrelated ones. A blurred move of the camera
+can look like either, but the flow explains it.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import lru_cache
 from itertools import chain, pairwise, product
 from typing import NamedTuple
 
@@ -48,9 +51,19 @@ _MAX_BLEND_VARIANCE = 0.7
 # With less than this fraction of another frame's variance, a frame is blank. A fade from black
 # begins no shot.
 _MAX_BLANK_VARIANCE = 0.05
+# Thumbnails that are smoothed by this much look the same with and without motion blur.
+_BLUR_SIGMA_PX = 3
+# The flow leaves at least these fractions of the change unexplained, in a dissolve and at a cut.
+_MIN_DISSOLVE_RESIDUAL, _MIN_CUT_RESIDUAL = 0.7, 0.45
+# It also explains a cut between similar views. So one frame must be blurred, and have less than
+# this fraction of the other's variance.
+_MAX_BLURRED_VARIANCE = 0.5
+
+_Colours = Float[np.ndarray, "12 16 3"]
 
 
-class _Frame(NamedTuple):
+@dataclass(frozen=True, eq=False)
+class _Frame:
     """What is kept of an image.
 
     Attributes:
@@ -59,7 +72,7 @@ class _Frame(NamedTuple):
     """
 
     thumbnail: RgbImage
-    colours: Float[np.ndarray, "12 16 3"]
+    colours: _Colours
     variance: float
 
 
@@ -88,7 +101,9 @@ def detect_cuts(images: Iterable[RgbImage], rate: float) -> list[int]:
         if is_proposed and _is_cut(before[-n_flash:], after[:n_flash]):
             cuts.append(t)
         for lag in (lag for lag in lags if lag <= len(before) and lag < len(after)):
-            if (error := _measure_blend(before[-lag], after[0], after[lag])) is not None:
+            error = _measure_blend(before[-lag], after[0], after[lag])
+            frames = before[-lag:] + after[: lag + 1]
+            if error is not None and _measure_residual(frames) >= _MIN_DISSOLVE_RESIDUAL:
                 blends.append(_Blend(error, t, lag))
     # Many frames of a dissolve are blends, and so are some near a cut.
     dissolves: list[_Blend] = []
@@ -135,8 +150,12 @@ def _add_context(
 
 def _describe(image: RgbImage) -> _Frame:
     thumbnail = cv2.resize(image, _THUMBNAIL_PX, interpolation=cv2.INTER_AREA)
-    colours = cv2.resize(thumbnail, _GRID_PX, interpolation=cv2.INTER_AREA).astype(np.float32)
-    return _Frame(thumbnail, colours, float(np.mean(_extract_details(thumbnail) ** 2)))
+    variance = float(np.mean(_extract_details(thumbnail) ** 2))
+    return _Frame(thumbnail, _average_colours(thumbnail), variance)
+
+
+def _average_colours(thumbnail: RgbImage) -> _Colours:
+    return cv2.resize(thumbnail, _GRID_PX, interpolation=cv2.INTER_AREA).astype(np.float32)
 
 
 def _is_cut(before: Sequence[_Frame], after: Sequence[_Frame]) -> bool:
@@ -145,6 +164,10 @@ def _is_cut(before: Sequence[_Frame], after: Sequence[_Frame]) -> bool:
     # Between very short shots, these pairs are cuts, too.
     limit = _MAX_CORRELATION_RATIO * max(float(np.mean(usual)), _MIN_CORRELATION)
     if _correlate(before[-1], after[0]) >= limit:
+        return False
+    low, high = sorted([before[-1].variance, after[0].variance])
+    is_blurred = low < _MAX_BLURRED_VARIANCE * high
+    if is_blurred and _measure_residual([before[-1], after[0]]) < _MIN_CUT_RESIDUAL:
         return False
     difference = _compare(before[-1], after[0])
     if abs(np.mean(after[0].colours - before[-1].colours)) < _MIN_FLASH_FRACTION * difference:
@@ -174,6 +197,23 @@ def _measure_blend(first: _Frame, middle: _Frame, last: _Frame) -> float | None:
     if error >= limit * difference or _correlate(first, last) >= _MIN_CORRELATION:
         return None
     return float(error / difference)
+
+
+def _measure_residual(frames: Sequence[_Frame]) -> float:
+    """Measure which fraction of the change in some consecutive frames is not motion."""
+    steps = [_subtract_colours(*pair) for pair in pairwise(frames)]
+    totals = np.sum(steps, axis=0)
+    residual, change = np.abs(totals - totals.mean((1, 2), keepdims=True)).mean((1, 2, 3))
+    return float(residual / change) if change else 1.0
+
+
+# Each pair of a dissolve is asked for many times.
+@lru_cache(maxsize=128)
+def _subtract_colours(first: _Frame, second: _Frame) -> Float[np.ndarray, "2 12 16 3"]:
+    """Subtract the smoothed colours of two frames: aligned by the flow, and as they are."""
+    a, b = (cv2.GaussianBlur(frame.thumbnail, (0, 0), _BLUR_SIGMA_PX) for frame in (first, second))
+    aligned = warp(b, search_flow(a, b))
+    return np.array([_average_colours(aligned), _average_colours(b)]) - _average_colours(a)
 
 
 def _compare(first: _Frame, second: _Frame) -> float:
