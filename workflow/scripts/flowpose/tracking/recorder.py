@@ -7,7 +7,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import Indices
-from flowpose.flow.sparse.lucas_kanade import JointTracker
+from flowpose.flow.sparse.joint_tracker import JointTracker
 from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, TRUNK, convert_joints
 from flowpose.tracking.boxes import box_centre, box_size, enclose

@@ -11,7 +11,8 @@ from jaxtyping import Float
 
 from flowpose.arrays import Joints2D, Progress
 from flowpose.flow.sparse.background import BACKGROUND_SIDE_PX, BackgroundTracker
-from flowpose.flow.sparse.lucas_kanade import JointTracker, Pyramid, build_pyramid
+from flowpose.flow.sparse.joint_tracker import JointTracker
+from flowpose.flow.sparse.lucas_kanade import Pyramid, build_pyramid
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite
 from flowpose.io.video.image_array import VideoInput
