@@ -137,15 +137,15 @@ docs: .venv/workflow
 # Run an experiment, and write its tables into the documents.
 WRITE_TABLES := $(BIN)/python -m tools.result_tables
 
-# TABLES='cuts people' leaves out the tables flow, joints and halo. HALF=test is only for a release.
+# TABLES='cuts people' leaves out the tables flow, parkour, joints and halo. HALF=test is only for a release.
 # DETECTOR=facebook/detr-resnet-50 writes the table of people for that detector.
-results-wild: .venv/trackeval $(if $(DETECTOR),.venv/detectors) | data/wild/TAP-Vid
+results-wild: .venv/trackeval $(if $(DETECTOR),.venv/detectors) | data/wild/Parkour
 	$(ONE_THREAD) -m benchmarks.wild.run $(if $(HALF),--half $(HALF)) $(if $(TABLES),--tables $(TABLES)) \
 	  $(if $(DETECTOR),--detector $(DETECTOR))
 
 CLONES ?= data/clones
 # The newest set stands for all, so that an older data/wild is laid out again.
-data/wild/TAP-Vid: | .venv/workflow
+data/wild/Parkour: | .venv/workflow
 	$(BIN)/python -m benchmarks.wild.prepare "$(CLONES)"
 
 results-dense: $(RENDERED)

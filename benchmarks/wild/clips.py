@@ -42,6 +42,9 @@ TAP_VID = {
 }
 # Each with its frame rate, Hz.
 MOT15 = {"development": {"TUD-Campus": 25, "TUD-Stadtmitte": 25}, "test": {"PETS09-S2L1": 7}}
+# The name of each clip of LAAS Parkour ends with that of its man.
+PARKOUR_MEN = {"development": ["PKLP", "PKLT"], "test": ["PKFC", "PKMT"]}
+HEAVY_LANDMARKS = DATA / "pose_landmark_heavy.tflite"
 # JHMDB's actions are split in the order of the alphabet.
 _FIRST_TEST_ACTION = "pullup"
 _DAVIS_HZ, _JHMDB_HZ = 24, 30
@@ -91,3 +94,9 @@ def list_clips(half: str) -> list[LabelledClip]:
 
 def list_tap_vid() -> list[LabelledClip]:
     return [LabelledClip("TAP-Vid", DATA / "TAP-Vid" / name, _DAVIS_HZ) for name in TAP_VID]
+
+
+def list_parkour(half: str) -> list[Path]:
+    """List the folders of the development half. The half "test" runs all, as they are few."""
+    men = PARKOUR_MEN["development"] + PARKOUR_MEN["test"] * (half == "test")
+    return [folder for man in men for folder in sorted(DATA.glob(f"Parkour/*_{man}"))]

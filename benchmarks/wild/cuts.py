@@ -26,6 +26,7 @@ _GROUPS = {
     "edited videos": (["edited/*"], 30),
     "DAVIS": (["DAVIS/*/frames", "nobody/*/frames"], 24),
     "JHMDB": (["JHMDB/*/*/frames"], 30),
+    "Something-Something": (["close-ups/*"], 12),
 }
 
 

@@ -1,15 +1,18 @@
-"""Lay out the clips of DAVIS, TAP-Vid, JHMDB and MOT15, and some edited videos, in data/wild.
+"""Lay out DAVIS, TAP-Vid, JHMDB, MOT15 and LAAS Parkour, and others for cuts, in data/wild.
 
     python -m benchmarks.wild.prepare CLONES
 
 The folder CLONES has clones of the repositories in `SOURCES`, which are third parties' copies of
-these datasets. Only data files are read from them, at fixed commits.
+these datasets. Only data files are read from them, at fixed commits. The folder also has
+Google's npm package with MediaPipe's heavy landmark network.
 """
 
+import hashlib
 import io
 import shutil
 import subprocess
 import sys
+import tarfile
 import tempfile
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -22,7 +25,9 @@ from jaxtyping import Bool, Float
 from scipy.io import loadmat
 from tqdm import tqdm
 
-from benchmarks.wild.clips import DATA, DAVIS, N_FRAMES, TAP_VID, WITHOUT_PEOPLE
+from benchmarks.wild.clips import DATA, DAVIS, HEAVY_LANDMARKS, N_FRAMES, TAP_VID, WITHOUT_PEOPLE
+from benchmarks.wild.people import N_LIMB_JOINTS
+from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.npz import read_pickle
 
 # A repository on GitHub, and its commit.
@@ -36,7 +41,11 @@ SOURCES = {
     "JHMDB joints": ("shrutarv/Create-Synthetic-IMU-data", "ad917c78ce4d"),
     "television": ("ZhuMon/shot_change_detection", "c447ae303aca"),
     "films": ("Cyber-Yichen/CNN-Shot-Boundary-Detection", "4041b2777da2"),
+    "Something-Something": ("joaanna/something_else", "74fa88e20949"),
+    "Parkour": ("zongmianli/Parkour-dataset", "8c2aca77ee36"),
 }
+_NPM_VERSION = "0.5.1675469404"
+_HEAVY_SHA256 = "59e42d71bcd44cbdbabc419f0ff76686595fd265419566bd4009ef703ea8e1fe"
 # This copy of TAP-Vid has only the start of each clip.
 _TAP_VID_FRAMES = 32
 # The colours (RGB) of the people in TAP-Vid's masks. The masks of other clips show only a person.
@@ -72,6 +81,12 @@ class Repository:
     def read(self, path: str) -> bytes:
         return self._run_git("cat-file", "blob", f"{self.commit}:{path}")
 
+    def read_pickle(self, path: str) -> dict:
+        """Read a pickle that may have nothing but arrays and plain values."""
+        with tempfile.TemporaryDirectory() as temporary:
+            (file := Path(temporary, "labels.pkl")).write_bytes(self.read(path))
+            return read_pickle(file)
+
     def list_folder(self, folder: str) -> list[str]:
         names = self._run_git("ls-tree", "-z", "--name-only", f"{self.commit}:{folder}")
         return sorted(name for name in names.decode().split("\0") if name and name[0] != ".")
@@ -89,6 +104,10 @@ class Repository:
         return done.stdout
 
 
+def locate_package(clones: Path) -> Path:
+    return clones / f"mediapipe-pose-{_NPM_VERSION}.tgz"
+
+
 def open_repositories(clones: Path) -> dict[str, Repository]:
     """Find all clones, or exit with the commands that make the missing ones."""
     repositories, commands = {}, []
@@ -96,6 +115,8 @@ def open_repositories(clones: Path) -> dict[str, Repository]:
         repositories[key] = Repository(clone := clones / Path(name).name, commit)
         if not clone.is_dir():
             commands.append(f"    git clone --no-checkout https://github.com/{name} {clone}")
+    if not locate_package(clones).is_file():
+        commands.append(f"    npm pack @mediapipe/pose@{_NPM_VERSION} --pack-destination {clones}")
     if commands:
         sys.exit("\n".join(["Some of the data are missing. Get them with:", *commands]))
     return repositories
@@ -114,10 +135,7 @@ def write_clips_without_people(repository: Repository, folder: Path) -> None:
 
 def write_tap_vid(repository: Repository, davis: Repository, folder: Path) -> None:
     """The masks keep all labelled objects: a rider's bicycle is no background for the halo."""
-    with tempfile.TemporaryDirectory() as temporary:
-        file = Path(temporary, "labels.pkl")
-        file.write_bytes(repository.read("tapvid/tapvid_davis_data_strided_32.pkl"))
-        labels = read_pickle(file)["videos"]
+    labels = repository.read_pickle("tapvid/tapvid_davis_data_strided_32.pkl")["videos"]
     for name, number in TAP_VID.items():
         source, clip = f"dataset/tapvid-davis/{number}", folder / name
         if name in DAVIS["development"]:
@@ -175,6 +193,29 @@ def write_edited(television: Repository, films: Repository, folder: Path) -> Non
         (folder / f"{name}.mp4").write_bytes(films.read(f"Traning/movie/v13/dataset/{file}.mp4"))
 
 
+def write_close_ups(repository: Repository, folder: Path) -> None:
+    for name in filter(str.isdigit, repository.list_folder("videos")):
+        repository.copy_images(f"videos/{name}", folder / name)
+
+
+def write_parkour(repository: Repository, folder: Path) -> None:
+    labels = repository.read_pickle("gt_motion_forces/joint_3d_positions.pkl")
+    for file in repository.list_folder("videos"):
+        (clip := folder / Path(file).stem).mkdir(parents=True)
+        (clip / "video.mp4").write_bytes(repository.read(f"videos/{file}"))
+        names, joints = (labels[clip.name][key] for key in ("joint_names", "joint_3d_positions"))
+        limbs = [names.index(name) for name in METRO_14.joints[:N_LIMB_JOINTS]]
+        np.save(clip / "joints.npy", joints[:, limbs])
+
+
+def write_heavy_network(package: Path, file: Path) -> None:
+    with tarfile.open(package) as archive:
+        content = archive.extractfile(f"package/{file.name}").read()
+    if hashlib.sha256(content).hexdigest() != _HEAVY_SHA256:
+        sys.exit(f"{package}: its {file.name} has another SHA-256 (delete it, and get it again)")
+    file.write_bytes(content)
+
+
 def read_jhmdb_joints(masks: Repository, joints: Repository) -> Iterator[tuple[str, np.ndarray]]:
     """Yield `action/clip` and the joints in px, shape (T, 15, 2), for each clip of a whole body."""
     for file, clips in _JHMDB_TABLES.items():
@@ -217,6 +258,9 @@ def main(clones: str) -> None:
     write_tud(sources["TUD"], folder / "MOT15")
     write_pets(sources["PETS"], folder / "MOT15/PETS09-S2L1")
     write_edited(sources["television"], sources["films"], folder / "edited")
+    write_close_ups(sources["Something-Something"], folder / "close-ups")
+    write_parkour(sources["Parkour"], folder / "Parkour")
+    write_heavy_network(locate_package(Path(clones)), folder / HEAVY_LANDMARKS.name)
     jhmdb = (sources[f"JHMDB {part}"] for part in ("videos", "masks", "joints"))
     write_jhmdb(*jhmdb, folder / "JHMDB")
     shutil.rmtree(DATA, ignore_errors=True)
