@@ -18,7 +18,7 @@ from benchmarks.mocap import Recording, read_recordings
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Times, Values
 from flowpose.geometry.skeletons import HEIGHT_M, HIPS, LIMB_GROUPS, MIRRORED, swap_permutations
 from flowpose.geometry.vectors import norm, person_height, root_relative
-from flowpose.guided.refinement.repair import detect_swaps_and_outliers, undo_pose_swaps
+from flowpose.guided.refinement.repair import detect_swaps, undo_pose_swaps
 from flowpose.types.flow import Tracks
 from flowpose.types.initial_estimate import InitialEstimate
 
@@ -100,11 +100,12 @@ def count_frames(rng: np.random.Generator, joints: Joints3D, fault: str) -> dict
             seen[:, members] = wrong[:, members]
 
     joints, keypoints, tracks = add_faults(initial, truth, seen)
-    weights, time = np.ones((len(truth) - 1, 14)), initial.header.time
-    repairs = detect_swaps_and_outliers(joints, keypoints, tracks, weights, initial.camera, time)
+    in_keypoints, in_pose = detect_swaps(
+        joints, keypoints, tracks, initial.camera, initial.header.time
+    )
     is_right, is_swapped = strength == 0, (strength > 0) & (kind == "swap")
     swaps = is_swapped[:, None] & groups
-    left_over = repairs.pose_swapped ^ swaps, repairs.keypoints_swapped ^ swaps
+    left_over = in_pose ^ swaps, in_keypoints ^ swaps
     is_wrong = is_changed(joints, keypoints, *left_over)
     return {
         "right": is_right.sum(),

@@ -17,8 +17,16 @@ import pandas as pd
 from tqdm import tqdm
 
 import flowpose
-from benchmarks.wild import flows, people
-from benchmarks.wild.clips import N_FRAMES, NOBODY, RESULTS, LabelledClip, list_clips, list_tap_vid
+from benchmarks.wild import flows, parkour, people
+from benchmarks.wild.clips import (
+    N_FRAMES,
+    NOBODY,
+    RESULTS,
+    LabelledClip,
+    list_clips,
+    list_parkour,
+    list_tap_vid,
+)
 from benchmarks.wild.cuts import tabulate_cuts
 from benchmarks.wild.flows import DIS, RAFT, Video
 from benchmarks.wild.joints import estimate_joints, score_joints
@@ -28,8 +36,11 @@ from benchmarks.wild.tables import (
     PAGE,
     TABLES,
     summarise_flow,
+    summarise_marks,
     summarise_people,
     tabulate_flow,
+    tabulate_marks,
+    tabulate_parkour,
     tabulate_sizes,
 )
 from flowpose.api.arrays import parse_frames
@@ -39,7 +50,8 @@ from flowpose.api.settings import parse_video
 from flowpose.geometry.vectors import mask_points
 from flowpose.settings import DETECTOR, LANDMARKS
 from flowpose.tracking.hugging_face import HuggingFaceDetector
-from tools.pages import write_results
+from tools import ROOT
+from tools.pages import replace_part, write_results
 
 # A shorter track has too little motion to score.
 _MIN_TRACK_FRAMES = 10
@@ -47,6 +59,7 @@ _MIN_TRACK_FRAMES = 10
 _MAX_PROCESSES = 4
 _DETR = "facebook/detr-resnet-50"
 _COMMAND, _TEST_COMMAND = "make results-wild", "make results-wild HALF=test"
+_TEMPLATE = ROOT / "workflow/scripts/flowpose/viz/page.html"
 # The docs show these tables of a half and a detector, each with its command.
 _SHOWN = {
     ("people", "development", "mediapipe"): _COMMAND,
@@ -164,7 +177,7 @@ def score_tap_vid(labelled: LabelledClip) -> pd.DataFrame:
     return pd.concat(rows).assign(clip=labelled.folder.name)
 
 
-def map_clips(function: Callable, clips: list[LabelledClip]) -> list:
+def map_clips(function: Callable, clips: list) -> list:
     """Call a function on each clip, in processes with one thread each."""
     # Otherwise, all processes would download these at the same time.
     for path in (DETECTOR, LANDMARKS, flowpose.settings.FlowSettings().weights):
@@ -193,6 +206,17 @@ def write_flow_tables(rows: pd.DataFrame) -> None:
     _write_table("docs/flow.md", _COMMAND, "sizes", tabulate_sizes(rows))
 
 
+def run_parkour(half: str) -> None:
+    """Print the tables of LAAS Parkour. The docs show those of all its clips."""
+    rows = parkour.score_clips(map_clips(parkour.estimate_clip, list_parkour(half)))
+    rows.to_csv(RESULTS / half / "parkour.csv", index=False)
+    print(tables := f"{tabulate_parkour(rows)}\n\n{tabulate_marks(rows)}", end="\n\n")
+    if half == "test":
+        write_results(PAGE, _TEST_COMMAND, "parkour", tables)
+        text = _TEMPLATE.read_text("utf-8")
+        _TEMPLATE.write_text(replace_part(text, "measured errors", summarise_marks(rows)), "utf-8")
+
+
 def run_half(half: str, tables: list[str], detector: str) -> None:
     """Score the clips of one half. Print their tables, and write those that the docs show."""
     clips, rows = list_clips(half), defaultdict(list)
@@ -213,7 +237,7 @@ def run_half(half: str, tables: list[str], detector: str) -> None:
 
 
 def main() -> None:
-    names = ["cuts", "flow", *TABLES]
+    names = ["cuts", "flow", "parkour", *TABLES]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--half", choices=["development", "test"], default="development")
     parser.add_argument("--tables", nargs="+", choices=names, default=names)
@@ -228,6 +252,8 @@ def main() -> None:
         rows = pd.concat(map_clips(score_tap_vid, list_tap_vid()), ignore_index=True)
         rows.to_csv(RESULTS / "flow.csv", index=False)
         write_flow_tables(rows)
+    if "parkour" in options.tables:
+        run_parkour(options.half)
     if tables := [name for name in options.tables if name in TABLES]:
         run_half(options.half, tables, options.detector)
     print(f"The rows of each clip are in {RESULTS}.")

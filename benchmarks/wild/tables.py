@@ -12,6 +12,8 @@ from tools.pages import make_table
 PAGE = "docs/benchmarks.md"
 # A point is fast if it moves farther than this in one pair.
 _FAST_PX = 20
+# An angle with a larger error is wrong.
+_WRONG_DEG = 20
 _FLOW_ROWS = [
     *(flows.DIS, flows.RAFT, flows.HALF_RAFT),
     *(flows.PAPER, flows.BEFORE_FINETUNING),
@@ -70,6 +72,50 @@ def tabulate_joints(rows: pd.DataFrame) -> str:
             line += [f"{scores[error].mean():.2f}", difference]
         lines.append(line)
     return make_table(heading, lines)
+
+
+def tabulate_parkour(rows: pd.DataFrame) -> str:
+    """Each clip counts once. Two methods are compared in the frames that both have."""
+    errors = rows.pivot(index=["clip", "frame", "side"], columns="method")
+    heading = [f"{rows['clip'].nunique()} clips", "PA-MPJPE (mm)", "minus guided"]
+    lines = []
+    for method in rows.method.unique():
+        lines.append([method])
+        for name in "pa_mpjpe", "knee":
+            own, guided = errors[name, method], errors[name, GUIDED]
+            mean, low, high = mean_with_interval((own - guided).groupby("clip").mean())
+            difference = "" if method == GUIDED else f"{mean:+.1f} [{low:+.1f}, {high:+.1f}]"
+            lines[-1] += [f"{own.groupby('clip').mean().mean():.1f}", difference]
+    return make_table([*heading, "knee flexion (degrees)", "minus guided"], lines)
+
+
+def tabulate_marks(rows: pd.DataFrame) -> str:
+    """Compare the guided method's certain and uncertain knee angles. Each angle counts once."""
+    rows, lines = rows[rows.method == GUIDED], []
+    for half, own in *rows.groupby("half"), ("all", rows):
+        certain, uncertain = own.knee[~own.uncertain].dropna(), own.knee[own.uncertain]
+        shares = 100 * own.knee.count() / len(own), 100 * len(certain) / len(own)
+        errors = [_join(pd.Series(_rate_angles(part)), digits=1) for part in (certain, uncertain)]
+        lines.append([half, *(f"{share:.0f}" for share in shares), *errors])
+    heading = ["knee angles", "given (%)", "certain (%)"]
+    return make_table([*heading, "certain: error / wrong (%)", "uncertain: the same"], lines)
+
+
+def summarise_marks(rows: pd.DataFrame) -> str:
+    """Make the sentence in the footer of a video's page."""
+    rows = rows[rows.method == GUIDED]
+    error, wrong = _rate_angles(rows.knee[~rows.uncertain].dropna())
+    return (
+        f"Against markers in {rows['clip'].nunique()} clips of fast motion, the knee angles from "
+        f"MediaPipe's pose were off by {error:.0f} degrees on average if certain, and by "
+        f"{rows.knee[rows.uncertain].mean():.0f} if uncertain. Of the certain ones, {wrong:.0f} % "
+        f"were off by more than {_WRONG_DEG} degrees. Elbows are less exact."
+    )
+
+
+def _rate_angles(errors: pd.Series) -> tuple[float, float]:
+    """Compute the mean error in degrees, and the wrong angles in %."""
+    return errors.mean(), 100 * (errors > _WRONG_DEG).mean()
 
 
 def tabulate_halo(rows: pd.DataFrame) -> str:

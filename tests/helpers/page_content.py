@@ -55,7 +55,7 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
     shift = np.outer(np.arange(1, 15) / 100, [1, 0, 0])
     swapped = np.zeros((2, N, 3), bool)
     swapped[0, 3, 1] = True
-    repairs = Repairs(*swapped, np.zeros((N, 14), bool))
+    repairs = Repairs(*swapped, *np.zeros((2, N, 14), bool))
     poses = [
         centered_pose(joints + shift, missing),
         replace(centered_pose(joints, missing), repairs=repairs),

@@ -6,12 +6,14 @@ import numpy as np
 
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.guided.refinement.repair import detect_swaps
 from flowpose.paper.sampling import VideoPixels
 from flowpose.settings import FilterSettings, PaperSettings, PoseSettings
 from flowpose.stages import refine_pose as stage
 from flowpose.stages.filter_pose import filter_pose
 from flowpose.types.flow import JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
+from flowpose.types.pose import Repairs
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -48,6 +50,12 @@ def refine_pose(
     initial = _make_estimate(pose, keypoints, camera, time, sparse)
     options = {"height": height, "flows": dense, "fb_errors": fb_errors, "progress": progress}
     return stage.refine_pose(initial, PoseSettings.parse(settings), error_mm=error_mm, **options)
+
+
+def detect_repairs(joints, keypoints, tracks, camera, time):
+    """The swaps of left and right, without any other repair."""
+    swaps = detect_swaps(joints, keypoints, tracks, camera, time)
+    return Repairs(*swaps, *np.zeros((2, *keypoints.shape[:2]), bool))
 
 
 def refine_as_authors(pose, keypoints, flow, camera, time, **settings):

@@ -9,7 +9,7 @@ rule find_people:
         settings=settings("sequences/{sequence}/people"),
         video=video,
         detector=DETECTOR,
-        landmarks=LANDMARKS,
+        landmarks=lambda w: given(dataset[w.sequence].settings.landmarks or LANDMARKS),
     output:
         people=f"{SEQUENCE}/people.h5",
         picture=f"{SEQUENCE}/people.png",

@@ -1485,6 +1485,15 @@ $defs:
         pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
         title: Detector
         type: string
+      landmarks:
+        anyOf:
+        - pattern: ^[^{}]+$
+          type: string
+        - type: 'null'
+        default: null
+        description: the file of [another landmark network](../docs/detectors.md#the-landmark-network)
+          of MediaPipe, such as `pose_landmark_heavy.tflite`
+        title: Landmarks
       cuts:
         anyOf:
         - items:
@@ -1869,6 +1878,15 @@ properties:
     pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
     title: Detector
     type: string
+  landmarks:
+    anyOf:
+    - pattern: ^[^{}]+$
+      type: string
+    - type: 'null'
+    default: null
+    description: the file of [another landmark network](../docs/detectors.md#the-landmark-network) of
+      MediaPipe, such as `pose_landmark_heavy.tflite`
+    title: Landmarks
   cuts:
     anyOf:
     - items:
@@ -2249,7 +2267,7 @@ properties:
               title: Network
             repair:
               default: true
-              description: whether left/right swaps and outliers are repaired
+              description: whether left/right swaps, lost limbs and outliers are repaired
               title: Repair
               type: boolean
             follow_flow:

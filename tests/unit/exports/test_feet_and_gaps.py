@@ -52,20 +52,19 @@ def test_legs_below_the_image_have_no_angles_and_no_markers(tmp_path):
     assert summarise(pose)[-1] == "The legs are not visible from 0.0 to 4.0 s."
 
 
-def test_a_hidden_joint_leaves_a_gap_unless_it_is_short():
+def test_a_hidden_joint_marks_its_angles_unless_it_is_hidden_briefly():
     joints, time = squats(2)
     confidence = np.ones(joints.shape[:2])
-    confidence[10:14, INDEX["l_ankle"]] = confidence[60:108, INDEX["l_ankle"]] = 0.3
+    confidence[10:14, INDEX["l_ankle"]] = confidence[60:108, INDEX["l_ankle"]] = 0.1
     pose = filmed(joints, time, confidence)
-    angles = name_angles(pose.compute_angles(pose.joints_camera))
-    gaps = {name: np.flatnonzero(np.isnan(angle)).tolist() for name, angle in angles.items()}
-    assert gaps.pop("left ankle dorsiflexion") == [*range(60, 108)]
-    assert not any(gaps.values())
+    assert pose.angles.notna().all(axis=None)
     marks = {
         name: np.flatnonzero(m).tolist()
         for name, m in name_angles(pose.find_uncertain_angles()).items()
     }
-    assert marks.pop("left knee flexion") == [*range(60, 108)]
+    assert (
+        marks.pop("left knee flexion") == marks.pop("left ankle dorsiflexion") == [*range(60, 108)]
+    )
     assert not any(marks.values())
     assert summarise(pose)[-1] == "The left leg is not visible from 2.0 to 3.6 s."
 
@@ -95,14 +94,18 @@ def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, 
     assert colour("l_knee", "l_ankle").max() < 10
 
 
-def test_an_impossible_leg_has_uncertain_angles_and_no_markers(tmp_path):
+def test_a_hidden_leg_has_uncertain_angles_and_no_markers(tmp_path):
     joints, time = squats(4)
-    wrong = joints.copy()
-    wrong[60:120] = puppet([[-150, 0]], 0) + joints[60:120, HIPS].mean(1, keepdims=True)
-    pose = filmed(wrong, time)
+    joints[60:120] = puppet([[-150, 0]], 0) + joints[60:120, HIPS].mean(1, keepdims=True)
+    confidence = np.ones(joints.shape[:2])
+    confidence[60:120, INDEX["r_knee"]] = 0.1
+    pose = filmed(joints, time, confidence)
     write_npz(tmp_path / "pose.npz", pose)
     with np.load(tmp_path / "pose.npz") as file:
         flexion, uncertain = file["flexion_deg_after"], file["flexion_uncertain"]
+        np.testing.assert_array_equal(
+            uncertain, np.isfinite(flexion) & (file["angle_error_deg"] > 10)
+        )
     hip = INDEX["r_hip"]
     assert uncertain[60:120, hip].all() and np.isfinite(flexion[:, hip]).all()
     assert np.ptp(flexion[~uncertain[:, hip], hip]) < 66

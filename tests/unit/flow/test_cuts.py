@@ -60,3 +60,25 @@ def test_a_gradual_transition_is_cut_once_near_its_middle(n, through_black):
     weights = np.interp(range(60), [30 - n / 2, 30 + n / 2], [0, 1]).reshape(-1, 1, 1, 1)
     old, new = ((2 * w - 1).clip(0) if through_black else w for w in (1 - weights, weights))
     assert detect(old * pan(0, 60) + new * pan(1, 60)) == [pytest.approx(30, abs=n / 4)]
+
+
+@pytest.mark.parametrize("steps", [[4, 8, 8, 4], [6, 14, 14, 6]])
+def test_a_blurred_tilt_over_stripes_is_no_cut(steps):
+    """The first looks like two cuts, and the second like a cut or a dissolve."""
+    y, x = np.mgrid[:390, :320]
+    cloth = np.where(((y + 0.1 * x) % 12 < 4)[..., None], (190, 50, 50), 225).astype(np.uint8)
+    cloth[:80], cloth[100:170, 110:210] = (90, 70, 30), (150, 150, 110)
+    tops = np.cumsum([0] * 5 + steps + [0] * 5)
+    blurs = 1 + np.gradient(tops).astype(int)
+    frames = [cv2.blur(cloth[top:][:240], (1, n)) for top, n in zip(tops, blurs, strict=True)]
+    images = [cv2.resize(frame, IMAGE_PX, interpolation=cv2.INTER_AREA) for frame in frames]
+    assert detect_cuts(images, 12.0) == []
+
+
+def test_a_blurred_pan_is_no_dissolve():
+    picture = pan(0, 2, IMAGE_PX[0])
+    picture = np.hstack(picture) + np.linspace(0, 120, 2 * IMAGE_PX[0])[:, None]
+    lefts = np.cumsum([0] * 8 + [8, 20, 24, 20, 8] + [0] * 8)
+    blurs = 1 + np.gradient(lefts).astype(int)
+    frames = [cv2.blur(picture, (n, 1))[:, x:][:, :256] for x, n in zip(lefts, blurs, strict=True)]
+    assert detect(frames) == []

@@ -1,22 +1,24 @@
-"""Joints of which a detector is sure, but which cannot be where it puts them."""
+"""Which joints are seen, and the expected errors of their angles."""
 
 import json
 from dataclasses import replace
 
 import numpy as np
 import pytest
-from puppet import detected, find_visible, puppet, squats
+from puppet import changed, detected, filmed, find_visible, squats
+from scipy.spatial.transform import Rotation
 from walker import JointFlow, walker
 
+from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.exports.pose_formats import write_coco, write_openpose
-from flowpose.geometry.skeletons import COCO_17, WITH_FEET
+from flowpose.geometry.skeletons import COCO_17, LIMBS, WITH_FEET
 from flowpose.io.storage.pose_file import write_keypoints, write_pose
+from flowpose.kinematics.visibility import estimate_angle_errors
 from flowpose.people.person import read_person
 from flowpose.people.sources.keypoints import BODY_25
 from flowpose.types.pose import Keypoints
 
 RIGHT_FOOT = {"r_ankle", "r_heel", "r_toe"}
-RIGHT_LEG = RIGHT_FOOT | {"r_knee"}
 ANKLE, KNEE, HIP = (WITH_FEET.index[f"r_{name}"] for name in ("ankle", "knee", "hip"))
 FAULT = slice(60, 90)
 
@@ -28,40 +30,6 @@ def find_unseen(joints, residual=None):
     return set(np.array(WITH_FEET.joints)[unseen[75]].tolist())
 
 
-@pytest.mark.parametrize(("factor", "unseen"), [(0.7, RIGHT_FOOT), (1.4, RIGHT_FOOT), (0.9, set())])
-def test_a_shank_keeps_its_length(factor, unseen):
-    joints, _ = squats(3)
-    joints[FAULT, ANKLE] += (factor - 1) * (joints[FAULT, ANKLE] - joints[FAULT, KNEE])
-    assert find_unseen(joints) == unseen
-
-
-def test_a_bone_that_is_always_tiny_is_never_seen():
-    joints, _ = squats(1)
-    joints[:, ANKLE] += 0.85 * (joints[:, KNEE] - joints[:, ANKLE])
-    assert np.flatnonzero(~find_visible(joints).any(0)).tolist() == [ANKLE, 14, 15]
-
-
-def test_the_bones_of_a_pose_that_was_not_refined_may_jitter(rng):
-    joints, _ = squats(3)
-    assert find_visible(joints + rng.normal(0, 0.02, joints.shape)).mean() > 0.99
-
-
-@pytest.mark.parametrize(
-    ("hip", "knee", "unseen"),
-    [
-        pytest.param(150, 160, set(), id="knee at the chest"),
-        pytest.param(-45, 100, set(), id="leg far behind"),
-        pytest.param(-130, 0, RIGHT_LEG, id="thigh along the back"),
-        pytest.param(20, -70, RIGHT_FOOT, id="knee bent backward"),
-        pytest.param(20, 175, RIGHT_FOOT, id="shank in the thigh"),
-    ],
-)
-def test_joints_have_limits(hip, knee, unseen):
-    angles = np.zeros((2, 150, 2))
-    angles[:, FAULT, 0] = [[hip], [knee]]
-    assert find_unseen(puppet(*angles)) == unseen
-
-
 def test_a_joint_that_stays_far_from_its_keypoint_is_not_seen():
     joints, _ = squats(3)
     residual = np.zeros((len(joints), 14))
@@ -70,22 +38,59 @@ def test_a_joint_that_stays_far_from_its_keypoint_is_not_seen():
     assert find_unseen(joints, residual) == RIGHT_FOOT
 
 
-@pytest.mark.parametrize("way", ["smaller", "farther"])
-def test_a_skeleton_that_shrinks_onto_an_arm_is_not_seen_at_all(way):
-    joints, _ = squats(4)
-    joints[FAULT] = joints[FAULT] * 0.4 if way == "smaller" else joints[FAULT] + [0, 0, 6]
-    assert find_unseen(joints) == set(WITH_FEET.joints)
+@pytest.mark.parametrize(
+    ("usual", "peak", "is_seen"), [(0.3, 0.8, True), (0.3, 0.3, False), (0.1, 0.8, False)]
+)
+def test_a_doubtful_leg_keeps_its_angles_and_is_marked_only_if_it_is_hidden(usual, peak, is_seen):
+    """A runner's far knee is confident once in each stride."""
+    joints, time = squats(1)
+    confidence = np.ones(joints.shape[:2])
+    confidence[:, KNEE] = np.where(np.arange(len(time)) % 20 == 10, peak, usual)
+    person = filmed(joints, time, confidence)
+    assert (person.seen[:, KNEE] == is_seen).all()
+    assert person.angles["right knee flexion"].max() == pytest.approx(90, abs=0.1)
+    assert (person.uncertain["right knee flexion"] != is_seen).all()
+    assert not person.uncertain["left knee flexion"].any()
 
 
-def test_a_wrong_distance_may_last_for_seconds():
-    joints, _ = squats(10)
-    joints[200:380, :, 2] += 4
-    assert np.flatnonzero(~find_visible(joints).all(1)).tolist() == list(range(200, 380))
+def test_dorsiflexion_needs_the_heel_and_an_ankle_that_was_not_lost():
+    joints, time = squats(1)
+    person = filmed(joints, time, np.where(np.array(WITH_FEET.joints) == "r_heel", 0.1, 1))
+    person.carried[5, WITH_FEET.index["l_ankle"]] = True
+    assert person.uncertain["right ankle dorsiflexion"].all()
+    assert np.flatnonzero(person.uncertain["left ankle dorsiflexion"]).tolist() == [5]
 
 
-def test_somebody_may_sprint_toward_the_camera_and_back():
-    joints, time = squats(2)
-    assert find_visible(joints + 9 * np.abs(time - 2)[:, None, None] * [0, 0, 1]).all()
+def test_the_expected_error_grows_with_the_residuals_of_an_angles_joints():
+    joints, time = squats(1)
+    residual, seen = np.zeros((len(time), 14)), np.ones(joints.shape[:2], bool)
+    residual[:, KNEE] = 0.06
+    errors = estimate_angle_errors(joints + [0, 0, 4], time, seen, residual, is_lifted=False)[0]
+    # 150 degrees for each m of the mean of three joints, or of the ankle's four.
+    np.testing.assert_allclose(errors[[HIP, KNEE, ANKLE]], [9, 9, 8.25], atol=0.01)
+    np.testing.assert_allclose(errors[LIMBS[:, :2, 1]], 6)
+    assert np.isnan(errors[LIMBS[1, 2]]).all()
+
+
+def test_a_lifted_forearm_that_points_at_the_camera_has_a_large_error():
+    joints, time = squats(1)
+    seen, elbow = np.ones(joints.shape[:2], bool), LIMBS[1, 1, 0]
+    side, front = (
+        estimate_angle_errors(points + [0, 0, 40], time, seen, None, is_lifted=True)[0, elbow]
+        for points in (joints, joints[..., ::-1] * [1, 1, -1])
+    )
+    assert side == pytest.approx(6, abs=0.1) and front >= 20
+
+
+@pytest.mark.parametrize(("turn", "factor"), [(0, 1), (90, 1), (-90, 0.1), (180, 1)])
+def test_a_face_that_is_seen_from_behind_has_a_low_score(turn, factor):
+    """The puppet faces to the right. A turn of 90 degrees makes it face the camera."""
+    joints, time = squats(1)
+    person = filmed(joints @ Rotation.from_euler("y", turn, degrees=True).as_matrix().T, time)
+    face = np.tile([160, 50, 0.9], (len(time), 5, 1))
+    coco = convert_to_coco(changed(person, track=replace(person.track, face=face)))
+    np.testing.assert_allclose(coco.scores[0, :5], 0.9 * np.array([factor] * 3 + [1, 1]))
+    assert coco.seen[0, :5].tolist() == [factor == 1] * 3 + [True] * 2
 
 
 def test_the_evidence_of_the_refinement_reaches_the_exports(tmp_path, provenance):

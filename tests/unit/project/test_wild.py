@@ -7,9 +7,11 @@ import numpy as np
 import pandas as pd
 import pytest
 import torch
+from puppet import filmed, squats
+from scipy.spatial.transform import Rotation
 from textured_man import JOINTS, project
 
-from benchmarks.wild import cuts, flows, people, run, tables
+from benchmarks.wild import cuts, flows, parkour, people, run, tables
 from benchmarks.wild.clips import NOBODY, LabelledClip
 from benchmarks.wild.joints import score_joints, smooth
 from benchmarks.wild.outline import Outline
@@ -198,3 +200,24 @@ def test_the_interval_is_over_source_videos_and_not_over_their_clips():
 def test_a_cut_counts_only_at_its_frame_and_a_dissolve_only_once():
     scores = cuts.score_cuts([10, 21, 31, 33], [10, 20], [range(30, 35), range(50, 55)])
     assert scores == {"hits": 1, "cuts": 2, "gradual": 1, "dissolves": 2, "false": 2}
+
+
+def test_parkours_camera_and_delay_are_found_from_the_keypoints():
+    """Only then does an exact pose have no error."""
+    joints, time = squats(2, fps=25)
+    person = filmed(joints[2:], time[:-2])
+    camera = np.array([0.3, -2, 2, 0.8, 1.3, 6, 950, 950])
+    truth = (joints[:, :12] + [0, 0, 4] - camera[3:6]) @ Rotation.from_rotvec(
+        camera[:3]
+    ).as_matrix()
+    keypoints = np.dstack([parkour.project(truth[2:], camera), np.ones((len(time) - 2, 12))])
+    clip = parkour.Result("a_PKLP", truth, keypoints, {"guided": person})
+    assert parkour.calibrate([clip])[1] == [2]
+    rows = parkour.score_clips([clip])
+    assert len(rows) == 2 * len(keypoints) and rows[["pa_mpjpe", "knee"]].max(axis=None) < 0.01
+
+
+def test_the_marks_table_separates_certain_angles_from_uncertain_and_blank_ones():
+    rows = pd.DataFrame({"knee": [2, 4, 30, 40, np.nan], "uncertain": np.arange(5) == 3})
+    table = tables.tabulate_marks(rows.assign(method="guided", half="test"))
+    assert table.splitlines()[-1] == "| all | 80 | 60 | 12.0 / 33.3 | 40.0 / 100.0 |"

@@ -33,6 +33,7 @@ from flowpose.lifting.network import WEIGHTS_FILE
 from flowpose.run.inputs import Key
 from flowpose.settings import ExtractionSettings
 from flowpose.steps import extract_video, extract_videos, list_videos
+from flowpose.tracking.mediapipe_pose import MediaPipe
 
 MODELS = """
 import os
@@ -68,6 +69,7 @@ OTHER_VALUES = {
     "cuts": [3],
     "crop": [0, 0, 150, 144],
     "detector": "mine.py:detector",
+    "landmarks": "heavy.tflite",
     "estimator": {"pose": POSE},
     "exports": ["denseflow", "mmaction", "bvh"],
     "people": 1,
@@ -96,6 +98,7 @@ class Project:
         self._fresh = map("fresh{}".format, count())
         Path("mine.py").write_text(MODELS)
         Path("mediapipe.tflite").write_text("full")
+        Path("heavy.tflite").write_text("heavy")
         self.edit_models(1)
         self.update("1")
         monkeypatch.setattr("flowpose.run.videos.map_in_workers", self._work)
@@ -124,9 +127,13 @@ class Project:
         """Each version has another MediaPipe."""
 
         class Shifted(FakeMediaPipe):
+            def __init__(self, _detector, landmarks, _threads):
+                super().__init__()
+                self.shift = int(version) + 3 * (landmarks == "heavy.tflite")
+
             def infer(self, image):
                 found = super().infer(image)
-                found.values[:, 1] += int(version)
+                found.values[:, 1] += self.shift
                 return found
 
         self.version = version
@@ -326,6 +333,22 @@ def test_other_weights_of_the_tracker_count_and_the_same_poses_keep_their_flow(p
     project.run(BASE, clips="clips/golf")
     assert np.equal([file.stat().st_mtime_ns for file in files], dates).tolist() == [False, True]
     assert "Changed since the earlier results: detector files." in caplog.text
+
+
+def test_an_edit_of_the_landmark_network_tracks_again_and_a_wrong_one_is_refused(project):
+    keys, file = {"landmarks": "heavy.tflite", "page": False}, Path("out/a/tracks.h5")
+    project.run(keys, clips="clips/golf")
+    date = file.stat().st_mtime_ns
+    Path("heavy.tflite").write_text("newer")
+    project.run(keys, clips="clips/golf")
+    assert file.stat().st_mtime_ns != date
+    with pytest.raises(flowpose.InputError, match=r"landmarks: haevy\.tflite: no such file"):
+        project.run(keys | {"landmarks": "haevy.tflite"}, clips="clips/golf")
+
+    project.patch.setattr("flowpose.api.clip.MediaPipe", MediaPipe)
+    with pytest.raises(flowpose.InputError, match="TensorFlow Lite"):
+        project.run(keys | {"landmarks": "mine.py"}, clips="clips/golf")
+    assert file.exists() and Path("out/videos.csv").exists()
 
 
 def test_a_kill_after_the_last_result_leaves_no_row_of_the_earlier_settings(project):

@@ -1,5 +1,6 @@
 """One person among several in another tool's keypoints."""
 
+from dataclasses import replace
 from itertools import product
 
 import numpy as np
@@ -7,6 +8,7 @@ import pytest
 from given_people import from_arrays, video
 
 from flowpose.errors import InputError
+from flowpose.people.choice import choose_people
 from flowpose.people.frame_choice import choose_frames
 from flowpose.people.join import assemble_estimates
 from flowpose.people.person_crop import find_person_box
@@ -102,6 +104,45 @@ def test_each_shot_has_its_own_people(place, is_crowded):
     shots, confidences = (range(30), range(30, 90)), (1, 0.5)[: len(figures)]
     assert [(p.span, p.confidence.max()) for p in found] == list(product(shots, confidences))
     assert people.spectators == ((2, 4) if is_crowded else ())
+
+
+@pytest.mark.parametrize(("moving", "is_spectator"), [(FRAMES, False), (range(10), True)])
+def test_a_child_who_moves_close_beside_an_adult_is_no_spectator(place, moving, is_spectator):
+    child = place(FRAMES, 880, px_per_m=120)
+    child[1][moving, :2, 0] += 30 * np.sin(np.array(moving) / 3)[:, None]
+    child[1][moving, 4:6, 0] -= 30 * np.sin(np.array(moving) / 3)[:, None]
+    people = detect(place(FRAMES, 800, px_per_m=250, confidence=1), child)
+    assert people.count == 2 and bool(people.spectators) == is_spectator
+
+
+def test_somebody_who_waits_and_then_moves_for_some_seconds_is_no_spectator(place):
+    frames, header = range(450), video(450, (1600, 900))
+    child = place(frames, 300, px_per_m=120)
+    child[1][390:, [0, 1, 6, 7], 0] += 30 * np.sin(np.arange(60) / 3)[:, None]
+    child[1][390:, [4, 5, 10, 11], 1] += 30 * np.cos(np.arange(60) / 3)[:, None]
+    people = detect(place(frames, 800, px_per_m=250, confidence=1), child, header=header)
+    assert people.count == 2 and not people.spectators
+
+
+def test_spectators_are_left_out_with_a_warning_unless_a_number_is_given(place, caplog):
+    people = detect(place(FRAMES, 800), *(place(FRAMES, x, px_per_m=99) for x in (200, 1400)))
+    assert choose_people(people, HEADER, 3, None) == [1, 2, 3] and not caplog.messages
+    assert choose_people(people, HEADER, 2, None) == [1, 2]
+    assert choose_people(people, HEADER, None, None) == [1]
+    assert caplog.messages == [
+        "only 2 of 3 people are taken, as 3 are seen at the same time (pass people=3)",
+        "only 1 of 3 people are taken, as spectators are left out (pass people=3)",
+    ]
+    caplog.clear()
+    things = replace(people, doubts={2: "it is dim", 3: "it is dim"})
+    assert choose_people(things, HEADER, None, None) == [1] and not caplog.messages
+
+
+def test_an_unsure_track_is_not_counted_as_another_person(place):
+    people = detect(place(FRAMES, 800), *(place(FRAMES, x, px_per_m=99) for x in (200, 1400)))
+    people = replace(people, doubts={3: "it is dim"})
+    initial = assemble_estimates(people, None, VideoSettings(), header=HEADER)
+    assert initial.track.n_other_people == 1
 
 
 def test_a_missing_person_is_refused(place):

@@ -30,7 +30,7 @@ def track(start, end, *, x=50.0, colour=GREY, radius=20.0):
     colours = np.tile(colour, (n, 4, 1))
     sizes, zeros = np.full(n, 1.8 * radius), np.zeros(n)
     return Tracklet(
-        0, range(n), time, hips, sizes, zeros, sizes, colours, zeros.copy(), zeros + 0.7
+        0, range(n), time, hips, sizes, zeros, zeros > 0, sizes, colours, zeros.copy(), zeros + 0.7
     )
 
 

@@ -1,9 +1,11 @@
 """The people whom the workflow finds itself: their file, its readers and the table."""
 
 from dataclasses import replace
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
+from fake_mediapipe import BODY
 from video_files import all_frames
 
 from flowpose.errors import InputError
@@ -14,6 +16,8 @@ from flowpose.people.matching import match_poses
 from flowpose.people.selection import select_pose_rows
 from flowpose.people.sources.files import read_tracks
 from flowpose.people.sources.timeline import Timeline
+from flowpose.tracking.observation import Observation
+from flowpose.tracking.recorder import Track
 from flowpose.types.flow import BackgroundFlow
 from flowpose.types.people import People
 
@@ -46,6 +50,7 @@ def people(rng):
         scores=confidence[:, 0],
         flow=flow,
         fb_error=fb_error,
+        votes=4 * flow[:, 0],
         background=background,
         searched=range(F),
         estimator="Estimator 1",
@@ -101,6 +106,7 @@ def test_the_flow_of_a_sequence_is_in_px_of_its_frames(people):
     is_known = np.isfinite(flow.tracks).all((2, 3))
     assert is_known.tolist() == [[1, 0, 1, 0], [1, 0, 0, 0], [1, 0, 0, 0]]
     assert flow.fb_error[[0, 2], 0].tolist() == [0.5, 1.5]
+    np.testing.assert_array_equal(flow.votes, keypoints + 2)
     assert background.homography[:, 0, 2].tolist() == [1, 2, 3, 4]
 
     every_other = replace(header, index=np.array([0, 2, 4, 6]))
@@ -135,3 +141,21 @@ def test_neck_and_head_are_between_shoulders_and_ears_where_not_named(joints, ne
     for name, expected in (("neck", neck), ("head", head)):
         expected_value = np.nan if expected is None else expected
         np.testing.assert_array_equal(points[METRO_14.index[name]], expected_value)
+
+
+@pytest.mark.parametrize(("by_flow", "by_keypoints"), [(1, 1), (1, 0), (0, 1)])
+def test_somebody_moves_only_if_the_flow_and_the_keypoints_say_so(rng, by_flow, by_keypoints):
+    """Behind a performer, the flow is the performer's. And keypoints jitter."""
+    frames = np.arange(20)
+    jitter = by_keypoints * rng.normal(0, 20, (20, 33, 2))
+    columns = {
+        "joints_2d": 100 * BODY[:, :2] + 200 + jitter,
+        "flow": by_flow * rng.normal(0, 20, (20, 3, 14, 2)),
+        "fb_error": np.zeros((20, 14)),
+        "colours": np.zeros((20, 4, 3)),
+        "scores": np.ones(20),
+        "is_detected": np.zeros(20),
+    }
+    track = Track(0, Mock(Observation), frames, columns)
+    moves = track.to_tracklet(0, all_frames(frames / 10, SIZE), range(20)).moves
+    assert (moves[:-3] == by_flow * by_keypoints).all()

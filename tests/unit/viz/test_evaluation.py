@@ -103,7 +103,7 @@ def test_remarks_say_what_was_done(results, walk):
     (keypoints, pose), outliers = np.zeros((2, 4, 3), bool), np.zeros((4, 14), bool)
     keypoints[1, 1] = keypoints[2] = pose[2, 2] = True
     outliers[2, [6, 13]] = outliers[3, 0] = True
-    repairs = Repairs(keypoints, pose, outliers)
+    repairs = Repairs(keypoints, pose, outliers, outliers & False)
     evaluation = replace(evaluate(results(walk)), repairs=repairs)
     assert evaluation.describe_frames(np.array([True, True, True, False])) == [
         "",

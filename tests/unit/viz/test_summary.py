@@ -8,7 +8,7 @@ from puppet import changed, filmed, squats
 
 from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.types.initial_estimate import TrackInfo
-from flowpose.viz.summary import summarise
+from flowpose.viz.summary import summarise, summarise_people
 
 FPS = 30
 JOINTS, TIME = squats(3, FPS)
@@ -48,6 +48,27 @@ def test_a_doubt_about_the_person_is_the_last_sentence():
         summarise(changed(hide(), track=TrackInfo(doubt="it is dim")))[-1]
         == "The track is unsure, because it is dim."
     )
+
+
+def test_an_unsure_track_is_not_called_a_person():
+    tracks = TrackInfo(1, n_other_people=1), TrackInfo(3, n_other_people=2, doubt="it is dim")
+    people = {track.person: changed(hide(), track=track) for track in tracks}
+    assert summarise_people(people, people[1].header)[:3] == [
+        "This page shows person 1, and one unsure track.",
+        "An unsure track has a question mark, and may be an animal or an object.",
+        "The tracker has found 1 more.",
+    ]
+
+
+def test_a_single_unsure_track_is_not_called_a_person():
+    person = changed(hide(), track=TrackInfo(1, doubt="it is dim"))
+    assert summarise(person)[0] == "This page shows the unsure track 1."
+
+
+def test_the_frames_with_a_carried_joint_are_counted():
+    person = hide()
+    person.carried[5:8, :2] = True
+    assert summarise(person)[-1] == "The flow has carried a lost joint in 3 of 181 frames."
 
 
 def test_a_short_track_has_the_seconds_of_its_video():

@@ -318,7 +318,7 @@ class Dataset:
         folders = [sequence.locate_flows(n, flow) for n, flow in self.flows.items() if flow.folder]
         files = [path for item in sources for path in item.files.values()]
         files += [path for name in estimators for path in sequence.list_model_inputs(name)]
-        return [sequence.video, *files, *folders]
+        return [sequence.video, *files, *folders, *filter(None, [sequence.settings.landmarks])]
 
     def _is_missing(self, path: str) -> bool:
         return not (self._is_made_by_flowpose(path) or Path(path).exists())

@@ -192,7 +192,8 @@ def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:
         values["crop"] = None
     # With a true flow, a sequence can be scored even if nobody is found.
     values["allow_nobody"] = bool(sequence.true_flow) and not crops_to_person
-    paths, detector = {"detector": DETECTOR, "landmarks": LANDMARKS}, values["detector"]
+    paths = {"detector": DETECTOR, "landmarks": sequence.settings.landmarks or LANDMARKS}
+    detector = values["detector"]
     if not is_function(detector):
         return Content(values, paths)
     return Content(

@@ -44,7 +44,7 @@ def test_every_pose_has_all_metrics(tmp_path, truth, evaluate):
     wrong[:, 13, 0] += 0.014
     swapped, outliers = np.zeros((T, 3), bool), np.zeros((T, 14), bool)
     swapped[0, 1] = outliers[2:, 5] = True
-    repairs = Repairs(swapped, swapped, outliers)
+    repairs = Repairs(swapped, swapped, outliers, outliers & False)
     scored, (first, second) = evaluate(truth.joints_3d, wrong, repairs=repairs)
     assert list(first) == list(second) == [metric.name for metric in POSE_METRICS]
     means = [metrics["mpjpe_mm"].mean() for metrics in (first, second)]
@@ -156,7 +156,7 @@ def test_detections_are_used_as_the_repair_left_them(rng):
     points[5, 3] = np.nan
     arms, outliers = np.zeros((T, 3), bool), np.zeros((T, 14), bool)
     arms[1, 2] = outliers[3, 7] = True
-    repairs = Repairs(arms, np.zeros((T, 3), bool), outliers)
+    repairs = Repairs(arms, np.zeros((T, 3), bool), outliers, outliers & False)
     used = Keypoints(points, confidence).apply_repairs(repairs).detected_joints()
     left, right = METRO_14.index["l_wrist"], METRO_14.index["r_wrist"]
     np.testing.assert_array_equal(used[1, left], points[1, right])
@@ -174,7 +174,10 @@ def test_repairs_are_flagged_per_frame(truth):
     outliers, swapped = np.zeros((T, 14), bool), np.zeros((T, 3), bool)
     outliers[[1, 3], 4] = swapped[2, 1] = True
     pose = far_pose(truth.joints_3d, PX_PER_M, MIDDLE, (5,))
-    poses = [pose, replace(pose, repairs=Repairs(swapped, swapped & False, outliers))]
+    poses = [
+        pose,
+        replace(pose, repairs=Repairs(swapped, swapped & False, outliers, outliers & False)),
+    ]
     keypoints = Keypoints(pose.joints_2d, np.zeros((T, 14)))
     flagged = [
         {name: np.flatnonzero(flags[name]).tolist() for name in flags if name != "scored"}

@@ -83,7 +83,7 @@ def refine(needs_lifting: bool) -> Pose:
 def test_all_faults_are_found_and_no_others(needs_lifting):
     repairs = refine(needs_lifting).repairs
     assert np.flatnonzero(repairs.repaired).tolist() == list(SWAPS)
-    assert np.argwhere(repairs.outliers).tolist() == [list(OUTLIER)]
+    assert np.argwhere(repairs.outliers).tolist() == ([] if needs_lifting else [list(OUTLIER)])
 
 
 @pytest.mark.parametrize(("needs_lifting", "fraction"), [(False, 0.5), (True, 0.75)])

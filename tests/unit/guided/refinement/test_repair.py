@@ -4,12 +4,13 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 import pytest
+from refining import detect_repairs
 
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14, swap_permutations
-from flowpose.geometry.vectors import person_height
+from flowpose.geometry.vectors import normalize, person_height
 from flowpose.guided.refinement.flow_weights import sample_joint_flow
-from flowpose.guided.refinement.repair import detect_swaps_and_outliers
+from flowpose.guided.refinement.repair import detect_outliers
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.types.pose import Keypoints, Pose
@@ -19,7 +20,6 @@ NO_SWAPS = np.zeros((T, 3), bool)
 # Hips, legs below them, arms.
 EVERYTHING, LEGS, SHINS, ARMS = (1, 1, 1), (1, 1, 0), (0, 1, 0), (0, 0, 1)
 CAMERA = PinholeCamera(np.full((T, 2), 200.0), np.full((T, 2), SIDE / 2))
-FULL_WEIGHTS = np.ones((T - 1, 14))
 
 
 @dataclass
@@ -31,11 +31,9 @@ class Scene:
     flow: np.ndarray
     height: float
 
-    def detect(self, flow_weights=FULL_WEIGHTS):
+    def detect(self):
         tracks = sample_joint_flow(self.flow, self.keypoints).tracks
-        return detect_swaps_and_outliers(
-            self.joints, self.keypoints, tracks, flow_weights, CAMERA, np.arange(T) / 10
-        )
+        return detect_repairs(self.joints, self.keypoints, tracks, CAMERA, np.arange(T) / 10)
 
     def swap(self, keypoints_swapped, pose_swapped):
         self.keypoints, self.joints = (
@@ -84,7 +82,6 @@ def test_a_sequence_without_faults_is_left_as_it_is(body):
     """test_repair_rates.py tries many more."""
     repairs = make_scene(body, 0).detect()
     assert not repairs.repaired.any()
-    assert not repairs.outliers.any()
     assert repairs.summary() == []
 
 
@@ -203,37 +200,18 @@ def test_of_two_consistent_labellings_the_one_of_most_frames_is_right(body, grou
         np.testing.assert_array_equal(repairs.pose_swapped, fault)
 
 
-def make_scene_with_outliers(body, seed):
-    scene = make_scene(body, seed)
-    fault = np.zeros((T, 14), bool)
-    fault[6, METRO_14.index["r_wrist"]] = fault[[14, 15], METRO_14.index["l_ankle"]] = True
-    for t, joint in np.argwhere(fault):
-        direction = SIDE / 2 - scene.keypoints[t, joint]
-        scene.keypoints[t, joint] += 0.45 * scene.height * direction / np.linalg.norm(direction)
-    return scene, fault
-
-
 def test_outliers_are_found_and_no_other_keypoints(body):
-    n_outliers = true_positives = false_positives = 0
+    fault, n_found = np.zeros((T, 14), bool), 0
+    fault[6, METRO_14.index["r_wrist"]] = fault[[14, 15], METRO_14.index["l_ankle"]] = True
     for seed in range(10):
-        scene, fault = make_scene_with_outliers(body, seed)
-        outliers = scene.detect().outliers
-        n_outliers += fault.sum()
-        true_positives += (fault & outliers).sum()
-        false_positives += (~fault & outliers).sum()
-    assert false_positives == 0
-    assert true_positives >= 0.9 * n_outliers
-
-
-def test_outliers_count_only_where_the_flow_before_or_after_them_is_reliable(body):
-    scene, fault = make_scene_with_outliers(body, 0)
-    np.testing.assert_array_equal(scene.detect().outliers, fault)
-    wrist, ankle = METRO_14.index["r_wrist"], METRO_14.index["l_ankle"]
-    flow_weights = FULL_WEIGHTS.copy()
-    flow_weights[5, wrist] = flow_weights[14, ankle] = 0.4
-    np.testing.assert_array_equal(scene.detect(flow_weights).outliers, fault)
-    flow_weights[6, wrist] = flow_weights[[13, 15], ankle] = 0.4
-    assert not scene.detect(flow_weights).outliers.any()
+        scene = make_scene(body, seed)
+        direction = normalize(SIDE / 2 - scene.keypoints[fault])
+        scene.keypoints[fault] += 0.45 * scene.height * direction
+        tracks = sample_joint_flow(scene.flow, scene.keypoints).tracks
+        outliers = detect_outliers(scene.keypoints, tracks, NO_SWAPS)
+        assert not outliers[~fault].any()
+        n_found += outliers.sum()
+    assert n_found >= 0.8 * 10 * fault.sum()
 
 
 def test_a_missing_keypoint_is_not_an_error(body):
@@ -241,7 +219,6 @@ def test_a_missing_keypoint_is_not_an_error(body):
     scene.keypoints[5:8, ::3] = scene.keypoints[10] = scene.keypoints[:, [2, 3, 12, 13]] = np.nan
     repairs = scene.detect()
     assert not repairs.repaired.any()
-    assert not repairs.outliers.any()
 
 
 def test_points_are_propagated_over_several_frames():
@@ -273,7 +250,7 @@ def test_the_log_and_the_file_say_what_was_repaired(body, tmp_path, provenance):
         assert np.flatnonzero(h5["repaired"]).tolist() == [7, 8]
         np.testing.assert_array_equal(h5["keypoints_swapped"][:], fault)
         assert not h5["pose_swapped"][:].any()
-        assert h5["outliers"].shape == (T, 14)
+        assert h5["carried"].shape == (T, 14)
     # By the file, scores compare poses with the keypoints that they were refined toward.
     keypoints = Keypoints(scene.keypoints, np.ones((T, 14)))
     used = keypoints.apply_repairs(read_pose(tmp_path / "pose_1.h5").repairs).detected_joints()

@@ -3,14 +3,14 @@
 import numpy as np
 import pytest
 from puppet import SIZE, detected, puppet
-from refining import refine_pose
+from refining import detect_repairs, refine_pose
 from stepper import on_treadmill, stepping
 from walker import JointFlow, captured
 
 from benchmarks.check_repair import turn_sides
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import MIRRORED
-from flowpose.guided.refinement.repair import detect_swaps_and_outliers, undo_pose_swaps
+from flowpose.guided.refinement.repair import undo_pose_swaps
 
 RIGHT, LEFT = [0, 1], [5, 4]
 
@@ -23,10 +23,10 @@ def from_the_side(joints, time):
 def detect(joints, time):
     camera = PinholeCamera(np.full((len(time), 2), 500.0), np.zeros((len(time), 2)))
     noise = np.random.default_rng(0).normal(0, 1, (len(time), 14, 2))
-    tracks, weights = np.full((3, len(time), 14, 2), np.nan), np.zeros((len(time) - 1, 14))
+    tracks = np.full((3, len(time), 14, 2), np.nan)
     relative = joints - joints[:, 2:4].mean(1, keepdims=True)
     keypoints = camera.project(joints) + noise
-    return detect_swaps_and_outliers(relative, keypoints, tracks, weights, camera, time)
+    return detect_repairs(relative, keypoints, tracks, camera, time)
 
 
 @pytest.mark.parametrize("fps", [15, 30, 60])

@@ -6,11 +6,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 from estimate_noise import FPS, MEDIAPIPE_LIKE, METRO_LIKE, NoisySequence, Rates, noisy_sequence
+from refining import detect_repairs
 
 from benchmarks.check_repair import check_repair
 from benchmarks.mocap import read_recordings
 from flowpose.guided.refinement.flow_weights import sample_joint_flow
-from flowpose.guided.refinement.repair import detect_swaps_and_outliers
 from flowpose.types.pose import Repairs
 
 pytestmark = pytest.mark.sweep
@@ -22,18 +22,15 @@ NOISES = {"mediapipe": MEDIAPIPE_LIKE, "metro": METRO_LIKE}
 
 def detect(sequence: NoisySequence) -> Repairs:
     keypoints = sequence.keypoints.detected_joints()
-    flow_weights = np.isfinite(keypoints[:-1]).all(-1).astype(float)
     tracks = sample_joint_flow(sequence.flow, keypoints).tracks
     time = np.arange(len(keypoints)) / FPS
-    return detect_swaps_and_outliers(
-        sequence.pose.joints_3d, keypoints, tracks, flow_weights, sequence.camera, time
-    )
+    return detect_repairs(sequence.pose.joints_3d, keypoints, tracks, sequence.camera, time)
 
 
 def count(seeds: range) -> tuple[Counter, list[int]]:
     """Count the true, the reported and the correctly reported faults, by noise and kind.
 
-    Frames in which nobody was found have nothing to swap or to drop: they do not count.
+    Frames in which nobody was found have nothing to swap: they do not count.
     Also return the seeds whose sequences without faults are repaired.
     """
     counts: Counter = Counter()
@@ -45,14 +42,13 @@ def count(seeds: range) -> tuple[Counter, list[int]]:
             for kind, true, reported in (
                 ("keypoints", faults.detections_swapped, repairs.keypoints_swapped),
                 ("pose", faults.pose_swapped, repairs.pose_swapped),
-                ("outliers", faults.outliers, repairs.outliers),
             ):
                 true, reported = (mask[~faults.missed] for mask in (true, reported))
                 counts[name, kind, "true"] += true.sum()
                 counts[name, kind, "reported"] += reported.sum()
                 counts[name, kind, "correct"] += (true & reported).sum()
             clean = detect(noisy_sequence(seed, noise, Rates()))
-            if clean.repaired.any() or clean.outliers.any():
+            if clean.repaired.any():
                 false_alarms.append(seed)
     return counts, false_alarms
 
@@ -67,16 +63,14 @@ def test_sequences_without_faults_are_never_repaired(counted):
 
 
 @pytest.mark.parametrize("name", NOISES)
-@pytest.mark.parametrize(
-    ("kind", "recall"), [("keypoints", 0.98), ("pose", 0.98), ("outliers", 0.7)]
-)
-def test_the_repair_is_as_good_as_the_documents_say(counted, name, kind, recall):
+@pytest.mark.parametrize("kind", ["keypoints", "pose"])
+def test_the_repair_is_as_good_as_the_documents_say(counted, name, kind):
     """A wrong repair harms a good estimate, so the precision matters most (docs/method.md)."""
     true, reported, correct = (
         counted[0][name, kind, key] for key in ("true", "reported", "correct")
     )
     assert true > 400
-    assert correct >= recall * true
+    assert correct >= 0.98 * true
     assert correct >= 0.98 * reported
 
 

@@ -53,7 +53,7 @@ def refined(walk, rng):
             WeakCamera(rng.uniform(0.5, 1, (6, 3)), crop), rng.uniform(0, 99, (6, 15, 3))
         ),
     )
-    repairs = Repairs(*(rng.uniform(size=(6, n)) < 0.5 for n in (3, 3, 14)), np.arange(6) > 3)
+    repairs = Repairs(*(rng.uniform(size=(6, n)) < 0.5 for n in (3, 3, 14, 14)), np.arange(6) > 3)
     return replace(pose, repairs=repairs, loss=np.arange(9.0))
 
 

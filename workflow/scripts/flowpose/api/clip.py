@@ -81,6 +81,7 @@ class Clip(InitialEstimate):
         focal_length: str | None = None,
         intrinsics: ArrayLike | None = None,
         detector: str | Detector = "mediapipe",
+        landmarks: File | None = None,
         estimator: EstimatorPart = "mediapipe",
         device: Device = "auto",
     ) -> "Clip":
@@ -115,6 +116,7 @@ class Clip(InitialEstimate):
             focal_length=focal_length,
             intrinsics=intrinsics,
             detector=detector,
+            landmarks=landmarks,
             cuts=cuts,
         )
         source = parse_source(video, settings.fps)
@@ -291,12 +293,21 @@ def locate_mediapipe() -> list[str]:
     return [str(locate_file(path)) for path in (DETECTOR, LANDMARKS)]
 
 
+def load_mediapipe(landmarks: str | None) -> MediaPipe:
+    """Load its detector, and a landmark network. None is the default one.
+
+    Raises:
+        InputError: The file is missing, or is not such a network.
+    """
+    detector, default = locate_mediapipe()
+    return load_once(MediaPipe, detector, landmarks or default, count_threads())
+
+
 def find_tracks(
     video: VideoInput, settings: VideoSettings, device: Device, **options: Any
 ) -> People:
     """Run `find_people` with its options. The first call downloads MediaPipe."""
-    networks = load_once(MediaPipe, *locate_mediapipe(), count_threads())
-    bar = make_progress_bar("Tracking")
+    networks, bar = load_mediapipe(settings.landmarks), make_progress_bar("Tracking")
     return find_people(video, networks, settings, device=device, progress=bar, **options)
 
 

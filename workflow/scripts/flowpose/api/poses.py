@@ -26,7 +26,6 @@ from flowpose.people.scene import place_people
 from flowpose.people.sources.estimator import open_sources
 from flowpose.settings import EstimateSettings, PoseSettings, VideoSettings
 from flowpose.settings.extraction import PeopleSettings
-from flowpose.settings.parts import MAX_PEOPLE
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.types.people import People
 
@@ -68,6 +67,7 @@ def plan_poses(keys: PeopleSettings) -> PosePlan:
         focal_length=keys.focal_length,
         intrinsics=keys.intrinsics,
         detector=keys.detector,
+        landmarks=keys.landmarks,
     )
     estimator = parse_part("estimator", keys.estimator, EstimateSettings)
     refinement = parse_part("refinement", keys.refinement, PoseSettings)
@@ -78,11 +78,12 @@ def plan_poses(keys: PeopleSettings) -> PosePlan:
     for name in refinement.model_fields_set & {"sigma_flow_m", "sigma_flow_per_speed"}:
         check(refinement.follow_flow, f"refinement.{name}", "no effect without follow_flow")
     if keys.person:
-        check(keys.people == MAX_PEOPLE, "people", "no effect if one person is chosen")
+        check(not keys.people, "people", "no effect if one person is chosen")
         check(len(keys.heights) < 2, "heights", "give only that of the chosen person")
     problem = "no effect, as the estimator finds the people itself"
     check(estimator.needs_tracks or keys.detector == "mediapipe", "detector", problem)
-    check(estimator.needs_tracks or not keys.crop, "crop", problem)
+    for name in "crop", "landmarks":
+        check(estimator.needs_tracks or not getattr(keys, name), name, problem)
     for kind, model in estimator.models.items():
         check(not model.conda, f"estimator.{kind}.conda", "only a study has this key")
     return PosePlan(keys, video, estimator, refinement)

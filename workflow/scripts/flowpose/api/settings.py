@@ -4,6 +4,7 @@ A part is the name of a built-in one, an object of its settings, or a dictionary
 """
 
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Any, TypeVar
 
 from flowpose._utils.validation import Model
@@ -49,6 +50,8 @@ def parse_video(frames: FrameSettings | Keys | None, **keys: Any) -> VideoSettin
     """
     if isinstance(frames, Model):
         frames = frames.model_dump(exclude_unset=True)
+    if isinstance(keys.get("landmarks"), Path):
+        keys["landmarks"] = str(keys["landmarks"])
     keys["frames"] = {} if frames is None else frames
     settings = VideoSettings.parse(fill_in_step(merge(OWN_VIDEO, keys)))
     has_both = settings.focal_length and settings.intrinsics

@@ -35,7 +35,7 @@ from flowpose.io.video.frame_selection import MIN_FRAMES, check_crop, select_ind
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.settings import ExtractionSettings, FlowSettings, FrameSettings, VideoSettings
 from flowpose.settings.extraction import PeopleSettings, only_guides
-from flowpose.settings.parts import MAX_PEOPLE, WORKING_SIDE_PX
+from flowpose.settings.parts import WORKING_SIDE_PX
 from flowpose.stages.adapt_flow import GuidedFlow
 from flowpose.types.flow import FlowResult
 
@@ -47,7 +47,7 @@ _PAIR_BYTES, _PAIR_BYTES_PER_PX, _MEMORY_FRACTION = 100e6, 300, 0.5
 def video_flow(
     video: File | ArrayLike,
     *,
-    people: VideoPoses | int = MAX_PEOPLE,
+    people: VideoPoses | int | None = None,
     frames: FrameSettings | Keys | None = None,
     cuts: Sequence[int] | Literal["auto"] = "auto",
     fps: float | None = None,
@@ -64,8 +64,8 @@ def video_flow(
 
     Args:
         video: A video file, a folder of images, or frames; see `video_poses`.
-        people: The result of `video_poses`, whose poses guide the flow. A number calls that
-            function for so many people. 0 looks for nobody, which is faster.
+        people: The result of `video_poses`, whose poses guide the flow. Otherwise, that
+            function is called with this `people`. 0 looks for nobody, which is faster.
         frames: Which are used, such as `{"start": 2.5, "end": 7, "step": 2}`. By default, all are.
         cuts: See `video_poses`. If `people` is its result, the flow has the cuts of that call.
         fps: The frame rate of images or of a slow motion, Hz. By default, it is that of `people`.
@@ -105,13 +105,13 @@ def video_flow(
         check(is_same, "people", "they are of another video", "call video_poses with this one")
     else:
         problem = f"expected the result of video_poses or a number from 0, found {people!r:.60}"
-        check(isinstance(people, Integral) and people >= 0, "people", problem)
+        check(people is None or (isinstance(people, Integral) and people >= 0), "people", problem)
         needs_people = settings.crop_area_px or not settings.use_pose_motion
         problem = "crop_area_px and use_pose_motion have no effect without people"
-        check(people or not needs_people, "flow", problem)
+        check(people != 0 or not needs_people, "flow", problem)
         snapshot = parse_source(video, fps)
         select_flow_frames(snapshot, frames, max_side)
-        if people:
+        if people != 0:
             plan = plan_poses(PeopleSettings(people=people, frames=frames, cuts=cuts, fps=fps))
             if len(select_indices(plan.video.frames, snapshot.header.time)) >= MIN_FRAMES:
                 poses = estimate_poses(snapshot, plan, find_shots(snapshot, plan.video))

@@ -14,14 +14,13 @@ from flowpose.arrays import File
 from flowpose.flow.networks.opening import Device
 from flowpose.settings import FrameSettings, PoseSettings
 from flowpose.settings.extraction import PeopleSettings
-from flowpose.settings.parts import MAX_PEOPLE
 from flowpose.tracking.detectors import Detector
 
 
 def video_poses(
     video: File | ArrayLike,
     *,
-    people: int = MAX_PEOPLE,
+    people: int | None = None,
     person: int | None = None,
     heights: Sequence[float] = (),
     frames: FrameSettings | Keys | None = None,
@@ -31,6 +30,7 @@ def video_poses(
     focal_length: str | None = None,
     intrinsics: ArrayLike | None = None,
     detector: str | Detector = "mediapipe",
+    landmarks: File | None = None,
     estimator: EstimatorPart = "mediapipe",
     refinement: str | PoseSettings | Keys = "guided-sparse",
     device: Device = "auto",
@@ -41,7 +41,7 @@ def video_poses(
         video: A video file, a folder of images, or frames. These are RGB with the shape
             (T, H, W, 3), or grey. Their values are from 0 to 255, or are floats from 0 to 1.
         people: How many are taken of those who are seen at the same time. Tracks are taken whole,
-            so more can overlap. Spectators are left out.
+            so more can overlap. The default takes five, and leaves out spectators.
         person: Take only the one with this number.
         heights: Those of person 1, of person 2, and so on, m. With `person`, give only theirs.
         frames: Which are used: `start` and `end` in s, `first`, and `step` or `rate`. The default
@@ -54,6 +54,7 @@ def video_poses(
         intrinsics: fx, fy, cx and cy of a calibrated camera, in px of the video.
         detector: What finds the people: "mediapipe", a name on Hugging Face, `my.py:build`, or a
             function from an image to boxes (docs/detectors.md).
+        landmarks: The file of another landmark network of MediaPipe, such as the heavy one.
         estimator: "mediapipe", or `EstimateSettings` with the models or the files of other tools.
             The key `model` may also be the callable that `build` returns (docs/own-model.md).
         refinement: "guided-sparse", "guided-without-flow", or `PoseSettings`.

@@ -58,7 +58,7 @@ def _resample(person: Person, frames: Indices) -> tuple[slice, Float[np.ndarray,
     # If the pose skips frames, its last one also stands for those up to the next step.
     stop = min(used[-1] + used.step, person.header.video.find_shot(used[-1]).stop)
     rows = slice(*np.searchsorted(frames, [used[0], stop]))
-    points, scores, _ = convert_to_coco(person)
+    points, scores, *_ = convert_to_coco(person)
     values = resample_linear(
         np.dstack([points, scores]), np.array(used, float), frames[rows].astype(float)
     )

@@ -64,6 +64,8 @@ def write_npz(path: File, person: Person) -> None:
         "principal_point_px": get_principal_point(header.video),
         "confidence": person.confidence,
         "seen": person.seen,
+        "carried": person.carried,
+        "angle_error_deg": person.angle_error,
         "camera_to_world": person.camera_to_world,
         "joints_world": person.joints_world.astype(person.joints_camera.dtype),
     }
@@ -95,14 +97,18 @@ def write_csv(path: File, person: Person) -> None:
             measurements[f"{name}_{stage}_deg"] = angles
     for axis, values in zip("xyz", np.moveaxis(joints_world, -1, 0), strict=True):
         measurements[f"{axis}_world_m"] = values
-    column_names = ["frame", "time_s", "joint", "estimated", "confidence", "seen", *measurements]
-    column_names += [f"{name}_uncertain" for name in uncertain] + ["score", "sure"]
+    measurements["angle_error_deg"] = person.angle_error
+    column_names = ["frame", "time_s", "joint", "estimated", "confidence", "seen", "carried"]
+    column_names += (
+        [*measurements] + [f"{name}_uncertain" for name in uncertain] + ["score", "sure"]
+    )
     formats = [f"%.{_CSV_DECIMALS[name.rpartition('_')[2]]}f" for name in measurements]
     formats += ["%d"] * len(uncertain) + ["%.3f", "%d"]
-    row_format = ",".join(["%d,%.6f,%s,%d,%.3f,%d", *formats]) + "\n"
+    row_format = ",".join(["%d,%.6f,%s,%d,%.3f,%d,%d", *formats]) + "\n"
     joint_columns = [
         person.confidence,
         person.seen,
+        person.carried,
         *measurements.values(),
         *uncertain.values(),
         np.broadcast_to(person.score[:, None], person.seen.shape),
@@ -182,13 +188,14 @@ def write_coco(path: File, *people: Person) -> None:
         images.append({"id": frame, "file_name": f"{name}.png", "width": width, "height": height})
     annotations: list[dict[str, Any]] = []
     for number, person in enumerate(people, 1):
-        points, scores, seen = convert_to_coco(person)
+        points, scores, seen, carried = convert_to_coco(person)
         points, scores = mask_points(points, seen), (scores * seen).round(_JSON_DECIMALS)
         for t, frame in enumerate(person.frames.tolist()):
             if is_finite(points[t]).any():
                 # COCO's evaluation treats the id 0 as no annotation.
                 annotation = _make_coco_annotation(points[t], len(annotations) + 1, frame)
                 annotation["keypoint_scores"] = scores[t].tolist()
+                annotation["carried"] = carried[t].astype(int).tolist()
                 if person.track.scores is not None:
                     annotation["score"] = round(float(person.score[t]), _JSON_DECIMALS)
                     annotation["sure"] = person.sure

@@ -42,10 +42,8 @@ _CLEAR_BEND_DEG = 35
 _SIDE_MARGIN_DEG = 10
 # A limb is folded in the image if it looks bent by more than this.
 _FOLDED_DEG = 120
-# Its flexion is uncertain if it would be larger by this much with the lower bone's depth mirrored.
+# Its flexion is ambiguous if it would be larger by this much with the lower bone's depth mirrored.
 _MAX_AMBIGUITY_DEG = 30
-# The largest certain angle may be smaller than the largest of all by this much.
-_MAX_LOST_RANGE_DEG = 15
 # A limb counts as elevated between these angles, to the side or above the horizontal. The network
 # knows the other limbs well, and straightening them raises the error in real clips.
 _ELEVATION_DEG = 20, 35
@@ -101,7 +99,7 @@ def straighten_limbs(joints: Points3D, time: Times, seen: JointMask) -> Points3D
     return straightened
 
 
-def find_uncertain_flexions(joints: Points3D, time: Times, seen: JointMask) -> JointMask:
+def find_ambiguous_flexions(joints: Points3D, time: Times, seen: JointMask) -> JointMask:
     """Find the knees and elbows of a lifted pose that would look the same with another flexion.
 
     A bent limb may as well be straight. And if a limb is folded in the image, its lower bone may
@@ -113,24 +111,19 @@ def find_uncertain_flexions(joints: Points3D, time: Times, seen: JointMask) -> J
         seen: The joints that are visible, shape (T, J).
 
     Returns:
-        A mask of shape (T, J); false where the limb is not seen. If a joint's largest flexion is
-        uncertain, so are the others: they would give too small a range.
+        A mask of shape (T, J); false where the limb is not seen.
     """
     limbs = _Limbs.measure(joints, seen)
     flexion = limbs.compute_flexion(limbs.tilt)
     margin = _SIDE_MARGIN_DEG * limbs.side_view
     needed = np.minimum(flexion - margin, _CLEAR_BEND_DEG)
-    uncertain = (flexion > _NEARLY_STRAIGHT_DEG) & (limbs.find_min_flexion(time) < needed)
+    ambiguous = (flexion > _NEARLY_STRAIGHT_DEG) & (limbs.find_min_flexion(time) < needed)
 
     mirrored = limbs.compute_flexion(limbs.tilt * np.array([1, -1])[:, None, None, None])
     is_folded = limbs.cosine < np.cos(np.radians(_FOLDED_DEG))
-    uncertain |= is_folded & (mirrored > flexion + _MAX_AMBIGUITY_DEG)
-
-    largest = flexion.max(0, where=limbs.seen, initial=0)
-    largest_certain = flexion.max(0, where=limbs.seen & ~uncertain, initial=0)
-    uncertain |= largest > largest_certain + _MAX_LOST_RANGE_DEG
+    ambiguous |= is_folded & (mirrored > flexion + _MAX_AMBIGUITY_DEG)
     mask = np.zeros(seen.shape, bool)
-    mask[:, LIMBS[:, 1]] = limbs.seen & uncertain
+    mask[:, LIMBS[:, 1]] = limbs.seen & ambiguous
     return mask
 
 
@@ -140,7 +133,6 @@ class _Limbs:
 
     Attributes:
         seen: Whether its two outer joints are seen.
-        view_direction: The direction of that line.
         side_view: From 0 if the person is seen from the front or the back, to 1 from the side.
         elevation: From 0 to 1: whether the limb reaches across the image to the side or upward.
         length: Of each bone in the image, m at the joint.
@@ -151,7 +143,6 @@ class _Limbs:
     """
 
     seen: _LimbMask
-    view_direction: Float[np.ndarray, "T 2 2 3"]
     side_view: _LimbValues
     elevation: _LimbValues
     length: _BoneValues
@@ -176,7 +167,6 @@ class _Limbs:
         low, high = np.sin(np.radians(_ELEVATION_DEG))
         return cls(
             seen=is_seen,
-            view_direction=view_direction,
             side_view=np.vecdot(outward, view_direction) ** 2,
             elevation=np.clip((reach - low) / (high - low), 0, 1),
             length=length,

@@ -8,6 +8,7 @@ import numpy as np
 from flowpose.errors import advise_key, check
 from flowpose.geometry.frames import FramesHeader
 from flowpose.people.checks import check_any_frame
+from flowpose.settings.parts import MAX_PEOPLE
 from flowpose.types.people import People
 
 # Somebody is taken with their whole track if there is room in most of it, or for this long.
@@ -18,16 +19,17 @@ _log = logging.getLogger(__name__)
 
 
 def choose_people(
-    people: People, header: FramesHeader, limit: int, person: int | None
+    people: People, header: FramesHeader, limit: int | None, person: int | None
 ) -> list[int]:
-    """Take only `person`, or everybody but the spectators for whom there is room for long enough.
+    """Take only `person`, or everybody for whom there is room for long enough.
 
     Args:
         header: The frames that are used.
-        limit: How many people have room at the same time.
+        limit: How many people have room at the same time. Spectators come last. None means five,
+            and leaves the spectators out.
 
     Returns:
-        Their numbers, ascending. A warning says if there was no room for somebody.
+        Their numbers, ascending. A warning says if somebody is left out.
 
     Raises:
         InputError: There is no such person, or the people are only in other frames.
@@ -41,18 +43,25 @@ def choose_people(
         check(person in numbers, f"person: {person}", problem, "see people.png")
         return [person]
     performers = np.setdiff1d(numbers, people.spectators).tolist()
+    spectators = np.intersect1d(numbers, people.spectators).tolist()
     taken, n_taken = [], Counter[int]()
-    for number in performers:
+    for number in performers + (spectators if limit else []):
         own = frames[numbers == number].tolist()
-        n_free = sum(n_taken[frame] < limit for frame in own)
+        n_free = sum(n_taken[frame] < (limit or MAX_PEOPLE) for frame in own)
         if n_free > len(own) / 2 or n_free >= _MIN_ROOM_S * header.fps:
             taken.append(number)
             n_taken.update(own)
-    if len(taken) < len(performers):
-        most = int(np.bincount(frames[np.isin(numbers, performers)]).max())
-        message = "only %d of %d people are taken, as %d are seen at the same time (%s)"
-        _log.warning(message, len(taken), len(performers), most, advise_key("people", most))
-    return taken
+    # An unsure track that hardly moves is mostly a thing.
+    wanted = performers + [number for number in spectators if number not in people.doubts]
+    if left_out := set(wanted) - set(taken):
+        most = int(np.bincount(frames[np.isin(numbers, wanted)]).max())
+        reason = f"{most} are seen at the same time"
+        if not limit and left_out <= set(spectators):
+            reason = "spectators are left out"
+        message = "only %d of %d people are taken, as %s (%s)"
+        n_people = len(taken) + len(left_out)
+        _log.warning(message, len(taken), n_people, reason, advise_key("people", most))
+    return sorted(taken)
 
 
 def choose_main_people(people: People, numbers: list[int]) -> list[int]:

@@ -62,13 +62,12 @@ def assemble_estimates(
         message = "person %d: this track is unsure, because %s. It may be an animal or an object"
         _log.warning(message, track.person, track.doubt)
 
-    points = selected.detected_joints()
-    flow = person.select_flow(points, header)
+    flow = person.select_flow(selected.detected_joints(), header)
     if flow is None and video is not None:
         # This import takes longer than all the rest for the tracker's people.
         from flowpose.flow.sparse.measurement import track_sparse_flow
 
-        flow = track_sparse_flow(video, points, header, fps=settings.fps, progress=progress)
+        flow = track_sparse_flow(video, selected, header, fps=settings.fps, progress=progress)
     if flow and person.needs_checks:
         check_keypoints(selected, flow.joints, header, person.source)
     joint_flow, background = flow or (None, None)
@@ -113,7 +112,7 @@ def _describe_track(
     is_at_end = person.frames[-1] < used[-1] + used.step
     return TrackInfo(
         person=number,
-        n_other_people=everybody.count - 1,
+        n_other_people=len(set(range(1, everybody.count + 1)) - {number, *everybody.doubts}),
         ends_at_crossing=bool(is_at_end and number in person.ending_at_crossing),
         doubt=scored.doubts.get(int(scored.numbers[0]), ""),
         scores=None if np.isnan(scored.scores).all() else spread(scored, scored.scores),

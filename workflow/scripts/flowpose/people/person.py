@@ -15,14 +15,17 @@ from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, is_in_image
 from flowpose.geometry.joint_angles import ANGLES, joint_angles, name_angles, unwrap_degrees
-from flowpose.geometry.skeletons import HIPS, METRO_14, WITH_FEET
+from flowpose.geometry.skeletons import ANKLE_OF, HIPS, LIMBS, METRO_14, WITH_FEET
 from flowpose.geometry.vectors import mask_points, transform_points
 from flowpose.guided.world.ground import add_world_frame
 from flowpose.io.storage.atomic import check_no_files
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import read_keypoints, read_pose, read_track
-from flowpose.kinematics.visibility import find_detected_joints, find_visible_joints
-from flowpose.lifting.foreshortening import find_uncertain_flexions
+from flowpose.kinematics.visibility import (
+    MAX_CERTAIN_ERROR_DEG,
+    estimate_angle_errors,
+    find_visible_joints,
+)
 from flowpose.people.writers import POSE_WRITERS
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose
@@ -53,6 +56,7 @@ class Person:
         confidence: The detector's, from 0 to 1, shape (T, J). It is NaN for joints that the
             detector does not have, and 0 outside the image and in frames without an estimate.
         camera_to_world: The transform from `joints_camera` to `joints_world`, shape (4, 4).
+        carried: Which joints the detector has lost, and the flow has carried, shape (T, J).
         pose: The given `Pose`, which guides the flow. It is not scaled to fit other people.
         header: Where the frames of `pose` are in the video.
         track: Who this is among the people of the video.
@@ -82,6 +86,9 @@ class Person:
 
         confidence = np.nan if refined.confidence is None else refined.confidence
         self.confidence = np.where(self.observable, confidence, 0)
+        self.carried = np.zeros(self.confidence.shape, bool)
+        if pose.repairs:
+            self.carried[:, : len(METRO_14)] = pose.repairs.carried
         if refined.camera_to_world is None:
             refined = add_world_frame(refined)
         assert refined.camera_to_world is not None
@@ -94,14 +101,20 @@ class Person:
 
     @cached_property
     def seen(self) -> JointMask:
-        """Which joints are detected and possible, shape (T, J). The others are guessed."""
+        """Which joints are detected and near their keypoints, shape (T, J). Others are guessed."""
+        confidence = np.where(self.carried, 1, self.confidence)
         return find_visible_joints(
-            self.joints_camera,
-            self.time,
-            self.observable,
-            self.confidence,
-            self.pose.residual,
+            self.joints_camera, self.time, self.observable, confidence, self.pose.residual
         )
+
+    @cached_property
+    def angle_error(self) -> Float[np.ndarray, "T J"]:
+        """The expected error of the angles at each joint, degrees, shape (T, J)."""
+        joints, residual, seen = self.joints_camera, self.pose.residual, self.seen.copy()
+        if self.pose.feet is not None:
+            # The flow carries a lost ankle, but its foot is only guessed.
+            seen[:, len(METRO_14) :] &= ~self.carried[:, ANKLE_OF]
+        return estimate_angle_errors(joints, self.time, seen, residual, is_lifted=self.is_lifted)
 
     @property
     def frames(self) -> Indices:
@@ -130,12 +143,12 @@ class Person:
 
     @property
     def angles(self) -> "pd.DataFrame":
-        """The joint angles in degrees, with a row for each time; NaN for undetected joints."""
+        """The joint angles in degrees, with a row for each time. Unknown ones are NaN."""
         return self._tabulate(self.compute_angles(self.joints_camera)).astype(float)
 
     @property
     def uncertain(self) -> "pd.DataFrame":
-        """Which of the `angles` may be far off. `angles.mask(uncertain)` leaves them out."""
+        """Which `angles` have a large `angle_error`. `angles.mask(uncertain)` leaves them out."""
         return self._tabulate(self.find_uncertain_angles())
 
     def save(self, path: File) -> None:
@@ -182,68 +195,48 @@ class Person:
         placed.camera_to_world = camera_to_world
         placed.joints_camera = scale * self.joints_camera
         placed.initial_joints_camera = scale * self.initial_joints_camera
-        # These caches depend on the size and on the vertical.
-        for name in "seen", "_certain":
-            vars(placed).pop(name, None)
         return placed
 
     def compute_angles(self, joints: Points3D) -> dict[str, Float[np.ndarray, "T J"]]:
-        """Compute the angles of all detected joints.
+        """Compute the angles of all joints in the image.
 
         Args:
             joints: `joints_camera` or `initial_joints_camera`.
 
         Returns:
             The result of `joint_angles` in degrees, unwrapped over time. An angle is NaN if its
-            joint is not detected, or if it needs another joint that is never detected.
+            joint is not `observable`, or if it needs a joint that is never detected.
         """
-        detected = find_detected_joints(self.observable, self.confidence, self.time)
-        angles = self._compute_from(joints, np.broadcast_to(detected.any(0), detected.shape))
+        is_given, is_known = self.observable, (self.confidence != 0).any(0)
         # One hip tells where the other is.
-        detected[:, HIPS] = detected[:, HIPS].any(1, keepdims=True)
-        for name, values in angles.items():
-            values[~detected] = np.nan
+        is_given[:, HIPS] = is_given[:, HIPS].any(1, keepdims=True)
+        # The arms need only the rough direction of the trunk, for which guessed hips will do.
+        is_given &= is_known[HIPS].any() | np.isin(range(len(is_known)), LIMBS[1])
+        is_known[HIPS] = True
+
+        angles = {name: np.empty(is_given.shape, joints.dtype) for name in ANGLES}
+        for start in range(0, len(is_given), _BLOCK_FRAMES):
+            block = slice(start, start + _BLOCK_FRAMES)
+            for name, values in joint_angles(mask_points(joints[block], is_known), self.up).items():
+                angles[name][block] = np.where(is_given[block], values, np.nan)
+        is_certain = self.angle_error <= MAX_CERTAIN_ERROR_DEG
+        for values in angles.values():
             for joint in np.flatnonzero(np.isfinite(values).any(0)):
                 # A guessed limb may swing round. That must not add a turn to the certain values.
-                for part in (self._certain[name][:, joint], ~self._certain[name][:, joint]):
+                for part in is_certain[:, joint], ~is_certain[:, joint]:
                     unwrapped = unwrap_degrees(np.where(part, values[:, joint], np.nan))
                     values[part, joint] = unwrapped[part]
         return angles
 
     def find_uncertain_angles(self) -> dict[str, JointMask]:
-        """Find the angles that need an unseen joint, and the flexions that this view hides.
+        """Find the angles that are given, but have a large expected error.
 
         Returns:
-            For each of the `ANGLES`, the mask of the values that may be far off, shape (T, J).
+            For each of the `ANGLES`, a mask of shape (T, J).
         """
+        is_certain = self.angle_error <= MAX_CERTAIN_ERROR_DEG
         angles = self.compute_angles(self.joints_camera)
-        return {name: np.isfinite(angles[name]) & ~self._certain[name] for name in ANGLES}
-
-    @cached_property
-    def _certain(self) -> dict[str, JointMask]:
-        angles = self._compute_from(self.joints_camera, self.seen)
-        certain = {name: np.isfinite(values) for name, values in angles.items()}
-        if self.is_lifted:
-            joints, time = self.joints_camera, self.time
-            certain["flexion"] &= ~find_uncertain_flexions(joints, time, self.seen)
-        return certain
-
-    def _compute_from(
-        self, joints: Points3D, seen: JointMask
-    ) -> dict[str, Float[np.ndarray, "T J"]]:
-        """Compute the angles that need only the seen joints, in degrees. The others are NaN."""
-        # The arms need only the rough direction of the trunk, for which inferred hips will do.
-        usable = seen.copy()
-        usable[:, HIPS] = True
-        is_arm = np.array([joint[2:] in ("shoulder", "elbow") for joint in self.joints])
-        valid = seen[:, HIPS].any(1, keepdims=True) | is_arm
-        angles = {name: np.empty(valid.shape, joints.dtype) for name in ANGLES}
-        for start in range(0, len(valid), _BLOCK_FRAMES):
-            block = slice(start, start + _BLOCK_FRAMES)
-            points = mask_points(joints[block], usable[block])
-            for name, values in joint_angles(points, self.up).items():
-                angles[name][block] = np.where(valid[block], values, np.nan)
-        return angles
+        return {name: np.isfinite(values) & ~is_certain for name, values in angles.items()}
 
     def _tabulate(self, angles: dict[str, np.ndarray]) -> "pd.DataFrame":
         # Export jobs need no tables, and should not wait for this import.

@@ -19,12 +19,13 @@ Digest = Literal["version", "video", "title", "pose files", UserFiles]
 # These are the keys of the settings that can change a result.
 PoseKey = Literal["people", "person", "heights", "focal_length", "intrinsics", "refinement"]
 FlowKey = Literal["flow", "max_side", "bound"]
-Key = Literal["fps", "frames", "cuts", "crop", "detector", "estimator", "exports", PoseKey, FlowKey]
+TrackKey = Literal["crop", "detector", "landmarks"]
+Key = Literal["fps", "frames", "cuts", "estimator", "exports", TrackKey, PoseKey, FlowKey]
 Input = Literal[Digest, Key]
 Inputs = tuple[Input, ...]
 
 _SHOTS: Inputs = ("version", "video", "fps", "frames", "cuts")
-_TRACKS: Inputs = (*_SHOTS, "crop", "detector", "detector files")
+_TRACKS: Inputs = (*_SHOTS, "crop", "detector", "landmarks", "detector files")
 _PEOPLE: Inputs = (*_TRACKS, "models", "estimator", "estimates")
 _CHOSEN: Inputs = (*_PEOPLE, "people", "person")
 _POSES: Inputs = (*_CHOSEN, "heights", "focal_length", "intrinsics", "refinement", "lifter")

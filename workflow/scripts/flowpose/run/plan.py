@@ -6,7 +6,7 @@ from importlib.metadata import distributions
 from pathlib import Path
 
 import flowpose
-from flowpose.api.clip import locate_mediapipe
+from flowpose.api.clip import load_mediapipe, locate_mediapipe
 from flowpose.api.networks import check_device, list_network_files, locate_file
 from flowpose.api.poses import plan_poses
 from flowpose.api.video_flow import parse_video_flow
@@ -57,6 +57,10 @@ class Plan:
         detector, lifter = self.poses.video.detector, self.poses.refinement.network
         has_folder = isinstance(detector, str) and "/" in detector and Path(detector).is_dir()
         self._add("detector files", "detector", detector, [str(detector)] if has_folder else [])
+        if landmarks := self.poses.video.landmarks:
+            self._add("detector files", "landmarks", "", [landmarks])
+            # A wrong file must not cost the earlier results.
+            load_mediapipe(landmarks)
         self._add("lifter", "refinement", "", [lifter] if isinstance(lifter, str) else [])
         for item in self.poses.estimator.models.values():
             self._add("models", "estimator", item.model, filter(None, [item.weights, *item.files]))

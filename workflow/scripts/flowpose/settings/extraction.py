@@ -7,7 +7,7 @@ from pydantic import Field
 from flowpose._utils.validation import Model
 from flowpose.settings.fields import Count, Height, Positive, Side, Text
 from flowpose.settings.merging import get_value
-from flowpose.settings.parts import DENSEFLOW_BOUND_PX, MAX_PEOPLE, WORKING_SIDE_PX
+from flowpose.settings.parts import DENSEFLOW_BOUND_PX, WORKING_SIDE_PX
 
 FlowExport = Literal["flo", "kitti", "denseflow"]
 Export = Literal["bvh", "trc", "c3d", "openpose", "coco", "mmaction", "overlay", FlowExport, "rgb"]
@@ -22,7 +22,7 @@ def only_guides(flow: Any) -> bool:
 class PeopleSettings(Model):
     """The keywords of `video_poses`. Those without a type are validated like a study's keys."""
 
-    people: Count = MAX_PEOPLE
+    people: Count | None = None
     person: Count | None = None
     heights: list[Height] = Field(default_factory=list)
     frames: Any = None
@@ -32,6 +32,7 @@ class PeopleSettings(Model):
     focal_length: Any = None
     intrinsics: Any = None
     detector: Any = "mediapipe"
+    landmarks: Any = None
     estimator: Any = "mediapipe"
     refinement: Any = "guided-sparse"
     device: Literal["auto", "cpu", "cuda"] = "auto"

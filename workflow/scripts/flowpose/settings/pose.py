@@ -68,7 +68,7 @@ class PoseSettings(EnergySettings):
         "whether [our network](../docs/lifter.md) corrects the pose's depth, or a file with other "
         "weights",
     )
-    repair: bool = key(True, "whether left/right swaps and outliers are repaired")
+    repair: bool = key(True, "whether left/right swaps, lost limbs and outliers are repaired")
     follow_flow: bool = key(True, "`false` uses the flow only for the repair and for foot contacts")
 
 

@@ -13,6 +13,7 @@ from flowpose.settings.fields import (
     Crop,
     Cuts,
     Detector,
+    File,
     FocalLength,
     Height,
     Index,
@@ -96,6 +97,11 @@ class VideoSettings(Model):
         "mediapipe",
         "[what finds the people](../docs/detectors.md) for flowpose's tracker: `mediapipe`, "
         "`my.py:build`, or the name of a detector on Hugging Face",
+    )
+    landmarks: File | None = key(
+        None,
+        "the file of [another landmark network](../docs/detectors.md#the-landmark-network) of "
+        "MediaPipe, such as `pose_landmark_heavy.tflite`",
     )
     cuts: Cuts = key(
         "auto",

@@ -84,7 +84,7 @@ def refine_pose(
     if motion.focal_length_px is not None:
         camera = PinholeCamera.from_header(motion.apply_focal_length(initial.header))
 
-    # 2. The flow shows where the estimator has swapped left and right.
+    # 2. The flow shows where the estimator has swapped left and right, or has lost a limb.
     flow = _get_joint_flow(initial, flows, fb_errors)
     estimate = bridge_bad_frames(estimate, time)
     repaired, observations, repairs = repair_estimate(
@@ -105,7 +105,7 @@ def refine_pose(
     # 4. Add the feet, take the camera's rotation out of the pose, and find the ground.
     keypoints = initial.keypoints.apply_repairs(repairs)
     pose = add_feet(pose, keypoints, camera, time)
-    pose = pose.with_detections(keypoints.detected_joints(), observations.confidence)
+    pose = pose.with_detections(observations.keypoints, observations.confidence)
     pose = add_world_frame(pose.in_first_camera(motion))
     return replace(pose.round(), repairs=repairs, loss=energy_history)
 
@@ -193,7 +193,9 @@ def _get_joint_flow(
     for name, stream in (("flows", flows), ("fb_errors", fb_errors)):
         if stream is not None:
             check(len(stream) == n_pairs, name, f"found {len(stream)} for {n_pairs} frame pairs")
-    return sample_joint_flow(flows, initial.keypoints.detected_joints(), fb_errors)
+    flow = sample_joint_flow(flows, initial.keypoints.detected_joints(), fb_errors)
+    # The votes need the flow in both directions, and a dense one has made them no better.
+    return replace(flow, votes=initial.joint_flow.votes) if initial.joint_flow else flow
 
 
 def _replace_joints(estimate: Pose, joints: Joints3D, root: Vectors, camera: PinholeCamera) -> Pose:

@@ -12,11 +12,9 @@ from flowpose.tracking.association import BoxTrack, is_duplicate, match_boxes
 from flowpose.tracking.boxes import box_centre, box_size, enclose
 from flowpose.tracking.colours import BODY_PARTS
 from flowpose.tracking.identity import Tracklet
-from flowpose.tracking.prominence import measure_motion, measure_prominence
+from flowpose.tracking.prominence import MIN_MOTION, measure_keypoint_motion, measure_prominence
 from flowpose.tracking.selection import is_spectator, select_people
 
-# The motion is measured over this time, because keypoints jitter from frame to frame.
-_MOTION_S = 0.3
 # Without colours, a lost track could take anybody. So longer gaps are closed only at the end.
 _MAX_LOST_S = 0.25
 
@@ -87,9 +85,7 @@ def _drop_duplicates(rows: np.ndarray, keypoints: _Keypoints, sizes: Values) -> 
 
 def _make_tracklet(track_id: int, keypoints: _Keypoints, time: Values, size: Size) -> Tracklet:
     boxes, n = enclose(keypoints, size), len(time)
-    later = np.searchsorted(time, time + _MOTION_S).clip(max=n - 1)
-    elapsed_s = np.maximum(time[later] - time, _MOTION_S)[:, None, None]
-    motion = measure_motion((keypoints[later] - keypoints) / elapsed_s, boxes)
+    motion = measure_keypoint_motion(keypoints, time, boxes)
     return Tracklet(
         track_id,
         rows=range(n),
@@ -97,6 +93,7 @@ def _make_tracklet(track_id: int, keypoints: _Keypoints, time: Values, size: Siz
         centre=box_centre(boxes),
         size=box_size(boxes),
         motion=motion,
+        moves=motion > MIN_MOTION,
         prominence=measure_prominence(boxes, motion, size),
         colours=np.full((n, len(BODY_PARTS), 3), np.nan),
         slip=np.zeros(n),

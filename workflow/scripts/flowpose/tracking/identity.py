@@ -9,7 +9,7 @@ The pieces are then linked, like the tracks of somebody who leaves and comes bac
 keypoints come without colours and flow. Their tracks are never cut, and are linked by their places.
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, replace
 from functools import cached_property, partial
 from itertools import pairwise, takewhile
 from typing import NamedTuple
@@ -51,7 +51,6 @@ _NEAR = 0.4
 # Two people who have crossed come out again within this time, and twice that distance.
 _CROSSING_S = 4.0
 
-_PER_FRAME = "rows", "time", "centre", "size", "motion", "prominence", "colours", "slip", "scores"
 _Mask = Bool[np.ndarray, "n"]  # of the frames of a tracklet
 
 
@@ -66,6 +65,7 @@ class Tracklet:
         centre: The middle of the person's box, px, shape (n, 2).
         size: Its longer side, px, shape (n,).
         motion: The result of `measure_motion`, shape (n,).
+        moves: Whether the person really moves, shape (n,).
         prominence: The result of `measure_prominence`, shape (n,).
         colours: The result of `sample_colours`, shape (n, 4, 3).
         slip: The result of `measure_slip`, px, shape (n,).
@@ -80,6 +80,7 @@ class Tracklet:
     centre: Float[np.ndarray, "n 2"]
     size: Values
     motion: Values
+    moves: _Mask
     prominence: Values
     colours: Float[np.ndarray, "n 4 3"]
     slip: Values
@@ -104,7 +105,8 @@ class Tracklet:
 
     def select_frames(self, frames: slice) -> "Tracklet":
         """Cut out the piece with these frames."""
-        arrays = {name: x[frames] for name, x in vars(self).items() if name in _PER_FRAME}
+        values = {field.name: getattr(self, field.name) for field in fields(self)}
+        arrays = {name: x[frames] for name, x in values.items() if not np.isscalar(x)}
         return replace(self, **arrays)
 
 

@@ -43,6 +43,7 @@ _EMPTY_COLUMNS = {
     "scores": np.empty(0, np.float32),
     "flow": np.empty((0, TRACK_STEPS, len(METRO_14), 2), np.float16),
     "fb_error": np.empty((0, len(METRO_14)), np.float16),
+    "votes": np.empty((0, len(METRO_14), 2), np.float16),
 }
 
 

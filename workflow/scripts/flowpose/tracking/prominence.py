@@ -3,12 +3,14 @@
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Size
+from flowpose.arrays import Size, Values
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.tracking.boxes import Boxes, box_centre, box_size
 
 # Below this motion, a person hardly moves. Somebody who walks has about 0.2 sizes/s.
 MIN_MOTION = 0.1
+# The motion is measured over this time, because keypoints jitter from frame to frame.
+_MOTION_S = 0.3
 # A joint counts with at most this speed, so that clapping hands make no performer.
 _MAX_JOINT_SPEED = 0.5
 # The flow has lost a joint if its forward-backward error is above this fraction of the size.
@@ -38,6 +40,15 @@ def measure_motion(
     relative = velocities - np.nanmedian(velocities, axis=-2, keepdims=True)
     speeds = np.minimum(norm(relative) / box_size(boxes)[..., None], _MAX_JOINT_SPEED)
     return np.asarray(np.nanmean(speeds, axis=-1))
+
+
+def measure_keypoint_motion(
+    keypoints: Float[np.ndarray, "n K 2"], time: Values, boxes: Boxes
+) -> Values:
+    """Do what `measure_motion` does, for the keypoints (px) of one track at these times (s)."""
+    later = np.searchsorted(time, time + _MOTION_S).clip(max=len(time) - 1)
+    elapsed_s = np.maximum(time[later] - time, _MOTION_S)[:, None, None]
+    return measure_motion((keypoints[later] - keypoints) / elapsed_s, boxes)
 
 
 def measure_prominence(

@@ -9,13 +9,25 @@ from jaxtyping import Float
 from flowpose.arrays import Indices
 from flowpose.flow.sparse.joint_tracker import JointTracker
 from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
-from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, TRUNK, convert_joints
+from flowpose.geometry.skeletons import (
+    MEDIAPIPE_33,
+    METRO_14,
+    TRUNK,
+    convert_confidence,
+    convert_joints,
+)
 from flowpose.tracking.boxes import box_centre, box_size, enclose
 from flowpose.tracking.colours import compare_colours
 from flowpose.tracking.identity import Tracklet, measure_slip
 from flowpose.tracking.keyframes import VideoFrame
 from flowpose.tracking.observation import Observation, is_on_body
-from flowpose.tracking.prominence import MAX_FB_ERROR, measure_motion, measure_prominence
+from flowpose.tracking.prominence import (
+    MAX_FB_ERROR,
+    MIN_MOTION,
+    measure_keypoint_motion,
+    measure_motion,
+    measure_prominence,
+)
 
 
 @dataclass(frozen=True)
@@ -65,14 +77,18 @@ class Track:
         # Over two frames, because some videos show each image twice.
         velocities = flow[:, 1].astype(np.float32) * rate / 2
         motion = measure_motion(velocities, boxes)
+        time = header.time[self.frames]
+        # The flow may be that of somebody in front, and keypoints jitter. So both must move.
+        moves = np.minimum(motion, measure_keypoint_motion(keypoints, time, boxes)) > MIN_MOTION
         steps = np.diff(self.frames) // used.step
         return Tracklet(
             track_id,
             rows=range(len(self.frames)),
-            time=header.time[self.frames],
+            time=time,
             centre=box_centre(boxes),
             size=box_size(boxes),
             motion=motion,
+            moves=moves,
             prominence=measure_prominence(boxes, motion, image_size),
             colours=self.columns["colours"],
             slip=measure_slip(keypoints[:, TRUNK], flow[:, :, TRUNK], steps),
@@ -126,16 +142,16 @@ class _Recording:
         self._columns: dict[str, bytearray] = defaultdict(bytearray)
         self._shapes: dict[str, tuple[int, ...]] = {}
 
-    def append(
-        self, frame: VideoFrame, keypoints: Float[np.ndarray, "14 2"], **rows: np.ndarray
-    ) -> None:
+    def append(self, frame: VideoFrame, **rows: np.ndarray) -> None:
         """Add a row to each of these columns, and measure the flow at the keypoints."""
         self.frames.append(frame.number)
         for name, row in rows.items():
             self._columns[name] += row.astype(np.float32).tobytes()
             self._shapes[name] = row.shape
         self._flow_rows.append(self.joint_tracker.n_frames)
-        self.joint_tracker.update(frame.pyramid, keypoints)
+        keypoints = convert_joints(rows["joints_2d"], MEDIAPIPE_33, METRO_14)
+        confidence = convert_confidence(rows["confidence"], MEDIAPIPE_33, METRO_14)
+        self.joint_tracker.update(frame.pyramid, keypoints, confidence)
 
     def finish(self, *, has_ended: bool) -> Track:
         """Turn the rows into arrays. A track that has ended loses its last unconfirmed poses."""
@@ -143,7 +159,7 @@ class _Recording:
             name: np.frombuffer(rows, np.float32).reshape(-1, *self._shapes[name])
             for name, rows in self._columns.items()
         }
-        columns["flow"], columns["fb_error"] = self.joint_tracker.result(self._flow_rows)
+        columns |= self.joint_tracker.result(self._flow_rows)
         frames = np.array(self.frames)
         kept = slice(np.searchsorted(frames, self.confirmed, "right") if has_ended else None)
         return Track(self.start, self.first, frames, columns).select_rows(kept)
@@ -181,7 +197,8 @@ class Recorder:
                 self._add_person(frame, recording, people[track_id])
             elif recording.joint_tracker.is_active:
                 # The flow bridges short gaps.
-                recording.joint_tracker.update(frame.pyramid, np.full((len(METRO_14), 2), np.nan))
+                keypoints, confidence = np.full((len(METRO_14), 2), np.nan), np.zeros(len(METRO_14))
+                recording.joint_tracker.update(frame.pyramid, keypoints, confidence)
             else:
                 self._followed_ids.remove(track_id)
 
@@ -196,12 +213,9 @@ class Recorder:
 
     def _add_person(self, frame: VideoFrame, recording: _Recording, person: Observation) -> None:
         """Record a person in a used frame."""
-        joints_2d = self._transform.to_video(person.joints_2d)
-        keypoints = convert_joints(joints_2d, MEDIAPIPE_33, METRO_14)
         recording.append(
             frame,
-            keypoints,
-            joints_2d=joints_2d,
+            joints_2d=self._transform.to_video(person.joints_2d),
             boxes=self._transform.to_video(person.box.reshape(2, 2)).ravel(),
             joints_3d=person.joints_3d,
             confidence=person.confidence,

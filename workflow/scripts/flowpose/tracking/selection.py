@@ -2,20 +2,17 @@
 
 import numpy as np
 
-from flowpose.geometry.interpolation import resample_linear
-from flowpose.geometry.vectors import norm
+from flowpose.geometry.interpolation import find_runs
 from flowpose.tracking.identity import Identity, Tracklet, identify_people
-from flowpose.tracking.prominence import MIN_MOTION, SMALL
+from flowpose.tracking.prominence import SMALL
 from flowpose.tracking.scores import SURE_SCORE, TRACK_SCORE
 
 # Shorter tracks are mostly false positives. One with a low score has to last longer.
 _MIN_TRACK_S, _MIN_UNSURE_TRACK_S = 0.4, 1.0
 # In a very short shot, it is enough if a track lasts for this fraction of it.
 _MIN_TRACK_FRACTION = 0.5
-# Somebody moves if they do so in this fraction of their frames.
-_MOVING_FRACTION = 0.25
-# Within this many sizes of the main person, the flow at somebody's joints may be the main person's.
-_BEHIND = 0.4
+# Somebody moves if they do so in this fraction of their frames, or for this long without a pause.
+_MOVING_FRACTION, _MOVING_S = 0.25, 1.0
 
 
 def select_people(tracks: list[Tracklet], searched_s: float) -> list[Identity]:
@@ -74,10 +71,7 @@ def is_brief(person: Identity, searched_s: float) -> bool:
 
 def is_spectator(person: Identity, main: Identity) -> bool:
     """Tell whether somebody is small beside the main person, and hardly moves."""
-    main_size = np.median(main.join("size"))
-    centre = resample_linear(main.join("centre"), main.join("time"), person.join("time"), np.inf)
-    is_apart = norm(person.join("centre") - centre) > _BEHIND * main_size
-    moves = is_apart & (person.join("motion") > MIN_MOTION)
-    return bool(
-        np.median(person.join("size")) < SMALL * main_size and moves.mean() < _MOVING_FRACTION
-    )
+    time, moves = person.join("time"), person.join("moves")
+    longest_s = max((np.ptp(time[run]) for run in find_runs(moves)), default=0)
+    is_small = np.median(person.join("size")) < SMALL * np.median(main.join("size"))
+    return bool(is_small and moves.mean() < _MOVING_FRACTION and longest_s < _MOVING_S)

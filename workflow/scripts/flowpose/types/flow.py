@@ -10,8 +10,10 @@ from flowpose._utils.rounding import choose_flow_unit
 from flowpose.arrays import FbErrorMap, Flow, Joints2D
 from flowpose.geometry.frames import FramesHeader
 
-# A keypoint is tracked for this many frames, so that its track leads past two wrong keypoints.
+# A keypoint is tracked for this many frames, so that its track leads past two missing keypoints.
 TRACK_STEPS = 3
+# A confident keypoint votes in this many frames before and after its own.
+VOTE_STEPS = 6
 
 Tracks = Float[np.ndarray, "steps T 14 2"]  # see JointFlow
 
@@ -49,37 +51,41 @@ class JointFlow:
             (steps, T, 14, 2). Element [k, t] starts at the keypoints of frame t, and is in frame
             t + k + 1. It is NaN if the track is lost, or if the sequence has ended.
         fb_error: The forward-backward error of the first step, px, shape (T-1, 14).
+        votes: Where the confident keypoints of the frames around it put each doubtful keypoint, px,
+            shape (T, 14, 2). It is NaN or None if they do not agree.
     """
 
     tracks: Tracks
     fb_error: Float[np.ndarray, "pairs 14"]
+    votes: Joints2D | None = None
 
     @classmethod
     def from_video_px(
         cls,
-        displacements: Float[np.ndarray, "T steps 14 2"],
-        fb_error: Float[np.ndarray, "T 14"],
         keypoints: Joints2D,
         header: FramesHeader,
+        flow: Float[np.ndarray, "T steps 14 2"],
+        fb_error: Float[np.ndarray, "T 14"],
+        votes: Joints2D,
     ) -> "JointFlow":
         """Convert a flow that was measured in the video to px of the frames.
 
         Args:
-            displacements: How far each keypoint has moved after 1, 2, ... frames, px of the video.
-            fb_error: The forward-backward error of the first step, px of the video.
             keypoints: Where the tracks start, px of the frames, shape (T, 14, 2).
+            flow: As in `People`, like `fb_error` and `votes`.
         """
         transform = header.crop
         starts = transform.to_video(keypoints).astype(np.float32)
         tracks = np.empty((TRACK_STEPS, *keypoints.shape), np.float32)
         for step in range(TRACK_STEPS):
             # Each end is converted by the crop of its own frame. Those that wrap around are NaN.
-            ends = np.roll(starts + displacements[:, step], step + 1, 0)
+            ends = np.roll(starts + flow[:, step], step + 1, 0)
             ends[: step + 1] = np.nan
             tracks[step] = transform.to_frame(ends)
             tracks[step] = np.roll(tracks[step], -step - 1, 0)
         scale = np.mean(transform.scale, axis=-1, keepdims=True)
-        return cls(tracks, (scale * fb_error)[:-1].astype(np.float32))
+        votes = transform.to_frame(starts + votes).astype(np.float32)
+        return cls(tracks, (scale * fb_error)[:-1].astype(np.float32), votes)
 
 
 @dataclass(frozen=True)

@@ -17,7 +17,7 @@ class TrackInfo:
 
     Attributes:
         person: Their number. None if nobody was found.
-        n_other_people: How many other people were found.
+        n_other_people: How many other people were found, without the unsure tracks.
         ends_at_crossing: Whether they cannot be told from another person after the last frame.
         doubt: Why the track is unsure, as a clause. It is empty for a sure one.
         scores: How sure the tracker's pose is in each frame, from 0 to 1, shape (T,). It is 0

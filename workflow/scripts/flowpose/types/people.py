@@ -47,6 +47,7 @@ class People:
         flow: How far the optical flow has moved the METRO_14 joints after 1, 2, ... of the frames
             that were searched, px of the video, shape (n, steps, 14, 2).
         fb_error: The forward-backward error of its first step, px of the video, shape (n, 14).
+        votes: How far the votes move each doubtful keypoint, px of the video, shape (n, 14, 2).
         background: The flow of the background, with a row for each searched frame of the shots.
         searched: The numbers of the frames that the key `frames` selects.
         shots: Those that were searched, if the cuts and the black bars are known.
@@ -74,6 +75,7 @@ class People:
     needs_checks: bool = True
     flow: Float[np.ndarray, "n steps 14 2"] | None = None
     fb_error: Float[np.ndarray, "n 14"] | None = None
+    votes: Float[np.ndarray, "n 14 2"] | None = None
     background: BackgroundFlow | None = None
     searched: range = range(0)
     shots: tuple[Shot, ...] = ()
@@ -156,14 +158,16 @@ class People:
             The flow at the keypoints in px of the frames, and that of the background. None if it
             was not measured in exactly these frames.
         """
-        if self.flow is None or self.fb_error is None or self.background is None:
+        if self.flow is None or self.background is None:
             return None
         used = header.frame_range
         first = self.searched.index(used.start) if used.start in self.searched else 0
         frames = slice(first, first + len(used))
         if self.searched[frames] != used:
             return None
-        # Frames without the person get any row: their keypoints are NaN, and so are their tracks.
         rows = np.searchsorted(self.frames, header.index).clip(max=len(self.frames) - 1)
-        flow = JointFlow.from_video_px(self.flow[rows], self.fb_error[rows], keypoints, header)
+        columns = {name: getattr(self, name)[rows] for name in ("flow", "fb_error", "votes")}
+        for values in columns.values():
+            values[self.frames[rows] != header.index] = np.nan
+        flow = JointFlow.from_video_px(keypoints, header, **columns)
         return SparseFlow(flow, self.background.select_frames(frames))

@@ -51,19 +51,21 @@ class PaperVariables:
 
 @dataclass(frozen=True)
 class Repairs:
-    """The left/right swaps and outliers that the refinement has detected.
+    """What the refinement has repaired in its inputs.
 
     Attributes:
         keypoints_swapped: In which LIMB_GROUPS the keypoints are swapped, shape (T, 3).
         pose_swapped: In which LIMB_GROUPS the 3D estimate is swapped, shape (T, 3).
         outliers: Which keypoints are outliers, shape (T, 14). The joints are in their order after
             the swaps are undone.
+        carried: Likewise, which were lost, and have been carried to their limb by the flow.
         depth_mirrored: The frames in which the depth of the 3D estimate is mirrored, shape (T,).
     """
 
     keypoints_swapped: Bool[np.ndarray, "T 3"]
     pose_swapped: Bool[np.ndarray, "T 3"]
     outliers: Bool[np.ndarray, "T 14"]
+    carried: Bool[np.ndarray, "T 14"]
     depth_mirrored: FrameMask | None = None
 
     @property
@@ -72,16 +74,17 @@ class Repairs:
         return (self.keypoints_swapped | self.pose_swapped).any(1)
 
     def summary(self) -> list[str]:
-        """Describe each swapped limb group and each joint with outliers in a line of the log."""
+        """Describe each swapped limb group and each repaired joint in a line of the log."""
         lines = []
         swaps = {"keypoints": self.keypoints_swapped, "pose": self.pose_swapped}
         for source, swapped in swaps.items():
             for group, mask in zip(LIMB_GROUPS, swapped.T, strict=True):
                 if frames := np.flatnonzero(mask).tolist():
                     lines.append(f"{source}: left and right {group} swapped in frames {frames}")
-        for joint, mask in zip(METRO_14.joints, self.outliers.T, strict=True):
-            if frames := np.flatnonzero(mask).tolist():
-                lines.append(f"keypoints: {joint} is ignored as an outlier in frames {frames}")
+        for repair, masks in ("ignored as an outlier", self.outliers), ("carried", self.carried):
+            for joint, mask in zip(METRO_14.joints, masks.T, strict=True):
+                if frames := np.flatnonzero(mask).tolist():
+                    lines.append(f"keypoints: {joint} is {repair} in frames {frames}")
         return lines
 
 
@@ -107,8 +110,7 @@ class Pose:
             estimate has no rotation, and is in the axes of each frame's camera.
         residual: How far each refined joint is from its keypoint, in m at the person, shape
             (T, 14). It is NaN without a keypoint. An initial estimate has none.
-        repairs: The swaps and outliers that the refinement has found in its inputs. None if it has
-            not searched for any.
+        repairs: What the refinement has repaired. None if it has not searched for faults.
         traits: What is still to be mended, if this is an estimate.
         paper: What only the paper's method needs.
         loss: The energy at the start of the refinement, and after each of its iterations.
@@ -296,15 +298,14 @@ class Keypoints:
         return Keypoints(self.joints_2d, confidence, feet, raw)
 
     def apply_repairs(self, repairs: Repairs | None) -> "Keypoints":
-        """Undo left/right swaps, and give outliers the confidence 0. None changes nothing."""
+        """Undo swaps, and drop outliers and the feet of lost ankles. None changes nothing."""
         if repairs is None:
             return self
         swapped = repairs.keypoints_swapped
         feet = self.feet
         if feet is not None:
-            # A foot is swapped or removed together with its ankle.
             feet = np.where(swapped[:, _LEGS, None, None], np.roll(feet, 2, axis=1), feet)
-            feet[repairs.outliers[:, ANKLE_OF], 2] = 0
+            feet[(repairs.outliers | repairs.carried)[:, ANKLE_OF], 2] = 0
         frames = np.arange(len(swapped))[:, None]
         order = swap_permutations(swapped)
         confidence = np.where(repairs.outliers, 0, self.confidence[frames, order])

@@ -78,6 +78,7 @@ class Evaluation:
                 ("left and right keypoints repaired", [*LIMB_GROUPS], repairs.keypoints_swapped),
                 ("left and right of the pose repaired", [*LIMB_GROUPS], repairs.pose_swapped),
                 ("keypoints ignored", METRO_14.joints, repairs.outliers),
+                ("carried by the flow", METRO_14.joints, repairs.carried),
             ):
                 for t in np.flatnonzero(flags.any(1)):
                     remarks[t].append(f"{repair}: {', '.join(np.array(names)[flags[t]])}")

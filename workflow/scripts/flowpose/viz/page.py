@@ -184,6 +184,7 @@ def _collect_person(
         "joints": (_to_list(row, 1) for row in joints_cm),
         "camera": (100 * person.camera_to_world[:3, 3]).round().tolist(),
         "hidden": [np.flatnonzero(~row).tolist() for row in person.seen],
+        "carried": [np.flatnonzero(row).tolist() for row in person.carried],
         "bones": [[a, b, names[a][:2] == names[b][:2] == "l_"] for a, b in bones],
         "angles": _group_angles(angles, name_angles(person.find_uncertain_angles()), colour),
     }

@@ -26,16 +26,16 @@ def summarise_people(people: Mapping[int, Person], header: FramesHeader) -> list
     first, *others = people.values()
     if not others:
         return summarise(first) + about_shots
-    *labels, last = map(str, people)
-    names = f"the people {', '.join(labels)} and {last}"
-    if len(people) > _MAX_LISTED_PEOPLE:
-        names = f"{len(people)} people"
-    sentences = [f"This page shows {names}.", *about_shots]
+    sure = [number for number, person in people.items() if person.sure]
+    shown = [_name_people(sure)] if sure else []
+    if n_unsure := len(people) - len(sure):
+        shown.append("one unsure track" if n_unsure == 1 else f"{n_unsure} unsure tracks")
+    sentences = [f"This page shows {', and '.join(shown)}.", *about_shots]
     if about_shots:
         sentences.append("Each shot has its own ground, and people get new numbers after a cut.")
-    if not all(person.sure for person in people.values()):
-        sentences.append("A question mark shows that a track is unsure.")
-    if (n_left_out := first.track.n_other_people - len(others)) > 0:
+    if n_unsure:
+        sentences.append("An unsure track has a question mark, and may be an animal or an object.")
+    if (n_left_out := first.track.n_other_people + first.sure - len(sure)) > 0:
         sentences.append(f"The tracker has found {n_left_out} more.")
     if len({person.shot for person in people.values()}) < len(people):
         sentences.append("Unless their heights were given, their sizes assume a level ground.")
@@ -57,14 +57,26 @@ def summarise(person: Person) -> list[str]:
     sentences = [_name_person(person), f"{seconds}."]
     if gaps := "; ".join(_list_gaps(person, edges)):
         sentences.append(f"{gaps.capitalize()}.")
+    if n_carried := person.carried.any(1).sum():
+        sentences.append(
+            f"The flow has carried a lost joint in {n_carried} of {len(edges) - 1} frames."
+        )
     if person.track.doubt:
         sentences.append(f"The track is unsure, because {person.track.doubt}.")
     return sentences
 
 
+def _name_people(numbers: list[int]) -> str:
+    *labels, last = map(str, numbers)
+    if len(numbers) > _MAX_LISTED_PEOPLE:
+        return f"{len(numbers)} people"
+    return f"the people {', '.join(labels)} and {last}" if labels else f"person {last}"
+
+
 def _name_person(person: Person) -> str:
     """Say who is shown, and how to choose somebody else."""
-    sentence = f"This page shows person {person.track.person}"
+    kind = "person" if person.sure else "the unsure track"
+    sentence = f"This page shows {kind} {person.track.person}"
     if n := person.track.n_other_people:
         others = "one other person" if n == 1 else f"{n} other people"
         advice = advise_key("person", 2 if person.track.person == 1 else 1)

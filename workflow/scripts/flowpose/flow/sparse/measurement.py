@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Joints2D, Progress
+from flowpose.arrays import Progress
 from flowpose.flow.sparse.background import BACKGROUND_SIDE_PX, BackgroundTracker
 from flowpose.flow.sparse.joint_tracker import JointTracker
 from flowpose.flow.sparse.lucas_kanade import Pyramid, build_pyramid
@@ -18,11 +18,12 @@ from flowpose.geometry.vectors import is_finite
 from flowpose.io.video.image_array import VideoInput
 from flowpose.io.video.source import VideoSource
 from flowpose.types.flow import JointFlow, SparseFlow
+from flowpose.types.pose import Keypoints
 
 
 def track_sparse_flow(
     video: VideoInput,
-    keypoints: Joints2D,
+    keypoints: Keypoints,
     header: FramesHeader,
     *,
     fps: float | None = None,
@@ -32,7 +33,7 @@ def track_sparse_flow(
 
     Args:
         video: A video file, or a folder of images.
-        keypoints: Positions in px of the frames, shape (T, 14, 2); NaN where undetected.
+        keypoints: In px of the frames.
         fps: A frame rate, Hz, that replaces that of the video; see `open_video`.
 
     Returns:
@@ -45,14 +46,14 @@ def track_sparse_flow(
     source = VideoSource(video, fps=fps, progress=progress)
     joint_tracker, background = JointTracker(), BackgroundTracker(info.size)
     images = source.read_images(info, header.frame_range, info.size)
-    for image, points in zip(images, header.crop.to_video(keypoints), strict=True):
+    points = keypoints.detected_joints()
+    rows = zip(images, header.crop.to_video(points), keypoints.confidence, strict=True)
+    for image, joints, confidence in rows:
         pyramid = build_pyramid(image)
-        joint_tracker.update(pyramid, points)
-        update_background(background, pyramid, [points])
-    flow, fb_error = joint_tracker.result(range(len(keypoints)))
-    return SparseFlow(
-        JointFlow.from_video_px(flow, fb_error, keypoints, header), background.result()
-    )
+        joint_tracker.update(pyramid, joints, confidence)
+        update_background(background, pyramid, [joints])
+    flow = JointFlow.from_video_px(points, header, **joint_tracker.result(range(len(points))))
+    return SparseFlow(flow, background.result())
 
 
 def update_background(

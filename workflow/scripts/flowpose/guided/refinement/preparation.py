@@ -4,6 +4,7 @@ import logging
 from dataclasses import replace
 
 import numpy as np
+from jaxtyping import Bool
 
 from flowpose.arrays import (
     Joints3D,
@@ -13,6 +14,7 @@ from flowpose.arrays import (
 )
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import HIPS, swap_permutations
+from flowpose.geometry.vectors import mask_points
 from flowpose.guided.refinement.energy import Observations
 from flowpose.guided.refinement.flips import undo_depth_flips
 from flowpose.guided.refinement.flow_weights import (
@@ -20,7 +22,8 @@ from flowpose.guided.refinement.flow_weights import (
     compute_flow_weights,
     detect_foot_contact,
 )
-from flowpose.guided.refinement.repair import detect_swaps_and_outliers, undo_pose_swaps
+from flowpose.guided.refinement.lost_limbs import carry_lost_limbs
+from flowpose.guided.refinement.repair import detect_outliers, detect_swaps, undo_pose_swaps
 from flowpose.types.camera import Rotations
 from flowpose.types.flow import JointFlow
 from flowpose.types.pose import Keypoints, Pose, Repairs
@@ -43,7 +46,7 @@ def repair_estimate(
     *,
     repair: bool,
 ) -> tuple[Pose, Observations, Repairs | None]:
-    """Undo left/right swaps and flips of the depth, and drop the outliers among the keypoints.
+    """Undo left/right swaps and flips of the depth, carry lost limbs, and drop outliers.
 
     Args:
         time: The time of each frame, s, shape (T,).
@@ -56,16 +59,25 @@ def repair_estimate(
     hips = np.nan_to_num(estimate.joints_3d[:, HIPS].mean(1))
     joints, root = estimate.joints_3d - hips[:, None], estimate.root_translation + hips
     flow_weights = compute_flow_weights(flow, estimate.px_per_m)
-    repairs = None
+    observations, repairs = _collect_observations(keypoints, flow, flow_weights, time), None
     if repair:
-        pixels = keypoints.detected_joints()
-        repairs = detect_swaps_and_outliers(joints, pixels, flow.tracks, flow_weights, camera, time)
-        _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
+        observations, repairs = _repair_keypoints(observations, joints, flow, camera)
+        # The lifting network and the robust loss withstand outliers. Another tool's pose may not.
+        if not estimate.traits.needs_lifting:
+            outliers = detect_outliers(
+                observations.keypoints, flow.tracks, repairs.keypoints_swapped
+            )
+            repairs = replace(repairs, outliers=outliers & ~repairs.carried)
+            observations = _drop_keypoints(observations, repairs.outliers)
         joints = undo_pose_swaps(joints, repairs.pose_swapped)
         flipped, joints = joints, undo_depth_flips(joints, time, estimate.estimated)
         repairs = replace(repairs, depth_mirrored=(np.abs(joints - flipped) > 0).any((1, 2)))
+        _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
+    # An undetected joint may be occluded. Then the flow there is that of something else.
+    is_detected = observations.confidence > 0
+    flow_weights = np.where(is_detected[:-1] & is_detected[1:], observations.flow_weights, 0)
     repaired = replace(estimate, joints_3d=joints, root_translation=root)
-    return repaired, _collect_observations(keypoints, flow, flow_weights, repairs, time), repairs
+    return repaired, replace(observations, flow_weights=flow_weights), repairs
 
 
 def add_foot_contact(
@@ -104,38 +116,49 @@ def compute_prior_weights(estimate: Pose, repairs: Repairs | None) -> Weights:
     weights = np.ones(estimate.joints_3d.shape[:2], np.float32)
     weights[~estimate.estimated] = _UNRELIABLE_PRIOR_WEIGHT
     if repairs is not None:
-        was_repaired = repairs.outliers | repairs.pose_swapped.any(1, keepdims=True)
+        was_repaired = (
+            repairs.outliers | repairs.carried | repairs.pose_swapped.any(1, keepdims=True)
+        )
         weights[was_repaired] = _UNRELIABLE_PRIOR_WEIGHT
     return weights
 
 
 def _collect_observations(
-    keypoints: Keypoints,
-    flow: JointFlow,
-    flow_weights: FlowWeights,
-    repairs: Repairs | None,
-    time: Times,
+    keypoints: Keypoints, flow: JointFlow, flow_weights: FlowWeights, time: Times
 ) -> Observations:
-    """Collect the repaired keypoints and their flow in px of the frames, without foot contacts.
-
-    Args:
-        flow_weights: The reliability of the flow, 0 to 1, shape (T-1, 14).
-        repairs: The swaps and outliers among the keypoints. None changes nothing.
-        time: The time of each frame, s, shape (T,).
-    """
-    joint_flow = flow.tracks[0, :-1] - keypoints.detected_joints()[:-1]
-    if repairs is not None:
-        keypoints = keypoints.apply_repairs(repairs)
-        permutations = swap_permutations(repairs.keypoints_swapped[:-1])
-        joint_flow = np.take_along_axis(joint_flow, permutations[..., None], axis=1)
-        flow_weights = np.take_along_axis(flow_weights, permutations, axis=1)
-    is_detected = keypoints.confidence > 0
+    """Collect the keypoints and their flow in px of the frames, without foot contacts."""
+    points, confidence = keypoints.detected_joints(), keypoints.confidence
     return Observations(
         time=time,
-        keypoints=keypoints.detected_joints(),
-        confidence=np.where(is_detected, np.clip(keypoints.confidence, _MIN_CONFIDENCE, 1), 0),
-        joint_flow=np.nan_to_num(joint_flow),
-        # An undetected joint may be occluded. Then the flow there is that of something else.
-        flow_weights=np.where(is_detected[:-1] & is_detected[1:], flow_weights, 0),
-        foot_contact=np.zeros((len(joint_flow), 2)),
+        keypoints=points,
+        confidence=np.where(confidence > 0, np.clip(confidence, _MIN_CONFIDENCE, 1), 0),
+        joint_flow=np.nan_to_num(flow.tracks[0, :-1] - points[:-1]),
+        flow_weights=flow_weights,
+        foot_contact=np.zeros((len(flow_weights), 2)),
     )
+
+
+def _repair_keypoints(
+    observations: Observations, joints: Joints3D, flow: JointFlow, camera: PinholeCamera
+) -> tuple[Observations, Repairs]:
+    """Undo their swaps, and move the doubtful ones to their votes. The swaps of the pose remain."""
+    keypoints, time = observations.keypoints, observations.time
+    swapped, pose_swapped = detect_swaps(joints, keypoints, flow.tracks, camera, time)
+    frames, order = np.arange(len(swapped))[:, None], swap_permutations(swapped)
+    observations = replace(
+        observations,
+        keypoints=keypoints[frames, order],
+        confidence=observations.confidence[frames, order],
+        joint_flow=observations.joint_flow[frames[:-1], order[:-1]],
+        flow_weights=observations.flow_weights[frames[:-1], order[:-1]],
+    )
+    outliers, carried = np.zeros((2, *order.shape), bool)
+    if flow.votes is not None:
+        observations, carried = carry_lost_limbs(observations, flow.votes, swapped)
+    return observations, Repairs(swapped, pose_swapped, outliers, carried)
+
+
+def _drop_keypoints(observations: Observations, mask: Bool[np.ndarray, "T 14"]) -> Observations:
+    confidence = np.where(mask, 0, observations.confidence)
+    keypoints = mask_points(observations.keypoints, ~mask)
+    return replace(observations, keypoints=keypoints, confidence=confidence)

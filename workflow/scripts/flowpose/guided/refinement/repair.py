@@ -17,7 +17,7 @@ from itertools import product
 
 import numpy as np
 from jaxtyping import Bool, Float, Int
-from scipy.ndimage import correlate1d, maximum_filter1d
+from scipy.ndimage import correlate1d
 
 from flowpose._utils.batches import in_batches
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Pixels, Times, Values
@@ -36,27 +36,17 @@ from flowpose.geometry.skeletons import (
 from flowpose.geometry.vectors import (
     is_finite,
     left_to_right,
-    mask_points,
     norm,
     normalize,
     person_height,
 )
-from flowpose.guided.refinement.flow_weights import FlowWeights
 from flowpose.types.flow import TRACK_STEPS, Tracks
-from flowpose.types.pose import Repairs
 
-# The flow bridges at most this many consecutive outliers, or frames without keypoints.
+# The flow bridges at most this many consecutive frames without keypoints.
 _MAX_GAP_FRAMES = TRACK_STEPS - 1
 
-# An outlier counts only if the flow before or after it has at least this weight. Otherwise, the
-# flow may have lost a fast limb.
-_MIN_FLOW_WEIGHT = 0.5
-# In the search for outliers, a keypoint that is further from its track costs no more.
-_MAX_TRACK_DISTANCE = 0.35
-# Cost of declaring a keypoint an outlier.
-_FIRST_OUTLIER_COST = 0.35
-# Cost of each further outlier in a row. It is lower, because outliers come in runs.
-_NEXT_OUTLIER_COST = 0.15
+# A keypoint that is farther from a track has left it.
+_MAX_TRACK_DISTANCE = 0.12
 
 # In the search for swaps, a larger distance costs no more, so that one joint cannot decide.
 _MAX_JOINT_DISTANCE = 0.2
@@ -121,36 +111,29 @@ _PRIOR_COSTS = _SWAP_COST * _STATES.mean(1) + np.where(
     _CROSSED_LEGS_COST + np.where(_HIPS_SWAPPED != _ARMS_SWAPPED, _HIPS_ONLY_COST, 0),
     0,
 )
+Swaps = Bool[np.ndarray, "T 3"]  # of each of the LIMB_GROUPS
 _StateCosts = Float[np.ndarray, "_ 8"]  # of each state, in each frame or pair of frames
 
 
-def detect_swaps_and_outliers(
-    joints: Joints3D,
-    keypoints: Joints2D,
-    tracks: Tracks,
-    flow_weights: FlowWeights,
-    camera: PinholeCamera,
-    time: Times,
-) -> Repairs:
-    """Detect left/right swaps in the keypoints and in the pose, and outliers among the keypoints.
+def detect_swaps(
+    joints: Joints3D, keypoints: Joints2D, tracks: Tracks, camera: PinholeCamera, time: Times
+) -> tuple[Swaps, Swaps]:
+    """Detect left/right swaps in the keypoints and in the pose.
 
     Args:
         joints: The estimated joints relative to the root, m, shape (T, 14, 3).
         keypoints: Positions in px, shape (T, 14, 2); NaN where undetected.
         tracks: Where the flow moves the keypoints, px; see `JointFlow`.
-        flow_weights: The reliability of the flow at the keypoints, 0 to 1, shape (T-1, 14).
         time: The time of each frame, s, shape (T,).
 
     Returns:
-        What has to be repaired. The outliers refer to the joints after the swaps are undone.
+        Which LIMB_GROUPS are swapped in the keypoints, and which in the pose, shape (T, 3).
     """
     height_px = person_height(keypoints)
-    keypoints_swapped = np.zeros((len(joints), len(LIMB_GROUPS)), bool)
-    pose_swapped = np.zeros_like(keypoints_swapped)
+    swapped = np.zeros((2, len(joints), len(LIMB_GROUPS)), bool)
     # During a long gap, the person may have turned around. So each segment is solved separately.
-    segments = _split_at_long_gaps(keypoints)
-    for segment in segments:
-        keypoints_swapped[segment], pose_swapped[segment] = _detect_swaps(
+    for segment in _split_at_long_gaps(keypoints):
+        swapped[:, segment] = _detect_swaps(
             keypoints[segment],
             tracks[:, segment],
             joints[segment],
@@ -158,29 +141,36 @@ def detect_swaps_and_outliers(
             time[segment],
             height_px,
         )
-
-    # Undo the swaps first, or they would look like outliers.
-    permutations = swap_permutations(keypoints_swapped)
-    keypoints = np.take_along_axis(keypoints, permutations[..., None], axis=1)
-    tracks = np.take_along_axis(tracks, permutations[None, ..., None], axis=2)
-    flow_weights = np.take_along_axis(flow_weights, permutations[:-1], axis=1)
-
-    padded_weights = np.pad(flow_weights, ((1, 1), (0, 0)))
-    has_reliable_flow = np.maximum(padded_weights[:-1], padded_weights[1:]) >= _MIN_FLOW_WEIGHT
-    outliers = _detect_outliers(keypoints, tracks, height_px)
-    outliers &= has_reliable_flow & is_finite(keypoints)
-
-    bounced = np.zeros_like(keypoints_swapped)
-    inliers = mask_points(keypoints, ~outliers) / height_px
-    for segment in segments:
-        bounced[segment, _LEGS] = _detect_bouncing_legs(
-            inliers[segment], keypoints_swapped[segment, _LEGS], time[segment]
-        )
-    outliers = np.take_along_axis(outliers, swap_permutations(bounced), axis=1)
-    return Repairs(keypoints_swapped ^ bounced, pose_swapped ^ bounced, outliers)
+        order = swap_permutations(swapped[0, segment])[..., None]
+        repaired = np.take_along_axis(keypoints[segment], order, axis=1)
+        swapped[:, segment, _LEGS] ^= _detect_bouncing_legs(repaired / height_px, time[segment])
+    return swapped[0], swapped[1]
 
 
-def undo_pose_swaps(joints: Joints3D, swapped: Bool[np.ndarray, "T 3"]) -> Joints3D:
+def detect_outliers(
+    keypoints: Joints2D, tracks: Tracks, swapped: Swaps
+) -> Bool[np.ndarray, "T 14"]:
+    """Detect keypoints that leave the flow's track for one or two frames, and then return to it.
+
+    Args:
+        keypoints: Positions in px with the swaps undone, shape (T, 14, 2); NaN where undetected.
+        tracks: As in `JointFlow`, with the estimator's left and right.
+        swapped: The swaps of the keypoints, shape (T, 3).
+    """
+    tracks = np.take_along_axis(tracks, swap_permutations(swapped)[None, ..., None], axis=2)
+    # Element [k, t] compares the track from frame t with the keypoint k + 1 frames later.
+    later = np.array([np.roll(keypoints, -step - 1, axis=0) for step in range(len(tracks))])
+    distances = norm(later - tracks) / person_height(keypoints)
+    is_outlier = np.zeros(keypoints.shape[:2], bool)
+    for n_skipped in range(1, len(tracks)):
+        leaves = (distances[:n_skipped] > _MAX_TRACK_DISTANCE).all(0)
+        frames, joints = np.nonzero(leaves & (distances[n_skipped] < _MAX_TRACK_DISTANCE))
+        for step in range(1, n_skipped + 1):
+            is_outlier[frames + step, joints] = True
+    return is_outlier
+
+
+def undo_pose_swaps(joints: Joints3D, swapped: Swaps) -> Joints3D:
     """Give the joints of a 3D pose their right names.
 
     An estimator that confuses the legs in the image may still put each at the depth of its hip.
@@ -209,50 +199,6 @@ def _split_at_long_gaps(keypoints: Joints2D) -> list[slice]:
     return [slice(segment[0], segment[-1] + 1) for segment in segments if len(segment) > 0]
 
 
-def _detect_outliers(
-    keypoints: Joints2D, tracks: Tracks, height_px: float
-) -> Bool[np.ndarray, "T 14"]:
-    """Detect keypoints that contradict the flow, while those before and after them agree with it.
-
-    They are the ones that the shortest path through a joint's keypoints skips. A step from one
-    keypoint to a later one costs the distance between the later one and the track of the first.
-
-    Returns:
-        Which keypoints are outliers. The first and the last one never are.
-    """
-    n_frames, n_joints = keypoints.shape[:2]
-    # Element [t, k] is the cost of the step to frame t that skips k frames.
-    step_costs = np.full((n_frames, len(tracks), n_joints), np.inf, np.float32)
-    for n_skipped, track in enumerate(tracks):
-        distance = norm(keypoints[n_skipped + 1 :] - track[: -n_skipped - 1]) / height_px
-        if n_skipped == 0:
-            # The step from the previous frame is always possible.
-            costs = np.nan_to_num(np.minimum(distance, _MAX_TRACK_DISTANCE))
-        else:
-            # Frames can be skipped only if the track leads past them to the keypoint.
-            skip_cost = _FIRST_OUTLIER_COST + _NEXT_OUTLIER_COST * (n_skipped - 1)
-            costs = np.where(distance < _MAX_TRACK_DISTANCE, distance + skip_cost, np.inf)
-        step_costs[n_skipped + 1 :, n_skipped] = costs
-
-    # The costs of the best paths to the last few frames, the latest first.
-    path_costs = np.zeros((len(tracks), n_joints))
-    predecessors = np.full((n_frames, n_joints), -1, np.int32)
-    for t in range(1, n_frames):
-        candidates = path_costs + step_costs[t]
-        predecessors[t] = t - 1 - candidates.argmin(0)
-        path_costs[1:] = path_costs[:-1]
-        path_costs[0] = candidates.min(0)
-
-    # Follow the paths of all joints back from the last frame.
-    is_outlier = np.ones((n_frames, n_joints), bool)
-    joints = np.arange(n_joints)
-    frames = np.full(n_joints, n_frames - 1)
-    while (active := frames >= 0).any():
-        is_outlier[frames[active], joints[active]] = False
-        frames = np.where(active, predecessors[frames, joints], -1)
-    return is_outlier
-
-
 def _detect_swaps(
     keypoints: Joints2D,
     tracks: Tracks,
@@ -260,7 +206,7 @@ def _detect_swaps(
     camera: PinholeCamera,
     time: Times,
     height_px: float,
-) -> tuple[Bool[np.ndarray, "T 3"], Bool[np.ndarray, "T 3"]]:
+) -> tuple[Swaps, Swaps]:
     """Detect which LIMB_GROUPS are swapped in the keypoints, and which in the pose."""
     # An ambiguous frame loses its keypoints, and repeats the pose of the frame before it.
     is_ambiguous = _find_ambiguous_frames(keypoints, tracks, height_px)
@@ -301,22 +247,14 @@ def _find_unfounded_swaps(joints: Joints3D, states: Int[np.ndarray, "T"], time: 
     return is_unfounded
 
 
-def _detect_bouncing_legs(keypoints: Joints2D, were_swapped: FrameMask, time: Times) -> FrameMask:
-    """Find the frames whose legs must be swapped, so that they pass each other where they meet.
-
-    Args:
-        keypoints: With the other swaps undone.
-        were_swapped: The frames in which that has changed the legs.
-    """
+def _detect_bouncing_legs(keypoints: Joints2D, time: Times) -> FrameMask:
+    """Find the frames whose legs must be swapped, so that they pass each other where they meet."""
     radius = round(_MOMENTUM_S / frame_interval(time))
     if radius < _MIN_MOMENTUM_FRAMES or len(time) < 2 * radius:
         return np.zeros(len(time), bool)
     separation = np.diff(keypoints[:, LIMBS[0]], axis=2)[:, :, 0] * _SEPARATION_WEIGHTS[:, None]
     distance = np.nan_to_num(norm(separation[:, 1:]).mean(1), nan=np.inf)
     gains = _compute_swap_gains(separation, distance, radius)
-    # Where a repair begins or ends, the legs may seem to bounce because of it.
-    is_edge = maximum_filter1d(np.diff(were_swapped, prepend=were_swapped[0]), 2 * radius + 1)
-    gains[is_edge] = np.minimum(gains[is_edge], 0)
 
     # Names can change once at each meeting, between the two frames where that gains most.
     lead = separation[:, 1:, 0].mean(1)

@@ -81,6 +81,7 @@ def _add_people(h5: h5py.Group, people: People) -> None:
         joints = METRO_14.joints
         hdf5.add(h5, "flow", people.flow, axes="row step joint xy", unit="px", joints=joints)
         hdf5.add(h5, "fb_error", people.fb_error, axes="row joint", unit="px", joints=joints)
+        hdf5.add(h5, "votes", people.votes, axes="row joint xy", unit="px", joints=joints)
     if people.background is not None:
         add_background_flow(h5, people.background)
     h5.attrs["searched"] = people.searched.start, people.searched.stop, people.searched.step

@@ -124,6 +124,8 @@ def write_keypoints(
             for step, tracks in enumerate(flow.tracks, 1):
                 add_joints(h5, f"tracks/{step}", tracks, joints)
             add(h5, "fb_error", flow.fb_error, axes="pair joint", unit="px", joints=joints)
+            if flow.votes is not None:
+                add(h5, "votes", flow.votes, axes="frame joint xy", unit="px", joints=joints)
             add_background_flow(h5, sparse_flow.background)
 
 
@@ -202,12 +204,13 @@ def _list_frames(mask: FrameMask) -> tuple[int, ...]:
 
 
 def _add_repairs(h5: h5py.Group, repairs: Repairs) -> None:
-    """Store the left/right swaps and the outliers."""
+    """Store the left/right swaps, the outliers, and the keypoints that the flow has carried."""
     swap_axes = f"frame {'_'.join(LIMB_GROUPS)}"
     add(h5, "repaired", repairs.repaired, axes="frame")
     add(h5, "keypoints_swapped", repairs.keypoints_swapped, axes=swap_axes)
     add(h5, "pose_swapped", repairs.pose_swapped, axes=swap_axes)
-    add(h5, "outliers", repairs.outliers, axes="frame joint", joints=METRO_14.joints)
+    for name in "outliers", "carried":
+        add(h5, name, getattr(repairs, name), axes="frame joint", joints=METRO_14.joints)
     if repairs.depth_mirrored is not None:
         add(h5, "depth_mirrored", repairs.depth_mirrored, axes="frame")
 

@@ -153,7 +153,7 @@ def _add_tracks(output: People, tracks: People) -> People:
     for number in np.unique(output.numbers):
         own, is_own = np.flatnonzero(tracks.numbers == number), output.numbers == number
         rows[is_own] = own[np.searchsorted(tracks.frames[own], output.frames[is_own], "right") - 1]
-    tracked = replace(tracks, flow=None, fb_error=None).select_rows(rows)
+    tracked = replace(tracks, flow=None, fb_error=None, votes=None).select_rows(rows)
     names = "source skeleton frames joints_2d confidence joints_3d axes needs_checks"
     scores = np.where(tracked.frames == output.frames, tracked.scores, 0)
     return replace(tracked, scores=scores, **{name: vars(output)[name] for name in names.split()})
