@@ -81,6 +81,7 @@ VALUES = {
     "intrinsics": [500, 500, 100, 100],
     "iterations": 3,
     "keypoints": {"format": "coco", "file": "{sequence}.json"},
+    "landmarks": "other.pth",
     "learning_rate": 0.5,
     "limb_width": "9 px",
     "max_steps": 7,
@@ -232,7 +233,7 @@ def test_any_other_key_changes_the_files_that_it_concerns_or_is_refused(files):
             if changed is None:
                 continue
             # With files for all estimates, nobody is searched for.
-            if key == "detector" and name == "a sequence with its own keys":
+            if key in ("detector", "landmarks") and name == "a sequence with its own keys":
                 continue
             allowed = "tables|" + CONCERNS.get(key, "sequences/.*|labels")
             is_within = all(re.fullmatch(allowed, file) for file in changed)
