@@ -156,7 +156,7 @@ def test_an_uncertain_angle_has_a_grey_line_and_a_question_mark(browser, tmp_pat
     """The ankles are hidden in the first of two squats."""
     joints, time = squats(2)
     confidence = np.ones(joints.shape[:2])
-    confidence[:60, [0, 5]] = 0.3
+    confidence[:60, [0, 5]] = 0.1
     pose, path = filmed(joints, time, confidence), tmp_path / "page.html"
     draw_page(
         path,
