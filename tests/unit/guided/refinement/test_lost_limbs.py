@@ -10,7 +10,7 @@ from puppet import puppet
 
 import flowpose
 from flowpose.flow.sparse.joint_tracker import JointTracker
-from flowpose.flow.sparse.lucas_kanade import build_pyramid
+from flowpose.flow.sparse.lucas_kanade import build_pyramid, drop_fine_levels, track_points
 from flowpose.geometry.skeletons import LIMBS
 from flowpose.guided.refinement.energy import Observations
 from flowpose.guided.refinement.lost_limbs import carry_lost_limbs
@@ -157,3 +157,14 @@ def test_votes_follow_a_swap_but_do_not_count_near_its_ends():
     assert np.flatnonzero(is_lost[:, FAR_ANKLE]).tolist() == list(range(17, 24))
     np.testing.assert_array_equal(moved.flow_weights == 0, is_lost[:-1])
     np.testing.assert_array_equal(moved.confidence, np.where(is_lost, 0.8, confidence))
+
+
+def test_a_large_person_is_tracked_in_the_same_way_without_the_fine_levels():
+    images, pixels = film(90)
+    first, second = (build_pyramid(cv2.resize(image, None, fx=3, fy=3)) for image in images[:2])
+    small, points = drop_fine_levels(first, 700), 3 * pixels[0]
+    assert sum(level.size for level in small) < first[0].size / 10
+    expected = track_points(first, second, points, 700)
+    np.testing.assert_array_equal(track_points(small, second, points, 700), expected)
+    # If the person has become smaller, the finest level that is left is used.
+    np.testing.assert_allclose(track_points(small, second, points, 600)[2:4], expected[2:4], atol=2)

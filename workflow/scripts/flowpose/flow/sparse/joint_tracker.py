@@ -5,11 +5,14 @@ from collections.abc import Sequence
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.flow.sparse.lucas_kanade import Pyramid, track_points
+from flowpose.flow.sparse.lucas_kanade import Pyramid, drop_fine_levels, track_points
 from flowpose.flow.sparse.votes import VotingFrame, count_votes
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.types.flow import TRACK_STEPS, VOTE_STEPS
+
+# The votes use a person's median size in several frames. It is seldom below this fraction.
+_MIN_SIZE_FRACTION = 2 / 3
 
 
 class JointTracker:
@@ -67,6 +70,7 @@ class JointTracker:
             self._size = float(np.ptp(keypoints[is_detected], axis=0).max())
         self.n_frames += 1
 
+        pyramid = drop_fine_levels(pyramid, _MIN_SIZE_FRACTION * self._size)
         self._frames.append(VotingFrame(pyramid, keypoints, confidence))
         self._n_waiting += 1
         if not self.is_active:

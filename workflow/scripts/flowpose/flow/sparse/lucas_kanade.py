@@ -38,6 +38,18 @@ def build_pyramid(image: RgbImage) -> Pyramid:
     return levels
 
 
+def drop_fine_levels(pyramid: Pyramid, size: float) -> Pyramid:
+    """Empty the levels that are too fine for a person of this size in px, to save memory."""
+    level = _choose_level(pyramid, size)
+    return [np.empty((0, 0), np.uint8)] * level + pyramid[level:]
+
+
+def _choose_level(pyramid: Pyramid, size: float) -> int:
+    """Choose the level for a person of this size in px, or the next one that is not empty."""
+    level = min(int(np.log2(max(size / _MIN_PERSON_PX, 1))), len(pyramid) - 1)
+    return max(level, sum(not image.size for image in pyramid))
+
+
 def track_points(
     pyramid: Pyramid, next_pyramid: Pyramid, points: Float[np.ndarray, "*n 2"], size: float
 ) -> Float[np.ndarray, "*n 2"]:
@@ -50,7 +62,7 @@ def track_points(
     Returns:
         The positions in the second image, px; NaN for points that are outside the first or lost.
     """
-    level = min(int(np.log2(max(size / _MIN_PERSON_PX, 1))), len(pyramid) - 1)
+    level = max(_choose_level(pyramid, size), _choose_level(next_pyramid, size))
     scale = 0.5**level
     scaled = (points + 0.5) * scale - 0.5
     is_inside = ((scaled >= 0) & (scaled <= np.array(pyramid[level].shape[::-1]) - 1)).all(-1)
