@@ -10,7 +10,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-sweeps test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench scenes fusion-pairs train-fusion results-fusion docs animation lock
-.PHONY: results-wild results-dense results-demo results-paper results-cost results-clips results-h36m results-good-poses results-actions results-sintel results-long-scenes results-limbs
+.PHONY: results-wild results-dense results-demo results-paper results-cost results-clips results-h36m results-good-poses results-actions results-sintel results-long-scenes results-limbs results-page
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -111,6 +111,7 @@ else ifdef VIDEO
 	$(BENCH_VIDEO_FLOW) "$(VIDEO)"
 else
 	$(SNAKEMAKE) fetch
+	$(BIN)/python -m benchmarks.bench_page
 	$(BENCH_VIDEO_FLOW) resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4
 	$(BIN)/python -m benchmarks.bench --device $(or $(DEVICE),cpu)
 endif
@@ -196,6 +197,9 @@ results-sintel: .venv/workflow
 results-long-scenes: $(RENDERED)
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/long_scenes.yaml
 	$(WRITE_TABLES) long-scenes
+
+results-page: .venv/pose
+	$(BIN)/python -m benchmarks.bench_page --write
 
 results-limbs: .venv/dev
 	$(ONE_THREAD) -m benchmarks.check_limbs resources/mocap/feet --write

@@ -24,6 +24,7 @@ import tarfile
 import tempfile
 import time
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from statistics import median
 
@@ -45,9 +46,10 @@ Measurement = dict[str, float]  # by the names in UNITS
 Row = dict[str, object]
 
 
-def compare_on_video(folders: list[Path], video: Path) -> Iterator[Row]:
-    """Yield the rows for a video, or for a folder of them."""
+def compare_on_video(folders: list[Path], video: Path, options: str = "") -> Iterator[Row]:
+    """Yield the rows for a video, or for a folder of them, with these options of the command."""
     command = ["make", "video", f"VIDEO={video}", f"BIN={Path(sys.executable).parent}"]
+    command += [f"OPTIONS={options}"] if options else []
 
     def measure(folder: Path) -> Measurement:
         exports = "OPTIONS=--export flo --no-page"
@@ -132,6 +134,16 @@ def measure_run(folder: Path, command: list[str]) -> Measurement:
     }
 
 
+@contextmanager
+def unpack_both(baseline: str) -> Iterator[list[Path]]:
+    """Yield temporary folders with a commit, and with the working tree."""
+    with tempfile.TemporaryDirectory() as name:
+        folders = [Path(name, "baseline"), Path(name, "current")]
+        unpack(baseline, folders[0])
+        unpack(git("stash", "create").decode().strip() or "HEAD", folders[1])
+        yield folders
+
+
 def unpack(commit: str, folder: Path) -> None:
     """Unpack and compile a commit, with a link to the downloads of this folder."""
     with tarfile.open(fileobj=io.BytesIO(git("archive", commit))) as archive:
@@ -155,10 +167,7 @@ def main() -> None:
     parser.add_argument("--baseline-study", default="", help="another config for the baseline")
     parser.add_argument("--precision", default="auto", help="the precision of the flow `raft`")
     arguments = parser.parse_args()
-    with tempfile.TemporaryDirectory() as name:
-        folders = [Path(name, "baseline"), Path(name, "current")]
-        unpack(arguments.baseline, folders[0])
-        unpack(git("stash", "create").decode().strip() or "HEAD", folders[1])
+    with unpack_both(arguments.baseline) as folders:
         if arguments.video:
             write_rows(compare_on_video(folders, Path(arguments.video).resolve()))
         else:

@@ -1,0 +1,43 @@
+"""Time `flowpose my.mp4` on five seconds of a phone's video: `make bench` or `make results-page`.
+
+It runs in turns with the last commit whose page had a fused flow for every frame.
+This writes results/bench_page.csv.
+"""
+
+import argparse
+
+from benchmarks.bench_baseline import compare_on_video, unpack_both
+from benchmarks.measure import write_rows
+from flowpose.io.storage.download import fetch
+from tools import ROOT
+from tools.pages import write_results
+
+BASELINE, SECONDS = "a3a24ca7", 5
+# A man runs on a treadmill; 720 x 1280 px at 30 Hz. Its repository has the MIT licence.
+URL = (
+    "https://raw.githubusercontent.com/zzzhushi/running-gait-analysis/"
+    "4823029633fb26126a2ecebb12c0ce067ac24ddb/tests/data/male_side.mp4"
+)
+SHA256 = "84f2de8ccfc8ddaad7be42ad6c46c68226d3f6b0a13a986d57528e451afc0ce2"
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--write", action="store_true", help="put the time into the docs")
+    arguments = parser.parse_args()
+    (video,) = fetch(ROOT / "resources/downloads/treadmill", url=URL, sha256=SHA256)
+    with unpack_both(BASELINE) as folders:
+        rows = list(compare_on_video(folders, video, f"--end {SECONDS}"))
+    write_rows(rows, "bench_page.csv")
+    if arguments.write:
+        value = {row["name"]: f"{row['value']:.0f}" for row in rows}
+        sentence = (
+            f"A clip of {SECONDS} s at 720p takes {value['whole run']} s on two cores, "
+            f"or {value['CPU time of all processes']} s of processor time. "
+            f"The poses are ready after {value['until pose.csv']} s."
+        )
+        write_results("docs/own-video.md", "make results-page", "time", sentence)
+
+
+if __name__ == "__main__":
+    main()
