@@ -19,6 +19,7 @@ methods:
 # Besides the table and its figure, a run makes a page for each sequence.
 exports: [table.csv, page.html]
 
+# The videos are downloaded when they are needed (README.md, "Downloads").
 sequences:
   cam01:
     video: resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4
@@ -33,9 +34,3 @@ sequences:
 
 # The first 0.6 s, with the crop scaled to 320 px. The time grows with the number of frames and with their area.
 frames: {first: 0, step: 6, count: 7, width: 320}
-
-downloads:
-  # A Python package that contains the videos. It is downloaded and unzipped, not installed.
-  pose2sim:
-    requirement: pose2sim==0.10.49
-    sha256: 403e0dc4065898ba6a595e72a8970950310979253d60e24c2e00b16b36bf21e1

@@ -50,10 +50,6 @@ methods:
   - {<<: *guided, name: flow only for the repair, refinement: only-repair, compared_with: guided}
 
 downloads:
-  # A Python package that contains videos. It is downloaded and unzipped, not installed.
-  pose2sim:
-    requirement: pose2sim==0.10.49
-    sha256: 403e0dc4065898ba6a595e72a8970950310979253d60e24c2e00b16b36bf21e1
   # The commit in these URLs pins the content of the files.
   walk_video:
     url: https://raw.githubusercontent.com/Seeeeeyo/opencap-visualizer/795d1ef1080c2633c918448ff59190477cbee34f/public/samples/walk/video.mp4

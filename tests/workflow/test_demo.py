@@ -48,7 +48,7 @@ def demo(tmp_path_factory):
     del config["sequences"]["cam01"]
     # Tests use only the package registry.
     weights = DEFAULT_DOWNLOADS["raft-sintel"]
-    config["downloads"]["raft-sintel"] = {key: weights[key] for key in weights.keys() - {"url"}}
+    config["downloads"] = {"raft-sintel": {key: weights[key] for key in weights.keys() - {"url"}}}
     # Smaller frames take a third of the time.
     config["frames"] |= {"first": 30, "count": None, "width": 224}
     # The last test has the paper's method.

@@ -1,6 +1,7 @@
-"""The single steps of both methods, two metrics, and the functions that the command calls."""
+"""The single steps of both methods, two metrics, the command's functions, and the demo's video."""
 
 from flowpose.api.guided import adapt_flow, estimate_flow, filter_pose
+from flowpose.api.networks import fetch_demo_video
 from flowpose.api.paper import estimate_finetuned_flow, finetune, load_raft, refine_pose_paper
 from flowpose.evaluation.metrics.pose import mpjpe, pa_mpjpe
 from flowpose.io.storage.shots_file import read_first_frames
@@ -14,6 +15,7 @@ __all__ = [
     "estimate_flow",
     "extract_video",
     "extract_videos",
+    "fetch_demo_video",
     "filter_pose",
     "finetune",
     "list_videos",

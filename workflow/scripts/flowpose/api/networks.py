@@ -22,6 +22,7 @@ from flowpose.flow.networks.opening import Device, Module, open_estimator
 from flowpose.io.storage.manifest import extract_member, write_manifest
 from flowpose.io.storage.user_files import list_user_files
 from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS, FlowSettings
+from flowpose.settings.downloads import DEMO_VIDEO
 
 # The rules use at most this many threads, too.
 _MAX_THREADS = 4
@@ -76,6 +77,15 @@ def locate_file(path: str) -> File:
                 extract_member(manifest, member, folder)
             return folder / member
     return path
+
+
+def fetch_demo_video() -> str:
+    """Return the path of the demo's first video. The first call downloads 50 MB.
+
+    Raises:
+        FlowposeError: The download has failed.
+    """
+    return str(locate_file(DEMO_VIDEO))
 
 
 def count_threads() -> int:
