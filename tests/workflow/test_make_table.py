@@ -126,7 +126,7 @@ def test_make_video_keeps_the_poses_after_ctrl_c_and_continues(project, download
     shutil.copy(clip, project.folder / "my clip.mp4")
     arguments = "video", "VIDEO=my clip.mp4", "OPTIONS=--end 1"
     process = start_make(project, *arguments)
-    assert any(b"pose.csv" in line for line in process.stdout)
+    assert any(b"angles.csv" in line for line in process.stdout)
     os.killpg(process.pid, signal.SIGINT)
     code, lines = finish(process)
     assert code and len(lines) < 4 and "Interrupted. Run the same" in "".join(lines), lines

@@ -63,6 +63,7 @@ def test_the_library_alone_finds_the_same_as_the_command(clone):
     np.testing.assert_allclose(np.load(clone / "joints.npy"), joints, atol=1e-4)
 
     shutil.rmtree(clone / "docs/example")
+    shutil.rmtree(clone / "resources/downloads/pose2sim")
     run(clone, "../python/bin/python", "-c", "".join(example))
     drawn, shown = (sorted(os.listdir(root / "docs/example")) for root in (clone, ROOT))  # noqa: PTH208
     assert drawn == shown

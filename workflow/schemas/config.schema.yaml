@@ -2334,6 +2334,7 @@ properties:
       - table.csv
       - page.html
       - overlay.mp4
+      - angles.csv
       - pose.npz
       - pose.csv
       - pose.trc

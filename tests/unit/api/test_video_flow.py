@@ -19,6 +19,8 @@ from flowpose.api.flows import FlowPair
 from flowpose.api.video_flow import parse_video_flow
 from flowpose.flow.dis import DenseInverseSearch, search_flow
 from flowpose.geometry.vectors import norm
+from flowpose.guided.adaptation.fusion import FusionNetwork
+from flowpose.guided.adaptation.image_fusion import fuse_image, preview_image
 from flowpose.guided.adaptation.person_fusion import PersonFusion
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.image_array import ImageArray
@@ -120,7 +122,7 @@ def test_a_single_pair_has_the_pose_of_its_own_frames():
 @pytest.mark.parametrize("order", [1, -1])
 def test_where_two_people_overlap_the_flow_is_that_of_the_nearer_one(order, monkeypatch):
     # Each crop then gets only its person's motion. The real fusion would mend a wrong order.
-    monkeypatch.setattr(PersonFusion, "fuse", lambda _, flow: np.zeros_like(flow))
+    monkeypatch.setattr(PersonFusion, "fuse", lambda _, flow, **_k: np.zeros_like(flow))
     near, far = (make_scene(2, (256, 256), (speed, 0)) for speed in (22, -22))
     frames = np.where((far.masks & ~near.masks)[..., None], 255 - far.frames, near.frames)
     behind = replace(far.pose, root_translation=2 * far.pose.root_translation)
@@ -211,3 +213,25 @@ def test_wrong_input_gets_advice(call, message, tmp_path, monkeypatch):
     (tmp_path / "mine/work").mkdir(parents=True)
     with pytest.raises(flowpose.InputError, match=message):
         call()
+
+
+def test_every_third_pair_is_computed_in_one_pass_and_stays_the_same(monkeypatch):
+    flows, run, passes = flowpose.video_flow(pan(8, 64, 80), fps=24), GuidedFlow.run, []
+    expected = np.asarray(flows)
+    monkeypatch.setattr(GuidedFlow, "run", lambda *a, **k: passes.append(1) or run(*a, **k))
+    for part in np.s_[::3], np.s_[1::2], np.s_[2:6:3]:
+        np.testing.assert_array_equal(list(flows[part]), expected[part])
+    assert len(passes) == 3
+
+
+def test_a_preview_keeps_a_noisy_wall_still_and_finds_a_thing_that_moves(rng):
+    frames = rng.normal(200, 1.5, (2, 200, 280, 3)).astype(np.uint8)
+    frames[:, 120:] = TEXTURE[:80, :280]
+    for t in 0, 1:
+        frames[t, 130:180, 110 + 4 * t : 160 + 4 * t] = TEXTURE[200:250, 200:250]
+    plain, preview = search_flow(*frames), preview_image(tuple(frames), FusionNetwork())
+    assert norm(preview[:90]).mean() < 0.1 and norm(plain[:90]).mean() > 1
+    assert norm(preview[140:170, 120:150] - [4, 0]).mean() < 0.3
+    # If the camera moves, the whole image is fused.
+    moving = tuple(pan(2)), FusionNetwork()
+    np.testing.assert_array_equal(preview_image(*moving), fuse_image(*moving))

@@ -6,7 +6,7 @@ import numpy as np
 import pandas as pd
 import pytest
 from bvh_reader import read_back
-from puppet import SIZE, black_video, filmed, find_visible, puppet, squats
+from puppet import SIZE, black_video, changed, filmed, find_visible, puppet, squats
 from video_files import decode
 
 from benchmarks.mocap import read_recordings
@@ -18,7 +18,7 @@ from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import HIPS, WITH_FEET
 from flowpose.io.video.source import VideoSource
 from flowpose.viz.overlay import write_overlay
-from flowpose.viz.summary import summarise
+from flowpose.viz.summary import list_caveats
 
 INDEX = WITH_FEET.index
 
@@ -43,13 +43,13 @@ def test_legs_below_the_image_have_no_angles_and_no_markers(tmp_path):
     for name, write in (("csv", write_csv), ("trc", write_trc), ("bvh", write_bvh)):
         write(tmp_path / name, pose)
     table = pd.read_csv(tmp_path / "csv").groupby("joint").mean()
-    assert table["flexion_after_deg"].dropna().index.tolist() == ["l_elbow", "r_elbow"]
+    assert table["flexion_deg_after"].dropna().index.tolist() == ["l_elbow", "r_elbow"]
     assert table["confidence"][["l_hip", "l_knee", "l_toe"]].tolist() == [1, 0, 0]
     empty = pd.read_csv(tmp_path / "trc", sep="\t", skiprows=6, header=None).isna().all()
     assert np.flatnonzero(empty[2::3]).tolist() == [0, 1, 4, 5, 14, 15, 16, 17]
     nodes = read_back(tmp_path / "bvh", len(time))
     assert np.ptp(nodes["LeftFoot"] - nodes["Hips"], axis=0).max() < 1e-4
-    assert summarise(pose)[-1] == "The legs are not visible from 0.0 to 4.0 s."
+    assert list_caveats(pose)[-1] == "The legs are not visible from 0.0 to 4.0 s."
 
 
 def test_a_hidden_joint_marks_its_angles_unless_it_is_hidden_briefly():
@@ -66,7 +66,7 @@ def test_a_hidden_joint_marks_its_angles_unless_it_is_hidden_briefly():
         marks.pop("left knee flexion") == marks.pop("left ankle dorsiflexion") == [*range(60, 108)]
     )
     assert not any(marks.values())
-    assert summarise(pose)[-1] == "The left leg is not visible from 2.0 to 3.6 s."
+    assert list_caveats(pose)[-1] == "The left leg is not visible from 2.0 to 3.6 s."
 
 
 @pytest.mark.parametrize(("fps", "n_frames"), [(30, 9), (60, 5), (240, 9)])
@@ -88,9 +88,9 @@ def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, 
         x, y = pose.joints_2d[4, [INDEX[end] for end in ends]].mean(0).round().astype(int)
         return images[4, y, x].astype(int)
 
-    # Both sides are blue, and the left one is lighter.
+    # The right side is blue, and the left one orange.
     right, left = colour("r_knee", "r_ankle"), colour("l_hip", "l_knee")
-    assert min(right @ [-1, 0, 1], left @ [-1, 0, 1]) > 20 and left[0] > right[0] + 40
+    assert right @ [-1, 0, 1] > 20 and left @ [1, 0, -1] > 20
     assert colour("l_knee", "l_ankle").max() < 10
 
 
@@ -129,3 +129,21 @@ def test_the_joints_of_motion_capture_count_as_visible():
     recordings = read_recordings(Path(__file__).parents[3] / "resources/mocap/feet", "training")
     visible = np.concatenate([find_visible(recording.joints) for recording in recordings])
     assert len(visible) > 10_000 and visible.all(1).mean() > 0.999
+
+
+def test_the_table_of_angles_has_a_row_for_each_time_and_the_marks(tmp_path):
+    """The left ankle is hidden in the first of two squats, and frame 100 has no pose."""
+    joints, time = squats(2)
+    confidence = np.ones(joints.shape[:2])
+    confidence[:60, INDEX["l_ankle"]] = 0.1
+    person = changed(filmed(joints, time, confidence), estimated=np.arange(len(time)) != 100)
+    person.save(tmp_path / "angles.csv")
+    table = pd.read_csv(tmp_path / "angles.csv", index_col="time_s")
+    names = list(person.angles)
+    assert list(table) == names + [f"{name} uncertain" for name in names]
+    np.testing.assert_allclose(table.index, time, atol=1e-6)
+    np.testing.assert_allclose(table[names], person.angles, atol=0.006)
+    assert table["right knee flexion"].iloc[30] == 90 and table[names].iloc[100].isna().all()
+    assert table["left knee flexion uncertain"].iloc[[30, 80]].tolist() == [1, 0]
+    assert table["right knee flexion uncertain"].iloc[30] == 0
+    assert "right knee flexion: 0 to 90 degrees, uncertain in 0 %" in repr(person)

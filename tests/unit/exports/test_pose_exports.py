@@ -85,14 +85,23 @@ def test_the_example_of_the_documents_prints_the_angle_of_the_knee(tmp_path, wal
     joints = walk.copy()
     for name, position in {"hip": (0, 0, 0), "knee": (0, 0.4, 0), "ankle": (0, 0.4, 0.4)}.items():
         joints[:, METRO_14.index[f"l_{name}"]] = walk[:, METRO_14.index["l_hip"]] + position
-    path = tmp_path / "results/my/people/1/pose.npz"
-    path.parent.mkdir(parents=True)
-    write_npz(path, read_person(*write_pose_files(tmp_path, joints, provenance, missing=())))
+    path = tmp_path / "results/my/people/1/angles.csv"
+    read_person(*write_pose_files(tmp_path, joints, provenance, missing=())).save(path)
     (code,) = re.findall(r"```python\n(.*?)```", PAGE.read_text(), re.DOTALL)
     run = subprocess.run(
         [sys.executable, "-c", code], cwd=tmp_path, check=True, capture_output=True, text=True
     )
-    assert run.stdout.splitlines() == [f"{time:.2f} s: 90 degrees" for time in INDEX / 50]
+    assert run.stdout == "90.0\n"
+
+
+def test_the_csv_and_the_npz_have_the_same_names(tmp_path, exported):
+    write_csv(tmp_path / "pose.csv", exported)
+    write_npz(tmp_path / "pose.npz", exported)
+    table, arrays = pd.read_csv(tmp_path / "pose.csv"), np.load(tmp_path / "pose.npz")
+    names = {re.sub("_[xyz]$", "", column) for column in table}
+    assert names - set(arrays) == {"joint"} and len(names) > 25
+    expected = arrays["adduction_deg_after"].ravel()
+    np.testing.assert_allclose(table["adduction_deg_after"], expected, atol=CSV_DEG)
 
 
 def test_csv_has_one_row_per_frame_and_joint(tmp_path, exported, walk):
@@ -103,17 +112,17 @@ def test_csv_has_one_row_per_frame_and_joint(tmp_path, exported, walk):
     row = table[(table["frame"] == 11) & (table["joint"] == "l_wrist")].iloc[0]
     wrist = METRO_14.index["l_wrist"]
     assert row["time_s"] == 0.22 and row["estimated"] == 0
-    after = row[["x_after_m", "y_after_m", "z_after_m"]].to_numpy(float)
+    after = row[["joints_3d_after_x", "joints_3d_after_y", "joints_3d_after_z"]].to_numpy(float)
     np.testing.assert_allclose(after, walk[2, wrist] + ROOT_TRANSLATION, atol=CSV_M)
-    world = row[["x_world_m", "y_world_m", "z_world_m"]].to_numpy(float)
+    world = row[["joints_world_x", "joints_world_y", "joints_world_z"]].to_numpy(float)
     np.testing.assert_allclose(world, exported.joints_world[2, wrist], atol=CSV_M)
     table = table.set_index(["frame", "joint"])
     flexion = joint_angles(walk)["flexion"][3, METRO_14.index["l_elbow"]]
-    assert table.loc[(16, "l_elbow"), "flexion_after_deg"] == pytest.approx(flexion, abs=CSV_DEG)
-    assert np.isnan(table.loc[(16, "l_wrist"), "flexion_after_deg"])
-    assert np.isnan(table.loc[(11, "l_elbow"), "flexion_after_deg"])
-    before = row[["x_before_m", "y_before_m", "z_before_m"]].to_numpy(float)
+    assert table.loc[(16, "l_elbow"), "flexion_deg_after"] == pytest.approx(flexion, abs=CSV_DEG)
+    assert np.isnan(table.loc[(16, "l_wrist"), "flexion_deg_after"])
+    assert np.isnan(table.loc[(11, "l_elbow"), "flexion_deg_after"])
+    before = row[["joints_3d_before_x", "joints_3d_before_y", "joints_3d_before_z"]].to_numpy(float)
     np.testing.assert_allclose(before, walk[2, wrist] + 0.01 + ROOT_TRANSLATION, atol=CSV_M)
     for stage, joints_2d in (("before", exported.initial_joints_2d), ("after", exported.joints_2d)):
-        pixels = row[[f"x_{stage}_px", f"y_{stage}_px"]].to_numpy(float)
+        pixels = row[[f"joints_2d_{stage}_x", f"joints_2d_{stage}_y"]].to_numpy(float)
         np.testing.assert_allclose(pixels, joints_2d[2, wrist], atol=CSV_PX)

@@ -14,6 +14,7 @@ import pytest
 import yaml
 from click.testing import CliRunner
 from fake_mediapipe import BODY, FakeMediaPipe
+from page_content import read_data
 from spot_clips import pretend_version
 from video_files import write_video
 
@@ -77,7 +78,7 @@ def list_dates():
 def test_all_exports_show_both_people_and_the_poses_come_first(caplog):
     names = "bvh trc c3d openpose coco overlay flo kitti"
     run("--page", exports=names.split())
-    assert "shows the people 1 and 2" in (OUT / "page.html").read_text()
+    assert "flowpose found 2 people between" in (OUT / "page.html").read_text()
     annotations = json.loads((OUT / "pose.coco.json").read_text())["annotations"]
     assert [item["track_id"] for item in annotations] == [1] * 24 + [2] * 18
     for suffix, columns in (("bvh", slice(0, 3)), ("trc", slice(8, 11))):
@@ -87,7 +88,8 @@ def test_all_exports_show_both_people_and_the_poses_come_first(caplog):
     flows = sorted(OUT.glob("flo/*.flo"))
     assert len(flows) == 23 and cv2.readOpticalFlow(str(flows[0])).shape == (240, 320, 2)
     dates = list_dates()
-    assert dates["people/2/pose.bvh"] < dates["preview.h5"] < dates["flow.h5"]
+    assert dates["people/2/pose.bvh"] < dates["flow.h5"] < dates["page.html"]
+    assert "preview.h5" not in dates and read_data(OUT / "page.html")["flowStep"] == 1
     size_mb = sum((OUT / name).stat().st_size for name in dates) / 1e6
     assert size_mb < float(re.search(r"about (\d+) MB", caplog.text)[1]) < 2 * size_mb
     with h5py.File(OUT / "flow.h5") as h5:
@@ -108,6 +110,7 @@ def test_new_settings_delete_only_our_own_outdated_files_and_track_nobody(search
     assert before.items() < list_dates().items()
     run("--height 1.5 --people 1")
     ours = {"shots.csv", "tracks.h5", "people.png", "people/1/pose.npz", "people/1/pose.csv"}
+    ours.add("people/1/angles.csv")
     assert list_dates().keys() == mine | ours and not (OUT / "kitti").exists()
     assert len(searches) == 1 and "outdated: bvh, flo, flow.h5, kitti, trc" in caplog.text
     assert "(add --people 2)" in caplog.text and "pose.bvh is outdated, but stays" in caplog.text
@@ -316,9 +319,42 @@ def test_the_flow_takes_the_people_of_its_own_video_without_tracking(searches):
     flows = flowpose.video_flow(IMAGES.copy(), people=people, max_side=64)
     assert flows.has_pose.tolist() == [False] * 6 + [True] * 17 and len(searches) == 1
     people.save("my.html", flows)
-    assert "This page shows person 2" in Path("my.html").read_text()
+    assert "Only number 2 is shown" in Path("my.html").read_text()
     with pytest.raises(flowpose.InputError, match="people: they are of another video"):
         flowpose.video_flow(IMAGES[::-1], people=people)
     Path("openpose/mine").mkdir(parents=True)
     with pytest.raises(flowpose.InputError, match="openpose: it exists already"):
         people[2].save("openpose")
+
+
+def test_the_page_has_a_preview_or_follows_the_size_of_the_exported_flow():
+    run("--page")
+    with h5py.File(OUT / "preview.h5") as h5:
+        assert len(h5["flow"]) == 5 and read_data(OUT / "page.html")["flowStep"] == 5
+    dates = []
+    for options in "--max-side 64", "--max-side 96", "--max-side 96":
+        run(f"--page --export flo {options}")
+        dates.append(list_dates()["page.html"])
+    assert dates[0] < dates[1] == dates[2]
+    assert "no effect" in run("--page --max-side 64", status=1)
+
+
+def test_the_results_show_themselves_in_a_notebook():
+    people = flowpose.video_poses(IMAGES, fps=30)
+    assert repr(people).splitlines() == [
+        "flowpose found 2 people between 0.0 and 0.8 s.",
+        "Person 1: 24 frames from 0.00 to 0.77 s",
+        "Person 2: 18 frames from 0.20 to 0.77 s",
+    ]
+    assert len(repr(people[1])) < 600 and "joints_3d: shape (24, 14, 3)" in repr(people[1].pose)
+    with pytest.raises(KeyError, match=r"no person 0: the numbers start at 1, .* \[1, 2\]"):
+        people[0]
+    flows = flowpose.video_flow(IMAGES, people=people)
+    assert repr(flows) == "OpticalFlow of 23 pairs of frames, each 320 x 240 px"
+    moments, flow = (
+        cv2.imdecode(np.frombuffer(item._repr_png_(), np.uint8), 1) for item in (people, flows)
+    )
+    assert moments.shape == (240, 3 * 320, 3) and flow.shape == (240, 320, 3)
+    # The video is grey, so all colour is drawn. Person 2 is not yet in the first picture.
+    is_drawn = np.ptp(moments, axis=2) > 60
+    assert [part.any() for part in np.hsplit(is_drawn, 6)] == [True, False] + [True] * 4

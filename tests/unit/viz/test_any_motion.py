@@ -22,7 +22,7 @@ from flowpose.people.writers import POSE_WRITERS
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, Pose
 from flowpose.viz import page
-from flowpose.viz.summary import summarise
+from flowpose.viz.summary import list_caveats, summarise_people
 
 pytestmark = pytest.mark.filterwarnings("error")
 
@@ -142,8 +142,10 @@ def write_results(folder, pose, video):
     """Write the page, and check its summary."""
     paths = folder / "page.html", folder / "overlay.mp4"
     page.draw_page(*paths, {1: pose}, pose.header, VideoSource(video), title="a")
-    sentences = summarise(pose)
-    assert len(sentences) <= 3 and not re.search(r"\b(nan|inf)\b", " ".join(sentences))
+    sentences = [summarise_people({1: pose}, pose.header), *list_caveats(pose)]
+    assert len(sentences) <= 2 and not re.search(
+        r"\b(nan|inf)\b", " ".join([*sentences, repr(pose)])
+    )
 
 
 @pytest.mark.slow

@@ -131,9 +131,11 @@ def test_without_a_truth_only_the_page_has_the_initial_estimate(results, walk, t
     draw_page(page, overlay, {1: pose}, pose.header, write_grey_video(tmp_path), title="")
     lines = read_data(page)["people"][0]["angles"]["Trunk lean right"]
     assert [line["series"] for line in lines] == ["before", "after"]
-    write_overlay(overlay, write_grey_video(tmp_path), {1: pose}, pose.header, title="")
-    red, _, blue = decode(overlay, range(1))[1][0].astype(int).T
-    assert (red - blue).max() < 30 and (blue - red).max() > 60
+    images = []
+    for person in pose, changed(pose, is_refined=False):
+        write_overlay(overlay, write_grey_video(tmp_path), {1: person}, pose.header, title="")
+        images.append(decode(overlay, range(1))[1][0])
+    assert np.array_equal(*images) and np.ptp(images[0], axis=2).max() > 60
 
 
 def test_the_true_lean_does_not_turn_with_the_camera(results, walk):

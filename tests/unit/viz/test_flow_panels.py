@@ -17,3 +17,19 @@ def test_the_background_is_white_in_a_pan_with_a_wide_lens():
     flow[30:90, 65:95] += 4
     (panel,) = next(FlowPanels(header, {"flow": [flow]}).colour(range(1), (160, 120)))
     assert panel[:, :60].min() > 250 and panel[60, 80].min() < 100
+
+
+def test_a_preview_moves_with_its_thing_and_never_crosses_a_cut():
+    """A square moves 5 px to the right in each pair. Only every fourth pair has a flow."""
+    header = ImageArray(list(np.zeros((12, 120, 160, 3), np.uint8)), 30.0).probe()
+    flows = np.zeros((3, 120, 160, 2), np.float32)
+    for n, flow in enumerate(flows):
+        flow[50:70, 40 + 20 * n : 60 + 20 * n, 0] = 5
+    panels = FlowPanels(header.with_cuts([7, 10]), {"flow": list(flows)}, step=4)
+    columns = [
+        np.flatnonzero(panel[60, :, 2] < 128).tolist()
+        for (panel,) in panels.colour(range(12), (160, 120))
+    ]
+    assert columns[:10] == [list(range(40 + 5 * t, 60 + 5 * t)) for t in range(10)]
+    # The last shot has no flow of its own.
+    assert (next(panels.colour(range(10, 12), (160, 120)))[0] == 200).all()

@@ -1,6 +1,7 @@
 """A page in Debian's Chromium: it needs nothing but itself, and follows the video and clicks."""
 
 import os
+import re
 import shutil
 import subprocess
 from dataclasses import replace
@@ -10,6 +11,7 @@ import numpy as np
 import pytest
 from page_content import EPE, GREY, TITLE, draw_results, write_results
 from puppet import black_video, changed, filmed, squats
+from video_files import write_video
 
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.video.source import VideoSource
@@ -137,7 +139,7 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
     page.goto(path.as_uri())
     page.wait_for_function("video.readyState >= 2")
     assert page.inner_text("h1") == "<b>"
-    assert "It covers 0.0 to 4.0 s" in page.inner_text("#summary")
+    assert "found one person between 0.0 and 4.0 s" in page.inner_text("#summary")
     assert "Errors" not in page.inner_text("body")
     assert page.evaluate("document.documentElement.scrollWidth") <= width
     knee = page.locator("#curves canvas").first
@@ -152,7 +154,7 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
     assert not errors
 
 
-def test_an_uncertain_angle_has_a_grey_line_and_a_question_mark(browser, tmp_path):
+def test_an_uncertain_angle_has_a_pale_line_and_a_question_mark(browser, tmp_path):
     """The ankles are hidden in the first of two squats."""
     joints, time = squats(2)
     confidence = np.ones(joints.shape[:2])
@@ -173,11 +175,36 @@ def test_an_uncertain_angle_has_a_grey_line_and_a_question_mark(browser, tmp_pat
         const { canvas } = angleCharts[0];
         const x = 38 + share * (canvas.width - 52);
         const { data } = canvas.getContext("2d").getImageData(x, 0, 1, canvas.height);
-        // How much bluer than red each visible pixel is.
-        const blue = (alpha, i) => (i % 4 === 3 && alpha > 50 ? data[i - 1] - data[i - 3] : 0);
-        return Math.max(...Array.from(data, blue));
+        // The highest opacity of a coloured pixel.
+        const isColoured = (i) => i % 4 === 3 && Math.abs(data[i - 1] - data[i - 3]) > 80;
+        return Math.max(...data.filter((_, i) => isColoured(i)));
     })""")
-    assert uncertain < 10 < 80 < certain
+    assert 50 < uncertain < 220 < certain
+
+
+@pytest.mark.parametrize("size", [(1366, 700), (360, 640)])
+@pytest.mark.parametrize("shape", [(640, 360), (360, 640)])
+def test_the_chosen_curve_is_on_the_first_screen_with_its_range(browser, tmp_path, size, shape):
+    """The ankles are hidden in the deep part of the squat."""
+    joints, time = squats(1)
+    confidence = np.ones(joints.shape[:2])
+    confidence[15:46, [0, 5]] = 0.1
+    pose, path = filmed(joints, time, confidence), tmp_path / "page.html"
+    header = replace(pose.header, video=replace(pose.header.video, size=shape))
+    images = np.zeros((len(time), *shape[::-1], 3), np.uint8)
+    video = VideoSource(write_video(tmp_path / "black.mkv", images, "ffv1", fps=30))
+    draw_page(path, tmp_path / "a.mp4", {1: pose}, header, video, title="a", warnings=["long"] * 20)
+    page = browser.new_page(viewport=dict(zip(("width", "height"), size, strict=True)))
+    page.goto(path.as_uri())
+    for name in "#views canvas", "#curve canvas":
+        box = page.locator(name).first.bounding_box()
+        assert box["y"] + box["height"] <= size[1] and box["x"] + box["width"] <= size[0]
+    assert box["width"] >= 330 and box["height"] >= size[1] / 4
+    label = page.locator("#curve span").first
+    assert re.fullmatch(r"right 0° · range 0° to 90° \(certain: 0° to \d\d°\)", label.inner_text())
+    assert "to 90°)" not in label.inner_text()
+    page.select_option("#angle", "Elbow flexion")
+    assert page.get_attribute("#curve canvas", "aria-label") == "Elbow flexion over time"
 
 
 def slide_to(page, frame):
@@ -196,9 +223,9 @@ def test_the_flows_follow_the_timeline(opened, walk):
 
 
 def count_people(page):
-    """Count the separate groups of blue or green columns in the 3D view."""
+    """Count the separate groups of coloured columns in the 3D view."""
     image = cv2.imdecode(np.frombuffer(page.locator("#world").screenshot(), np.uint8), 1)
-    columns = np.flatnonzero((image[..., 0] > image[..., 2] + 60.0).any(0))
+    columns = np.flatnonzero((np.ptp(image, axis=2) > 60).any(0))
     return 1 + int((np.diff(columns) > 20).sum())
 
 
@@ -231,6 +258,7 @@ def test_the_3d_view_has_everybody_and_can_be_turned(browser, tmp_path, width):
 
 
 def test_the_skeletons_can_be_switched_and_the_initial_one_is_off_at_first(opened, walk):
+    """The left side and the initial estimate are both orange."""
     page = opened(walk, walk)
 
     def has_blue_and_orange():
@@ -240,8 +268,9 @@ def test_the_skeletons_can_be_switched_and_the_initial_one_is_off_at_first(opene
         return [(blue - red).max() > 60, (red - blue).max() > 60]
 
     page.uncheck("#show-truth")
-    assert has_blue_and_orange() == [True, False]
+    assert has_blue_and_orange() == [True, True]
     page.uncheck("#show-after")
+    assert has_blue_and_orange() == [False, False]
     page.check("#show-before")
     assert has_blue_and_orange() == [False, True]
 
@@ -259,7 +288,7 @@ def test_an_unsure_person_has_a_dashed_skeleton_and_a_question_mark(browser, tmp
         blue, _, red = cv2.imdecode(np.frombuffer(picture, np.uint8), 1).astype(int).T
         parts.append(cv2.connectedComponents(np.uint8(blue - red > 40))[0])
     assert parts[1] > parts[0] + 10
-    assert "1?" in page.text_content("#person") and "it is dim" in page.inner_text("#summary")
+    assert "1?" in page.text_content("#person") and "it is dim" in page.inner_text("#about")
 
 
 def test_a_page_without_people_explains_neither_the_3d_view_nor_the_curves(browser, tmp_path):
@@ -295,7 +324,7 @@ def test_the_angles_and_the_links_follow_the_shots_until_somebody_is_picked(brow
     assert "3 shots" in text and page.inner_text("#links a") == "shots.csv"
     assert "truth" not in text and "Dashed" not in text
     slide_to(page, 90)
-    assert "Nobody" in page.inner_text("#about")
+    assert "Nobody" in page.inner_text("#about") and "curve" not in page.inner_text("body")
     page.click("#tracks", position={"x": 30, "y": 22})
     slide_to(page, 60)
     assert "person 2" in page.inner_text("#about") and "not seen" in page.inner_text("#curves")

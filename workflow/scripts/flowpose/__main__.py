@@ -94,6 +94,9 @@ def _extract_many(
 def main() -> None:
     """Run the command. An error is one line, and gives a status other than 0."""
     os.environ["FLOWPOSE_COMMAND"] = "flowpose"
+    # Our own threads use all cores. Those of OpenCV and OpenBLAS would only spin while they wait.
+    os.environ.setdefault("OPENCV_FOR_THREADS_NUM", "1")
+    os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "20")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     logging.basicConfig(format="Warning: %(message)s")
     status = logging.getLogger("flowpose.status")

@@ -55,7 +55,7 @@ OWN_VIDEO_CONFIG = OWN_VIDEO | {
     "dataset": "video",
     "follow": "mediapipe",
     "methods": [OWN_VIDEO_METHOD],
-    "exports": ["pose.npz", "pose.csv", "page.html"],
+    "exports": ["angles.csv", "pose.npz", "pose.csv", "page.html"],
 }
 
 

@@ -1,7 +1,9 @@
 """The cores and the memory that this process may use, also in a container or a cluster's job."""
 
+import ctypes
 import math
 import os
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -25,6 +27,12 @@ def measure_free_memory() -> int:
     used = psutil.Process().memory_info().rss
     within_limits = [limit - used for (limit,) in _read_limits("memory.max")]
     return min([psutil.virtual_memory().available, *within_limits])
+
+
+def return_freed_memory() -> None:
+    """Give freed memory back to the system. glibc keeps it for the thread that has freed it."""
+    if sys.platform == "linux" and (trim := getattr(ctypes.CDLL(None), "malloc_trim", None)):
+        trim(0)
 
 
 def _read_limits(name: str) -> Iterator[list[int]]:

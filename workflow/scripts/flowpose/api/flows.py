@@ -26,7 +26,12 @@ from flowpose.settings.extraction import ExtractionSettings, FlowExport
 from flowpose.settings.parts import DENSEFLOW_BOUND_PX
 from flowpose.stages.import_flow import check_flow_size, convert_given_flows
 from flowpose.types.flow import FlowResult
-from flowpose.viz.flow_panels import write_flow_video
+from flowpose.viz.flow_panels import draw_flow, write_flow_video
+
+# Up to this distance between two pairs, it is faster to decode the frames between them.
+_MAX_STEP_WITHOUT_SEEKING = 30
+# The longer side of the picture in a notebook.
+_PICTURE_SIDE_PX = 480
 
 
 class FlowPair(NamedTuple):
@@ -52,7 +57,7 @@ class FlowSource:
 
     Attributes:
         header: The frames in whose px the results are.
-        results: Those of all pairs. Or a function that computes some consecutive pairs, and on
+        results: Those of all pairs. Or a function that computes some pairs in one pass, and on
             request their backward flows.
         is_whole: Whether the frames show the whole image, so that users get px of the video.
         is_dis: Whether this is plain dense inverse search, which `adapt_flow` improves everywhere.
@@ -74,7 +79,7 @@ class FlowSource:
         if not callable(self.results):
             check(not backward, "flows", "only video_flow can compute the backward flow")
             yield from ([self.results[t]] for t in pairs)
-        elif pairs and pairs.step == 1:
+        elif pairs and 0 < pairs.step <= _MAX_STEP_WITHOUT_SEEKING:
             yield from self.results(pairs, backward)
         else:
             for t in pairs:
@@ -160,6 +165,14 @@ class OpticalFlow:
             check_no_files(path)
             flows = (result.flow for (result,) in self.source.read(self.pairs))
             export_flow(path, flows if kind == "denseflow" else self, header, kind, bound)
+
+    def __repr__(self) -> str:
+        n_pairs, height, width, _ = self.shape
+        return f"OpticalFlow of {n_pairs} pairs of frames, each {width} x {height} px"
+
+    def _repr_png_(self) -> bytes | None:
+        """A notebook shows the flow of the middle pair, in the colours of the page."""
+        return draw_flow(self[len(self) // 2], _PICTURE_SIDE_PX) if self.pairs else None
 
     def __len__(self) -> int:
         return self.shape[0]

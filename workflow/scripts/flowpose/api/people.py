@@ -9,7 +9,7 @@ from flowpose._utils.streams import LazyStream
 from flowpose.api.clip import make_progress_bar
 from flowpose.api.flows import OpticalFlow
 from flowpose.api.networks import count_threads
-from flowpose.arrays import File
+from flowpose.arrays import File, Flows
 from flowpose.errors import check
 from flowpose.exports.pose_formats import write_coco
 from flowpose.geometry.frames import FramesHeader
@@ -23,8 +23,9 @@ from flowpose.io.video.source import VideoSource
 from flowpose.people.person import Person
 from flowpose.settings import VideoSettings
 from flowpose.viz.flow_panels import FlowPanels
-from flowpose.viz.overlay import write_overlay
+from flowpose.viz.overlay import draw_moments, write_overlay
 from flowpose.viz.page import draw_page
+from flowpose.viz.summary import summarise_people
 
 
 class VideoPoses(dict[int, Person]):
@@ -52,6 +53,19 @@ class VideoPoses(dict[int, Person]):
         self.settings, self.span = settings, select_span(settings.frames, video.header.time)
         self.shots = tabulate_shots(video.header.select(self.span).with_cuts(header.video.cuts))
 
+    def __missing__(self, number: int) -> Person:
+        found = f"the people are {list(self)}"
+        raise KeyError(f"there is no person {number!r}: the numbers start at 1, and {found}")
+
+    def __repr__(self) -> str:
+        first_lines = (repr(person).partition("\n")[0] for person in self.values())
+        return "\n".join([summarise_people(self, self.header), *first_lines])
+
+    def _repr_png_(self) -> bytes:
+        """A notebook shows a few frames of the overlay."""
+        self.video.check_unchanged()
+        return draw_moments(VideoSource(self.video.source, fps=self.video.fps), self, self.header)
+
     def save(
         self, path: File, flows: OpticalFlow | None = None, *, links: Sequence[str] = ()
     ) -> None:
@@ -61,6 +75,7 @@ class VideoPoses(dict[int, Person]):
             path: An `.html` page, an `.mp4` with the skeletons, or a `.coco.json`. A page also
                 writes its video beside it, with the suffix `.html.mp4`.
             flows: A result of `video_flow` for the same frames, which the first two then show.
+                `flows[::3]` takes a third of the time, and is moved along in the other frames.
             links: Paths from a page's folder to which it links. One in `people/2/` is shown beside
                 the angles of person 2.
 
@@ -98,12 +113,17 @@ class VideoPoses(dict[int, Person]):
     def _open_panels(self, flows: OpticalFlow, stack: ExitStack) -> FlowPanels:
         """The panels read some pairs twice, so lazy flows go into a temporary file."""
         source, pairs, index = flows.source, flows.pairs, self.header.index
-        frames = flows.header.frame_range
+        check(pairs and pairs.step > 0, "flows", "they are empty, or in reverse order")
+        header = source.header.select(range(len(source.header.index))[pairs.start : pairs.stop + 1])
+        frames = header.frame_range
         covers = frames[0] <= index[0] and index[-1] < frames[-1] + frames.step
         is_same = source.video.digest == self.video.digest
         check(covers and is_same, "flows", "they are of other frames than these people")
         if not callable(results := source.results):
-            return FlowPanels(flows.header, {"flow": LazyStream(lambda t: results[t].flow, pairs)})
-        file = Path(stack.enter_context(TemporaryDirectory()), "flow.h5")
-        write_flows(file, (item for (item,) in source.read(pairs)), Provenance("", {}, 0, "", {}))
-        return FlowPanels(flows.header, {"flow": stack.enter_context(open_flows(file))})
+            stored: Flows = LazyStream(lambda t: results[t].flow, pairs)
+        else:
+            file = Path(stack.enter_context(TemporaryDirectory()), "flow.h5")
+            computed = (item for (item,) in source.read(pairs))
+            write_flows(file, computed, Provenance("", {}, 0, "", {}))
+            stored = stack.enter_context(open_flows(file))
+        return FlowPanels(header, {"flow": stored}, pairs.step)

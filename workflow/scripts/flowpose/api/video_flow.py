@@ -187,10 +187,12 @@ def make_lazy_flow(
     device: Device,
     jobs: int | None,
     network: Module | None = None,
+    *,
+    is_preview: bool = False,
 ) -> FlowSource:
     """Prepare the guided flow of these frames. Each loop over it loads its own estimator."""
     poses = [(person.header, person.pose) for person in people.values()] if people else []
-    stage = GuidedFlow(video.listed, header, poses, settings, fps=video.fps)
+    stage = GuidedFlow(video.listed, header, poses, settings, fps=video.fps, is_preview=is_preview)
     states = {}
     if network is None:
         states = {file: read_state(file) for file in list_network_files(settings)}

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File, Points2D, Points3D
+from flowpose.arrays import File, Points2D
 from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
@@ -32,16 +32,22 @@ _OTHER_OPENPOSE_PARTS = (
 )
 # JSON files are rounded to 0.001 px, which keeps them small.
 _JSON_DECIMALS = 3
-# The decimals in pose.csv for each unit: 0.1 mm, or about as fine. That is far below the errors.
-_CSV_DECIMALS = {"m": 4, "px": 2, "deg": 2}
 
 
-def _get_stages(person: Person) -> dict[str, tuple[Points3D, Points2D]]:
-    """Get the 3D and the 2D joints by the names that they have in the files."""
-    return {
-        "before": (person.initial_joints_camera, person.initial_joints_2d),
-        "after": (person.joints_camera, person.joints_2d),
-    }
+def _collect_joint_arrays(person: Person) -> dict[str, np.ndarray]:
+    """Collect the arrays of shape (T, J, ...) by their names in both pose.npz and pose.csv."""
+    arrays = {"confidence": person.confidence, "seen": person.seen, "carried": person.carried}
+    for stage, joints_3d, joints_2d in (
+        ("before", person.initial_joints_camera, person.initial_joints_2d),
+        ("after", person.joints_camera, person.joints_2d),
+    ):
+        arrays |= {f"joints_3d_{stage}": joints_3d, f"joints_2d_{stage}": joints_2d}
+        for name, angles in person.compute_angles(joints_3d).items():
+            arrays[f"{name}_deg_{stage}"] = angles
+    arrays["joints_world"] = person.joints_world.astype(person.joints_camera.dtype)
+    arrays["angle_error_deg"] = person.angle_error
+    marks = person.find_uncertain_angles()
+    return arrays | {f"{name}_uncertain": mask for name, mask in marks.items()}
 
 
 def write_npz(path: File, person: Person) -> None:
@@ -62,67 +68,48 @@ def write_npz(path: File, person: Person) -> None:
         "score": person.score,
         "sure": person.sure,
         "principal_point_px": get_principal_point(header.video),
-        "confidence": person.confidence,
-        "seen": person.seen,
-        "carried": person.carried,
-        "angle_error_deg": person.angle_error,
         "camera_to_world": person.camera_to_world,
-        "joints_world": person.joints_world.astype(person.joints_camera.dtype),
+        **_collect_joint_arrays(person),
     }
     if camera.rotation is not None:
         arrays["camera_rotation"] = camera.rotation
-    for stage, (joints_3d, joints_2d) in _get_stages(person).items():
-        arrays[f"joints_3d_{stage}"] = joints_3d
-        arrays[f"joints_2d_{stage}"] = joints_2d
-        for name, angles in person.compute_angles(joints_3d).items():
-            arrays[f"{name}_deg_{stage}"] = angles
-    arrays |= {f"{name}_uncertain": mask for name, mask in person.find_uncertain_angles().items()}
     with atomic_write(path) as temporary, temporary.open("wb") as stream:
         np.savez_compressed(stream, allow_pickle=False, **arrays)
 
 
 def write_csv(path: File, person: Person) -> None:
-    """Write a table with a row for each frame and joint. Column names end in their unit.
+    """Write the arrays of pose.npz as a table, with a row for each frame and joint.
 
-    The table has the pose before and after the refinement. NaN is an empty cell.
+    A position has a column for each axis, such as `joints_world_x`. NaN is an empty cell.
     """
-    joints_world, uncertain = person.joints_world, person.find_uncertain_angles()
-    measurements = {}  # each of shape (T, J)
-    for stage, (joints_3d, joints_2d) in _get_stages(person).items():
-        for i, axis in enumerate("xyz"):
-            measurements[f"{axis}_{stage}_m"] = joints_3d[..., i]
-        for i, axis in enumerate("xy"):
-            measurements[f"{axis}_{stage}_px"] = joints_2d[..., i]
-        for name, angles in person.compute_angles(joints_3d).items():
-            measurements[f"{name}_{stage}_deg"] = angles
-    for axis, values in zip("xyz", np.moveaxis(joints_world, -1, 0), strict=True):
-        measurements[f"{axis}_world_m"] = values
-    measurements["angle_error_deg"] = person.angle_error
-    column_names = ["frame", "time_s", "joint", "estimated", "confidence", "seen", "carried"]
-    column_names += (
-        [*measurements] + [f"{name}_uncertain" for name in uncertain] + ["score", "sure"]
-    )
-    formats = [f"%.{_CSV_DECIMALS[name.rpartition('_')[2]]}f" for name in measurements]
-    formats += ["%d"] * len(uncertain) + ["%.3f", "%d"]
-    row_format = ",".join(["%d,%.6f,%s,%d,%.3f,%d,%d", *formats]) + "\n"
-    joint_columns = [
-        person.confidence,
-        person.seen,
-        person.carried,
-        *measurements.values(),
-        *uncertain.values(),
-        np.broadcast_to(person.score[:, None], person.seen.shape),
-        np.broadcast_to(person.sure, person.seen.shape),
-    ]
+    columns = {}
+    for name, values in _collect_joint_arrays(person).items():
+        if values.ndim == 2:
+            columns[name] = values
+        else:
+            columns |= {f"{name}_{'xyz'[i]}": values[..., i] for i in range(values.shape[2])}
+    columns["score"] = np.broadcast_to(person.score[:, None], person.seen.shape)
+    columns["sure"] = np.broadcast_to(person.sure, person.seen.shape)
+    # The rounding is far below the errors: 0.01 degrees or px, and 0.1 mm.
+    decimals = {name: 2 if "_deg" in name or "_2d" in name else 4 for name in columns}
+    formats = ["%d" if columns[name].dtype == bool else f"%.{decimals[name]}f" for name in columns]
+    row_format = ",".join(["%d,%.6f,%s,%d", *formats]) + "\n"
 
     # Write frame by frame, because an hour of video has two million rows.
     with atomic_write(path) as temporary, temporary.open("w") as stream:
-        stream.write(",".join(column_names) + "\n")
+        stream.write(",".join(["frame", "time_s", "joint", "estimated", *columns]) + "\n")
         for t, (frame, time) in enumerate(zip(person.frames, person.time, strict=True)):
-            rows = np.column_stack([column[t] for column in joint_columns]).tolist()
+            rows = np.column_stack([column[t] for column in columns.values()]).tolist()
             for joint, row in zip(person.joints, rows, strict=True):
                 line = row_format % (frame, time, joint, person.estimated[t], *row)
                 stream.write(line.replace("nan", ""))
+
+
+def write_angles(path: File, person: Person) -> None:
+    """Write `Person.angles` in degrees, and then a column of 0 and 1 for the marks of each."""
+    marks = person.uncertain.astype(int).add_suffix(" uncertain")
+    table = person.angles.round(2).join(marks).rename(index=lambda time: round(time, 6))
+    write_text(path, table.to_csv(lineterminator="\n"))
 
 
 def write_openpose(path: File, person: Person) -> None:

@@ -94,6 +94,17 @@ class Person:
         assert refined.camera_to_world is not None
         self.camera_to_world = refined.camera_to_world
 
+    def __repr__(self) -> str:
+        name = f"{'Person' if self.sure else 'Unsure track'} {self.track.person or 1}"
+        start, end = self.time[[0, -1]]
+        lines = [f"{name}: {len(self.time)} frames from {start:.2f} to {end:.2f} s"]
+        angles = self.angles.filter(regex="knee|hip flexion|elbow").dropna(axis=1, how="all")
+        percent = 100 * self.uncertain.sum() / angles.count()
+        for title, values in angles.items():
+            extent = f"{round(values.min())} to {round(values.max())} degrees"
+            lines.append(f"  {title}: {extent}, uncertain in {percent[title]:.0f} % of the frames")
+        return "\n".join([*lines, "  See angles, uncertain, joints_world, joints_2d and save()."])
+
     @property
     def joints_world(self) -> Points3D:
         """The joints in m, shape (T, J, 3). A shot's people share the axes. The ground is y = 0."""
@@ -155,8 +166,8 @@ class Person:
         """Write the pose in the format that the suffix names (docs/exports.md).
 
         Args:
-            path: Ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh` or `.coco.json`. Or it is a new
-                folder whose name ends with `openpose`.
+            path: Ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh` or `.coco.json`. A name that
+                ends with `angles.csv` gets the `angles`, and one with `openpose` is a new folder.
 
         Raises:
             InputError: The suffix is unknown, or its format needs joints that are missing.
@@ -164,7 +175,8 @@ class Person:
         path = Path(path)
         writers = {name.removeprefix("pose"): writer for name, writer in POSE_WRITERS.items()}
         endings = [ending for ending in writers if path.name.endswith(ending)]
-        check(endings, path, "unknown format", f"end the name with one of {', '.join(writers)}")
+        remedy = f"end the name with one of {', '.join(writers)}"
+        check(endings, path, "unknown format", f"{remedy} (people.save writes .html and .mp4)")
         if endings[0] == "openpose":
             check_no_files(path)
         resolve_name(writers[endings[0]])(path, self)
@@ -242,7 +254,7 @@ class Person:
         # Export jobs need no tables, and should not wait for this import.
         import pandas as pd
 
-        return pd.DataFrame(name_angles(angles), index=pd.Index(self.time, name="time (s)"))
+        return pd.DataFrame(name_angles(angles), index=pd.Index(self.time, name="time_s"))
 
 
 def read_person(before: File, keypoints: File, after: File) -> Person:

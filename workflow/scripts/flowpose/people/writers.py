@@ -3,6 +3,7 @@
 # Each takes a path and a `Person`. They are given as `module:name`, so that no format waits for
 # the imports of another. The code digests follow these names like imports.
 POSE_WRITERS = {
+    "angles.csv": "flowpose.exports.pose_formats:write_angles",
     "pose.npz": "flowpose.exports.pose_formats:write_npz",
     "pose.csv": "flowpose.exports.pose_formats:write_csv",
     "pose.trc": "flowpose.exports.markers:write_trc",

@@ -21,7 +21,8 @@ PoseKey = Literal["people", "person", "heights", "focal_length", "intrinsics", "
 FlowKey = Literal["flow", "max_side", "bound"]
 TrackKey = Literal["crop", "detector", "landmarks"]
 Key = Literal["fps", "frames", "cuts", "estimator", "exports", TrackKey, PoseKey, FlowKey]
-Input = Literal[Digest, Key]
+# The page has a `max_side` only if flow.h5 is asked for. It then shows that flow.
+Input = Literal[Digest, Key, "the page's max_side"]
 Inputs = tuple[Input, ...]
 
 _SHOTS: Inputs = ("version", "video", "fps", "frames", "cuts")
@@ -43,8 +44,9 @@ MADE_FROM: dict[str, Inputs] = {
     **dict.fromkeys(["pose.coco.json", "skeletons.npz"], _POSES),
     "overlay.mp4": (*_POSES, "title"),
     "preview.h5": _FLOW,
-    "page.html": (*_POSES, *_FLOW, "title", "exports"),
-    **dict.fromkeys(["flow.h5", "flo", "kitti"], (*_FLOW, "max_side")),
+    "flow.h5": (*_FLOW, "max_side"),
+    "page.html": (*_POSES, *_FLOW, "title", "exports", "the page's max_side"),
+    **dict.fromkeys(["flo", "kitti"], (*_FLOW, "max_side")),
     "denseflow": (*_FLOW, "max_side", "bound"),
     "rgb": (*_SHOTS, "max_side"),
 }
@@ -71,9 +73,12 @@ def list_results(keys: ExtractionSettings) -> list[str]:
     names += ["tracks.h5"] if estimator.needs_tracks else []
     names += ["model.h5"] if estimator.models else []
     names += [_RESULT_NAMES.get(name, name) for name in keys.exports]
-    names += ["preview.h5", "page.html"] if keys.page else []
     # denseflow is for those who have no room for the full flow.
-    return names + ["flow.h5"] if {"flo", "kitti"} & set(keys.exports) else names
+    if {"flo", "kitti"} & set(keys.exports):
+        names.append("flow.h5")
+    elif keys.page:
+        names.append("preview.h5")
+    return names + ["page.html"] if keys.page else names
 
 
 def list_used_inputs(keys: ExtractionSettings) -> set[Input]:
@@ -88,6 +93,8 @@ def collect_inputs(task: Task, digests: Mapping[Digest, str]) -> dict[str, Any]:
     inputs = {key: value for key, value in values.items() if value != defaults.get(key)}
     if "exports" in inputs:
         inputs["exports"] = sorted(set(task.keys.exports))
+    if "max_side" in inputs and "flow.h5" in list_results(task.keys):
+        inputs["the page's max_side"] = inputs["max_side"]
     if "estimator" in inputs:
         text = json.dumps(inputs["estimator"], sort_keys=True)
         inputs["estimator"] = text.replace("{sequence}", task.name)

@@ -12,8 +12,10 @@ from pathlib import Path
 from typing import Any
 
 from flowpose._utils.messages import collect_warnings
+from flowpose._utils.resources import return_freed_memory
+from flowpose._utils.streams import LazyStream
 from flowpose.api.clip import find_tracks, make_progress_bar
-from flowpose.api.flows import FlowSource, OpticalFlow
+from flowpose.api.flows import OpticalFlow
 from flowpose.api.networks import count_threads, load_estimator
 from flowpose.api.people import VideoPoses
 from flowpose.api.poses import check_span, estimate_poses, find_shots
@@ -31,6 +33,7 @@ from flowpose.io.storage.people_file import read_groups, read_people, write_peop
 from flowpose.io.storage.provenance import Provenance, get_software_versions
 from flowpose.io.storage.result_folder import HIDDEN, status
 from flowpose.io.storage.shots_file import read_first_frames, write_shots
+from flowpose.io.video.encoding import compute_slowdown
 from flowpose.io.video.file_names import name_video
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.io.video.source import VideoFrames
@@ -51,8 +54,11 @@ from flowpose.settings import ExtractionSettings
 from flowpose.tracking.overview import draw_people
 from flowpose.types.people import People
 
-# The page needs only a small flow: its longer side, and the area of the crops.
-_PREVIEW_SIDE_PX, _PREVIEW_CROP_AREA_PX = 352, 20_000
+# The page needs only a small flow: its longer side, and the area of the crops. That side
+# divides those of 720p, 1080p and 4K, which makes the scaling fast.
+_PREVIEW_SIDE_PX, _PREVIEW_CROP_AREA_PX = 320, 20_000
+# It is estimated for about this many pairs a second, and `FlowPanels` moves it in between.
+_PREVIEW_RATE_HZ = 6
 # Typical bytes for each pixel of a frame, at the video's size or at that of the flow.
 _BYTES_AT_FULL_SIZE = {"flo": 8, "kitti": 2}
 _BYTES_AT_FLOW_SIZE = {"flow.h5": 1.3, "denseflow": 0.1, "rgb": 0.3}
@@ -151,6 +157,7 @@ class Extraction:
             try:
                 with collect_warnings() as later_warnings:
                     people = self._find_poses(self._find_cuts())
+                    return_freed_memory()
                     self._write_poses(people)
                     self._write_flows(people)
                 row = self._make_row(people, warnings + later_warnings)
@@ -181,7 +188,8 @@ class Extraction:
 
     def _estimate_bytes(self) -> float:
         preview, flow = map(self._select_frames, ("preview.h5", "flow.h5"))
-        for_page = self._keys.page * _BYTES_AT_FLOW_SIZE["flow.h5"] * math.prod(preview.crop.size)
+        for_page = _BYTES_AT_FLOW_SIZE["flow.h5"] * math.prod(preview.crop.size)
+        for_page *= ("preview.h5" in self._asked) / _choose_preview_step(preview)
         for_flow = sum(
             _BYTES_AT_FULL_SIZE.get(name, 0) * math.prod(flow.video.size)
             + _BYTES_AT_FLOW_SIZE.get(name, 0) * math.prod(flow.crop.size)
@@ -250,7 +258,7 @@ class Extraction:
 
     def _write_poses(self, people: VideoPoses) -> None:
         """Write the results that need no dense flow."""
-        writers = {"poses": partial(_save_each, people, ["pose.npz", "pose.csv"])}
+        writers = {"poses": partial(_save_each, people, ["angles.csv", "pose.npz", "pose.csv"])}
         for file in POSE_WRITERS:
             writers[file.removeprefix("pose.")] = partial(_save_each, people, [file])
         header = self._select_frames("flow.h5")
@@ -264,12 +272,12 @@ class Extraction:
                 self._update(name, write)
 
     def _write_flows(self, people: VideoPoses) -> None:
-        """Write the page with its small flow, and then the exports of the flow."""
-        if self._keys.page:
-            with self._open_flow("preview.h5", people) as flows:
-                self._update("page.html", partial(people.save, flows=flows, links=self._link()))
-        if "flow.h5" in self._asked:
-            with self._open_flow("flow.h5", people) as flows:
+        """Write the page and the exports of the flow. They share a flow if they can."""
+        stored = "flow.h5" if "flow.h5" in self._asked else "preview.h5"
+        if stored in self._asked:
+            with self._open_flow(stored, people) as flows:
+                if self._keys.page:
+                    self._update("page.html", partial(people.save, flows=flows, links=self._link()))
                 for name in "flo", "kitti":
                     if name in self._asked:
                         self._update(name, partial(flows.save, format=name))
@@ -288,9 +296,9 @@ class Extraction:
         if self._results.is_current("flow.h5"):
             with self._open_flow("flow.h5", people) as stored:
                 return stored.save(path, "denseflow", bound=self._keys.bound)
-        source = self._make_flow("flow.h5", people)
-        flows = self._keep_flows("denseflow", source)
-        export_flow(path, flows, source.header, "denseflow", self._keys.bound)
+        flows = self._make_flow("flow.h5", people)
+        kept = self._keep_flows("denseflow", flows)
+        export_flow(path, kept, flows.header, "denseflow", self._keys.bound)
 
     def _link(self) -> list[str]:
         """List the exports for the page. A folder stands for its files, if each frame has one."""
@@ -300,14 +308,14 @@ class Extraction:
         paths |= {f"{name}/" for name in ("flo", "kitti", "denseflow") if name in self._asked}
         return sorted(path for path in paths if not path.endswith((".h5", ".html", ".html.mp4")))
 
-    def _keep_flows(self, name: str, source: FlowSource) -> Iterator[Flow]:
+    def _keep_flows(self, name: str, lazy: OpticalFlow) -> Iterator[Flow]:
         """Compute the parts of a flow that are missing. Then yield all its pairs."""
         folder = self._results.open_parts(name, **self._hardware)
-        n_pairs, lossless = len(source.has_pose), self._plan.flow.inference == "exact"
-        files = {start: folder / f"{start}.h5" for start in range(0, n_pairs, _PART_PAIRS)}
+        lossless = self._plan.flow.inference == "exact"
+        files = {start: folder / f"{start}.h5" for start in range(0, len(lazy), _PART_PAIRS)}
         if missing := list(dropwhile(lambda start: files[start].exists(), files)):
             # All parts come from one loop, so that no core waits at the end of a part.
-            with closing(source.read(range(missing[0], n_pairs))) as results:
+            with closing(lazy.source.read(lazy.pairs[missing[0] :])) as results:
                 for start in missing:
                     flows = (forward for (forward,) in islice(results, _PART_PAIRS))
                     write_flows(draft := folder / "draft", flows, _NO_PROVENANCE, lossless=lossless)
@@ -322,22 +330,29 @@ class Extraction:
     @contextmanager
     def _open_flow(self, name: str, people: VideoPoses) -> Iterator[OpticalFlow]:
         """Do what `video_flow` does, and keep the flows in a file."""
-        source = self._make_flow(name, people)
+        lazy = self._make_flow(name, people)
+        source, pairs = lazy.source, lazy.pairs
 
         def write(path: Path) -> None:
             options = {"lossless": self._plan.flow.inference == "exact", **self._hardware}
-            flows = self._keep_flows(name, source)
-            write_flows(path, flows, self._describe(name), header=source.header, **options)
+            # The header would describe more pairs than a preview has.
+            header = source.header if name == "flow.h5" else None
+            flows = self._keep_flows(name, lazy)
+            write_flows(path, flows, self._describe(name), header=header, **options)
 
         with open_flows(self._update(name, write)) as stored:
-            yield OpticalFlow(replace(source, results=stored.results))
+            results = LazyStream(lambda t: stored.results[t // pairs.step], range(pairs.stop))
+            yield OpticalFlow(replace(source, results=results), pairs)
 
-    def _make_flow(self, name: str, people: VideoPoses) -> FlowSource:
-        flow, keys = self._plan.flow, self._keys
+    def _make_flow(self, name: str, people: VideoPoses) -> OpticalFlow:
+        flow, keys, is_preview = self._plan.flow, self._keys, name == "preview.h5"
         header = self._select_frames(name).with_cuts(people.header.video.cuts)
-        if name == "preview.h5" and not flow.crop_area_px:
+        if is_preview and not flow.crop_area_px:
             flow = flow.model_copy(update={"crop_area_px": _PREVIEW_CROP_AREA_PX})
-        return make_lazy_flow(self._video, header, people, flow, keys.device, keys.jobs)
+        source = make_lazy_flow(
+            self._video, header, people, flow, keys.device, keys.jobs, is_preview=is_preview
+        )
+        return OpticalFlow(source)[:: _choose_preview_step(header) if is_preview else 1]
 
     def _select_frames(self, name: str) -> FramesHeader:
         """Select the frames of flow.h5, or of preview.h5, which has those of the poses."""
@@ -352,6 +367,11 @@ class Extraction:
         record = self._results.make_record(name) | settings
         inputs, versions = {str(self._video.source): self._video.digest}, get_software_versions()
         return Provenance("flowpose", record, count_threads(), VERSION, inputs, versions)
+
+
+def _choose_preview_step(header: FramesHeader) -> int:
+    """Choose the distance between the pairs of a preview. Slow motion is played slowly."""
+    return max(1, round(header.fps / compute_slowdown(header.video.fps) / _PREVIEW_RATE_HZ))
 
 
 def _save_each(people: VideoPoses, names: list[str], path: Path) -> None:

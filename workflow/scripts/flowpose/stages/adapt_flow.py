@@ -52,6 +52,7 @@ class GuidedFlow:
             and a pair across a cut has a flow of zero.
         is_dis: Whether `initial` is from dense inverse search. The fusion then replaces it in the
             whole frames, unless nobody has a pose.
+        is_preview: See `FlowGuide`.
 
     Attributes:
         has_pose: For each pair, whether anybody has a pose in both frames.
@@ -67,9 +68,10 @@ class GuidedFlow:
         fps: float | None = None,
         initial: Stream[FlowResult] | None = None,
         is_dis: bool = False,
+        is_preview: bool = False,
     ) -> None:
         self._video, self._header, self._settings, self._fps = video, header, settings, fps
-        self._initial, self._is_cut = initial, header.is_cut
+        self._initial, self._is_cut, self._is_preview = initial, header.is_cut, is_preview
         self._people: list[_Person] = []
         self._present: list[list[int]] = [[] for _ in header.index]
         self.has_pose: Bool[np.ndarray, "pairs"] = np.zeros(len(header.index) - 1, bool)
@@ -91,37 +93,41 @@ class GuidedFlow:
         """Yield the forward flow of each pair, and perhaps the backward one, in px of the frames.
 
         Args:
-            pairs: Some consecutive pairs. None is all.
+            pairs: Some pairs, in ascending order. None is all.
             backward: This works only without initial flows.
 
         Raises:
             InputError: The video is damaged.
         """
         pairs = range(len(self.has_pose)) if pairs is None else pairs
-        guide = FlowGuide(estimator, self._settings.use_pose_motion)
+        guide = FlowGuide(estimator, self._settings.use_pose_motion, is_preview=self._is_preview)
 
         def start(_: int, *pair: _Images) -> list[_LastStep]:
+            if pair[0].t not in pairs:
+                return []
             orders = [pair, pair[::-1]] if backward else [pair]
             return [self._start(guide, estimator, *order) for order in orders]
 
         def finish(steps: list[_LastStep]) -> list[FlowResult]:
             return [step() if estimator.is_exact else step().round() for step in steps]
 
-        numbers = self._header.frame_range[pairs.start : pairs.stop + 1]
+        rows, numbers = sorted({*pairs, *(t + 1 for t in pairs)}), self._header.frame_range
+        images = VideoFrames(self._video, [numbers[t] for t in rows], self._fps)
         sizes = [person.crops.size for person in self._people]
         sizes += [self._header.crop.size] if self._initial is None else []
         map_pairs = partial(
             estimator.map_items,
             encode=lambda item: self._cut(estimator, *item),
-            items=enumerate(VideoFrames(self._video, numbers, self._fps), pairs.start),
+            items=zip(rows, images, strict=True),
             area_px=max(map(math.prod, sizes), default=0),
         )
         if estimator.device == "cpu":
-            yield from map_pairs(lambda *pair: finish(start(*pair)))
+            with closing(map_pairs(lambda *pair: finish(start(*pair)))) as results:
+                yield from filter(None, results)
         else:
             # Other threads finish each pair, so that the GPU need not wait for that.
             with closing(map_pairs(start)) as last_steps:
-                yield from prefetch_map(finish, last_steps, estimator.threads)
+                yield from prefetch_map(finish, filter(None, last_steps), estimator.threads)
 
     def _cut(self, estimator: Estimator, t: int, image: RgbImage) -> _Images:
         """Cut the frame and everybody's crop out of an image of the video, and encode them."""

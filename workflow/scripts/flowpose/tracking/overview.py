@@ -22,7 +22,9 @@ _SPECTATOR_COLOUR = 128, 128, 128
 def draw_people(path: File, people: People, video: VideoInput, fps: float | None) -> None:
     """Write people.png: up to 24 frames that show the people with their skeletons and numbers."""
     with open_video(video, fps=fps) as source:
-        times, images = source.probe().time, source.read_images(_select_thumbnails(people))
+        times, frames = source.probe().time, _select_thumbnails(people)
+        source.skip_to(min(frames))
+        images = source.read_images(frames)
         thumbnails = [_draw_thumbnail(people, n, times[n], image) for n, image in images]
     n_columns = min(len(thumbnails), _THUMBNAILS_PER_ROW)
     thumbnails += [np.full_like(thumbnails[0], 255)] * (-len(thumbnails) % n_columns)

@@ -131,6 +131,12 @@ class Pose:
     paper: PaperVariables = field(default_factory=PaperVariables)
     loss: Values | None = None
 
+    def __repr__(self) -> str:
+        lines = [f"Pose of {len(self.joints_3d)} frames, of which {len(self.missing)} are missing"]
+        for name, unit in ("joints_3d", "m"), ("root_translation", "m"), ("joints_2d", "px"):
+            lines.append(f"  {name}: shape {getattr(self, name).shape}, in {unit}")
+        return "\n".join([*lines, "  flowpose.Person(clip, pose) has its angles, and saves it."])
+
     @property
     def joints_camera(self) -> Joints3D:
         """The joints in camera coordinates in m, shape (T, 14, 3)."""

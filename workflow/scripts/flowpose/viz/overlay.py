@@ -1,35 +1,46 @@
 """The video with the poses, and perhaps with the flows beside it."""
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from functools import lru_cache
 from itertools import combinations, repeat
 from typing import TYPE_CHECKING
 
 import cv2
 import numpy as np
-from jaxtyping import Bool, Float
+from jaxtyping import Float
 
 from flowpose.arrays import Box, File, Pixels, Points2D, RgbImage, Size
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, is_in_image
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import FLOW_BONES, HIPS, METRO_14, WITH_FEET
-from flowpose.geometry.vectors import mask_points
+from flowpose.geometry.vectors import mask_points, person_height
 from flowpose.io.video.encoding import compute_slowdown, create_video
 from flowpose.io.video.source import VideoSource
 from flowpose.people.person import Person
-from flowpose.viz import palette
-from flowpose.viz.palette import COLOURS, WHITE, draw_lines, get_person_colour, shade, to_rgb
+from flowpose.viz.palette import (
+    BLACK,
+    COLOURS,
+    ORANGE,
+    SIDE_COLOURS,
+    WHITE,
+    draw_lines,
+    encode_png,
+    to_rgb,
+)
 
 if TYPE_CHECKING:
     from flowpose.viz.evaluation import Evaluation
     from flowpose.viz.flow_panels import FlowPanels
 
-# The longer side of the video: about as large as the page shows it. More takes longer to encode.
-_MAX_SIDE_PX = 720
-# OpenCV's face and scale for labels.
-_FONT = cv2.FONT_HERSHEY_SIMPLEX, 0.5
-_LINE_PX = 20
-_LEGEND = {"truth": "ground truth", "before": "initial estimate", "after": "refined"}
+# The longer side of the overlay, of the video in a page, and of a frame in a notebook.
+_OVERLAY_SIDE_PX, _PAGE_SIDE_PX, _MOMENT_SIDE_PX = 1920, 640, 480
+_N_MOMENTS, _BOLD = 3, 600
+# The height of a text, relative to the longer side of the image, and its minimum.
+_TEXT_OF_IMAGE, _MIN_TEXT_PX = 1 / 80, 11
+# That of an angle stays between these fractions of its person's height.
+_TEXT_OF_PERSON = 1 / 24, 1 / 16
+_LEGEND = {"truth": "ground truth", "before": "initial estimate"}
 # Frames are skipped as long as the playback keeps this rate, which looks fluid.
 _MIN_PLAYBACK_HZ = 24
 # The width of the lines, relative to the size of the person.
@@ -38,8 +49,19 @@ _LINE_WIDTH_FRACTION = 1 / 120
 # Each foot is a triangle.
 _FEET = zip(*map(WITH_FEET.sides, ("ankle", "heel", "toe")), strict=True)
 BONES = np.array([HIPS, *FLOW_BONES, *(bone for foot in _FEET for bone in combinations(foot, 2))])
-# The joints of each side. Their names begin with "r_" or "l_".
-_SIDES = {side: np.char.startswith(WITH_FEET.joints, f"{side[0]}_") for side in ("right", "left")}
+# The flexion is written at these joints.
+_ANGLE_JOINTS = {
+    side: [WITH_FEET.index[f"{side[0]}_{joint}"] for joint in ("knee", "hip", "elbow")]
+    for side in ("right", "left")
+}
+
+
+def list_bones(person: Person) -> list[tuple[int, int, str]]:
+    """List the two joints and the colour of each bone. Not every pose has feet."""
+    # The names of the joints begin with "r_" or "l_".
+    sides = [{"r_": "right", "l_": "left"}.get(joint[:2], "") for joint in person.joints]
+    bones = BONES[BONES.max(1) < len(sides)].tolist()
+    return [(a, b, SIDE_COLOURS[sides[a] if sides[a] == sides[b] else ""]) for a, b in bones]
 
 
 def choose_frames(header: FramesHeader) -> range:
@@ -65,7 +87,7 @@ def write_overlay(
     evaluation: "Evaluation | None" = None,
     is_plain: bool = False,
 ) -> list[Box]:
-    """Write overlay.mp4: the video with each person's visible refined joints.
+    """Write overlay.mp4: the video with everybody's visible joints, and the main person's angles.
 
     A video with a high frame rate is played in slow motion. An evaluation adds the ground truth,
     and the initial estimate to compare with it.
@@ -73,7 +95,8 @@ def write_overlay(
     Args:
         people: By their numbers. Each has their own frames.
         header: Frames that cover all of these.
-        is_plain: Whether to leave out the skeletons and the labels. A page draws these itself.
+        is_plain: Whether to leave out the skeletons and the labels, and to make the video small.
+            A page draws these itself.
 
     Returns:
         Where the video and each of the flows are in the overlay, px.
@@ -89,20 +112,14 @@ def write_overlay(
     playback_time = slowdown * (np.append(time, time[-1] + frames.step / info.fps) - time[0])
     rate = len(time) / playback_time[-1]
 
-    size = _choose_size(info)
+    size = _choose_size(info, _PAGE_SIDE_PX if is_plain else _OVERLAY_SIDE_PX)
     images, boxes = video.read_images(info, frames, size), [(0, 0, *size)]
     panels: Iterator[list[RgbImage]] = repeat([])
     if flows:
         boxes += flows.arrange(size)
         panels = flows.colour(frames, boxes[1][2:])
-    drawn = {} if is_plain else people
     titles = flows.titles if flows and not is_plain else []
-    skeletons = {n: Skeletons(person, frames, size, evaluation) for n, person in drawn.items()}
-    legend = [series for own in skeletons.values() if "truth" in own.thin for series in own.series]
-    present: list[list[int]] = [[] for _ in frames]
-    for number, own in skeletons.items():
-        for t in own.rows:
-            present[t].append(number)
+    crowd = _Crowd({} if is_plain else people, frames, size, evaluation)
     left, top, width, height = boxes[-1]
     total = max(size[0], left + width), max(size[1], top + height)
     total = total[0] + total[0] % 2, total[1] + total[1] % 2
@@ -114,17 +131,27 @@ def write_overlay(
         for t, (image, coloured) in enumerate(zip(images, panels, strict=False)):
             for view, content in zip(views, [image, *coloured], strict=True):
                 view[:] = content
-            for number in present[t]:
-                has_label = len(people) > 1 or not people[number].sure
-                label = format_label(number, people[number]) if has_label else ""
-                skeletons[number].draw(views[0], t, get_person_colour(number), label)
-            for line, series in enumerate(legend, 1):
-                corner = 0, max(0, size[1] - line * _LINE_PX)
-                _draw_label(views[0], _LEGEND[series], COLOURS[series], corner)
+            crowd.draw(views[0], t)
             for view, name in zip(views[1:], titles, strict=False):
-                _draw_label(view, name)
+                _draw_label(view, name, (0, 0), crowd.text_px)
             add_frame(canvas, playback_time[t], playback_time[t + 1])
     return boxes
+
+
+def draw_moments(video: VideoSource, people: Mapping[int, Person], header: FramesHeader) -> bytes:
+    """Draw a few frames of the overlay side by side, as a PNG.
+
+    Raises:
+        InputError: The video is missing, or is not the one that the poses were estimated from.
+    """
+    size = _choose_size(header.video, _MOMENT_SIDE_PX)
+    images: list[RgbImage] = []
+    used = sorted({frame for person in people.values() for frame in person.frames} or header.index)
+    for part in np.array_split(used, min(_N_MOMENTS, len(used))):
+        frames = range(middle := int(part[len(part) // 2]), middle + 1)
+        images += video.read_images(header.video, frames, size)
+        _Crowd(people, frames, size).draw(images[-1], 0)
+    return encode_png(np.hstack(images))
 
 
 class Skeletons:
@@ -132,7 +159,7 @@ class Skeletons:
 
     Attributes:
         rows: The indices of the n frames among these from the person's first one to their last.
-        series: Those of "truth", "before" and "after" that need a legend.
+        time: The time of these, s.
         joints: The refined ones, shape (n, J, 2).
         visible: Which of these are drawn, shape (n, J).
         thin: The joints of "truth" and "before", if there are any, shape (n, 14, 2).
@@ -158,24 +185,78 @@ class Skeletons:
             is_shown = person.estimated[:, None] & person.seen.any(0)
             thin["before"] = mask_points(person.initial_joints_2d, is_shown)[:, : len(METRO_14)]
         self.thin = {name: convert(item) for name, item in thin.items() if np.isfinite(item).any()}
-        self.series = [*self.thin, "after"] if person.is_refined else list(self.thin)
         self.joints = convert(person.joints_2d)
-        time = np.interp(frames, header.index, header.time)
-        visible = resample_linear(person.seen.astype(float), header.time, time) >= 0.5
+        self.time = np.interp(frames, header.index, header.time)
+        visible = resample_linear(person.seen.astype(float), header.time, self.time) >= 0.5
         self.visible = visible & is_in_image(self.joints, size)
 
-    def draw(self, image: RgbImage, t: int, colour: str, label: str) -> None:
-        """Draw one of the `rows`, with any label. With a ground truth, add the `thin` poses."""
-        t -= self.rows.start
-        joints, visible = self.joints[t], self.visible[t]
-        if visible.any():
-            _draw_skeleton(image, joints, visible, colour)
-        for series, points in self.thin.items() if "truth" in self.thin else ():
-            draw_lines(image, points[t, [HIPS, *FLOW_BONES]], COLOURS[series], 1)
-            draw_lines(image, points[t, :, None], COLOURS[series], 4)
-        if label and visible.any():
-            x, y = joints[visible][joints[visible, 1].argmin()].astype(int).tolist()
-            _draw_label(image, label, colour, (x, max(0, y - 2 * _LINE_PX)))
+
+class _Crowd:
+    """Draws everybody into some frames of the video, in an image with this size."""
+
+    def __init__(
+        self,
+        people: Mapping[int, Person],
+        frames: range,
+        size: Size,
+        evaluation: "Evaluation | None" = None,
+    ) -> None:
+        self.text_px = max(_MIN_TEXT_PX, round(_TEXT_OF_IMAGE * max(size)))
+        self._people = people
+        self._skeletons = {n: Skeletons(people[n], frames, size, evaluation) for n in people}
+        self._get_labels = lru_cache(maxsize=1)(
+            lambda number: _AngleLabels(people[number], self._skeletons[number], self.text_px)
+        )
+        self._present: list[list[int]] = [[] for _ in frames]
+        for number in sorted(people, reverse=True):
+            for t in self._skeletons[number].rows:
+                self._present[t].append(number)
+
+    def draw(self, image: RgbImage, t: int) -> None:
+        """Draw the t-th frame. The person with the lowest number is on top, and has angles."""
+        for number in self._present[t]:
+            person, own = self._people[number], self._skeletons[number]
+            row = t - own.rows.start
+            joints, visible = own.joints[row], own.visible[row]
+            if visible.any():
+                _draw_skeleton(image, mask_points(joints, visible), list_bones(person))
+            if visible.any() and (len(self._people) > 1 or not person.sure):
+                top = joints[visible][joints[visible, 1].argmin()] - (0, 3 * self.text_px)
+                _draw_label(image, format_label(number, person), top, self.text_px)
+            if number == self._present[t][-1]:
+                self._get_labels(number).draw(image, row)
+            for line, series in enumerate(own.thin if "truth" in own.thin else (), 1):
+                thin, colour = own.thin[series][row], COLOURS[series]
+                draw_lines(image, thin[[HIPS, *FLOW_BONES]], colour, self.text_px / 11)
+                draw_lines(image, thin[:, None], colour, self.text_px / 3)
+                corner = 0, len(image) - 1.5 * self.text_px * line
+                _draw_label(image, _LEGEND[series], corner, self.text_px, colour)
+
+
+class _AngleLabels:
+    """Writes a person's flexions beside their joints. An uncertain one has a question mark."""
+
+    def __init__(self, person: Person, skeletons: Skeletons, text_px: int) -> None:
+        self._time, self._skeletons = person.time, skeletons
+        self._flexion = person.compute_angles(person.joints_camera)["flexion"]
+        self._uncertain = person.find_uncertain_angles()["flexion"]
+        limits = np.nan_to_num(person_height(skeletons.joints)) * np.array(_TEXT_OF_PERSON)
+        self._text_px = max(_MIN_TEXT_PX, round(np.clip(text_px, *limits)))
+        # In a view from the side, two joints can be in one place. So their labels point apart.
+        x = {side: np.nansum(skeletons.joints[:, own, 0]) for side, own in _ANGLE_JOINTS.items()}
+        self._side_on_left = "right" if x["right"] < x["left"] else "left"
+
+    def draw(self, image: RgbImage, row: int) -> None:
+        own, text_px = self._skeletons, self._text_px
+        t = np.abs(self._time - own.time[row]).argmin()
+        for side, joints in _ANGLE_JOINTS.items():
+            to_left = side == self._side_on_left
+            offset = text_px * np.array([-0.5 if to_left else 0.5, -0.75])
+            for joint in joints:
+                if own.visible[row, joint] and np.isfinite(angle := self._flexion[t, joint]):
+                    text = f"{round(angle)}°{'?' if self._uncertain[t, joint] else ''}"
+                    corner = own.joints[row, joint] + offset
+                    _draw_label(image, text, corner, text_px, SIDE_COLOURS[side], to_left)
 
 
 def _resample_joints(
@@ -187,33 +268,38 @@ def _resample_joints(
     return resample_cubic(joints, header.time, np.interp(frames, header.index, header.time))
 
 
-def _choose_size(info: VideoInfo) -> Size:
+def _choose_size(info: VideoInfo, max_side: int) -> Size:
     """Choose the width and the height of the video in the overlay, px."""
-    scaled = CropTransform.from_video_size(info.size, None, None, _MAX_SIDE_PX, info.aspect)
+    scaled = CropTransform.from_video_size(info.size, None, None, max_side, info.aspect)
     width, height = scaled.size
     # H.264 needs even sides.
     return width - width % 2, height - height % 2
 
 
 def _draw_label(
-    image: RgbImage, text: str, colour: str = palette.BLACK, corner: tuple[int, int] = (0, 0)
+    image: RgbImage,
+    text: str,
+    corner: Sequence[float] | Pixels,
+    text_px: int,
+    colour: str = BLACK,
+    extends_left: bool = False,
 ) -> None:
-    """Write a text on white, with this upper left corner in px."""
-    (x, y), ((width, _), _) = corner, cv2.getTextSize(text, *_FONT, 1)
-    image[y : y + _LINE_PX, x : x + width + 10] = 255
-    cv2.putText(image, text, (x + 5, y + _LINE_PX - 6), *_FONT, to_rgb(colour))
+    """Write a text into a coloured box at an upper corner in px. The box stays in the image."""
+    font = cv2.FontFace("sans"), text_px, _BOLD
+    size = cv2.getTextSize((0, 0), text, (0, 0), *font)[2] + text_px // 2, round(1.5 * text_px)
+    corner = np.subtract(corner, (extends_left * size[0], 0))
+    x, y = corner.clip(0, np.subtract(image.shape[1::-1], size).clip(0)).astype(int).tolist()
+    image[y : y + size[1], x : x + size[0]] = to_rgb(colour)
+    ink = to_rgb(BLACK if colour == ORANGE else WHITE)
+    cv2.putText(image, text, (x + text_px // 4, y + round(1.1 * text_px)), ink, *font)
 
 
-def _draw_skeleton(
-    image: RgbImage, joints: Pixels, visible: Bool[np.ndarray, "J"], colour: str
-) -> None:
-    """Draw the visible joints, and the bones between them in the colour of their side."""
-    width = max(2, round(_LINE_WIDTH_FRACTION * np.ptp(joints[visible], axis=0).max()))
-    # Not every pose has feet.
-    bones = BONES[BONES.max(1) < len(visible)]
-    bones = bones[visible[bones].all(1)]
-    # Without an outline, blue is hard to see on dark clothes. Bones between the sides stay white.
-    draw_lines(image, joints[bones], WHITE, width + 2)
-    for side, is_of_side in _SIDES.items():
-        draw_lines(image, joints[bones[is_of_side[bones].all(1)]], shade(colour, side), width)
-    draw_lines(image, joints[visible, None], WHITE, 2 * width)
+def _draw_skeleton(image: RgbImage, joints: Pixels, bones: list[tuple[int, int, str]]) -> None:
+    """Draw the joints that are not NaN, and the bones between them."""
+    extent = np.nanmax(joints, 0) - np.nanmin(joints, 0)
+    width = max(2, round(_LINE_WIDTH_FRACTION * extent.max()))
+    # Without an outline, blue is hard to see on dark clothes.
+    draw_lines(image, joints[[[a, b] for a, b, _ in bones]], WHITE, width + 2)
+    for a, b, colour in bones:
+        draw_lines(image, joints[None, [a, b]], colour, width)
+    draw_lines(image, joints[:, None], WHITE, 2 * width)

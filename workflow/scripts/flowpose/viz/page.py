@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
-import cv2
 import numpy as np
 
 from flowpose import __version__
@@ -23,15 +22,16 @@ from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.video.encoding import compute_slowdown
 from flowpose.io.video.source import VideoSource
 from flowpose.people.person import Person
-from flowpose.viz.overlay import BONES, Skeletons, choose_frames, format_label, write_overlay
+from flowpose.viz.overlay import Skeletons, choose_frames, format_label, list_bones, write_overlay
 from flowpose.viz.palette import (
     COLOURS,
+    SIDE_COLOURS,
+    encode_png,
     format_joint,
     get_person_colour,
     render_colour_wheel,
-    shade,
 )
-from flowpose.viz.summary import summarise, summarise_people
+from flowpose.viz.summary import list_caveats, summarise_people
 
 if TYPE_CHECKING:
     from flowpose.viz.evaluation import Evaluation
@@ -90,6 +90,7 @@ def draw_page(
         "links": links,
         "videoTime": np.interp(frames, header.index, header.time).round(4).tolist(),
         "titles": ["video", *(flows.titles if flows else [])],
+        "flowStep": flows.step if flows else 1,
         "warnings": warnings,
         "evaluation": _collect_errors(people[min(people)], evaluation) if evaluation else None,
     }
@@ -98,13 +99,13 @@ def draw_page(
         | _collect_skeletons(Skeletons(person, frames, panels[0][2:], evaluation))
         for number, person in people.items()
     )
-    wheel = cv2.imencode(".png", render_colour_wheel(_WHEEL_PX)[..., ::-1])[1].tobytes()
+    wheel = encode_png(render_colour_wheel(_WHEEL_PX))
     fragments = COLOURS | {
         "title": html.escape(title),
         "version": __version__,
         "method": html.escape(method),
         "video": _link_video(Path(video_file)),
-        "summary": html.escape(" ".join(summarise_people(people, header))),
+        "summary": html.escape(summarise_people(people, header)),
         "wheel": "data:image/png;base64," + base64.b64encode(wheel).decode(),
     }
     template = Path(__file__).with_suffix(".html").read_text("utf-8")
@@ -166,27 +167,27 @@ def _collect_person(
     number: int, person: Person, header: FramesHeader, evaluation: "Evaluation | None"
 ) -> dict:
     """Collect the joints and the angles in a person's own frames. They begin at `first`."""
-    colour = get_person_colour(number)
     angles = {"truth": evaluation.compute_true_angles(person)} if evaluation else {}
     if person.is_refined:
         angles["before"] = name_angles(person.compute_angles(person.initial_joints_camera))
     angles["after"] = name_angles(person.compute_angles(person.joints_camera))
-    names, bones = person.joints, BONES[BONES.max(1) < len(person.joints)].tolist()
-    # Whole centimetres would make a resting person tremble.
     joints_cm = 100 * mask_points(person.joints_world, person.estimated[:, None])
+    # The errors of a pose can put a foot a few cm below the ground. The figure is then lifted.
+    joints_cm[..., 1] -= np.nan_to_num(joints_cm[..., 1]).min(1, keepdims=True).clip(max=0)
     return {
         "number": number,
         "label": format_label(number, person),
         "unsure": not person.sure,
-        "colours": [colour, shade(colour, "left")],
+        "colour": get_person_colour(number),
         "first": int(np.searchsorted(header.index, person.frames[0])),
-        "summary": " ".join(summarise(person)[1:]),
+        "caveats": " ".join(list_caveats(person)),
+        # Whole centimetres would make a resting person tremble.
         "joints": (_to_list(row, 1) for row in joints_cm),
         "camera": (100 * person.camera_to_world[:3, 3]).round().tolist(),
         "hidden": [np.flatnonzero(~row).tolist() for row in person.seen],
         "carried": [np.flatnonzero(row).tolist() for row in person.carried],
-        "bones": [[a, b, names[a][:2] == names[b][:2] == "l_"] for a, b in bones],
-        "angles": _group_angles(angles, name_angles(person.find_uncertain_angles()), colour),
+        "bones": list_bones(person),
+        "angles": _group_angles(angles, name_angles(person.find_uncertain_angles())),
     }
 
 
@@ -217,18 +218,16 @@ def _to_list(values: np.ndarray, digits: int) -> list:
 
 
 def _group_angles(
-    angles: Mapping[str, Mapping[str, Angle]], uncertain: Mapping[str, FrameMask], own_colour: str
+    angles: Mapping[str, Mapping[str, Angle]], uncertain: Mapping[str, FrameMask]
 ) -> dict[str, list[dict]]:
     """Group the curves of all series by chart title. Left and right share a chart."""
     charts: dict[str, list[dict]] = {}
     for name, series in product(angles["after"], angles):
         if np.isfinite(angle := angles[series][name]).any():
-            side, _, name_without_side = name.partition(" ")
-            title = name_without_side if side in ("right", "left") else name
-            colour = shade(own_colour if series == "after" else COLOURS[series], side)
-            line = {"series": series, "colour": colour, "values": _to_list(angle, 1)}
-            line["side"] = side if title != name else ""
+            side = next((side for side in ("right", "left") if name.startswith(side)), "")
+            line: dict = {"series": series, "side": side, "colour": SIDE_COLOURS[side]}
+            line["values"] = _to_list(angle, 1)
             if series != "truth":
                 line["uncertain"] = uncertain[name].astype(int).tolist()
-            charts.setdefault(title.capitalize(), []).append(line)
+            charts.setdefault(name.removeprefix(side).strip().capitalize(), []).append(line)
     return charts

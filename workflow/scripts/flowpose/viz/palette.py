@@ -15,14 +15,17 @@ from flowpose.arrays import Flow, Pixels, RgbImage
 BLACK = "#000000"
 BLUE = "#0072B2"
 GREEN = "#009E73"
+ORANGE = "#E69F00"
 PURPLE = "#CC79A7"
 VERMILION = "#D55E00"
 WHITE = "#FFFFFF"
 # A colour has the same meaning everywhere. These are the series that are compared, in drawing
 # order.
 COLOURS = {"truth": BLACK, "before": VERMILION, "after": BLUE}
+# The sides of everybody's body, and its middle.
+SIDE_COLOURS = {"right": BLUE, "left": ORANGE, "": GREEN}
 # In comparison.pdf, each estimator has a colour.
-ESTIMATOR_COLOURS = (BLUE, GREEN, PURPLE, "#E69F00", "#56B4E9")
+ESTIMATOR_COLOURS = (BLUE, GREEN, PURPLE, ORANGE, "#56B4E9")
 LOSS_COLOUR = PURPLE
 
 # The pure hues of the colour wheel, and their positions among its 55 steps.
@@ -45,15 +48,13 @@ def to_rgb(colour: str) -> tuple[int, ...]:
     return tuple(bytes.fromhex(colour[1:]))
 
 
-def shade(colour: str, side: str) -> str:
-    """Return a colour for one side of the body: "left" is lighter, and any other is unchanged."""
-    if side != "left":
-        return colour
-    return "#" + bytes((value + 255) // 2 for value in to_rgb(colour)).hex().upper()
+def encode_png(image: RgbImage) -> bytes:
+    """Return the content of a PNG file."""
+    return cv2.imencode(".png", cv2.cvtColor(image, cv2.COLOR_RGB2BGR))[1].tobytes()
 
 
 def get_person_colour(number: int) -> str:
-    """Get the colour of the person with this number, from 1. people.png has the same."""
+    """Get the colour of a person's number, from 1. people.png has the same."""
     return ESTIMATOR_COLOURS[(number - 1) % len(ESTIMATOR_COLOURS)]
 
 

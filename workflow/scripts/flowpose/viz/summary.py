@@ -1,4 +1,4 @@
-"""The sentences at the top of the page: whom it shows, when, and what is not visible."""
+"""The sentences of the page: who was found, and what is not visible of each person."""
 
 from collections.abc import Mapping
 
@@ -13,75 +13,58 @@ from flowpose.people.person import Person
 
 # A shorter gap is not worth mentioning.
 _MIN_GAP_S = 0.25
-# More gaps or people than this are only counted, so that the sentence stays short.
-_MAX_LISTED_GAPS, _MAX_LISTED_PEOPLE = 2, 8
+# More gaps than this are only counted, so that the sentence stays short.
+_MAX_LISTED_GAPS = 2
 
 
-def summarise_people(people: Mapping[int, Person], header: FramesHeader) -> list[str]:
-    """Say who is shown. A single person gets the sentences of `summarise`."""
-    n_shots = len(header.video.cuts) + 1
-    about_shots = [f"The video has {n_shots} shots."] if n_shots > 1 else []
-    if not people:
-        return ["Nobody has a pose.", *about_shots]
-    first, *others = people.values()
-    if not others:
-        return summarise(first) + about_shots
-    sure = [number for number, person in people.items() if person.sure]
-    shown = [_name_people(sure)] if sure else []
-    if n_unsure := len(people) - len(sure):
-        shown.append("one unsure track" if n_unsure == 1 else f"{n_unsure} unsure tracks")
-    sentences = [f"This page shows {', and '.join(shown)}.", *about_shots]
-    if about_shots:
-        sentences.append("Each shot has its own ground, and people get new numbers after a cut.")
-    if n_unsure:
-        sentences.append("An unsure track has a question mark, and may be an animal or an object.")
-    if (n_left_out := first.track.n_other_people + first.sure - len(sure)) > 0:
-        sentences.append(f"The tracker has found {n_left_out} more.")
-    if len({person.shot for person in people.values()}) < len(people):
-        sentences.append("Unless their heights were given, their sizes assume a level ground.")
-    return sentences
+def summarise_people(people: Mapping[int, Person], header: FramesHeader) -> str:
+    """Say who was found in these frames and when, and how many of them have a pose."""
+    shown = [person for person in people.values() if person.estimated.any()]
+    edges = np.concatenate([_find_edges(own) for own in [p.header for p in shown] or [header]])
+    when = f"between {edges.min():.1f} and {edges.max():.1f} s"
+    if not shown:
+        return f"Nobody has a pose {when}."
+    n_sure = sum(person.sure for person in shown)
+    n_found = max(n_sure, shown[0].track.n_other_people + shown[0].sure)
+    found = [_count(n_found, "person", "people")] if n_found else []
+    if n_unsure := len(shown) - n_sure:
+        found.append(_count(n_unsure, "unsure track", "unsure tracks"))
+    sentences = [f"flowpose found {' and '.join(found)} {when}."]
+    if cuts := header.video.cuts:
+        sentences.append(f"The video has {len(cuts) + 1} shots, and each counts its people anew.")
+    if n_found > n_sure and len(shown) == 1:
+        number = shown[0].track.person
+        advice = advise_key("person", 2 if number == 1 else 1)
+        sentences.append(f"Only number {number} is shown (to choose, {advice}).")
+    elif n_found > n_sure:
+        sentences.append(f"{n_found - n_sure} of the people got no pose.")
+    return " ".join(sentences)
 
 
-def summarise(person: Person) -> list[str]:
-    """Describe a pose in two sentences, and in further ones if it has gaps or doubts."""
-    header = person.header
-    duration = max(header.video.n_frames / header.video.fps, header.time[-1])
-    # The start of each frame, and the end of the last one.
-    edges = np.append(header.time, min(header.time[-1] + 1 / header.fps, duration))
-    if not person.estimated.any():
-        return [f"Nobody was found in the video's {duration:.1f} s."]
-
-    seconds = f"It covers {edges[0]:.1f} to {edges[-1]:.1f} s of the video's {duration:.1f} s"
-    if person.track.ends_at_crossing:
-        seconds += ", and ends where this person cannot be told from another one"
-    sentences = [_name_person(person), f"{seconds}."]
+def list_caveats(person: Person) -> list[str]:
+    """Say in a few sentences where a pose has gaps or doubts. Most poses have none."""
+    edges, sentences = _find_edges(person.header), []
+    if person.track.doubt:
+        sentences.append(f"This may be an animal or an object, because {person.track.doubt}.")
     if gaps := "; ".join(_list_gaps(person, edges)):
         sentences.append(f"{gaps.capitalize()}.")
+    if person.track.ends_at_crossing:
+        sentences.append(f"After {edges[-1]:.1f} s, this person cannot be told from another one.")
     if n_carried := person.carried.any(1).sum():
         sentences.append(
             f"The flow has carried a lost joint in {n_carried} of {len(edges) - 1} frames."
         )
-    if person.track.doubt:
-        sentences.append(f"The track is unsure, because {person.track.doubt}.")
     return sentences
 
 
-def _name_people(numbers: list[int]) -> str:
-    *labels, last = map(str, numbers)
-    if len(numbers) > _MAX_LISTED_PEOPLE:
-        return f"{len(numbers)} people"
-    return f"the people {', '.join(labels)} and {last}" if labels else f"person {last}"
+def _count(n: int, singular: str, plural: str) -> str:
+    return f"one {singular}" if n == 1 else f"{n} {plural}"
 
 
-def _name_person(person: Person) -> str:
-    """Say who is shown, and how to choose somebody else."""
-    kind = "person" if person.sure else "the unsure track"
-    sentence = f"This page shows {kind} {person.track.person}"
-    if n := person.track.n_other_people:
-        others = "one other person" if n == 1 else f"{n} other people"
-        advice = advise_key("person", 2 if person.track.person == 1 else 1)
-        sentence += f", beside {others} (to choose, {advice})"
-    return f"{sentence}."
+def _find_edges(header: FramesHeader) -> Values:
+    """Return the start of each frame, and the end of the last one, s."""
+    duration = max(header.video.n_frames / header.video.fps, header.time[-1])
+    return np.append(header.time, min(header.time[-1] + 1 / header.fps, duration))
 
 
 def _list_gaps(person: Person, edges: Values) -> list[str]:

@@ -23,7 +23,7 @@ from flowpose.guided.adaptation.crops import (
 )
 from flowpose.guided.adaptation.edges import EDGE_WEIGHTS, sharpen_edges
 from flowpose.guided.adaptation.fusion import FusionNetwork
-from flowpose.guided.adaptation.image_fusion import fuse_image
+from flowpose.guided.adaptation.image_fusion import fuse_image, preview_image
 from flowpose.guided.adaptation.limbs import RenderedLimbs
 from flowpose.guided.adaptation.person_fusion import BODY_REACH_M, PersonFusion
 from flowpose.types.flow import FlowResult
@@ -57,11 +57,15 @@ class FlowGuide:
     Args:
         estimator: That of the crops.
         use_pose_motion: Without it, a pose only says where its person is. That is a control.
+        is_preview: Whether to leave out the rounds whose gain can hardly be seen in a picture.
     """
 
-    def __init__(self, estimator: Estimator, use_pose_motion: bool = True) -> None:
+    def __init__(
+        self, estimator: Estimator, use_pose_motion: bool = True, *, is_preview: bool = False
+    ) -> None:
         self._estimator, self._use_pose_motion = estimator, use_pose_motion
         self._network = load_once(FusionNetwork)
+        self._is_preview = is_preview
         self._edge_network = load_once(FusionNetwork, EDGE_WEIGHTS)
 
     def start(
@@ -83,7 +87,8 @@ class FlowGuide:
         Returns:
             A function that finishes the flow, in px of the frames.
         """
-        old = fuse_image(initial, self._network) if isinstance(initial, tuple) else initial
+        search = preview_image if self._is_preview else fuse_image
+        old = search(initial, self._network) if isinstance(initial, tuple) else initial
         started = []
         for crops, encoded, limbs in (person for person in people if person.limbs.mask.any()):
             fusion = PersonFusion(
@@ -102,7 +107,8 @@ class FlowGuide:
         def finish() -> FlowResult:
             canvas = _Canvas(frames, old, fb_error)
             for crops, fusion, estimated in started:
-                canvas.paste(crops.transforms, fusion, fusion.fuse(estimated))
+                fused = fusion.fuse(estimated, is_preview=self._is_preview)
+                canvas.paste(crops.transforms, fusion, fused)
             if isinstance(initial, tuple):
                 # This step knows no pose, and would erode thin limbs.
                 sharp = sharpen_edges(initial, canvas.flow, self._edge_network)

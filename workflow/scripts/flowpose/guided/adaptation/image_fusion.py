@@ -6,6 +6,7 @@ import numpy as np
 from flowpose.arrays import Flow, Frame
 from flowpose.flow.dis import search_flow
 from flowpose.geometry.vectors import norm
+from flowpose.geometry.warping import photometric_error
 from flowpose.guided.adaptation.candidates import (
     find_nearest,
     fit_camera_motion,
@@ -24,6 +25,10 @@ _SIDE_STEP_PX, _MIN_SIDE_PX = 8, 64
 _MIN_MOTION_PX = 0.4
 # The flow of a thing is mixed with that of its background within this distance of its outline.
 _OUTLINE_KERNEL = np.ones((5, 5), np.uint8)
+# A preview takes a motion fully if it lowers a window's mean error by this many grey levels.
+_GAIN_WINDOW_PX, _CLEAR_GAIN = (15, 15), 0.5
+# A camera nearly rests if its mean flow is below this.
+_MAX_RESTING_PX = 0.2
 
 
 def fuse_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
@@ -54,6 +59,28 @@ def fuse_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
         estimates = [inverted, background]
         flow = run_round(level, flow, estimates, proposals, Source.IMAGE, level is eighth, choose)
     return resize_flow(flow, shape)
+
+
+def preview_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
+    """Do the same for a picture. A camera that nearly rests needs no fusion.
+
+    Dense inverse search invents motion on blank walls. So the camera's motion takes its place
+    wherever it fits the images as well.
+    """
+    flow = search_flow(*images)
+    # The middle mostly shows a person.
+    height, width = flow.shape[:2]
+    is_outer = np.ones((height, width), bool)
+    is_outer[height // 5 : -height // 5, width // 5 : -width // 5] = False
+    grey = cv2.cvtColor(images[0], cv2.COLOR_RGB2GRAY)
+    camera = fit_camera_motion(grey, flow, is_outer, np.zeros_like(flow))
+    if norm(camera[::8, ::8]).mean() > _MAX_RESTING_PX:
+        return fuse_image(images, choose)
+    # Warping smooths noise, which would count as a gain. So the images are smoothed first.
+    first, second = (cv2.GaussianBlur(image, (5, 5), 0) for image in images)
+    gain = photometric_error(first, second, camera) - photometric_error(first, second, flow)
+    weight = (cv2.blur(gain, _GAIN_WINDOW_PX) / _CLEAR_GAIN).clip(0, 1)
+    return np.asarray(camera + weight[..., None] ** 2 * (flow - camera))
 
 
 def _propose(

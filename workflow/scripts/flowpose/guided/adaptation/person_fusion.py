@@ -100,14 +100,20 @@ class PersonFusion:
         self._first_result = self._run_round(quarter, old, estimates, source)
         self.start = resize_flow(self._first_result, old_flow.shape[:2])
 
-    def fuse(self, estimated: Flow) -> Flow:
-        """Choose again, with the estimator's flow as a candidate. Flows are in px of the crops."""
+    def fuse(self, estimated: Flow, *, is_preview: bool = False) -> Flow:
+        """Choose again, with the estimator's flow as a candidate. Flows are in px of the crops.
+
+        Args:
+            is_preview: Whether to leave out a round whose gain cannot be seen in a picture.
+        """
         _check_finite(estimated, "crop_flow")
         estimates = self._add_fine_search(estimated)
         if self._is_network:
             flow = self._run_round(self._half, estimated, estimates, Source.NETWORK)
         else:
-            flow = self._run_round(self._quarter, self._first_result, estimates, Source.DIS)
+            flow = self._first_result
+            if not is_preview:
+                flow = self._run_round(self._quarter, flow, estimates, Source.DIS)
             flow = self._run_round(self._half, flow, estimates, Source.DIS)
         return resize_flow(flow, estimated.shape[:2])
 

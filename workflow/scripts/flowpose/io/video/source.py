@@ -1,6 +1,6 @@
 """A video that is read again, for the frames of a sequence."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -56,7 +56,7 @@ class VideoFrames:
     """Some RGB frames of a video. Each loop decodes them anew, so they take little memory."""
 
     video: VideoInput
-    numbers: range
+    numbers: Sequence[int]
     fps: float | None = None
     progress: Progress = iter
 
@@ -65,9 +65,10 @@ class VideoFrames:
 
     def __iter__(self) -> Iterator[RgbImage]:
         with open_video(self.video, fps=self.fps) as video:
-            if self.numbers.start:
-                video.skip_to(self.numbers.start)
-            decoded, image = video.read_images(self.numbers), None
+            if self.numbers and self.numbers[0]:
+                video.skip_to(self.numbers[0])
+            # The keys keep their order, and are fast to look up.
+            decoded, image = video.read_images(dict.fromkeys(self.numbers)), None
             for _ in self.progress(self.numbers):
                 # A damaged last frame is replaced by the one before it.
                 _, image = next(decoded, (0, image))
