@@ -33,3 +33,12 @@ def test_a_preview_moves_with_its_thing_and_never_crosses_a_cut():
     assert columns[:10] == [list(range(40 + 5 * t, 60 + 5 * t)) for t in range(10)]
     # The last shot has no flow of its own.
     assert (next(panels.colour(range(10, 12), (160, 120)))[0] == 200).all()
+
+
+def test_the_last_frame_of_a_shot_gets_the_flow_before_it():
+    """Its own pair crosses the cut."""
+    header = ImageArray(list(np.zeros((5, 120, 160, 3), np.uint8)), 30.0).probe().with_cuts([3])
+    flows = np.zeros((4, 120, 160, 2), np.float32)
+    flows[1, 50:70, 40:60, 0] = 5
+    (panel,) = next(FlowPanels(header, {"flow": list(flows)}).colour(range(2, 3), (160, 120)))
+    assert np.flatnonzero(panel[60, :, 2] < 128).tolist() == list(range(45, 65))

@@ -81,7 +81,9 @@ class FlowPanels:
     def _find_nearest(self, t: int) -> int | None:
         """Find the nearest pair that has a flow, and is in the shot in which this one begins."""
         shot, before = self._shots, t - t % self.step
-        pairs = [u for u in (before, before + self.step) if u + 1 < len(shot)]
+        pairs = [
+            u for u in (before - self.step, before, before + self.step) if 0 <= u < len(shot) - 1
+        ]
         pairs = [u for u in pairs if shot[u] == shot[u + 1] == shot[t]]
         return min(pairs, key=lambda u: abs(u - t), default=None)
 
