@@ -140,14 +140,15 @@ WRITE_TABLES := $(BIN)/python -m tools.result_tables
 
 # TABLES='cuts people' leaves out the tables flow, parkour, joints and halo. HALF=test is only for a release.
 # DETECTOR=facebook/detr-resnet-50 writes the table of people for that detector.
-results-wild: .venv/trackeval $(if $(DETECTOR),.venv/detectors) | data/wild/Parkour
-	$(ONE_THREAD) -m benchmarks.wild.run $(if $(HALF),--half $(HALF)) $(if $(TABLES),--tables $(TABLES)) \
-	  $(if $(DETECTOR),--detector $(DETECTOR))
-
+# FLOW=my.py:build only prints the table of the flow, with that network. WEIGHTS is its checkpoint, if it needs one.
 CLONES ?= data/clones
-# The newest set stands for all, so that an older data/wild is laid out again.
-data/wild/Parkour: | .venv/workflow
-	$(BIN)/python -m benchmarks.wild.prepare "$(CLONES)"
+results-wild: $(if $(FLOW),.venv/workflow,.venv/trackeval) $(if $(DETECTOR),.venv/detectors)
+ifdef FLOW
+	@$(BIN)/python -m benchmarks.wild.own_network "$(FLOW)" $(if $(WEIGHTS),--weights "$(WEIGHTS)") --clones "$(CLONES)"
+else
+	$(ONE_THREAD) -m benchmarks.wild.run $(if $(HALF),--half $(HALF)) $(if $(TABLES),--tables $(TABLES)) \
+	  $(if $(DETECTOR),--detector $(DETECTOR)) --clones "$(CLONES)"
+endif
 
 results-dense: $(RENDERED)
 	$(ONE_THREAD) -m benchmarks.dense

@@ -13,7 +13,7 @@ import pandas as pd
 import flowpose
 from benchmarks.scenes.catalog import SCENES
 from benchmarks.wild.clips import LabelledClip
-from benchmarks.wild.flows import FLOWPOSE, RAFT, WITHOUT_POSE, choose_pairs, run_raft
+from benchmarks.wild.flows import GUIDED, RAFT, WITHOUT_POSE, choose_pairs, run_raft
 from benchmarks.wild.run import map_clips
 from flowpose.api.flows import FlowPair
 from flowpose.flow.dis import search_flow
@@ -26,8 +26,10 @@ SINTEL, SINTEL_SCENES = ROOT / "data/sintel/training", ["alley_2", "cave_4"]
 _PAIR = 2
 # The keywords of `video_flow` in each row.
 OWN_ROWS = {
-    FLOWPOSE: {},
-    "control: without the pose's motion": {"flow": {"model": "dis", "use_pose_motion": False}},
+    GUIDED: {},
+    "control: the guided without the pose's motion": {
+        "flow": {"model": "dis", "use_pose_motion": False}
+    },
     WITHOUT_POSE: {"people": 0},
 }
 

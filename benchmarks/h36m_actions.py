@@ -129,9 +129,9 @@ def score(recording: Recording, network: nn.Module) -> Iterator[dict[str, object
     )
     poses = {"initial estimate": clip.pose, "Gaussian filter": flowpose.steps.filter_pose(clip)}
     for error_mm in ERRORS_MM:
-        name = f"guided, `error_mm: {error_mm}`"
+        name = f"the guided method, `error_mm: {error_mm}`"
         poses[name] = flowpose.refine_pose(replace(clip, error_mm=error_mm))
-    poses[f"guided, `error_mm: {ERRORS_MM[0]}`, without the lifting network"] = (
+    poses[f"the guided method, `error_mm: {ERRORS_MM[0]}`, without the lifting network"] = (
         flowpose.refine_pose(replace(clip, error_mm=ERRORS_MM[0]), refinement={"network": False})
     )
     limbs = recording.truth.copy()

@@ -1,6 +1,8 @@
 """Write tables into the marked parts of Markdown pages."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+
+import pandas as pd
 
 from tools import ROOT
 
@@ -13,6 +15,12 @@ def make_table(heading: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     return "\n".join([lines[0], "|---" * len(heading) + "|", *lines[1:]])
 
 
+def mark_lowest(values: pd.DataFrame, write: Callable[[float], str]) -> pd.DataFrame:
+    """Write the numbers of a table, with the lowest of each column in bold."""
+    cells = values.map(write)
+    return cells.mask(cells == values.min().map(write), "**" + cells + "**")
+
+
 def replace_part(page: str, name: str, text: str) -> str:
     """Replace what a page has between the comments `<!-- name -->` and `<!-- end -->`."""
     start = f"<!-- {name} -->"
@@ -21,7 +29,8 @@ def replace_part(page: str, name: str, text: str) -> str:
 
 
 def write_results(page: str, command: str, part: str, table: str) -> None:
-    """Write a table into a page of the repository, with the command that has made it."""
-    what = {0: "this sentence", 1: "this table"}.get(table.count("\n|---"), "these tables")
-    text = f"{table}\n\n`{command}` writes {what}."
-    (ROOT / page).write_text(replace_part((ROOT / page).read_text(), f"{command}: {part}", text))
+    """Write a table into a page. In the docs, a line under it names its command."""
+    if page.startswith("docs/"):
+        what = {0: "this sentence", 1: "this table"}.get(table.count("\n|---"), "these tables")
+        table += f"\n\n`{command}` writes {what}."
+    (ROOT / page).write_text(replace_part((ROOT / page).read_text(), f"{command}: {part}", table))

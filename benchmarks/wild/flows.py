@@ -9,6 +9,7 @@ import cv2
 import numpy as np
 import torch
 from jaxtyping import Float, UInt8
+from tqdm import tqdm
 
 import flowpose
 from benchmarks.wild.clips import RESULTS
@@ -22,9 +23,9 @@ from flowpose.settings.parts import FLOWS
 from planning.code_digest import digest_modules
 from planning.networks import digest_library_code
 
-DIS, RAFT, HALF_RAFT = "DIS", "the large RAFT", "the same at half the size"
-PAPER, BEFORE_FINETUNING = "the paper's method (fast)", "control: its RAFT before the finetuning"
-FLOWPOSE, WITHOUT_POSE = "flowpose", "control: without any pose"
+DIS, RAFT, HALF_RAFT = "DIS", "RAFT", "RAFT at half the size"
+PAPER, BEFORE_FINETUNING = "the paper's method", "control: the paper's without finetuning"
+GUIDED, WITHOUT_POSE = "the guided method", "control: the guided without a pose"
 # The rows of the table in docs/flow.md.
 MAX_SIDES = {f"`max_side={side}`": side for side in (640, 427, 320)}
 SMALL_VIDEO = "the default, on a video 240 px high"
@@ -49,24 +50,43 @@ def choose_pairs(video: Video) -> range:
     return range(2, len(video) - 1, 6)
 
 
+def estimate_pose(video: Video, fps: int, person: int) -> flowpose.Clip | None:
+    """Track one person. The result is None if they are missed."""
+    try:
+        return flowpose.Clip.from_video(video, fps=fps, person=person)
+    except flowpose.InputError as error:
+        if "nobody" not in str(error):
+            tqdm.write(f"A clip counts as missed: {error}")
+        return None
+
+
+def estimate_all_flows(video: Video, fps: int, pairs: range) -> dict[str, TimedFlows]:
+    """Run every method of TAP-Vid's tables."""
+    results = estimate_main_flows(video, fps, pairs) | estimate_smaller_flows(video, fps, pairs)
+    start = time.process_time()
+    clip = estimate_pose(video, fps, 1)
+    tracking_s = (time.process_time() - start) / (len(video) - 1)
+    return results | estimate_paper_flows(clip, pairs, results[DIS], tracking_s)
+
+
 def estimate_main_flows(video: Video, fps: int, pairs: range) -> dict[str, TimedFlows]:
-    """Run flowpose, its control and the two flows that it competes with."""
+    """Run the guided method, its control and the two flows that it competes with."""
     return {
         DIS: _time(lambda: [search_flow(video[t], video[t + 1]) for t in pairs]),
         RAFT: run_raft(video, pairs),
-        FLOWPOSE: _run_flowpose(video, pairs, fps=fps),
-        WITHOUT_POSE: _run_flowpose(video, pairs, fps=fps, people=0),
+        GUIDED: _run_guided(video, pairs, fps=fps),
+        WITHOUT_POSE: _run_guided(video, pairs, fps=fps, people=0),
     }
 
 
 def estimate_smaller_flows(video: Video, fps: int, pairs: range) -> dict[str, TimedFlows]:
-    """Run RAFT and flowpose at smaller sizes."""
+    """Run RAFT and the guided method at smaller sizes."""
     results = {
         HALF_RAFT: run_at_half_size(run_raft, video, pairs),
-        SMALL_VIDEO: run_at_half_size(_run_flowpose, video, pairs, fps=fps),
+        SMALL_VIDEO: run_at_half_size(_run_guided, video, pairs, fps=fps),
     }
     for name, side in MAX_SIDES.items():
-        results[name] = _run_flowpose(video, pairs, fps=fps, max_side=side)
+        results[name] = _run_guided(video, pairs, fps=fps, max_side=side)
     return results
 
 
@@ -113,7 +133,7 @@ def run_at_half_size(run: Callable, video: Video, pairs: range, **keys: int) -> 
     return TimedFlows(np.array([resize_flow(flow, video.shape[1:3]) for flow in flows]), seconds)
 
 
-def _run_flowpose(video: Video, pairs: range, **keys: int) -> TimedFlows:
+def _run_guided(video: Video, pairs: range, **keys: int) -> TimedFlows:
     """All pairs are computed, so that each has its share of the time for the poses."""
     flows, seconds = _time(lambda: flowpose.video_flow(video, **keys))
     return TimedFlows(flows[pairs], seconds)

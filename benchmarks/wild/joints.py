@@ -5,11 +5,12 @@ from jaxtyping import Float
 from scipy.ndimage import gaussian_filter1d
 
 import flowpose
+from benchmarks.wild.flows import GUIDED, PAPER
 from benchmarks.wild.people import N_LIMB_JOINTS, measure_size
 from flowpose.arrays import Joints2D
 from flowpose.geometry.vectors import is_finite, mask_points, norm
 
-KEYPOINTS, GUIDED = "MediaPipe's keypoints", "guided"
+KEYPOINTS = "MediaPipe's keypoints"
 # As fractions of the person's size.
 PCK_THRESHOLDS = (0.1, 0.2)
 # At JHMDB's 30 Hz, these are 0.1 and 0.05 s.
@@ -20,10 +21,8 @@ def estimate_joints(clip: flowpose.Clip) -> dict[str, Joints2D]:
     """Run each method. Its joints are in px of the video, and NaN where there is no keypoint."""
     keypoints = clip.header.crop.to_video(clip.keypoints.detected_joints())
     poses = {
-        "the paper's refinement": flowpose.steps.refine_pose_paper(
-            clip, flowpose.steps.estimate_flow(clip)
-        ),
-        "guided without flow": flowpose.refine_pose(clip, refinement="guided-without-flow"),
+        PAPER: flowpose.steps.refine_pose_paper(clip, flowpose.steps.estimate_flow(clip)),
+        f"{GUIDED} without flow": flowpose.refine_pose(clip, refinement="guided-without-flow"),
         GUIDED: flowpose.refine_pose(clip),
     }
     joints = {KEYPOINTS: keypoints, "the keypoints, smoothed": smooth(keypoints)}

@@ -21,7 +21,7 @@ from scipy.spatial.transform import Rotation
 
 import flowpose
 from benchmarks.wild.clips import HEAVY_LANDMARKS, PARKOUR_MEN
-from benchmarks.wild.joints import GUIDED
+from benchmarks.wild.flows import GUIDED
 from benchmarks.wild.people import N_LIMB_JOINTS
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import KNEES
@@ -71,12 +71,12 @@ def estimate_clip(folder: Path) -> Result:
     poses = {
         "MediaPipe's estimate": clip.pose,
         "the same, smoothed": flowpose.steps.filter_pose(clip),
-        "guided without flow": flowpose.refine_pose(clip, refinement="guided-without-flow"),
+        f"{GUIDED} without flow": flowpose.refine_pose(clip, refinement="guided-without-flow"),
         GUIDED: flowpose.refine_pose(clip),
     }
     people = {name: flowpose.Person(clip, pose) for name, pose in poses.items()}
     heavy = flowpose.Clip.from_video(video, landmarks=HEAVY_LANDMARKS, **options)
-    people["guided, with the heavy network"] = flowpose.Person(heavy, flowpose.refine_pose(heavy))
+    people["the same with the heavy network"] = flowpose.Person(heavy, flowpose.refine_pose(heavy))
     keypoints = clip.keypoints.apply_repairs(poses[GUIDED].repairs)
     rows = np.dstack([keypoints.detected_joints(), keypoints.confidence])[:, :N_LIMB_JOINTS]
     return Result(folder.name, np.load(folder / "joints.npy"), rows, people)

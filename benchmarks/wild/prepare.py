@@ -1,8 +1,6 @@
 """Lay out DAVIS, TAP-Vid, JHMDB, MOT15 and LAAS Parkour, and others for cuts, in data/wild.
 
-    python -m benchmarks.wild.prepare CLONES
-
-The folder CLONES has clones of the repositories in `SOURCES`, which are third parties' copies of
+A folder has clones of the repositories in `SOURCES`, which are third parties' copies of
 these datasets. Only data files are read from them, at fixed commits. The folder also has
 Google's npm package with MediaPipe's heavy landmark network.
 """
@@ -108,18 +106,17 @@ def locate_package(clones: Path) -> Path:
     return clones / f"mediapipe-pose-{_NPM_VERSION}.tgz"
 
 
-def open_repositories(clones: Path) -> dict[str, Repository]:
-    """Find all clones, or exit with the commands that make the missing ones."""
-    repositories, commands = {}, []
-    for key, (name, commit) in SOURCES.items():
-        repositories[key] = Repository(clone := clones / Path(name).name, commit)
-        if not clone.is_dir():
-            commands.append(f"    git clone --no-checkout https://github.com/{name} {clone}")
-    if not locate_package(clones).is_file():
-        commands.append(f"    npm pack @mediapipe/pose@{_NPM_VERSION} --pack-destination {clones}")
+def check_sources(clones: Path, sets: list[str]) -> None:
+    """Exit with the commands that get the sources of these sets, if some are missing."""
+    commands = [
+        f"git clone --no-checkout https://github.com/{name} {clones / Path(name).name}"
+        for key, (name, _) in SOURCES.items()
+        if any(key in _SETS[each][1] for each in sets) and not (clones / Path(name).name).is_dir()
+    ]
+    if "Parkour" in sets and not locate_package(clones).is_file():
+        commands.append(f"npm pack @mediapipe/pose@{_NPM_VERSION} --pack-destination {clones}")
     if commands:
-        sys.exit("\n".join(["Some of the data are missing. Get them with:", *commands]))
-    return repositories
+        sys.exit("\n    ".join(["Some of the data are missing. Get them with:", *commands]))
 
 
 def write_davis(repository: Repository, folder: Path) -> None:
@@ -171,18 +168,15 @@ def select_points(labels: dict, masks: Bool[np.ndarray, "T H W"]) -> Float[np.nd
     return tracks[is_on.sum(1) > is_visible.sum(1) / 2].swapaxes(0, 1)
 
 
-def write_tud(repository: Repository, folder: Path) -> None:
+def write_mot15(tud: Repository, pets: Repository, folder: Path) -> None:
     for name in ("TUD-Campus", "TUD-Stadtmitte"):
-        repository.copy_images(f"data/{name}/img1", folder / name / "frames")
-        (folder / name / "gt.txt").write_bytes(repository.read(f"data/{name}/gt/gt.txt"))
-
-
-def write_pets(repository: Repository, folder: Path) -> None:
-    repository.copy_images("PutImageDatasetHere/View_001", folder / "frames", N_FRAMES)
-    lines = repository.read("PutTheGroundTruthHere/gt.txt").decode().split()
+        tud.copy_images(f"data/{name}/img1", folder / name / "frames")
+        (folder / name / "gt.txt").write_bytes(tud.read(f"data/{name}/gt/gt.txt"))
+    pets.copy_images("PutImageDatasetHere/View_001", folder / "PETS09-S2L1/frames", N_FRAMES)
+    lines = pets.read("PutTheGroundTruthHere/gt.txt").decode().split()
     # A line begins with its frame, counted from 1.
     kept = [line for line in lines if int(line.partition(",")[0]) <= N_FRAMES]
-    (folder / "gt.txt").write_text("\n".join(kept))
+    (folder / "PETS09-S2L1/gt.txt").write_text("\n".join(kept))
 
 
 def write_edited(television: Repository, films: Repository, folder: Path) -> None:
@@ -247,25 +241,29 @@ def write_jhmdb(videos: Repository, masks: Repository, joints: Repository, folde
                 cv2.imwrite(frames / f"{t:05}.png", next(decoded).to_ndarray(format="bgr24"))
 
 
-def main(clones: str) -> None:
-    sources = open_repositories(Path(clones))
-    # An interrupted run must not leave a folder that looks complete.
-    folder = DATA.with_suffix(".part")
-    shutil.rmtree(folder, ignore_errors=True)
-    write_davis(sources["DAVIS"], folder / "DAVIS")
-    write_clips_without_people(sources["DAVIS"], folder / "nobody")
-    write_tap_vid(sources["TAP-Vid"], sources["DAVIS"], folder / "TAP-Vid")
-    write_tud(sources["TUD"], folder / "MOT15")
-    write_pets(sources["PETS"], folder / "MOT15/PETS09-S2L1")
-    write_edited(sources["television"], sources["films"], folder / "edited")
-    write_close_ups(sources["Something-Something"], folder / "close-ups")
-    write_parkour(sources["Parkour"], folder / "Parkour")
-    write_heavy_network(locate_package(Path(clones)), folder / HEAVY_LANDMARKS.name)
-    jhmdb = (sources[f"JHMDB {part}"] for part in ("videos", "masks", "joints"))
-    write_jhmdb(*jhmdb, folder / "JHMDB")
-    shutil.rmtree(DATA, ignore_errors=True)
-    folder.rename(DATA)
+# Each set in data/wild has a function that writes it, and the sources that this takes.
+_SETS = {
+    "DAVIS": (write_davis, ["DAVIS"]),
+    "nobody": (write_clips_without_people, ["DAVIS"]),
+    "TAP-Vid": (write_tap_vid, ["TAP-Vid", "DAVIS"]),
+    "MOT15": (write_mot15, ["TUD", "PETS"]),
+    "edited": (write_edited, ["television", "films"]),
+    "close-ups": (write_close_ups, ["Something-Something"]),
+    "Parkour": (write_parkour, ["Parkour"]),
+    "JHMDB": (write_jhmdb, ["JHMDB videos", "JHMDB masks", "JHMDB joints"]),
+}
 
 
-if __name__ == "__main__":
-    main(*sys.argv[1:])
+def lay_out(clones: Path, sets: list[str]) -> None:
+    """Write those of some sets that data/wild lacks, from the clones in a folder."""
+    missing = [name for name in _SETS if name in sets and not (DATA / name).is_dir()]
+    check_sources(clones, missing)
+    for name in missing:
+        write, keys = _SETS[name]
+        sources = (SOURCES[key] for key in keys)
+        # An interrupted run must not leave a folder that looks complete.
+        shutil.rmtree(folder := DATA / f"{name}.part", ignore_errors=True)
+        write(*(Repository(clones / Path(path).name, commit) for path, commit in sources), folder)
+        if name == "Parkour":
+            write_heavy_network(locate_package(clones), HEAVY_LANDMARKS)
+        folder.rename(DATA / name)

@@ -17,7 +17,7 @@ import pandas as pd
 from tqdm import tqdm
 
 import flowpose
-from benchmarks.wild import flows, parkour, people
+from benchmarks.wild import flows, parkour, people, tap_vid
 from benchmarks.wild.clips import (
     N_FRAMES,
     NOBODY,
@@ -28,20 +28,16 @@ from benchmarks.wild.clips import (
     list_tap_vid,
 )
 from benchmarks.wild.cuts import tabulate_cuts
-from benchmarks.wild.flows import DIS, RAFT, Video
 from benchmarks.wild.joints import estimate_joints, score_joints
 from benchmarks.wild.outline import Outline
-from benchmarks.wild.points import PAIRS, score_points
+from benchmarks.wild.prepare import lay_out
 from benchmarks.wild.tables import (
     PAGE,
     TABLES,
-    summarise_flow,
     summarise_marks,
     summarise_people,
-    tabulate_flow,
     tabulate_marks,
     tabulate_parkour,
-    tabulate_sizes,
 )
 from flowpose.api.arrays import parse_frames
 from flowpose.api.clip import find_tracks
@@ -67,6 +63,12 @@ _SHOWN = {
     ("joints", "test", "mediapipe"): _TEST_COMMAND,
     ("halo", "test", "mediapipe"): _TEST_COMMAND,
 }
+# The sets in data/wild that each table needs.
+_SETS = {
+    "cuts": ["edited", "DAVIS", "nobody", "JHMDB", "close-ups"],
+    "flow": ["TAP-Vid"],
+    "parkour": ["Parkour"],
+} | {name: ["DAVIS", "nobody", "JHMDB", "MOT15"] for name in TABLES}
 
 Rows = dict[str, list[dict]]
 
@@ -74,15 +76,6 @@ Rows = dict[str, list[dict]]
 @cache
 def load_detector(name: str) -> str | HuggingFaceDetector:
     return name if name == "mediapipe" else HuggingFaceDetector(name, "cpu")
-
-
-def _estimate_pose(video: Video, fps: int, person: int) -> flowpose.Clip | None:
-    try:
-        return flowpose.Clip.from_video(video, fps=fps, person=person)
-    except flowpose.InputError as error:
-        if "nobody" not in str(error):
-            tqdm.write(f"A clip counts as missed: {error}")
-        return None
 
 
 def score_clip(labelled: LabelledClip, tables: list[str], detector: str = "mediapipe") -> Rows:
@@ -126,7 +119,7 @@ def _score_joints(labelled: LabelledClip, poses: people.Poses, is_on: np.ndarray
     frames = poses.frames[is_on & (poses.numbers == performer)]
     if len(frames) < _MIN_TRACK_FRAMES:
         return [row]
-    if (clip := _estimate_pose(labelled.read_frames(), labelled.fps, performer)) is None:
+    if (clip := flows.estimate_pose(labelled.read_frames(), labelled.fps, performer)) is None:
         return [row]
     index = clip.header.index
     is_scored = np.isin(index, frames) & clip.keypoints.confidence.any(1)
@@ -140,41 +133,16 @@ def _score_joints(labelled: LabelledClip, poses: people.Poses, is_on: np.ndarray
 
 
 def _score_halo(labelled: LabelledClip) -> Iterator[dict]:
-    video = labelled.read_frames()[:N_FRAMES]
+    """Yield the halo of each method in each pair."""
+    video, masks = labelled.read_frames()[:N_FRAMES], labelled.read_masks()
     pairs = flows.choose_pairs(video)
-    return _score_pairs(labelled, pairs, flows.estimate_main_flows(video, labelled.fps, pairs))
-
-
-def _score_pairs(
-    labelled: LabelledClip, pairs: range, results: dict[str, flows.TimedFlows]
-) -> Iterator[dict]:
-    """Yield the halo and the time of each method in each pair."""
-    masks = labelled.read_masks()
+    results = flows.estimate_main_flows(video, labelled.fps, pairs)
     for n, t in enumerate(pairs):
-        outline = Outline(masks[t], results[RAFT].flows[n])
+        outline = Outline(masks[t])
+        background = outline.read_background(results[flows.RAFT].flows[n])
         for method, result in results.items():
-            halo = outline.measure_halo(result.flows[n])
-            yield {"pair": t, "method": method, "seconds": result.seconds, "halo": halo}
-
-
-def _estimate_all_flows(labelled: LabelledClip) -> dict[str, flows.TimedFlows]:
-    video, fps = labelled.read_frames(), labelled.fps
-    results = flows.estimate_main_flows(video, fps, PAIRS)
-    results |= flows.estimate_smaller_flows(video, fps, PAIRS)
-    start = time.process_time()
-    clip = _estimate_pose(video, fps, 1)
-    tracking_s = (time.process_time() - start) / (len(video) - 1)
-    return results | flows.estimate_paper_flows(clip, PAIRS, results[DIS], tracking_s)
-
-
-def score_tap_vid(labelled: LabelledClip) -> pd.DataFrame:
-    """Each method has a row for each pair, with the halo, and one for each step of a point."""
-    results, points = _estimate_all_flows(labelled), labelled.read_points()
-    rows = [pd.DataFrame(_score_pairs(labelled, PAIRS, results))]
-    for method, result in results.items():
-        for t, flow in zip(PAIRS, result.flows, strict=True):
-            rows.append(score_points(flow, points[t : t + 2]).assign(pair=t, method=method))
-    return pd.concat(rows).assign(clip=labelled.folder.name)
+            halo = outline.measure_halo(result.flows[n], background)
+            yield {"pair": t, "method": method, "halo": halo}
 
 
 def map_clips(function: Callable, clips: list) -> list:
@@ -200,10 +168,13 @@ def _write_table(page: str, command: str, part: str, table: str) -> None:
     write_results(page, command, part, table)
 
 
-def write_flow_tables(rows: pd.DataFrame) -> None:
-    _write_table("README.md", _COMMAND, "flow", summarise_flow(rows))
-    _write_table(PAGE, _COMMAND, "flow", tabulate_flow(rows))
-    _write_table("docs/flow.md", _COMMAND, "sizes", tabulate_sizes(rows))
+def run_tap_vid() -> None:
+    """Store the errors of all methods in each clip, and write their tables."""
+    tap_vid.store_baselines(map_clips(tap_vid.score_baselines, list_tap_vid()))
+    rows = pd.read_csv(tap_vid.BASELINES)
+    _write_table("README.md", _COMMAND, "flow", tap_vid.summarise_flow(rows))
+    _write_table(PAGE, _COMMAND, "flow", tap_vid.tabulate_flow(rows))
+    _write_table("docs/flow.md", _COMMAND, "sizes", tap_vid.tabulate_sizes(rows))
 
 
 def run_parkour(half: str) -> None:
@@ -231,27 +202,26 @@ def run_half(half: str, tables: list[str], detector: str) -> None:
         print(table := TABLES[name](pd.DataFrame(rows[name])), end="\n\n")
         if command := _SHOWN.get((name, half, detector)):
             write_results(PAGE, command, name, table)
-    if half == "test" and detector == "mediapipe":
+    if half == "test" and detector == "mediapipe" and "people" in tables:
         sentence = summarise_people(pd.DataFrame(rows["people"]))
-        write_results("README.md", _TEST_COMMAND, "people", sentence)
+        write_results(PAGE, _TEST_COMMAND, "people", sentence)
 
 
 def main() -> None:
-    names = ["cuts", "flow", "parkour", *TABLES]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--half", choices=["development", "test"], default="development")
-    parser.add_argument("--tables", nargs="+", choices=names, default=names)
+    parser.add_argument("--tables", nargs="+", choices=list(_SETS), default=list(_SETS))
+    parser.add_argument("--clones", type=Path, required=True)
     parser.add_argument("--detector", default="mediapipe", help="another one scores only people")
     options = parser.parse_args()
     if options.detector != "mediapipe":
         options.tables = ["people"]
+    lay_out(options.clones, [name for table in options.tables for name in _SETS[table]])
     (RESULTS / options.half).mkdir(parents=True, exist_ok=True)
     if "cuts" in options.tables:
         _write_table(PAGE, _COMMAND, "cuts", tabulate_cuts())
     if "flow" in options.tables:
-        rows = pd.concat(map_clips(score_tap_vid, list_tap_vid()), ignore_index=True)
-        rows.to_csv(RESULTS / "flow.csv", index=False)
-        write_flow_tables(rows)
+        run_tap_vid()
     if "parkour" in options.tables:
         run_parkour(options.half)
     if tables := [name for name in options.tables if name in TABLES]:

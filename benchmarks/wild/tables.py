@@ -2,30 +2,16 @@
 
 import pandas as pd
 
-from benchmarks.wild import flows
 from benchmarks.wild.clips import NOBODY
-from benchmarks.wild.joints import GUIDED, PCK_THRESHOLDS
-from benchmarks.wild.outline import MAX_ERROR_PX
+from benchmarks.wild.flows import GUIDED
+from benchmarks.wild.joints import PCK_THRESHOLDS
+from benchmarks.wild.tap_vid import compare
 from flowpose.evaluation.tables.study import mean_with_interval
 from tools.pages import make_table
 
 PAGE = "docs/benchmarks.md"
-# A point is fast if it moves farther than this in one pair.
-_FAST_PX = 20
 # An angle with a larger error is wrong.
 _WRONG_DEG = 20
-_FLOW_ROWS = [
-    *(flows.DIS, flows.RAFT, flows.HALF_RAFT),
-    *(flows.PAPER, flows.BEFORE_FINETUNING),
-    *(flows.FLOWPOSE, flows.WITHOUT_POSE),
-]
-_FLOW_COLUMNS = {
-    "error": "mean error (px)",
-    "capped": f"capped at {MAX_ERROR_PX} px",
-    "median": "median",
-    "halo": "halo (px)",
-    "seconds": "CPU time per pair (s)",
-}
 
 
 def tabulate_people(rows: pd.DataFrame) -> str:
@@ -61,14 +47,14 @@ def tabulate_joints(rows: pd.DataFrame) -> str:
     heading = [
         _describe_scored(rows),
         f"PCK at {' / '.join(map(str, PCK_THRESHOLDS))} (%)",
-        *("position error (%)", "minus guided", "motion error (%)", "minus guided"),
+        *("position error (%)", "difference", "motion error (%)", "difference"),
     ]
     lines = []
     for method in rows.method.dropna().unique():
         scores = videos.loc[method]
         line = [method, _join(scores.filter(like="pck").mean(), digits=1)]
         for error in ("position", "motion"):
-            difference = "" if method == GUIDED else _compare(videos[error], method, GUIDED)
+            difference = "" if method == GUIDED else compare(videos[error], method, GUIDED)
             line += [f"{scores[error].mean():.2f}", difference]
         lines.append(line)
     return make_table(heading, lines)
@@ -77,7 +63,7 @@ def tabulate_joints(rows: pd.DataFrame) -> str:
 def tabulate_parkour(rows: pd.DataFrame) -> str:
     """Each clip counts once. Two methods are compared in the frames that both have."""
     errors = rows.pivot(index=["clip", "frame", "side"], columns="method")
-    heading = [f"{rows['clip'].nunique()} clips", "PA-MPJPE (mm)", "minus guided"]
+    heading = [f"{rows['clip'].nunique()} clips", "PA-MPJPE (mm)", "difference"]
     lines = []
     for method in rows.method.unique():
         lines.append([method])
@@ -86,7 +72,7 @@ def tabulate_parkour(rows: pd.DataFrame) -> str:
             mean, low, high = mean_with_interval((own - guided).groupby("clip").mean())
             difference = "" if method == GUIDED else f"{mean:+.1f} [{low:+.1f}, {high:+.1f}]"
             lines[-1] += [f"{own.groupby('clip').mean().mean():.1f}", difference]
-    return make_table([*heading, "knee flexion (degrees)", "minus guided"], lines)
+    return make_table([*heading, "knee flexion (degrees)", "difference"], lines)
 
 
 def tabulate_marks(rows: pd.DataFrame) -> str:
@@ -124,71 +110,14 @@ def tabulate_halo(rows: pd.DataFrame) -> str:
     return make_table([title, *means.index], [["halo (px)", *means.map("{:.2f}".format)]])
 
 
-def summarise_flow(rows: pd.DataFrame) -> str:
-    """Make the README's table of TAP-Vid."""
-    n_steps = rows[rows.method == flows.FLOWPOSE].error.count()
-    title = f"{n_steps:,} steps of points in {rows['clip'].nunique()} clips"
-    return _tabulate_means(title, _average_methods(rows).loc[_FLOW_ROWS])
-
-
-def tabulate_sizes(rows: pd.DataFrame) -> str:
-    means = _average_methods(rows).loc[[flows.FLOWPOSE, *flows.MAX_SIDES, flows.SMALL_VIDEO]]
-    means = means.rename({flows.FLOWPOSE: "the default"})
-    return _tabulate_means("", means.drop(columns="median"))
-
-
-def tabulate_flow(rows: pd.DataFrame) -> str:
-    """List the differences between methods on TAP-Vid, with paired intervals over the clips."""
-    clips, columns = _average_clips(rows), ["error", "capped", "halo"]
-    fast = rows[rows.motion > _FAST_PX].groupby("method").error
-    heading = [
-        "minus flowpose",
-        *(_FLOW_COLUMNS[column] for column in columns),
-        f"mean error of the {fast.count()[flows.FLOWPOSE]} steps above {_FAST_PX} px",
-    ]
-    others = [flows.DIS, flows.RAFT, flows.HALF_RAFT, flows.PAPER, flows.WITHOUT_POSE]
-    comparisons = {method: (method, flows.FLOWPOSE) for method in others}
-    comparisons["**the paper's method minus its control**"] = flows.PAPER, flows.BEFORE_FINETUNING
-    lines = []
-    for title, (one, other) in comparisons.items():
-        differences = [_compare(clips[column], one, other) for column in columns]
-        lines.append([title, *differences, f"{fast.mean()[one] - fast.mean()[other]:+.1f}"])
-    return make_table(heading, lines)
-
-
 def summarise_people(rows: pd.DataFrame) -> str:
-    """Make the README's sentence on missed and false people."""
+    """Make the sentence on the missed people."""
     missed = 100 - rows.groupby("dataset")[["anybody", "recall"]].mean()
-    has_track = rows[rows.dataset == NOBODY].tracks > 0
     return (
-        f"flowpose misses the performer in {missed.anybody['DAVIS']:.0f} % of the frames of DAVIS "
-        f"and {missed.anybody['JHMDB']:.0f} % of JHMDB's, "
-        f"misses {missed.recall['MOT15']:.0f} % of the pedestrians in one clip of MOT15, "
-        f"and finds a false person in {has_track.sum()} of {len(has_track)} clips without people."
+        f"In the test half, the tracker misses the performer in {missed.anybody['DAVIS']:.0f} % "
+        f"of DAVIS's frames and {missed.anybody['JHMDB']:.0f} % of JHMDB's, "
+        f"and {missed.recall['MOT15']:.0f} % of MOT15's pedestrians."
     )
-
-
-def _average_clips(rows: pd.DataFrame) -> pd.DataFrame:
-    rows = rows.assign(capped=rows.error.clip(upper=MAX_ERROR_PX))
-    return rows.groupby(["method", "clip"]).mean()
-
-
-def _average_methods(rows: pd.DataFrame) -> pd.DataFrame:
-    """Each clip counts once in the means, as in the intervals. The median is of all steps."""
-    means = _average_clips(rows).groupby("method").mean()
-    means["median"] = rows.groupby("method").error.median()
-    return means[list(_FLOW_COLUMNS)]
-
-
-def _tabulate_means(title: str, means: pd.DataFrame) -> str:
-    heading = [title, *(_FLOW_COLUMNS[column] for column in means)]
-    return make_table(heading, means.map("{:.2f}".format).itertuples())
-
-
-def _compare(scores: pd.Series, one: str, other: str) -> str:
-    """Write the mean difference of two methods, with its paired 95 % interval."""
-    mean, low, high = mean_with_interval(scores[one] - scores[other])
-    return f"{mean:+.2f} [{low:+.2f}, {high:+.2f}]"
 
 
 def _describe_scored(joints: pd.DataFrame) -> str:

@@ -11,14 +11,15 @@ from puppet import filmed, squats
 from scipy.spatial.transform import Rotation
 from textured_man import JOINTS, project
 
-from benchmarks.wild import cuts, flows, parkour, people, run, tables
-from benchmarks.wild.clips import NOBODY, LabelledClip
+from benchmarks.wild import cuts, flows, own_network, parkour, people, prepare, run, tables, tap_vid
+from benchmarks.wild.clips import NOBODY, TAP_VID, LabelledClip
 from benchmarks.wild.joints import score_joints, smooth
 from benchmarks.wild.outline import Outline
-from benchmarks.wild.points import score_points
+from benchmarks.wild.points import PAIRS, score_points
 from benchmarks.wild.prepare import select_points
 from benchmarks.wild.tables import tabulate_joints, tabulate_people
 from flowpose.geometry.skeletons import MIRRORED
+from tools import ROOT
 
 T = 10
 PIXELS = project(JOINTS[[0] * T])
@@ -34,11 +35,12 @@ def test_a_flow_that_bleeds_has_a_halo():
     """The outline is a vertical line, which moves by 3 px. The reference bleeds, too."""
     x = np.indices((20, 80))[1]
     mask, moving = x < 40, np.full((20, 80, 2), np.float32([3, 0]))
-    outline = Outline(mask, reference=moving * (x < 50)[..., None])
-    assert outline.band[0].nonzero()[0].tolist() == [41, 42, 43, 44, 45]
-    assert outline.measure_halo(moving * mask[..., None]) == 0
-    assert outline.measure_halo(moving) == 3
-    assert outline.measure_halo(9 * moving) == 10
+    outline = Outline(mask)
+    background = outline.read_background(moving * (x < 50)[..., None])
+    in_band = ((x > 40) & (x < 46))[..., None]
+    assert outline.measure_halo(moving * ~in_band, background) == 0
+    assert outline.measure_halo(moving * in_band, background) == 3
+    assert outline.measure_halo(9 * moving, background) == 10
 
 
 def test_the_flow_is_read_where_a_visible_step_starts():
@@ -55,14 +57,13 @@ def test_each_flow_is_scored_with_the_labels_of_its_own_pair(monkeypatch):
     """A point at x = t² moves by 2 t + 1. The first nine frames must not count."""
     points = np.arange(32.0)[:, None, None] ** 2 * [1, 0]
     masks = np.broadcast_to(np.arange(40) < 5, (32, 4, 40))
-    true = np.array([np.full((4, 40, 2), [2.0 * t + 1, 0]) for t in run.PAIRS])
+    true = np.array([np.full((4, 40, 2), [2.0 * t + 1, 0]) for t in range(9, 31, 3)])
     results = {flows.RAFT: flows.TimedFlows(true, 1), "off": flows.TimedFlows(true + [3, 4], 2)}
-    monkeypatch.setattr(run, "_estimate_all_flows", lambda _: results)
+    monkeypatch.setattr(flows, "estimate_all_flows", lambda *_: results)
     clip = Mock(folder=Path("judo"), read_points=lambda: points, read_masks=lambda: masks)
-    rows = run.score_tap_vid(clip)
-    means = rows.groupby("method", sort=False)[["error", "halo", "seconds"]].mean()
-    np.testing.assert_allclose(means, [[0, 0, 1], [5, 5, 2]])
-    assert rows.pair.min() == 9
+    rows = pd.DataFrame(tap_vid.score_baselines(clip).rows)
+    columns = ["error", "halo", "seconds", "steps", "fast_steps"]
+    np.testing.assert_allclose(rows[columns], [[0, 0, 1, 8, 7], [5, 5, 2, 8, 7]])
 
 
 def test_a_track_counts_once_and_only_if_it_is_on_a_person_while_visible():
@@ -76,17 +77,79 @@ def test_a_track_counts_once_and_only_if_it_is_on_a_person_while_visible():
 
 
 def test_each_clip_counts_once_in_the_errors_of_the_flow():
-    """DIS is worse by 1 to 5 px in the five clips. The last has three steps, which are fast."""
-    errors = np.array([0, 1, 2, 3, 24, 24, 24])
-    steps = pd.DataFrame({"clip": list("abcdeee"), "motion": errors, "halo": 1, "seconds": 2})
-    losses = {flows.DIS: [1, 2, 3, 4, 5, 5, 5]}
+    """DIS is worse by 1 to 5 px in the five clips. The last two have one and three fast steps."""
+    errors = np.array([0, 1, 2, 3, 24])
+    clips = pd.DataFrame({"clip": list("abcde"), "steps": 5, "fast_steps": [0, 0, 0, 1, 3]})
+    clips = clips.assign(capped=1, median=1, fast_error=[np.nan] * 3 + [4, 8], halo=1, seconds=2)
+    losses = {flows.DIS: [1, 2, 3, 4, 5]}
     rows = pd.concat(
-        steps.assign(method=method, error=errors + losses.get(method, 0))
-        for method in tables._FLOW_ROWS
+        clips.assign(method=method, error=errors + losses.get(method, 0))
+        for method in pd.read_csv(tap_vid.BASELINES).method.unique()
     )
-    assert "| flowpose | 6.00 | 3.20 | 3.00 | 1.00 | 2.00 |" in tables.summarise_flow(rows)
-    differences = "+3.00 [+1.04, +4.96] | +2.00 [+0.04, +3.96] | +0.00 [+0.00, +0.00] | +5.0"
-    assert f"| DIS | {differences} |" in tables.tabulate_flow(rows)
+    assert "| DIS | 9.00 | **1.00** | **2.00** |" in tap_vid.summarise_flow(rows)
+    table = tap_vid.tabulate_flow(rows)
+    assert "| the guided method | 6.00 | 1.00 | 1.00 | 7.00 | 1.00 | 2.00 |" in table
+    assert "| DIS | +3.00 [+1.04, +4.96] | +0.00 [+0.00, +0.00] |" in table
+
+
+def test_the_documents_show_the_stored_baselines():
+    rows = pd.read_csv(tap_vid.BASELINES)
+    assert tap_vid.summarise_flow(rows) in (ROOT / "README.md").read_text()
+    assert tap_vid.tabulate_flow(rows) in (ROOT / tables.PAGE).read_text()
+    with np.load(tap_vid.BACKGROUNDS) as backgrounds:
+        assert set(backgrounds) == {f"{clip}.{t}" for clip in TAP_VID for t in PAIRS}
+
+
+CONSTANT_NETWORK = """
+import torch
+
+class Constant(torch.nn.Module):
+    def forward(self, images, next_images):
+        return torch.ones_like(images[:, :2]) * torch.tensor([5.0, 4.0])[:, None, None]
+
+def build():
+    return Constant()
+"""
+
+
+def test_an_own_network_is_paired_with_the_stored_errors_of_each_clip(tmp_path, monkeypatch):
+    """The points move by (2, 0) px, so the network errs by 5 px. RAFT errs by 4 to 0 px."""
+    monkeypatch.chdir(tmp_path)
+    Path("my.py").write_text(CONSTANT_NETWORK)
+    mask, points = np.indices((8, 40))[1] < 5, np.arange(32.0)[:, None, None] * [2, 0]
+    clips = [
+        Mock(
+            folder=Path(name),
+            read_frames=lambda: np.zeros((32, 8, 40, 3), np.uint8),
+            read_points=lambda: points,
+            read_masks=lambda: [mask] * 32,
+        )
+        for name in "abcde"
+    ]
+    true, stored = np.full((len(PAIRS), 8, 40, 2), [2.0, 0]), []
+    for error, clip in enumerate(clips):
+        result = flows.TimedFlows(true + [0, error], 1)
+        results = dict.fromkeys(pd.read_csv(tap_vid.BASELINES).method, result)
+        monkeypatch.setattr(flows, "estimate_all_flows", Mock(return_value=results))
+        stored.insert(0, tap_vid.score_baselines(clip))
+    monkeypatch.setattr(tap_vid, "BASELINES", tmp_path / "errors.csv")
+    monkeypatch.setattr(tap_vid, "BACKGROUNDS", tmp_path / "backgrounds.npz")
+    tap_vid.store_baselines(stored)
+    monkeypatch.setattr(own_network, "list_tap_vid", lambda: clips)
+    monkeypatch.setattr(prepare, "DATA", tmp_path)
+    Path("TAP-Vid").mkdir()
+    table = own_network.score_network("my.py:build", None, tmp_path)
+    halo = np.hypot(3, 4 - np.arange(5)).mean()
+    assert f"| my.py:build | 5.00 | 5.00 | 5.00 | nan | {halo:.2f} |" in table
+    assert "| RAFT | +3.00 [+1.04, +4.96] |" in table
+
+
+def test_tap_vid_asks_only_for_its_own_two_repositories(tmp_path, monkeypatch):
+    monkeypatch.setattr(prepare, "DATA", tmp_path / "wild")
+    with pytest.raises(SystemExit) as error:
+        prepare.lay_out(tmp_path, ["TAP-Vid"])
+    commands = str(error.value).splitlines()[1:]
+    assert [Path(line).name for line in commands] == ["KNN-project", "dif-fused-dino-tracker"]
 
 
 def test_raft_runs_12_iterations_and_its_flow_at_half_the_size_is_doubled(tmp_path, monkeypatch):
@@ -175,15 +238,14 @@ def test_clips_without_people_are_counted_if_they_have_a_track():
     assert "(3 clips) | 2 / 1 |" in tabulate_people(rows)
 
 
-def test_the_sentence_on_people_counts_the_missed_and_the_false_ones():
+def test_the_sentence_on_people_counts_the_missed_ones():
     rows = [
         {"dataset": "DAVIS", "anybody": 99, "tracks": 1},
         {"dataset": "JHMDB", "anybody": 90},
         {"dataset": "MOT15", "recall": 70},
-        *({"dataset": NOBODY, "tracks": count} for count in (0, 2, 3)),
     ]
     words = tables.summarise_people(pd.DataFrame(rows)).split()
-    assert [int(word) for word in words if word.isdecimal()] == [1, 10, 30, 2, 3]
+    assert [int(word) for word in words if word.isdecimal()] == [1, 10, 30]
 
 
 def test_the_interval_is_over_source_videos_and_not_over_their_clips():
@@ -219,5 +281,5 @@ def test_parkours_camera_and_delay_are_found_from_the_keypoints():
 
 def test_the_marks_table_separates_certain_angles_from_uncertain_and_blank_ones():
     rows = pd.DataFrame({"knee": [2, 4, 30, 40, np.nan], "uncertain": np.arange(5) == 3})
-    table = tables.tabulate_marks(rows.assign(method="guided", half="test"))
+    table = tables.tabulate_marks(rows.assign(method=flows.GUIDED, half="test"))
     assert table.splitlines()[-1] == "| all | 80 | 60 | 12.0 / 33.3 | 40.0 / 100.0 |"
