@@ -3,7 +3,7 @@
 from flowpose.io.storage.people_file import write_people
 from flowpose.people.sources.tracker import find_people
 from flowpose.tracking.mediapipe_pose import MediaPipe
-from flowpose.tracking.overview import draw_people
+from flowpose.viz.overview import draw_people
 from jobs import get_device, get_video_settings, job, print_to_log, progress, read_settings
 
 bar = progress(snakemake, "frame")

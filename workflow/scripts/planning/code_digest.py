@@ -28,7 +28,8 @@ _IGNORED_FILES = (
     "flowpose/io/storage/locks.py",
     "planning/*.py",
     # A new look of people.png is not worth repeating all that follows.
-    "flowpose/tracking/overview.py",
+    "flowpose/viz/__init__.py",
+    "flowpose/viz/overview.py",
 )
 # A module's data files, such as a network's weights, have its name, and are in the same folder.
 _DATA_SUFFIXES = (".html", ".js", ".npz", ".onnx")

@@ -51,8 +51,8 @@ from flowpose.run.data_set import warn_of_missing_locks
 from flowpose.run.inputs import MADE_FROM, Digest, Task, list_results
 from flowpose.run.plan import VERSION, Plan, read_version
 from flowpose.settings import ExtractionSettings
-from flowpose.tracking.overview import draw_people
 from flowpose.types.people import People
+from flowpose.viz.overview import draw_people
 
 # The page needs only a small flow: its longer side, and the area of the crops. That side
 # divides those of 720p, 1080p and 4K, which makes the scaling fast.
