@@ -37,7 +37,7 @@ def test_only_the_main_person_has_angles_and_they_are_at_their_joints(tmp_path, 
     confidence[:, WITH_FEET.index["l_ankle"]] = 0.1
     main, other = filmed(joints, time, confidence), filmed(joints[::-1] + [1, 0, 0], time)
     labels = []
-    monkeypatch.setattr(overlay, "_draw_label", lambda _, *label: labels.append(label))
+    monkeypatch.setattr(overlay, "draw_label", lambda _, *label: labels.append(label))
     video, header = VideoSource(black_video(tmp_path, main)), main.header.select(range(30, 31))
     overlay.write_overlay(tmp_path / "a.mp4", video, {5: other, 2: main}, header, title="")
     angles = [label for label in labels if "°" in label[0]]

@@ -1,12 +1,11 @@
 """The video with the poses, and perhaps with the flows beside it."""
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from itertools import combinations, repeat
 from typing import TYPE_CHECKING
 
-import cv2
 import numpy as np
 from jaxtyping import Float
 
@@ -18,16 +17,7 @@ from flowpose.geometry.vectors import mask_points, person_height
 from flowpose.io.video.encoding import compute_slowdown, create_video
 from flowpose.io.video.source import VideoSource
 from flowpose.people.person import Person
-from flowpose.viz.palette import (
-    BLACK,
-    COLOURS,
-    ORANGE,
-    SIDE_COLOURS,
-    WHITE,
-    draw_lines,
-    encode_png,
-    to_rgb,
-)
+from flowpose.viz.palette import COLOURS, SIDE_COLOURS, WHITE, draw_label, draw_lines, encode_png
 
 if TYPE_CHECKING:
     from flowpose.viz.evaluation import Evaluation
@@ -35,7 +25,7 @@ if TYPE_CHECKING:
 
 # The longer side of the overlay, of the video in a page, and of a frame in a notebook.
 _OVERLAY_SIDE_PX, _PAGE_SIDE_PX, _MOMENT_SIDE_PX = 1920, 640, 480
-_N_MOMENTS, _BOLD = 3, 600
+_N_MOMENTS = 3
 # The height of a text, relative to the longer side of the image, and its minimum.
 _TEXT_OF_IMAGE, _MIN_TEXT_PX = 1 / 80, 11
 # That of an angle stays between these fractions of its person's height.
@@ -133,7 +123,7 @@ def write_overlay(
                 view[:] = content
             crowd.draw(views[0], t)
             for view, name in zip(views[1:], titles, strict=False):
-                _draw_label(view, name, (0, 0), crowd.text_px)
+                draw_label(view, name, (0, 0), crowd.text_px)
             add_frame(canvas, playback_time[t], playback_time[t + 1])
     return boxes
 
@@ -222,7 +212,7 @@ class _Crowd:
                 _draw_skeleton(image, mask_points(joints, visible), list_bones(person))
             if visible.any() and (len(self._people) > 1 or not person.sure):
                 top = joints[visible][joints[visible, 1].argmin()] - (0, 3 * self.text_px)
-                _draw_label(image, format_label(number, person), top, self.text_px)
+                draw_label(image, format_label(number, person), top, self.text_px)
             if number == self._present[t][-1]:
                 self._get_labels(number).draw(image, row)
             for line, series in enumerate(own.thin if "truth" in own.thin else (), 1):
@@ -230,7 +220,7 @@ class _Crowd:
                 draw_lines(image, thin[[HIPS, *FLOW_BONES]], colour, self.text_px / 11)
                 draw_lines(image, thin[:, None], colour, self.text_px / 3)
                 corner = 0, len(image) - 1.5 * self.text_px * line
-                _draw_label(image, _LEGEND[series], corner, self.text_px, colour)
+                draw_label(image, _LEGEND[series], corner, self.text_px, colour)
 
 
 class _AngleLabels:
@@ -256,7 +246,7 @@ class _AngleLabels:
                 if own.visible[row, joint] and np.isfinite(angle := self._flexion[t, joint]):
                     text = f"{round(angle)}°{'?' if self._uncertain[t, joint] else ''}"
                     corner = own.joints[row, joint] + offset
-                    _draw_label(image, text, corner, text_px, SIDE_COLOURS[side], to_left)
+                    draw_label(image, text, corner, text_px, SIDE_COLOURS[side], to_left)
 
 
 def _resample_joints(
@@ -274,24 +264,6 @@ def _choose_size(info: VideoInfo, max_side: int) -> Size:
     width, height = scaled.size
     # H.264 needs even sides.
     return width - width % 2, height - height % 2
-
-
-def _draw_label(
-    image: RgbImage,
-    text: str,
-    corner: Sequence[float] | Pixels,
-    text_px: int,
-    colour: str = BLACK,
-    extends_left: bool = False,
-) -> None:
-    """Write a text into a coloured box at an upper corner in px. The box stays in the image."""
-    font = cv2.FontFace("sans"), text_px, _BOLD
-    size = cv2.getTextSize((0, 0), text, (0, 0), *font)[2] + text_px // 2, round(1.5 * text_px)
-    corner = np.subtract(corner, (extends_left * size[0], 0))
-    x, y = corner.clip(0, np.subtract(image.shape[1::-1], size).clip(0)).astype(int).tolist()
-    image[y : y + size[1], x : x + size[0]] = to_rgb(colour)
-    ink = to_rgb(BLACK if colour == ORANGE else WHITE)
-    cv2.putText(image, text, (x + text_px // 4, y + round(1.1 * text_px)), ink, *font)
 
 
 def _draw_skeleton(image: RgbImage, joints: Pixels, bones: list[tuple[int, int, str]]) -> None:

@@ -4,7 +4,7 @@ Lines have the palette of Okabe and Ito, for people with any colour vision. Flow
 colour wheel (Baker et al., A Database and Evaluation Methodology for Optical Flow, IJCV 2011).
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 import cv2
 import numpy as np
@@ -41,6 +41,7 @@ _MAGNITUDE_QUANTILE = 0.98
 _SUBPIXEL_BITS = 4
 # Larger coordinates could overflow its 32 bits.
 _MAX_COORDINATE_PX = 1e6
+_BOLD = 600
 
 
 def to_rgb(colour: str) -> tuple[int, ...]:
@@ -70,6 +71,24 @@ def draw_lines(image: RgbImage, lines: Pixels, colour: str, width: float) -> Non
     for ends in (2**_SUBPIXEL_BITS * drawable).round().astype(int).tolist():
         thickness = max(1, round(width))
         cv2.line(image, ends[0], ends[-1], to_rgb(colour), thickness, cv2.LINE_AA, _SUBPIXEL_BITS)
+
+
+def draw_label(
+    image: RgbImage,
+    text: str,
+    corner: Sequence[float] | Pixels,
+    text_px: int,
+    colour: str = BLACK,
+    extends_left: bool = False,
+) -> None:
+    """Write a text into a coloured box at an upper corner in px. The box stays in the image."""
+    font = cv2.FontFace("sans"), text_px, _BOLD
+    size = cv2.getTextSize((0, 0), text, (0, 0), *font)[2] + text_px // 2, round(1.5 * text_px)
+    corner = np.subtract(corner, (extends_left * size[0], 0))
+    x, y = corner.clip(0, np.subtract(image.shape[1::-1], size).clip(0)).astype(int).tolist()
+    image[y : y + size[1], x : x + size[0]] = to_rgb(colour)
+    ink = to_rgb(BLACK if colour == ORANGE else WHITE)
+    cv2.putText(image, text, (x + text_px // 4, y + round(1.1 * text_px)), ink, *font)
 
 
 def format_joint(joint: str) -> str:
