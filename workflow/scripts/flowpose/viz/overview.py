@@ -1,6 +1,5 @@
 """The picture from which a user chooses one of the people in a video."""
 
-import cv2
 import numpy as np
 
 from flowpose.arrays import File, RgbImage
@@ -11,12 +10,12 @@ from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.video.decoding import open_video
 from flowpose.io.video.image_array import VideoInput
 from flowpose.types.people import People
+from flowpose.viz.palette import GREY, draw_label, draw_lines, encode_png, get_person_colour
 
 # The layout of people.png.
 _MAX_THUMBNAILS, _THUMBNAIL_PX = 24, 640
 _THUMBNAILS_PER_ROW = 3
-_COLOURS = ((0, 114, 178), (0, 158, 115), (204, 121, 167), (230, 159, 0), (86, 180, 233))
-_SPECTATOR_COLOUR = 128, 128, 128
+_TEXT_PX, _LINE_PX = 18, 2
 
 
 def draw_people(path: File, people: People, video: VideoInput, fps: float | None) -> None:
@@ -29,9 +28,8 @@ def draw_people(path: File, people: People, video: VideoInput, fps: float | None
     n_columns = min(len(thumbnails), _THUMBNAILS_PER_ROW)
     thumbnails += [np.full_like(thumbnails[0], 255)] * (-len(thumbnails) % n_columns)
     rows = [np.hstack(thumbnails[n : n + n_columns]) for n in range(0, len(thumbnails), n_columns)]
-    _, png = cv2.imencode(".png", cv2.cvtColor(np.vstack(rows), cv2.COLOR_RGB2BGR))
     with atomic_write(path) as temporary:
-        temporary.write_bytes(png.tobytes())
+        temporary.write_bytes(encode_png(np.vstack(rows)))
 
 
 def _select_thumbnails(people: People) -> list[int]:
@@ -50,32 +48,16 @@ def _draw_thumbnail(people: People, frame: int, time: float, image: RgbImage) ->
     transform = CropTransform.from_video_size(video.size, None, None, _THUMBNAIL_PX, video.aspect)
     thumbnail = transform.apply(image).copy()
     size = thumbnail.shape[1::-1]
-    _draw_label(thumbnail, f"{time:.1f} s", (0, 0), (0, 0, 0))
+    draw_label(thumbnail, f"{time:.1f} s", (0, 0), _TEXT_PX)
     for row in np.flatnonzero(people.frames == frame):
         number = int(people.numbers[row])
-        colour = _COLOURS[(number - 1) % len(_COLOURS)]
-        colour = _SPECTATOR_COLOUR if number in people.spectators else colour
+        colour = GREY if number in people.spectators else get_person_colour(number)
         points = mask_points(people.joints_2d[row], people.confidence[row] > 0)
         joints = convert_joints(points, people.skeleton, METRO_14) * size / video.size
-        bones = [bone for bone in joints[np.array(FLOW_BONES)] if np.isfinite(bone).all()]
-        cv2.polylines(
-            thumbnail, list(np.rint(bones).astype(np.int32)), False, colour, 2, cv2.LINE_AA
-        )
+        draw_lines(thumbnail, joints[np.array(FLOW_BONES)], colour, _LINE_PX)
         # Another tool's keypoints may lack the neck.
         box_corner = people.boxes[row, :2] * size / video.size
         corner = np.where(np.isnan(joints[NECK]), box_corner, joints[NECK] - 10)
-        x, y = np.clip(corner, 0, np.subtract(size, 30))
         label = f"{number}?" if number in people.doubts else str(number)
-        _draw_label(thumbnail, label, (int(x), int(y)), colour)
+        draw_label(thumbnail, label, corner, _TEXT_PX, colour)
     return thumbnail
-
-
-def _draw_label(
-    image: np.ndarray, text: str, corner: tuple[int, int], colour: tuple[int, ...]
-) -> None:
-    """Write white text into a coloured box with this upper left corner, px."""
-    x, y = corner
-    font = cv2.FONT_HERSHEY_SIMPLEX, 0.7
-    (width, height), _ = cv2.getTextSize(text, *font, 2)
-    cv2.rectangle(image, (x, y, width + 8, height + 8), colour, cv2.FILLED)
-    cv2.putText(image, text, (x + 4, y + height + 2), *font, (255, 255, 255), 2, cv2.LINE_AA)

@@ -15,6 +15,7 @@ from flowpose.arrays import Flow, Pixels, RgbImage
 BLACK = "#000000"
 BLUE = "#0072B2"
 GREEN = "#009E73"
+GREY = "#808080"
 ORANGE = "#E69F00"
 PURPLE = "#CC79A7"
 VERMILION = "#D55E00"
@@ -55,7 +56,7 @@ def encode_png(image: RgbImage) -> bytes:
 
 
 def get_person_colour(number: int) -> str:
-    """Get the colour of a person's number, from 1. people.png has the same."""
+    """Get the colour of a person's number, from 1."""
     return ESTIMATOR_COLOURS[(number - 1) % len(ESTIMATOR_COLOURS)]
 
 
