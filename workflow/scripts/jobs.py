@@ -115,12 +115,6 @@ def get_video_settings(values: Mapping[str, Any]) -> VideoSettings:
     return VideoSettings(**{name: values[name] for name in names})
 
 
-def digest_network_code(snakemake) -> str:
-    """Hash the code and the listed files of a job's network, without their paths."""
-    content = _read_json(snakemake.input.network)
-    return digest_value([content["code"], list(content["network"].values())])
-
-
 def find_origin(snakemake, provenance: Provenance) -> Origin:
     """Hash the given files, the settings and the code of a job, and of all jobs before it.
 
@@ -140,9 +134,19 @@ def find_origin(snakemake, provenance: Provenance) -> Origin:
     return join_origins(origins)
 
 
-def get_cache(snakemake) -> Path:
-    """Get the folder for files that only save time. Anybody may delete it at any time."""
-    return Path(snakemake.config["results"], ".cache")
+def get_cache(snakemake, frames=None):
+    """Get the `Cache` of a job's network. Anybody may delete its folder at any time.
+
+    Args:
+        frames: The sequence whose encoded frames are kept. None keeps none.
+    """
+    # Only the jobs with a flow network need this import.
+    from flowpose.flow.networks.disk_cache import Cache
+
+    # The network's code and its listed files count, but not their paths.
+    content = _read_json(snakemake.input.network)
+    code = digest_value([content["code"], list(content["network"].values())])
+    return Cache(Path(snakemake.config["results"], ".cache"), code, frames)
 
 
 def get_device(snakemake) -> str:

@@ -1,22 +1,12 @@
 """Estimate the flow again on the crops, with the pose as a guide."""
 
-from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import open_estimator
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import read_pose
 from flowpose.settings import FlowSettings
 from flowpose.stages.adapt_flow import GuidedFlow
-from jobs import (
-    digest_network_code,
-    get_cache,
-    get_device,
-    job,
-    keep_freed_memory,
-    progress,
-    read_settings,
-    timed,
-)
+from jobs import get_cache, get_device, job, keep_freed_memory, progress, read_settings, timed
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
 keep_freed_memory()
@@ -33,7 +23,7 @@ with job(snakemake) as provenance, open_flows(inputs.flow) as flows:
         initial=flows.results,
         is_dis=snakemake.params.starts_from_dis,
     )
-    cache = Cache(get_cache(snakemake), digest_network_code(snakemake))
+    cache = get_cache(snakemake)
     with open_estimator(flow, weights, device, threads, cache) as estimator, timed():
         adapted = (forward for (forward,) in stage.run(estimator))
         write_flows(

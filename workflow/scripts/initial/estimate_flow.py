@@ -2,22 +2,12 @@
 
 from contextlib import ExitStack
 
-from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.opening import open_estimator
 from flowpose.io.storage.flow_file import write_flows
 from flowpose.io.storage.frames_file import open_frames
 from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
-from jobs import (
-    digest_network_code,
-    get_cache,
-    get_device,
-    job,
-    keep_freed_memory,
-    progress,
-    read_settings,
-    timed,
-)
+from jobs import get_cache, get_device, job, keep_freed_memory, progress, read_settings, timed
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
 
@@ -32,7 +22,7 @@ with job(snakemake) as provenance, open_frames(inputs.frames) as frames, ExitSta
         estimator = stack.enter_context(open_network(flow, weights, device, threads))
         flows = estimator.estimate_exactly(frames)
     else:
-        cache = Cache(get_cache(snakemake), digest_network_code(snakemake), frames)
+        cache = get_cache(snakemake, frames)
         estimator = stack.enter_context(open_estimator(flow, weights, device, threads, cache))
         flows = estimate_flow(frames, estimator)
     stack.enter_context(timed())

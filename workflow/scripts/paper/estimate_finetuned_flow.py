@@ -1,22 +1,12 @@
 """Estimate the dense flow again, with a finetuned network."""
 
-from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.network import open_network
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.frames_file import open_frames
 from flowpose.io.storage.pose_file import read_initial_estimate
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
-from jobs import (
-    digest_network_code,
-    get_cache,
-    get_device,
-    job,
-    keep_freed_memory,
-    progress,
-    read_settings,
-    timed,
-)
+from jobs import get_cache, get_device, job, keep_freed_memory, progress, read_settings, timed
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
 keep_freed_memory()
@@ -30,7 +20,7 @@ with (
     finetuning = FinetuningSettings(**read_settings(inputs.finetuning))
     has_true_flow = bool(inputs.true_flow and read_settings(inputs.true_flow)["has_true_flow"])
     initial = read_initial_estimate(inputs.estimate, inputs.keypoints)
-    cache = Cache(get_cache(snakemake), digest_network_code(snakemake), frames)
+    cache = get_cache(snakemake, frames)
     with open_network(flow, inputs.weights, device, threads, cache) as network, timed():
         flows = estimate_finetuned_flow(
             frames,

@@ -2,7 +2,6 @@
 
 from pathlib import Path
 
-from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.network import open_network
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.frames_file import open_frames, read_header
@@ -13,7 +12,6 @@ from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages._fingerprint import compute_fingerprint, identify_estimates
 from flowpose.stages.finetune import configure_for_training, finetune
 from jobs import (
-    digest_network_code,
     find_origin,
     get_cache,
     get_device,
@@ -38,7 +36,7 @@ with (
     settings = FinetuningSettings(**read_settings(inputs.finetuning))
     flow = configure_for_training(FlowSettings(**read_settings(inputs.network)), settings)
     pose, header = read_pose(inputs.pose), read_header(inputs.frames)
-    cache = Cache(get_cache(snakemake), digest_network_code(snakemake), frames)
+    cache = get_cache(snakemake, frames)
     with open_network(flow, inputs.get("weights") or None, device, threads, cache) as network:
         # Only now is all code loaded, so that a later edit cannot reach the training.
         data, code = find_origin(snakemake, provenance)
