@@ -9,7 +9,6 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from flowpose.arrays import File
 from flowpose.errors import FlowposeError, InputError, wrap_parse_errors
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.int8.compiled import Int8Raft, read_int8_raft, write_int8_raft
@@ -19,30 +18,23 @@ from flowpose.io.storage.locks import exclusive
 _log = logging.getLogger(__name__)
 
 
-def get_int8_raft(weights: File, model: str, cache: Cache) -> Int8Raft:
+def get_int8_raft(weights: Any, model: str, cache: Cache, encoders: str = "") -> Int8Raft:
     """Read the result of `compile_raft` from the cache. Compile it if it is missing or damaged.
 
-    If int8 cannot be used, the result has no networks, and a warning says why.
+    If int8 cannot be used, the result has no networks, and a warning says why. An error is not
+    cached. It may pass, as a lack of memory does, so each job tries again.
+
+    Args:
+        weights: A checkpoint, or a module.
+        encoders: For a module, the result of `hash_encoders`. Any compiled RAFT that has these
+            encoders is taken. Its other networks may differ.
 
     Raises:
         FlowposeError: The weights cannot be loaded, or the disk is full.
     """
-    with wrap_parse_errors(weights, "a readable checkpoint"):
-        digest = sha256(weights)
-    return _get_or_warn(weights, digest, model, cache)
-
-
-def get_int8_encoders(module: Any, digest: str, model: str, cache: Cache) -> Int8Raft:
-    """Get any compiled RAFT that has the encoders of a module. Its other networks may differ.
-
-    Args:
-        digest: The result of `hash_encoders` for the module.
-    """
-    return _get_or_warn(module, digest, model, cache)
-
-
-def _get_or_warn(weights: Any, digest: str, model: str, cache: Cache) -> Int8Raft:
-    """An error is not cached. It may pass, as a lack of memory does, so each job tries again."""
+    if not (digest := encoders):
+        with wrap_parse_errors(weights, "a readable checkpoint"):
+            digest = sha256(weights)
     try:
         raft = _read_or_compile(weights, digest, model, cache)
     except FlowposeError:

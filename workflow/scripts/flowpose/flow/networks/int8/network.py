@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 import torch
 
 from flowpose._utils.memory import count_parallel_pairs
-from flowpose.flow.networks.int8.cache import get_int8_encoders
+from flowpose.flow.networks.int8.cache import get_int8_raft
 from flowpose.flow.networks.int8.estimator import OpenVinoEstimator
 from flowpose.flow.networks.raft.encoders import (
     Encoders,
@@ -33,7 +33,7 @@ class Int8Network(RaftNetwork):
         if not keeps_encodings(self):
             return super().make_encoders()
         assert self.cache and self.cache.frames is not None
-        int8 = get_int8_encoders(self.model, hash_encoders(self.model), self.name, self.cache)
+        int8 = get_int8_raft(self.model, self.name, self.cache, hash_encoders(self.model))
         if not int8.parts:
             return super().make_encoders()
         threads, area_px = torch.get_num_threads(), self.cache.frames[0][..., 0].size
