@@ -49,6 +49,6 @@ class _Int8Encoders(Encoders):
         super().__init__(raft)
         self._estimator = estimator
 
-    def _encode(self, kind: str, frame: PaddedFrame) -> Features:
+    def encode(self, kind: str, frame: PaddedFrame) -> Features:
         (encoded,) = self._estimator.encode_once(kind, frame.numpy())
         return self._convert(torch.from_numpy(encoded))

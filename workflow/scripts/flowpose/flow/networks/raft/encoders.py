@@ -31,16 +31,13 @@ class Encoders:
             name = f"{hash_encoders(model)} {torch.__version__} {raft.precision}"
             self._folder = raft.cache.open_encodings(name)
 
-    def encode_features(self, frame: PaddedFrame) -> Features:
-        """Compute what is correlated with another frame."""
-        return self._encode("features", frame)
+    def encode(self, kind: str, frame: PaddedFrame) -> Features:
+        """Read the result of an encoder from the folder, or compute it.
 
-    def encode_context(self, frame: PaddedFrame) -> Features:
-        """Compute the first hidden state and the context, before their activation functions."""
-        return self._encode("context", frame)
-
-    def _encode(self, kind: str, frame: PaddedFrame) -> Features:
-        """Read the result of an encoder from the folder, or compute it."""
+        Args:
+            kind: "features" are what is correlated with another frame. "context" is the first
+                hidden state and the context, before their activation functions.
+        """
         encoder = self._encoders[kind]
         if not self._folder:
             return self._run(encoder, frame).permute(0, 3, 1, 2)

@@ -34,8 +34,8 @@ class TorchEstimator(RaftEstimator):
         upsample = self._wrap(modules.upsample, raft.autocast)
         parts = RaftParts(
             # bfloat16 is too coarse for the correlation.
-            self._wrap(lambda frame: [encoders.encode_features(frame).float()], nullcontext),
-            self._wrap(lambda frame: [encoders.encode_context(frame)], nullcontext),
+            self._wrap(lambda frame: [encoders.encode("features", frame).float()], nullcontext),
+            self._wrap(lambda frame: [encoders.encode("context", frame)], nullcontext),
             self._wrap(modules.prepare, raft.autocast),
             self._wrap(modules.correlate, nullcontext),
             self._wrap(modules.update, raft.autocast),

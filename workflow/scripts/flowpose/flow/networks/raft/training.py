@@ -154,9 +154,9 @@ class FastPass(ForwardPass):
         torch.set_num_threads(1 if is_small and self._device.type == "cpu" else threads)
         try:
             return (
-                encoders.encode_features(inputs.frame),
-                encoders.encode_context(inputs.frame),
-                encoders.encode_features(inputs.next_frame),
+                encoders.encode("features", inputs.frame),
+                encoders.encode("context", inputs.frame),
+                encoders.encode("features", inputs.next_frame),
             )
         finally:
             torch.set_num_threads(threads)
