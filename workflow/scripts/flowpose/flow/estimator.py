@@ -2,8 +2,8 @@
 
 import math
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Generator, Iterable, Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from collections.abc import Callable, Generator, Iterable
+from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from itertools import pairwise
 from typing import Any, Literal
@@ -96,14 +96,9 @@ class Estimator(ABC):
             pairs = enumerate(pairwise(parallel_map(encode, items)))
             yield from parallel_map(lambda item: function(item[0], *item[1]), pairs)
 
-    @contextmanager
-    def _share_threads(self, area_px: int) -> Iterator[int]:
-        """Yield how many pairs of images with this area are computed at the same time."""
-        yield self._count_parallel_pairs(area_px)
-
-    def _count_parallel_pairs(self, area_px: int) -> int:
-        """Give each thread its own pair."""
-        return self.threads
+    def _share_threads(self, area_px: int) -> AbstractContextManager[int]:
+        """Give a `with` how many pairs of images with this area are computed at the same time."""
+        return nullcontext(self.threads)
 
 
 def count_iterations_from_start(iterations: int) -> int:

@@ -2,7 +2,7 @@
 
 import inspect
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass
 from itertools import chain
 from pathlib import Path
@@ -165,9 +165,9 @@ class CustomEstimator(Estimator):
         flow = as_array(network.predict(images, image.shape[:2], initial_flow, iterations))
         return check_finite(network.name, np.ascontiguousarray(flow))
 
-    def _count_parallel_pairs(self, area_px: int) -> int:
+    def _share_threads(self, area_px: int) -> AbstractContextManager[int]:
         """A module may have a state, so all threads work on one pair."""
-        return 1
+        return nullcontext(1)
 
 
 class CustomForwardPass(ForwardPass):

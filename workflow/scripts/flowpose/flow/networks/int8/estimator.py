@@ -10,6 +10,7 @@ from typing import Any
 
 import numpy as np
 
+from flowpose._utils.memory import count_parallel_pairs
 from flowpose.flow.networks.disk_cache import Cache, hash_arrays
 from flowpose.flow.networks.int8.compiled import Int8Raft, OpenVinoModel
 from flowpose.flow.networks.raft.estimator import RaftEstimator, RaftParts
@@ -113,5 +114,5 @@ class OpenVinoEstimator(RaftEstimator):
     @contextmanager
     def _share_threads(self, area_px: int) -> Iterator[int]:
         """Each pair gets one of OpenVINO's streams."""
-        self._n_pairs = self._count_parallel_pairs(area_px)
+        self._n_pairs = count_parallel_pairs(self.threads, area_px)
         yield self._n_pairs

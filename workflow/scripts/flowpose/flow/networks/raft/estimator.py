@@ -8,7 +8,6 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose._utils.memory import count_parallel_pairs
 from flowpose.arrays import Flow, Frame, Mask
 from flowpose.flow.estimator import BACKWARD_ITERATIONS, Estimator, count_iterations_from_start
 from flowpose.flow.networks.padding import CELL_PX, Window, find_window, in_px, locate_image, pad
@@ -136,10 +135,6 @@ class RaftEstimator(Estimator):
                 break
         (upsampled,) = self.parts.upsample(hidden_state, flow)
         return upsampled[0]
-
-    def _count_parallel_pairs(self, area_px: int) -> int:
-        """Give each thread its own pair, unless the images are too large for that."""
-        return count_parallel_pairs(self.threads, area_px)
 
 
 def _has_settled(change: Any) -> bool:

@@ -8,6 +8,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from flowpose._utils.memory import count_parallel_pairs
 from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.raft.encoders import Encoders
 from flowpose.flow.networks.raft.estimator import Part, RaftEstimator, RaftParts
@@ -57,7 +58,7 @@ class TorchEstimator(RaftEstimator):
     @contextmanager
     def _share_threads(self, area_px: int) -> Iterator[int]:
         """PyTorch's number of threads is global, so only one of these can be open at a time."""
-        n_pairs = self._count_parallel_pairs(area_px) if self._device.type == "cpu" else 1
+        n_pairs = count_parallel_pairs(self.threads, area_px) if self._device.type == "cpu" else 1
         with ExitStack() as stack:
             if n_pairs > 1:
                 stack.callback(torch.set_num_threads, torch.get_num_threads())
