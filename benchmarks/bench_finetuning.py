@@ -18,7 +18,7 @@ from benchmarks.measure import make_row
 from flowpose._utils.devices import resolve_precision
 from flowpose._utils.streams import LazyStream
 from flowpose.flow.networks.disk_cache import Cache
-from flowpose.flow.networks.raft.network import RaftNetwork
+from flowpose.flow.networks.network import open_network
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
@@ -54,9 +54,7 @@ def time_cycle(mode: str, precision: str) -> float:
     flow = FlowSettings(iterations=ITERATIONS, precision=precision, inference=mode)
     with (
         tempfile.TemporaryDirectory() as folder,
-        RaftNetwork.open(
-            flow, raft_large(), "cpu", 1, Cache(Path(folder), "", scene.frames)
-        ) as raft,
+        open_network(flow, raft_large(), "cpu", 1, Cache(Path(folder), "", scene.frames)) as raft,
     ):
         settings, flows = FinetuningSettings(mode=mode), scene.true_flows
         start = time.process_time()
@@ -78,9 +76,7 @@ def measure_peak_mb(n_pairs: int) -> float:
             if isinstance(values, np.ndarray)
         },
     )
-    with RaftNetwork.open(
-        FlowSettings(iterations=ITERATIONS), raft_large(), "cpu", threads=1
-    ) as raft:
+    with open_network(FlowSettings(iterations=ITERATIONS), raft_large(), "cpu", threads=1) as raft:
         settings = FinetuningSettings(epochs=1)
         finetune(frames, pose, raft, settings, TrainingOptions(), flows)
     # `getrusage` would count the peak of the parent, too. Linux counts in KiB.

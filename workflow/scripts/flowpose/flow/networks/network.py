@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from functools import partial
 from pkgutil import resolve_name
 from threading import RLock
-from typing import Any, ClassVar, Literal, Self
+from typing import Any, ClassVar, Literal
 
 import torch
 from torch import nn
@@ -47,7 +47,7 @@ class Network(ABC):
         device: The name of the GPU, or "cpu".
         name: The key `flow.model`, for messages.
         cache: Where RAFT may keep its encoded frames; see `Encoders`.
-        activate: Applies the network's settings to PyTorch within a `with`; see `open`.
+        activate: Applies the network's settings to PyTorch within a `with`; see `open_network`.
         fast_learning_rate: The default for Adam's highest rate in a fast finetuning.
     """
 
@@ -102,48 +102,6 @@ class Network(ABC):
 
     @classmethod
     @contextmanager
-    def open(
-        cls,
-        settings: FlowSettings,
-        weights: File | nn.Module | None,
-        device: Device,
-        threads: int,
-        cache: Cache | None = None,
-        is_lazy: bool = False,
-    ) -> Iterator[Self]:
-        """Load the network onto a device, which is reserved within a `with`.
-
-        Args:
-            weights: A checkpoint, or a module, which is copied. None is `settings.weights`.
-            is_lazy: Whether the `with` keeps the caller's settings of PyTorch. Each use of the
-                network must then be within its `activate`.
-
-        Yields:
-            The network in evaluation mode, with the precision and the device that were chosen.
-
-        Raises:
-            FlowposeError: The network cannot be loaded, or the device cannot be used.
-        """
-        with reserve_device(device) as torch_device, ExitStack() as active:
-            precision = resolve_precision(torch_device, request_precision(settings))
-            is_gpu = torch_device.type == "cuda"
-            name = torch.cuda.get_device_name(torch_device) if is_gpu else torch_device.type
-            activate = partial(cls._activate, settings, torch_device, threads, precision)
-            active.enter_context(activate())
-            if isinstance(weights, nn.Module):
-                model = copy_module(weights).float()
-            else:
-                # Each job gets the same random weights.
-                with torch.random.fork_rng(devices=[]):
-                    torch.default_generator.manual_seed(0)
-                    model = cls.load(settings.model, weights or settings.weights)
-            model = move_model(model, torch_device, precision=precision).eval()
-            if is_lazy:
-                active.close()
-            yield cls(model, settings.iterations, precision, name, settings.model, cache, activate)
-
-    @classmethod
-    @contextmanager
     def _activate(
         cls, settings: FlowSettings, device: torch.device, threads: int, precision: Precision
     ) -> Iterator[None]:
@@ -182,6 +140,7 @@ class Network(ABC):
         return {name: value.detach().cpu().contiguous() for name, value in state.items()}
 
 
+@contextmanager
 def open_network(
     settings: FlowSettings,
     weights: File | nn.Module | None,
@@ -189,10 +148,40 @@ def open_network(
     threads: int,
     cache: Cache | None = None,
     is_lazy: bool = False,
-) -> AbstractContextManager[Network]:
-    """Call `Network.open` of the class that runs these settings. No other class is imported."""
-    network_class = resolve_name(f"flowpose.flow.networks.{settings.network_class}")
-    return network_class.open(settings, weights, device, threads, cache, is_lazy)
+) -> Iterator[Network]:
+    """Load a network onto a device, which is reserved within a `with`.
+
+    Only the class that runs these settings is imported.
+
+    Args:
+        weights: A checkpoint, or a module, which is copied. None is `settings.weights`.
+        is_lazy: Whether the `with` keeps the caller's settings of PyTorch. Each use of the
+            network must then be within its `activate`.
+
+    Yields:
+        The network in evaluation mode, with the precision and the device that were chosen.
+
+    Raises:
+        FlowposeError: The network cannot be loaded, or the device cannot be used.
+    """
+    kind: type[Network] = resolve_name(f"flowpose.flow.networks.{settings.network_class}")
+    with reserve_device(device) as torch_device, ExitStack() as active:
+        precision = resolve_precision(torch_device, request_precision(settings))
+        is_gpu = torch_device.type == "cuda"
+        name = torch.cuda.get_device_name(torch_device) if is_gpu else torch_device.type
+        activate = partial(kind._activate, settings, torch_device, threads, precision)
+        active.enter_context(activate())
+        if isinstance(weights, nn.Module):
+            model = copy_module(weights).float()
+        else:
+            # Each job gets the same random weights.
+            with torch.random.fork_rng(devices=[]):
+                torch.default_generator.manual_seed(0)
+                model = kind.load(settings.model, weights or settings.weights)
+        model = move_model(model, torch_device, precision=precision).eval()
+        if is_lazy:
+            active.close()
+        yield kind(model, settings.iterations, precision, name, settings.model, cache, activate)
 
 
 def request_precision(settings: FlowSettings) -> Precision | Literal["auto"]:

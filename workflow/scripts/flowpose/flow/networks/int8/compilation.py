@@ -12,6 +12,7 @@ from flowpose.flow.networks.int8.compiled import Int8Raft
 from flowpose.flow.networks.int8.dead_leaves import draw_pair
 from flowpose.flow.networks.int8.estimator import OpenVinoEstimator, import_openvino
 from flowpose.flow.networks.int8.quantization import quantize_raft
+from flowpose.flow.networks.network import open_network
 from flowpose.flow.networks.raft.encoders import hash_encoders
 from flowpose.flow.networks.raft.estimator import RaftEstimator
 from flowpose.flow.networks.raft.network import RaftNetwork
@@ -47,7 +48,8 @@ def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
     """
     settings = FlowSettings(model=model, iterations=_ITERATIONS, precision="float32")
     # With one thread, the result is the same for any number of cores.
-    with RaftNetwork.open(settings, weights, "cpu", threads=1) as raft:
+    with open_network(settings, weights, "cpu", threads=1) as raft:
+        assert isinstance(raft, RaftNetwork)
         return replace(_compile_and_test(raft), encoders=hash_encoders(raft.model))
 
 
