@@ -42,8 +42,18 @@ class CustomNetwork(Network):
 
     @classmethod
     def load(cls, name: str, weights: File | None) -> nn.Module:
-        """Call the function that a name such as `my_network.py:build` stands for."""
-        model = build_module(name)
+        """Call the function that a name such as `my_network.py:build` stands for.
+
+        Call this within `allow_imports`.
+
+        Raises:
+            InputError: There is no such function, or it fails or returns no module.
+        """
+        where = f"flow.model: {name}"
+        with explain_errors(where):
+            model = load_function(name, where)()
+        problem = f"expected it to return a torch.nn.Module, found {type(model).__name__}"
+        check(isinstance(model, nn.Module), where, problem)
         if weights:
             set_weights(model, read_checkpoint(weights, name)[0], weights, name)
         return model
@@ -57,7 +67,9 @@ class CustomNetwork(Network):
             yield
 
     def __post_init__(self) -> None:
-        check_iterations(self.name, self.iterations, self.takes("iterations"))
+        problem = f"no effect, as {self.name} has no number of iterations"
+        has_effect = self.iterations is None or self.takes("iterations")
+        check(has_effect, "flow.iterations", problem, "remove it")
 
     def make_estimator(self, threads: int = 1) -> Estimator:
         """Prepare the network for estimating flows, with this number of CPU threads."""
@@ -106,7 +118,11 @@ class CustomNetwork(Network):
         flow = self._call(*(image.contiguous() / 255 for image in images), **options)
         # Recurrent networks return the flow of each iteration, and the last one is the best.
         flow = flow[-1] if isinstance(flow, list | tuple) and flow else flow
-        check_shape(self.name, flow, (1, 2, *images[0].shape[2:]))
+        expected = (1, 2, *images[0].shape[2:])
+        found = tuple(flow.shape) if isinstance(flow, Tensor) else type(flow).__name__
+        problem = f"expected a flow of shape {expected}, found {found}"
+        remedy = "return a tensor with x and y in px, at the size of the images"
+        check(found == expected, f"flow.model: {self.name}", problem, remedy)
         return flow[..., *locate_image(shape, self._stride_px)].float()
 
     @property
@@ -158,7 +174,7 @@ class CustomEstimator(Estimator):
         network = self._network
         images = network.upload(image), network.upload(next_image)
         flow = as_array(network.predict(images, image.shape[:2], initial_flow, iterations))
-        return check_finite(network.name, np.ascontiguousarray(flow))
+        return _check_finite(network.name, np.ascontiguousarray(flow))
 
     def _share_threads(self, area_px: int) -> AbstractContextManager[int]:
         """A module may have a state, so all threads work on one pair."""
@@ -181,7 +197,7 @@ class CustomForwardPass(ForwardPass):
 
     def estimate(self, pairs: Iterable[int]) -> Iterator[Flow]:
         """Yield the flow of each pair, px, after checking it."""
-        return (check_finite(self._network.name, flow) for flow in super().estimate(pairs))
+        return (_check_finite(self._network.name, flow) for flow in super().estimate(pairs))
 
     def load(self, t: int) -> tuple[Tensor, ...]:
         """Load the two frames of pair t."""
@@ -192,37 +208,7 @@ class CustomForwardPass(ForwardPass):
         return self._network.predict(inputs, self._shape)
 
 
-def build_module(name: str) -> nn.Module:
-    """Call the function that a `flow.model` such as `my_network.py:build` stands for.
-
-    Call it within `allow_imports`.
-
-    Raises:
-        InputError: There is no such function, or it fails or returns no module.
-    """
-    where = f"flow.model: {name}"
-    with explain_errors(where):
-        model = load_function(name, where)()
-    problem = f"expected it to return a torch.nn.Module, found {type(model).__name__}"
-    check(isinstance(model, nn.Module), where, problem)
-    return model
-
-
-def check_iterations(name: str, iterations: int | None, takes_iterations: bool) -> None:
-    """Raise an InputError if `flow.iterations` is set for a network that has no such number."""
-    problem = f"no effect, as {name} has no number of iterations"
-    check(iterations is None or takes_iterations, "flow.iterations", problem, "remove it")
-
-
-def check_shape(name: str, flow: Any, expected: tuple[int, ...]) -> None:
-    """Raise an InputError unless a network has returned a tensor of this shape."""
-    found = tuple(flow.shape) if isinstance(flow, Tensor) else type(flow).__name__
-    problem = f"expected a flow of shape {expected}, found {found}"
-    remedy = "return a tensor with x and y in px, at the size of the images"
-    check(found == expected, f"flow.model: {name}", problem, remedy)
-
-
-def check_finite(name: str, flow: Flow) -> Flow:
+def _check_finite(name: str, flow: Flow) -> Flow:
     """Return a network's flow, or raise an InputError if it has NaN or infinity."""
     problem = "its flow of {1} x {0} px is not finite".format(*flow.shape)
     remedy = "check its weights, and whether it needs larger images"
