@@ -51,12 +51,6 @@ class PtlflowNetwork(CustomNetwork):
         return parse_model(self.name)[0] is PTLFLOW_RAFT
 
     @property
-    def hyperparameters(self) -> dict[str, Any]:
-        """The values that a checkpoint sets in the module, beside its tensors."""
-        values = {key: getattr(self.model, key) for key in _HYPERPARAMETERS}
-        return {key: value for key, value in values.items() if value is not None}
-
-    @property
     def _stride_px(self) -> int:
         """Each model pads further by itself."""
         return CELL_PX
@@ -97,4 +91,6 @@ class PtlflowNetwork(CustomNetwork):
 
     def _make_checkpoint(self) -> dict[str, Any]:
         """What `ptlflow.get_model(name, ckpt_path=...)` loads."""
-        return {"state_dict": super()._make_checkpoint(), "hyper_parameters": self.hyperparameters}
+        values = {key: getattr(self.model, key) for key in _HYPERPARAMETERS}
+        given = {key: value for key, value in values.items() if value is not None}
+        return {"state_dict": super()._make_checkpoint(), "hyper_parameters": given}
