@@ -7,7 +7,7 @@ from itertools import product
 from typing import Any
 
 from flowpose._utils.validation import Model
-from flowpose.errors import InputError, check
+from flowpose.errors import check
 from flowpose.settings.merging import flatten, merge
 from flowpose.settings.parts import NONE, REFINEMENTS
 from planning.configuration import Config, MethodEntry
@@ -225,11 +225,7 @@ class Study:
         )
         known = merge(built_in, self._config.refinements)
         _check_name(name, known, where)
-        try:
-            settings = algorithm.refinement.parse(known[name])
-        except InputError as error:
-            lines = (f"refinements.{name}.{line}" for line in str(error).splitlines())
-            raise InputError("\n".join(lines)) from None
+        settings = algorithm.refinement.parse(known[name], f"refinements.{name}.")
         is_same = self.refinements.setdefault(name, settings) == settings
         check(is_same, where, f"another algorithm uses {name}, too", "give each its own refinement")
 

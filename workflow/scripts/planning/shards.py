@@ -3,7 +3,7 @@
 from datetime import datetime
 from functools import cached_property
 
-from flowpose.errors import InputError, check
+from flowpose.errors import check
 from flowpose.run.data_set import DataSet
 from flowpose.settings.extraction import ShardSettings
 from planning.configuration import Config
@@ -26,11 +26,7 @@ class Shards:
     def keys(self) -> ShardSettings:
         """The validated section."""
         check(self._section, "config", "the section extract is missing", "see docs/data-set.md")
-        try:
-            return ShardSettings.parse(self._section)
-        except InputError as error:
-            lines = str(error).splitlines()
-            raise InputError("\n".join(f"extract.{line}" for line in lines)) from None
+        return ShardSettings.parse(self._section, "extract.")
 
     @cached_property
     def data(self) -> DataSet:

@@ -38,8 +38,8 @@ class Model(BaseModel):
     )
 
     @classmethod
-    def parse(cls, values: Mapping[str, Any]) -> Self:
-        """Validate settings, and fill in their defaults.
+    def parse(cls, values: Mapping[str, Any], prefix: str = "") -> Self:
+        """Validate settings, and fill in their defaults. Messages put `prefix` before each key.
 
         Raises:
             InputError: Keys are unknown or missing, or values are not allowed. Each has one line.
@@ -52,7 +52,7 @@ class Model(BaseModel):
                 + f": {problem['msg']}"
                 for problem in error.errors()
             }
-            raise InputError("\n".join(sorted(lines))) from None
+            raise InputError("\n".join(prefix + line for line in sorted(lines))) from None
 
     @field_validator("*", mode="wrap")
     @classmethod
