@@ -32,13 +32,9 @@ def describe_results(dataset: Dataset, since: float) -> str:
     if is_new(figure := Path(dataset.folder, "figure.png")):
         lines.append(f"Figure: {figure}")
     pages = [path for path in exports if path.name == "page.html" and path.exists()]
-    return "\n".join(
-        [*lines, *map(_link, list(filter(is_new, pages or [folder / "page.html"]))[:1])]
-    )
-
-
-def _link(page: Path) -> str:
-    return f"Open in a browser: {page.resolve().as_uri()}"
+    if page := next(filter(is_new, pages or [folder / "page.html"]), None):
+        lines.append(f"Open in a browser: {page.resolve().as_uri()}")
+    return "\n".join(lines)
 
 
 def tidy_openpose_folders(dataset: Dataset) -> None:
