@@ -18,12 +18,7 @@ from flowpose.settings.estimates import (
 )
 from flowpose.settings.extraction import Export, ExtractionSettings
 from flowpose.settings.fields import Count, File, Folder, Positive, Text, key
-from flowpose.settings.flow import (
-    FinetuningSettings,
-    FlowSettings,
-    Mode,
-    is_checkpoint_name,
-)
+from flowpose.settings.flow import FinetuningSettings, FlowSettings, is_checkpoint_name
 from flowpose.settings.merging import fill_in_step, merge
 from flowpose.settings.pose import (
     EnergySettings,
@@ -52,7 +47,6 @@ __all__ = [
     "FlowSettings",
     "Folder",
     "FrameSettings",
-    "Mode",
     "Model",
     "PaperSettings",
     "PaperWeights",

@@ -162,14 +162,14 @@ def _draw_example(area: SubFigure, example: Example) -> None:
     for n, (name, estimate) in enumerate(example.methods.items()):
         series = "after" if n else "before"
         poses = {"truth": truth.joints_2d, series: estimate.joints_2d}
-        draw_pose(panels[n, 0], "", example.image, poses, crop)
+        draw_pose(panels[n, 0], example.image, poses, crop)
         title = textwrap.fill(name, _TITLE_WIDTH)
         panels[n, 0].set_title(title, color=COLOURS[series], weight="bold")
         views.append({"truth": truth.joints_3d, series: estimate.joints_3d})
     draw_side_views(list(panels[:, 1]), views)
 
     flows = [item.flow[crop] for item in estimates if item.flow is not None]
-    draw_flows(list(panels[:, 2]), ["flow"] * len(flows), flows)
+    draw_flows(list(panels[:, 2]), flows)
     if truth.flow is not None:
         errors = [norm(flow - truth.flow[crop]) for flow in flows]
         draw_maps(list(panels[:, 3]), "its error", errors)

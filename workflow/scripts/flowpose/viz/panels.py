@@ -90,10 +90,10 @@ def draw_image(axes: Axes, title: str, image: np.ndarray, opacity: float = 1) ->
 
 
 def draw_pose(
-    axes: Axes, title: str, image: Frame, poses: Mapping[str, Pixels], crop: tuple[slice, slice]
+    axes: Axes, image: Frame, poses: Mapping[str, Pixels], crop: tuple[slice, slice]
 ) -> None:
     """Draw METRO_14 poses in px on a part of an image. The keys are series, such as "truth"."""
-    draw_image(axes, title, image, opacity=0.5)
+    draw_image(axes, "", image, opacity=0.5)
     _draw_skeletons(axes, poses)
     rows, columns = crop
     axes.axis(np.array([columns.start, columns.stop, rows.stop, rows.start]) - 0.5)
@@ -128,11 +128,11 @@ def _draw_skeletons(axes: Axes, poses: Mapping[str, Pixels]) -> None:
         axes.plot(x, y, color=COLOURS[series], linewidth=width, solid_capstyle="round")
 
 
-def draw_flows(panels: Sequence[Axes], titles: Sequence[str], flows: Sequence[Flow]) -> None:
+def draw_flows(panels: Sequence[Axes], flows: Sequence[Flow]) -> None:
     """Draw flows in px with one colour scale. The first panel has the colour wheel."""
     max_magnitude = float(norm(np.array(flows)).max()) or 1
-    for panel, title, flow in zip(panels, titles, flows, strict=True):
-        draw_image(panel, title, palette.flow_to_rgb(flow / max_magnitude))
+    for panel, flow in zip(panels, flows, strict=True):
+        draw_image(panel, "flow", palette.flow_to_rgb(flow / max_magnitude))
     draw_image(panels[0].inset_axes((0.78, 0, 0.22, 0.22)), "", palette.render_colour_wheel(201))
     panels[0].set_xlabel(f"rim of the wheel: {max_magnitude:.1f} px", loc="right")
 
