@@ -62,12 +62,10 @@ def is_current(dataset: Dataset, key: str, text: str) -> bool:
         InputError: The file is of another video with the same name.
     """
     try:
-        old, new = (
-            json.loads(Path(locate_settings(dataset.folder, key)).read_bytes()),
-            json.loads(text),
-        )
+        old = json.loads(Path(locate_settings(dataset.folder, key)).read_bytes())
     except ValueError:
         return False
+    new = json.loads(text)
     old_paths, paths = old.pop("paths"), new.pop("paths")
     if "video" in old_paths and old["files"]["video"] != new["files"]["video"]:
         check_same_video(paths["video"], old_paths["video"], dataset[key.split("/")[1]].folder)
@@ -180,10 +178,8 @@ def _describe_model(sequence: VideoSequence, name: str) -> Content:
 
 def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:
     """The people are found before the frames are cut and scaled."""
-    values, crops_to_person = (
-        sequence.select(*FRAME_KEYS, "detector"),
-        sequence.settings.crop == "person",
-    )
+    values = sequence.select(*FRAME_KEYS, "detector")
+    crops_to_person = sequence.settings.crop == "person"
     values["frames"] |= _UNSCALED
     # A person who is chosen by a number or by labels may enter at any time.
     if values.pop("person") != "largest" or dataset.config.threedpw:

@@ -182,10 +182,8 @@ def _draw_curves(
         colour = colours[study.methods[str(rows[0].compared_with)].parts.get("estimator")]
         area.axes[0].plot(x, baselines, color=colour, **_BASELINE)
         if line.has_differences:
-            axes, (mean, high) = (
-                area.axes[1],
-                line.differences.loc[names, ["mean", "high"]].T.values,
-            )
+            axes = area.axes[1]
+            mean, high = line.differences.loc[names, ["mean", "high"]].T.values
             curve = axes.errorbar(x, mean, high - mean, capsize=3, **style)
             shift = _SHIFT_INCHES * (n - (len(line.groups) - 1) / 2)
             translation = ScaledTranslation(shift, 0, axes.figure.dpi_scale_trans)
