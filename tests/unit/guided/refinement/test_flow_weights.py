@@ -6,9 +6,10 @@ import pytest
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.geometry.skeletons import METRO_14
+from flowpose.guided.refinement.energy import Observations
 from flowpose.guided.refinement.flow_weights import (
+    add_foot_contact,
     compute_flow_weights,
-    detect_foot_contact,
     sample_joint_flow,
 )
 
@@ -95,7 +96,10 @@ def compute_contact(
     joint_flow += np.diff(camera.centre, axis=0)[:, None]
     flow_weights = np.full((T - 1, 14), flow_weight)
     root = np.tile([0, 0, 4.0], (T, 1))
-    contact = detect_foot_contact(keypoints, joint_flow, flow_weights, root, camera, np.array(time))
+    observations = Observations(
+        np.array(time), keypoints, np.ones((T, 14)), joint_flow, flow_weights, np.zeros((T - 1, 2))
+    )
+    contact = add_foot_contact(observations, np.zeros((T, 14, 3)), root, camera, None).foot_contact
     np.testing.assert_allclose(contact[1], 0, atol=1e-6)
     assert contact[0, 1] == pytest.approx(1)
     return contact[0, 0]

@@ -12,17 +12,13 @@ from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.vectors import norm
 from flowpose.guided.refinement.energy import Observations
-from flowpose.guided.refinement.flow_weights import sample_joint_flow
+from flowpose.guided.refinement.flow_weights import add_foot_contact, sample_joint_flow
 from flowpose.guided.refinement.initialisation import initialise_pose
 from flowpose.guided.refinement.other_tools import (
     remove_keypoint_offsets,
     weigh_pose_and_keypoints,
 )
-from flowpose.guided.refinement.preparation import (
-    add_foot_contact,
-    compute_prior_weights,
-    repair_estimate,
-)
+from flowpose.guided.refinement.preparation import compute_prior_weights, repair_estimate
 from flowpose.guided.refinement.smoothing import bridge_bad_frames
 from flowpose.guided.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.guided.world.camera_motion import estimate_camera

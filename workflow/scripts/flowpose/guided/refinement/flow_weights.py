@@ -1,15 +1,18 @@
 """What the optical flow tells about the joints: their tracks, its reliability, foot contacts."""
 
+from dataclasses import replace
+
 import numpy as np
 from jaxtyping import Float
 from scipy.ndimage import map_coordinates
 
 from flowpose._utils.streams import Stream
-from flowpose.arrays import FbErrorMap, Flows, Joints2D, Pixels, Times, Values, Vectors
+from flowpose.arrays import FbErrorMap, Flows, Joints2D, Joints3D, Values, Vectors
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.sampling import sample_flow
 from flowpose.geometry.skeletons import ANKLES
 from flowpose.geometry.vectors import is_finite, norm
+from flowpose.guided.refinement.energy import Observations
 from flowpose.types.camera import Rotations
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 
@@ -67,32 +70,30 @@ def compute_flow_weights(flow: JointFlow, px_per_m: Values) -> FlowWeights:
     return np.where(is_finite(flow.tracks[0, :-1]), np.nan_to_num(weights), 0)
 
 
-def detect_foot_contact(
-    keypoints: Joints2D,
-    joint_flow: Pixels,
-    flow_weights: FlowWeights,
+def add_foot_contact(
+    observations: Observations,
+    joints: Joints3D,
     root: Vectors,
     camera: PinholeCamera,
-    time: Times,
-    rotation: Rotations | None = None,
-) -> Float[np.ndarray, "T-1 2"]:
+    rotation: Rotations | None,
+) -> Observations:
     """Detect when the feet are on the ground: the ankle's flow or its keypoint hardly moves.
 
     A speed v gives the contact exp(-(v / 0.2 m/s)²). That of the flow is multiplied by its weight,
     and the larger of the two counts.
 
     Args:
-        keypoints: Positions in px without gaps, shape (T, 14, 2).
-        joint_flow: The flow at the keypoints, px, shape (T-1, 14, 2). NaN counts as no motion.
-        flow_weights: The reliability of that flow, 0 to 1, shape (T-1, 14).
+        observations: The keypoints and their flow. A flow of NaN counts as no motion.
+        joints: The pose relative to the root, m, shape (T, 14, 3). Its projection replaces missing
+            keypoints.
         root: The root translation, m, shape (T, 3). Its depth converts px to m.
-        time: The time of each frame, s.
         rotation: From the axes of each frame to fixed ones, if the camera turns, shape (T, 3, 3).
 
     Returns:
-        The contact of the right and the left foot from frame t to t+1, 0 to 1, shape (T-1, 2).
+        The observations with their `foot_contact`.
     """
-    ankles = keypoints[:, ANKLES]
+    keypoints, projected = observations.keypoints, camera.project(joints + root[:, None])
+    ankles = np.where(np.isfinite(keypoints), keypoints, projected)[:, ANKLES]
     next_camera = camera.select_frames(slice(1, None))
 
     def measure_contact(ends: Float[np.ndarray, "pairs 2 2"]) -> Float[np.ndarray, "pairs 2"]:
@@ -100,9 +101,10 @@ def detect_foot_contact(
             ends = next_camera.rotate_pixels(ends, rotation[:-1].mT @ rotation[1:])
         # Unlike px, rays do not change when the crop follows the person.
         steps = next_camera.unproject(ends) - camera.unproject(ankles)[:-1]
-        speed = norm(steps) * root[:-1, 2:] / np.diff(time)[:, None]
+        speed = norm(steps) * root[:-1, 2:] / np.diff(observations.time)[:, None]
         return np.exp(-((speed / _CONTACT_M_S) ** 2))
 
-    by_flow = measure_contact(ankles[:-1] + np.nan_to_num(joint_flow[:, ANKLES]))
+    by_flow = measure_contact(ankles[:-1] + np.nan_to_num(observations.joint_flow[:, ANKLES]))
     by_keypoint = measure_contact(ankles[1:])
-    return np.maximum(flow_weights[:, ANKLES] * by_flow, by_keypoint)
+    contact = np.maximum(observations.flow_weights[:, ANKLES] * by_flow, by_keypoint)
+    return replace(observations, foot_contact=contact)

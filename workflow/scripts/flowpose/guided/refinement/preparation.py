@@ -6,25 +6,15 @@ from dataclasses import replace
 import numpy as np
 from jaxtyping import Bool
 
-from flowpose.arrays import (
-    Joints3D,
-    Times,
-    Vectors,
-    Weights,
-)
+from flowpose.arrays import Joints3D, Times, Weights
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import HIPS, swap_permutations
 from flowpose.geometry.vectors import mask_points
 from flowpose.guided.refinement.energy import Observations
 from flowpose.guided.refinement.flips import undo_depth_flips
-from flowpose.guided.refinement.flow_weights import (
-    FlowWeights,
-    compute_flow_weights,
-    detect_foot_contact,
-)
+from flowpose.guided.refinement.flow_weights import FlowWeights, compute_flow_weights
 from flowpose.guided.refinement.lost_limbs import carry_lost_limbs
 from flowpose.guided.refinement.repair import detect_outliers, detect_swaps, undo_pose_swaps
-from flowpose.types.camera import Rotations
 from flowpose.types.flow import JointFlow
 from flowpose.types.pose import Keypoints, Pose, Repairs
 
@@ -78,33 +68,6 @@ def repair_estimate(
     flow_weights = np.where(is_detected[:-1] & is_detected[1:], observations.flow_weights, 0)
     repaired = replace(estimate, joints_3d=joints, root_translation=root)
     return repaired, replace(observations, flow_weights=flow_weights), repairs
-
-
-def add_foot_contact(
-    observations: Observations,
-    joints: Joints3D,
-    root: Vectors,
-    camera: PinholeCamera,
-    rotation: Rotations | None,
-) -> Observations:
-    """Return the observations with `foot_contact`. Projected joints replace missing keypoints.
-
-    Args:
-        joints: The pose relative to the root, m, shape (T, 14, 3).
-        root: The root translation, m, shape (T, 3).
-        rotation: The camera's rotation, shape (T, 3, 3). None if it rests.
-    """
-    keypoints = observations.keypoints
-    contact = detect_foot_contact(
-        np.where(np.isfinite(keypoints), keypoints, camera.project(joints + root[:, None])),
-        observations.joint_flow,
-        observations.flow_weights,
-        root,
-        camera,
-        observations.time,
-        rotation,
-    )
-    return replace(observations, foot_contact=contact)
 
 
 def compute_prior_weights(estimate: Pose, repairs: Repairs | None) -> Weights:
