@@ -18,6 +18,7 @@ import numpy as np
 from jaxtyping import Bool, Float
 from scipy.spatial.transform import Rotation
 
+from flowpose._utils.batches import in_batches
 from flowpose.arrays import FrameMask, Values
 from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.frames import FramesHeader
@@ -54,8 +55,6 @@ _MIN_FLOW_ERROR = 0.0003
 # Errors of lens and hand repeat in each window. So the whole video counts only as the five
 # parameters that a homography has beyond a rotation.
 _DEGREES_OF_FREEDOM = 5
-# So many frames are fitted at a time, which limits the memory.
-_BATCH_FRAMES = 5000
 
 _Field = Float[np.ndarray, "n 9 2"]  # points or their flow, for each frame or window
 _Angles = Float[np.ndarray, "n 3"]  # w, rad
@@ -155,12 +154,7 @@ class _CameraMotion:
         Returns:
             The rotations from the axes of each frame to those of the first one, shape (T, 3, 3).
         """
-        angles = np.concatenate(
-            [
-                _fit_rotation(*self._normalise(self._points[batch], self._flow[batch], zoom))[0]
-                for batch in _batches(len(self._points))
-            ]
-        )
+        angles = self._fit_angles(self._points, self._flow, zoom)
         false_angles = _find_false_rotation(
             *self._normalise(self._window_points, self._window_flow, zoom)
         )
@@ -169,6 +163,11 @@ class _CameraMotion:
         angles[self._unseen] = angles[0] = 0
         # The camera turns the other way than the background.
         return np.array(list(accumulate(Rotation.from_rotvec(-angles).as_matrix(), np.matmul)))
+
+    @in_batches
+    def _fit_angles(self, points: _Field, flow: _Field, zoom: float) -> _Angles:
+        """Fit a rotation to the flow (px) of each frame."""
+        return _fit_rotation(*self._normalise(points, flow, zoom))[0]
 
     def _sum(self, values: np.ndarray) -> np.ndarray:
         """Sum the values of the frames with a flow over each window."""
@@ -192,19 +191,12 @@ class _CameraMotion:
         return self._compute_misfit(zoom) > allowed
 
 
-def _batches(n_frames: int) -> list[slice]:
-    """Cut the frames into batches."""
-    return [slice(start, start + _BATCH_FRAMES) for start in range(0, n_frames, _BATCH_FRAMES)]
-
-
+@in_batches
 def _sample_flow(homography: Float[np.ndarray, "n 3 3"], points: _Field) -> _Field:
     """Compute the flow at points by central differences, which suit the model of small angles."""
-    flow = np.empty(points.shape, np.float32)
-    for batch in _batches(len(points)):
-        forward = homography[batch].astype(float)
-        ends = (apply_homography(step, points[batch]) for step in (forward, np.linalg.inv(forward)))
-        flow[batch] = np.subtract(*ends) / 2
-    return flow
+    forward = homography.astype(float)
+    ends = (apply_homography(step, points) for step in (forward, np.linalg.inv(forward)))
+    return (np.subtract(*ends) / 2).astype(np.float32)
 
 
 def _fit_rotation(points: _Field, flow: _Field) -> tuple[_Angles, _Field]:
