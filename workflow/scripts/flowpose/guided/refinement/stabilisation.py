@@ -7,6 +7,7 @@ virtual camera, because the energy treats depth differently from the other two a
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 
 import numpy as np
 from scipy.spatial.transform import Rotation
@@ -52,16 +53,9 @@ def minimise_stabilised_energy(
         The refined joints and root translation, which are in the axes of each frame like the
         estimated ones, and the energy of the first window after each iteration.
     """
+    minimise = partial(minimise_energy, config=config, progress=progress)
     if rotation is None:
-        return minimise_energy(
-            joints,
-            root,
-            observations,
-            camera,
-            prior_weights=prior_weights,
-            config=config,
-            progress=progress,
-        )
+        return minimise(joints, root, observations, camera, prior_weights=prior_weights)
     sums = np.zeros((len(joints), joints.shape[1] + 1, 3))
     weight_sums = np.zeros((len(joints), 1, 1))
     histories = []
@@ -70,14 +64,12 @@ def minimise_stabilised_energy(
             Rotation.from_matrix(rotation[segment]).mean().as_matrix().T @ rotation[segment]
         )
         segment_camera = camera.select_frames(segment)
-        segment_joints, segment_root, history = minimise_energy(
+        segment_joints, segment_root, history = minimise(
             joints[segment] @ to_virtual.mT,
             np.einsum("tij,tj->ti", to_virtual, root[segment]),
             _warp(observations.select_frames(segment), segment_camera, to_virtual),
             segment_camera,
             prior_weights=prior_weights[segment],
-            config=config,
-            progress=progress,
         )
         # In an overlap, a segment counts the less the nearer its end is.
         ramp = np.arange(1, len(segment_root) + 1)[:, None, None]
