@@ -4,7 +4,7 @@ from far_poses import whole_image
 from hypothesis import given
 from hypothesis import strategies as st
 
-from flowpose.geometry.weak_perspective import CROP_SIZE, Crop
+from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
 from flowpose.paper.refine import fit_weak_perspective
 
 positive = st.floats(0.1, 10)
@@ -13,7 +13,7 @@ seeds = st.integers(0, 10**6)
 
 
 def project(joints, camera, crop):
-    return crop.project(np.float32(joints), np.float32(camera))
+    return WeakCamera(camera, crop).project(joints)
 
 
 @pytest.mark.parametrize("size", [224, 225])

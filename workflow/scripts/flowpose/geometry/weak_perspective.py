@@ -35,22 +35,6 @@ class Crop:
         """Image px per crop px, in float32."""
         return (1 / self.scale.astype(float)).astype(np.float32)[:, None, None]
 
-    def project(self, joints: Points3D, camera: Float[np.ndarray, "T 3"]) -> Points2D:
-        """Project joints into the image.
-
-        The order of operations is that of the paper's code (docs/paper.md, 4).
-
-        Args:
-            joints: Positions in m, shape (T, J, 3).
-            camera: s, tx and ty of each frame, shape (T, 3).
-
-        Returns:
-            Positions in px of the image, shape (T, J, 2).
-        """
-        normalized = camera[:, None, :1] * (joints[..., :2] + camera[:, None, 1:])
-        shifted = (normalized + 1) * 0.5 * CROP_SIZE + self.start.astype(np.float32)[:, None]
-        return (shifted - self.size // 2) * self.inverse_scale
-
 
 @dataclass(frozen=True)
 class WeakCamera:
@@ -64,8 +48,14 @@ class WeakCamera:
     crop: Crop
 
     def project(self, joints: Points3D) -> Points2D:
-        """Project joints in m (T, J, 3) to px of the image (T, J, 2), in float32."""
-        return self.crop.project(joints.astype(np.float32), self.parameters.astype(np.float32))
+        """Project joints in m (T, J, 3) to px of the image (T, J, 2), in float32.
+
+        The order of operations is that of the paper's code (docs/paper.md, 4).
+        """
+        joints, camera = joints.astype(np.float32), self.parameters.astype(np.float32)
+        normalized = camera[:, None, :1] * (joints[..., :2] + camera[:, None, 1:])
+        shifted = (normalized + 1) * 0.5 * CROP_SIZE + self.crop.start.astype(np.float32)[:, None]
+        return (shifted - self.crop.size // 2) * self.crop.inverse_scale
 
     def apply(self, function: Callable[[np.ndarray], np.ndarray]) -> "WeakCamera":
         """Select or resample the frames, with a function that gets each array."""
