@@ -23,14 +23,8 @@ from flowpose.people.agreement import (
     check_same_person,
 )
 from flowpose.people.checks import check_any_frame, check_coverage, check_in_frames
-from flowpose.people.placement import (
-    check_stated_axes,
-    fit_root_translation,
-    rotate_to_camera_axes,
-    turn_from_crop_camera,
-)
+from flowpose.people.placement import apply_axes, fit_root_translation, turn_from_crop_camera
 from flowpose.people.plausibility import (
-    check_shape,
     check_size,
     find_bad_frames,
     format_frames,
@@ -110,8 +104,7 @@ def _assemble_from_3d(
     targets, where = keypoints, f"{poses.source} and {person.source}"
     if own_2d is not None:
         targets, where = Keypoints(own_2d, is_finite(own_2d).astype(np.float32)), poses.source
-    camera = PinholeCamera.from_header(header)
-    pose, failed = _place_pose(poses, joints_3d, missing, targets, header, camera, where)
+    pose, failed = _place_pose(poses, joints_3d, missing, targets, header, where)
     if weak_camera:
         # The paper refines METRO's own projection, so that one is kept.
         paper = PaperVariables(weak_camera if header.video.aspect == 1 else None)
@@ -157,15 +150,14 @@ def _place_pose(
     missing: FrameMask,
     targets: Keypoints,
     header: FramesHeader,
-    camera: PinholeCamera,
     where: str,
 ) -> tuple[Pose, FrameMask]:
     """Turn and move joints so that they project to the targets. Also tell where that has failed."""
-    pixels = targets.detected_joints()
+    camera, pixels = PinholeCamera.from_header(header), targets.detected_joints()
     # A projection by the estimator's own camera says nothing about the axes.
     is_checked = poses.needs_checks and poses.weak_camera is None
     if is_checked:
-        joints_3d = _apply_axes(poses, joints_3d, pixels, header, camera)
+        joints_3d = apply_axes(poses, joints_3d, pixels, header, camera)
     translation, failed = fit_root_translation(
         joints_3d,
         pixels,
@@ -188,26 +180,6 @@ def _place_pose(
         traits=EstimateTraits(poses.axes == "crop", poses.needs_lifting),
     )
     return pose, failed
-
-
-def _apply_axes(
-    poses: People,
-    joints_3d: Joints3D,
-    pixels: Joints2D,
-    header: FramesHeader,
-    camera: PinholeCamera,
-) -> Joints3D:
-    """Turn a pose in the axes of the world into the camera's. Check any other axes."""
-    stated = joints_3d
-    if poses.axes == "crop":
-        stated = turn_from_crop_camera(joints_3d, pixels, camera, header.time)
-    rotated, angle_deg = rotate_to_camera_axes(stated, pixels, camera)
-    # A mirrored pose needs a half turn, too. Its message is more useful.
-    check_shape(rotated, pixels, header, poses.source)
-    if poses.axes == "world":
-        return rotated
-    check_stated_axes(angle_deg, poses.axes, poses.source)
-    return joints_3d
 
 
 def _fill_empty_frames(keypoints: Keypoints, pose_2d: Joints2D) -> Keypoints:

@@ -25,8 +25,9 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import fill_gaps, resample_linear
 from flowpose.geometry.vectors import norm
 from flowpose.geometry.warping import apply_homography
-from flowpose.people.plausibility import format_frames
+from flowpose.people.plausibility import check_shape, format_frames
 from flowpose.types.flow import BackgroundFlow
+from flowpose.types.people import People
 
 # With at least this many keypoints, a frame is bad if no root translation fits them.
 _MIN_KEYPOINTS_FOR_TRANSLATION = 7
@@ -39,19 +40,31 @@ _MAX_ROTATION_DEG = 45
 _log = logging.getLogger(__name__)
 
 
-def rotate_to_camera_axes(
-    joints_3d: Joints3D, joints_2d: Joints2D, camera: PinholeCamera
-) -> tuple[Joints3D, float]:
-    """Fit one rotation for all frames, with which a pose (m) projects to `joints_2d` (px).
+def apply_axes(
+    poses: People,
+    joints_3d: Joints3D,
+    pixels: Joints2D,
+    header: FramesHeader,
+    camera: PinholeCamera,
+) -> Joints3D:
+    """Turn a pose (m) in the axes of the world into the camera's. Check any other axes.
 
-    Returns:
-        The rotated joints, and the angle of the rotation in degrees.
+    For both, one rotation is fitted for all frames, with which the pose projects to the pixels.
     """
     # This import takes longer than all the rest for MediaPipe's poses, which do not need it.
     from flowpose.geometry.orientation import solve_rotation
 
-    rotation = solve_rotation(joints_3d, joints_2d, camera)
-    return joints_3d @ rotation.as_matrix().T, float(np.degrees(rotation.magnitude()))
+    stated = joints_3d
+    if poses.axes == "crop":
+        stated = turn_from_crop_camera(joints_3d, pixels, camera, header.time)
+    rotation = solve_rotation(stated, pixels, camera)
+    rotated = stated @ rotation.as_matrix().T
+    # A mirrored pose needs a half turn, too. Its message is more useful.
+    check_shape(rotated, pixels, header, poses.source)
+    if poses.axes == "world":
+        return rotated
+    check_stated_axes(float(np.degrees(rotation.magnitude())), poses.axes, poses.source)
+    return joints_3d
 
 
 def turn_from_crop_camera(
