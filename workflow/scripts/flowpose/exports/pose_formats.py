@@ -1,13 +1,12 @@
 """Writers of poses as NPZ, CSV, and the JSON of OpenPose and COCO (docs/exports.md)."""
 
 import json
-from pathlib import Path
 from typing import Any
 
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File, Points2D
+from flowpose.arrays import File
 from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
@@ -117,6 +116,7 @@ def write_openpose(path: File, person: Person) -> None:
 
     Like OpenPose, this writes a file for every frame of the shot, because tools such as Pose2Sim
     count the files. Skipped frames are interpolated, and frames without a pose have no people.
+    Joints that are seen get the confidence 1, and all others 0.
 
     Args:
         path: The folder to create or replace.
@@ -127,33 +127,21 @@ def write_openpose(path: File, person: Person) -> None:
     joints_2d = resample_cubic(person.joints_2d.astype(float), used, frames)
     # In a skipped frame, a joint has to be seen both before and after.
     seen = resample_linear(person.seen.astype(float), used, frames, 0)
-    with atomic_write(path) as temporary:
-        _write_openpose_frames(
-            temporary, mask_points(joints_2d, seen == 1), person.joints, first.start
-        )
+    joints_2d = mask_points(joints_2d, seen == 1)
 
-
-def _write_openpose_frames(
-    folder: Path, joints_2d: Points2D, joints: tuple[str, ...], first: int = 0
-) -> None:
-    """Create a folder with a file of OpenPose's BODY_25 for each frame, numbered from `first`.
-
-    Args:
-        joints_2d: Positions in px, shape (T, J, 2). NaN gets the confidence 0, and all others 1.
-        joints: The names of METRO_14 or WITH_FEET.
-    """
-    names = tuple(joint.replace("_toe", "_big_toe") for joint in joints)
+    names = tuple(joint.replace("_toe", "_big_toe") for joint in person.joints)
     points = convert_joints(joints_2d, Skeleton(names), BODY_25)
     points[:, BODY_25.index["mid_hip"]] = joints_2d[:, HIPS].mean(1)
     empty_parts: dict[str, list[float]] = {part: [] for part in _OTHER_OPENPOSE_PARTS}
-    folder.mkdir(parents=True)
-    for frame, row in enumerate(points, first):
-        people = []
-        if is_finite(row).any():
-            keypoints = _flatten_keypoints(row, valid_flag=1)
-            people.append({"person_id": [-1], "pose_keypoints_2d": keypoints} | empty_parts)
-        text = json.dumps({"version": 1.3, "people": people})
-        (folder / f"pose_{frame:012}_keypoints.json").write_text(text)
+    with atomic_write(path) as folder:
+        folder.mkdir()
+        for frame, row in enumerate(points, first.start):
+            people = []
+            if is_finite(row).any():
+                keypoints = _flatten_keypoints(row, valid_flag=1)
+                people.append({"person_id": [-1], "pose_keypoints_2d": keypoints} | empty_parts)
+            text = json.dumps({"version": 1.3, "people": people})
+            (folder / f"pose_{frame:012}_keypoints.json").write_text(text)
 
 
 def write_coco(path: File, *people: Person) -> None:
