@@ -129,19 +129,6 @@ def write_keypoints(
             add_background_flow(h5, sparse_flow.background)
 
 
-def read_sparse_flow(path: File) -> SparseFlow | None:
-    """Read the flow at the keypoints and of the background, or None if keypoints.h5 has none.
-
-    Raises:
-        InputError: The file is missing or damaged, or an array has the wrong shape.
-    """
-    with open_file(path) as h5:
-        if (background := read_background_flow(h5)) is None:
-            return None
-        tracks = np.array([read(h5, f"tracks/{step + 1}") for step in range(TRACK_STEPS)])
-        return SparseFlow(read_fields(h5, JointFlow, tracks=tracks), background)
-
-
 def read_keypoints(path: File) -> Keypoints:
     """Read keypoints.h5, in px of the frames.
 
@@ -163,12 +150,16 @@ def write_initial_estimate(
 
 
 def read_initial_estimate(pose_path: File, keypoints_path: File) -> InitialEstimate:
-    """Read pose_0.h5 and keypoints.h5.
+    """Read pose_0.h5, and keypoints.h5 with its sparse flow if it has one.
 
     Raises:
         InputError: A file is missing or damaged, or an array has the wrong shape.
     """
-    joint_flow, background = read_sparse_flow(keypoints_path) or (None, None)
+    with open_file(keypoints_path) as h5:
+        joint_flow, background = None, read_background_flow(h5)
+        if background:
+            tracks = np.array([read(h5, f"tracks/{step + 1}") for step in range(TRACK_STEPS)])
+            joint_flow = read_fields(h5, JointFlow, tracks=tracks)
     return InitialEstimate(
         read_header(pose_path),
         read_pose(pose_path),
