@@ -171,4 +171,4 @@ def test_cameras_write_the_focal_length_into_images(tmp_path, tag_value, focal_l
         exif.get_ifd(ExifTags.IFD.Exif)[ExifTags.Base.FocalLengthIn35mmFilm] = tag_value
     Image.new("RGB", (64, 32)).save(tmp_path / "1.jpg", exif=exif)
     with open_video(tmp_path, fps=30) as images:
-        assert images.focal_length == focal_length
+        assert images.info.focal_length == focal_length

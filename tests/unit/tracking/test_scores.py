@@ -103,7 +103,7 @@ def run_with_a_stuck_pose(change):
 def test_a_fresh_detection_replaces_a_worse_pose_on_the_same_person():
     people = run_with_a_stuck_pose(lambda pose: replace(pose.shift(np.full(2, 4.0)), score=UNSURE))
     assert list(people) == [0] and people[0].score == pytest.approx(SURE, abs=0.01)
-    np.testing.assert_allclose(people[0].centre, [239.5, 119.5], atol=1)
+    np.testing.assert_allclose(people[0].roi[0], [239.5, 119.5], atol=1)
 
 
 @pytest.mark.parametrize(("joint", "track_id"), [("l_hip", 1), ("head", 0)])

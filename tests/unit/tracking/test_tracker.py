@@ -26,7 +26,7 @@ def run_tracker():
                 image[y - 8 : y + 8, x - 8 : x + 8] = brightness
             observations = tracker.update(image)
             centres.append(
-                {track_id: observation.centre for track_id, observation in observations.items()}
+                {track_id: observation.roi[0] for track_id, observation in observations.items()}
             )
         return centres
 

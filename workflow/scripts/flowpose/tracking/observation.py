@@ -50,11 +50,6 @@ class Observation:
     is_detected: bool = False
 
     @property
-    def centre(self) -> Float[np.ndarray, "2"]:
-        """The centre of the ROI, which is the middle of the hips, px."""
-        return self.roi[0]
-
-    @property
     def radius(self) -> float:
         """The radius of the ROI, px."""
         return float(np.hypot(*(self.roi[1] - self.roi[0])))

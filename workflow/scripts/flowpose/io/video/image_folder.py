@@ -29,15 +29,12 @@ class ImageFolder:
 
     Attributes:
         size: Width and height of the images, px.
-        aspect: The pixel aspect ratio, always 1.
-        focal_length: The 35 mm equivalent from EXIF, such as "26 mm"; None if unknown.
         times: The time of each frame, shape (F,), s.
+        info: Its `focal_length` is the 35 mm equivalent from EXIF, if that is known.
 
     Raises:
         InputError: The folder has no images, or the first one cannot be read.
     """
-
-    aspect = 1.0
 
     def __init__(self, folder: File, fps: float) -> None:
         self._files = _list_images(
@@ -48,9 +45,9 @@ class ImageFolder:
         names = tuple(path.stem for path in self._files)
         with Image.open(self._files[0]) as first:
             focal_length_mm = first.getexif().get_ifd(ExifTags.IFD.Exif).get(_FOCAL_LENGTH_TAG)
-        self.focal_length = f"{focal_length_mm} mm" if focal_length_mm else None
+        focal_length = f"{focal_length_mm} mm" if focal_length_mm else None
         self.times = np.arange(len(names)) / fps
-        self.info = VideoInfo(self.size, fps, len(names), 1.0, names, self.focal_length)
+        self.info = VideoInfo(self.size, fps, len(names), 1.0, names, focal_length)
 
     def probe(self) -> FramesHeader:
         """Return a header for all frames, without a crop."""
