@@ -28,7 +28,7 @@ from flowpose.tracking.colours import (
     measure_colour_change,
     summarise_colours,
 )
-from flowpose.tracking.scores import score_track
+from flowpose.tracking.scores import BEST_FRACTION
 
 # Of two people who look like a track, one is chosen only if the other differs by this much more.
 _COLOUR_MARGIN = 5
@@ -123,8 +123,8 @@ class Identity(NamedTuple):
 
     @property
     def score(self) -> float:
-        """The result of `score_track` for all their frames."""
-        return score_track(self.join("scores"))
+        """The score of their track: the upper quartile of those of its poses."""
+        return float(np.quantile(self.join("scores"), 1 - BEST_FRACTION))
 
     @property
     def is_detected(self) -> bool:

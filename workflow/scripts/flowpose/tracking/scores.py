@@ -8,7 +8,6 @@ heatmaps have high peaks only on people. A clear person scores 0.6 to 0.8, and m
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Values
 from flowpose.geometry.skeletons import MEDIAPIPE_33
 
 # A pose below this score is doubtful, and its track does not follow it.
@@ -50,8 +49,3 @@ def weigh_tilt(up: Float[np.ndarray, "2"]) -> float:
     """Compute a factor for the score. `up` leads from the hips to the head, in px of the image."""
     cosine = np.cos(np.arctan2(up[0], -up[1]))
     return float(np.interp(cosine, _TILT_COSINES, _TILT_WEIGHTS))
-
-
-def score_track(scores: Values) -> float:
-    """Compute the score of a track from those of its poses: their upper quartile."""
-    return float(np.quantile(scores, 1 - BEST_FRACTION))

@@ -122,17 +122,14 @@ def _fetch_from_archives(
                 for file in unzip(archive, Path(folder, "extracted")):
                     if file.name == path.name and atomic.sha256(file) == sha256:
                         if failures:
-                            _report_second_source(path, *source.values())
+                            message = "%s comes from its second source, %s, with the same SHA-256"
+                            _log.warning(message, path.name, *source.values())
                         return file.replace(path)
             failures.append(f"{source}: no {path.name} with the SHA-256 {sha256}")
         except FlowposeError as error:
             failures.append(f"{source}: {error.__cause__ or error}")
         _log.info(failures[-1])
     raise FlowposeError(f"{'; '.join(failures)} ({_REMEDY.format(path)})")
-
-
-def _report_second_source(path: Path, address: str | None) -> None:
-    _log.warning("%s comes from its second source, %s, with the same SHA-256", path.name, address)
 
 
 def _retrieve(path: Path, address: str, sha256: str | None, download: Callable) -> Path:
