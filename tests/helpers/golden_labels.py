@@ -6,8 +6,9 @@ from pathlib import Path
 import numpy as np
 from golden_compare import LABEL_M, LABEL_PX, Row, absolute
 
+from flowpose.geometry.skeletons import HUMAN36M_17
 from flowpose.io.datasets.h36m_cameras import H36mCamera
-from flowpose.io.datasets.h36m_labels import H36M_17, H36M_32
+from flowpose.io.datasets.h36m_labels import H36M_32
 from flowpose.io.datasets.h36m_names import CAMERAS
 
 
@@ -20,7 +21,7 @@ def check_labels(path: Path) -> Iterator[Row]:
     for key in (key for key in case if key.startswith(("cam3d_32/", "pos2d_32/", "pos2d/"))):
         kind, subject, action, index = key.split("/")
         camera = H36mCamera(subject, CAMERAS[int(index)])
-        skeleton = H36M_32 if kind.endswith("_32") else H36M_17
+        skeleton = H36M_32 if kind.endswith("_32") else HUMAN36M_17
         kept = [H36M_32.index[joint] for joint in skeleton.joints]
         joints_camera = camera.from_world(case[f"pos3d/{subject}/{action}"][:, kept])
         if kind == "cam3d_32":

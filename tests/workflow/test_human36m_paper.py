@@ -24,7 +24,7 @@ from torchvision.models.optical_flow import raft_large
 from toy import ONE_THREAD, ROOT, TABLE, Run, copy_sources
 from web import serving
 
-from flowpose.io.datasets.h36m_labels import H36M_17
+from flowpose.geometry.skeletons import HUMAN36M_17
 from flowpose.io.datasets.h36m_raw import read_raw, write_labels
 
 PAPER = "results/table.csv --configfile config/h36m.yaml"
@@ -76,7 +76,7 @@ def write_licensed_files(folder) -> list[float]:
     errors = mini.write_data_set(folder, n_frames=12, recordings=RECORDINGS)
     data = folder / "data" / "h36m"
     raw = {subject: read_raw(data / subject, subject, on_bad_file=print) for subject in SUBJECTS}
-    write_labels(data / "data_3d_h36m.npz", data / "data_2d_h36m_gt.npz", raw, H36M_17)
+    write_labels(data / "data_3d_h36m.npz", data / "data_2d_h36m_gt.npz", raw, HUMAN36M_17)
     return list(errors.values())
 
 

@@ -4,6 +4,7 @@ import numpy as np
 import pytest
 
 from flowpose.geometry.skeletons import (
+    HUMAN36M_17,
     LIMB_GROUPS,
     MEDIAPIPE_33,
     METRO_14,
@@ -12,7 +13,7 @@ from flowpose.geometry.skeletons import (
     convert_joints,
     find_sources,
 )
-from flowpose.io.datasets.h36m_labels import H36M_17, H36M_32
+from flowpose.io.datasets.h36m_labels import H36M_32
 from flowpose.people.sources.paper import DCPOSE_17
 
 
@@ -20,7 +21,7 @@ from flowpose.people.sources.paper import DCPOSE_17
     ("source", "joints"),
     [
         (H36M_32, [3, 2, 1, 6, 7, 8, 27, 26, 25, 17, 18, 19, 13, 15]),
-        (H36M_17, [3, 2, 1, 4, 5, 6, 16, 15, 14, 11, 12, 13, 8, 10]),
+        (HUMAN36M_17, [3, 2, 1, 4, 5, 6, 16, 15, 14, 11, 12, 13, 8, 10]),
         (DCPOSE_17, [16, 14, (), (), 13, 15, 10, 8, 6, 5, 7, 9, (), ()]),
         (MEDIAPIPE_33, [28, 26, 24, 23, 25, 27, 16, 14, 12, 11, 13, 15, (11, 12), (7, 8)]),
     ],

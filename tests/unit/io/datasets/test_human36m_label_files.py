@@ -6,8 +6,8 @@ from human36m_files import ACTIONS, GOLDEN, POSITIONS, save
 from malicious_pickle import Command
 
 from flowpose.errors import InputError
+from flowpose.geometry.skeletons import HUMAN36M_17
 from flowpose.io.datasets.h36m_labels import (
-    H36M_17,
     H36M_32,
     _read_labels_2d,
     _read_labels_3d,
@@ -22,7 +22,7 @@ CAMERA = CAMERAS[3]
 WALKING_IN_CAMERA = GOLDEN["cam3d_32/S9/Walking/3"]
 
 
-def write(folder, positions, skeleton=H36M_17):
+def write(folder, positions, skeleton=HUMAN36M_17):
     write_labels(folder / "3d.npz", folder / "2d.npz", positions, skeleton)
 
 

@@ -10,9 +10,9 @@ from hypothesis import strategies as st
 
 from flowpose.errors import InputError
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
-from flowpose.geometry.skeletons import METRO_14
+from flowpose.geometry.skeletons import HUMAN36M_17, METRO_14
 from flowpose.io.datasets.h36m_cameras import H36mCamera
-from flowpose.io.datasets.h36m_labels import H36M_17, H36M_32, read_labels
+from flowpose.io.datasets.h36m_labels import H36M_32, read_labels
 from flowpose.io.datasets.h36m_names import CAMERAS
 from flowpose.io.datasets.h36m_raw import write_labels
 from flowpose.stages.assemble_truth import assemble_truth
@@ -29,7 +29,7 @@ BY_CAMERA = {f"Walking.{CAMERAS[3]}": JOINTS_CAMERA}
 @pytest.fixture
 def files(tmp_path):
     """Both label files as VideoPose3D makes them."""
-    write_labels(tmp_path / "3d.npz", tmp_path / "2d.npz", POSITIONS, H36M_17)
+    write_labels(tmp_path / "3d.npz", tmp_path / "2d.npz", POSITIONS, HUMAN36M_17)
     return tmp_path / "3d.npz", tmp_path / "2d.npz"
 
 
@@ -55,7 +55,7 @@ def test_world_labels_are_transformed_to_camera_coordinates(files, camera):
     np.testing.assert_allclose(labels.joints_3d, golden, atol=3e-6)
     golden = GOLDEN[f"pos2d/S9/Walking/{index}"]
     np.testing.assert_allclose(labels.joints_2d, golden, atol=1e-3)
-    assert labels.skeleton_2d == H36M_17 and labels.video_size == H36mCamera("S9", camera).size
+    assert labels.skeleton_2d == HUMAN36M_17 and labels.video_size == H36mCamera("S9", camera).size
     assert labels.remarks == ("the 3D labels are in world coordinates",)
 
 
@@ -71,7 +71,7 @@ def test_truth_has_the_frames_that_are_used_under_their_joints_names(files):
     truth = assemble_truth(read(files), header(1, 6))
     np.testing.assert_allclose(truth.joints_3d, JOINTS_CAMERA[[1, 6]][:, METRO_OF_32], atol=3e-6)
     np.testing.assert_allclose(truth.joints_2d, VIEWS[3][[1, 6]], atol=1e-3)
-    assert truth.names_2d == H36M_17.joints and truth.joints_3d.shape == (2, len(METRO_14), 3)
+    assert truth.names_2d == HUMAN36M_17.joints and truth.joints_3d.shape == (2, len(METRO_14), 3)
 
 
 def test_all_32_joints_keep_their_names(files):

@@ -15,7 +15,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import File, Points2D
 from flowpose.errors import check
-from flowpose.geometry.skeletons import Skeleton, convert_joints
+from flowpose.geometry.skeletons import HUMAN36M_17, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.io.datasets.h36m_cameras import H36mCamera
 from flowpose.io.datasets.h36m_names import (
@@ -33,11 +33,8 @@ H36M_32 = Skeleton.from_names(
     "spine neck nose head neck* l_shoulder l_elbow l_wrist l_wrist* l_thumb l_hand l_hand* "
     "neck** r_shoulder r_elbow r_wrist r_wrist* r_thumb r_hand r_hand*"
 )
-# The 17 joints that VideoPose3D uses.
-_H36M_17_INDICES = (0, 1, 2, 3, 6, 7, 8, 12, 13, 14, 15, 17, 18, 19, 25, 26, 27)
-H36M_17 = Skeleton(tuple(H36M_32.joints[i] for i in _H36M_17_INDICES))
 # The label files do not name their joints, so the number of joints identifies the skeleton.
-SKELETONS = {len(skeleton): skeleton for skeleton in (H36M_17, H36M_32)}
+SKELETONS = {len(skeleton): skeleton for skeleton in (HUMAN36M_17, H36M_32)}
 
 _PELVIS = H36M_32.index["pelvis"]
 # In world coordinates, the pelvis is within this horizontal distance of the room's centre,

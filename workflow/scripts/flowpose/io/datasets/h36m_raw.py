@@ -119,7 +119,7 @@ def write_labels(
         path_3d: The file for the joints in world coordinates, m.
         path_2d: The file for their projections into the four cameras, px.
         subjects: By subject, the result of `read_raw`.
-        skeleton: The joints of the 2D labels: H36M_17 or H36M_32.
+        skeleton: The joints of the 2D labels: HUMAN36M_17 or H36M_32.
     """
     joint_indices = [H36M_32.index[joint] for joint in skeleton.joints]
     labels_3d = {}
