@@ -116,16 +116,11 @@ def _list_files(folder: File, patterns: Sequence[str], description: str) -> list
     return sorted(paths, key=natural_sort_key)
 
 
-def _is_consecutive(header: FramesHeader) -> bool:
-    """Tell whether no frame of the video is skipped between the frames that are used."""
-    return bool((np.diff(header.index) == 1).all())
-
-
 def _match_by_name(files: Sequence[Path], header: FramesHeader) -> list[Path | None]:
     """Give each pair the file named like its first image, or None; [] if names do not apply."""
     image_names = header.video.filenames
     by_name = {path.stem: path for path in files}
-    if not _is_consecutive(header) or not by_name.keys() <= set(image_names):
+    if header.frame_range.step != 1 or not by_name.keys() <= set(image_names):
         return []
     return [by_name.get(image_names[frame]) for frame in header.index[:-1]]
 
@@ -140,7 +135,7 @@ def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[P
     n_video_pairs = header.video.n_frames - 1
     check(
         # Some datasets also have a file for the last frame.
-        _is_consecutive(header) and len(files) in (n_video_pairs, n_video_pairs + 1),
+        header.frame_range.step == 1 and len(files) in (n_video_pairs, n_video_pairs + 1),
         files[0].parent,
         f"{len(files)} files for {n_pairs} pairs of frames that are used",
         f"provide one file per pair, or one for each of the video's {n_video_pairs} pairs with "
