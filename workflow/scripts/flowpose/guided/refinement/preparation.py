@@ -4,7 +4,6 @@ import logging
 from dataclasses import replace
 
 import numpy as np
-from jaxtyping import Bool
 
 from flowpose.arrays import Joints3D, Times, Weights
 from flowpose.geometry.camera import PinholeCamera
@@ -58,7 +57,11 @@ def repair_estimate(
                 observations.keypoints, flow.tracks, repairs.keypoints_swapped
             )
             repairs = replace(repairs, outliers=outliers & ~repairs.carried)
-            observations = _drop_keypoints(observations, repairs.outliers)
+            observations = replace(
+                observations,
+                keypoints=mask_points(observations.keypoints, ~repairs.outliers),
+                confidence=np.where(repairs.outliers, 0, observations.confidence),
+            )
         joints = undo_pose_swaps(joints, repairs.pose_swapped)
         flipped, joints = joints, undo_depth_flips(joints, time, estimate.estimated)
         repairs = replace(repairs, depth_mirrored=(np.abs(joints - flipped) > 0).any((1, 2)))
@@ -119,9 +122,3 @@ def _repair_keypoints(
     if flow.votes is not None:
         observations, carried = carry_lost_limbs(observations, flow.votes, swapped)
     return observations, Repairs(swapped, pose_swapped, outliers, carried)
-
-
-def _drop_keypoints(observations: Observations, mask: Bool[np.ndarray, "T 14"]) -> Observations:
-    confidence = np.where(mask, 0, observations.confidence)
-    keypoints = mask_points(observations.keypoints, ~mask)
-    return replace(observations, keypoints=keypoints, confidence=confidence)
