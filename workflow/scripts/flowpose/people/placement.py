@@ -63,7 +63,7 @@ def apply_axes(
     check_shape(rotated, pixels, header, poses.source)
     if poses.axes == "world":
         return rotated
-    check_stated_axes(float(np.degrees(rotation.magnitude())), poses.axes, poses.source)
+    _check_stated_axes(float(np.degrees(rotation.magnitude())), poses.axes, poses.source)
     return joints_3d
 
 
@@ -76,7 +76,7 @@ def turn_from_crop_camera(
     return rotate_from_crop_camera(joints_3d, np.column_stack([centres, np.ones(len(centres))]))
 
 
-def check_stated_axes(angle_deg: float, axes: PoseAxes, where: str) -> None:
+def _check_stated_axes(angle_deg: float, axes: PoseAxes, where: str) -> None:
     """Warn if a pose must be rotated by a large angle to fit its keypoints.
 
     Raises:
