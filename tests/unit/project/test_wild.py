@@ -221,8 +221,8 @@ def test_frames_with_a_false_skeleton_are_missed_and_have_no_error(monkeypatch):
     labels = np.tile(PIXELS, (2, 1, 1))
     keypoints = labels + 500 * (np.arange(20) >= 12)[:, None, None]
     clip = Mock(header=Mock(index=np.arange(20)), keypoints=Mock(confidence=np.ones((20, 14))))
-    monkeypatch.setattr(run, "_estimate_pose", lambda *_: clip)
-    monkeypatch.setattr(run, "estimate_joints", lambda _: {"guided": keypoints})
+    monkeypatch.setattr(flows, "estimate_pose", lambda *_: clip)
+    monkeypatch.setattr(run, "estimate_joints", lambda _: {flows.GUIDED: keypoints})
     labelled, rows = Mock(source="film", read_joints=lambda: labels[:, :12]), []
     for name, joints in {"partly false": keypoints, "false": labels + 500}.items():
         poses = make_poses((range(20), joints))
@@ -253,7 +253,7 @@ def test_the_interval_is_over_source_videos_and_not_over_their_clips():
     rows = []
     for n, (video, loss) in enumerate(zip("aaabcde", [0, 1, 2, 2, 3, 4, 5], strict=True)):
         source = LabelledClip("JHMDB", Path(f"golf/{video}_golf_f_{n}"), 30).source
-        for method, error in (("other", 10 * n + loss), ("guided", 10 * n)):
+        for method, error in (("other", 10 * n + loss), (flows.GUIDED, 10 * n)):
             rows.append([n, source, method, error, error])
     table = pd.DataFrame(rows, columns=["clip", "source", "method", "position", "motion"])
     assert "+3.00 [+1.04, +4.96]" in tabulate_joints(table.assign(frames=T, scored_frames=T))
@@ -273,7 +273,7 @@ def test_parkours_camera_and_delay_are_found_from_the_keypoints():
         camera[:3]
     ).as_matrix()
     keypoints = np.dstack([parkour.project(truth[2:], camera), np.ones((len(time) - 2, 12))])
-    clip = parkour.Result("a_PKLP", truth, keypoints, {"guided": person})
+    clip = parkour.Result("a_PKLP", truth, keypoints, {flows.GUIDED: person})
     assert parkour.calibrate([clip])[1] == [2]
     rows = parkour.score_clips([clip])
     assert len(rows) == 2 * len(keypoints) and rows[["pa_mpjpe", "knee"]].max(axis=None) < 0.01
