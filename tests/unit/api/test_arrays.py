@@ -198,6 +198,17 @@ def test_the_table_has_the_errors_of_a_flow(clip, pose, flows):
     assert table.loc["refined", "epe_person_px"] == pytest.approx(5, abs=1e-4)
     assert table.loc["refined", "epe_px"] < 2 and "mpjpe_mm" not in table
     assert table["n_frames"].tolist() == [T, T]
+    assert np.isnan(table.loc["initial estimate", "epe_px"])
+
+
+def test_the_table_has_the_flow_from_before_the_method(flows):
+    """However often a flow is adapted, the first row has the one from which it has started."""
+    clip = make_clip(FRAMES[:3], NOISY[:3], KEYPOINTS[:3])
+    pose, true, wrong = clip.pose, flows[:2], flows[:2] + [3, 4]
+    adapted = flowpose.steps.adapt_flow(clip, flowpose.steps.adapt_flow(clip, wrong, pose), pose)
+    for keys in {"flows": adapted}, {"flows": true, "initial_flows": wrong}:
+        before, after = flowpose.evaluate(clip, pose, true_flows=true, **keys)["epe_person_px"]
+        assert before == pytest.approx(5, abs=1e-4) and after < 4
 
 
 @pytest.mark.slow
@@ -247,6 +258,11 @@ def test_the_papers_cycles_take_any_module():
     assert isinstance(finetuned, Shift) and finetuned.motion[0, 0] > 0 and not network.motion.any()
     assert poses[0] is clip.pose and poses[1] is poses[2]
     assert not np.allclose(poses[1].joints_3d, poses[0].joints_3d)
+    # The last flows serve as the truth, so the error before is their distance from the first.
+    table = flowpose.evaluate(clip, poses[2], flows=flows[2], true_flows=flows[2])
+    assert table["epe_everywhere_px"].tolist() == pytest.approx(
+        [norm(np.asarray(flows[2])).mean(), 0]
+    )
 
 
 class Recorder(Shift):

@@ -6,7 +6,7 @@ from numpy.typing import ArrayLike
 
 from flowpose.api.arrays import SkeletonLike, parse_skeleton, to_floats
 from flowpose.api.clip import Clip
-from flowpose.api.flows import parse_fields
+from flowpose.api.flows import OpticalFlow, parse_fields
 from flowpose.errors import check
 from flowpose.evaluation.metrics.names import METRIC_NAMES
 from flowpose.evaluation.metrics.pose import FRAME_FLAGS
@@ -32,9 +32,10 @@ def evaluate(
     truth_2d: ArrayLike | None = None,
     skeleton: SkeletonLike | None = None,
     flows: ArrayLike | None = None,
+    initial_flows: ArrayLike | None = None,
     true_flows: ArrayLike | None = None,
 ) -> pd.DataFrame:
-    """Compute the errors of the initial estimate and of a refined pose (docs/results.md).
+    """Compute the errors of a pose and a flow, before and after a method (docs/results.md).
 
     Args:
         clip: The result of `Clip.from_video` or `Clip.from_arrays`.
@@ -45,12 +46,14 @@ def evaluate(
         truth_2d: The same joints in px of the video, shape (F, J, 2). The EPE needs them.
         skeleton: The J joints; see `Clip.from_arrays`. By default, those that the clip was given.
         flows: The flows that belong to the pose; see `refine_pose`.
+        initial_flows: Those of the initial estimate. By default, they are the flows from which
+            `bootstrap`, `estimate_finetuned_flow` or `adapt_flow` has made `flows`.
         true_flows: Their ground truth, in px of the video or of the frames, shape (T-1, H, W, 2);
             NaN where it is unknown.
 
     Returns:
-        The rows "initial estimate" and "refined", with the columns of `table.csv` that have values.
-        `n_joints` counts the joints in the MPJPE. Only the second row has the errors of the flow.
+        The rows "initial estimate" and "refined", with the columns of `sequences.csv` that have
+        values. `n_joints` counts the joints in the MPJPE.
 
     Raises:
         InputError: A shape or a unit is wrong, or the truth is not in the camera's coordinates.
@@ -65,18 +68,17 @@ def evaluate(
     """
     clip.check_owns(pose)
     check(flows is not None or true_flows is None, "true_flows", "no flows to compare with them")
+    if initial_flows is None and isinstance(flows, OpticalFlow):
+        initial_flows = flows.source.initial
     labels = _assemble_labels(clip, truth, truth_2d, skeleton)
-    initial = score(clip.pose, clip, labels)
-    refined = score(
-        pose,
-        clip,
-        labels,
-        flows=None if flows is None else parse_fields(clip, flows),
-        frames=clip.frames,
-        true_flows=None if true_flows is None else _parse_true_flows(clip, true_flows),
-    )
+    true = None if true_flows is None else _parse_true_flows(clip, true_flows)
+    rows = []
+    for own_pose, own_flows in (clip.pose, initial_flows), (pose, flows):
+        fields = None if own_flows is None else parse_fields(clip, own_flows)
+        scores = score(own_pose, clip, labels, flows=fields, frames=clip.frames, true_flows=true)
+        rows.append(average_scores(scores))
     methods = pd.Index(["initial estimate", "refined"], name="method")
-    return pd.DataFrame(map(average_scores, (initial, refined)), methods).filter(_COLUMNS)
+    return pd.DataFrame(rows, methods).filter(_COLUMNS)
 
 
 def _assemble_labels(

@@ -62,6 +62,7 @@ class FlowSource:
         is_whole: Whether the frames show the whole image, so that users get px of the video.
         is_dis: Whether this is plain dense inverse search, which `adapt_flow` improves everywhere.
         settings: What a saved file says about its estimator.
+        initial: The first flows from which these were finetuned or adapted, for `evaluate`.
     """
 
     video: Snapshot
@@ -71,6 +72,7 @@ class FlowSource:
     is_whole: bool = False
     is_dis: bool = False
     settings: dict[str, Any] = field(default_factory=dict)
+    initial: "OpticalFlow | None" = None
 
     def read(
         self, pairs: range, *, backward: bool = False
@@ -223,6 +225,12 @@ def collect_flows(clip: Clip, results: Iterable[FlowResult], **attributes: Any) 
     unguided = np.zeros(len(clip.frames) - 1, bool)
     source = FlowSource(clip.video, clip.header, list(results), unguided)
     return OpticalFlow(replace(source, **attributes))
+
+
+def find_initial_flows(clip: Clip, flows: ArrayLike, parsed: list[FlowResult]) -> OpticalFlow:
+    """Find the first flows from which these come. Others are their own start, once `parsed`."""
+    initial = flows.source.initial if isinstance(flows, OpticalFlow) else None
+    return initial or collect_flows(clip, parsed)
 
 
 def parse_flows(clip: Clip, flows: ArrayLike) -> list[FlowResult]:

@@ -3,7 +3,7 @@
 from numpy.typing import ArrayLike
 
 from flowpose.api.clip import Clip
-from flowpose.api.flows import OpticalFlow, collect_flows, parse_flows
+from flowpose.api.flows import OpticalFlow, collect_flows, find_initial_flows, parse_flows
 from flowpose.api.networks import load_estimator, load_network
 from flowpose.api.settings import FlowPart, Keys, parse_flow, parse_part
 from flowpose.arrays import Frames
@@ -154,18 +154,20 @@ def adapt_flow(
     check(not flow.folder, "crop_flow", "cannot be a folder, as flowpose chooses the crops")
     clip.check_owns(pose)
     clip.video.check_unchanged()
+    earlier = parse_flows(clip, flows)
     stage = GuidedFlow(
         clip.video.source,
         clip.header,
         [(clip.header, pose)],
         flow,
         fps=clip.video.fps,
-        initial=parse_flows(clip, flows),
+        initial=earlier,
         is_dis=isinstance(flows, OpticalFlow) and flows.source.is_dis,
     )
     with load_estimator(flow, network, device) as estimator:
         results = (forward for (forward,) in stage.run(estimator))
-        return collect_flows(clip, results, has_pose=stage.has_pose)
+        initial = find_initial_flows(clip, flows, earlier)
+        return collect_flows(clip, results, has_pose=stage.has_pose, initial=initial)
 
 
 def filter_pose(clip: Clip, *, refinement: str | FilterSettings | Keys = "gaussian") -> Pose:

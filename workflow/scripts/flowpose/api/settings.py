@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from flowpose._utils.validation import Model
-from flowpose.errors import InputError, check
+from flowpose.errors import check
 from flowpose.flow.networks.opening import Module
 from flowpose.settings import (
     EstimateSettings,
@@ -80,11 +80,7 @@ def parse_part(name: str, part: str | Model | Keys, kind: type[_ModelT]) -> _Mod
     Raises:
         InputError: The part or one of its keys is unknown, or a value is not allowed.
     """
-    keys = list_keys(name, part, kind)
-    try:
-        return kind.parse(keys)
-    except InputError as error:
-        raise InputError("\n".join(f"{name}.{line}" for line in str(error).splitlines())) from None
+    return kind.parse(list_keys(name, part, kind), prefix=f"{name}.")
 
 
 def parse_flow(name: str, part: FlowPart, network: Module | None = None) -> FlowSettings:
