@@ -1,4 +1,4 @@
-# flowpose's own method on the test set of 3DPW. Unzip the dataset in data/3dpw, then
+# The guided method on the test set of 3DPW. Unzip the dataset in data/3dpw, then
 #     snakemake --cores 2 results/table.csv --configfile config/3dpw.yaml
 # The errors are those of SMPL's joints, which published tables do not use. No real file of 3DPW has been tried.
 # docs/benchmarks.md explains both, and config/README.md all keys.

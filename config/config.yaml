@@ -7,19 +7,19 @@ flows:
 
 # The rows of the table. MediaPipe takes the place of the paper's METRO and DCPose.
 methods:
-  - {algorithm: filter, name: Gaussian filter}
-  - {algorithm: paper, flow: quick-raft, cycles: [1, 2]}
-  - {algorithm: guided, flow: quick-raft}
+  - {name: Gaussian filter, algorithm: filter}
+  - {name: "the paper's method", algorithm: paper, flow: quick-raft, cycles: [1, 2]}
+  - {name: the guided method, algorithm: guided, flow: quick-raft}
   # These controls show what the flow contributes to the pose.
-  - {name: paper without flow, algorithm: paper, flow: quick-raft, finetuning: none, refinement: paper-without-flow, compared_with: "paper, 1 cycle"}
-  - {name: guided without flow, algorithm: guided, flow: quick-raft, crop_flow: none, refinement: guided-without-flow, compared_with: guided}
+  - {name: "the paper's method without flow", algorithm: paper, flow: quick-raft, finetuning: none, refinement: paper-without-flow, compared_with: "the paper's method, 1 cycle"}
+  - {name: the guided method without flow, algorithm: guided, flow: quick-raft, crop_flow: none, refinement: guided-without-flow, compared_with: the guided method}
   # This one only draws the pose's motion over the initial flow. That alone lowers the EPE at the joints.
-  - {name: pose alone, algorithm: drawn, flow: quick-raft, compared_with: guided}
+  - {name: pose alone, algorithm: drawn, flow: quick-raft, compared_with: the guided method}
 
 # Besides the table and its figure, a run makes a page for each sequence.
 exports: [table.csv, page.html]
 
-# The videos are downloaded when they are needed (README.md, "Downloads").
+# The videos are downloaded when they are needed.
 sequences:
   cam01:
     video: resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4

@@ -6,9 +6,9 @@
 dataset: h36m
 
 methods:
-  - {algorithm: filter, estimator: metro}
+  - {name: Gaussian filter, algorithm: filter, estimator: metro}
   # All of RAFT is finetuned, for 8 epochs in each cycle. The pose is refined with the paper's energy.
-  - {algorithm: paper, estimator: metro, flow: raft-exact, finetuning: exact, cycles: [1, 2]}
+  - {name: "the paper's method", algorithm: paper, estimator: metro, flow: raft-exact, finetuning: exact, cycles: [1, 2]}
 
 flows:
   raft-exact:

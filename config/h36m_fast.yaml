@@ -6,19 +6,19 @@ dataset: h36m-fast
 
 methods:
   - {name: Gaussian filter, algorithm: filter, estimator: metro}
-  - {algorithm: paper, estimator: metro, flow: raft-int8, finetuning: long, cycles: [1, 2]}
-  - {algorithm: guided, estimator: metro}
+  - {name: "the paper's method", algorithm: paper, estimator: metro, flow: raft-int8, finetuning: long, cycles: [1, 2]}
+  - {name: the guided method, algorithm: guided, estimator: metro}
   # These controls show what the flow contributes to the pose.
-  - {name: paper without flow, algorithm: paper, estimator: metro, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: "paper, 1 cycle"}
-  - {name: guided without flow, algorithm: guided, estimator: metro, crop_flow: none, refinement: guided-without-flow, compared_with: guided}
+  - {name: "the paper's method without flow", algorithm: paper, estimator: metro, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: "the paper's method, 1 cycle"}
+  - {name: the guided method without flow, algorithm: guided, estimator: metro, crop_flow: none, refinement: guided-without-flow, compared_with: the guided method}
   # These show what the pose contributes to the flow.
-  - {name: paper without training, algorithm: paper, estimator: metro, flow: raft-int8, finetuning: no-steps, compared_with: "paper, 2 cycles"}
-  - {name: without pose motion, algorithm: guided, estimator: metro, crop_flow: raft-control, compared_with: guided}
+  - {name: "the paper's method without training", algorithm: paper, estimator: metro, flow: raft-int8, finetuning: no-steps, compared_with: "the paper's method, 2 cycles"}
+  - {name: without pose motion, algorithm: guided, estimator: metro, crop_flow: raft-control, compared_with: the guided method}
   # This shows how low the EPE at the joints gets without a look at the images.
-  - {name: pose alone, algorithm: drawn, estimator: metro, compared_with: guided}
+  - {name: pose alone, algorithm: drawn, estimator: metro, compared_with: the guided method}
   # The guided method without a flow network, and its control.
-  - {name: guided with DIS, algorithm: guided, estimator: metro, flow: dis}
-  - {name: DIS without pose motion, algorithm: guided, estimator: metro, flow: dis, crop_flow: dis-control, compared_with: guided with DIS}
+  - {name: the guided method with DIS, algorithm: guided, estimator: metro, flow: dis}
+  - {name: DIS without pose motion, algorithm: guided, estimator: metro, flow: dis, crop_flow: dis-control, compared_with: the guided method with DIS}
 
 # The person covers only an eighth of the video, so RAFT sees a crop that follows them.
 crop: person

@@ -20,12 +20,12 @@ follow: c2f
 # The same rows as in config/h36m_fast.yaml.
 methods:
   - {name: Gaussian filter, algorithm: filter, estimator: c2f}
-  - {algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: long, cycles: [1, 2]}
-  - {algorithm: guided, estimator: c2f}
-  - {name: paper without flow, algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: "paper, 1 cycle"}
-  - {name: guided without flow, algorithm: guided, estimator: c2f, crop_flow: none, refinement: guided-without-flow, compared_with: guided}
-  - {name: paper without training, algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: no-steps, compared_with: "paper, 2 cycles"}
-  - {name: without pose motion, algorithm: guided, estimator: c2f, crop_flow: raft-control, compared_with: guided}
-  - {name: pose alone, algorithm: drawn, estimator: c2f, compared_with: guided}
-  - {name: guided with DIS, algorithm: guided, estimator: c2f, flow: dis}
-  - {name: DIS without pose motion, algorithm: guided, estimator: c2f, flow: dis, crop_flow: dis-control, compared_with: guided with DIS}
+  - {name: "the paper's method", algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: long, cycles: [1, 2]}
+  - {name: the guided method, algorithm: guided, estimator: c2f}
+  - {name: "the paper's method without flow", algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: "the paper's method, 1 cycle"}
+  - {name: the guided method without flow, algorithm: guided, estimator: c2f, crop_flow: none, refinement: guided-without-flow, compared_with: the guided method}
+  - {name: "the paper's method without training", algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: no-steps, compared_with: "the paper's method, 2 cycles"}
+  - {name: without pose motion, algorithm: guided, estimator: c2f, crop_flow: raft-control, compared_with: the guided method}
+  - {name: pose alone, algorithm: drawn, estimator: c2f, compared_with: the guided method}
+  - {name: the guided method with DIS, algorithm: guided, estimator: c2f, flow: dis}
+  - {name: DIS without pose motion, algorithm: guided, estimator: c2f, flow: dis, crop_flow: dis-control, compared_with: the guided method with DIS}

@@ -249,7 +249,12 @@ class History:
 
     def compare_tables(self, dataset: str = "a") -> None:
         clean = self.run_clean(dataset)
-        for table in (TABLE, "results/table.md", f"results/{dataset}/table.csv"):
+        for table in (
+            TABLE,
+            "results/table.md",
+            "results/sequences.csv",
+            f"results/{dataset}/table.csv",
+        ):
             # Snakemake does not make a deleted file again unless it needs it.
             if table == TABLE or (self.folder / table).exists():
                 found, expected = ((home / table).read_text() for home in (self.folder, clean))

@@ -18,7 +18,7 @@ from forked_snakemake import run_snakemake
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
 from flowpose.people.sources.paper import DCPOSE_17
 
-TABLE = "results/table.csv"
+TABLE, SEQUENCES = "results/table.csv", "results/sequences.csv"
 ROOT = Path(__file__).parents[2]
 SIDE, N_FRAMES = 128, 9
 CAMERAS = ("left", "right")
@@ -128,7 +128,7 @@ class Project:
         assert run.ok, run.text
         return run.jobs()
 
-    def read_table(self, file: str = TABLE) -> pd.DataFrame:
+    def read_table(self, file: str = SEQUENCES) -> pd.DataFrame:
         return pd.read_csv(self.folder / file)
 
     def edit(self, file: str, old: str, new: str) -> None:

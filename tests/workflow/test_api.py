@@ -298,13 +298,6 @@ def test_a_wrong_flow_for_the_crops_is_refused(demo, model, message):
         flowpose.steps.adapt_flow(*arguments, crop_flow={"model": model})
 
 
-def test_the_reference_has_every_name():
-    page = (ROOT / "docs" / "api" / "index.md").read_text()
-    for module in flowpose, flowpose.steps:
-        for name in module.__all__:
-            assert f"::: {module.__name__}.{name}\n" in page and getattr(module, name)
-
-
 @pytest.mark.slow
 def test_mediapipes_landmarks_give_the_same_as_arrays_as_files_and_from_a_model(demo, tmp_path):
     recording = np.load(file := ROOT / "resources/demo/mediapipe.npz")

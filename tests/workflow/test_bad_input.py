@@ -160,13 +160,13 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     table = project.read_table().set_index("sequence")
     assert table.loc["Walking 1", "mpjpe_mm"].notna().all()
     assert table.loc["right", "mpjpe_mm"].isna().all()
-    summary = project.read_table("results/toy/summary.csv")
-    assert summary["mpjpe_mm_n_sequences"].tolist() == [1, 1]
+    summary = project.read_table("results/toy/table.csv")
+    assert summary[["n_sequences", "missing"]].to_numpy().tolist() == [[1, "right"]] * 2
     names = ("table.md", "toy/table.md", "toy/table.tex")
     tables = [project.folder / "results" / name for name in names]
     for file in tables:
         assert "INCOMPLETE, without right" in file.read_text().splitlines()[0], file
-    assert "no scores of right" in (project.folder / "results/all_runs.md").read_text()
+    assert "INCOMPLETE, without right" in (project.folder / "results/all_runs.md").read_text()
     # The incomplete table does not pass for a finished one.
     assert without_settings(project.planned()) == {
         "assemble_estimates": 1,

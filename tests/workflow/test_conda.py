@@ -62,7 +62,7 @@ def test_a_bare_snakemake_makes_the_same_table_and_explains_failures(folder):
     assert plain.snakemake().ok
     run = run_bare(folder)
     assert run.ok and "Results: results/toy" in run.text, run.text
-    tables = (pd.read_csv(each.folder / TABLE) for each in (project, plain))
+    tables = (each.read_table() for each in (project, plain))
     pd.testing.assert_frame_equal(*tables, rtol=1e-3)
     packages = project.folder.glob(".snakemake/conda/*/lib/python3.12/site-packages")
     assert sorted((path / "torch").exists() for path in packages) == [False, True]

@@ -63,7 +63,7 @@ def test_the_table_follows_from_the_config_alone(two, tmp_path):
 def test_the_table_of_all_runs_has_all_data_sets(two):
     results = two.folder / "results"
     table = pd.read_csv(two.folder / ALL_RUNS)
-    assert list(table["dataset"]) == ["another"] * 2 + ["toy"] * 8
+    assert list(table["dataset"]) == ["another"] * 2 + ["toy"] * 4
     of_each = [pd.read_csv(results / name / "table.csv") for name in ("another", "toy")]
     pd.testing.assert_frame_equal(
         table, pd.concat(of_each, ignore_index=True), check_like=True, check_dtype=False

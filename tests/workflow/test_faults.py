@@ -100,7 +100,7 @@ def test_kill(broken, number):
     """After kill -9 of Snakemake or of a job at a random moment, the same command completes it."""
     rng = random.Random(number)
     results = broken.folder / "results"
-    table = (results / "table.csv").read_bytes()
+    table = (results / "sequences.csv").read_bytes()
     script, file = list(STAGES.items())[number % len(STAGES)]
     whole_run = number % 2 == 0
     target = os.path.normpath(f"results/toy/right/{file}")
@@ -117,7 +117,7 @@ def test_kill(broken, number):
     assert again.ok, again.text
     # The job of a killed Snakemake goes on, and may even end after the second run.
     assert psutil.wait_procs([job], timeout=120)[0]
-    assert (results / "table.csv").read_bytes() == table
+    assert (results / "sequences.csv").read_bytes() == table
     assert not list(results.rglob("*.part"))
     assert broken.planned(target=[target, TABLE]) == {}
 
@@ -148,7 +148,7 @@ def test_an_interrupted_finetuning_continues(project, tmp_path):
 
 
 def test_two_runs_at_once_and_an_interrupted_one(project):
-    table = (project.folder / "results" / "table.csv").read_bytes()
+    table = (project.folder / "results" / "sequences.csv").read_bytes()
     target = f"results/toy/right/{GUIDED}/pose_1.h5"
     (project.folder / target).unlink()
     with started(project, target, TABLE) as run:
@@ -163,7 +163,7 @@ def test_two_runs_at_once_and_an_interrupted_one(project):
         run.wait(timeout=120)
     again = project.snakemake(target=[target, TABLE])
     assert again.ok, again.text
-    assert (project.folder / "results" / "table.csv").read_bytes() == table
+    assert (project.folder / "results" / "sequences.csv").read_bytes() == table
     assert "extract_frames" not in again.jobs()
 
 

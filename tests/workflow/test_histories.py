@@ -18,7 +18,7 @@ import pytest
 import torch
 from faulty_runs import Fault
 from history import GUIDED_POSE, INITIAL_FLOW, WEIGHTS, History
-from toy import TABLE
+from toy import SEQUENCES, TABLE
 
 pytestmark = pytest.mark.slow
 
@@ -265,7 +265,7 @@ def test_two_networks_may_have_files_of_the_same_names(history):
     methods = [{"algorithm": "initial", "estimator": "toy", "flow": ["own", *flows]}]
     options = ["--config", f"flows={flows}", f"methods={methods}"]
     succeed(history, *options)
-    table = pd.read_csv(history.folder / TABLE).query("sequence == 'right'").set_index("flow")
+    table = pd.read_csv(history.folder / SEQUENCES).query("sequence == 'right'").set_index("flow")
     own, v1, v2 = (table.select_dtypes("number").loc[name] for name in ("own", *flows))
     assert v1.equals(own) and not v2.equals(own)
     (history.folder / "v2/cfg.py").write_text("SHIFT = 2")

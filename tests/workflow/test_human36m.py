@@ -144,7 +144,7 @@ def test_own_poses_are_checked_and_compared_with_metros(project, finished_errors
     project.set("methods", [initial, own, refined])
     run = project.snakemake()
     assert run.ok and not run.jobs().keys() & {"extract_frames", "estimate_flow"}, run.text
-    rows = project.read_table("results/h36m/summary.csv").set_index("method")
+    rows = project.read_table("results/h36m/table.csv").set_index("method")
     metro, mine = finished_errors["S9 Walking 1"], rows.loc["mine"]
     assert mine["mpjpe_mm"] == pytest.approx(10, abs=0.01)
     assert mine["mpjpe_mm_difference"] == pytest.approx(10 - metro, abs=0.02)

@@ -193,21 +193,24 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     assert "not the authors' protocol. It has cropped frames" in " ".join(fast.text.split())
     # The target `all_runs` keeps the paper's table.
     assert set(pd.read_csv(folder / TABLE)["dataset"]) == {"h36m"}
-    table = pd.read_csv(folder / "results" / "all_runs.csv")
+    joined = pd.read_csv(folder / "results" / "all_runs.csv")
+    table = pd.concat(map(pd.read_csv, folder.glob("results/h36m*/sequences.csv")))
+    assert sorted(joined["method"]) == sorted(table.drop_duplicates(["dataset", "method"]).method)
     table["method"] = table["method"].str.removesuffix(", raft-int8")
     rows = table.query("algorithm != 'filter'").groupby(["dataset", "method"])
     means, jitter = rows["mpjpe_mm"].mean(), rows["accel_mm"].mean()
-    initial, once, twice = "initial estimate", "paper, 1 cycle", "paper, 2 cycles"
+    initial, paper, guided = "initial estimate", "the paper's method", "the guided method"
+    once, twice = f"{paper}, 1 cycle", f"{paper}, 2 cycles"
     assert list(means["h36m"].index) == [initial, once, twice]
-    controls = {"guided without flow", "paper without flow", "paper without training"}
+    controls = {f"{guided} without flow", f"{paper} without flow", f"{paper} without training"}
     controls |= {"without pose motion", "pose alone"}
-    with_dis = {"initial estimate, dis", "guided with DIS", "DIS without pose motion"}
-    assert set(means["h36m-fast"].index) == {initial, once, twice, "guided", *controls, *with_dis}
+    with_dis = {"initial estimate, dis", f"{guided} with DIS", "DIS without pose motion"}
+    assert set(means["h36m-fast"].index) == {initial, once, twice, guided, *controls, *with_dis}
     # Both start from METRO's estimates.
     assert means[:, initial].tolist() == pytest.approx([errors[0]] * 2, abs=0.01)
     # METRO's errors are independent in each frame, so both methods must reduce the jitter.
     assert jitter["h36m", once] < 0.8 * jitter["h36m", initial]
-    assert jitter["h36m-fast", "guided"] < 0.95 * jitter["h36m-fast", initial]
+    assert jitter["h36m-fast", guided] < 0.95 * jitter["h36m-fast", initial]
     # The paper's last cycle only finetunes RAFT.
     assert means["h36m", twice] == means["h36m", once]
     # Only a test on this CPU may refuse int8.

@@ -103,8 +103,8 @@ def test_the_page_compares_two_networks_by_two_estimators(demo):
     run = demo.snakemake(*arguments, target=target)
     assert run.ok and run.jobs()["finetune"] == 4, run.text
     assert run.jobs()["estimate_flow"] == 2
-    table = demo.read_table("results/compare/summary.csv").sort_values(["estimator", "flow"])
-    before, after = table.query("algorithm == 'initial'"), table.query("finetuning == 'fast'")
+    table = demo.read_table("results/compare/table.csv").sort_values(["estimator", "flow"])
+    before, after = (table[table["method"].str.startswith(name)] for name in ("initial", "paper"))
     assert (after["compared_with"] == "without flow, " + after["estimator"]).all()
     # Before, the pose depends only on the estimator, and the flow only on the network.
     assert pd.factorize(before["mpjpe_mm"])[0].tolist() == [0, 0, 1, 1]

@@ -30,7 +30,7 @@ CONFIG = {
     "finetunings": {"exact": {"epochs": 2, "limb_width": "30 px"}},
     "methods": yaml.safe_load((ROOT / "config/h36m.yaml").read_text())["methods"],
 }
-ROWS = ("initial estimate", "paper, 1 cycle", "paper, 2 cycles")
+ROWS = ("initial estimate", "the paper's method, 1 cycle", "the paper's method, 2 cycles")
 PAPER = "paper/metro.raft-exact.exact"
 
 

@@ -8,7 +8,7 @@ import numpy as np
 import pandas as pd
 import pytest
 import torch
-from toy import CONFIG, PAPER, TABLE, new_project, write_inputs
+from toy import CONFIG, PAPER, SEQUENCES, new_project, write_inputs
 
 from flowpose.io.storage.flow_file import open_flows
 
@@ -50,7 +50,7 @@ def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_p
     run = project.snakemake()
     assert run.ok and run.jobs()["extract_frames"] == 1, run.text
     assert run.text.count("reusing checkpoint") == 2
-    assert (project.folder / TABLE).read_text() == (paper.folder / TABLE).read_text()
+    assert (project.folder / SEQUENCES).read_text() == (paper.folder / SEQUENCES).read_text()
     with open_flows(paper.folder / flow) as before, open_flows(project.folder / flow) as after:
         np.testing.assert_array_equal(list(after), list(before))
 
@@ -90,7 +90,7 @@ def test_the_table_has_the_means_over_all_frames_that_the_authors_print(tmp_path
     mpjpe = (3 * short["mpjpe_mm"] + 5 * long["mpjpe_mm"]) / 8
     epe = (2 * short["epe_reference"] + 4 * long["epe_reference"]) / 6
     expected = np.column_stack([mpjpe, epe])
-    summary = project.read_table("results/toy/summary.csv")
+    summary = project.read_table("results/toy/table.csv")
     np.testing.assert_allclose(summary[["mpjpe_mm_pooled", "epe_reference_pooled"]], expected, 1e-5)
     assert abs(mpjpe["initial estimate"] - summary.loc[0, "mpjpe_mm"]) > 0.05
     text = (project.folder / "results/table.md").read_text()

@@ -78,7 +78,7 @@ def test_table(finished):
     )
     assert (table[["n_frames", "n_scored"]] == 5).all(axis=None)
     assert np.isfinite(table.query("method != 'filter'")[NAMES]).all(axis=None)
-    summary = pd.read_csv(finished.folder / "results/toy/summary.csv")
+    summary = pd.read_csv(finished.folder / "results/toy/table.csv")
     means = table.groupby("method", sort=False)["mpjpe_mm"].mean()
     np.testing.assert_allclose(summary["mpjpe_mm"], means, rtol=1e-5)
 

@@ -20,6 +20,7 @@ from toy import (
     ONE_THREAD,
     PAPER,
     ROOT,
+    SEQUENCES,
     TABLE,
     Project,
     Run,
@@ -159,7 +160,7 @@ def test_cancelled_run_resumes_to_the_table_of_a_local_one(pipeline, local):
     assert not cancelled.ok
     assert resumed.ok, resumed.text
     assert "extract_frames" not in resumed.jobs()
-    for file in (TABLE, EXPORTS[1]):
+    for file in (TABLE, SEQUENCES, EXPORTS[1]):
         assert (project.folder / file).read_bytes() == (local.folder / file).read_bytes()
     assert project.planned(target=[TABLE, *EXPORTS]) == {}
 
@@ -209,7 +210,7 @@ def test_the_generic_profile_makes_the_same_table_and_scores_in_one_job(local, t
     with Submitted(project.folder, *options, profile=PROFILE.with_name("generic")) as run:
         done = run.end()
     assert done.ok and done.jobs()["score"] == 3, done.text
-    assert (project.folder / TABLE).read_bytes() == (local.folder / TABLE).read_bytes()
+    assert (project.folder / SEQUENCES).read_bytes() == (local.folder / SEQUENCES).read_bytes()
     assert sorted(re.findall(r"Submitted (job|group job) ", done.text)) == ["group job", "job"]
     assert "no job asks the cluster for one" in done.text
 

@@ -84,7 +84,7 @@ def test_each_row_has_the_error_of_the_parts_that_it_names(study):
 
 def test_each_row_is_compared_with_its_own_initial_estimate(study):
     project, _ = study
-    summary = project.read_table("results/toy/summary.csv").set_index("method")
+    summary = project.read_table("results/toy/table.csv").set_index("method")
     assert summary["compared_with"][:2].isna().all()
     for row in summary[2:].itertuples():
         assert row.compared_with == f"initial estimate, {row.estimator}"
@@ -152,7 +152,7 @@ def test_both_methods_and_a_control_are_in_one_figure(project):
     jobs = {"refine_pose": 1, "score": 1, "draw_methods": 1, "all": 1, **TABLES}
     assert run.ok and without_settings(run.jobs()) == jobs, run.text
     assert (project.folder / "results/toy/figure.png").exists()
-    summary = project.read_table("results/toy/summary.csv").set_index("method")
+    summary = project.read_table("results/toy/table.csv").set_index("method")
     errors, difference = summary["mpjpe_mm"], summary.loc["control", "mpjpe_mm_difference"]
     assert errors.is_unique
     assert difference == pytest.approx(errors["control"] - errors["guided"], abs=2e-3)

@@ -1,5 +1,5 @@
 # The errors of each frame and joint, and their means in tables.
-from planning.outdated_scores import has_unchecked_settings
+from planning.outdated_scores import COPIED_TABLES, has_unchecked_settings
 
 GATHERED = f"{SEQUENCE}/scores/.gathered"
 
@@ -69,8 +69,9 @@ rule make_tables:
             f"{DATASET}/table.csv",
             caption="../report/table.rst",
             category="Table",
-            labels={"shows": "means of every method and sequence"},
+            labels={"shows": "the mean errors of each method"},
         ),
+        sequences=f"{DATASET}/sequences.csv",
         md=f"{DATASET}/table.md",
         main=f"{DATASET}/main_table.md",
         tex=report(
@@ -79,7 +80,6 @@ rule make_tables:
             category="Dataset",
             labels={"shows": "means and intervals, for LaTeX"},
         ),
-        summary=f"{DATASET}/summary.csv",
         comparison=report(
             f"{DATASET}/comparison.pdf",
             caption="../report/comparison.rst",
@@ -100,16 +100,16 @@ rule make_tables:
 
 
 rule copy_table:
-    """This config's table, at a path that is the same for all configs."""
+    """This config's tables, at paths that are the same for all configs."""
     input:
-        tables=multiext(f"{DATASET}/table", ".csv", ".md"),
+        tables=[f"{DATASET}/{name}" for name in COPIED_TABLES],
         missing=missing_files,
         # The copy may be that of another dataset.
         trigger=lambda w: run_if(
             has_other_content(f"{CONFIG.results}/table.csv", f"{DATASET}/table.csv")
         ),
     output:
-        multiext(f"{CONFIG.results}/table", ".csv", ".md"),
+        [f"{CONFIG.results}/{name}" for name in COPIED_TABLES],
     log:
         f"{DATASET_LOGS}/copy_table.log",
     localrule: True

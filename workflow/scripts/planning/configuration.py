@@ -291,7 +291,7 @@ class Config(SequenceSettings):
     )
     metrics: Annotated[list[MetricName], Field(min_length=1)] | None = key(
         None,
-        "the [metrics](../docs/results.md#metrics) of `table.md`, `table.tex` and "
+        "the [metrics](../docs/results.md#metrics) of the tables and of "
         "`comparison.pdf`, such as `[mpjpe_mm, epe_px]`",
     )
     downloads: dict[DownloadName, Download] = key({}, "[files to download](#downloads)")

@@ -18,6 +18,8 @@ from flowpose.io.storage.atomic import sha256
 from planning.given_files import digest_file
 from planning.records import Record, find_owner, read_provenance, read_record
 
+# The tables of the last run are copied to the top of the results.
+COPIED_TABLES = "table.csv", "table.md", "sequences.csv"
 # These are in the folder of the dataset: the settings files that the last table has passed with,
 # and the results to delete if it has not passed.
 _CHECKED, _OUTDATED = ".checked.json", "outdated.txt"
@@ -62,12 +64,12 @@ def check_scores(
 
 
 def _delete_copy(config: Mapping[str, Any]) -> None:
-    """Delete results/table.csv and table.md, if they are an older table of this dataset."""
+    """Delete the tables at the top of the results, if they are older ones of this dataset."""
     copy = Path(config["folder"]).with_name("table.csv")
     with suppress(OSError), copy.open(encoding="utf-8", newline="") as file:
         is_own = next(csv.DictReader(file), {}).get("dataset") == Path(config["folder"]).name
-        for path in (copy, copy.with_suffix(".md")) if is_own else ():
-            path.unlink(missing_ok=True)
+        for name in COPIED_TABLES if is_own else ():
+            copy.with_name(name).unlink(missing_ok=True)
 
 
 def has_unchecked_settings(dataset: str) -> bool:

@@ -1,7 +1,7 @@
 """Write the tables of a dataset, and plot the errors of its methods and their differences."""
 
 from flowpose.evaluation.tables.action_table import write_action_table
-from flowpose.evaluation.tables.csv_tables import build_summary, build_table
+from flowpose.evaluation.tables.csv_tables import build_sequences, build_summary, build_table
 from flowpose.evaluation.tables.study import StudyDescription, read_means
 from flowpose.evaluation.tables.text_tables import write_main_table, write_text_tables
 from flowpose.io.storage.tables import write_csv
@@ -15,8 +15,8 @@ with job(snakemake):
     study = StudyDescription.from_dict(params.contents | {"misfits": misfits})
     means = read_means(study, list(inputs.scores))
     summary = build_summary(study, means)
-    write_csv(build_table(study, means), output.csv)
-    write_csv(summary, output.summary)
+    write_csv(build_table(study, summary), output.csv)
+    write_csv(build_sequences(study, means), output.sequences)
     write_text_tables(study, means, summary, output.md, output.tex)
     write_main_table(study, means, summary, output.main)
     draw_differences(study, means, output.comparison)

@@ -1,4 +1,4 @@
-"""What table.csv, summary.csv, table.md and table.tex say."""
+"""What table.csv, sequences.csv, table.md and table.tex say."""
 
 import re
 from dataclasses import replace
@@ -13,7 +13,13 @@ from studies import INITIAL, SIGMAS, make_row, make_scores, make_two_factors, pa
 from flowpose.errors import InputError
 from flowpose.evaluation.metrics.sequence import METRICS, WITHOUT_TRUTH, read_scores, write_scores
 from flowpose.evaluation.tables.all_runs import join_runs
-from flowpose.evaluation.tables.csv_tables import COUNTS, PARTS, build_summary, build_table
+from flowpose.evaluation.tables.csv_tables import (
+    COUNTS,
+    PARTS,
+    build_sequences,
+    build_summary,
+    build_table,
+)
 from flowpose.evaluation.tables.study import read_means
 from flowpose.evaluation.tables.text_tables import write_main_table, write_text_tables
 from flowpose.io.storage.tables import read_csv, write_csv
@@ -26,13 +32,17 @@ def tabulate(tmp_path):
     """Write the tables of a study, and read them."""
 
     def run(study, files):
-        csv, md, tex = (tmp_path / f"{study.dataset}.{kind}" for kind in ("csv", "md", "tex"))
+        (folder := tmp_path / study.dataset).mkdir(exist_ok=True)
+        csv, md, tex = (folder / name for name in ("sequences.csv", "table.md", "table.tex"))
         means = read_means(study, files)
         summary = build_summary(study, means)
-        write_csv(build_table(study, means), csv)
+        write_csv(build_sequences(study, means), csv)
+        write_csv(build_table(study, summary), folder / "table.csv")
         write_text_tables(study, means, summary, md, tex)
+        write_main_table(study, means, summary, folder / "main_table.md")
         return SimpleNamespace(
             csv=csv,
+            means=folder / "table.csv",
             table=pd.read_csv(csv),
             summary=summary.set_index("method"),
             md=md.read_text(),
@@ -60,6 +70,40 @@ def test_the_main_table_has_controls_only_in_an_ablation(write_study, tmp_path, 
     write_main_table(study, means, build_summary(study, means), tmp_path / "main.md")
     (table,) = parse_tables((tmp_path / "main.md").read_text())
     assert table[1:] == [[INITIAL, "40.0"], ["guided", "34.0"], [last, "40.0"]]
+
+
+def test_table_csv_begins_with_the_names_and_the_means_that_the_terminal_prints(
+    write_study, tabulate
+):
+    results = compare([-5, -6, -7], ["epe_px", "mpjpe_mm", "bone_sd_mm"])
+    result = tabulate(*write_study(results, missing={"run": "excluded"}))
+    table = pd.read_csv(result.means)
+    assert list(table)[:4] == ["method", "mpjpe_mm", "epe_px", "cycles"]
+    assert table.iloc[:, :3].to_numpy().tolist() == [[INITIAL, 40, 40], ["guided", 34, 34]]
+    assert parse_tables(result.md)[0][2] == ["guided", "34.0", "34.000"]
+    row = table.iloc[1]
+    assert row[["cycles", "n_sequences", "missing"]].tolist() == [2, 3, "run"]
+    interval = row.filter(like="mpjpe_mm_difference").tolist()
+    assert row["compared_with"] == INITIAL and interval == pytest.approx([-6, -8.484, -3.516], 1e-3)
+    assert table.filter(like="bone").empty and "bone_sd_mm" in result.table
+
+
+@pytest.mark.parametrize(
+    ("label", "finetunings", "is_said"),
+    [
+        ("paper", {1: "fast", 2: "fast"}, True),
+        ("paper", {1: "none", 2: "fast"}, False),
+        ("paper", {2: "fast", 3: "fast"}, False),
+        ("guided", {1: "fast", 2: "fast"}, False),
+    ],
+)
+def test_a_sentence_says_why_two_cycles_have_the_same_pose(
+    write_study, tabulate, label, finetunings, is_said
+):
+    rows = [make_row(f"{label}, {n}", cycles=n, finetuning=x) for n, x in finetunings.items()]
+    rows.insert(0, make_row(INITIAL))
+    result = tabulate(*write_study([(row, {"mpjpe_mm": [1]}) for row in rows]))
+    assert ("second cycle only finetunes the flow" in result.prose) == is_said
 
 
 def test_the_order_of_the_files_does_not_matter(write_study, tabulate, rng):
@@ -101,6 +145,7 @@ def test_a_study_of_two_factors_has_the_right_labels(write_study, tabulate):
     assert r"guided & mine & loose & 0.1 & \textbf{60.0} \\" in result.tex
     labels = ["dataset", "method", "algorithm", *PARTS, "refinement.sigma_flow_m", "sequence"]
     assert list(result.table) == [*labels, "precision", *COUNTS, "mpjpe_mm", "partial", "missing"]
+    assert pd.read_csv(result.means)["refinement.sigma_flow_m"][2:5].tolist() == [0.03, 0.01, 0.1]
     guided = result.table.query("algorithm == 'guided'")
     assert guided["refinement"].map(SIGMAS).equals(guided["refinement.sigma_flow_m"])
 
@@ -185,7 +230,7 @@ def label_three_of_five():
 
 def test_nothing_counts_the_sequences_without_labels(write_study, tabulate, tmp_path):
     result = tabulate(*write_study(label_three_of_five()))
-    join_runs(result.csv, [], tmp_path / "all.csv", tmp_path / "all.md")
+    join_runs(result.means, [], tmp_path / "all.csv", tmp_path / "all.md")
     for text in (result.prose, result.tex, (tmp_path / "all.md").read_text()):
         assert set(re.findall(r"(?:over|in) (\d+|n) sequences", text)) == {"3"}
         assert "n =" not in text and "†" not in text
@@ -204,14 +249,15 @@ def test_columns_over_different_sequences_state_their_numbers(write_study, tabul
     assert len(re.findall(r"n = 3 \| +n = 5 \|", result.md)) == 2
     assert result.tex.count("n = 3 & n = 5") == 2 and result.prose.count(" n sequences") == 2
     assert r"guided & \textbf{38.0} & \textbf{7.0}" in result.tex
+    assert pd.read_csv(result.means)["n_sequences"].tolist() == [3, 3]
 
 
 def test_a_row_that_lacks_the_hard_sequence_does_not_win(write_study, tabulate, tmp_path):
     metrics = ["mpjpe_mm", "epe_px", "epe_reference"]
     result = tabulate(*write_study(compare([1, 1, np.nan], metrics), metrics=metrics))
-    join_runs(result.csv, [], tmp_path / "all.csv", tmp_path / "all.md")
+    join_runs(result.means, [], tmp_path / "all.csv", tmp_path / "all.md")
     means, pooled, differences = parse_tables(result.md)[:3]
-    (joined,) = parse_tables((tmp_path / "all.md").read_text())
+    joined, _ = parse_tables((tmp_path / "all.md").read_text())
     assert means[-1][:2] == joined[-1][:2] == ["guided", "16.0† (n = 2)"]
     assert pooled[-1][1] == "16.00† (n = 2)" and differences[-1][2] == "+1.0"
     assert "textbf" not in result.tex and r"16.0$^\dagger$ (n = 2)" in result.tex
@@ -238,7 +284,7 @@ def test_a_row_gains_nothing_by_lacking_joints_or_frames(write_study, tabulate, 
         (make_row("guided"), {"mpjpe_mm": [after] * 3, "epe_px": ERRORS - 1}),
     ]
     result = tabulate(*write_study(results))
-    join_runs(result.csv, [], tmp_path / "all.csv", tmp_path / "all.md")
+    join_runs(result.means, [], tmp_path / "all.csv", tmp_path / "all.md")
     means, differences = parse_tables(result.md)
     assert means[-1] == parse_tables((tmp_path / "all.md").read_text())[0][-1]
     assert means[-1] == ["guided", "9.0†", "39.000"]
@@ -246,6 +292,8 @@ def test_a_row_gains_nothing_by_lacking_joints_or_frames(write_study, tabulate, 
     assert re.findall(r"textbf{(.*?)}", result.tex) == ["39.000", "$-$1.000"]
     assert "lacks sequences, frames or joints" in result.prose and "common ones" in result.prose
     assert result.table["partial"].fillna("").tolist() == [""] * 3 + ["mpjpe_mm"] * 3
+    partial = pd.read_csv(result.means)["partial"].fillna("")
+    assert partial.tolist() == ["", "mpjpe_mm mpjpe_mm_difference"]
 
 
 def test_scores_of_other_frames_are_refused(write_study, provenance):
@@ -376,11 +424,12 @@ def test_all_runs_joins_the_tables_that_it_can_read(write_study, tabulate, tmp_p
     unknown = tabulate(replace(study, dataset="unknown"), files)
     bad, gone, csv, md = (tmp_path / name for name in ("bad.csv", "gone.csv", "all.csv", "all.md"))
     bad.write_text("a,b\n1,2\n")
-    join_runs(unknown.csv, [bad, gone, known.csv], csv, md)
-    assert f"{bad}: not a flowpose table" in caplog.text and str(gone) in caplog.text
+    join_runs(unknown.means, [bad, gone, known.means], csv, md)
+    assert f"{bad}: not a table of this version" in caplog.text and str(gone) in caplog.text
     for (_, rows), alone in zip(pd.read_csv(csv).groupby("dataset"), (known, unknown), strict=True):
-        rows = rows[alone.table.columns].reset_index(drop=True)
-        pd.testing.assert_frame_equal(rows, alone.table, check_dtype=False)
+        alone = pd.read_csv(alone.means)
+        rows = rows[alone.columns].reset_index(drop=True)
+        pd.testing.assert_frame_equal(rows, alone, check_dtype=False)
     first, second = parse_tables(md.read_text())
-    assert first[-1] == ["filter", "79.0"] and second[-1][:3] == ["guided", "38.00", "38.0"]
-    assert "no scores of 007, NA." in md.read_text()
+    assert first[-1][0::4] == ["filter", "79.0"] and second[-1][:3] == ["guided", "38.00", "38.0"]
+    assert ["INCOMPLETE" in part for part in md.read_text().split("\n---\n")] == [True, False]

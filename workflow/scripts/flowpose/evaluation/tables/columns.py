@@ -35,7 +35,7 @@ class Column:
 
 
 def format_means(summary: pd.DataFrame, metric: Metric, column: str) -> Column:
-    """Format a column of means, such as "mpjpe_mm_pooled", in a table like summary.csv.
+    """Format a column of means, such as "mpjpe_mm_pooled", in the result of `build_summary`.
 
     The best of several means is bold, unless one of them is partial. The true flow does not
     compete.

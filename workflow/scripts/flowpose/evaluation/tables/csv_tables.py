@@ -1,15 +1,10 @@
-"""table.csv and summary.csv, which have all metrics. docs/results.md describes their columns."""
+"""table.csv, with the means of each method, and sequences.csv, with all their details."""
 
 import pandas as pd
 
 from flowpose.evaluation.metrics.pose import FRAME_FLAGS
-from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
-from flowpose.evaluation.tables.study import (
-    StudyDescription,
-    average_sequences,
-    list_precisions,
-    pool,
-)
+from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, select_main_metrics
+from flowpose.evaluation.tables.study import StudyDescription, average_sequences, pool
 
 # The columns that count frames, and what they count.
 COUNTS = {
@@ -18,21 +13,12 @@ COUNTS = {
 }
 # Every table has a column for these parts. An algorithm may add others.
 PARTS = ("estimator", "flow", "crop_flow", "finetuning", "refinement", "cycles")
-# The columns of table.csv that differ between the sequences.
-RESULTS = (
-    "sequence",
-    "subject",
-    "action",
-    "precision",
-    *COUNTS,
-    *METRICS_BY_NAME,
-    "partial",
-    "missing",
-)
+# The columns of sequences.csv that differ between the sequences.
+_RESULTS = ("sequence", "subject", "action", "precision", *COUNTS, *METRICS_BY_NAME, "partial")
 _NOBODY = "nobody was found, so the initial flow is kept"
 
 
-def build_table(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
+def build_sequences(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
     """Tabulate the result of `read_means`. A sequence without scores has rows with the reason."""
     scored = means.reset_index()
     scored["missing"] = scored["has_person"].map({True: "", False: _NOBODY})
@@ -48,7 +34,9 @@ def build_table(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
     if study.recordings:
         recordings = [study.recordings.get(name, ("", "")) for name in table["sequence"]]
         table[["subject", "action"]] = recordings
-    return _describe_methods(study).merge(table.filter(["method", *RESULTS]), on="method")
+    return _describe_methods(study).merge(
+        table.filter(["method", *_RESULTS, "missing"]), on="method"
+    )
 
 
 def build_summary(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
@@ -59,7 +47,8 @@ def build_summary(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
         `<name>_difference`. `<name>_pooled` is the mean over all frames of the same sequences as
         `<name>`, in which a longer sequence counts more.
     """
-    precisions = list_precisions(means)
+    by_method = means["precision"].groupby("method", sort=False)
+    precisions = by_method.agg(lambda names: " and ".join(sorted(set(names) - {""})))
     baselines = {name: study.methods[name].compared_with for name in precisions.index}
     columns = [precisions, pd.Series(baselines, name="compared_with")]
     for name in means.filter(METRICS_BY_NAME):
@@ -68,6 +57,26 @@ def build_summary(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
         columns.append(pd.Series(pooled, name=f"{name}_pooled"))
     statistics = pd.concat(columns, axis=1)
     return _describe_methods(study).join(statistics, on="method", how="inner")
+
+
+def build_table(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
+    """Select the columns of table.csv from the result of `build_summary`."""
+    errors = [metric.name for metric in select_main_metrics(list(summary), study.metrics)]
+    differences = [f"{name}_difference" for name in errors]
+    intervals = [name + end for name in differences for end in ("", "_low", "_high")]
+    pooled = [f"{name}_pooled" for name in errors] if "epe_reference" in errors else []
+    names = pd.Index(errors + differences)
+    is_partial = summary[names + "_partial"].to_numpy(bool)
+    counts = summary[[f"{name}_n_sequences" for name in errors]]
+    # The copy joins the columns in memory. Without it, pandas warns of a fragmented table.
+    table = summary.copy().assign(
+        n_sequences=counts[counts > 0].min(axis=1),
+        partial=[" ".join(names[row]) for row in is_partial],
+        missing=", ".join(study.missing),
+    )
+    parts = dict.fromkeys(["cycles", "estimator", "flow", *study.find_sweeps()])
+    about = ["dataset", "n_sequences", "partial", "missing", "compared_with"]
+    return table.filter(["method", *errors, *pooled, *parts, *about, *intervals])
 
 
 def summarise(means: pd.DataFrame, column: str) -> pd.DataFrame:

@@ -259,12 +259,6 @@ def average_sequences(means: pd.DataFrame, column: str) -> pd.DataFrame:
     return result
 
 
-def list_precisions(means: pd.DataFrame) -> pd.Series:
-    """Name the precisions of each method in its sequences, such as "float32 and int8"."""
-    by_method = means["precision"].groupby("method", sort=False)
-    return by_method.agg(lambda names: " and ".join(sorted(set(names) - {""})))
-
-
 def mean_with_interval(samples: pd.Series) -> tuple[float, float, float]:
     """Compute the mean and the bounds of its 95 % interval (Student's t), without any NaN.
 

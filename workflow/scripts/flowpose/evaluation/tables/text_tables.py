@@ -129,6 +129,7 @@ def _tabulate_means(
     shown = means[has_value.groupby("sequence").transform("any")]
     sentences = [
         *_describe_frames(study, shown, numbers),
+        *_explain_cycles(summary),
         *about_partial,
         *_describe_errors(study, shown, metrics),
         *_describe_precisions(study, summary),
@@ -149,7 +150,7 @@ def write_tables(
 ) -> None:
     """Write tables as Markdown and LaTeX. Both files say if inputs are missing or do not fit."""
     sections = [table.to_markdown() for table in tables]
-    sections.append("table.csv has each sequence and all metrics. summary.csv has their means.")
+    sections.append("sequences.csv has each sequence and all metrics.")
     _write_markdown(study, sections, markdown)
     notice = f"{name_missing(study.missing)}. " if study.missing else ""
     if study.misfits:
@@ -268,6 +269,14 @@ def _describe_frames(
         yield f"These metrics have no value in {n_others} other sequence{'s' * (n_others > 1)}."
 
 
+def _explain_cycles(summary: pd.DataFrame) -> Iterator[str]:
+    """Say why two rows of the paper's method have the same errors of the pose."""
+    rows = summary[(summary["algorithm"] == "paper") & summary["cycles"].isin([1, 2])]
+    alike = rows.groupby([part for part in PARTS if part != "cycles"], dropna=False)
+    if (alike["cycles"].nunique() == 2).any():
+        yield "The paper's second cycle only finetunes the flow, so it has the pose of the first."
+
+
 def _describe_errors(
     study: StudyDescription, means: pd.DataFrame, metrics: Sequence[Metric]
 ) -> Iterator[str]:
@@ -299,7 +308,7 @@ def _describe_precisions(study: StudyDescription, summary: pd.DataFrame) -> Iter
     if ran.nunique() == 1:
         yield f"The flow networks ran in {ran.iloc[0]}."
     if any(" and " in names for names in ran):
-        yield "The sequences of a row ran in different precisions; table.csv lists them."
+        yield "The sequences of a row ran in different precisions; sequences.csv lists them."
     by_flow = defaultdict(set)
     for name, precision in ran.items():
         row = study.methods[str(name)]
