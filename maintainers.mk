@@ -131,8 +131,8 @@ train-fusion: .venv/dev fusion-pairs
 results-fusion: fusion-pairs
 	$(ONE_THREAD) -m training.fusion.validate_fusion data/fusion
 
-# Write what follows from the code: the schema, the tables of keys, formats and metrics, and the pictures of the rules.
-docs: .venv/workflow
+# Write what follows from the code: the schema, the tables of keys, formats and metrics, API.md, and the pictures of the rules.
+docs: .venv/dev
 	$(BIN)/python -m tools.generate
 
 # Run an experiment, and write its tables into the documents.
@@ -157,8 +157,7 @@ results-demo: table
 	$(WRITE_TABLES) demo
 	cp results/demo/figure.png docs/demo.png
 
-animation: .venv/workflow
-	$(SNAKEMAKE) fetch
+animation: .venv/pose
 	$(BIN)/python -m tools.animation
 
 results-paper: paper

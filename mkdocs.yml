@@ -1,4 +1,4 @@
-# `make site` builds the documentation in site/. A broken link or a bad docstring is an error.
+# `make site` builds the documentation in site/. A broken link is an error.
 site_name: flowpose
 strict: true
 theme: {name: readthedocs, navigation_depth: 2}
@@ -35,22 +35,11 @@ nav:
       - The rendered scenes: benchmarks/scenes/README.md
   - Reference:
       - The config: config/README.md
-      - Results: docs/results.md
+      - The files of a run: results/README.md
+      - Tables and metrics: docs/results.md
       - Exports: docs/exports.md
       - The rules: workflow/rules/README.md
-      - The Python API: docs/api/index.md
+      - The Python API: API.md
       - Contributing: CONTRIBUTING.md
       - Changelog: CHANGELOG.md
       - Notices: NOTICE.md
-
-plugins:
-  - search
-  - mkdocstrings:
-      handlers:
-        python:
-          paths: [workflow/scripts]
-          options:
-            docstring_style: google
-            heading_level: 3
-            show_root_heading: true
-            show_source: false

@@ -1,15 +1,15 @@
 """Write the parts of the documents that follow from the code: `make docs`.
 
-These are the JSON schema, the tables of keys, formats and metrics, the notebook, and the pictures
-of the rules. A test fails if one of them is out of date.
+These are the JSON schema, the tables of keys, formats and metrics, the API's reference, the
+notebook, and the pictures of the rules. A test fails if one of them is out of date.
 Graphviz is needed only if the rules have changed.
 """
 
 import json
 import re
 import subprocess
-import sys
 import tempfile
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from contextlib import chdir
 from functools import cache
@@ -37,18 +37,10 @@ from planning.configuration import (
 )
 from planning.methods import Algorithm
 from tools import ROOT
+from tools.api_reference import describe_api
 from tools.pages import make_table, replace_part
+from tools.rule_graphs import PICTURES, draw_jobs
 
-# The picture of each algorithm.
-PICTURES = {"guided": ROOT / "docs/rules.dot", "paper": ROOT / "docs/rules_paper.dot"}
-# These rules compute nothing.
-_HIDDEN_RULES = (
-    "fetch_download",
-    "unpack_download",
-    "write_settings",
-    "gather_scores",
-    "copy_table",
-)
 _KEY_HEADING = ["key", "default", "meaning"]
 
 
@@ -81,7 +73,14 @@ def make_schema() -> str:
     del schema["required"]
     header = "# `make docs` generates this file for editors. No run reads it.\n"
     dialect = {"$schema": "https://json-schema.org/draft/2020-12/schema"}
-    return header + yaml.safe_dump(dialect | schema, sort_keys=False, width=100)
+    return header + yaml.safe_dump(dialect | _drop_titles(schema), sort_keys=False, width=100)
+
+
+def _drop_titles(schema: Any) -> Any:
+    """pydantic gives each key a title, which only repeats its name."""
+    if isinstance(schema, dict):
+        return {key: _drop_titles(value) for key, value in schema.items() if key != "title"}
+    return list(map(_drop_titles, schema)) if isinstance(schema, list) else schema
 
 
 def list_keys(model: type[BaseModel], prefix: str = "") -> Iterator[list[str]]:
@@ -157,63 +156,23 @@ def describe_config() -> dict[str, str]:
 
 def describe_formats() -> str:
     """Make the table of formats."""
-    rows = [
-        [
-            f"`{kind}`",
-            f"`{name}`",
-            ", ".join([*map("`{}`".format, item.required), *map("(`{}`)".format, item.optional)]),
-            item.load().__doc__.splitlines()[0].removeprefix("Read "),
-        ]
-        for kind in ("pose", "keypoints", "truth", "true_flow")
-        for name, item in FORMATS[kind].items()
-    ]
+    kinds, keys = defaultdict(list), {}
+    # A format that is read in the same way for several inputs has one row.
+    for kind in ("pose", "keypoints", "truth", "true_flow"):
+        for name, item in FORMATS[kind].items():
+            row = f"`{name}`", item.load().__doc__.splitlines()[0].removeprefix("Read ")
+            kinds[row].append(f"`{kind}`")
+            own = [*map("`{}`".format, item.required), *map("(`{}`)".format, item.optional)]
+            keys.setdefault(row, ", ".join(own))
+    rows = ([", ".join(kinds[row]), row[0], keys[row], row[1]] for row in kinds)
     return make_table(["input", "`format`", "keys", "reads"], rows)
 
 
 def describe_metrics() -> str:
-    """Make the table of the columns of table.csv."""
+    """Make the table of the columns of sequences.csv."""
     definitions = COUNTS | {metric.name: metric.definition for metric in METRICS}
     rows = [[f"`{name}`", text] for name, text in definitions.items()]
     return make_table(["column", "definition"], rows)
-
-
-def plan_jobs(algorithm: str) -> list[tuple[str, list[str], list[str]]]:
-    """Ask Snakemake for the jobs of one sequence. Each has its rule, its inputs and its outputs."""
-    command = [sys.executable, "-m", "snakemake", "--dry-run", "--snakefile", ROOT / "Snakefile"]
-    command += ["results/table.csv", "--configfile", "one_view.yaml"]
-    config = yaml.safe_load((ROOT / "config/config.yaml").read_text())
-    config["methods"] = [{"algorithm": algorithm}]
-    del config["sequences"]["cam04"]
-    with tempfile.TemporaryDirectory() as folder:
-        Path(folder, "one_view.yaml").write_text(yaml.safe_dump(config))
-        plan = subprocess.check_output(command, cwd=folder, stderr=subprocess.STDOUT, text=True)
-    jobs = re.findall(r"^(?:local)?rule (\w+):\n    input: (.*)\n    output: (.*)", plan, re.M)
-    return [
-        (rule, inputs.split(", "), outputs.split(", "))
-        for rule, inputs, outputs in jobs
-        if rule not in _HIDDEN_RULES
-    ]
-
-
-def draw_jobs(algorithm: str) -> str:
-    """Describe the jobs of an algorithm for Graphviz. An arrow is left out if others imply it."""
-    jobs = sorted(plan_jobs(algorithm), key=lambda job: job[2])
-    maker = {file: n for n, (*_, outputs) in enumerate(jobs) for file in outputs}
-    parents = [{maker[file] for file in inputs if file in maker} for _, inputs, _ in jobs]
-
-    def find_ancestors(n: int) -> set[int]:
-        return parents[n].union(*map(find_ancestors, parents[n]))
-
-    lines = ["graph [dpi=90, nodesep=0.3, ranksep=0.25]", "edge [color=gray30, arrowsize=0.7]"]
-    lines += ['node [shape=box, style="rounded,filled", color=gray40, fontname=sans, fontsize=11]']
-    for n, (rule, _, outputs) in enumerate(jobs):
-        label = f"<<b>{rule}</b><br/>{Path(outputs[0]).name}>"
-        colour = "#fde3c8" if f"/{algorithm}/" in outputs[0] else "#dbe9f6"
-        lines.append(f'{n} [label={label}, fillcolor="{colour}"]')
-        implied = set().union(*map(find_ancestors, parents[n]))
-        lines += [f"{parent} -> {n}" for parent in sorted(parents[n] - implied)]
-    body = "".join(f"    {line}\n" for line in lines)
-    return f"// `make docs` generates this file from the rules.\ndigraph {{\n{body}}}\n"
 
 
 def make_notebook(page: str) -> str:
@@ -241,6 +200,7 @@ def make_files() -> dict[Path, str]:
         "docs/results.md": {"metrics": describe_metrics()},
     }
     files = {ROOT / "workflow/schemas/config.schema.yaml": make_schema()}
+    files[ROOT / "API.md"] = describe_api()
     files[ROOT / "docs/example.ipynb"] = make_notebook((ROOT / "docs/example.md").read_text())
     for name, texts in parts.items():
         page = (ROOT / name).read_text()

@@ -22,11 +22,6 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
     return Files(kept + [File(name, str(ROOT), config.site_dir, False) for name in names])
 
 
-def on_page_markdown(markdown: str, **_: object) -> str:
-    """The site has no folder of the library, so that link leads to its reference."""
-    return markdown.replace("](workflow/scripts/flowpose/)", "](docs/api/index.md)")
-
-
 def _follow_links(start: Path) -> list[Path]:
     found = [start]
     for page in found:

@@ -11,36 +11,30 @@ $defs:
           type: string
         - type: 'null'
         default: null
-        title: File
       url:
         anyOf:
         - pattern: ^https?://[^/]+/.*[^/]$
           type: string
         - type: 'null'
         default: null
-        title: Url
       requirement:
         anyOf:
         - pattern: ^[\w.-]+==[\w.+-]+$
           type: string
         - type: 'null'
         default: null
-        title: Requirement
       gdrive:
         anyOf:
         - pattern: ^[\w-]{25,}$
           type: string
         - type: 'null'
         default: null
-        title: Gdrive
       sha256:
         anyOf:
         - pattern: ^[0-9a-f]{64}$
           type: string
         - type: 'null'
         default: null
-        title: Sha256
-    title: Download
     type: object
   EstimateSettings:
     anyOf:
@@ -53,15 +47,12 @@ $defs:
             properties:
               format:
                 const: mediapipe
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               camera:
                 minLength: 1
-                title: Camera
                 type: string
               frames:
                 anyOf:
@@ -71,14 +62,11 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
@@ -86,17 +74,14 @@ $defs:
             - format
             - file
             - camera
-            title: mediapipe
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: metro
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               frames:
                 anyOf:
@@ -106,31 +91,25 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
             required:
             - format
             - file
-            title: metro
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: model
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               axes:
                 anyOf:
@@ -141,31 +120,25 @@ $defs:
                   type: string
                 - type: 'null'
                 default: null
-                title: Axes
             required:
             - format
             - file
-            title: model
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: none
-                title: Format
                 type: string
             required:
             - format
-            title: none
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: npz
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               frames:
                 anyOf:
@@ -175,14 +148,11 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
@@ -195,61 +165,49 @@ $defs:
                   type: string
                 - type: 'null'
                 default: null
-                title: Axes
             required:
             - format
             - file
-            title: npz
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: people
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
             required:
             - format
             - file
-            title: people
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: people_3dpw
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               labels:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: Labels
                 type: string
               person_id:
                 minimum: 0
-                title: Person Id
                 type: integer
             required:
             - format
             - file
             - labels
             - person_id
-            title: people_3dpw
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: phalp
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               frames:
                 anyOf:
@@ -259,14 +217,11 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
@@ -279,21 +234,17 @@ $defs:
                   type: string
                 - type: 'null'
                 default: null
-                title: Axes
             required:
             - format
             - file
-            title: phalp
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: trc
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               frames:
                 anyOf:
@@ -303,14 +254,11 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
@@ -323,21 +271,17 @@ $defs:
                   type: string
                 - type: 'null'
                 default: null
-                title: Axes
             required:
             - format
             - file
-            title: trc
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: videopose3d
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               frames:
                 anyOf:
@@ -347,14 +291,11 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
@@ -367,11 +308,9 @@ $defs:
                   type: string
                 - type: 'null'
                 default: null
-                title: Axes
             required:
             - format
             - file
-            title: videopose3d
             type: object
           - additionalProperties: false
             description: A function that estimates a pose, keypoints or both (docs/own-model.md).
@@ -379,7 +318,6 @@ $defs:
               model:
                 description: the function that builds the model, such as `my_model.py:build`
                 pattern: ^[^{}]+\.py:\w+$
-                title: Model
                 type: string
               skeleton:
                 anyOf:
@@ -396,7 +334,6 @@ $defs:
                   minItems: 1
                   type: array
                 description: the name of a skeleton, or [of each joint](own-estimates.md#from-any-other-tool)
-                title: Skeleton
               axes:
                 anyOf:
                 - enum:
@@ -407,21 +344,17 @@ $defs:
                 - type: 'null'
                 default: null
                 description: the [axes](own-estimates.md#axes) of a pose
-                title: Axes
               boxes:
                 default: false
                 description: '`true` also gives the model [the person''s box](#boxes) in each frame'
-                title: Boxes
                 type: boolean
               only_used_frames:
                 default: false
                 description: '`true` gives it only the frames that the config''s key `frames` selects'
-                title: Only Used Frames
                 type: boolean
               gpu:
                 default: true
                 description: '`false` runs it on the CPU, and leaves the GPU to other jobs'
-                title: Gpu
                 type: boolean
               weights:
                 anyOf:
@@ -430,14 +363,12 @@ $defs:
                 - type: 'null'
                 default: null
                 description: a file or a folder. It is passed as `build(device, weights)`
-                title: Weights
               files:
                 default: []
                 description: further files or folders that the model reads
                 items:
                   pattern: ^[^{}]+$
                   type: string
-                title: Files
                 type: array
               conda:
                 anyOf:
@@ -446,28 +377,23 @@ $defs:
                 - type: 'null'
                 default: null
                 description: the file of [its own environment](#an-environment-of-its-own)
-                title: Conda
             required:
             - model
             - skeleton
-            title: PoseModelSettings
             type: object
           - type: 'null'
           default: null
           description: 'the 3D pose: [a model](../docs/own-model.md), or a file in one of [these formats](../docs/own-estimates.md#formats).
             Paths may have [placeholders](#estimates-of-many-sequences), such as `{sequence}`'
-          title: Pose
         keypoints:
           anyOf:
           - additionalProperties: false
             properties:
               format:
                 const: coco
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               frames:
                 anyOf:
@@ -477,31 +403,25 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
             required:
             - format
             - file
-            title: coco
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: dcpose
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               frames:
                 anyOf:
@@ -511,35 +431,28 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
             required:
             - format
             - file
-            title: dcpose
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: mediapipe
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               camera:
                 minLength: 1
-                title: Camera
                 type: string
               frames:
                 anyOf:
@@ -549,14 +462,11 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
@@ -564,17 +474,14 @@ $defs:
             - format
             - file
             - camera
-            title: mediapipe
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: mmpose
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               frames:
                 anyOf:
@@ -584,46 +491,37 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
             required:
             - format
             - file
-            title: mmpose
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: model
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
             required:
             - format
             - file
-            title: model
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: movement
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               frames:
                 anyOf:
@@ -633,31 +531,25 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
             required:
             - format
             - file
-            title: movement
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: npz
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               frames:
                 anyOf:
@@ -667,31 +559,25 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
             required:
             - format
             - file
-            title: npz
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: openpose
-                title: Format
                 type: string
               folder:
                 pattern: ^([^{}]|\{\w+\})*([^{}/]|\{\w+\})$
-                title: Folder
                 type: string
               frames:
                 anyOf:
@@ -701,71 +587,57 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
             required:
             - format
             - folder
-            title: openpose
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: people
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
             required:
             - format
             - file
-            title: people
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: people_3dpw
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               labels:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: Labels
                 type: string
               person_id:
                 minimum: 0
-                title: Person Id
                 type: integer
             required:
             - format
             - file
             - labels
             - person_id
-            title: people_3dpw
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: phalp
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               frames:
                 anyOf:
@@ -775,31 +647,25 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
             required:
             - format
             - file
-            title: phalp
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: ultralytics
-                title: Format
                 type: string
               folder:
                 pattern: ^([^{}]|\{\w+\})*([^{}/]|\{\w+\})$
-                title: Folder
                 type: string
               frames:
                 anyOf:
@@ -809,31 +675,25 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
             required:
             - format
             - folder
-            title: ultralytics
             type: object
           - additionalProperties: false
             properties:
               format:
                 const: videopose3d
-                title: Format
                 type: string
               file:
                 pattern: ^([^{}]|\{\w+\})+$
-                title: File
                 type: string
               frames:
                 anyOf:
@@ -843,14 +703,11 @@ $defs:
                   properties:
                     first:
                       default: 0
-                      title: First
                       type: integer
                     step:
                       default: 1
                       minimum: 1
-                      title: Step
                       type: integer
-                  title: FileFrames
                   type: object
                 - type: 'null'
                 default: null
@@ -860,11 +717,9 @@ $defs:
                   type: string
                 - type: 'null'
                 default: null
-                title: Video
             required:
             - format
             - file
-            title: videopose3d
             type: object
           - additionalProperties: false
             description: A function that estimates a pose, keypoints or both (docs/own-model.md).
@@ -872,7 +727,6 @@ $defs:
               model:
                 description: the function that builds the model, such as `my_model.py:build`
                 pattern: ^[^{}]+\.py:\w+$
-                title: Model
                 type: string
               skeleton:
                 anyOf:
@@ -889,7 +743,6 @@ $defs:
                   minItems: 1
                   type: array
                 description: the name of a skeleton, or [of each joint](own-estimates.md#from-any-other-tool)
-                title: Skeleton
               axes:
                 anyOf:
                 - enum:
@@ -900,21 +753,17 @@ $defs:
                 - type: 'null'
                 default: null
                 description: the [axes](own-estimates.md#axes) of a pose
-                title: Axes
               boxes:
                 default: false
                 description: '`true` also gives the model [the person''s box](#boxes) in each frame'
-                title: Boxes
                 type: boolean
               only_used_frames:
                 default: false
                 description: '`true` gives it only the frames that the config''s key `frames` selects'
-                title: Only Used Frames
                 type: boolean
               gpu:
                 default: true
                 description: '`false` runs it on the CPU, and leaves the GPU to other jobs'
-                title: Gpu
                 type: boolean
               weights:
                 anyOf:
@@ -923,14 +772,12 @@ $defs:
                 - type: 'null'
                 default: null
                 description: a file or a folder. It is passed as `build(device, weights)`
-                title: Weights
               files:
                 default: []
                 description: further files or folders that the model reads
                 items:
                   pattern: ^[^{}]+$
                   type: string
-                title: Files
                 type: array
               conda:
                 anyOf:
@@ -939,16 +786,13 @@ $defs:
                 - type: 'null'
                 default: null
                 description: the file of [its own environment](#an-environment-of-its-own)
-                title: Conda
             required:
             - model
             - skeleton
-            title: PoseModelSettings
             type: object
           - type: 'null'
           default: null
           description: the 2D keypoints. MediaPipe provides whichever of the two is `null`
-          title: Keypoints
         error_mm:
           anyOf:
           - maximum: 500
@@ -959,8 +803,6 @@ $defs:
           description: the [usual MPJPE](../docs/own-estimates.md#the-error-of-your-pose) of the pose.
             The smaller it is, the less the guided method changes another tool's pose. By default, it
             is 60, and 110 for MediaPipe's pose and for one from keypoints alone
-          title: Error Mm
-      title: EstimateSettings
       type: object
     - required:
       - file
@@ -979,13 +821,11 @@ $defs:
         enum:
         - fast
         - exact
-        title: Mode
         type: string
       epochs:
         default: 3
         description: number of epochs, with one step per frame pair; 8 in exact mode
         minimum: 1
-        title: Epochs
         type: integer
       max_steps:
         anyOf:
@@ -995,7 +835,6 @@ $defs:
         default: 160
         description: the training stops after this many steps, however long the video is. `null` is no
           limit, which is the default in exact mode. 0 gives a control without training
-        title: Max Steps
       learning_rate:
         anyOf:
         - exclusiveMinimum: 0
@@ -1004,7 +843,6 @@ $defs:
         default: null
         description: 'Adam''s highest learning rate. `null` takes the network''s own: `2.5e-4` for RAFT,
           of which only a part is trained, and `6e-5` for others. In exact mode, it is constant, and `1e-5`'
-        title: Learning Rate
       batch_norm:
         default: frozen
         description: with `train`, BatchNorm uses the statistics of each single image, which [can raise
@@ -1012,7 +850,6 @@ $defs:
         enum:
         - frozen
         - train
-        title: Batch Norm
         type: string
       loss:
         default: smooth_l1
@@ -1021,16 +858,13 @@ $defs:
         - smooth_l1
         - l1
         - l2
-        title: Loss
         type: string
       limb_width:
         default: 3 %
         description: width of the limbs that are drawn into the target flow, in % of the frame's longer
           side, or in px of the video. The authors use `30 px` in videos of 1000 px
         pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|%)$
-        title: Limb Width
         type: string
-    title: FinetuningSettings
     type: object
   FlowSettings:
     additionalProperties: false
@@ -1042,7 +876,6 @@ $defs:
           and nearly as good for the pose. Or [any other](../docs/own-network.md): `ptlflow:MODEL`, `FILE.py:FUNCTION`,
           or `folder:PATH`'
         pattern: ^((raft_large)|(raft_small)|(dis)|folder:((?:[^{}]|\{\w+\})+)|ptlflow:(raft|raft_small)|ptlflow:(\w+)|([^{}]+\.py):\w+)$
-        title: Model
         type: string
       weights:
         anyOf:
@@ -1052,7 +885,6 @@ $defs:
         default: resources/downloads/raft-sintel/raft-sintel.pth
         description: a checkpoint of the network, such as a finetuned one. Only `raft_large` has a default.
           A ptlflow model also accepts a checkpoint name, such as `things`
-        title: Weights
       files:
         default: []
         description: further files or folders that your own network reads, such as its config. Its flows
@@ -1060,7 +892,6 @@ $defs:
         items:
           pattern: ^[^{}]+$
           type: string
-        title: Files
         type: array
       iterations:
         anyOf:
@@ -1070,7 +901,6 @@ $defs:
         default: 20
         description: RAFT's iterations for each pair of frames. Other networks use their own default unless
           this is set
-        title: Iterations
       inference:
         default: fast
         description: the [mode](../docs/paper.md#the-fast-finetuning) in which the network runs. `exact`
@@ -1079,7 +909,6 @@ $defs:
         enum:
         - fast
         - exact
-        title: Inference
         type: string
       precision:
         default: auto
@@ -1094,7 +923,6 @@ $defs:
         - tf32
         - bfloat16
         - int8
-        title: Precision
         type: string
       crop_area_px:
         anyOf:
@@ -1105,14 +933,11 @@ $defs:
         description: 'if this is the `crop_flow` of `guided`: the area to which [the crop of the person](../docs/method.md#adapting-the-flow)
           is zoomed. The time grows with it. `null` is the area of a cropped frame, or 36 % of a whole
           one, but at most 110,000'
-        title: Crop Area Px
       use_pose_motion:
         default: true
         description: 'if this is the `crop_flow`: `false` gives a control. The pose then only says where
           the person is, and not how they move'
-        title: Use Pose Motion
         type: boolean
-    title: FlowSettings
     type: object
   FrameSettings:
     additionalProperties: false
@@ -1122,7 +947,6 @@ $defs:
         default: 1
         description: the first frame used, counted from 0 at `start`
         minimum: 0
-        title: First
         type: integer
       step:
         anyOf:
@@ -1131,7 +955,6 @@ $defs:
         - type: 'null'
         default: null
         description: use every n-th frame; 5 unless `rate` is set
-        title: Step
       rate:
         anyOf:
         - exclusiveMinimum: 0
@@ -1139,7 +962,6 @@ $defs:
         - type: 'null'
         default: null
         description: instead of `step`, use about this many frames per second
-        title: Rate
       count:
         anyOf:
         - minimum: 3
@@ -1148,7 +970,6 @@ $defs:
         default: null
         description: use at most this many frames. MediaPipe then takes the largest person at the start
           of the video, if anybody is there
-        title: Count
       start:
         anyOf:
         - minimum: 0
@@ -1156,7 +977,6 @@ $defs:
         - type: 'null'
         default: null
         description: start of the part to use, in seconds
-        title: Start
       end:
         anyOf:
         - minimum: 0
@@ -1164,7 +984,6 @@ $defs:
         - type: 'null'
         default: null
         description: its end
-        title: End
       width:
         anyOf:
         - minimum: 16
@@ -1172,7 +991,6 @@ $defs:
         - type: 'null'
         default: null
         description: scale the crop to this width in px
-        title: Width
       max_side:
         anyOf:
         - minimum: 16
@@ -1180,14 +998,11 @@ $defs:
         - type: 'null'
         default: null
         description: instead of `width`, scale the crop down so that no side exceeds this length
-        title: Max Side
       jpeg:
         default: false
         description: '`true` compresses the frames of a video file after scaling, as the paper''s authors
           do'
-        title: Jpeg
         type: boolean
-    title: FrameSettings
     type: object
   Human36m:
     additionalProperties: false
@@ -1197,19 +1012,16 @@ $defs:
         default: data/h36m
         description: the videos of [Human3.6M](../docs/reproduce.md)
         pattern: ^[^{}]+$
-        title: Folder
         type: string
       labels_3d:
         default: data/h36m/data_3d_h36m.npz
         description: VideoPose3D's 3D labels
         pattern: ^[^{}]+$
-        title: Labels 3D
         type: string
       labels_2d:
         default: data/h36m/data_2d_h36m_gt.npz
         description: its 2D labels
         pattern: ^[^{}]+$
-        title: Labels 2D
         type: string
       raw:
         additionalProperties:
@@ -1218,7 +1030,6 @@ $defs:
         default: {}
         description: the folder or `.tgz` of each subject's `D3_Positions`, from which both label files
           are made
-        title: Raw
         type: object
       joints_2d:
         default: 17
@@ -1226,7 +1037,6 @@ $defs:
         enum:
         - 17
         - 32
-        title: Joints 2D
         type: integer
       subjects:
         default:
@@ -1244,7 +1054,6 @@ $defs:
           - S11
           type: string
         minItems: 1
-        title: Subjects
         type: array
       actions:
         anyOf:
@@ -1257,7 +1066,6 @@ $defs:
         - type: 'null'
         default: null
         description: actions to use, if not all. `Walking` selects each take, `Walking 1` only that one
-        title: Actions
       cameras:
         default:
         - '60457274'
@@ -1270,14 +1078,11 @@ $defs:
           - '60457274'
           type: string
         minItems: 1
-        title: Cameras
         type: array
       without_shifted:
         default: false
         description: '`true` leaves out three recordings of S9 whose labels are shifted'
-        title: Without Shifted
         type: boolean
-    title: Human36m
     type: object
   MethodEntry:
     additionalProperties: false
@@ -1294,7 +1099,6 @@ $defs:
           type: array
         description: '`guided`, `paper`, the controls `filter` and `drawn`, or the `initial` estimate
           alone'
-        title: Algorithm
       estimator:
         anyOf:
         - minLength: 1
@@ -1307,7 +1111,6 @@ $defs:
         - type: 'null'
         default: null
         description: the initial estimate of the pose, and the keypoints
-        title: Estimator
       flow:
         anyOf:
         - minLength: 1
@@ -1320,7 +1123,6 @@ $defs:
         - type: 'null'
         default: null
         description: the estimator of the initial flow, which `paper` finetunes
-        title: Flow
       crop_flow:
         anyOf:
         - minLength: 1
@@ -1334,7 +1136,6 @@ $defs:
         default: null
         description: the flow that `guided` runs on zoomed crops of the person, if it is not `flow`. `none`
           keeps the initial flow, which is the default for a folder of flows
-        title: Crop Flow
       finetuning:
         anyOf:
         - minLength: 1
@@ -1347,7 +1148,6 @@ $defs:
         - type: 'null'
         default: null
         description: how `paper` trains; `none` keeps the initial flow
-        title: Finetuning
       refinement:
         anyOf:
         - minLength: 1
@@ -1360,7 +1160,6 @@ $defs:
         - type: 'null'
         default: null
         description: how the pose is refined
-        title: Refinement
       cycles:
         anyOf:
         - minimum: 1
@@ -1374,7 +1173,6 @@ $defs:
         default: null
         description: the number of cycles. Of several cycles of `paper`, the last changes only the flow.
           A method that keeps the initial flow always has one cycle
-        title: Cycles
       name:
         anyOf:
         - minLength: 1
@@ -1383,7 +1181,6 @@ $defs:
         default: null
         description: the name of its row, in place of the algorithm. If several rows have the same name,
           the parts that differ are added
-        title: Name
       compared_with:
         anyOf:
         - minLength: 1
@@ -1392,10 +1189,8 @@ $defs:
         default: null
         description: the row from which its differences are taken, in place of its initial estimate. The
           name of a grid means its row with the same estimator, if there is exactly one
-        title: Compared With
     required:
     - algorithm
-    title: MethodEntry
     type: object
   SequenceEntry:
     additionalProperties: false
@@ -1409,7 +1204,6 @@ $defs:
         default: null
         description: frame rate of the recording, for images and slow motion; `frames` then refers to
           the corrected times
-        title: Fps
       focal_length:
         anyOf:
         - pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|mm)$
@@ -1418,7 +1212,6 @@ $defs:
         default: null
         description: '`1500 px` of the video, or `26 mm` as on 35 mm film. Otherwise it is read from the
           file, or is 0.85 of the image''s longer side'
-        title: Focal Length
       intrinsics:
         anyOf:
         - maxItems: 4
@@ -1437,7 +1230,6 @@ $defs:
         default: null
         description: '`[fx, fy, cx, cy]` of a calibrated camera, in px of the video as in OpenCV. If set,
           `focal_length` is not used. Human3.6M and 3DPW have their own'
-        title: Intrinsics
       height:
         anyOf:
         - maximum: 2.6
@@ -1446,7 +1238,6 @@ $defs:
         - type: 'null'
         default: null
         description: the person's height in m, to which the guided method scales the joints and the trajectory
-        title: Height
       crop:
         anyOf:
         - maxItems: 4
@@ -1467,7 +1258,6 @@ $defs:
         default: null
         description: '`[x, y, width, height]` in px of the video; `person` follows the person; `null`
           is the whole image'
-        title: Crop
       person:
         anyOf:
         - minimum: 1
@@ -1477,13 +1267,11 @@ $defs:
         default: largest
         description: '`largest` is the person who is largest, most central and moves most. Or a number
           in `people.png`. Another tool''s keypoints number their people by the same rule'
-        title: Person
       detector:
         default: mediapipe
         description: '[what finds the people](../docs/detectors.md) for flowpose''s tracker: `mediapipe`,
           `my.py:build`, or the name of a detector on Hugging Face'
         pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
-        title: Detector
         type: string
       landmarks:
         anyOf:
@@ -1493,7 +1281,6 @@ $defs:
         default: null
         description: the file of [another landmark network](../docs/detectors.md#the-landmark-network)
           of MediaPipe, such as `pose_landmark_heavy.tflite`
-        title: Landmarks
       cuts:
         anyOf:
         - items:
@@ -1505,7 +1292,6 @@ $defs:
         default: auto
         description: the first frame of each [shot](../docs/own-video.md#shots), counted from 0. `auto`
           finds them, and `[]` takes the video as one shot
-        title: Cuts
       frames:
         $ref: '#/$defs/FrameSettings'
       estimators:
@@ -1514,7 +1300,6 @@ $defs:
         patternProperties:
           ^[\w-]+$:
             $ref: '#/$defs/EstimateSettings'
-        title: Estimators
         type: object
       follow:
         anyOf:
@@ -1525,11 +1310,9 @@ $defs:
         description: 'the estimator whose person the frames follow, in all methods. `crop: person` is
           around its keypoints, and takes `mediapipe` if this is not set. If the estimator is flowpose''s
           own tracker, the frames also begin and end with its person'
-        title: Follow
       video:
         description: a video, or a folder of numbered images
         pattern: ^[^{}]+$
-        title: Video
         type: string
       truth:
         anyOf:
@@ -1537,47 +1320,37 @@ $defs:
           properties:
             format:
               const: 3dpw
-              title: Format
               type: string
             file:
               pattern: ^[^{}]+$
-              title: File
               type: string
             person_id:
               minimum: 0
-              title: Person Id
               type: integer
           required:
           - format
           - file
           - person_id
-          title: 3dpw
           type: object
         - additionalProperties: false
           properties:
             format:
               const: human36m
-              title: Format
               type: string
             file:
               pattern: ^[^{}]+$
-              title: File
               type: string
             file_2d:
               pattern: ^[^{}]+$
-              title: File 2D
               type: string
             subject:
               minLength: 1
-              title: Subject
               type: string
             action:
               minLength: 1
-              title: Action
               type: string
             camera:
               minLength: 1
-              title: Camera
               type: string
           required:
           - format
@@ -1586,82 +1359,66 @@ $defs:
           - subject
           - action
           - camera
-          title: human36m
           type: object
         - additionalProperties: false
           properties:
             format:
               const: multiview
               default: multiview
-              title: Format
               type: string
             file:
               pattern: ^[^{}]+$
-              title: File
               type: string
             camera:
               minLength: 1
-              title: Camera
               type: string
           required:
           - file
           - camera
-          title: multiview
           type: object
         - additionalProperties: false
           properties:
             format:
               const: none
-              title: Format
               type: string
           required:
           - format
-          title: none
           type: object
         - additionalProperties: false
           properties:
             format:
               const: npz
-              title: Format
               type: string
             file:
               pattern: ^[^{}]+$
-              title: File
               type: string
           required:
           - format
           - file
-          title: npz
           type: object
         - additionalProperties: false
           properties:
             format:
               const: opencap
-              title: Format
               type: string
             file:
               pattern: ^[^{}]+$
-              title: File
               type: string
             calibration:
               pattern: ^[^{}]+$
-              title: Calibration
               type: string
             camera:
               minLength: 1
-              title: Camera
               type: string
           required:
           - format
           - file
           - calibration
           - camera
-          title: opencap
           type: object
         - type: 'null'
         default: null
         description: ground-truth joints, in one of [these formats](../docs/own-estimates.md#formats)
-        title: Truth
       true_flow:
         anyOf:
         - additionalProperties: false
@@ -1669,11 +1426,9 @@ $defs:
             format:
               const: files
               default: files
-              title: Format
               type: string
             folder:
               pattern: ^[^{}]*[^{}/]$
-              title: Folder
               type: string
             persons:
               anyOf:
@@ -1681,22 +1436,18 @@ $defs:
                 type: string
               - type: 'null'
               default: null
-              title: Persons
             occlusions:
               anyOf:
               - pattern: ^[^{}]*[^{}/]$
                 type: string
               - type: 'null'
               default: null
-              title: Occlusions
           required:
           - folder
-          title: files
           type: object
         - type: 'null'
         default: null
         description: ground-truth flow
-        title: True Flow
       subject:
         anyOf:
         - minLength: 1
@@ -1704,7 +1455,6 @@ $defs:
         - type: 'null'
         default: null
         description: label for the table
-        title: Subject
       action:
         anyOf:
         - minLength: 1
@@ -1712,10 +1462,8 @@ $defs:
         - type: 'null'
         default: null
         description: label for the table
-        title: Action
     required:
     - video
-    title: SequenceEntry
     type: object
   ThreeDpw:
     additionalProperties: false
@@ -1725,7 +1473,6 @@ $defs:
         default: data/3dpw
         description: the folder with `imageFiles` and `sequenceFiles` of [3DPW](../docs/benchmarks.md#3dpw)
         pattern: ^[^{}]*[^{}/]$
-        title: Folder
         type: string
       split:
         default: test
@@ -1734,7 +1481,6 @@ $defs:
         - train
         - validation
         - test
-        title: Split
         type: string
       videos:
         anyOf:
@@ -1746,8 +1492,6 @@ $defs:
         - type: 'null'
         default: null
         description: videos to use, if not all, such as `[flat_guitar_01]`
-        title: Videos
-    title: ThreeDpw
     type: object
   PaperWeights:
     additionalProperties: false
@@ -1757,39 +1501,32 @@ $defs:
         default: 400.0
         description: weight of the estimate in [their energy](../docs/paper.md#5-pose-optimisation)
         minimum: 0
-        title: Prior
         type: number
       temporal:
         default: 300.0
         description: weight of the joints' motion
         minimum: 0
-        title: Temporal
         type: number
       bones:
         default: 10000.0
         description: weight of changes in bone length
         minimum: 0
-        title: Bones
         type: number
       camera:
         default: 0.1
         description: weight of the camera's motion
         minimum: 0
-        title: Camera
         type: number
       keypoints:
         default: 0.01
         description: weight of the keypoints
         minimum: 0
-        title: Keypoints
         type: number
       flow:
         default: 0.01
         description: weight of the flow
         minimum: 0
-        title: Flow
         type: number
-    title: PaperWeights
     type: object
 additionalProperties: false
 description: A config of flowpose. config/README.md explains its keys.
@@ -1802,7 +1539,6 @@ properties:
     default: null
     description: frame rate of the recording, for images and slow motion; `frames` then refers to the
       corrected times
-    title: Fps
   focal_length:
     anyOf:
     - pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|mm)$
@@ -1811,7 +1547,6 @@ properties:
     default: null
     description: '`1500 px` of the video, or `26 mm` as on 35 mm film. Otherwise it is read from the file,
       or is 0.85 of the image''s longer side'
-    title: Focal Length
   intrinsics:
     anyOf:
     - maxItems: 4
@@ -1830,7 +1565,6 @@ properties:
     default: null
     description: '`[fx, fy, cx, cy]` of a calibrated camera, in px of the video as in OpenCV. If set,
       `focal_length` is not used. Human3.6M and 3DPW have their own'
-    title: Intrinsics
   height:
     anyOf:
     - maximum: 2.6
@@ -1839,7 +1573,6 @@ properties:
     - type: 'null'
     default: null
     description: the person's height in m, to which the guided method scales the joints and the trajectory
-    title: Height
   crop:
     anyOf:
     - maxItems: 4
@@ -1860,7 +1593,6 @@ properties:
     default: null
     description: '`[x, y, width, height]` in px of the video; `person` follows the person; `null` is the
       whole image'
-    title: Crop
   person:
     anyOf:
     - minimum: 1
@@ -1870,13 +1602,11 @@ properties:
     default: largest
     description: '`largest` is the person who is largest, most central and moves most. Or a number in
       `people.png`. Another tool''s keypoints number their people by the same rule'
-    title: Person
   detector:
     default: mediapipe
     description: '[what finds the people](../docs/detectors.md) for flowpose''s tracker: `mediapipe`,
       `my.py:build`, or the name of a detector on Hugging Face'
     pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
-    title: Detector
     type: string
   landmarks:
     anyOf:
@@ -1886,7 +1616,6 @@ properties:
     default: null
     description: the file of [another landmark network](../docs/detectors.md#the-landmark-network) of
       MediaPipe, such as `pose_landmark_heavy.tflite`
-    title: Landmarks
   cuts:
     anyOf:
     - items:
@@ -1898,7 +1627,6 @@ properties:
     default: auto
     description: the first frame of each [shot](../docs/own-video.md#shots), counted from 0. `auto` finds
       them, and `[]` takes the video as one shot
-    title: Cuts
   frames:
     $ref: '#/$defs/FrameSettings'
   estimators:
@@ -1907,7 +1635,6 @@ properties:
     patternProperties:
       ^[\w-]+$:
         $ref: '#/$defs/EstimateSettings'
-    title: Estimators
     type: object
   follow:
     anyOf:
@@ -1918,11 +1645,9 @@ properties:
     description: 'the estimator whose person the frames follow, in all methods. `crop: person` is around
       its keypoints, and takes `mediapipe` if this is not set. If the estimator is flowpose''s own tracker,
       the frames also begin and end with its person'
-    title: Follow
   dataset:
     description: name of the dataset; results are in `results/<dataset>/`
     pattern: ^[A-Za-z0-9_][A-Za-z0-9_ -]*$
-    title: Dataset
     type: string
   videos:
     anyOf:
@@ -1931,7 +1656,6 @@ properties:
     - type: 'null'
     default: null
     description: a folder of videos, one video, or a folder of images
-    title: Videos
   sequences:
     anyOf:
     - default: {}
@@ -1940,7 +1664,6 @@ properties:
       patternProperties:
         ^\w[\w. +-]*$:
           $ref: '#/$defs/SequenceEntry'
-      title: Sequences
       type: object
     - type: string
   truth:
@@ -1949,47 +1672,37 @@ properties:
       properties:
         format:
           const: 3dpw
-          title: Format
           type: string
         file:
           pattern: ^([^{}]|\{\w+\})+$
-          title: File
           type: string
         person_id:
           minimum: 0
-          title: Person Id
           type: integer
       required:
       - format
       - file
       - person_id
-      title: 3dpw
       type: object
     - additionalProperties: false
       properties:
         format:
           const: human36m
-          title: Format
           type: string
         file:
           pattern: ^([^{}]|\{\w+\})+$
-          title: File
           type: string
         file_2d:
           pattern: ^([^{}]|\{\w+\})+$
-          title: File 2D
           type: string
         subject:
           minLength: 1
-          title: Subject
           type: string
         action:
           minLength: 1
-          title: Action
           type: string
         camera:
           minLength: 1
-          title: Camera
           type: string
       required:
       - format
@@ -1998,83 +1711,67 @@ properties:
       - subject
       - action
       - camera
-      title: human36m
       type: object
     - additionalProperties: false
       properties:
         format:
           const: multiview
           default: multiview
-          title: Format
           type: string
         file:
           pattern: ^([^{}]|\{\w+\})+$
-          title: File
           type: string
         camera:
           minLength: 1
-          title: Camera
           type: string
       required:
       - file
       - camera
-      title: multiview
       type: object
     - additionalProperties: false
       properties:
         format:
           const: none
-          title: Format
           type: string
       required:
       - format
-      title: none
       type: object
     - additionalProperties: false
       properties:
         format:
           const: npz
-          title: Format
           type: string
         file:
           pattern: ^([^{}]|\{\w+\})+$
-          title: File
           type: string
       required:
       - format
       - file
-      title: npz
       type: object
     - additionalProperties: false
       properties:
         format:
           const: opencap
-          title: Format
           type: string
         file:
           pattern: ^([^{}]|\{\w+\})+$
-          title: File
           type: string
         calibration:
           pattern: ^([^{}]|\{\w+\})+$
-          title: Calibration
           type: string
         camera:
           minLength: 1
-          title: Camera
           type: string
       required:
       - format
       - file
       - calibration
       - camera
-      title: opencap
       type: object
     - type: 'null'
     default: null
     description: the [ground-truth joints of many sequences](#ground-truth-of-many-sequences), with `{sequence}`
       in the path
-    title: Truth
   true_flow:
     anyOf:
     - additionalProperties: false
@@ -2082,11 +1779,9 @@ properties:
         format:
           const: files
           default: files
-          title: Format
           type: string
         folder:
           pattern: ^([^{}]|\{\w+\})*([^{}/]|\{\w+\})$
-          title: Folder
           type: string
         persons:
           anyOf:
@@ -2094,29 +1789,24 @@ properties:
             type: string
           - type: 'null'
           default: null
-          title: Persons
         occlusions:
           anyOf:
           - pattern: ^([^{}]|\{\w+\})*([^{}/]|\{\w+\})$
             type: string
           - type: 'null'
           default: null
-          title: Occlusions
       required:
       - folder
-      title: files
       type: object
     - type: 'null'
     default: null
     description: the same for the ground-truth flow
-    title: True Flow
   exclude:
     default: []
     description: sequences to leave out. The tables name them
     items:
       minLength: 1
       type: string
-    title: Exclude
     type: array
   flows:
     default: {}
@@ -2124,7 +1814,6 @@ properties:
     patternProperties:
       ^[\w-]+$:
         $ref: '#/$defs/FlowSettings'
-    title: Flows
     type: object
   finetunings:
     default: {}
@@ -2132,7 +1821,6 @@ properties:
     patternProperties:
       ^[\w-]+$:
         $ref: '#/$defs/FinetuningSettings'
-    title: Finetunings
     type: object
   refinements:
     default: {}
@@ -2147,17 +1835,14 @@ properties:
               default: 1500
               description: maximum number of Adam steps for the pose
               minimum: 1
-              title: Steps
               type: integer
             learning_rate:
               default: 0.001
               description: learning rate of those steps
               exclusiveMinimum: 0
-              title: Learning Rate
               type: number
             weights:
               $ref: '#/$defs/PaperWeights'
-          title: PaperSettings
           type: object
         - additionalProperties: false
           description: How the guided method refines the pose.
@@ -2168,84 +1853,71 @@ properties:
                 A smaller sigma makes its term of [the energy](../docs/method.md#refining-the-pose) stronger.
                 Speeds are in m per 0.1 s
               exclusiveMinimum: 0
-              title: Sigma Prior M
               type: number
             sigma_keypoint_m:
               default: 0.03
               description: distance of a projected joint from its keypoint
               exclusiveMinimum: 0
-              title: Sigma Keypoint M
               type: number
             sigma_flow_m:
               default: 0.03
               description: difference between a projected joint's motion and the flow
               exclusiveMinimum: 0
-              title: Sigma Flow M
               type: number
             sigma_flow_per_speed:
               default: 0.2
               description: fraction of the joint's speed that is added to that sigma, as the flow's error
                 grows with it
               exclusiveMinimum: 0
-              title: Sigma Flow Per Speed
               type: number
             sigma_bone_m:
               default: 0.01
               description: rate of change of a bone's length
               exclusiveMinimum: 0
-              title: Sigma Bone M
               type: number
             sigma_trunk_m:
               default: 0.05
               description: the same for the distance from hip to shoulder, where the back bends
               exclusiveMinimum: 0
-              title: Sigma Trunk M
               type: number
             sigma_contact_m:
               default: 0.02
               description: speed of an ankle whose foot is on the ground
               exclusiveMinimum: 0
-              title: Sigma Contact M
               type: number
             sigma_stance_m:
               default: 0.004
               description: the same if the contact lasts for half a second
               exclusiveMinimum: 0
-              title: Sigma Stance M
               type: number
             sigma_acceleration_m:
               default: 0.05
               description: acceleration of a joint relative to the root; more where the estimate moves
                 fast
               exclusiveMinimum: 0
-              title: Sigma Acceleration M
               type: number
             sigma_acceleration_per_speed:
               default: 0.3
               description: fraction of the joint's speed that is added to that sigma, as fast limbs accelerate
                 more
               exclusiveMinimum: 0
-              title: Sigma Acceleration Per Speed
               type: number
             sigma_root_xy_m:
               default: 0.1
               description: acceleration of the root parallel to the image
               exclusiveMinimum: 0
-              title: Sigma Root Xy M
               type: number
             sigma_root_z_m:
               default: 0.004
               description: acceleration of the root in depth. It is small, because errors in the person's
                 scale look like motion. In a jump, it rises up to `sigma_root_xy_m`
               exclusiveMinimum: 0
-              title: Sigma Root Z M
               type: number
             sigma_rotation_deg:
               default: 24.0
               description: global rotation of the estimate relative to the true pose, at an `error_mm`
                 of 60
               exclusiveMinimum: 0
-              title: Sigma Rotation Deg
               type: number
             flow:
               default: dense
@@ -2254,7 +1926,6 @@ properties:
               enum:
               - dense
               - sparse
-              title: Flow
               type: string
             network:
               anyOf:
@@ -2264,18 +1935,14 @@ properties:
               default: true
               description: whether [our network](../docs/lifter.md) corrects the pose's depth, or a file
                 with other weights
-              title: Network
             repair:
               default: true
               description: whether left/right swaps, lost limbs and outliers are repaired
-              title: Repair
               type: boolean
             follow_flow:
               default: true
               description: '`false` uses the flow only for the repair and for foot contacts'
-              title: Follow Flow
               type: boolean
-          title: PoseSettings
           type: object
         - additionalProperties: false
           description: How the algorithm `filter` smooths the pose.
@@ -2286,11 +1953,8 @@ properties:
               enum:
               - gaussian
               - savitzky_golay
-              title: Filter
               type: string
-          title: FilterSettings
           type: object
-    title: Refinements
     type: object
   methods:
     default:
@@ -2299,7 +1963,6 @@ properties:
     items:
       $ref: '#/$defs/MethodEntry'
     minItems: 1
-    title: Methods
     type: array
   show:
     anyOf:
@@ -2309,7 +1972,6 @@ properties:
     default: null
     description: the row whose page and exports are directly in the folder of a sequence. By default,
       it is the last one without `compared_with`
-    title: Show
   device:
     default: auto
     description: '`cpu`, `cuda`, or `auto` for a GPU if there is one'
@@ -2317,13 +1979,11 @@ properties:
     - auto
     - cpu
     - cuda
-    title: Device
     type: string
   results:
     default: results
     description: folder for all results
     pattern: ^[^{}]*[^{}/]$
-    title: Results
     type: string
   exports:
     default:
@@ -2345,18 +2005,15 @@ properties:
       - flow/flo
       - flow/kitti
       type: string
-    title: Exports
     type: array
   allow_missing:
     default: false
     description: '`true` skips sequences whose files are missing'
-    title: Allow Missing
     type: boolean
   allow_outdated:
     default: false
     description: '`true` writes the tables without [checking their scores](../docs/results.md#the-check-before-a-table).
       They then say so'
-    title: Allow Outdated
     type: boolean
   metrics:
     anyOf:
@@ -2367,16 +2024,14 @@ properties:
       type: array
     - type: 'null'
     default: null
-    description: the [metrics](../docs/results.md#metrics) of `table.md`, `table.tex` and `comparison.pdf`,
-      such as `[mpjpe_mm, epe_px]`
-    title: Metrics
+    description: the [metrics](../docs/results.md#metrics) of the tables and of `comparison.pdf`, such
+      as `[mpjpe_mm, epe_px]`
   downloads:
     default: {}
     description: '[files to download](#downloads)'
     patternProperties:
       ^[A-Za-z0-9_][A-Za-z0-9_-]*$:
         $ref: '#/$defs/Download'
-    title: Downloads
     type: object
   extract:
     anyOf:
@@ -2385,12 +2040,10 @@ properties:
     - type: 'null'
     default: null
     description: the keys of the rule `extract`, for [a data set](../docs/data-set.md#on-a-cluster)
-    title: Extract
   custom:
     additionalProperties: true
     default: {}
     description: any keys for [rules that you add](../workflow/rules/README.md#a-rule-of-your-own)
-    title: Custom
     type: object
   human36m:
     anyOf:
@@ -2402,5 +2055,4 @@ properties:
     - $ref: '#/$defs/ThreeDpw'
     - type: 'null'
     default: null
-title: Config
 type: object

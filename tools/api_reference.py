@@ -1,0 +1,107 @@
+"""The reference of the Python API, API.md, from the docstrings."""
+
+import inspect
+import textwrap
+from collections.abc import Iterator
+from operator import attrgetter
+
+import griffe
+
+import flowpose
+from tools import ROOT
+
+_INTRODUCTION = """\
+# The Python API
+
+<!-- `make docs` writes this page from the docstrings. -->
+
+After `pip install .`, `import flowpose` provides these names. For a flow network, install
+`.[torch]`. [The example](docs/example.md) shows how they work together. In the examples below,
+`video` is `flowpose.steps.fetch_demo_video()`, and `weights` is a RAFT checkpoint.
+
+The classes in `flowpose.settings` have the keys of [a config](config/README.md): `FrameSettings`
+(`frames`), `EstimateSettings` (`estimators`), `FlowSettings` (`flows`), `FinetuningSettings`
+(`finetunings`), and `PoseSettings`, `PaperSettings` and `FilterSettings` (`refinements`)."""
+_STEPS = """estimate_flow adapt_flow filter_pose finetune estimate_finetuned_flow refine_pose_paper
+load_raft mpjpe pa_mpjpe extract_video extract_videos list_videos read_first_frames
+fetch_demo_video"""
+SECTIONS = {
+    "A video": ["video_poses", "VideoPoses", "Person", "video_flow", "OpticalFlow", "InputError"],
+    "The methods, on one person": [
+        "Clip",
+        "refine_pose",
+        "Pose",
+        "bootstrap",
+        "Cycles",
+        "evaluate",
+    ],
+    "Single steps": [f"steps.{name}" for name in _STEPS.split()],
+}
+# The other members of these classes serve the library itself.
+_MEMBERS = {
+    "Person": [
+        *("joints_world", "seen", "frames", "shot", "score", "sure"),
+        *("angles", "angle_error", "uncertain", "save"),
+    ],
+    "Clip": ["from_video", "from_arrays", "to_skeleton"],
+    "Pose": ["joints_camera", "joints_world", "estimated"],
+}
+_TITLES = {"parameters": "Arguments", "returns": "Returns", "yields": "Yields"}
+
+
+def describe_api() -> str:
+    """Write the page in Markdown."""
+    package = griffe.load("flowpose", search_paths=[ROOT / "workflow/scripts"])
+    contents = (
+        f"* **{title}:** "
+        + ", ".join(f"[`{name}`](#{name.replace('.', '').lower()})" for name in own)
+        for title, own in SECTIONS.items()
+    )
+    blocks = [_INTRODUCTION, "\n".join(contents)]
+    for title, names in SECTIONS.items():
+        blocks.append(f"## {title}")
+        for name in names:
+            item = package[name].final_target if package[name].is_alias else package[name]
+            blocks += [f"### `{name}`", *_describe(name, item)]
+            blocks += _describe_members(name, item) if item.is_class else []
+    return "\n\n".join(blocks) + "\n"
+
+
+def _describe_members(name: str, item: griffe.Class) -> Iterator[str]:
+    for key, member in item.members.items():
+        is_shown = key in _MEMBERS[name] if name in _MEMBERS else not key.startswith("_")
+        if is_shown and member.docstring:
+            yield f"#### `{name}.{key}`"
+            yield from _describe(f"{name}.{key}", member)
+
+
+def _describe(name: str, item: griffe.Object) -> Iterator[str]:
+    """Yield the signature of a function, and the paragraphs of any docstring."""
+    if item.is_function:
+        yield f"```python\n{_format_signature(name)}\n```"
+    options = dict.fromkeys(["returns_multiple_items", "returns_named_value"], False)
+    for section in item.docstring.parse("google", **options):
+        kind = section.kind.value
+        if kind == "text":
+            yield section.value
+        elif kind == "examples":
+            yield "\n\n".join(f"```pycon\n{text}\n```" for _, text in section.value)
+        elif kind in ("returns", "yields"):
+            yield f"**{_TITLES[kind]}:** {_join_lines(section.value[0].description)}"
+        else:
+            yield f"**{_TITLES.get(kind, kind.capitalize())}:**"
+            yield "\n".join(
+                f"* `{getattr(entry, 'name', entry.annotation)}`: {_join_lines(entry.description)}"
+                for entry in section.value
+            )
+
+
+def _format_signature(name: str) -> str:
+    """Write the parameters with their defaults. The docstring has their types and shapes."""
+    parameters = inspect.signature(attrgetter(name)(flowpose)).parameters.values()
+    plain = [item.replace(annotation=item.empty) for item in parameters if item.name != "self"]
+    return textwrap.fill(f"{name}{inspect.Signature(plain)}", 90, subsequent_indent="    ")
+
+
+def _join_lines(text: str) -> str:
+    return " ".join(text.split())

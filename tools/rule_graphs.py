@@ -1,0 +1,107 @@
+"""The pictures of the rules, from Snakemake's plan for one sequence."""
+
+import re
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import yaml
+
+from tools import ROOT
+
+# The picture of each algorithm.
+PICTURES = {"guided": ROOT / "docs/rules.dot", "paper": ROOT / "docs/rules_paper.dot"}
+# These rules compute nothing.
+_HIDDEN_RULES = (
+    "fetch_download",
+    "unpack_download",
+    "write_settings",
+    "gather_scores",
+    "copy_table",
+)
+# The rules of the paper's five stages.
+_STAGES = {
+    "1. Frames": "extract_frames",
+    "2. Labels": "prepare_videopose3d_npz",
+    "3. Estimates": "fetch_metro|fetch_dcpose",
+    "4. Finetuning: first cycle": "finetune|estimate_finetuned_flow|refine_pose_paper",
+    "Second cycle": ".*_again",
+    "5. Errors": "score|make_tables",
+}
+# A plan needs only the names of these files.
+_HUMAN36M = "Videos/Walking.60457274.mp4", "MyPoseFeatures/D3_Positions/Walking.cdf"
+
+# A rule, its inputs and its outputs.
+Job = tuple[str, list[str], list[str]]
+
+
+def make_config(algorithm: str) -> dict:
+    """Reduce the paper's experiment, or else the demo, to one sequence and one method."""
+    name = "h36m" if algorithm == "paper" else "config"
+    config = yaml.safe_load((ROOT / f"config/{name}.yaml").read_text())
+    if algorithm == "paper":
+        config["human36m"] |= {
+            "subjects": ["S9"],
+            "actions": ["Walking"],
+            "raw": {"S9": "data/h36m/S9"},
+        }
+        return config | {"methods": [config["methods"][-1] | {"cycles": 2}]}
+    del config["sequences"]["cam04"]
+    return config | {"methods": [{"algorithm": algorithm}]}
+
+
+def plan_jobs(algorithm: str) -> list[Job]:
+    """Ask Snakemake for the jobs of an algorithm."""
+    command = [sys.executable, "-m", "snakemake", "--dry-run", "--snakefile", ROOT / "Snakefile"]
+    command += ["results/table.csv", "--configfile", "one.yaml"]
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, "one.yaml").write_text(yaml.safe_dump(make_config(algorithm)))
+        for file in (Path(folder, "data/h36m/S9", name) for name in _HUMAN36M):
+            file.parent.mkdir(parents=True)
+            file.touch()
+        plan = subprocess.check_output(command, cwd=folder, stderr=subprocess.STDOUT, text=True)
+    jobs = re.findall(r"^(?:local)?rule (\w+):\n    input: (.*)\n    output: (.*)", plan, re.M)
+    return [(rule, inputs.split(", "), outputs.split(", ")) for rule, inputs, outputs in jobs]
+
+
+def find_parents(jobs: list[Job]) -> list[set[int]]:
+    """Find the jobs that each job needs, also by way of a hidden one, unless others imply them."""
+    maker = {file: n for n, (*_, outputs) in enumerate(jobs) for file in outputs}
+
+    def find_ancestors(n: int) -> set[int]:
+        parents = {maker[file] for file in jobs[n][1] if file in maker}
+        return parents.union(*map(find_ancestors, parents))
+
+    shown = {n for n, (rule, *_) in enumerate(jobs) if rule not in _HIDDEN_RULES}
+    ancestors = [find_ancestors(n) & shown for n in range(len(jobs))]
+    return [own.difference(*(ancestors[n] for n in own)) for own in ancestors]
+
+
+def draw_jobs(algorithm: str) -> str:
+    """Describe the rules of an algorithm for Graphviz."""
+    jobs = sorted(plan_jobs(algorithm), key=lambda job: job[2])
+    # The initial estimate is scored, too. Its arrows would only cross the picture.
+    jobs = [job for job in jobs if "/scores/initial." not in job[2][0]]
+    lines = [
+        "graph [dpi=90, nodesep=0.25, ranksep=0.3, newrank=true]",
+        'graph [fontname="sans bold", fontsize=12, labeljust=l]',
+        'graph [style="rounded,filled", fillcolor="#eaf2fa", pencolor="#0072b2"]',
+        'node [shape=box, style="rounded,filled", fillcolor=white, fontname=sans, fontsize=11]',
+        "edge [color=gray30, arrowsize=0.7]",
+    ]
+    rules = []
+    for (rule, _, outputs), parents in zip(jobs, find_parents(jobs), strict=True):
+        if rule not in _HIDDEN_RULES:
+            rules.append(rule)
+            name = Path(outputs[0]).name
+            file = {"score": "scores/*.h5"}.get(rule, "download" if "fetch" in rule else name)
+            lines.append(f"{rule} [label=<<b>{rule}</b><br/>{file}>]")
+            lines += [f"{jobs[parent][0]} -> {rule}" for parent in sorted(parents)]
+    for n, (title, pattern) in enumerate(_STAGES.items() if algorithm == "paper" else ()):
+        members = "; ".join(rule for rule in rules if re.fullmatch(pattern, rule))
+        # The arrows come from above, except in the first row.
+        keys = f'label="{title}"; labelloc={"t" if n < 3 else "b"}; rank=same'
+        lines.append(f"subgraph cluster_{n} {{ {keys}; {members} }}")
+    body = "".join(f"    {line}\n" for line in lines)
+    return f"// `make docs` generates this file from the rules.\ndigraph {{\n{body}}}\n"
