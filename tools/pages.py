@@ -29,8 +29,5 @@ def replace_part(page: str, name: str, text: str) -> str:
 
 
 def write_results(page: str, command: str, part: str, table: str) -> None:
-    """Write a table into a page. In the docs, a line under it names its command."""
-    if page.startswith("docs/"):
-        what = {0: "this sentence", 1: "this table"}.get(table.count("\n|---"), "these tables")
-        table += f"\n\n`{command}` writes {what}."
+    """Write a table into a page of the repository, below the comment that names its command."""
     (ROOT / page).write_text(replace_part((ROOT / page).read_text(), f"{command}: {part}", table))

@@ -23,7 +23,8 @@ from flowpose.io.storage.pose_file import read_pose
 from flowpose.io.storage.truth_file import read_truth
 from planning.records import read_record
 from tools import ROOT
-from tools.pages import make_table, write_results
+from tools.pages import make_table, mark_lowest, write_results
+from tools.results_page import write_results_page
 
 # The page, the name of the part in it, and its table.
 Part = tuple[str, str, str]
@@ -31,24 +32,25 @@ Part = tuple[str, str, str]
 _POSE_METRICS = ("mpjpe_mm", "pa_mpjpe_mm")
 # These name the file with a method's scores, in this order.
 _ID_COLUMNS = ["algorithm", "estimator", "flow", "finetuning", "refinement", "crop_flow", "cycles"]
+_GUIDED = "the guided method"
 _TIME_HEADING = "CPU time per pair (s)"
 _POSE_LOG = re.compile("(refine|filter)_pose")
 # The rows of the guided method's flow, by their names in the configs.
 _GUIDED_TITLES = {
-    "guided": "guided, with RAFT",
+    "guided": "the guided method with RAFT",
     "initial estimate, dis": "DIS",
-    "guided with DIS": "guided, with DIS",
+    "guided with DIS": "the guided method with DIS",
 }
 _CONTROL_TITLES = {
-    "without pose motion": "control: guided with RAFT, without the pose's motion",
-    "DIS without pose motion": "control: guided with DIS, without the pose's motion",
+    "without pose motion": "control: with RAFT, without the pose's motion",
+    "DIS without pose motion": "control: with DIS, without the pose's motion",
 }
 
 
-def read_table(dataset: str, time_poses: bool = False) -> pd.DataFrame:
-    """Read table.csv by sequence and method, and add the means as the sequence "mean"."""
-    table = pd.read_csv(ROOT / "results" / dataset / "table.csv")
-    table["seconds"] = table.apply(sum_time, axis=1, time_poses=time_poses) / (table.n_frames - 1)
+def read_table(dataset: str) -> pd.DataFrame:
+    """Read sequences.csv by sequence and method, and add the means as the sequence "mean"."""
+    table = pd.read_csv(ROOT / "results" / dataset / "sequences.csv")
+    table["seconds"] = table.apply(sum_time, axis=1) / (table.n_frames - 1)
     means = table.groupby("method", as_index=False, sort=False).mean(numeric_only=True)
     # A mean over only some of the scored sequences could not be compared with the others.
     is_untimed = table.n_frames.notna() & table.seconds.isna()
@@ -56,10 +58,9 @@ def read_table(dataset: str, time_poses: bool = False) -> pd.DataFrame:
     return pd.concat([table, means.assign(sequence="mean")]).set_index(["sequence", "method"])
 
 
-def sum_time(row: pd.Series, time_poses: bool) -> float:
-    """Add the processor time of all flows, crops and finetunings that a row of table.csv needs, s.
+def sum_time(row: pd.Series) -> float:
+    """Add the processor time of all flows, crops and finetunings that a row of the table needs, s.
 
-    `time_poses` adds the refinements.
     It is NaN without any such job, and if a finetuning has taken its steps from a checkpoint.
     """
     if pd.isna(row.n_frames):
@@ -70,7 +71,7 @@ def sum_time(row: pd.Series, time_poses: bool) -> float:
     needed = list_ancestors(dataset, f"{sequence}/scores/{method}.h5")
     seconds = []
     logs = sequence.glob("logs/*.log")
-    for log in (path.read_text() for path in logs if time_poses or not _POSE_LOG.match(path.name)):
+    for log in (path.read_text() for path in logs if not _POSE_LOG.match(path.name)):
         # The first line of a log names the job's outputs.
         is_needed = any(path in log.partition("\n")[0] for path in needed)
         if is_needed and (time := re.search(r"processor time: (\S+) s", log)):
@@ -114,9 +115,12 @@ def tabulate_metrics(rows: dict[str, pd.Series], names: Sequence[str]) -> str:
 
 
 def describe_demo() -> Iterator[Part]:
-    """All methods of the demo."""
+    """The demo's table.csv: all rows in results/README.md, and those that a run prints."""
+    table = pd.read_csv(ROOT / "results/demo/table.csv", index_col="method")
     names = *_POSE_METRICS, "accel_mm", "epe_px"
-    yield "docs/tutorial.md", "errors", tabulate_metrics(read_means("demo"), names)
+    write_results_page(tabulate_metrics(dict(table.iterrows()), names))
+    main = table[table.compared_with.isna() | (table.compared_with == "initial estimate")]
+    yield "README.md", "errors", tabulate_metrics(dict(main.iterrows()), names)
 
 
 def describe_paper() -> Iterator[Part]:
@@ -138,7 +142,7 @@ def describe_sintel() -> Iterator[Part]:
     scenes = list(table.index.unique("sequence").drop("mean"))
     titles = {
         "initial estimate, raft-small": "RAFT-small",
-        "paper": "the paper's method (fast)",
+        "paper": "the paper's method",
         **_GUIDED_TITLES,
         "paper without training": "control: the paper's cycles without training",
         **_CONTROL_TITLES,
@@ -196,21 +200,24 @@ def describe_h36m() -> Iterator[Part]:
     titles = {
         "initial estimate": "initial estimate",
         "Gaussian filter": "Gaussian filter",
-        "paper": "the paper's refinement",
+        "paper": "the paper's method",
         "paper without flow": "the same without flow",
-        "guided": "the guided method",
+        "guided": _GUIDED,
         "guided without flow": "the guided method without flow",
     }
     yield "docs/benchmarks.md", "errors", tabulate(titles, list(columns))
 
-    titles["guided"] = "flowpose"
-    timed, rows = read_table("h36m-sample", time_poses=True).loc["mean"], []
-    for label in ("initial estimate", "Gaussian filter", "paper", "guided"):
-        own = [timed.loc[f"{label}, {name}"] for name in ("c2f", "mediapipe")]
-        time = "" if label == "initial estimate" else f"{1000 * own[0].seconds:.1f}"
-        rows.append([titles[label], *map(format_errors, own), time])
-    heading = ["MPJPE / PA-MPJPE (mm)", "C2F", "MediaPipe", "CPU time per frame (ms)"]
-    yield "README.md", "errors", make_table(heading, rows)
+    labels = "initial estimate", "Gaussian filter", "paper", "guided"
+    errors = pd.DataFrame(
+        {
+            name: [means[f"{label}, {name}"].mpjpe_mm for label in labels]
+            for name in ("c2f", "mediapipe")
+        },
+        [titles[label] for label in labels],
+    )
+    heading = ["MPJPE (mm)", "starting from C2F", "starting from MediaPipe"]
+    cells = mark_lowest(errors, METRICS_BY_NAME["mpjpe_mm"].format).itertuples()
+    yield "README.md", "errors", make_table(heading, cells)
 
 
 def describe_good_poses() -> Iterator[Part]:
@@ -220,7 +227,7 @@ def describe_good_poses() -> Iterator[Part]:
     titles = {
         "initial estimate": "initial estimate",
         "Gaussian filter": "Gaussian filter",
-        "guided": "the guided method",
+        "guided": _GUIDED,
         "guided without flow": "the guided method without flow",
         "guided without network": "the guided method without the lifting network",
     }
@@ -253,8 +260,8 @@ def describe_clips() -> Iterator[Part]:
     table = read_table("evidence")
     clips = list(table.index.unique("sequence"))
     rows = (
-        [method, *(format_errors(table.loc[clip, method]) for clip in clips)]
-        for method in ("initial estimate", "guided")
+        [title, *(format_errors(table.loc[clip, method]) for clip in clips)]
+        for method, title in (("initial estimate",) * 2, ("guided", _GUIDED))
     )
     yield "docs/method.md", "clips", make_table(["", *clips], rows)
 
@@ -264,6 +271,7 @@ def describe_clips() -> Iterator[Part]:
     turned["mpjpe_mm"] = np.mean([score_in_camera_axes(clip) for clip in clips if clip != "mean"])
     initial = {"initial estimate": means.pop("initial estimate")}
     means = initial | {"only turned into the camera's axes": turned} | means
+    means = {_GUIDED if name == "guided" else name: row for name, row in means.items()}
     yield "docs/method.md", "ablation", tabulate_metrics(means, [*_POSE_METRICS, "accel_mm"])
 
     angles = [read_angles(clip) for clip in clips if clip != "mean"]
@@ -299,7 +307,7 @@ def tabulate_angle_errors(clips: list[list[dict[str, np.ndarray]]]) -> str:
 
     rows = (
         [title, *(f"{average_error(k, *column):.1f}" for column in columns)]
-        for k, title in ((1, "initial estimate"), (2, "guided"))
+        for k, title in ((1, "initial estimate"), (2, _GUIDED))
     )
     return make_table(["", *map(" ".join, columns)], rows)
 

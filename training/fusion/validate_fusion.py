@@ -65,7 +65,7 @@ def main() -> None:
     cv2.setNumThreads(1)
     with open_raft() as raft:
         tables = tabulate(files, DenseInverseSearch(), "DIS"), tabulate(files[::4], raft, "RAFT")
-    text = "\n\n".join([*tables, f"`{COMMAND}` writes these tables."])
+    text = "\n\n".join(tables)
     print(text)
     page = ROOT / "docs/fusion.md"
     page.write_text(replace_part(page.read_text(), f"{COMMAND}: errors", text))

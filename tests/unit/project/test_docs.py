@@ -1,7 +1,10 @@
 """The documents are up to date, and what they refer to exists."""
 
+import inspect
 import re
 import shlex
+import shutil
+import subprocess
 from pathlib import Path
 
 import mini_3dpw
@@ -11,14 +14,22 @@ from plans import read_dataset, touch
 from snakemake.cli import parse_config
 from snakemake.utils import update_config
 
+import flowpose
 from flowpose.api.poses import plan_poses
 from flowpose.api.video_flow import parse_video_flow
 from flowpose.settings import EnergySettings, ExtractionSettings
 from planning.configuration import Config
-from tools import generate
+from tools import api_reference, generate, rule_graphs
 
 ROOT = Path(__file__).parents[3]
-PATTERNS = "*.md", "config/*.md", "docs/*.md", "resources/*/README.md", "tests/*/README.md"
+PATTERNS = (
+    "*.md",
+    "config/*.md",
+    "docs/*.md",
+    "results/README.md",
+    "resources/*/README.md",
+    "tests/*/README.md",
+)
 PAGES = sorted(str(page.relative_to(ROOT)) for pattern in PATTERNS for page in ROOT.glob(pattern))
 FOLDERS = (
     "benchmarks|config|docs|envs|findings|flowpose|planning|profiles|tests|tools|training|workflow"
@@ -64,22 +75,43 @@ def test_the_schema_and_the_tables_of_keys_formats_and_metrics_are_those_of_the_
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("algorithm", generate.PICTURES)
+@pytest.mark.parametrize("algorithm", rule_graphs.PICTURES)
 def test_the_picture_shows_the_real_rules(algorithm):
-    assert generate.PICTURES[algorithm].read_text() == generate.draw_jobs(algorithm), (
+    assert rule_graphs.PICTURES[algorithm].read_text() == rule_graphs.draw_jobs(algorithm), (
         "type make docs"
     )
 
 
 @pytest.mark.parametrize("name", PAGES)
-def test_a_table_of_numbers_is_written_by_a_command_that_stands_beside_it(name):
+def test_a_table_of_numbers_is_written_by_a_command_that_a_comment_names(name):
     page = (ROOT / name).read_text()
-    parts = re.findall(r"<!-- (make results-[\w-]+).*? -->(.*?)<!-- end -->", page, re.DOTALL)
-    for command, text in parts:
-        assert re.search(f"`{command}[ `]", text)
+    for command in re.findall(r"<!-- (make results-[\w-]+).*? -->.*?<!-- end -->", page, re.DOTALL):
         assert f"\n{command.removeprefix('make ')}:" in (ROOT / "maintainers.mk").read_text()
     by_hand = re.sub(r"<!-- make .*?<!-- end -->", "", page, flags=re.DOTALL)
     assert not re.findall(r"^\|.*\| \**\d+\.\d+\** \|.*", by_hand, re.MULTILINE)
+
+
+def test_the_reference_has_every_public_name_with_its_arguments(caplog):
+    page = api_reference.describe_api()
+    assert not caplog.text, "a docstring does not fit its function"
+    public = set(flowpose.__all__)
+    public |= {f"steps.{name}" for name in flowpose.steps.__all__}
+    assert public == {name for names in api_reference.SECTIONS.values() for name in names}
+    for name in inspect.signature(flowpose.evaluate).parameters:
+        assert f"\n* `{name}`: " in page.partition("### `evaluate`")[2].partition("\n#")[0]
+
+
+def test_git_has_the_page_of_the_results_and_ignores_what_a_run_writes(tmp_path):
+    subprocess.run(["git", "init", "--quiet", tmp_path], check=True)
+    shutil.copy(ROOT / ".gitignore", tmp_path)
+    names = [
+        "results/README.md",
+        "results/table.csv",
+        "results/demo/figure.png",
+        "results/.cache/a",
+    ]
+    command = ["git", "check-ignore", *names]
+    assert subprocess.check_output(command, cwd=tmp_path, text=True).split() == names[1:]
 
 
 def list_configs(page):
