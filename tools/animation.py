@@ -7,52 +7,67 @@ import numpy as np
 import yaml
 from matplotlib.backends.backend_agg import FigureCanvasAgg
 from matplotlib.figure import Figure
+from mpl_toolkits.mplot3d import Axes3D
 from PIL import Image
 
 import flowpose
-from benchmarks.wild.flows import RAFT, run_raft
-from flowpose.flow.dis import search_flow
 from flowpose.geometry.frames import CropTransform
-from flowpose.geometry.skeletons import FLOW_BONES
 from flowpose.io.video.source import VideoFrames
-from flowpose.viz.palette import COLOURS, draw_lines, estimate_max_magnitude, flow_to_rgb
+from flowpose.viz.overlay import list_bones
+from flowpose.viz.palette import draw_lines, estimate_max_magnitude, flow_to_rgb
 from flowpose.viz.panels import draw_image
 from tools import ROOT
 
 # Every third frame gives 20 Hz. They are played at half the speed.
 FRAMES, RATE_HZ, FRAME_DURATION_MS = range(0, 100, 3), 20, 100
-SIDE_PX = 480
+SIDE_PX = 640
+# The view of the 3D pose turns by this angle to each side of the camera, which shows its depth.
+TURN_DEG = 30
 
 
-def draw_frame(images: dict[str, np.ndarray]) -> Image.Image:
-    """Draw RGB images side by side, below their titles."""
-    figure = Figure((10, 2.8), dpi=90)
-    figure.subplots_adjust(0.002, 0.01, 0.998, 0.9, wspace=0.03)
-    for panel, title in zip(figure.subplots(1, len(images)), images, strict=True):
-        draw_image(panel, title, images[title])
+def draw_3d_pose(axes: Axes3D, person: flowpose.Person, t: int) -> None:
+    """Draw a frame's pose above a grid on the ground. Matplotlib's third axis points up."""
+    joints = person.joints_world[..., [2, 0, 1]]
+    centre = joints.mean((0, 1)) * [1, 1, 0]
+    joints, (x, y, _) = joints - centre, person.camera_to_world[[2, 0, 1], 3] - centre
+    for position in np.linspace(-1, 1, 5):
+        axes.plot([position] * 2, [-1, 1], 0, color="0.8", linewidth=1)
+        axes.plot([-1, 1], [position] * 2, 0, color="0.8", linewidth=1)
+    for a, b, colour in list_bones(person):
+        axes.plot(*joints[t, [a, b]].T, color=colour, linewidth=3, solid_capstyle="round")
+    axes.set(xlim=(-1, 1), ylim=(-1, 1), zlim=(-0.1, 1.9))
+    axes.set_box_aspect((1, 1, 1), zoom=1.5)
+    turn = TURN_DEG * np.sin(2 * np.pi * t / len(joints))
+    axes.view_init(elev=12, azim=np.degrees(np.arctan2(y, x)) + turn)
+    axes.set_axis_off()
+
+
+def draw_frame(image: np.ndarray, person: flowpose.Person, t: int, flow: np.ndarray) -> Image.Image:
+    """Draw the video with its skeleton, the 3D pose and the flow's colours side by side."""
+    for a, b, colour in list_bones(person):
+        draw_lines(image, person.joints_2d[t][None, [a, b]], colour, 5)
+    figure = Figure((9, 3.25), dpi=92)
+    figure.subplots_adjust(0.002, 0.01, 0.998, 0.91, wspace=0.03)
+    draw_image(figure.add_subplot(1, 3, 1), "", image)
+    draw_3d_pose(figure.add_subplot(1, 3, 2, projection="3d"), person, t)
+    draw_image(figure.add_subplot(1, 3, 3), "", flow_to_rgb(flow))
+    for n, title in enumerate(["video", "3D pose", "optical flow"]):
+        figure.text((n + 0.5) / 3, 0.935, title, ha="center", fontsize=13)
     canvas = FigureCanvasAgg(figure)
     canvas.draw()
     return Image.fromarray(np.asarray(canvas.buffer_rgba())).convert("RGB")
 
 
 def main() -> None:
-    """Run the three methods, and write the animation."""
+    """Run the guided method, and write the animation."""
     view = yaml.safe_load((ROOT / "config/config.yaml").read_text())["sequences"]["cam01"]
-    whole = list(VideoFrames(view["video"], FRAMES, None))
+    whole = list(VideoFrames(flowpose.steps.fetch_demo_video(), FRAMES, None))
     crop = CropTransform.from_video_size(whole[0].shape[1::-1], view["crop"], SIDE_PX)
-    video, pairs = np.array([crop.apply(image) for image in whole]), range(len(whole) - 1)
+    video = np.array([crop.apply(image) for image in whole])
     people = flowpose.video_poses(video, fps=RATE_HZ)
-    flows = {
-        "DIS": [search_flow(video[t], video[t + 1]) for t in pairs],
-        "flowpose": list(flowpose.video_flow(video, people=people)),
-        RAFT: run_raft(video, pairs).flows,
-    }
-    joints = people[1].joints_2d
-    magnitude, images = estimate_max_magnitude(flows[RAFT]), []
-    for t in pairs:
-        draw_lines(video[t], joints[t][np.array(FLOW_BONES)], COLOURS["after"], 4)
-        colours = {name: flow_to_rgb(own[t] / magnitude) for name, own in flows.items()}
-        images.append(draw_frame({"the video and its pose": video[t], **colours}))
+    flows = np.asarray(flowpose.video_flow(video, people=people))
+    flows /= estimate_max_magnitude(flows)
+    images = [draw_frame(video[t], people[1], t, flow) for t, flow in enumerate(flows)]
     path = ROOT / "docs/animation.gif"
     images[0].save(path, append_images=images[1:], duration=FRAME_DURATION_MS, loop=0)
 
