@@ -78,7 +78,7 @@ def _describe_members(name: str, item: griffe.Class) -> Iterator[str]:
 def _describe(name: str, item: griffe.Object) -> Iterator[str]:
     """Yield the signature of a function, and the paragraphs of any docstring."""
     if item.is_function:
-        yield f"```python\n{_format_signature(name)}\n```"
+        yield f"```text\n{_format_signature(name)}\n```"
     options = dict.fromkeys(["returns_multiple_items", "returns_named_value"], False)
     for section in item.docstring.parse("google", **options):
         kind = section.kind.value
