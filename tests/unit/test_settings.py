@@ -1,6 +1,7 @@
 """The settings of the method, as the API and the workflow share them."""
 
 import inspect
+import re
 from pathlib import Path
 
 import numpy as np
@@ -86,13 +87,16 @@ def test_the_signatures_name_every_keyword():
 @pytest.mark.parametrize(
     ("keys", "line"),
     [
-        ({"refinement": "paper"}, "refinement: expected PoseSettings, a dictionary or one of gui"),
-        ({"refinement": {"steps": 3}}, "refinement.steps: unknown key"),
-        ({"flow": "none"}, "flow: expected FlowSettings, a dictionary or one of raft, "),
-        ({"flow": {"model": "dis", "weights": "a.pth"}}, "flow.weights: no effect with dis"),
-        ({"flow": {"model": "raft_small"}}, "flow.weights: must be set for raft_small"),
-        ({"flow": {"inference": "exact", "precision": "int8"}}, "flow.precision: int8 needs"),
-        ({"flow": {"model": "folder:flows"}}, "flow: only a Clip or a study"),
+        ({"refinement": "paper"}, "refinement: .*PoseSettings.*guided.*'paper'"),
+        ({"refinement": {"steps": 3}}, "refinement.steps: "),
+        ({"flow": "none"}, "flow: .*FlowSettings.*raft, .*'none'"),
+        ({"flow": {"model": "dis", "weights": "a.pth"}}, "flow.weights: .*dis"),
+        ({"flow": {"model": "raft_small"}}, "flow.weights: .*raft_small"),
+        (
+            {"flow": {"inference": "exact", "precision": "int8"}},
+            "flow.precision: .*int8.*inference: fast",
+        ),
+        ({"flow": {"model": "folder:flows"}}, "flow: .*folder"),
     ],
 )
 def test_a_wrong_part_is_refused_before_the_video_is_read(keys, line):
@@ -103,32 +107,25 @@ def test_a_wrong_part_is_refused_before_the_video_is_read(keys, line):
 @pytest.mark.parametrize(
     ("name", "values", "allowed"),
     [
-        ("frames.step", [0, 6.0, "three", True], "an integer of at least 1"),
+        ("frames.step", [0, 6.0, "three", True], r"\b1\b"),
         (
             "flow.model",
             ["raft"],
-            "raft_large, raft_small, dis, ptlflow:MODEL, FILE.py:FUNCTION or folder:PATH",
+            "raft_large, raft_small, dis, ptlflow:MODEL, FILE.py:FUNCTION.*folder:PATH",
         ),
-        ("refinement.sigma_bone_m", [0, np.inf, np.nan, True], "a number above 0"),
-        ("refinement.network", [3], "true, false, or the path of weights"),
-        ("height", [0.3, 172, "1.7 m", True], "a height in m, from 0.4 to 2.6"),
-        (
-            "crop",
-            [[1, 2, 3], [1, 2, 0, 4], "people"],
-            "[x, y, width, height] in whole px, or person",
-        ),
-        ("person", ["smallest", 0], "largest, or a number of at least 1"),
-        ("intrinsics", [[1500, 960, 540], [0, 1, 2, 3], "1500 px"], "[fx, fy, cx, cy] in px"),
-        (
-            "focal_length",
-            ["26 cm", "-3 mm", "0.0 mm", "1e3 px", "px"],
-            "a length with its unit, such as 1500 px or 26 mm",
-        ),
+        ("refinement.sigma_bone_m", [0, np.inf, np.nan, True], r"\b0\b"),
+        ("refinement.network", [3], "true.*false.*weights"),
+        ("height", [0.3, 172, "1.7 m", True], r"0\.4.*2\.6"),
+        ("crop", [[1, 2, 3], [1, 2, 0, 4], "people"], r"\[x, y, width, height\].*person"),
+        ("person", ["smallest", 0], r"largest.*\b1\b"),
+        ("intrinsics", [[1500, 960, 540], [0, 1, 2, 3], "1500 px"], r"\[fx, fy, cx, cy\]"),
+        ("focal_length", ["26 cm", "-3 mm", "0.0 mm", "1e3 px", "px"], "1500 px.*26 mm"),
     ],
 )
 def test_a_value_that_is_not_allowed_is_named_with_what_is(name, values, allowed):
     for value in values:
-        assert problems(**nested(name, value)) == [f"{name}: expected {allowed}, found {value!r}"]
+        (line,) = problems(**nested(name, value))
+        assert re.fullmatch(f"{name}: .*{allowed}.*{re.escape(repr(value))}", line)
 
 
 @pytest.mark.parametrize(
@@ -158,20 +155,18 @@ def test_texts_and_python_values_are_converted(name, given, expected):
 
 
 def test_all_errors_are_named_at_once_and_unknown_keys_with_those_allowed():
-    assert problems(finetuning={"epochs": "-1", "stpes": 1}) == [
-        "finetuning.epochs: expected an integer of at least 1, found -1",
-        "finetuning.stpes: unknown key; allowed: mode, epochs, max_steps, learning_rate, "
-        "batch_norm, loss, "
-        "limb_width",
-    ]
+    wrong, unknown = problems(finetuning={"epochs": "-1", "stpes": 1})
+    assert re.fullmatch(r"finetuning.epochs: .*\b1\b.*-1", wrong)
+    allowed = "mode, epochs, max_steps, learning_rate, batch_norm, loss, limb_width"
+    assert unknown.startswith("finetuning.stpes: ") and allowed in unknown
 
 
 @pytest.mark.parametrize("frames", [{"step": 3, "rate": 10}, {"width": 224, "max_side": 320}])
 def test_two_keys_that_say_the_same_otherwise_are_refused(frames):
     one, other = frames
     both = f"{{{one}: {frames[one]}, {other}: null}}"
-    expected = f"frames.{one}: {other} is set, too; set one of them to null: frames={both}"
-    assert problems(frames=frames) == [expected]
+    (line,) = problems(frames=frames)
+    assert line.startswith(f"frames.{one}: ") and f"frames={both}" in line
 
 
 @pytest.mark.parametrize(
@@ -191,21 +186,21 @@ def test_estimates_are_of_a_pose_and_of_keypoints(short, pose, keypoints):
 @pytest.mark.parametrize(
     ("estimates", "lines"),
     [
-        (METRO, ["keypoints.file: this key must be set"]),
+        (METRO, ["keypoints.file: "]),
         (
             {"pose": {"file": "m.npz"}, "keypoints": {"format": "openpose", "file": "a.json"}},
             [
-                "keypoints.file: unknown key; allowed: format, folder",
-                "keypoints.folder: this key must be set",
-                "pose.format: expected one of mediapipe, metro, model, ",
+                "keypoints.file: .*format, folder",
+                "keypoints.folder: ",
+                "pose.format: .*mediapipe, metro, model, ",
             ],
         ),
-        ({"pose": DCPOSE}, ["pose.format: expected one of mediapipe, metro, model, "]),
+        ({"pose": DCPOSE}, ["pose.format: .*mediapipe, metro, model, "]),
     ],
 )
 def test_a_format_wants_its_own_keys_and_no_others(estimates, lines):
     for line, expected in zip(problems(estimator=estimates), lines, strict=True):
-        assert line.startswith(f"estimator.{expected}")
+        assert re.match(f"estimator.{expected}", line)
 
 
 def test_settings_cannot_be_changed():

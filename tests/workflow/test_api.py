@@ -262,7 +262,7 @@ def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
         )
     result.save(Path("my.csv"))
     assert len(pd.read_csv("my.csv")) >= len(result.time)
-    with pytest.raises(flowpose.InputError, match=r"pose.xlsx: unknown format .*\.trc"):
+    with pytest.raises(flowpose.InputError, match=r"pose.xlsx: .*\.trc"):
         result.save("pose.xlsx")
 
 
@@ -270,18 +270,18 @@ def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
     ("call", "message"),
     [
         (lambda demo: flowpose.Clip.from_video("none.mp4", height=170), "height"),
-        (lambda demo: flowpose.Clip.from_video("none.mp4", frames={"hz": 9}), "hz: unknown key"),
+        (lambda demo: flowpose.Clip.from_video("none.mp4", frames={"hz": 9}), "hz: "),
         (
             lambda demo: flowpose.steps.estimate_flow(
                 demo["clip"], flow={"model": "dis", "iterations": 3}
             ),
-            "flow.iterations: no effect",
+            r"flow.iterations: .*\bdis\b",
         ),
         (
             lambda demo: flowpose.refine_pose(demo["clip"], demo["flows"][1:]),
-            r"flows: expected the shape \(4, ",
+            r"flows: .*\(4, ",
         ),
-        (lambda demo: flowpose.bootstrap(demo["clip"], cycles=0), "cycles: expected an integer"),
+        (lambda demo: flowpose.bootstrap(demo["clip"], cycles=0), r"cycles: .*\b0\b"),
     ],
 )
 def test_wrong_arguments_are_named(demo, call, message):
@@ -290,7 +290,7 @@ def test_wrong_arguments_are_named(demo, call, message):
 
 
 @pytest.mark.parametrize(
-    ("model", "message"), [("raft_small", ".weights: must be set"), ("folder:a", ": cannot be a")]
+    ("model", "message"), [("raft_small", ".weights: .*raft_small"), ("folder:a", ": .*folder")]
 )
 def test_a_wrong_flow_for_the_crops_is_refused(demo, model, message):
     arguments = demo["clip"], demo["flows"], demo["pose"]

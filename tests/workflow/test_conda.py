@@ -71,10 +71,7 @@ def test_a_bare_snakemake_makes_the_same_table_and_explains_failures(folder):
     (project.folder / "inputs" / "right.avi").write_text("no video")
     run = run_bare(folder, TABLE)
     assert not run.ok and "ModuleNotFoundError" not in run.text, run.text
-    assert (
-        "right/logs/extract_frames.log: extract_frames right: inputs/right.avi: not a video that"
-        in run.text
-    )
+    assert "right/logs/extract_frames.log: extract_frames right: inputs/right.avi: " in run.text
 
 
 def test_mediapipes_package_runs_in_its_own_environment(folder, downloads):

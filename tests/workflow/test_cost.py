@@ -19,7 +19,7 @@ from planning.cost import Extent, check_scratch, describe_disk, estimate_flow_by
 # Human3.6M's test set has 59 sequences with 27,100 pairs. The longest has about 1,200.
 N_PAIRS, LONGEST_PAIRS = 27_100, 1_174
 H36M = "config/h36m.yaml"
-NO_GPU = r"no GPU was found, .* about ([\d,]+) core hours .*add device=cpu to --config"
+NO_GPU = r"device: auto: .* ([\d,]+) core hours.*device=cpu"
 
 
 def write_long_video(path: Path, n_pairs: int) -> None:
@@ -59,7 +59,7 @@ def without_gpu(monkeypatch):
 
 def read_disk(text: str) -> float:
     """The bytes that `check` has stated."""
-    found = re.search(r"their flows take about (\S+) ([MG]B)", text)
+    found = re.search(r"\d pairs.*? ([\d,.]+) ([MG]B)", text)
     assert found, text
     return float(found[1].replace(",", "")) * {"MB": 1e6, "GB": 1e9}[found[2]]
 
@@ -76,10 +76,10 @@ def test_the_disk_grows_with_the_frames_and_counts_shared_flows_once(h36m, tmp_p
     sequences = {n: shared | {"settings": {"frames": frames | {"width": n}}} for n in (1000, 500)}
     sequences["bad"] = shared | {"video": __file__, "settings": {}}
     text = describe_disk(sequences, str(tmp_path))
-    assert "2,348 pairs of frames" in text and "cannot be measured: bad." in text
+    assert "2,348 pairs" in text and re.search(r"\bbad\b", text)
     assert read_disk(text) == pytest.approx(1.25 * LONGEST_PAIRS * 1_002_000 * 8.98, rel=0.01)
     assert "temporary" not in text
-    assert "up to 9.4 GB in the temporary folder" in describe_disk(sequences, ".", str(tmp_path))
+    assert re.search(r" 9\.4 GB.*temporary", describe_disk(sequences, ".", str(tmp_path)))
 
 
 def test_a_temporary_folder_in_memory_must_fit_into_the_job(tmp_path, monkeypatch):
@@ -89,15 +89,15 @@ def test_a_temporary_folder_in_memory_must_fit_into_the_job(tmp_path, monkeypatc
     extent = Extent(2000, 10**6)
     check_scratch(extent, "/ram/disk/job", 4000)
     check_scratch(extent, "/ram/job", 20_000)
-    with pytest.raises(InputError, match=r"/ram/job: .* 16.0 GB .* in memory.* 4,000 MB .*TMPDIR"):
+    with pytest.raises(InputError, match=r"/ram/job: .* 16.0 GB.* 4,000 MB.*TMPDIR"):
         check_scratch(extent, "/ram/job", 4000)
-    assert "It is in memory" in describe_disk({}, ".", "/ram/job")
+    assert "TMPDIR" in describe_disk({}, ".", "/ram/job")
 
 
 @pytest.mark.slow
 def test_check_computes_nothing_and_outdates_nothing(project):
     run = project.snakemake(target="check")
-    assert run.ok and run.jobs() == {"check": 1} and "8 pairs of frames" in run.text, run.text
+    assert run.ok and run.jobs() == {"check": 1} and "8 pairs" in run.text, run.text
     assert project.planned() == {} and project.planned(target="check") == run.jobs()
 
 
@@ -115,7 +115,7 @@ def test_check_names_each_download_that_fails_and_where_to_put_it(project):
     run = project.snakemake(target="check")
     assert not run.ok
     for name in downloads:
-        assert f"save it as resources/downloads/{name}/fetched/{name}.pth" in run.text, run.text
+        assert f"resources/downloads/{name}/fetched/{name}.pth" in run.text, run.text
 
 
 @pytest.fixture
@@ -152,8 +152,9 @@ def test_its_job_stops_too_but_other_targets_run(long_training):
 def test_a_finetuning_does_not_begin_without_the_space_that_check_states(long_training):
     long_training.edit("workflow/scripts/planning/cost.py", "_BYTES = 8", "_BYTES = 10**12")
     run = long_training.snakemake("--config", "device=cpu", target=["check", "table"])
-    assert "Each finetuning needs up to 65,536,000.0 GB" in run.text, run.text
-    assert re.search("needs 65,536,000.0 GB .* are free .*set TMPDIR", run.text), run.text
+    # `check` prints to the standard output, which comes before the error of the finetuning.
+    stated, *_, refused = (line for line in run.text.splitlines() if "65,536,000.0 GB" in line)
+    assert "finetune right" not in stated and re.search("finetune right.*TMPDIR", refused), run.text
     assert not run.ok and "the training begins" not in run.text
 
 

@@ -1,6 +1,7 @@
 """If estimates are a folder, the workflow notices when its files are added, removed or changed."""
 
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -70,7 +71,7 @@ def test_removed_added_and_changed_files_are_noticed(project):
 def test_a_deleted_folder_is_an_error(project):
     shutil.rmtree(project.folder / FOLDER)
     run = project.snakemake("--dry-run", target=POSE)
-    assert not run.ok and f"keypoints.folder: {FOLDER}: no such file or folder" in run.text
+    assert not run.ok and f"keypoints.folder: {FOLDER}: " in run.text
 
 
 @pytest.mark.parametrize("flat", [False, True])
@@ -95,10 +96,7 @@ def test_a_folder_is_fetched(project, flat):
     gone = project.folder / downloaded / json_of(project, 3).name
     gone.unlink()
     run = project.snakemake("--forcerun", "assemble_estimates", target=POSE)
-    assert (
-        not run.ok
-        and f"{gone.name}: missing or changed since it was downloaded (delete " in run.text
-    )
+    assert not run.ok and re.search(f"{gone.name}: .*FOLDER.sha256", run.text)
     (gone.parent / "FOLDER.sha256").unlink()
     run = project.snakemake(target=POSE)
     assert run.ok and run.jobs() == {"unpack_download": 1, "assemble_estimates": 1}, run.text

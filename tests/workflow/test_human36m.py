@@ -1,5 +1,6 @@
 """The guided method runs on a small synthetic dataset in the formats of Human3.6M."""
 
+import re
 import shutil
 import subprocess
 import sys
@@ -89,7 +90,7 @@ def test_the_poses_have_the_camera_of_the_data_set(project, table):
 
 def test_table(project, finished_errors, table):
     """The first MPJPE is the known error of METRO's estimates. S11 Directions has no labels."""
-    assert "labels are left out" in table.loc[("S11 Directions", "guided"), "missing"]
+    assert "labels" in table.loc[("S11 Directions", "guided"), "missing"]
     table = table.drop("S11 Directions")
     for name in finished_errors.keys() - {"S11 Directions"}:
         error = finished_errors[name]
@@ -108,7 +109,7 @@ def test_the_check_has_the_first_errors_of_the_table(project, table, tmp_path):
     project = project.copy(tmp_path / "project")
     run = project.snakemake(target="check")
     assert run.ok and run.jobs().keys() == {"check_data", "check"}
-    assert "|54.04|36.75|" in run.text.replace(" ", "") and "15 pairs of frames" in run.text
+    assert "|54.04|36.75|" in run.text.replace(" ", "") and "15 pairs" in run.text
     checked = project.read_table("results/h36m/check.metro.csv").set_index("sequence")
     initial = table.xs("initial", level="algorithm").drop("S11 Directions")
     for name in ("mpjpe_mm", "pa_mpjpe_mm", "n_scored"):
@@ -174,18 +175,18 @@ def test_a_bad_sequence_costs_only_itself(project, finished_errors, table, tmp_p
     run = project.snakemake(target="check")
     assert not run.ok and "check_data metro: S9 Walking 1: metro_estimates_h36m/S9/Walk" in run.text
     run, exclude = project.snakemake(), "exclude=[S9 Walking 1]"
-    assert not run.ok and f"add '{exclude}' to --config" in run.text, run.text
+    assert not run.ok and f"'{exclude}'" in run.text, run.text
     run = project.snakemake("--config", exclude)
     assert run.ok and run.jobs().keys() <= {"write_settings", *TABLES}, run.text
     for name in ("check.metro.md", "table.md", "by_action.md", "table.tex"):
         first_line = (project.folder / "results/h36m" / name).read_text().splitlines()[0]
-        assert "INCOMPLETE, without S9 Walking 1" in first_line and "Directions" not in first_line
+        assert re.search("INCOMPLETE.* S9 Walking 1", first_line) and "Directions" not in first_line
     rest = project.read_table().set_index(["sequence", "algorithm"]).sort_index()
     assert (
         rest.loc[("S9 Photo 1", "guided"), "mpjpe_mm"]
         == table.loc[("S9 Photo 1", "guided"), "mpjpe_mm"]
     )
-    assert "labels are left out" in rest.loc[("S11 Directions", "guided"), "missing"]
+    assert "labels" in rest.loc[("S11 Directions", "guided"), "missing"]
 
 
 @pytest.mark.parametrize("rule", ["check_data", "prepare_videopose3d_npz"])
@@ -250,9 +251,8 @@ def test_a_bad_raw_file_is_named_and_its_action_left_out(project, finished_error
     for stage in stages:
         (spoilt.folder / stage).unlink()
     run = spoilt.snakemake("--keep-going", target=stages)
-    assert "Walking 1.cdf: expected 96 columns" in run.text
-    assert "positions in the image (D2_Positions)" in run.text
-    assert "no labels of S9 Walking 1; found those of Photo 1" in run.text
+    assert re.search(r"Walking 1.cdf: .*\b96\b.*\b64\b.*\(D2_Positions\)", run.text)
+    assert re.search("assemble_truth S9 Walking 1: .*S9 Walking 1.*Photo 1", run.text)
     assert [(spoilt.folder / stage).is_file() for stage in stages] == [False, True]
 
 

@@ -127,14 +127,14 @@ def test_the_real_recording_runs_the_rows_of_the_whole_data_set():
 def test_all_missing_licensed_files_are_named_by_the_planning(folder):
     failed = run(folder, PAPER, "-n")
     assert not failed.ok
-    assert (
-        f"human36m: these files are missing in {folder}:\n"
-        "    data/h36m/S9/Videos/*.60457274.mp4\n"
-        "    data/h36m/S11/Videos/*.60457274.mp4\n"
-        "    data/h36m/data_3d_h36m.npz\n"
-        "    data/h36m/data_2d_h36m_gt.npz\n"
-        "docs/reproduce.md says"
-    ) in failed.text
+    assert re.search(f"human36m: .*{re.escape(str(folder))}", failed.text)
+    assert set(re.findall("^ +(data/.*)", failed.text, re.MULTILINE)) == {
+        "data/h36m/S9/Videos/*.60457274.mp4",
+        "data/h36m/S11/Videos/*.60457274.mp4",
+        "data/h36m/data_3d_h36m.npz",
+        "data/h36m/data_2d_h36m_gt.npz",
+    }
+    assert "docs/reproduce.md" in failed.text
     # Downloads alone need no licensed files.
     assert run(folder, FETCH, "-n").jobs().keys() >= {
         "fetch_download",
@@ -146,8 +146,8 @@ def test_all_missing_licensed_files_are_named_by_the_planning(folder):
 def test_the_demo_lists_the_rules_of_the_paper_and_says_what_they_need(folder):
     listed = run(folder, "--list-rules").text.split()
     assert {"prepare_videopose3d_npz", "fetch_metro", "fetch_dcpose"} <= set(listed)
-    assert "add --configfile config/h36m.yaml" in run(folder, "fetch_metro").text
-    assert "human36m.raw: not set" in run(folder, "prepare_videopose3d_npz").text
+    assert "--configfile config/h36m.yaml" in run(folder, "fetch_metro").text
+    assert "human36m.raw: " in run(folder, "prepare_videopose3d_npz").text
 
 
 @pytest.mark.slow
@@ -162,7 +162,7 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     assert trial["finetune"] == trial["finetune_again"] == 1
     refused = run(folder, CHECK, "--config", "frames={width: 128}")
     assert not refused.ok, refused.text
-    assert "no raft-things.pth with the SHA-256 fcfa4125d6418f4de95d84" in refused.text
+    assert re.search(r"raft-things: .*raft-things\.pth.* fcfa4125d6418f4de95d84", refused.text)
     assert not (folder / "resources/downloads/raft-things/raft-things.pth").exists()
 
     small = [*ONE_THREAD, "--config", "frames={width: 128}", "device=cpu"]
@@ -183,14 +183,15 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     first_layer = "feature_encoder.convnormrelu.0.weight"
     assert not torch.equal(trained[first_layer], initial[first_layer])
 
-    assert "protocol. It has scaled frames." in " ".join(paper.text.split())
+    differences = "cropped frames|scaled frames|without JPEG|fast mode"
+    assert set(re.findall(differences, " ".join(paper.text.split()))) == {"scaled frames"}
 
     weights = downloads("resources/downloads/raft-sintel/raft-sintel.pth")
     flows = {name: {"weights": str(weights)} for name in ("raft-int8", "raft-control")}
     keys = [one, "frames={max_side: 160}", f"flows={flows}"]
     fast = run(folder, f"all_runs {FAST}", "--config", *keys, fork_jobs=True)
     assert fast.ok and not any("fetch" in rule for rule in fast.jobs()), fast.text
-    assert "not the authors' protocol. It has cropped frames" in " ".join(fast.text.split())
+    assert "cropped frames" in " ".join(fast.text.split())
     # The target `all_runs` keeps the paper's table.
     assert set(pd.read_csv(folder / TABLE)["dataset"]) == {"h36m"}
     joined = pd.read_csv(folder / "results" / "all_runs.csv")
@@ -220,4 +221,4 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
         for log in folder.glob(f"results/h36m-fast/*/logs/{rule}*.raft-int8*.log")
     ]
     assert len(logs) == 3
-    assert all(re.search("runs in int8|not used: int8 ", log.read_text()) for log in logs)
+    assert all(re.search(r"in int8|\.cache/int8\)", log.read_text()) for log in logs)

@@ -1,5 +1,6 @@
 """`precision: int8` on a CPU: each checkpoint is compiled once. And RAFT only on the crops."""
 
+import re
 import shutil
 from pathlib import Path
 
@@ -23,15 +24,15 @@ def test_all_jobs_share_one_compilation_and_a_gpu_needs_none(project):
     cache = project.folder / "results/.cache/int8"
     project.write_config(config | {"device": "cuda"})
     run = project.snakemake(target="results/toy/right/flows/small/flow_0.h5")
-    assert "this job needs a GPU" in run.text and not cache.exists()
+    assert re.search("estimate_flow right.*GPU", run.text) and not cache.exists()
 
     project.write_config(config)
     flows = [f"results/toy/{name}/guided/toy.small.guided/small/flow_1.h5" for name in ESTIMATES]
     run = project.snakemake(target=flows)
     assert run.ok, run.text
     logs = [path.read_text() for path in project.folder.glob("results/toy/*/logs/*_flow.*.log")]
-    assert sum("times as fast" in log for log in logs) == 1
-    assert sum("runs in int8" in log for log in logs) == 4
+    assert sum(bool(re.search(r"int8.*\d px", log)) for log in logs) == 1
+    assert sum("in int8" in log for log in logs) == 4
     # It is no input of these jobs.
     shutil.rmtree(cache)
     assert project.planned(target=flows) == {}

@@ -156,7 +156,7 @@ def test_the_tables_repeat_the_warnings_about_their_present_inputs(finished_scen
     project.set("estimators.tilted", tilted)
     project.set("methods", [{"algorithm": "initial", "estimator": ["exact", "tilted"]}])
     assert project.snakemake().ok
-    assert re.search("Warning for walk: tilted.npz.* by 20 degrees", markdown.read_text())
+    assert re.search("walk: tilted.npz.* 20 degrees", markdown.read_text())
     assert "WARNING" in (project.folder / "results/scene/table.tex").read_text()
     project.set("methods", [{"algorithm": "initial", "estimator": "exact"}])
     assert project.snakemake().ok and "tilted.npz" not in markdown.read_text()
@@ -189,7 +189,7 @@ def test_the_axes_of_the_world_get_a_warning_as_the_camera_turns(frames, caplog)
     flowpose.Clip.from_arrays(
         frames, scene.FPS, in_world, PIXELS, skeleton=NAMES, axes="world", **VIDEO
     )
-    assert "axes: world needs a camera at rest, but this one turns by 15 degrees" in caplog.text
+    assert re.search("axes: world.*camera.* 15 degrees", caplog.text)
 
 
 class Field(torch.nn.Module):

@@ -45,11 +45,9 @@ def test_a_run_has_one_bar_its_table_and_two_paths(project):
     assert code == 0 and len(lines) < 50, lines
     (bar,) = (line for line in lines if " steps, " in line)
     assert re.search(r" (\d+)/\1 steps", bar)
-    assert lines[-2] == "Figure: results/toy/figure.png" and lines[-1].endswith("/page.html")
+    assert lines[-2].endswith(" results/toy/figure.png") and lines[-1].endswith("/page.html")
     assert any(line.startswith("| initial estimate") for line in lines)
-    assert (
-        "Method: algorithm guided" in (project.folder / "results/toy/right/page.html").read_text()
-    )
+    assert "algorithm guided" in (project.folder / "results/toy/right/page.html").read_text()
     assert make_table(project)[1][-1].startswith("Nothing to be done")
 
     # It needs neither targets nor --cores.
@@ -83,16 +81,16 @@ def test_an_error_of_yaml_has_its_file_and_line(project):
     for config in ("", "config/config.yaml"):
         code, lines = finish(start_make(project, "table", f"CONFIG={config}"))
         assert code and len(lines) < 5, lines
-        assert re.search("config/config.yaml, line 3: not valid YAML: .* from line 2", lines[-2])
+        assert re.search("config/config.yaml, line 3: .*line 2", lines[-2])
 
 
 @pytest.mark.parametrize(
     ("before", "within", "reason"),
     [
         ("import nmpy", "pass", "No module named 'nmpy'\n    filter_pose.py: import nmpy"),
-        ("os.kill(os.getpid(), 9)", "pass", r"filter_pose: ended by a signal \(Killed"),
-        ("", "os.kill(os.getpid(), 9)", "killed, probably because the machine ran out of memory"),
-        ("", "os.kill(os.getpid(), 4)", "crashed: Illegal instruction"),
+        ("os.kill(os.getpid(), 9)", "pass", "filter_pose: .*Killed"),
+        ("", "os.kill(os.getpid(), 9)", r"\.log: .*memory"),
+        ("", "os.kill(os.getpid(), 4)", r"\.log: .*Illegal instruction"),
         ("exit()", "pass", "MissingOutputException in rule filter_pose"),
     ],
 )
@@ -115,7 +113,7 @@ def test_ctrl_c_while_a_job_starts_prints_one_line(project):
         time.sleep(0.1)
     os.killpg(process.pid, signal.SIGINT)
     code, lines = finish(process)
-    assert code and len(lines) <= 4 and lines[-2].startswith("Interrupted. Run the same"), lines
+    assert code and len(lines) <= 4 and lines[-2].startswith("Interrupted"), lines
 
 
 def test_make_video_keeps_the_poses_after_ctrl_c_and_continues(project, downloads):
@@ -129,7 +127,9 @@ def test_make_video_keeps_the_poses_after_ctrl_c_and_continues(project, download
     assert any(b"angles.csv" in line for line in process.stdout)
     os.killpg(process.pid, signal.SIGINT)
     code, lines = finish(process)
-    assert code and len(lines) < 4 and "Interrupted. Run the same" in "".join(lines), lines
+    assert code and len(lines) < 4 and "Interrupted" in "".join(lines), lines
+    tracks = project.folder / "results/my clip/tracks.h5"
+    written = tracks.stat().st_mtime_ns
     code, lines = finish(start_make(project, *arguments))
-    assert code == 0 and "Up to date: results/my clip/tracks.h5" in lines, lines
+    assert code == 0 and tracks.stat().st_mtime_ns == written, lines
     assert lines[-1].endswith("/results/my%20clip/page.html")

@@ -81,7 +81,8 @@ def test_results_can_be_adopted_by_a_module(finished, tmp_path):
     # The report of the user's workflow must not have the introduction of flowpose.
     with zipfile.ZipFile(folder / "report.zip") as archive:
         page = archive.read("report/report.html").decode()
-    assert "Means over the sequences for each method" in page and "How to read it" not in page
+    # A caption names this package, and the introduction has the link to the paper.
+    assert "booktabs" in page and "2210.15121" not in page
 
 
 @pytest.mark.slow

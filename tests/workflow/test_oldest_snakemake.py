@@ -37,9 +37,6 @@ def test_the_lowest_version_that_is_allowed_works(project, tmp_path):
     project.set("methods", project.config["methods"][:1])
     (project.folder / "inputs" / "right.avi").write_text("no video")
     text = snakemake(*toy, "--keep-going", "--", "results/table.csv", fails=True)
-    assert (
-        "right/logs/extract_frames.log: extract_frames right: inputs/right.avi: not a video that"
-        in text
-    )
-    assert "add 'exclude=[right]' to --config" in text
+    assert "right/logs/extract_frames.log: extract_frames right: inputs/right.avi: " in text
+    assert "'exclude=[right]'" in text
     assert "make_tables" in snakemake(*toy, "--dry-run", "results/table.csv")

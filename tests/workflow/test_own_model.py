@@ -96,9 +96,9 @@ def test_its_code_weights_and_files_repeat_a_model_but_other_frames_do_not(study
     reason = r"mine.py:build, frame 0: IndexError: .*\n    mine.py, line 12: yield arrays"
     assert not run.ok and re.search(rf"\.log: run_pose_model right \S+: {reason}", run.text)
     (study.folder / "weights.npz").unlink()
-    assert "weights: weights.npz: no such file" in study.snakemake().text
+    assert "weights: weights.npz: " in study.snakemake().text
     (study.folder / "mine.py").unlink()
-    assert "estimators.mine.pose.model: mine.py:build: no such file" in study.snakemake().text
+    assert "estimators.mine.pose.model: mine.py:build: " in study.snakemake().text
 
 
 @pytest.fixture(scope="module")
@@ -139,7 +139,8 @@ def test_a_single_pose_is_never_given_to_two_people(study):
     study.set("sequences", {f"p{n}": {"video": video, "person": n} for n in (1, 2)})
     study.set("estimators", {"mine": {"pose": KEYS}})
     study.set("methods", [METHOD | {"estimator": "mine"}])
-    assert "the same pose to p1 and p2 (set boxes: true" in study.snakemake("--dry-run").text
+    run = study.snakemake("--dry-run")
+    assert re.search("estimators.mine.pose: .*p1.*p2.*boxes: true", run.text), run.text
 
 
 @pytest.mark.slow
@@ -174,7 +175,7 @@ def test_a_models_pose_in_the_boxes_of_an_unsure_track_is_unsure(boxed, tmp_path
     keys = {"model": "whole.py:build", "skeleton": "mediapipe33", "boxes": True}
     project.set("estimators", {"mine": keys})
     run = project.snakemake("--until", "assemble_estimates")
-    assert run.ok and "person 1: this track is unsure" in run.text, run.text
+    assert run.ok and re.search("person 1: .*unsure", run.text), run.text
     (file,) = project.folder.rglob("mine/pose_0.h5")
     np.testing.assert_allclose(read_track(file).scores, [0.3] * 28, atol=1e-6)
 

@@ -121,9 +121,7 @@ def test_the_page_compares_two_networks_by_two_estimators(demo):
 def test_a_folder_of_flows_is_the_initial_flow_of_our_method(demo):
     arguments = pick_flow("model: 'folder:flows/{sequence}'")
     run = demo.snakemake("-n", *arguments)
-    assert not run.ok and "flows.mine.model: flows/right: no such file or folder" in run.text, (
-        run.text
-    )
+    assert not run.ok and "flows.mine.model: flows/right: " in run.text, run.text
     (demo.folder / "flows/right").mkdir(parents=True)
     for t in range(4):
         flow = np.full((SIDE, SIDE, 2), MOTION, np.float32)

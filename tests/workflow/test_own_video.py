@@ -93,7 +93,8 @@ def test_another_video_of_the_same_name_is_refused(project, tmp_path):
     table.write_text(table.read_text().replace("inputs/it", "inputs/other/it"))
     run = project.snakemake("--dry-run", target=FRAMES)
     assert not run.ok
-    assert f"{other}: its results would replace those of {VIDEO} in results/toy/{NAME}" in run.text
+    names = f"{other}: ", VIDEO, f"results/toy/{NAME}"
+    assert re.search(".*".join(map(re.escape, names)), run.text), run.text
 
 
 @pytest.mark.parametrize(
@@ -128,10 +129,10 @@ def test_the_crop_of_a_video_can_follow_an_own_estimator_in_place_of_the_tracker
     config = {"videos": "inputs/right.avi", "estimators": {"mine": ESTIMATES["right"]}}
     project.write_config(config | {"methods": [{"algorithm": "filter", "estimator": "mine"}]})
     assert project.planned(target=target)["find_people"] == 1
-    assert "for that, set follow: mine" in project.snakemake(target="check").text
+    assert "follow: mine" in project.snakemake(target="check").text
 
     run = project.snakemake("--config", "follow=mine", target=target)
-    assert run.ok and "set follow" not in run.text, run.text
+    assert run.ok and "follow: mine" not in run.text, run.text
     assert not run.jobs().keys() & {"find_people", "fetch_download"}
     paths = (project.folder / path for path in ("results/video/right/frames.h5", FRAMES[1]))
     own, of_pictures = map(h5py.File, paths)

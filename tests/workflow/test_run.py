@@ -157,13 +157,13 @@ def test_figure_and_report(finished):
         inside = {name.rpartition("/")[2] for name in archive.namelist()}
         page = archive.read("report/report.html").decode()
     assert inside >= {"figure.png", "comparison.pdf", "table.csv", "table.tex"}
-    for words in ("flowpose on toy", "gaussian", "How to read it", "Walking 1"):
+    for words in ("flowpose on toy", "gaussian", "2210.15121", "Walking 1"):
         assert words in page
     # The log must not contain messages about the fonts of the PDF.
     log = finished.folder / "results/logs/toy/draw_methods.log"
     assert len(log.read_text().splitlines()) == 2
     tex = (finished.folder / "results" / "toy" / "table.tex").read_text()
-    assert "Means over 2 sequences of toy" in tex
+    assert re.search(" 2 sequences.* toy", tex)
 
 
 def test_finetuned_weights_can_be_used_again(finished):
@@ -226,4 +226,5 @@ def test_a_warning_about_the_truth_is_repeated_below_every_table(project, body):
         project.write_config(project.config | {"methods": [CONFIG["methods"][0] | {"name": name}]})
         run = project.snakemake()
         assert run.ok and run.jobs().get("assemble_truth", 0) == n_checks, run.text
-        assert re.search(r"Warning for right: inputs/truth\.npz.* outside the frames", run.text)
+        for text in (run.text, (project.folder / "results/table.md").read_text()):
+            assert re.search(r"right: inputs/truth\.npz.* outside", text)

@@ -199,8 +199,8 @@ def test_device_cuda_asks_for_a_gpu_although_this_machine_has_none(local, tmp_pa
     description = subprocess.check_output(["scontrol", "show", "job", job], text=True)
     assert "MinMemoryNode=4000M" in description and "Partition=gpu" in description
     log = (project.folder / RESULTS / "logs/estimate_flow.small.log").read_text()
-    assert re.search(r"has reserved GPU [0-3]$", log, re.MULTILINE)
-    assert not failed.ok and "this job needs a GPU" in failed.text
+    assert re.search(r"GPU [0-3]$", log, re.MULTILINE)
+    assert not failed.ok and re.search(f"estimate_flow {SEQUENCE}.*GPU", failed.text)
 
 
 def test_the_generic_profile_makes_the_same_table_and_scores_in_one_job(local, tmp_path):
@@ -212,7 +212,7 @@ def test_the_generic_profile_makes_the_same_table_and_scores_in_one_job(local, t
     assert done.ok and done.jobs()["score"] == 3, done.text
     assert (project.folder / SEQUENCES).read_bytes() == (local.folder / SEQUENCES).read_bytes()
     assert sorted(re.findall(r"Submitted (job|group job) ", done.text)) == ["group job", "job"]
-    assert "no job asks the cluster for one" in done.text
+    assert re.search("device: auto: .*device=cuda", done.text)
 
 
 def test_a_shard_that_is_cancelled_or_loses_a_worker_continues_in_a_new_job(slurm, tmp_path):
@@ -223,7 +223,7 @@ def test_a_shard_that_is_cancelled_or_loses_a_worker_continues_in_a_new_job(slur
         wait((project.folder / "waiting").exists, "the second clip of a shard")
         subprocess.run(["scancel", *jobs("rule_extract_shard_.*_0")], check=True, timeout=10)
         done = run.end()
-    assert not done.ok and "2 of 7 videos have failed" in done.text, done.text
+    assert not done.ok and re.search(r"videos.csv: .*\b2\b.*\b7\b", done.text), done.text
     assert done.text.count("has been submitted") == 4, done.text
     clips = [f"golf/{name}" for name in (0, 1, 2, 2, 3, 4, 5, 5, "bad")]
     assert take_events(project.folder) == ["MediaPipe"] * 3 + clips

@@ -109,11 +109,15 @@ def test_the_tables_show_the_parts_that_differ_and_each_initial_estimate_once(
 def test_the_run_prints_its_table_which_names_what_is_excluded(study):
     project, run = study
     assert (project.folder / "results/toy/main_table.md").read_text() in run.text
-    assert "Paired differences" not in run.text and "results/toy/table.md" in run.text
+    # Only the whole table has the differences, with this column.
+    assert "compared with" in (project.folder / "results/toy/table.md").read_text()
+    assert "compared with" not in run.text and "results/toy/table.md" in run.text
     for file in ("table.md", "table.tex"):
-        assert "without Walking 1" in (project.folder / "results/toy" / file).read_text()
+        assert re.search(
+            "INCOMPLETE.* Walking 1", (project.folder / "results/toy" / file).read_text()
+        )
     excluded = project.read_table().query("sequence == 'Walking 1'")
-    assert excluded["missing"].tolist() == ["excluded in the config"] * len(POSES)
+    assert excluded["missing"].str.contains("exclude").tolist() == [True] * len(POSES)
     assert excluded["mpjpe_mm"].isna().all()
 
 
@@ -122,8 +126,9 @@ def test_the_comparison_has_a_curve_over_the_sigma_for_each_estimator(study):
     assert (project.folder / "results/toy/comparison.pdf").read_bytes().startswith(b"%PDF")
     texts = re.findall("<!-- (.*) -->", (project.folder / "comparison.svg").read_text())
     assert {"refinement.sigma_flow_m", "0.01", "0.03", "0.1", "filter"} <= set(texts)
-    curves = [f"guided, estimator {name}, against its initial estimate" for name in ESTIMATORS]
-    assert {text for text in texts if text.startswith("guided")} == set(curves)
+    curves = [text.rpartition(", ") for text in texts if text.startswith("guided")]
+    assert {row for row, *_ in curves} == {f"guided, estimator {name}" for name in ESTIMATORS}
+    assert all("initial estimate" in baseline for *_, baseline in curves)
 
 
 @pytest.mark.parametrize(("export", "name"), EXPORTS.items())

@@ -1,5 +1,7 @@
 """A dataset without ground truth, or with 2D ground truth only."""
 
+import re
+
 import h5py
 import numpy as np
 import pytest
@@ -99,7 +101,8 @@ def test_own_labels_in_3d_score_all_frames_of_an_estimate_with_a_bad_one(project
     config = {"dataset": "mine", "methods": [method | {"flow": "dis"} for method in methods]}
     project.write_config(project.config | config | {"sequences": {"a": entry}})
     run = project.snakemake()
-    assert run.ok and f"impossible in these frames: {header.index[2]}." in run.text, run.text
+    warning = rf"inputs/mine\.npz.*impossible\D*{header.index[2]}\."
+    assert run.ok and re.search(warning, run.text), run.text
     table = project.read_table().set_index("method")
     assert (table["n_scored"] == 5).all() and (table["n_interpolated"] == 2).all()
     shrunk_mm = 600 * np.linalg.norm(root_relative(pose.joints_3d)[2], axis=-1).mean()

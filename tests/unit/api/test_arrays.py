@@ -15,6 +15,7 @@ from scipy.spatial.transform import Rotation
 from textured_man import ALL_JOINTS, FOCAL_PX, JOINTS, SIZE, draw_frames, project
 
 import flowpose
+from flowpose.errors import DOES_NOT_FIT
 from flowpose.geometry.camera import look_at_rotation
 from flowpose.geometry.skeletons import COCO_17, HIPS, HUMAN36M_17, METRO_14, convert_joints
 from flowpose.geometry.vectors import norm, root_relative
@@ -159,7 +160,7 @@ def test_a_large_rotation_against_the_stated_axes_gets_a_warning(axes, degrees, 
     given = tilt(TRUE - hips[:, None], degrees) @ to_axes
     clip = make_clip(joints=given, axes=axes)
     np.testing.assert_allclose(clip.pose.joints_3d, given[:, MAIN], atol=1e-6)
-    warned = re.search(r"joints_3d: .* by (\d+) degrees.* set axes: world", caplog.text)
+    warned = re.search(r"joints_3d: .*\b(\d+) degrees.*axes: world", caplog.text)
     assert int(warned[1]) == pytest.approx(degrees, abs=1) if degrees > 10 else not caplog.text
 
 
@@ -215,7 +216,7 @@ def test_the_table_has_the_flow_from_before_the_method(flows):
 def test_true_flows_that_point_backward_get_a_warning(clip, pose, flows, caplog):
     for sign in (1, -1):
         flowpose.evaluate(clip, pose, flows=flows, true_flows=sign * flows)
-        assert ("true_flows: the flow does not fit" in caplog.text) == (sign < 0)
+        assert bool(re.search(f"true_flows: .*{DOES_NOT_FIT}", caplog.text)) == (sign < 0)
 
 
 class Shift(torch.nn.Module):
@@ -313,17 +314,17 @@ def test_flows_come_out_as_they_go_in():
 @pytest.mark.parametrize(
     ("change", "message"),
     [
-        ({"frames": FRAMES * 257.0}, r"frames: expected values from 0 to 255"),
-        ({"frames": FRAMES.transpose(0, 3, 1, 2)}, r"found \(20, 3, 240, 400\)"),
-        ({"frames": [FRAMES[0], FRAMES[1, :9]]}, "frames: expected items of one shape"),
-        ({"joints": NOISY[1:]}, r"joints_3d: expected .* \(20, 17, 3\), found .* \(19, 17, 3\)"),
-        ({"joints": 1000 * NOISY}, "joints_3d: .* in mm instead of m"),
+        ({"frames": FRAMES * 257.0}, r"frames: .*\b255\b"),
+        ({"frames": FRAMES.transpose(0, 3, 1, 2)}, r"frames: .*\(20, 3, 240, 400\)"),
+        ({"frames": [FRAMES[0], FRAMES[1, :9]]}, r"frames: .*\(9, 400, 3\).*\(240, 400, 3\)"),
+        ({"joints": NOISY[1:]}, r"joints_3d: .*\(20, 17, 3\).*\(19, 17, 3\)"),
+        ({"joints": 1000 * NOISY}, r"joints_3d: .*\bmm\b"),
         ({"keypoints": KEYPOINTS[..., :2] / SIZE}, "joints_3d.* fractions"),
-        ({"keypoints": KEYPOINTS * [1, 1, 100]}, "keypoints: expected confidences from 0 to 1"),
+        ({"keypoints": KEYPOINTS * [1, 1, 100]}, r"keypoints: .*confidence.*\b90\b"),
         ({"skeleton": "h36m"}, "skeleton: .* coco17, h36m17, smpl24, metro14"),
-        ({"skeleton": "smpl24"}, r"expected numbers of shape \(20, 24, 3\)"),
-        ({"fps": 0}, "fps: expected a number above 0"),
-        ({"estimator": {"pose": NOISY}}, "estimator.pose: expected keys with values"),
+        ({"skeleton": "smpl24"}, r"joints_3d: .*\(20, 24, 3\)"),
+        ({"fps": 0}, r"fps: .*\b0\b"),
+        ({"estimator": {"pose": NOISY}}, "estimator.pose: .*keys"),
     ],
 )
 def test_a_wrong_array_gets_a_short_message(change, message):
@@ -334,16 +335,14 @@ def test_a_wrong_array_gets_a_short_message(change, message):
 
 def test_wrong_flows_labels_and_networks_get_a_message(clip, pose, flows):
     calls = {
-        r"flows: expected numbers of shape \(19, H, W, 2\)": lambda: flowpose.refine_pose(
+        r"flows: .*\(19, H, W, 2\)": lambda: flowpose.refine_pose(
             clip, flows.transpose(0, 3, 1, 2)
         ),
-        "truth: .* in mm instead of m": lambda: flowpose.evaluate(clip, pose, 1000 * TRUE),
-        "truth: .* behind the camera": lambda: flowpose.evaluate(clip, pose, NOISY),
-        "truth: it does not fit the person": lambda: flowpose.evaluate(
-            clip, pose, TRUE * [1, -1, 1]
-        ),
-        "network: expected a torch.nn.Module": lambda: flowpose.bootstrap(clip, "raft"),
-        "flow: dis is no network": lambda: flowpose.bootstrap(clip, flow="dis"),
+        r"truth: .*\bmm\b": lambda: flowpose.evaluate(clip, pose, 1000 * TRUE),
+        "truth: .*behind": lambda: flowpose.evaluate(clip, pose, NOISY),
+        "truth: .*person.*y down": lambda: flowpose.evaluate(clip, pose, TRUE * [1, -1, 1]),
+        "network: .*torch.nn.Module": lambda: flowpose.bootstrap(clip, "raft"),
+        r"flow: .*\bdis\b": lambda: flowpose.bootstrap(clip, flow="dis"),
     }
     for message, call in calls.items():
         with pytest.raises(flowpose.InputError, match=message):

@@ -90,7 +90,7 @@ def test_a_video_may_not_change_but_the_working_directory_may(tmp_path, monkeypa
     path.write_bytes(path.read_bytes())
     os.utime(path, ns=(status.st_atime_ns, status.st_mtime_ns))
     for read in lambda: next(loop), lambda: flows[0]:
-        with pytest.raises(flowpose.InputError, match=r"a.mkv: it has changed"):
+        with pytest.raises(flowpose.InputError, match=r"a.mkv: .*changed"):
             read()
 
 
@@ -101,7 +101,7 @@ def test_an_image_may_not_change_during_a_loop(tmp_path):
     (tmp_path / "notes.txt").touch()
     next(loop := iter(flows))
     cv2.imwrite(f"{tmp_path}/3.png", FRAMES[0])
-    with pytest.raises(flowpose.InputError, match="it has changed"):
+    with pytest.raises(flowpose.InputError, match=f"{tmp_path.name}: .*changed"):
         list(loop)
 
 
@@ -131,5 +131,5 @@ def test_one_flow_of_a_folder_touches_only_its_two_images(tmp_path, monkeypatch)
     images = {path for path in touched if path.endswith(".png")}
     assert images == {f"{tmp_path}/30.png", f"{tmp_path}/31.png"}
     cv2.imwrite(f"{tmp_path}/2a.png", FRAMES[0])
-    with pytest.raises(flowpose.InputError, match="it has changed"):
+    with pytest.raises(flowpose.InputError, match=f"{tmp_path.name}: .*changed"):
         flows[30]

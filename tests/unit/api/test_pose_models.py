@@ -11,6 +11,7 @@ import torch
 from textured_man import FOCAL_PX, JOINTS, draw_frames, project
 
 import flowpose
+from flowpose.errors import DOES_NOT_FIT
 from flowpose.formats import SkeletonName
 from flowpose.geometry.skeletons import COCO_17, METRO_14, SKELETONS, convert_joints
 from flowpose.io.video.image_array import ImageArray
@@ -74,15 +75,15 @@ def test_a_model_may_leave_gaps_reuse_its_buffer_and_draw_on_the_frames():
 @pytest.mark.parametrize(
     ("result", "message"),
     [
-        ((POSES[:2], None), "the poses of 2 people, but the keypoints of 0"),
-        ((1000 * POSES[0], None), r"pose: the person is about [12]\d\d\d m in size \(convert"),
-        ((POSES[0] / 1000, None), "pose: the person is about 0.00"),
-        (({"joints": POSES[0]}, None), "pose: expected an array of numbers, found dict"),
-        ((None, KEYPOINTS[0, :13]), r"keypoints: expected numbers of shape \(14, 2\)"),
-        ((None, KEYPOINTS[0] / 500), "keypoints: all coordinates are below 2"),
-        ((None, np.insert(KEYPOINTS[0], 2, 90, 1)), "keypoints: expected confidences .* found 90"),
-        ((KEYPOINTS[0], np.ones(14)), "a tuple means"),
-        (POSES[0], r"expected the tuple \(joints, keypoints\), found ndarray"),
+        ((POSES[:2], None), r".*\b2\b.*keypoints.*\b0\b"),
+        ((1000 * POSES[0], None), r"pose: .*\b[12]\d\d\d m\b"),
+        ((POSES[0] / 1000, None), r"pose: .*\b0\.00"),
+        (({"joints": POSES[0]}, None), "pose: .*dict"),
+        ((None, KEYPOINTS[0, :13]), r"keypoints: .*\(14, 2\).*\(13, 2\)"),
+        ((None, KEYPOINTS[0] / 500), r"keypoints: .*\b2\b.*\bpx\b"),
+        ((None, np.insert(KEYPOINTS[0], 2, 90, 1)), r"keypoints: .*confidence.*\b90\b"),
+        ((KEYPOINTS[0], np.ones(14)), r".*\(joints, keypoints\).*scores"),
+        (POSES[0], r".*\(joints, keypoints\).*ndarray"),
     ],
 )
 def test_a_wrong_result_stops_the_model_at_its_frame(result, message):
@@ -97,11 +98,11 @@ def test_a_wrong_result_stops_the_model_at_its_frame(result, message):
 @pytest.mark.parametrize(
     ("results", "message"),
     [
-        (POSES[:-1], ", frame 11: no result, but it has got 12 frames"),
-        (iter(POSES[0].tolist, None), ": more results than its 12 frames"),
-        (None, r": it returns NoneType \(yield one"),
-        ((POSES, KEYPOINTS), ": it returns a tuple for the whole video"),
-        (print, ": it returns a function"),
+        (POSES[:-1], r", frame 11: .*\b12\b"),
+        (iter(POSES[0].tolist, None), r": .*\b12\b"),
+        (None, ": .*NoneType.*yield"),
+        ((POSES, KEYPOINTS), r": .*zip\(joints, keypoints\)"),
+        (print, r': .*build\("cpu"\)'),
     ],
 )
 def test_each_frame_needs_one_result(results, message):
@@ -115,7 +116,7 @@ def test_a_model_that_finds_nobody_is_refused(kind):
         name: {"model": lambda _, rows=rows: rows, "skeleton": "metro14"}
         for name, rows in ({"pose": POSES, "keypoints": KEYPOINTS} | {kind: [None] * T}).items()
     }
-    with pytest.raises(flowpose.InputError, match=f"^<lambda>: {kind}: (nobody|estimates in 0 of)"):
+    with pytest.raises(flowpose.InputError, match=rf"^<lambda>: {kind}: .*\b(nobody|0)\b"):
         flowpose.Clip.from_video(FRAMES, fps=25, estimator=estimator)
 
 
@@ -124,9 +125,9 @@ def test_a_model_that_finds_nobody_is_refused(kind):
     [
         ("import nothing", ": ModuleNotFoundError: .*\n    mine.py, line 1: import nothing$"),
         ("raise SystemExit(2)", ": SystemExit: 2\n    mine.py, line 1"),
-        ("built = 1", ": mine.py has no function build"),
+        ("built = 1", ": .*mine.py.*build"),
         ("def build(): pass", r": TypeError: build\(\) takes 0 positional arguments [^\n]*$"),
-        ("def build(device): pass", ": expected it to return a function .* NoneType"),
+        ("def build(device): pass", ": .*function.*NoneType"),
         (
             "import numpy\ndef run(frames):\n yield\n numpy.stack([])\nbuild = lambda _: run",
             r", frame 1: ValueError: .*\n    mine.py, line 4: numpy.stack\(\[\]\)$",
@@ -156,11 +157,11 @@ UNSURE = np.insert(KEYPOINTS[0] + NOISE / 2, 2, 0.3, axis=-1)
             draw_frames()[:36:3],
             POSES[[5] * T],
             project(JOINTS[:36:3]),
-            "pose: .* does not move with the keypoints",
+            f"pose: .*{DOES_NOT_FIT}.*keypoints",
         ),
-        (FRAMES, POSES[[0] * T], UNSURE, "keypoints: .* never move"),
-        (FRAMES, None, SCATTERED, "keypoints: .* jump from frame to frame"),
-        (FRAMES, None, KEYPOINTS[[0] * T] + [200, 0], "the same keypoints in all frames"),
+        (FRAMES, POSES[[0] * T], UNSURE, f"keypoints: .*{DOES_NOT_FIT}.*never"),
+        (FRAMES, None, SCATTERED, f"keypoints: .*{DOES_NOT_FIT}.*jump"),
+        (FRAMES, None, KEYPOINTS[[0] * T] + [200, 0], "<lambda>: .*same keypoints"),
     ],
     ids=["right", "still video", "frozen pose", "both frozen", "random", "constant"],
 )

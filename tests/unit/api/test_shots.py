@@ -1,6 +1,7 @@
 """Edited and long videos, with bright spots that stand in for people."""
 
 import logging
+import re
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -66,7 +67,7 @@ def list_spans(people):
 @pytest.mark.parametrize(("fps", "step"), [(25, 1), (60, 2)])
 def test_a_shot_has_the_same_poses_in_a_film_as_the_same_frames_alone(fps, step):
     people = flowpose.video_poses(FILM, fps=fps, people=1)
-    assert "1 of 4 shots are too short" in people.warnings[0]
+    assert re.search(r"\b1\b.*\b4 shots", people.warnings[0])
     assert people.shots.first_frame.tolist() == STARTS
     assert sorted(person.shot for person in people.values()) == [1, 2, 4]
     for person in people.values():
@@ -96,7 +97,9 @@ def test_black_bars_shorten_only_the_focal_length_of_their_own_shot(estimator):
 def test_the_command_marks_the_cuts_in_all_its_results(video, caplog):
     caplog.set_level(logging.INFO, "flowpose.status")
     assert run("--export=flo", "--max-side=64", "--export=openpose") == STARTS
-    assert "has 4 shots" in caplog.text
+    assert any(
+        "4 shots" in text for _, level, text in caplog.record_tuples if level == logging.INFO
+    )
     pairs = pd.read_csv("film/flo/pixels.csv")
     assert pairs.index[pairs.is_cut == 1].tolist() == [12, 28, 30]
     moves = [cv2.readOpticalFlow(f"film/flo/{name}").any() for name in pairs.file[11:14]]
@@ -113,7 +116,7 @@ def test_the_user_can_give_the_cuts_or_switch_them_off(video):
     for cuts, starts in {"none": [0], "15,7,40": [0, 7, 15], "my.csv": [0, 20]}.items():
         assert run("--no-page", "--end=1.1", "--cuts", cuts) == starts
         assert len(list(Path("film/people").iterdir())) == len(starts)
-    with pytest.raises(flowpose.InputError, match="cuts: frame 45 is after the end"):
+    with pytest.raises(flowpose.InputError, match=r"cuts: .*\b45\b"):
         flowpose.video_poses(video, cuts=[45])
 
 
@@ -134,10 +137,11 @@ def test_each_shot_has_its_own_scale_of_colours():
 
 def test_a_study_warns_of_a_cut(caplog):
     clip = flowpose.Clip.from_video(FILM, fps=25)
-    assert not clip.header.is_cut.any() and "has 4 shots, but this sequence covers" in caplog.text
+    assert not clip.header.is_cut.any() and re.search(r"\b4 shots.*frames\.start", caplog.text)
+    caplog.clear()
     keypoints = np.tile(60 * BODY[:, :2] + 120, (len(FILM), 1, 1))
     flowpose.Clip.from_arrays(FILM, 25, [BODY] * len(FILM), keypoints, skeleton="mediapipe33")
-    assert "has 4 shots, and the second begins at 0.52 s" in caplog.text
+    assert re.search(r"\b4 shots.*\b0\.52 s", caplog.text)
 
 
 def test_a_clip_keeps_its_cuts_if_the_keypoints_are_of_a_model_in_boxes():
@@ -176,7 +180,7 @@ def test_people_counts_those_who_are_seen_at_the_same_time():
     frames = film(0, 40, (130, 60, slice(24)), (220, 170, slice(21, 40)), (30, 170, slice(10)))
     people = flowpose.video_poses(frames, fps=10, people=1)
     assert list_spans(people) == [[0, 23], [21, 39]]
-    assert "only 2 of 3 people are taken, as 2 are seen" in people.warnings[-1]
+    assert re.search(r"\b2\b.*\b3 people.*\b2\b", people.warnings[-1])
 
 
 def test_a_long_track_is_taken_if_it_is_alone_for_some_seconds():
@@ -244,5 +248,6 @@ def test_warnings_of_one_kind_are_summed_up(caplog):
             with sum_up_warnings(f"person {n}: "):
                 log.warning("lost in the frames %s", list(range(n)))
         log.warning("something else")
-    summary = "There are 3 more warnings of this kind, about the people 2, 3, 4"
-    assert caplog.messages == [f"person 1: lost in the frames [0]. {summary}", "something else"]
+    summary, other = caplog.messages
+    assert re.fullmatch(r"person 1: lost in the frames \[0\]\D+3\D+2, 3, 4\D*", summary)
+    assert other == "something else"

@@ -153,7 +153,7 @@ def test_a_pose_that_fails_is_a_warning_and_spares_the_other_person(caplog):
     estimator = {"model": lambda _: zip(poses, keypoints, strict=True), "skeleton": "metro14"}
     keys = {"video": np.tile(frames, (1, 1, 3, 1)), "fps": 25, "estimator": estimator}
     people = flowpose.video_poses(**keys)
-    assert list(people) == [1] and "person 2: left out, because the pose has failed" in caplog.text
+    assert list(people) == [1] and re.search(r"person 2: .*failed", caplog.text)
     assert norm(people[1].joints_2d - keypoints[:, 0]).mean() < 3
     flows = flowpose.video_flow(keys["video"], people=people)
     assert flows.has_pose.all() and np.isfinite(flows[0]).all()
@@ -193,19 +193,25 @@ def test_a_network_gives_the_initial_flow():
 @pytest.mark.parametrize(
     ("call", "message"),
     [
-        (lambda: flowpose.video_flow([TEXTURE, TEXTURE[1:]], fps=9), "scale them to one size"),
-        (lambda: unwrap(parse_frames)(iter(pan(2)), fps=9), "pass a list"),
-        (lambda: flowpose.video_flow(pan(1), fps=9), "a flow needs at least two"),
+        (
+            lambda: flowpose.video_flow([TEXTURE, TEXTURE[1:]], fps=9),
+            r"frames: .*\(299, 400, 3\).*\(300, 400, 3\).*scale",
+        ),
+        (lambda: unwrap(parse_frames)(iter(pan(2)), fps=9), "frames: .*iterator"),
+        (lambda: flowpose.video_flow(pan(1), fps=9), r"frames: .*\b1\b"),
         (lambda: flowpose.video_flow(pan(2)), "fps=30"),
-        (lambda: flowpose.video_flow(pan(2) / 127.5 - 1, fps=9), "undo any normalisation"),
-        (lambda: flowpose.video_flow(pan(2) * np.nan, fps=9), "found nan"),
-        (lambda: flowpose.video_flow(TEXTURE, fps=9), "put the time first"),
-        (lambda: flowpose.video_flow(pan(2), fps=9, device="cuda"), "device: no effect"),
+        (lambda: flowpose.video_flow(pan(2) / 127.5 - 1, fps=9), r"frames: .*\b255\b.* -\d"),
+        (lambda: flowpose.video_flow(pan(2) * np.nan, fps=9), r"frames: .*\bnan\b"),
+        (lambda: flowpose.video_flow(TEXTURE, fps=9), r"frames: .*\(T, H, W, 3\).*\(300, 400, 3\)"),
+        (lambda: flowpose.video_flow(pan(2), fps=9, device="cuda"), "device: .*CPU"),
         (lambda: flowpose.video_flow(pan(2), fps=9, people=-1), "people: "),
-        (lambda: flowpose.video_flow(pan(2), fps=9, frames={"width": 99}), "a max_side outside"),
+        (
+            lambda: flowpose.video_flow(pan(2), fps=9, frames={"width": 99}),
+            "frames.width: .*max_side",
+        ),
         (lambda: flowpose.video_flow(pan(2), fps=9).save("a.flo"), 'format="flo"'),
-        (lambda: flowpose.video_flow(pan(2), fps=9).save("mine", "flo"), "it exists already"),
-        (lambda: unwrap(flowpose.steps.estimate_flow)(pan(2)), "call video_flow"),
+        (lambda: flowpose.video_flow(pan(2), fps=9).save("mine", "flo"), "mine: "),
+        (lambda: unwrap(flowpose.steps.estimate_flow)(pan(2)), "clip: .*video_flow"),
     ],
 )
 def test_wrong_input_gets_advice(call, message, tmp_path, monkeypatch):

@@ -1,10 +1,13 @@
 """Ground truth that does not fit the video. A textured man walks past."""
 
+import re
+
 import numpy as np
 import pytest
 from textured_man import FOCAL_PX, JOINTS, SIZE, draw_frames, project
 
 import flowpose
+from flowpose.errors import DOES_NOT_FIT
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, MIRRORED
 from flowpose.stages.assemble_truth import assemble_truth
@@ -48,27 +51,26 @@ def test_right_labels_get_no_message(warn, crop, rng):
 @pytest.mark.parametrize(
     ("order", "problem"),
     [
-        (exchange(*range(6)), "hips and its shoulders face opposite ways"),
-        (exchange(*range(6, 12)), "hips and its shoulders face opposite ways"),
-        (exchange(0, 1, 4, 5), "hips and its knees face opposite ways"),
-        (MIRRORED, "knees bend backward"),
-        ([*range(6), 13, *range(7, 13), 6], "from its elbow to its wrist is impossible"),
+        (exchange(*range(6)), "hips.*shoulders"),
+        (exchange(*range(6, 12)), "hips.*shoulders"),
+        (exchange(0, 1, 4, 5), "hips.*knees"),
+        (MIRRORED, "knees.*mirrored"),
+        ([*range(6), 13, *range(7, 13), 6], "elbow.*wrist"),
     ],
     ids=["legs", "arms", "knees and ankles", "sides", "another order"],
 )
 def test_wrong_names_of_joints_get_a_warning(warn, order, problem):
-    text = warn(TRUE[:, order])
-    assert "a.npz: the ground truth does not fit the video" in text and problem in text
+    assert re.search(f"a.npz: .*{DOES_NOT_FIT}.*{problem}", warn(TRUE[:, order]))
 
 
 def test_2d_labels_with_exchanged_legs_get_a_warning(warn, body):
     from_the_front = project(np.tile(body + [0, 0, 4], (T, 1, 1)))
     assert not warn(joints_2d=from_the_front)
-    assert "face opposite ways" in warn(joints_2d=from_the_front[:, exchange(*range(6))])
+    assert re.search(r"hips.*shoulders", warn(joints_2d=from_the_front[:, exchange(*range(6))]))
 
 
 def test_2d_labels_must_have_the_order_of_the_3d_labels(warn):
-    assert "differ at r_ankle, l_ankle" in warn(TRUE, project(TRUE)[:, exchange(0, 5)])
+    assert re.search(r"2D.* r_ankle, l_ankle", warn(TRUE, project(TRUE)[:, exchange(0, 5)]))
 
 
 @pytest.mark.parametrize("dimensions", [2, 3])
@@ -84,12 +86,12 @@ def test_2d_labels_must_have_the_order_of_the_3d_labels(warn):
 )
 def test_labels_of_other_images_get_a_warning(warn, joints, dimensions):
     text = warn(joints) if dimensions == 3 else warn(joints_2d=project(joints), crop=MOVING)
-    assert "shifted in time?" in text
+    assert re.search(rf"{DOES_NOT_FIT}.*\btime\b", text)
 
 
-@pytest.mark.parametrize(("scale", "problem"), [(0.75, "do not follow"), (9, "outside the frames")])
+@pytest.mark.parametrize(("scale", "problem"), [(0.75, "pixels"), (9, "outside")])
 def test_2d_labels_of_another_resolution_get_a_warning(warn, scale, problem):
-    assert problem in warn(joints_2d=scale * project(TRUE))
+    assert re.search(f"{DOES_NOT_FIT}.*{problem}", warn(joints_2d=scale * project(TRUE)))
 
 
 def test_evaluate_blames_the_truth_but_not_for_a_bad_estimate(caplog, rng):
@@ -101,4 +103,4 @@ def test_evaluate_blames_the_truth_but_not_for_a_bad_estimate(caplog, rng):
     for wrong in (TRUE[:, exchange(*range(6))], JOINTS[5 : T + 5]):
         caplog.clear()
         flowpose.evaluate(clip, clip.pose, wrong)
-        assert "truth: the ground truth does not fit the video" in caplog.text
+        assert re.search(f"truth: .*{DOES_NOT_FIT}", caplog.text)

@@ -87,5 +87,5 @@ def test_opensim_reads_the_times_of_c3d_in_trc(tmp_path):
 
 
 def test_c3d_is_refused_where_it_cannot_count_the_frames(tmp_path):
-    with pytest.raises(InputError, match=r"pose\.c3d: .* frame 65535, .*pose\.trc.* 1092 s"):
+    with pytest.raises(InputError, match=r"pose\.c3d: \D*65535\b.*pose\.trc.* 1092 s"):
         film_squat(65414).save(tmp_path / "pose.c3d")

@@ -1,5 +1,6 @@
 """Feet, and undetected joints, from the detections to the exports and the overlay."""
 
+import re
 from pathlib import Path
 
 import numpy as np
@@ -49,7 +50,7 @@ def test_legs_below_the_image_have_no_angles_and_no_markers(tmp_path):
     assert np.flatnonzero(empty[2::3]).tolist() == [0, 1, 4, 5, 14, 15, 16, 17]
     nodes = read_back(tmp_path / "bvh", len(time))
     assert np.ptp(nodes["LeftFoot"] - nodes["Hips"], axis=0).max() < 1e-4
-    assert list_caveats(pose)[-1] == "The legs are not visible from 0.0 to 4.0 s."
+    assert re.fullmatch(r"\D*legs\D+0\.0\D+4\.0 s\D*", list_caveats(pose)[-1])
 
 
 def test_a_hidden_joint_marks_its_angles_unless_it_is_hidden_briefly():
@@ -66,7 +67,7 @@ def test_a_hidden_joint_marks_its_angles_unless_it_is_hidden_briefly():
         marks.pop("left knee flexion") == marks.pop("left ankle dorsiflexion") == [*range(60, 108)]
     )
     assert not any(marks.values())
-    assert list_caveats(pose)[-1] == "The left leg is not visible from 2.0 to 3.6 s."
+    assert re.fullmatch(r"\D*left leg\D+2\.0\D+3\.6 s\D*", list_caveats(pose)[-1])
 
 
 @pytest.mark.parametrize(("fps", "n_frames"), [(30, 9), (60, 5), (240, 9)])
@@ -146,4 +147,4 @@ def test_the_table_of_angles_has_a_row_for_each_time_and_the_marks(tmp_path):
     assert table["right knee flexion"].iloc[30] == 90 and table[names].iloc[100].isna().all()
     assert table["left knee flexion uncertain"].iloc[[30, 80]].tolist() == [1, 0]
     assert table["right knee flexion uncertain"].iloc[30] == 0
-    assert "right knee flexion: 0 to 90 degrees, uncertain in 0 %" in repr(person)
+    assert re.search(r"right knee flexion: 0\D+90\D+0 ?%", repr(person))

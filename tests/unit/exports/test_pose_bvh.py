@@ -79,9 +79,8 @@ def test_the_log_says_how_far_constant_bones_move_joints(tmp_path, walk, provena
     )
     kept = [i for i, joint in enumerate(METRO_14.joints) if joint != "neck"]
     distances = 1000 * np.linalg.norm(actual - expected[:, kept], axis=-1)
-    (message,) = [m for m in caplog.messages if "bones have" in m]
     assert distances.max() > 10
-    assert f"at most {distances.max():.2f} mm" in message
+    assert f" {distances.max():.2f} mm" in caplog.text
 
 
 def test_the_file_has_the_frames_and_their_rate(tmp_path, body, provenance):

@@ -126,8 +126,7 @@ def test_missing_joints_that_a_format_needs_are_named(
     tmp_path, exported, write, missing_joints, named
 ):
     exported.joints_camera[:, missing_joints] = np.nan
-    message = rf"pose\.x: the 3D positions of {named} are required but missing \(export pose\.csv"
-    with pytest.raises(InputError, match=message):
+    with pytest.raises(InputError, match=rf"pose\.x: [^_]*\b{named}\b[^_]*pose\.csv"):
         write(tmp_path / "pose.x", exported)
 
 

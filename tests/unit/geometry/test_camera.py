@@ -96,7 +96,7 @@ def test_intrinsics_are_stored_and_override_the_focal_length(tmp_path):
 
 
 def test_intrinsics_for_a_larger_image_are_refused():
-    with pytest.raises(InputError, match=r"point \(960, 540\) is outside the video of 640 x 360"):
+    with pytest.raises(InputError, match=r"intrinsics: .*\(960, 540\).*640 x 360"):
         set_intrinsics(VideoInfo((640, 360), 30, 9), [1500, 1500, 960, 540])
 
 

@@ -1,5 +1,7 @@
 """Gaps in estimates are interpolated and flagged."""
 
+import re
+
 import numpy as np
 import pytest
 from given_people import from_arrays
@@ -75,8 +77,7 @@ def test_gaps_are_interpolated_and_logged(
     header = make_header()
     pose, _ = assemble_pose(*estimates(estimator, header, pose=missing))
     assert pose.missing == tuple(missing)
-    message = f"p.npz: no estimate in {len(missing)} of 61 frames, which are interpolated"
-    assert message in caplog.text
+    assert re.search(rf"p.npz: \D*{len(missing)}\D+61\b.*interpolated", caplog.text)
     write_pose(tmp_path / "pose_0.h5", pose, provenance)
     assert read_pose(tmp_path / "pose_0.h5").missing == tuple(missing)
     with hdf5.open_file(tmp_path / "pose_0.h5") as h5:

@@ -92,7 +92,7 @@ def test_paper_lookup_of_whole_numbers_reads_the_pixel_and_wraps(point, pixel):
 
 @pytest.mark.parametrize("point", [(-8, 0), (0, -6)])
 def test_paper_lookup_beyond_the_wrap_is_refused(point):
-    with pytest.raises(InputError, match="pose: a joint is too far outside the image"):
+    with pytest.raises(InputError, match=r"pose: .*outside"):
         sample_as_paper(points(point))
 
 
@@ -132,7 +132,7 @@ def test_only_the_field_that_a_point_leaves_is_read_again():
 
 
 def test_fields_and_points_must_be_as_many():
-    with pytest.raises(InputError, match="flow: 3 fields for 2 pairs of frames"):
+    with pytest.raises(InputError, match=r"flow: \D*3\D+2\b"):
         FlowSampler(FLOWS, 14)(np.zeros((2, 14, 2)))
 
 

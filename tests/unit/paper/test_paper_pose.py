@@ -240,6 +240,6 @@ def test_an_energy_that_grows_without_limit_is_an_error(body):
     pose, keypoints = standing_still(body, shift=(5, 0))
     with (
         np.errstate(all="ignore"),
-        pytest.raises(InputError, match=r"not finite at step 2.*lower refinement.learning_rate"),
+        pytest.raises(InputError, match=r"pose: .*\b2\b.*refinement.learning_rate"),
     ):
         refine(pose, keypoints, weights={}, learning_rate=1e30)

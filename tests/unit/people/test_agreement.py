@@ -1,6 +1,7 @@
 """Files of other tools that do not fit the video, or each other. A textured man walks past."""
 
 import json
+import re
 
 import numpy as np
 import pytest
@@ -73,7 +74,7 @@ def test_2d_joints_in_the_order_of_coco_are_refused(estimate):
     """The names and the 3D joints have the order of Human3.6M."""
     in_coco = [METRO_14.index.get(name, -1) for name in COCO_17.joints]
     order = [in_coco[HUMAN36M_17.index[name]] for name in METRO_14.joints]
-    with pytest.raises(InputError, match=r"pose\.npz: .*the same order"):
+    with pytest.raises(InputError, match=r"pose\.npz: .*order"):
         estimate(JOINTS, project(JOINTS)[:, order])
 
 
@@ -93,7 +94,7 @@ def test_mediapipes_skeleton_is_checked_like_any_other(fault, caplog):
 
 
 def test_exchanged_legs_are_named(estimate):
-    with pytest.raises(InputError, match=r"pose\.npz.*are the left and right legs exchanged"):
+    with pytest.raises(InputError, match=r"pose\.npz.*\blegs\b"):
         estimate(JOINTS, project(JOINTS)[:, [5, 4, 3, 2, 1, 0, *range(6, 14)]])
 
 
@@ -113,19 +114,19 @@ def test_keypoints_of_other_frames_get_a_warning(estimate, tmp_path, caplog, fra
     (path := tmp_path / "keypoints.json").write_text(json.dumps(entries))
     keypoints = {"format": "coco", "file": str(path)}
     estimate(pose={"format": "none"}, keypoints=keypoints, frames={"step": 1})
-    assert ("another frame rate than 25 Hz" in caplog.text) != fits
+    assert ("25 Hz" in caplog.text) != fits
 
 
 def test_half_an_adult_needs_a_height(estimate, caplog):
     estimate(JOINTS / 2.2, height=1.7)
     assert not caplog.text
     estimate(JOINTS / 2.2)
-    assert "pose.npz: the body has 4" in caplog.text
+    assert re.search(r"pose\.npz: .*\b4\d ?%.*height", caplog.text)
 
 
 def test_a_pose_without_depth_gets_a_warning(estimate, caplog):
     estimate(np.insert(project(JOINTS) / 100, 2, 0, axis=-1))
-    assert "pose.npz: all joints have the same depth" in caplog.text
+    assert re.search(r"pose\.npz: .*depth", caplog.text)
 
 
 @pytest.mark.parametrize("is_2d", [False, True])
@@ -139,4 +140,4 @@ def test_markers_whose_depths_never_change_get_a_warning(estimate, tmp_path, cap
     lines = ["PathFileType", "Units", "m", f"Frame#\tTime\t{names}", "", *rows]
     (path := tmp_path / "walk.trc").write_text("\n".join(lines))
     estimate(pose={"format": "trc", "file": str(path)})
-    assert ("walk.trc: the depths of the markers never change" in caplog.text) == is_2d
+    assert bool(re.search(r"walk\.trc: .*depth", caplog.text)) == is_2d

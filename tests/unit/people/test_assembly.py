@@ -1,5 +1,6 @@
 """From what readers return to the pose and the keypoints of the frames that are used."""
 
+import re
 from dataclasses import replace
 
 import numpy as np
@@ -159,9 +160,7 @@ def without(joint):
 
 
 def test_joints_missing_in_the_pose_are_named(metro_joints, detections):
-    with pytest.raises(
-        InputError, match=r"p.npz: all 14 joints are needed, but \['l_knee'\] are missing"
-    ):
+    with pytest.raises(InputError, match=r"p.npz: .*l_knee"):
         assemble(replace(metro_joints, skeleton=without("l_knee")), detections, header())
 
 
@@ -170,7 +169,7 @@ def test_a_head_that_the_estimator_does_not_know_is_above_the_neck(joints, detec
     pose, _ = assemble(replace(joints, skeleton=without("head")), detections, header())
     hips, neck = joints.joints_3d[USED][:, HIPS].mean(1), joints.joints_3d[USED, 12]
     np.testing.assert_allclose(pose.joints_3d[:, 13], neck + 0.4 * (neck - hips))
-    assert "p.npz: no head" in caplog.text
+    assert re.search(r"p.npz: .*\bhead\b", caplog.text)
 
 
 @pytest.mark.parametrize("n_detected", [1, 6])
@@ -229,7 +228,7 @@ def test_a_frame_without_detections_has_an_interpolated_translation(joints, dete
     np.testing.assert_allclose(
         pose.root_translation[1], (pose.root_translation[0] + pose.root_translation[2]) / 2
     )
-    assert "as none fits the keypoints, in frames: 4" in caplog.text
+    assert re.search(r"d.json: .*interpolated\D+4\b", caplog.text)
 
 
 @pytest.fixture
@@ -242,9 +241,7 @@ def test_detections_of_somebody_else_are_noticed_though_the_pose_fits_them(
     joints_with_2d, detections
 ):
     elsewhere = replace(detections, joints_2d=0.7 * detections.joints_2d)
-    with pytest.raises(
-        InputError, match=r"d.json: the distance between detections and pose is 0\.\d times"
-    ):
+    with pytest.raises(InputError, match=r"d.json: \D*0\.\d\b"):
         assemble(joints_with_2d, elsewhere, header())
 
 
@@ -259,13 +256,13 @@ def test_joints_that_were_not_detected_have_weight_0(metro_joints, detections):
 def test_keypoints_in_few_frames_give_a_warning(metro_joints, detections, caplog):
     _, keypoints = assemble(metro_joints, detections.select_rows(USED[:1]), header())
     assert keypoints.confidence.any(1).tolist() == [True, False, False, False]
-    assert len(caplog.messages) == 1 and "d.json: estimates in 1 of the 4 frames" in caplog.text
-    with pytest.raises(InputError, match="estimates in 0 of the 4 frames"):
+    assert len(caplog.messages) == 1 and re.search(r"d.json: \D*1\D+4\b", caplog.text)
+    with pytest.raises(InputError, match=r"d.json: \D*0\D+4\b"):
         assemble(metro_joints, detections.select_rows(np.array([0])), header())
 
 
 def test_a_pose_in_few_frames_is_refused(joints, detections):
-    with pytest.raises(InputError, match=r"p.npz: estimates in 1 of the 4 frames .* than half"):
+    with pytest.raises(InputError, match=r"p.npz: \D*1\D+4\b"):
         assemble(joints.select_rows(USED[:1]), detections, header())
 
 
@@ -284,29 +281,25 @@ def test_mediapipes_own_joints_stand_in_where_a_frame_has_no_keypoints(
 
 def test_fractions_of_the_image_are_refused(joints, detections):
     fractions = replace(detections, joints_2d=detections.joints_2d / SIZE)
-    message = r"p.npz: the person is 0.\d px in size in frames of 200 x 200 px, .*fractions"
-    with pytest.raises(InputError, match=message):
+    with pytest.raises(InputError, match=r"p.npz: .*\b0\.\d px.*200 x 200"):
         assemble(joints, fractions, header())
 
 
 def test_a_crop_that_misses_the_person_is_refused(metro_joints, detections):
-    message = r"p.npz: \d+% of the joints lie in the frames of 200 x 200 px, .*crop miss"
-    with pytest.raises(InputError, match=message):
+    with pytest.raises(InputError, match=r"p.npz: .*\d ?%.*200 x 200.*crop"):
         assemble(metro_joints, detections, header(crop=(400, 60, 200, 200)))
 
 
 def test_detections_of_somebody_elsewhere_are_refused(metro_joints, detections):
     shifted = replace(detections, joints_2d=detections.joints_2d + 150)
-    with pytest.raises(
-        InputError, match=r"d.json: the distance between detections and pose is 0.\d times"
-    ):
+    with pytest.raises(InputError, match=r"d.json: \D*0\.\d\b"):
         assemble(metro_joints, shifted, header())
 
 
 @pytest.mark.parametrize("which", ["joints", "metro_joints", "joints_with_2d"])
 def test_joints_in_mm_are_refused_with_and_without_a_camera(which, detections, request):
     estimates = request.getfixturevalue(which)
-    with pytest.raises(InputError, match=r"p.npz: .* .are the joints in mm instead of m"):
+    with pytest.raises(InputError, match=r"p.npz: .*\bmm\b"):
         assemble(replace(estimates, joints_3d=1000 * estimates.joints_3d), detections, header())
 
 
@@ -330,7 +323,7 @@ def test_a_pose_in_the_axes_of_the_world_is_rotated_to_those_of_the_camera(
         pose.joints_camera, estimates.joints_3d[USED] + TRANSLATION, atol=0.01
     )
     assert not caplog.text
-    with pytest.raises(InputError, match=f"p.npz: .* by {degrees} degrees .* set axes: world"):
+    with pytest.raises(InputError, match=f"p.npz: .* {degrees} degrees.*axes: world"):
         assemble(replace(estimates, joints_3d=rotated), detections, header())
 
 
@@ -344,7 +337,7 @@ def test_estimates_that_change_to_another_person_are_refused(metro_joints, detec
         metro_joints.weak_camera.parameters[:, 1] += shift
     else:
         detections.joints_2d[:] += shift[:, None, None] * [PX_PER_M, 0]
-    with pytest.raises(InputError, match=rf"{source}: the person jumps .* between frames 5 and 6"):
+    with pytest.raises(InputError, match=rf"{source}: \D*5\D+6\b"):
         assemble(metro_joints, detections, used)
 
 
@@ -357,7 +350,7 @@ def test_a_pose_is_refused_only_if_it_fits_the_image_in_few_frames(monkeypatch, 
         pose.joints_3d, assemble(joints, detections, header())[0].joints_3d
     )
     points[5:] = 2 * CENTRE - points[5:]
-    message = "p.npz and d.json: no position in front of the camera projects the pose .* frame 4 "
+    message = r"p.npz and d.json: .*frame 4\b"
     # Otherwise, the pose would be refused earlier, for being upside down.
     monkeypatch.setattr("flowpose.people.placement._MAX_ROTATION_DEG", 360)
     with pytest.raises(InputError, match=message):

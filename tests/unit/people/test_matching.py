@@ -74,20 +74,20 @@ def test_the_keypoints_may_have_only_a_small_part_of_the_body(place, body):
     points[:, [*range(6), *range(9, 14)]] = np.nan
     arm, whole = from_arrays("k.json", HEADER, joints_2d=points), place("p.pkl", (ALL, 400))
     assert match_poses(whole, arm, 1).frames.tolist() == list(ALL)
-    with pytest.raises(InputError, match="none of its poses"):
+    with pytest.raises(InputError, match=r"k\.json: .*person 1\b.*p\.pkl"):
         match_poses(arm, whole, 1)
 
 
 def test_a_neighbour_without_a_pose_does_not_get_one(match):
     poses, keypoints = [(ALL, 410)], [(ALL, 400), (ALL, 480)]
     assert match(poses, keypoints, 1) == [1] * 60
-    with pytest.raises(InputError, match=r"p\.pkl: none of its poses lies on person 2 of k\.json"):
+    with pytest.raises(InputError, match=r"p\.pkl: .*person 2\b.*k\.json"):
         match(poses, keypoints, 2)
 
 
 @pytest.mark.parametrize("pose", [(ALL, 630), (range(30, 60), 400)], ids=["beside", "later"])
 def test_poses_that_do_not_lie_on_the_person_are_refused(match, pose):
-    with pytest.raises(InputError, match=r"none of its poses .* another video, or of other frames"):
+    with pytest.raises(InputError, match=r"p\.pkl: .*person 1\b.*k\.json"):
         match([pose], [(range(30), 400)])
 
 

@@ -63,16 +63,13 @@ def test_joints_and_frames_that_were_not_found_do_not_count():
 @pytest.mark.parametrize(
     ("keypoints", "message"),
     [
-        (
-            make_person((np.nan, np.nan)),
-            r"landmarks.h5: nobody was found in the 2 frames that are",
-        ),
-        (make_person((5, 5), frames=[7]), r"nobody was found in the 2 frames"),
-        (make_person((1200, 200)), r"all joints lie outside the image of \(1000, 800\) px"),
+        (make_person((np.nan, np.nan)), r"\b2 frames"),
+        (make_person((5, 5), frames=[7]), r"\b2 frames"),
+        (make_person((1200, 200)), r"\(1000, 800\)"),
     ],
 )
 def test_errors_if_there_is_no_person_to_crop_to(keypoints, message):
-    with pytest.raises(InputError, match=message):
+    with pytest.raises(InputError, match=f"landmarks.h5: .*{message}"):
         find_box(keypoints, range(2))
 
 

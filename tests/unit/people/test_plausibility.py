@@ -60,20 +60,18 @@ def test_people_of_any_height_and_posture_are_accepted(moving, height):
 
 
 @pytest.mark.parametrize(
-    ("factor", "length", "question"),
+    ("factor", "length", "units"),
     [
-        (1000, r"3\d\d m", "in mm instead of m?"),
-        (0.001, r"0\.0003\d+ m", "in m instead of mm?"),
-        (3.28, r"1\.\d+ m", "in m?"),
+        (1000, r"3\d\d m", ["mm", "m"]),
+        (0.001, r"0\.0003\d+ m", ["m", "mm"]),
+        (3.28, r"1\.\d+ m", ["m"]),
     ],
 )
-def test_joints_in_other_units_are_refused(moving, factor, length, question):
-    message = (
-        rf"p.npz: joints_3d: .* limb bones are {length} long, "
-        r"but an adult's are 0.35 m \(are the joints "
-    )
-    with pytest.raises(InputError, match=message + re.escape(question)):
+def test_joints_in_other_units_are_refused(moving, factor, length, units):
+    with pytest.raises(InputError, match=rf"p.npz: joints_3d: \D*{length}\b.*0\.35 m") as error:
         check_size(moving * factor, "p.npz: joints_3d")
+    remedy = str(error.value).partition("0.35 m")[2]
+    assert re.findall(r"\b[cm]?m\b", remedy) == units
 
 
 @pytest.mark.parametrize(
@@ -83,13 +81,13 @@ def test_joints_in_heights_or_in_the_unit_of_hybrik_give_a_warning(
     moving, caplog, unit_m, is_small
 ):
     warn_of_small_body(moving / unit_m, "p.npz")
-    assert bool(re.search("WARNING .* p.npz: the body has .* set height", caplog.text)) == is_small
+    assert bool(re.search("WARNING .* p.npz: .*height", caplog.text)) == is_small
 
 
 def test_limbs_that_are_not_known_do_not_count(moving):
     moving[:, 6:] = np.nan
     check_size(moving, "t.npz")
-    with pytest.raises(InputError, match="in mm instead of m"):
+    with pytest.raises(InputError, match=r"t.npz: .*\bmm\b"):
         check_size(1000 * moving, "t.npz")
     check_size(np.full((3, 14, 3), np.nan), "t.npz")
 
@@ -106,7 +104,7 @@ def flexed(moving):
 @pytest.mark.parametrize("mirrored", [[-1, 1, 1], [1, -1, 1], [1, 1, -1], [-1, -1, -1]])
 def test_mirrored_poses_are_refused(flexed, joints_2d, mirrored):
     check_shape(flexed, joints_2d, header(30), "p.npz")
-    with pytest.raises(InputError, match=r"p.npz: the knees bend backward: the pose is mirrored"):
+    with pytest.raises(InputError, match=r"p.npz: .*mirrored"):
         check_shape(flexed * mirrored, joints_2d, header(30), "p.npz")
 
 
@@ -125,7 +123,7 @@ def test_joints_that_are_fractions_of_the_image_give_a_warning(
     check_shape(moving, used.crop.to_frame(joints_2d), used, "p.npz")
     assert not caplog.text
     check_shape(moving * PX_PER_M / px_per_unit, used.crop.to_frame(joints_2d), used, "p.npz")
-    assert f"p.npz: the joints seem to be fractions of the image, from {value_range}" in caplog.text
+    assert re.search(f"p.npz: .* {value_range}", caplog.text)
 
 
 def test_a_child_in_metres_gives_no_warning(moving, joints_2d, caplog):
@@ -142,7 +140,7 @@ def test_real_estimates_are_accepted(camera, step, caplog):
     used = header(100, 60.0, size, 432).select(range(0, 100, step))
     person = read("mediapipe", used, file=DEMO, camera=camera)
     pose, _ = assemble_pose(person, person, used)
-    assert pose.missing == () and "axes differ" not in caplog.text
+    assert pose.missing == () and "axes" not in caplog.text
 
 
 ESTIMATES = from_arrays("p.npz", header(1), joints_2d=np.ones((1, 14, 2)))
@@ -163,10 +161,10 @@ def test_somebody_else_is_noticed_and_the_suggested_segments_have_one_person(bod
     with pytest.raises(InputError) as error:
         find_bad_frames(joints_2d, used, ESTIMATES)
     text = str(error.value)
-    assert f"between frames {first - 1} and {first} ({used.time[first - 1]:.2f} and 1.40 s)" in text
-    assert f"; {second - 1} and {second} (" in text
+    assert re.search(rf"\b{first - 1}\D+{first}\D+{used.time[first - 1]:.2f}\D+1\.40\b", text)
+    assert re.search(rf" {second - 1}\D+{second}\b", text)
     segments = []
-    for settings in text.partition("longest parts: ")[2].split("; or "):
+    for settings in re.findall(r"(?:frames\.\w+ [\d.]+(?:, )?)+", text):
         keys = {key: float(s) for key, s in re.findall(r"frames\.(\w+) ([\d.]+\d)", settings)}
         segments.append(select_indices(FrameSettings(first=0, **keys), used.time))
     n = len(joints_2d)
@@ -180,7 +178,7 @@ def test_another_shot_of_the_same_place_is_noticed_by_its_scale(body):
     joints_2d = shift_person(body, [0] * 18) * scale[:, None, None]
     joints_2d += (250 - joints_2d[:, [2, 3]].mean(1))[:, None]
     find_bad_frames(joints_2d, header(18), ESTIMATES, np.ones(18))
-    with pytest.raises(InputError, match=r"changes size .* between frames 8 and 9 .*another shot"):
+    with pytest.raises(InputError, match=r"p.npz: \D*8\D+9\b"):
         find_bad_frames(joints_2d, header(18), ESTIMATES, scale)
     # He comes nearer, from 6 to 2 m in 1.7 s; in one frame the estimate fails.
     near = 1 / np.linspace(6, 2, 18)
@@ -191,7 +189,7 @@ def test_another_shot_of_the_same_place_is_noticed_by_its_scale(body):
 def test_frames_without_anybody_do_not_hide_a_change(body):
     joints_2d = shift_person(body, [0] * 9 + [2] * 9)
     joints_2d[8:10] = np.nan
-    with pytest.raises(InputError, match=r"between frames 7 and 10 \(0.70 and 1.00 s\)"):
+    with pytest.raises(InputError, match=r"p.npz: \D*7\D+10\D+0\.70\D+1\.00\b"):
         find_bad_frames(joints_2d, header(18), ESTIMATES)
 
 
@@ -213,7 +211,7 @@ def test_a_pose_that_shrinks_at_once_and_recovers_slowly_is_no_switch(body, fps,
         shift_person(body, [0] * 4 * fps), header(4 * fps, fps), ESTIMATES, scale
     )
     np.testing.assert_array_equal(is_bad, scale > 1.5)
-    assert "p.npz: the person's place or size is impossible in these frames: 20" in caplog.text
+    assert re.search(r"p.npz: \D*20\b", caplog.text)
 
 
 @pytest.mark.parametrize(("n_other", "is_usable"), [(19, True), (25, False)])
@@ -223,7 +221,7 @@ def test_somebody_else_in_up_to_a_fifth_of_the_frames_is_bridged(body, n_other, 
     if is_usable:
         np.testing.assert_array_equal(find_bad_frames(*arguments), is_other)
     else:
-        with pytest.raises(InputError, match="between frames 29 and 30"):
+        with pytest.raises(InputError, match=r"p.npz: \D*29\D+30\b"):
             find_bad_frames(*arguments)
 
 

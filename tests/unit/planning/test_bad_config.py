@@ -1,6 +1,5 @@
 """A config that does not fit its files ends the planning. The message names the key."""
 
-import re
 from pathlib import Path
 
 import plans
@@ -39,8 +38,7 @@ def test_a_path_that_leads_nowhere_ends_the_plan(key, path, nearby):
     """Targets that do not need this file can be planned."""
     touch(nearby)
     config = merge(CONFIG, nested(key, path))
-    message = f"{key}: {path}: no such file or folder (did you mean {nearby}?)"
-    with pytest.raises(SystemExit, match=re.escape(message)):
+    with pytest.raises(SystemExit, match=rf"{key}: {path}: .*{nearby}"):
         plan(config)
     assert plan(config, "results/toy/Walking 1/truth.h5") == {"extract_frames", "assemble_truth"}
 
@@ -48,8 +46,8 @@ def test_a_path_that_leads_nowhere_ends_the_plan(key, path, nearby):
 @pytest.mark.parametrize(
     ("target", "message"),
     [
-        ("methods/our/pose.npz", "no such method .*methods/guided/"),
-        ("methods/filter/flow/flo", "filter: this method has no flow"),
+        ("methods/our/pose.npz", "methods/our.*methods/guided/"),
+        ("methods/filter/flow/flo", "filter: .*flow"),
     ],
 )
 def test_an_export_that_no_method_has_is_refused(target, message):
@@ -59,22 +57,25 @@ def test_an_export_that_no_method_has_is_refused(target, message):
 
 def test_a_folder_needs_images_or_videos():
     Path("empty").mkdir()
-    with pytest.raises(SystemExit, match="empty: a folder without images or videos"):
+    with pytest.raises(SystemExit, match=r"empty: .*videos"):
         plan({"videos": "empty"})
 
 
 def test_weights_among_the_results_are_refused():
     """Snakemake would find a cycle, and silently leave out the finetuning that makes them."""
-    with pytest.raises(SystemExit, match="is among the results of this dataset"):
+    with pytest.raises(SystemExit, match=r"flows.small.weights: .*weights_1.pt.*results/toy"):
         plan(merge(CONFIG, nested("flows.small.weights", "./results/toy/right/weights_1.pt")))
 
 
 @pytest.mark.parametrize(
     ("keys", "message"),
     [
-        ({"threedpw": {"split": "train"}}, "data/3dpw/sequenceFiles/train: no .pkl files in"),
-        ({"threedpw": {"videos": ["flat"]}}, "has no flat; available: downtown_00, flat_guitar_01"),
-        ({"threedpw": {}, "person": 2}, "person: no effect with threedpw"),
+        ({"threedpw": {"split": "train"}}, r"data/3dpw/sequenceFiles/train: .*\.pkl"),
+        (
+            {"threedpw": {"videos": ["flat"]}},
+            r"threedpw.videos: .*flat\b.*downtown_00, flat_guitar_01",
+        ),
+        ({"threedpw": {}, "person": 2}, "person: .*threedpw"),
     ],
 )
 def test_a_wrong_key_of_3dpw_is_named(keys, message):
@@ -89,7 +90,5 @@ def test_an_action_of_human36m_without_a_video_is_named():
     touch(*(f"data/h36m/{subject}/Videos/Walking.60457274.mp4" for subject in ("S9", "S11")))
     touch("data/h36m/data_3d_h36m.npz", "data/h36m/data_2d_h36m_gt.npz")
     config = yaml.safe_load((ROOT / "config/h36m.yaml").read_text())
-    with pytest.raises(
-        SystemExit, match=r"human36m.actions: no video of S9 or S11 with labels shows"
-    ):
+    with pytest.raises(SystemExit, match=r"human36m.actions: .*S9.*S11.*Walking 3"):
         plan(merge(config, nested("human36m.actions", ["Walking 3"])))

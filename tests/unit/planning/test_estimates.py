@@ -58,45 +58,41 @@ def test_placeholders_are_filled(config, name, pattern, path):
     [
         (
             with_pose(VIDEOS, "{camera}.npz"),
-            "estimators.mine.pose.file: the sequence 'a' has no {camera} (use {sequence})",
+            r"estimators.mine.pose.file: .*'a'.*\{camera\}.*\{sequence\}",
         ),
         (
             with_pose(H36M, "{name}.npz"),
-            "estimators.mine.pose.file: the sequence 'S9 Photo 1' has no {name} "
-            "(use {sequence}, {subject}, {action}, {camera})",
+            r"estimators.mine.pose.file: .*'S9 Photo 1'.*\{name\}"
+            r".*\{sequence\}, \{subject\}, \{action\}, \{camera\}",
         ),
-        (
-            with_pose(VIDEOS, "{sequence.npz"),
-            "estimators.mine.pose.file: expected a path with braces",
-        ),
+        (with_pose(VIDEOS, "{sequence.npz"), r"estimators.mine.pose.file: .*'\{sequence.npz'"),
         (
             with_pose(H36M, "{action}.npz"),
-            "estimators.mine.pose: S9 Photo 1 and S11 Photo 1 would have the same file",
+            "estimators.mine.pose: .*S9 Photo 1.*S11 Photo 1",
         ),
         (
             with_mine(VIDEOS, keypoints={"format": "coco", "file": "a.json"}),
-            "estimators.mine.keypoints: a and b would have the same file",
+            r"estimators.mine.keypoints: .*\ba\b.*\bb\b",
         ),
         (
             with_pose({"sequences": {"a": {"video": "a.mp4"}, "b": {"video": "b.mp4"}}}, "a.npz"),
-            "estimators.mine.pose: a and b would have the same file (put {sequence} into its path)",
+            r"estimators.mine.pose: .*\ba\b.*\bb\b.*\{sequence\}",
         ),
         (
             with_mine(THREEDPW, keypoints={"format": "coco", "file": "{action}.json"}),
-            "estimators.mine.keypoints: walk_0 and walk_1 would have the same file",
+            "estimators.mine.keypoints: .*walk_0.*walk_1",
         ),
-        (VIDEOS | {"follow": "mine"}, "sequences.a.estimators: there is no mine"),
+        (VIDEOS | {"follow": "mine"}, "sequences.a.estimators: .*mine"),
     ],
 )
 def test_refused(config, message):
-    with pytest.raises(InputError) as error:
+    with pytest.raises(InputError, match=f"^{message}"):
         read_dataset(config)
-    assert str(error.value).startswith(message)
 
 
 def test_a_missing_file_is_named_with_its_key():
     message = read_dataset(with_mine(H36M, pose=MINE)).describe_missing("mine/S9 Photo 1.npz")
-    assert message.startswith("estimators.mine.pose.file: mine/S9 Photo 1.npz: no such file")
+    assert message.startswith("estimators.mine.pose.file: mine/S9 Photo 1.npz: ")
 
 
 def test_human36m_downloads_only_the_estimates_that_are_used_and_missing():

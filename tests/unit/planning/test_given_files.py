@@ -1,4 +1,5 @@
 import os
+import re
 import time
 from pathlib import Path
 
@@ -58,13 +59,16 @@ def test_a_folder_is_read_again_only_if_a_file_has_changed(tmp_path, monkeypatch
 
 
 def test_a_path_that_does_not_exist_gets_a_similar_one(tmp_path, monkeypatch):
+    def list_words(path):
+        return re.findall(r"[^\s?]+", suggest_path(path))
+
     monkeypatch.chdir(tmp_path)
     (tmp_path / "clips").mkdir()
     (tmp_path / "clips" / "Walk.mp4").touch()
-    assert suggest_path("clips/wlak.mp4") == "did you mean clips/Walk.mp4?"
-    assert suggest_path("clip/walk.mov") == "did you mean clips?"
-    assert suggest_path("clips/Walk.mp4/frames") == f"not in {tmp_path}/clips/Walk.mp4"
-    assert suggest_path("raft.pth") == f"not in {tmp_path}"
+    assert "clips/Walk.mp4" in list_words("clips/wlak.mp4")
+    assert "clips" in list_words("clip/walk.mov")
+    assert f"{tmp_path}/clips/Walk.mp4" in list_words("clips/Walk.mp4/frames")
+    assert str(tmp_path) in list_words("raft.pth")
 
 
 def test_a_video_does_not_replace_the_results_of_another_of_its_name():
@@ -81,7 +85,7 @@ def test_a_video_does_not_replace_the_results_of_another_of_its_name():
     Path(settings).write_text(describe("a/clip.mp4", "1")[2])
     assert is_current(*describe("moved/clip.mp4", "1"))
     assert not is_current(*describe("a/clip.mp4", "edited"))
-    with pytest.raises(InputError, match=r"replace those of a/clip.mp4 in results/video/clip"):
+    with pytest.raises(InputError, match=r"b/clip.mp4: .*a/clip.mp4.*results/video/clip"):
         is_current(*describe("b/clip.mp4", "2"))
     Path("results/video/clip/frames.h5").unlink()
     assert not is_current(*describe("b/clip.mp4", "2"))

@@ -1,6 +1,7 @@
 """`device: auto` takes a GPU only if it works."""
 
 import os
+import re
 
 import pytest
 
@@ -26,7 +27,7 @@ def nvidia_smi(tmp_path, monkeypatch):
 def test_auto_falls_back_to_the_cpu_if_pytorch_cannot_use_the_gpu(nvidia_smi, capsys):
     nvidia_smi("580.65.06, 8.6")
     assert not has_gpu("auto", uses_conda=False)
-    assert "auto uses the CPU, because PyTorch finds no GPU" in capsys.readouterr().err
+    assert re.search(r"device: .*CPU.*CUDA", capsys.readouterr().err)
     assert has_gpu("cuda", uses_conda=False)
 
 

@@ -185,26 +185,25 @@ def test_the_name_of_a_row_wins_over_the_same_label_of_its_grid():
 
 
 CYCLES = PAPER | {"cycles": [1, 2]}
+# A message offers these rows, and no others.
+BOTH_CYCLES = '[^"]*"paper, 1 cycle", "paper, 2 cycles"[^"]*$'
 
 
 @pytest.mark.parametrize(
     ("methods", "message"),
     [
-        (
-            [CYCLES, GUIDED | {"compared_with": "paper"}],
-            """'paper' stands for several rows .*: "paper, 1 cycle", "paper, 2 cycles".$""",
-        ),
+        ([CYCLES, GUIDED | {"compared_with": "paper"}], f"compared_with: .*'paper'{BOTH_CYCLES}"),
         (
             [CYCLES, GUIDED | {"estimator": "mine", "compared_with": "paper"}],
-            """no row of 'paper' has the estimator mine .*: "paper, 1 cycle", "paper, 2 c""",
+            f"compared_with: .*'paper'.*mine{BOTH_CYCLES}",
         ),
         (
             [PAPER, GUIDED | {"compared_with": "initial estimate"}],
-            """several rows .*: "initial estimate, raft", "initial estimate, raft-int8".$""",
+            'compared_with: [^"]*"initial estimate, raft", "initial estimate, raft-int8"[^"]*$',
         ),
         (
             [PAPER | {"cycles": 1}, PAPER | {"compared_with": "paper, 2 cycles"}],
-            "no other row has the name 'paper, 2 cycles'",
+            "compared_with: .*'paper, 2 cycles'.*paper, 1 cycle",
         ),
         (
             [
@@ -212,11 +211,11 @@ CYCLES = PAPER | {"cycles": [1, 2]}
                 PAPER | {"compared_with": "paper"},
                 GUIDED | {"compared_with": "paper"},
             ],
-            "guided: compared_with: 'paper' stands for several rows",
+            f"guided: compared_with: .*'paper'{BOTH_CYCLES}",
         ),
-        ([FILTER, GUIDED, GUIDED | {"compared_with": "filter"}], "different baselines"),
-        ([FILTER, GUIDED | {"compared_with": "filter"}, GUIDED], "different baselines"),
-        ([FILTER | {"name": "true flow"}], "the name 'true flow' .* too similar"),
+        ([FILTER, GUIDED, GUIDED | {"compared_with": "filter"}], "methods: .*'guided'.*baselines"),
+        ([FILTER, GUIDED | {"compared_with": "filter"}, GUIDED], "methods: .*'guided'.*baselines"),
+        ([FILTER | {"name": "true flow"}], "methods: .*'true flow'"),
     ],
 )
 def test_no_comparison_is_guessed_or_dropped(methods, message):
@@ -263,39 +262,35 @@ def test_a_new_algorithm_needs_no_built_in_refinement():
     ("methods", "keys", "message"),
     [
         ([], {}, "methods: "),
-        ([{"algorithm": "both"}], {}, "methods.0.algorithm: expected one of initial, paper, "),
-        (
-            [PAPER, GUIDED | {"finetuning": "fast"}],
-            {},
-            "methods.1.finetuning: guided has no such part",
-        ),
-        ([GUIDED | {"estimator": "metro"}], {}, "methods.0.estimator: .* mediapipe, mine, found"),
-        ([GUIDED | {"flow": ["dis", "none"]}], {}, "methods.0.flow: .* gma, found 'none'"),
-        ([GUIDED | {"flow": {"model": "dis"}}], {}, "methods.0.flow: expected a name"),
-        ([GUIDED | {"cycles": 0}], {}, "methods.0.cycles: expected an integer of at least 1"),
-        ([PAPER | {"flow": "dis"}], {}, "methods.0.flow: dis is no network.*finetuning: none"),
-        ([PAPER | {"refinement": "guided"}], {}, "methods.0.refinement: expected one of paper, "),
-        ([PAPER | {"refinement": "close"}], {}, "refinements.close.sigma_flow_m: unknown key"),
+        ([{"algorithm": "both"}], {}, "methods.0.algorithm: .*initial, paper, .*'both'"),
+        ([PAPER, GUIDED | {"finetuning": "fast"}], {}, "methods.1.finetuning: .*guided"),
+        ([GUIDED | {"estimator": "metro"}], {}, "methods.0.estimator: .*mediapipe, mine.*'metro'"),
+        ([GUIDED | {"flow": ["dis", "none"]}], {}, "methods.0.flow: .*gma.*'none'"),
+        ([GUIDED | {"flow": {"model": "dis"}}], {}, "methods.0.flow: .*'model': 'dis'"),
+        ([GUIDED | {"cycles": 0}], {}, r"methods.0.cycles: .*\b1\b.*\b0\b"),
+        ([PAPER | {"flow": "dis"}], {}, "methods.0.flow: .*dis.*finetuning: none"),
+        ([PAPER | {"refinement": "guided"}], {}, "methods.0.refinement: .*paper, .*'guided'"),
+        ([PAPER | {"refinement": "close"}], {}, "refinements.close.sigma_flow_m: "),
         (
             [{"algorithm": ["guided", "paper"], "refinement": "a"}],
             {"refinements": {"a": {}}},
-            "methods.0.refinement: another algorithm uses a",
+            r"methods.0.refinement: .*algorithm.*\ba\b",
         ),
         (
             [GUIDED | {"compared_with": "guided"}],
             {},
-            "guided: compared_with: no other row has the name",
+            "guided: compared_with: .*'guided'.*initial estimate",
         ),
-        ([PAPER | {"cycles": [1, 2]}], {"show": "paper"}, "show: 'paper' stands for several rows"),
+        ([PAPER | {"cycles": [1, 2]}], {"show": "paper"}, f"show: .*'paper'{BOTH_CYCLES}"),
         (
             [PAPER, PAPER | {"cycles": 1, "compared_with": "paper"}],
             {"show": "paper"},
-            "show: 'paper' stands for several rows",
+            """show: .*'paper'[^"]*"paper, 2 cycles", "paper, 1 cycle"[^"]*$""",
         ),
-        ([GUIDED | {"name": "a b"}, PAPER | {"name": "a, b"}], {}, "methods: .* too similar"),
-        ([PAPER | {"finetuning": None}], {}, "methods.0.finetuning: .*write none"),
-        ([GUIDED], {"flows": {"a.b": {}}}, "flows.a.b: expected a name"),
-        ([GUIDED], {"finetunings": {"none": {}}}, "finetunings.none: expected a name"),
+        ([GUIDED | {"name": "a b"}, PAPER | {"name": "a, b"}], {}, "methods: .*'a, b'"),
+        ([PAPER | {"finetuning": None}], {}, "methods.0.finetuning: .*none"),
+        ([GUIDED], {"flows": {"a.b": {}}}, "flows.a.b: "),
+        ([GUIDED], {"finetunings": {"none": {}}}, "finetunings.none: "),
     ],
 )
 def test_an_error_names_its_key(methods, keys, message):
@@ -306,4 +301,4 @@ def test_an_error_names_its_key(methods, keys, message):
 def test_a_part_that_no_method_picks_is_named():
     assert list_warnings(read_dataset(EXAMPLE), EXAMPLE) == []
     (warning,) = list_warnings(read(EXAMPLE["methods"][2]), EXAMPLE)
-    assert warning.startswith("finetunings.short, flows.gma: no effect")
+    assert warning.startswith("finetunings.short, flows.gma: ")

@@ -44,20 +44,16 @@ def test_only_ptlflow_has_names_for_checkpoints(model, weights, file):
 @pytest.mark.parametrize(
     ("flow", "others", "message"),
     [
-        (
-            {"model": "ptlflow:gma"},
-            {},
-            "flows.own.weights: must be set .* the name of a checkpoint",
-        ),
+        ({"model": "ptlflow:gma"}, {}, "flows.own.weights: .*ptlflow:gma.*checkpoint"),
         (
             {"model": MODULE, "precision": "bfloat16"},
             {},
-            "flows.own.precision: my.py:build offers only",
+            "flows.own.precision: .*my.py:build.*float32",
         ),
-        ({"model": FOLDER}, {"crop_flow": "own"}, "methods.0.crop_flow: cannot be a folder"),
-        ({"model": FOLDER}, {"algorithm": "paper"}, "methods.0.flow: own is no network"),
-        ({"model": FOLDER, "weights": "a.pt"}, {}, "flows.own.weights: no effect with folder"),
-        ({"files": ["a.yaml"]}, {}, "flows.own.files: no effect with raft_large"),
+        ({"model": FOLDER}, {"crop_flow": "own"}, "methods.0.crop_flow: .*folder"),
+        ({"model": FOLDER}, {"algorithm": "paper"}, "methods.0.flow: .*own.*finetuning: none"),
+        ({"model": FOLDER, "weights": "a.pt"}, {}, "flows.own.weights: .*folder:flows"),
+        ({"files": ["a.yaml"]}, {}, "flows.own.files: .*raft_large"),
     ],
 )
 def test_what_a_model_cannot_do_is_refused_by_name(flow, others, message):
@@ -69,7 +65,7 @@ def test_two_sequences_cannot_have_one_folder_of_flows():
     two = {"videos": None, "sequences": {"a": {"video": "a.mp4"}, "b": {"video": "b.mp4"}}}
     dataset = read_dataset(configure({"model": FOLDER}) | two)
     assert make_settings(dataset, "sequences/b/flows/own")["paths"] == {"folder": "flows/b"}
-    with pytest.raises(InputError, match=r"^flows.own.model: several sequences .*\{sequence\}"):
+    with pytest.raises(InputError, match=r"^flows.own.model: .*\{sequence\}"):
         read_dataset(configure({"model": "folder:flows"}) | two)
 
 
@@ -78,16 +74,16 @@ def test_missing_and_broken_code_is_found_before_the_first_job(tmp_path, monkeyp
     (tmp_path / "mine.py").write_text("import torch\ndef build(:")
     monkeypatch.setattr(networks, "find_spec", lambda name: name != "ptlflow")
     for model, message in (
-        ("mien.py:build", r"no such file \(did you mean mine.py"),
+        ("mien.py:build", ".*mine.py"),
         ("mine.py:build", "mine.py, line 2: "),
-        ("ptlflow:gma", r"needs ptlflow \(run make ptlflow\)"),
+        ("ptlflow:gma", ".*make ptlflow"),
     ):
         flow = parse({"model": model, "weights": "things"})
         with pytest.raises(InputError, match=f"^flows.own.model: {model}: {message}"):
             networks.check_networks({"own": flow}, uses_conda=False)
     networks.check_networks({"own": flow}, uses_conda=True)
     flow = parse({"model": MODULE, "files": ["gma.yaml"]})
-    with pytest.raises(InputError, match=r"^flows.own.files: gma.yaml: no such file"):
+    with pytest.raises(InputError, match=r"^flows.own.files: gma.yaml: "):
         networks.check_networks({"own": flow}, uses_conda=True)
 
 

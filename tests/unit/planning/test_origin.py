@@ -43,9 +43,9 @@ def trains_again(tmp_path, monkeypatch):
     [
         ("_utils/devices", "_POLL_INTERVAL_S = ", "_POLL_INTERVAL_S = 2 * "),
         ("flow/networks/disk_cache", "EVICTION = ", "EVICTION = 0.5 * "),
-        ("stages/finetune", '"the pose has nobody', 'f"{pose} is empty'),
-        ("stages/finetune", "exclude this sequence", "leave it out"),
-        ("flow/networks/raft/recomputation", "using gradient checkpointing", "recomputing"),
+        ("stages/finetune", 'problem = "', 'problem = f"{pose}: '),
+        ("stages/finetune", ', problem, "', ', problem, "please '),
+        ("flow/networks/raft/recomputation", '_log.info("', '_log.info("note: '),
         ("flow/networks/raft/weights", "{problem} ({remedy})", "{problem}: {remedy}"),
     ],
 )
@@ -71,7 +71,8 @@ def test_the_step_and_the_network_count(trains_again, edit):
 
 
 def test_the_version_of_ptlflow_counts():
-    assert "the version of ptlflow" in digest_algorithm(list_code(PTLFLOW))
+    names = digest_algorithm(list_code(PTLFLOW))
+    assert any("ptlflow" in name and not name.endswith(".py") for name in names)
 
 
 def test_a_users_model_counts_by_its_content_and_not_by_its_folder():

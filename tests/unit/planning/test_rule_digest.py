@@ -19,7 +19,7 @@ FILTER = {"filter/filter_pose"}
         ("paper.smk", "otherwise=PAPER_FLOW.current", "otherwise=INITIAL_FLOW", PAPER),
         ("paper.smk", "CyclePaths(INITIAL_POSE", "CyclePaths(None", PAPER),
         ("filter.smk", "/pose.h5", "/pose.h5#2", FILTER),
-        ("filter.smk", "Smooth the pose over time.", "Smooth it.\n\n    More.", set()),
+        ("filter.smk", 'filter_pose:\n    """', 'filter_pose:\n    """More.\n\n    ', set()),
         ("filter.smk", "    output:\n", "# Why.\n\n    output:  # It's this.\n", set()),
     ],
 )
@@ -42,9 +42,9 @@ def test_a_command_is_neither_a_docstring_nor_a_comment():
 
 def test_a_rule_and_its_script_must_be_where_the_digest_looks(tmp_path):
     assert rule_digest.name_script(RULES / "paper.smk", "finetune") == "paper/finetune"
-    with pytest.raises(InputError, match=r"the script must be .*scripts/mine/finetune\.py"):
+    with pytest.raises(InputError, match=r"mine\.smk: .*scripts/mine/finetune\.py"):
         rule_digest.name_script(RULES / "mine.smk", "finetune")
-    with pytest.raises(InputError, match="the rule must be in a file in"):
+    with pytest.raises(InputError, match=r"paper\.smk: .*workflow/rules"):
         rule_digest.name_script(tmp_path / "paper.smk", "finetune")
 
 

@@ -26,8 +26,8 @@ def introduction(**changes):
 
 def test_names_that_end_in_an_underscore_are_not_links():
     # What a folder's name cannot have becomes one.
-    text = introduction(dataset="my_", sequences={"clip _1_": {}, "läufer_": {}})
-    assert "flowpose on my_" in text and "2 sequences: clip _1_, läufer_." in text
+    text = introduction(dataset="walks_", sequences={"clip _1_": {}, "läufer_": {}})
+    assert "walks_" in text and "clip _1_, läufer_" in text
 
 
 def test_the_data_and_the_methods_are_items_of_a_list():

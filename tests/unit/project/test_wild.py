@@ -1,5 +1,6 @@
 """The measures of `make results-wild`, on inputs whose answers are known."""
 
+import re
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -229,7 +230,7 @@ def test_frames_with_a_false_skeleton_are_missed_and_have_no_error(monkeypatch):
         is_on = people.is_on_joints(poses, labels[:, :12])
         rows += [row | {"clip": name} for row in run._score_joints(labelled, poses, is_on)]
     assert rows[0]["position"] == rows[0]["motion"] == 0
-    assert "1 of 2 clips (70 % of all frames are missed)" in tabulate_joints(pd.DataFrame(rows))
+    assert re.search(r"\b1\b.*\b2 clips.*\b70 %", tabulate_joints(pd.DataFrame(rows)))
 
 
 def test_clips_without_people_are_counted_if_they_have_a_track():

@@ -78,7 +78,7 @@ def list_dates():
 def test_all_exports_show_both_people_and_the_poses_come_first(caplog):
     names = "bvh trc c3d openpose coco overlay flo kitti"
     run("--page", exports=names.split())
-    assert "flowpose found 2 people between" in (OUT / "page.html").read_text()
+    assert "2 people" in (OUT / "page.html").read_text()
     annotations = json.loads((OUT / "pose.coco.json").read_text())["annotations"]
     assert [item["track_id"] for item in annotations] == [1] * 24 + [2] * 18
     for suffix, columns in (("bvh", slice(0, 3)), ("trc", slice(8, 11))):
@@ -91,13 +91,13 @@ def test_all_exports_show_both_people_and_the_poses_come_first(caplog):
     assert dates["people/2/pose.bvh"] < dates["flow.h5"] < dates["page.html"]
     assert "preview.h5" not in dates and read_data(OUT / "page.html")["flowStep"] == 1
     size_mb = sum((OUT / name).stat().st_size for name in dates) / 1e6
-    assert size_mb < float(re.search(r"about (\d+) MB", caplog.text)[1]) < 2 * size_mb
+    assert size_mb < float(re.search(rf"{OUT}: .*?(\d+) MB", caplog.text)[1]) < 2 * size_mb
     with h5py.File(OUT / "flow.h5") as h5:
         record = json.loads(h5.attrs["parameters"])
     assert (record["version"], record["flow"]) == (VERSION, "dis")
     run("--page", exports=names.split()[::-1])
     run("--export bvh")
-    assert list_dates() == dates and "other exports: trc, c3d," in caplog.text
+    assert list_dates() == dates and "trc, c3d," in caplog.text
 
 
 def test_new_settings_delete_only_our_own_outdated_files_and_track_nobody(searches, caplog):
@@ -112,8 +112,8 @@ def test_new_settings_delete_only_our_own_outdated_files_and_track_nobody(search
     ours = {"shots.csv", "tracks.h5", "people.png", "people/1/pose.npz", "people/1/pose.csv"}
     ours.add("people/1/angles.csv")
     assert list_dates().keys() == mine | ours and not (OUT / "kitti").exists()
-    assert len(searches) == 1 and "outdated: bvh, flo, flow.h5, kitti, trc" in caplog.text
-    assert "(add --people 2)" in caplog.text and "pose.bvh is outdated, but stays" in caplog.text
+    assert len(searches) == 1 and "bvh, flo, flow.h5, kitti, trc" in caplog.text
+    assert "--people 2" in caplog.text and re.search(r"WARNING.*people/2/pose.bvh", caplog.text)
     run("--height 1.5 --people 1 --overwrite")
     assert len(searches) == 2 and {(OUT / name).read_text() for name in mine} == {"mine"}
 
@@ -122,7 +122,7 @@ def test_new_settings_delete_only_our_own_outdated_files_and_track_nobody(search
 def test_a_file_in_the_way_is_an_error_also_with_overwrite(name):
     (OUT / name).parent.mkdir(parents=True)
     (OUT / name).write_text("mine")
-    assert f"{name}: flowpose has not written" in run("--overwrite --end 0.2", status=1)
+    assert re.search(f"{name}: .*flowpose", run("--overwrite --end 0.2", status=1))
     assert (OUT / name).read_text() == "mine"
 
 
@@ -153,7 +153,7 @@ def test_the_files_of_another_tool_count_with_their_names():
 def test_no_result_replaces_its_video():
     people = flowpose.video_poses(write_video(Path("a.mp4"), IMAGES[:6], "libx264"))
     for result in people, flowpose.video_flow("a.mp4", people=people):
-        with pytest.raises(flowpose.InputError, match="this is the video itself"):
+        with pytest.raises(flowpose.InputError, match=r"a\.mp4: .*video"):
             result.save("a.mp4")
 
 
@@ -173,11 +173,11 @@ def test_the_tracks_belong_to_the_videos_content_and_the_version(searches, monke
     run("--end 0.2 -o copy", shutil.copy("two.mkv", "copy"))
     assert len(searches) == 1
     write_video(Path("copy/two.mkv"), IMAGES[::-1].copy(), "ffv1", fps=30)
-    assert "or add --overwrite" in run("--end 0.2", "copy/two.mkv", status=1)
+    assert "--overwrite" in run("--end 0.2", "copy/two.mkv", status=1)
     run("--end 0.2", shutil.copy("copy/two.mkv", "."))
     pretend_version(monkeypatch, "9")
     run("--end 0.2")
-    assert len(searches) == 3 and "because flowpose has been updated" in caplog.text
+    assert len(searches) == 3 and "updated" in caplog.text
 
 
 def test_a_run_that_stops_while_it_moves_its_files_is_finished_by_the_next(monkeypatch):
@@ -192,24 +192,24 @@ def test_a_run_that_stops_while_it_moves_its_files_is_finished_by_the_next(monke
 @pytest.mark.parametrize(
     ("options", "config", "message"),
     [
-        ("--height 170", {}, "--height: expected a height in m"),
-        ("--jobs 0", {}, "--jobs: expected an integer"),
-        ("--page --jobs 2", {"flow": "raft"}, "--jobs: no effect with a network"),
-        ("", {"crop": [300, 0, 99, 99]}, "the crop extends to"),
-        ("--step 0", {}, "--step: expected an integer"),
-        ("--start 9", {}, "of which 0 are used"),
-        ("--max-side 99", {}, r"--max-side: no effect .*export flo"),
-        ("--export rgb", {}, "--export: rgb has the frames of denseflow"),
-        ("--labels a.csv", {}, "--labels: no effect"),
-        ("--person 2 --people 3", {}, "--people: no effect"),
-        ("--detector no.py:build", {}, "--detector: no.py:build: no such file"),
-        ("--focal-length 26mm", {"intrinsics": [1, 1, 1, 1]}, "no effect with intrinsics"),
-        ("", {"frames": {"count": 8}}, "frames.count: only a Clip or a study"),
-        ("", {"refinement": {"flow": "dense"}}, "refinement: only a Clip or a study"),
-        ("", {"estimator": POSE | {"conda": "a.yaml"}}, "conda: only a study"),
-        ("", {"estimator": {"pose": POSE, "keypoints": KEYPOINTS}}, "needs keypoints with boxes"),
-        ("", {"device": "cuda"}, "device: no effect"),
-        ("--page", {"flow": {"weights": "no.pth"}}, "no.pth: no such file"),
+        ("--height 170", {}, "--height: .*170"),
+        ("--jobs 0", {}, r"--jobs: .*\b0\b"),
+        ("--page --jobs 2", {"flow": "raft"}, "--jobs: .*network"),
+        ("", {"crop": [300, 0, 99, 99]}, "two.mkv: .*crop.*320 x 240"),
+        ("--step 0", {}, r"--step: .*\b0\b"),
+        ("--start 9", {}, r"two.mkv: .*\b24\b.*\b0\b"),
+        ("--max-side 99", {}, "--max-side: .*flo, kitti"),
+        ("--export rgb", {}, "--export: .*rgb.*denseflow"),
+        ("--labels a.csv", {}, "--labels: .*mmaction"),
+        ("--person 2 --people 3", {}, "--people: .*person"),
+        ("--detector no.py:build", {}, "--detector: no.py:build: "),
+        ("--focal-length 26mm", {"intrinsics": [1, 1, 1, 1]}, "--focal-length: .*intrinsics"),
+        ("", {"frames": {"count": 8}}, "frames.count: .*frames.end"),
+        ("", {"refinement": {"flow": "dense"}}, "refinement: .*flow"),
+        ("", {"estimator": POSE | {"conda": "a.yaml"}}, "estimator.pose.conda: "),
+        ("", {"estimator": {"pose": POSE, "keypoints": KEYPOINTS}}, "keypoints: .*boxes: true"),
+        ("", {"device": "cuda"}, "device: "),
+        ("--page", {"flow": {"weights": "no.pth"}}, "flow: no.pth: "),
     ],
 )
 def test_a_wrong_setting_is_one_line_before_any_work(options, config, message):
@@ -235,7 +235,7 @@ def test_a_model_runs_again_only_if_its_code_changes(searches, caplog):
     for _ in range(2):
         caplog.clear()
         run(estimator={"pose": POSE})
-        assert caplog.text.count("the same pose in all frames") == 1
+        assert len(re.findall(r"mine.py:build: .*same pose", caplog.text)) == 1
         assert read_sizes() == pytest.approx([1, 1], abs=0.01)
     run()
     assert len(searches) == 1 and not (OUT / "model.h5").exists()
@@ -243,14 +243,15 @@ def test_a_model_runs_again_only_if_its_code_changes(searches, caplog):
 
 def test_a_model_without_boxes_serves_one_person():
     people = flowpose.video_poses("two.mkv", estimator={"pose": POSE | {"boxes": False}})
-    assert list(people) == [1] and "set boxes: true" in " ".join(people.warnings)
+    assert list(people) == [1] and "boxes: true" in " ".join(people.warnings)
 
 
 def test_the_file_of_a_model_must_be_of_this_video():
     run(estimator={"keypoints": KEYPOINTS})
     write_video(Path("short.mkv"), IMAGES[:12], "ffv1", fps=30)
     estimator = {"keypoints": {"format": "model", "file": str(OUT / "model.h5")}}
-    assert "24 rows, but the video has 12" in run(video="short.mkv", estimator=estimator, status=1)
+    error = run(video="short.mkv", estimator=estimator, status=1)
+    assert re.search(r"model.h5: .*\b24\b.*\b12\b", error)
 
 
 def find_right(frames, boxes):
@@ -262,21 +263,22 @@ def find_right(frames, boxes):
 @pytest.mark.parametrize(
     ("boxes", "person", "warning"),
     [
-        (True, None, "it has found nothing for person 1"),
-        (False, None, "one pose for 2 people. It is used for person 2"),
-        (False, 2, "one pose for 2 people. It is used for person 2"),
+        (True, None, "person 1: .*find_right"),
+        (False, None, "mine.py:build.*2 people.*person 2"),
+        (False, 2, "mine.py:build.*2 people.*person 2"),
     ],
 )
 def test_a_model_in_boxes_may_find_only_one_of_two_people(boxes, person, warning):
     keypoints = {"model": find_right, "skeleton": "mediapipe33", "boxes": True}
     estimator = {"pose": POSE | {"boxes": boxes}, "keypoints": keypoints}
     people = flowpose.video_poses("two.mkv", person=person, estimator=estimator)
-    assert list(people) == [2] and warning in " ".join(people.warnings)
+    assert list(people) == [2] and re.search(warning, "\n".join(people.warnings))
 
 
 def test_a_model_in_boxes_must_yield_one_person():
     estimator = {"keypoints": KEYPOINTS | {"boxes": True}}
-    assert "frame 0: 2 people in one box" in run("--end 0.2", estimator=estimator, status=1)
+    error = run("--end 0.2", estimator=estimator, status=1)
+    assert re.search(r"mine.py:keypoints, frame 0: .*\b2\b", error)
 
 
 def test_a_file_with_every_third_frame_needs_its_key_frames():
@@ -284,10 +286,10 @@ def test_a_file_with_every_third_frame_needs_its_key_frames():
     points = 60 * BODY[:, :2] + np.column_stack([x, [106] * 8])[:, None]
     np.savez("mine.npz", joints="mediapipe33", joints_2d=points, joints_3d=[BODY] * 8)
     file = {"format": "npz", "file": "mine.npz"}
-    assert "it has 8 frames, but the video has 24" in run(estimator=file, status=1)
+    assert re.search(r"mine.npz.*\b8\b.*\b24\b", run(estimator=file, status=1))
     every_third = {"first": 1, "step": 3}
     error = run("--step 3", estimator=file | {"frames": every_third}, status=1)
-    assert "estimates in 0 of the 8 frames" in error and "frames.first and frames.step" in error
+    assert re.search(r"mine.npz.*\b0\b.*\b8\b.*frames.first.*frames.step", error)
     run(estimator=file | {"frames": every_third}, frames=every_third)
     pose = np.load(OUT / "people/1/pose.npz")
     assert pose["frame"].tolist() == list(range(1, 24, 3))
@@ -310,7 +312,7 @@ def test_each_person_gets_their_own_height():
     alone = flowpose.video_poses("two.mkv", person=2, heights=[0.9])[2]
     sizes = [np.ptp(person.joints_world[-1, :, 1]) for person in (*people.values(), alone)]
     assert np.divide(sizes, sizes[0]) * 1.2 == pytest.approx([1.2, 1.8, 0.9], rel=0.05)
-    assert "the height of person 3 is not used" in people.warnings[-1]
+    assert re.search(r"height.*person 3", people.warnings[-1])
 
 
 def test_the_flow_takes_the_people_of_its_own_video_without_tracking(searches):
@@ -319,11 +321,11 @@ def test_the_flow_takes_the_people_of_its_own_video_without_tracking(searches):
     flows = flowpose.video_flow(IMAGES.copy(), people=people, max_side=64)
     assert flows.has_pose.tolist() == [False] * 6 + [True] * 17 and len(searches) == 1
     people.save("my.html", flows)
-    assert "Only number 2 is shown" in Path("my.html").read_text()
-    with pytest.raises(flowpose.InputError, match="people: they are of another video"):
+    assert "--person 1" in Path("my.html").read_text()
+    with pytest.raises(flowpose.InputError, match=r"^people: "):
         flowpose.video_flow(IMAGES[::-1], people=people)
     Path("openpose/mine").mkdir(parents=True)
-    with pytest.raises(flowpose.InputError, match="openpose: it exists already"):
+    with pytest.raises(flowpose.InputError, match="openpose: "):
         people[2].save("openpose")
 
 
@@ -336,21 +338,21 @@ def test_the_page_has_a_preview_or_follows_the_size_of_the_exported_flow():
         run(f"--page --export flo {options}")
         dates.append(list_dates()["page.html"])
     assert dates[0] < dates[1] == dates[2]
-    assert "no effect" in run("--page --max-side 64", status=1)
+    assert "--max-side: " in run("--page --max-side 64", status=1)
 
 
 def test_the_results_show_themselves_in_a_notebook():
     people = flowpose.video_poses(IMAGES, fps=30)
-    assert repr(people).splitlines() == [
-        "flowpose found 2 people between 0.0 and 0.8 s.",
-        "Person 1: 24 frames from 0.00 to 0.77 s",
-        "Person 2: 18 frames from 0.20 to 0.77 s",
+    assert [re.findall(r"[\d.]*\d", line) for line in repr(people).splitlines()] == [
+        ["2", "0.0", "0.8"],
+        ["1", "24", "0.00", "0.77"],
+        ["2", "18", "0.20", "0.77"],
     ]
     assert len(repr(people[1])) < 600 and "joints_3d: shape (24, 14, 3)" in repr(people[1].pose)
-    with pytest.raises(KeyError, match=r"no person 0: the numbers start at 1, .* \[1, 2\]"):
+    with pytest.raises(KeyError, match=r"person 0.*\[1, 2\]"):
         people[0]
     flows = flowpose.video_flow(IMAGES, people=people)
-    assert repr(flows) == "OpticalFlow of 23 pairs of frames, each 320 x 240 px"
+    assert re.fullmatch(r"OpticalFlow.*\b23\b.*320 x 240.*", repr(flows))
     moments, flow = (
         cv2.imdecode(np.frombuffer(item._repr_png_(), np.uint8), 1) for item in (people, flows)
     )

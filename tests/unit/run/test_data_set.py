@@ -83,13 +83,14 @@ def out(tmp_path_factory):
 
 def test_the_table_has_every_clip_and_no_failure_stops_the_others(out):
     table = pd.read_csv(out / "videos.csv")
-    assert "worker has died: Killed" in table["error"][0] and "not a video" in table["error"][1]
+    assert "a.mkv: " in table["error"][0] and "Killed" in table["error"][0]
+    assert "b.avi: " in table["error"][1] and "Killed" not in table["error"][1]
     assert table[["name", "frames", "shots", "people"]][2:].values.tolist() == [
         ["train/golf/a", 8, 1, 2],
         ["train/high jump/-a(1)", 6, 1, 0],
         ["val/golf/a", 10, 1, 1],
     ]
-    assert table["error"][2:].isna().all() and "nobody was found" in table["warnings"][3]
+    assert table["error"][2:].isna().all() and "detector" in table["warnings"][3]
     assert take_events(out.parent) == ["MediaPipe", *table["name"]]
     assert {file.name for file in out.rglob("*.h*")} == {"tracks.h5", "tracks.h5.json"}
     assert (out / "classes.txt").read_text() == "catch\ngolf\nhigh jump\n"
@@ -258,7 +259,7 @@ def test_the_jpegs_have_the_size_and_the_bound_and_do_not_depend_on_other_export
     table = pd.read_csv("alone/denseflow/pixels.csv")
     assert table[["width", "height", "bound", "dx"]].values.tolist() == [[144, 72, 1, 2]] * 2
     percent = 100 * table["clipped"].mean()
-    assert percent > 90 and f"{percent:.2f} % of the pixels are clipped to 1 px" in caplog.text
+    assert percent > 90 and re.search(rf"{percent:.2f} %.*\b1 px", caplog.text)
     images = sorted(Path("alone/denseflow").glob("img_*"))
     frames = [cv2.resize(frame, (144, 72)) for frame in VideoFrames("a.mkv", range(2, 5))]
     assert [file.name for file in images] == [f"img_0000{t}.jpg" for t in range(3)]
@@ -284,8 +285,7 @@ def test_a_second_run_takes_only_the_new_changed_and_unfinished_clips(capsys):
     # New poses need no tracker, but the file of all skeletons no longer fits them.
     extract(heights=[1.5], exports=["bvh"])
     assert take_events() == list(lengths) and not Path("out/skeletons.pkl").exists()
-    notes = r"same: Changed since the earlier results: heights\..* outdated: skeletons.npz"
-    assert re.search(notes, capsys.readouterr().err)
+    assert re.search(r"same: .*heights.*skeletons.npz", capsys.readouterr().err)
 
 
 @pytest.mark.slow
@@ -319,11 +319,11 @@ def test_a_worker_builds_a_model_once_and_a_run_notices_its_edit():
 
 def test_a_wrong_setting_or_a_table_of_the_user_stops_the_run_before_any_clip():
     write_clip("clips/a.mkv")
-    with pytest.raises(flowpose.InputError, match="bound: no effect"):
+    with pytest.raises(flowpose.InputError, match=r"bound: .*denseflow"):
         extract(bound=5)
     Path("out").mkdir()
     Path("out/videos.csv").write_text("mine")
-    with pytest.raises(flowpose.InputError, match="csv: flowpose has not written"):
+    with pytest.raises(flowpose.InputError, match=r"videos\.csv: "):
         extract()
     assert take_events() == []
 

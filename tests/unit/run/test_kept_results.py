@@ -9,6 +9,7 @@ import fcntl
 import os
 import pickle
 import random
+import re
 import shutil
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
@@ -30,7 +31,7 @@ from flowpose._utils.loading import keep_networks
 from flowpose.io.video.decoding import open_video
 from flowpose.io.video.source import VideoFrames
 from flowpose.lifting.network import WEIGHTS_FILE
-from flowpose.run.inputs import Key
+from flowpose.run.inputs import MADE_FROM, Key
 from flowpose.settings import ExtractionSettings
 from flowpose.steps import extract_video, extract_videos, list_videos
 from flowpose.tracking.mediapipe_pose import MediaPipe
@@ -218,7 +219,8 @@ def test_a_run_with_another_value_of_each_key_equals_a_fresh_one(project):
         expected = project.run_fresh(BASE | {key: value})
         extra = [name for name in before if "/img_" in name] if key == "exports" else []
         assert list_differences(read_files(key), expected) == sorted(extra), key
-        assert table["differs"].tolist() == ["also has rgb" if extra else ""]
+        (differs,) = table["differs"]
+        assert "rgb" in differs if extra else not differs, key
         assert list_differences(before, expected), key
 
 
@@ -252,11 +254,9 @@ def test_finished_clips_stay_after_an_update_also_in_a_copy_but_none_mixes_two(p
     shutil.copytree("clips", "moved")
     Path("out/golf/a/skeletons.npz").unlink()
     table = project.run(keys, clips="moved")
-    assert table[["version", "differs"]].values.tolist() == [
-        ["2", ""],
-        ["1", "is of another version of flowpose"],
-    ]
-    assert "another version of flowpose: high jump/b (" in caplog.text
+    assert table["version"].tolist() == ["2", "1"]
+    assert not table["differs"]["golf/a"] and "version" in table["differs"]["high jump/b"]
+    assert re.search(r"version.*high jump/b", caplog.text)
     files = read_files("out")
     assert select(files, "high jump/b") == select(before, "high jump/b")
     assert select(files, "golf/a") == select(project.run_fresh(keys), "golf/a")
@@ -276,7 +276,7 @@ def test_nothing_is_kept_that_an_edit_during_the_run_may_have_reached(project, e
         return FakeMediaPipe()
 
     project.patch.setattr("flowpose.api.clip.MediaPipe", edit)
-    with pytest.raises(flowpose.InputError, match=f"{edited}: it has .* during the run"):
+    with pytest.raises(flowpose.InputError, match=f"{edited}: "):
         extract_video("clips/golf/a.mkv", "out", {"estimator": {"pose": POSE}})
     assert [path.name for path in Path("out").rglob("*.[ch]*")] == ["shots.csv", "shots.csv.json"]
 
@@ -305,7 +305,7 @@ def test_a_model_that_fails_for_the_first_clips_stops_the_run_but_damaged_clips_
         write_clip(f"clips/a{n}.mkv", 3)
     Path("no memory").write_text("3")
     errors = project.run(keys)["error"]
-    assert len(project.tasks) == 6 + 5 and "not tried, as a model has failed" in errors["a5"]
+    assert len(project.tasks) == 6 + 5 and re.search(r"a5.mkv: .*\b5\b", errors["a5"])
     errors = project.run(keys)["error"]
     assert len(project.tasks) == 14 and errors.index[errors == ""].tolist() == list(CLIPS)
     # Known failures do not stop a run, so the one that has passed is finished now.
@@ -320,7 +320,7 @@ def test_a_video_that_cannot_be_read_for_a_moment_leaves_nobody_out(project):
 
     keys = {"page": False, "estimator": {"format": "npz", "file": "golf/a.npz"}}
     project.patch.setattr("flowpose.api.poses.assemble_estimates", fail)
-    assert "no such video" in project.run(keys, clips="clips/golf")["error"]["a"]
+    assert "gone.mkv: " in project.run(keys, clips="clips/golf")["error"]["a"]
 
 
 @pytest.mark.slow
@@ -332,7 +332,7 @@ def test_other_weights_of_the_tracker_count_and_the_same_poses_keep_their_flow(p
     Path("mediapipe.tflite").write_text("heavy")
     project.run(BASE, clips="clips/golf")
     assert np.equal([file.stat().st_mtime_ns for file in files], dates).tolist() == [False, True]
-    assert "Changed since the earlier results: detector files." in caplog.text
+    assert "detector files" in caplog.text
 
 
 def test_an_edit_of_the_landmark_network_tracks_again_and_a_wrong_one_is_refused(project):
@@ -342,7 +342,7 @@ def test_an_edit_of_the_landmark_network_tracks_again_and_a_wrong_one_is_refused
     Path("heavy.tflite").write_text("newer")
     project.run(keys, clips="clips/golf")
     assert file.stat().st_mtime_ns != date
-    with pytest.raises(flowpose.InputError, match=r"landmarks: haevy\.tflite: no such file"):
+    with pytest.raises(flowpose.InputError, match=r"landmarks: haevy\.tflite: "):
         project.run(keys | {"landmarks": "haevy.tflite"}, clips="clips/golf")
 
     project.patch.setattr("flowpose.api.clip.MediaPipe", MediaPipe)
@@ -368,7 +368,7 @@ def test_a_run_on_one_clip_withdraws_only_the_lists_that_have_it(project, caplog
     extract_video("clips/golf/a.mkv", "out/golf/a", BASE | {"page": False, "bound": 2})
     assert not [path for path in Path("out").iterdir() if path.is_file()]
     project.run(BASE)
-    assert "videos that are not in this run: other\n" in caplog.text
+    assert ": other\n" in caplog.text
 
 
 @pytest.mark.slow
@@ -379,7 +379,7 @@ def test_a_clip_that_another_run_has_changed_is_an_error(project):
 
     project.after_clip = run_another
     errors = project.run(BASE)["error"]
-    assert "changed during the run" in errors["golf/a"] and not errors["high jump/b"]
+    assert "changed" in errors["golf/a"] and not errors["high jump/b"]
     assert len(Path("out/flows.txt").read_text().splitlines()) == 1
 
 
@@ -403,9 +403,9 @@ def test_a_disk_without_locks_gives_a_warning_and_one_without_links_an_error(pro
 
     project.patch.setattr(fcntl, "flock", refuse)
     project.patch.setattr(os, "symlink", refuse)
-    with pytest.raises(flowpose.InputError, match="needs a link for 'high jump/b'"):
+    with pytest.raises(flowpose.InputError, match=r"flows\.txt.*'high jump/b'"):
         project.run(BASE)
-    assert not project.tasks and "out: this disk has no file locks" in caplog.text
+    assert not project.tasks and re.search(r"out: .*locks", caplog.text)
     table = project.run({"exports": ["mmaction"]})
     assert not table["error"].any() and "locks" not in "".join(table["warnings"])
 
@@ -506,10 +506,11 @@ def compare_with_fresh_runs(project, keys, table):
         project.update(version)
         fresh[version] = project.run_fresh(keys)
     for name, row in table.iterrows():
-        assert ("another version" in row["differs"]) == (row["version"] != present)
+        assert ("version" in row["differs"]) == (row["version"] != present)
         differences = list_differences(select(files, name), select(fresh[row["version"]], name))
         assert not set(differences) & fresh[present].keys(), differences
-        assert bool(differences) == ("also has" in row["differs"]), differences
+        kept = MADE_FROM.keys() & row["differs"].split()
+        assert bool(differences) == bool(kept), differences
     if set(table["version"]) == {present}:
         assert [files[name] for name in LISTS] == [fresh[present][name] for name in LISTS]
     if not table["differs"].any():

@@ -1,6 +1,7 @@
 """The stages from a video and its estimates to the frames and the initial estimate."""
 
 import json
+import re
 
 import cv2
 import numpy as np
@@ -98,27 +99,27 @@ def test_intrinsics_are_used_only_for_a_video_of_their_size(tracks, caplog):
     for size, expected in (((320, 240), (300, 300, 160, 120)), ((640, 480), None)):
         video = assemble_tracks(tracks, chosen, calibrated_size=size).header.video
         assert (video.intrinsics, video.focal_length) == (expected, "26 mm")
-    assert "intrinsics are not used: they are for (640, 480) px" in caplog.text
+    assert re.search(r"intrinsics.*\(640, 480\)", caplog.text)
 
 
 def test_nobody_is_an_error_unless_the_flow_can_be_scored_without_a_person(tmp_path):
     write_video(tmp_path / "empty.mkv", np.zeros((6, 64, 64, 3), np.uint8), "ffv1", fps=30)
     search = tmp_path / "empty.mkv", FakeMediaPipe(), settings(crop=None)
-    with pytest.raises(InputError, match="nobody was found"):
+    with pytest.raises(InputError, match=r"empty.mkv: .*nobody"):
         find_people(*search)
     tracks = find_people(*search, allow_nobody=True)
     initial = assemble_tracks(tracks, settings(crop=None))
     assert initial.pose.missing == (0, 1, 2)
-    with pytest.raises(InputError, match=r"empty.mkv: nobody was found"):
+    with pytest.raises(InputError, match=r"empty.mkv: .*nobody"):
         assemble_tracks(tracks, settings())
 
 
 @pytest.mark.parametrize(
     ("change", "message"),
     [
-        ({"person": 3}, r"person: 3: .*two.mkv has 2"),
-        ({"crop": [300, 0, 100, 100]}, r"the crop extends to \(400, 100\)"),
-        ({"frames": {"start": 5}}, "60 frames, of which 0 are used"),
+        ({"person": 3}, r"person: 3: .*two.mkv\D+2\b"),
+        ({"crop": [300, 0, 100, 100]}, r"two.mkv: .*crop.*\(400, 100\)"),
+        ({"frames": {"start": 5}}, r"two.mkv: \D*60\D+0\b"),
     ],
 )
 def test_settings_that_do_not_fit_the_video_are_refused(tracks, change, message):
@@ -136,5 +137,5 @@ def test_tracks_of_another_video_are_refused(tracks, shape, tmp_path, provenance
 
 def test_a_file_that_is_no_video_is_refused(tmp_path):
     (tmp_path / "a.avi").write_text("This is not a video.")
-    with pytest.raises(InputError, match=r"a.avi: not a video that can be opened"):
+    with pytest.raises(InputError, match=r"a.avi: "):
         extract_frames(tmp_path / "a.avi", None, settings(crop=None))

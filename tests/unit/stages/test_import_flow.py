@@ -45,10 +45,10 @@ def test_flows_of_the_frames_stay_as_they_are(tmp_path):
 @pytest.mark.parametrize(
     ("files", "problem"),
     [
-        ({"n_files": 0}, "no flow files"),
-        ({"n_files": 5}, "5 files for 2 pairs"),
-        ({"shape": (15, 20)}, "20 x 15 px, but the video has 40 x 30 px, and the frames 32 x 32"),
-        ({"suffix": ".png", "valid": 0}, "9.png: has invalid pixels"),
+        ({"n_files": 0}, r": .*\.flo\b.*\.png"),
+        ({"n_files": 5}, r": \D*5\D+2\b"),
+        ({"shape": (15, 20)}, "9.flo: .*20 x 15.*40 x 30.*32 x 32"),
+        ({"suffix": ".png", "valid": 0}, "9.png: .*invalid"),
     ],
 )
 def test_files_that_do_not_fit_are_explained(tmp_path, files, problem):

@@ -41,7 +41,7 @@ def test_truth_is_of_metros_joints_in_px_of_the_frames_used(labels):
 
 @pytest.mark.parametrize("n_frames", [3, 9])
 def test_labels_of_more_or_fewer_frames_than_the_video_has_are_refused(labels, n_frames):
-    with pytest.raises(InputError, match=f"m.npz: 6 rows, but the video has {n_frames} frames"):
+    with pytest.raises(InputError, match=rf"m.npz: \D*6\D+{n_frames}\b"):
         assemble_truth(labels, header(0, 1, 2, n_frames=n_frames))
 
 
@@ -60,7 +60,7 @@ def test_2d_joints_at_the_corner_are_not_known(labels):
 
 
 def test_labels_in_mm_are_refused(labels):
-    with pytest.raises(InputError, match=r"m.npz: .* .are the joints in mm instead of m"):
+    with pytest.raises(InputError, match=r"m.npz: .*\bmm\b"):
         assemble_truth(replace(labels, joints_3d=1000 * labels.joints_3d), header(0, 2, 5))
 
 

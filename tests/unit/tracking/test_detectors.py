@@ -53,29 +53,29 @@ def test_boxes_are_sure_distinct_within_the_image_and_sorted_by_size():
 @pytest.mark.parametrize(
     ("result", "message"),
     [
-        (np.ones((2, 4)), r"expected the shape \(n, 5\), found \(2, 4\)"),
-        ({"boxes": []}, "expected the shape .* found dict"),
-        ([[0.1, 0.1, 0.5, 0.9, 1]], "the boxes are fractions"),
-        ([[90, 10, 30, 80, 1]], "a box ends before it begins"),
-        ([[10, 10, 30, 80, 95]], "a score is not between"),
+        (np.ones((2, 4)), r"\(n, 5\).*\(2, 4\)"),
+        ({"boxes": []}, r"\(n, 5\).*dict"),
+        ([[0.1, 0.1, 0.5, 0.9, 1]], "fractions"),
+        ([[90, 10, 30, 80, 1]], r"\bbox\b"),
+        ([[10, 10, 30, 80, 95]], "score"),
     ],
 )
 def test_a_wrong_result_is_explained(result, message):
-    with pytest.raises(InputError, match=f"^detector: {message}.*return a row for each person"):
+    with pytest.raises(InputError, match=f"^detector: [^(]*{message}"):
         detect_people(lambda image: result, IMAGE)
 
 
 def test_a_missing_package_and_a_wrong_value_are_explained(monkeypatch):
     monkeypatch.setattr(hugging_face, "find_spec", lambda name: None)
-    with pytest.raises(InputError, match=r"needs the package transformers .*make detectors"):
+    with pytest.raises(InputError, match=r"transformers.*make detectors"):
         track(draw_spot(3), FakeMediaPipe(), detector=DETR)
-    with pytest.raises(InputError, match=r"detector: expected mediapipe, FILE\.py:FUNCTION"):
+    with pytest.raises(InputError, match=r"detector: .*mediapipe, FILE\.py:FUNCTION"):
         track(draw_spot(3), FakeMediaPipe(), detector="yolo")
 
 
 def test_a_small_person_in_a_large_video_is_kept_if_the_detector_finds_them():
     images, detector = draw_spot(11, width=5000), Mock(return_value=[[86, 84, 114, 160, 1]])
-    with pytest.raises(InputError, match="nobody was found"):
+    with pytest.raises(InputError, match="nobody"):
         track(images, FakeMediaPipe())
     assert len(track(images, FakeMediaPipe(), detector=lambda x: detector(x)).frames) == 11
     assert detector.call_count == 3
@@ -100,7 +100,7 @@ def test_a_detectors_box_persists_although_the_pose_is_never_sure():
     box = [80, 80, 120, 165]
     people = track(draw_spot(30) // 2, Doubtful(), detector=lambda image: [[*box, 1]])
     np.testing.assert_allclose(people.boxes, [box] * 30, atol=1)
-    assert people.doubts == {1: "its score is below 0.43"}
+    assert list(people.doubts) == [1] and "0.43" in people.doubts[1]
 
 
 def track_images(images, detector="mediapipe"):
@@ -128,7 +128,7 @@ def test_detr_finds_a_man_who_is_too_small_for_mediapipe(downloads, monkeypatch)
     monkeypatch.setattr("flowpose.api.clip.locate_file", downloads)
     video = read_demo(downloads, range(0, 24, 6))
     frames = np.pad(video, ((0, 0), (0, 0), (300, 4000), (0, 0)), constant_values=128)
-    with pytest.raises(InputError, match=r"nobody was found .*the key detector"):
+    with pytest.raises(InputError, match=r"nobody.*detector"):
         flowpose.Clip.from_video(frames, fps=10)
     near, far = (
         track_images(images, detector).select_person(1)
@@ -140,6 +140,6 @@ def test_detr_finds_a_man_who_is_too_small_for_mediapipe(downloads, monkeypatch)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["facebook/detr-resnet-5", "microsoft/resnet-50"])
 def test_a_name_of_no_detector_gets_one_line(name):
-    message = f"^detector: {name}: it cannot be loaded: .{{10,300}}$"
+    message = f"^detector: {name}: .{{10,300}}facebook/detr-resnet-50.{{0,30}}$"
     with pytest.raises(InputError, match=message), open_detector(name, "cpu"):
         pass

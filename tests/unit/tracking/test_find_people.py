@@ -1,5 +1,6 @@
 """Finding people in a video, with networks that take bright spots for people."""
 
+import re
 from fractions import Fraction
 from unittest.mock import Mock
 
@@ -59,7 +60,7 @@ def test_people_are_in_px_of_the_video_and_numbered_by_size(video, caplog):
     assert people.header.video.size == SIZE and people.header.time[-1] == pytest.approx(2.9)
     assert people.estimator == NETWORKS.name
     assert people.estimator in caplog.text
-    assert "person 2 is seen in 21 of the 21 frames from 9 to 29" in caplog.text
+    assert re.search(r"person 2\D+21\D+21\D+9\D+29\b", caplog.text)
 
 
 def test_a_short_track_is_dropped(video):
@@ -71,7 +72,7 @@ def test_a_short_track_is_dropped(video):
 def test_the_only_track_is_kept_with_a_doubt_even_if_it_is_brief(video):
     shadow = [(160, 120, 255) if n < 4 else None for n in range(30)]
     people = track_people(video(shadow, fps=10), NETWORKS, frames=EVERY_FRAME)
-    assert people.frames.tolist() == list(range(4)) and "only briefly" in people.doubts[1]
+    assert people.frames.tolist() == list(range(4)) and "brief" in people.doubts[1]
 
 
 class NeedsAFace(FakeMediaPipe):
@@ -146,7 +147,7 @@ def test_people_are_of_the_frames_that_are_used(video, caplog, rate, searched):
         people.joints_2d[:, 23:25].mean(1), np.take(WALK, searched, 0), atol=1
     )
     n, last = len(searched), searched[-1]
-    assert f"person 1 is seen in {n} of the {n} frames from 3 to {last}" in caplog.text
+    assert re.search(rf"person 1\D+{n}\D+{n}\D+3\D+{last}\b", caplog.text)
 
 
 def count_runs(path, **frames):
@@ -225,26 +226,24 @@ def test_somebody_who_is_away_for_most_of_the_time_gets_a_pose(tmp_path):
 
 
 def test_a_start_beyond_the_end_is_refused(video):
-    message = r"walk.mkv: 30 frames, of which 0 are used .*: check the start"
-    with pytest.raises(InputError, match=message):
+    with pytest.raises(InputError, match=r"walk.mkv: \D*30\D+0\b.*start"):
         track_people(video(WALK, fps=10), NETWORKS, frames=FrameSettings(first=0, start=5))
 
 
 def test_a_crop_beyond_the_image_is_refused(video):
-    with pytest.raises(InputError, match=r"walk.mkv: the crop extends to \(330, 240\)"):
+    with pytest.raises(InputError, match=r"walk.mkv: .*crop.*\(330, 240\)"):
         track_people(video(WALK), NETWORKS, crop=(300, 0, 30, 240), frames=EVERY_FRAME)
 
 
 def test_a_video_without_anybody_is_refused(video):
-    message = r"walk.mkv: nobody was found in 3 frames .* the key detector .* or set crop"
-    with pytest.raises(InputError, match=message):
+    with pytest.raises(InputError, match=r"walk.mkv: \D*3 frames.*detector.*crop"):
         track_people(video([None] * 3), NETWORKS, frames=EVERY_FRAME)
 
 
 def test_a_damaged_video_is_refused(video):
     path = video(WALK * 3)
     path.write_bytes(path.read_bytes()[:-2000])
-    with pytest.raises(InputError, match=r"walk.mkv: .*truncated or damaged"):
+    with pytest.raises(InputError, match=r"walk.mkv: .*damaged"):
         track_people(path, NETWORKS, frames=EVERY_FRAME)
 
 

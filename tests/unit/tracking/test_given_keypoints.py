@@ -1,5 +1,6 @@
 """One person among several in another tool's keypoints."""
 
+import re
 from dataclasses import replace
 from itertools import product
 
@@ -129,10 +130,9 @@ def test_spectators_are_left_out_with_a_warning_unless_a_number_is_given(place, 
     assert choose_people(people, HEADER, 3, None) == [1, 2, 3] and not caplog.messages
     assert choose_people(people, HEADER, 2, None) == [1, 2]
     assert choose_people(people, HEADER, None, None) == [1]
-    assert caplog.messages == [
-        "only 2 of 3 people are taken, as 3 are seen at the same time (pass people=3)",
-        "only 1 of 3 people are taken, as spectators are left out (pass people=3)",
-    ]
+    with_limit, without_limit = caplog.messages
+    assert re.search(r"\b2\D+3\D+3\b.*people=3", with_limit)
+    assert re.search(r"\b1\D+3\b.*spectator.*people=3", without_limit)
     caplog.clear()
     things = replace(people, doubts={2: "it is dim", 3: "it is dim"})
     assert choose_people(things, HEADER, None, None) == [1] and not caplog.messages
@@ -146,7 +146,7 @@ def test_an_unsure_track_is_not_counted_as_another_person(place):
 
 
 def test_a_missing_person_is_refused(place):
-    with pytest.raises(InputError, match=r"person: 2: a\.json has 1"):
+    with pytest.raises(InputError, match=r"person: 2: .*a\.json\D+1\b"):
         follow(place(FRAMES, 400), person=2)
 
 
@@ -163,8 +163,9 @@ def test_the_crop_and_the_pose_are_of_the_same_person(place, body, caplog, has_p
     poses = from_arrays("a.trc", HEADER, joints_3d=np.tile(body, (90, 1, 1))) if has_pose else None
     estimate = assemble_estimates(people, poses, settings, header=HEADER)
     np.testing.assert_allclose(estimate.keypoints.joints_2d[:80], figures[index][1])
-    assert ("a.trc: it has one pose for 2 people" in caplog.text) == has_pose
-    assert ("a.json has 2 people" in caplog.text) == (not has_pose and person == "largest")
+    assert bool(re.search(r"a\.trc: .*\b2 people", caplog.text)) == has_pose
+    names_others = bool(re.search(r"a\.json\D+2 people", caplog.text))
+    assert names_others == (not has_pose and person == "largest")
 
 
 def test_somebody_who_moves_outranks_a_larger_person_who_rests(place):

@@ -141,12 +141,10 @@ def test_the_mean_of_the_flip_test_keeps_the_size_of_the_body():
 
 def test_other_files_are_refused(files, tmp_path):
     detector, _ = files
-    with pytest.raises(
-        InputError, match=r"pose_detection.tflite: .* outputs, not .*pose_landmark_lite"
-    ):
+    with pytest.raises(InputError, match=r"pose_detection.tflite: .*pose_landmark_lite"):
         MediaPipe(detector, detector)
     (tmp_path / "text.tflite").write_text("text")
-    with pytest.raises(InputError, match=r"text.tflite: not a TensorFlow Lite model"):
+    with pytest.raises(InputError, match=r"text.tflite: .*TensorFlow Lite"):
         MediaPipe(detector, tmp_path / "text.tflite")
 
 

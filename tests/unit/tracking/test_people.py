@@ -114,7 +114,7 @@ def test_the_flow_of_a_sequence_is_in_px_of_its_frames(people):
 
 
 def test_a_number_that_nobody_has_is_refused(people, file):
-    with pytest.raises(InputError, match=r"person: 3: .*people.h5 has 2 .*has the number 1"):
+    with pytest.raises(InputError, match=r"person: 3: .*people.h5\D+2\b"):
         read_tracks(file, Timeline(people.header)).select_person(3)
 
 
@@ -123,7 +123,7 @@ def test_keypoints_of_another_tool_tell_the_person(people):
     second = people.select_person(2)
     other = replace(second, source="k.json", numbers=np.array([1, 1]), boxes=second.boxes + 10)
     assert match_poses(people, other, 1).numbers.tolist() == [2, 2]
-    with pytest.raises(InputError, match=r"a.mp4: none of its poses lies on person 1 of k.json"):
+    with pytest.raises(InputError, match=r"a.mp4: .*person 1\b.*k.json"):
         match_poses(people, replace(other, frames=other.frames + 100), 1)
 
 

@@ -1,6 +1,7 @@
 """Sure, unsure and dropped tracks, with networks whose score is the brightness of a spot."""
 
 import json
+import re
 from dataclasses import replace
 
 import numpy as np
@@ -146,7 +147,7 @@ def video(monkeypatch):
 
 
 def list_doubted(caplog):
-    return [text.partition(": this")[0] for text in caplog.messages if "is unsure" in text]
+    return re.findall(r"person \d+", "\n".join(m for m in caplog.messages if "unsure" in m))
 
 
 @pytest.mark.parametrize("estimator", ["mediapipe", IN_BOXES])

@@ -62,8 +62,8 @@ def test_the_cpu_is_used_without_a_gpu(monkeypatch):
 @pytest.mark.parametrize(
     ("cuda", "message"),
     [
-        ("13.0", r"too old for CUDA 13.0 .*update the driver or install .* CUDA 12.6.*to cpu"),
-        (None, r"built without CUDA \(install a build with CUDA\); or set device to cpu"),
+        ("13.0", r"CUDA 13\.0.*driver.*CUDA 12\.6.*device.*cpu"),
+        (None, r"without CUDA.*device.*cpu"),
     ],
 )
 def test_a_gpu_that_is_asked_for_or_reserved_must_work(
@@ -85,7 +85,7 @@ def test_a_job_uses_a_gpu_only_if_it_is_reserved_and_allowed(two_gpus, configure
 @pytest.mark.parametrize(("name", "major"), [("Tesla V100", 7), ("Tesla P100", 6)])
 def test_a_gpu_without_kernels_is_an_error_unless_the_device_is_auto(two_gpus, name, major):
     vars(two_gpus[0]).update(name=name, major=major, minor=0)
-    message = rf"{name} has compute capability {major}.0, .* at least 7.5 .* CUDA 12.6"
+    message = rf"{name}\D+{major}\.0\D+7\.5\b.*CUDA 12\.6"
     with pytest.raises(FlowposeError, match=message), compute_device("cuda"):
         pass
     with compute_device("auto") as device:
@@ -112,7 +112,7 @@ def test_each_job_has_its_own_gpu_or_waits_until_a_killed_job_gives_one_back(two
 
 
 def test_the_error_for_a_small_gpu_says_what_to_do(two_gpus):
-    message = r"out of GPU memory: Tried to allocate 9 GiB \(use smaller frames"
+    message = r"GPU.*Tried to allocate 9 GiB.*frames"
     with pytest.raises(FlowposeError, match=message), compute_device("cuda"):
         raise torch.OutOfMemoryError("Tried to allocate 9 GiB\nand more")
 

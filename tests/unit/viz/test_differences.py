@@ -35,10 +35,10 @@ def read_titles(area):
 
 def test_a_grid_has_a_curve_for_each_estimator_and_other_rows_are_listed(draw):
     grid, others, _ = draw(make_two_factors())
-    assert [text.get_text() for text in grid.legends[0].get_texts()] == [
-        *(f"guided, estimator {name}, against its initial estimate" for name in ("mine", "lifter")),
-        "baseline",
-    ]
+    *curves, baseline = (text.get_text() for text in grid.legends[0].get_texts())
+    for label, name in zip(curves, ("mine", "lifter"), strict=True):
+        assert label.startswith(f"guided, estimator {name}, ") and INITIAL in label
+    assert baseline == "baseline"
     errors, differences = grid.axes
     assert errors.get_xlabel() == differences.get_xlabel() == "refinement.sigma_flow_m"
     # The lifter gains more, but its error stays higher.
@@ -53,8 +53,9 @@ def test_a_grid_has_a_curve_for_each_estimator_and_other_rows_are_listed(draw):
     _, _, (bars,) = differences.containers[1]
     np.testing.assert_allclose(bars.get_segments()[0][:, 0], INTERVAL - 1, 1e-5)
     assert read_labels(errors) == ["initial estimate, mine", "filter"]
-    assert read_labels(differences) == ["", "minus its initial estimate"]
-    assert "lower is better" in errors.get_xlabel() and "better" not in differences.get_xlabel()
+    empty, label = read_labels(differences)
+    assert not empty and INITIAL in label
+    assert "lower" in errors.get_xlabel() and "lower" not in differences.get_xlabel()
 
 
 def test_an_estimator_has_its_colour_in_all_panels(draw):
@@ -70,7 +71,8 @@ def test_a_metric_that_no_row_changes_has_no_panels(draw):
     results = [(row, values | {"epe_px": [1, 2, 3]}) for row, values in make_two_factors()]
     *areas, footer = draw(results)
     assert [read_titles(area)[0] for area in areas] == ["MPJPE, 3 sequences"] * 2
-    assert "No row differs in: EPE at the joints." in footer.texts[0].get_text()
+    notes = footer.texts[0].get_text()
+    assert "EPE at the joints" in notes and "MPJPE" not in notes
 
 
 def test_each_panel_and_row_states_its_own_sequences(draw):
@@ -79,7 +81,8 @@ def test_each_panel_and_row_states_its_own_sequences(draw):
         (make_row("guided"), {"mpjpe_mm": [2, 3, np.nan, np.nan, np.nan]}),
     ]
     area, footer = draw(results)
-    assert read_titles(area) == ["MPJPE, 3 sequences", "Change from its own baseline, 2 sequences"]
+    errors, differences = read_titles(area)
+    assert errors == "MPJPE, 3 sequences" and differences.endswith(" 2 sequences")
     assert read_labels(area.axes[0]) == [INITIAL, "guided† (n = 2)"]
     assert "†" in footer.texts[0].get_text()
 

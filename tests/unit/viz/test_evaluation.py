@@ -105,13 +105,12 @@ def test_remarks_say_what_was_done(results, walk):
     outliers[2, [6, 13]] = outliers[3, 0] = True
     repairs = Repairs(keypoints, pose, outliers, outliers & False)
     evaluation = replace(evaluate(results(walk)), repairs=repairs)
-    assert evaluation.describe_frames(np.array([True, True, True, False])) == [
-        "",
-        "left and right keypoints repaired: legs",
-        "left and right keypoints repaired: hips, legs, arms; "
-        "left and right of the pose repaired: arms; "
-        "keypoints ignored: r_wrist, head",
-        "no usable estimate; keypoints ignored: r_ankle",
+    empty, *remarks = evaluation.describe_frames(np.array([True, True, True, False]))
+    assert empty == ""
+    assert [re.findall(r"keypoints|pose|estimate|(?<=: )[^;]+", text) for text in remarks] == [
+        ["keypoints", "legs"],
+        ["keypoints", "hips, legs, arms", "pose", "arms", "keypoints", "r_wrist, head"],
+        ["estimate", "keypoints", "r_ankle"],
     ]
 
 
@@ -203,12 +202,12 @@ def test_the_overlay_has_the_poses_and_the_flows_of_a_crop_that_moves(results, w
 
 @pytest.mark.parametrize(
     ("shape", "message"),
-    [((9, HEIGHT, WIDTH), "it ends before frame 10"), ((12, 32, 64), "64 x 32 px, expected 320")],
+    [((9, HEIGHT, WIDTH), r"\b10\b"), ((12, 32, 64), "64 x 32.*320")],
 )
 def test_another_video_is_refused(results, walk, tmp_path, shape, message):
     pose = read_result(results(walk))
     video = write_video(tmp_path / "other.avi", np.zeros((*shape, 3), np.uint8), "ffv1")
-    with pytest.raises(InputError, match=message):
+    with pytest.raises(InputError, match=f"other.avi: .*{message}"):
         write_overlay(
             tmp_path / "overlay.mp4", VideoSource(video), {1: pose}, pose.header, title=""
         )

@@ -104,7 +104,7 @@ def test_the_errors_follow_the_video_and_the_selected_joint(opened, walk):
     assert errors["y"] < angles["y"]
     click_on_frame(page, 3)
     assert page.evaluate("video.currentTime") == pytest.approx(0.3, abs=0.01)
-    assert page.inner_text("#remark") == "frame 6 · left and right keypoints repaired: legs"
+    assert re.fullmatch(r"frame 6 .*keypoints.*: legs", page.inner_text("#remark"))
     assert page.evaluate("errorCharts[0].marks") == [0.3]
     assert float(chart_values(page, 4)[0]) == pytest.approx(EPE[3].mean())
     page.select_option("#joint", "left wrist")
@@ -123,7 +123,7 @@ def test_without_a_truth_nothing_is_made_up(opened, walk):
     ]
     click_on_frame(page, 2)
     assert chart_values(page, 1) == ["–", "–"]
-    assert page.inner_text("#remark").endswith("no usable estimate")
+    assert "estimate" in page.inner_text("#remark")
     assert not any(word in page.inner_text("body") for word in ("NaN", "undefined", "null"))
 
 
@@ -139,8 +139,8 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
     page.goto(path.as_uri())
     page.wait_for_function("video.readyState >= 2")
     assert page.inner_text("h1") == "<b>"
-    assert "found one person between 0.0 and 4.0 s" in page.inner_text("#summary")
-    assert "Errors" not in page.inner_text("body")
+    assert re.search(r"\b0\.0\b.*\b4\.0 s", page.inner_text("#summary"))
+    assert page.is_hidden("#evaluation")
     assert page.evaluate("document.documentElement.scrollWidth") <= width
     knee = page.locator("#curves canvas").first
     knee.click(position={"x": 38 + (knee.bounding_box()["width"] - 52) / 4, "y": 50})
@@ -201,10 +201,11 @@ def test_the_chosen_curve_is_on_the_first_screen_with_its_range(browser, tmp_pat
         assert box["y"] + box["height"] <= size[1] and box["x"] + box["width"] <= size[0]
     assert box["width"] >= 330 and box["height"] >= size[1] / 4
     label = page.locator("#curve span").first
-    assert re.fullmatch(r"right 0° · range 0° to 90° \(certain: 0° to \d\d°\)", label.inner_text())
-    assert "to 90°)" not in label.inner_text()
+    *angles, most_certain = map(int, re.findall(r"(-?\d+)°", label.inner_text()))
+    assert label.inner_text().startswith("right ") and angles == [0, 0, 90, 0]
+    assert 10 <= most_certain < 90
     page.select_option("#angle", "Elbow flexion")
-    assert page.get_attribute("#curve canvas", "aria-label") == "Elbow flexion over time"
+    assert "Elbow flexion" in page.get_attribute("#curve canvas", "aria-label")
 
 
 def slide_to(page, frame):
@@ -243,7 +244,7 @@ def test_the_3d_view_has_everybody_and_can_be_turned(browser, tmp_path, width):
     page.wait_for_function("video.readyState >= 2")
     page.select_option("#person", "2")
     assert count_people(page) == 1
-    assert page.locator("#curves span").first.inner_text() == "right not seen"
+    assert re.fullmatch(r"right [^\d°]+", page.locator("#curves span").first.inner_text())
     slide_to(page, 90)
     assert count_people(page) == 2
     assert page.locator("#curves span").first.inner_text() == "right 90°"
@@ -298,7 +299,8 @@ def test_a_page_without_people_explains_neither_the_3d_view_nor_the_curves(brows
     page = browser.new_page(offline=True)
     page.goto(path.as_uri())
     text = page.inner_text("body")
-    assert "Made by flowpose" in text and "3D" not in text and "curve" not in text
+    assert "flowpose" in text and "3D" not in text
+    assert page.is_hidden("#space-help") and page.is_hidden("#curve-help")
 
 
 def test_the_angles_and_the_links_follow_the_shots_until_somebody_is_picked(browser, tmp_path):
@@ -322,9 +324,9 @@ def test_the_angles_and_the_links_follow_the_shots_until_somebody_is_picked(brow
         assert "not seen" not in page.inner_text("#curves") and count_people(page) == 1
     text = page.inner_text("body")
     assert "3 shots" in text and page.inner_text("#links a") == "shots.csv"
-    assert "truth" not in text and "Dashed" not in text
+    assert "truth" not in text and page.is_hidden("#truth-help") and page.is_hidden("#before-help")
     slide_to(page, 90)
-    assert "Nobody" in page.inner_text("#about") and "curve" not in page.inner_text("body")
+    assert "Nobody" in page.inner_text("#about") and page.is_hidden("#curve-help")
     page.click("#tracks", position={"x": 30, "y": 22})
     slide_to(page, 60)
     assert "person 2" in page.inner_text("#about") and "not seen" in page.inner_text("#curves")

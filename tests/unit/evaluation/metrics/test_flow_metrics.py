@@ -228,9 +228,9 @@ def test_each_metric_has_the_names_of_its_joints(tmp_path, truth, evaluate):
 
 def test_flows_of_another_length_than_the_truth_are_refused(tmp_path, truth, evaluate):
     short = GroundTruth(truth.joints_3d[:4], truth.joints_2d[:4], truth.names_2d, truth.time[:4])
-    with pytest.raises(InputError, match=r"flow: 5 flow fields, but .* has 4 frames"):
+    with pytest.raises(InputError, match=r"flow: .*\b5\b.*\b4\b"):
         evaluate(short)
-    with pytest.raises(InputError, match=r"pose: 3 frames, but .* has 6"):
+    with pytest.raises(InputError, match=r"pose: .*\b3\b.*\b6\b"):
         evaluate(truth, pose=pose_at(np.zeros((3, 14, 2))))
     assert not (tmp_path / "scores.h5").exists()
 
@@ -259,7 +259,7 @@ def test_a_true_flow_gives_errors_for_regions_of_the_image(truth, evaluate, true
 
 
 def test_a_true_flow_of_another_length_is_refused(truth, evaluate, true_flow):
-    with pytest.raises(InputError, match=r"true flow: 4 flow fields, but .* has 6 frames"):
+    with pytest.raises(InputError, match=r"true flow: .*\b4\b.*\b6\b"):
         evaluate(truth, true_flow=true_flow(4))
 
 

@@ -77,7 +77,7 @@ def test_a_later_pose_may_not_lose_joints(truth, evaluate):
     """Or its errors would be averaged over fewer, easier ones."""
     lost = truth.joints_3d.copy()
     lost[1, 2] = np.nan
-    with pytest.raises(InputError, match="the pose: it lacks joints"):
+    with pytest.raises(InputError, match=r"pose: .*joints"):
         evaluate(truth.joints_3d, lost)
 
 
@@ -88,15 +88,13 @@ def test_a_truth_for_images_of_another_size_is_refused(truth, evaluate, scale):
     if scale == 1:
         evaluate(truth.joints_3d, detections=keypoints)
         return
-    with pytest.raises(
-        InputError, match=f"truth: .* ground-truth person is {scale:.2g} times as large"
-    ):
+    with pytest.raises(InputError, match=rf"truth: .*\b{scale:.2g}\b"):
         evaluate(truth.joints_3d, detections=keypoints)
 
 
 @pytest.mark.parametrize("poses", [(5,), (T, 5)])
 def test_poses_of_another_length_than_the_truth_are_refused(tmp_path, truth, evaluate, poses):
-    with pytest.raises(InputError, match=r"the pose: its shape is \(5, 14, 3\)"):
+    with pytest.raises(InputError, match=r"pose: .*\(5, 14, 3\)"):
         evaluate(*(truth.joints_3d[:n] for n in poses))
     assert not (tmp_path / "scores.h5").exists()
 

@@ -44,7 +44,7 @@ def test_each_mean_states_its_sequences_and_a_partial_one_does_not_win(paths):
     pose, _ = parse_tables(paths[1].read_text())
     assert pose[-1][1:6] == ["3.0", "1.0", "3.0† (n = 1)", "2.3† (n = 3)", "2.3† (n = 3)"]
     tex = paths[2].read_text()
-    assert "n = 1 & n = 1 & n = 2 & n = 4 & n = 4" in tex and "mean over 3 actions" in tex
+    assert "n = 1 & n = 1 & n = 2 & n = 4 & n = 4" in tex and "3 actions" in tex
     assert r"filter & \textbf{2.0} & \textbf{1.0} & 3.5 & 2.8 & 2.2 &" in tex
     counts = pd.read_csv(paths[0]).loc[:, "partial":].to_numpy().tolist()
     assert counts[2:] == [[True, 3, 3, 1, 1, 1], [False, 2, 3, 1, 0, 2]]

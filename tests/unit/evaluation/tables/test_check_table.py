@@ -1,5 +1,7 @@
 """The initial estimates beside METRO's published result, and tables that lack sequences."""
 
+import re
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -37,10 +39,10 @@ def test_only_the_complete_test_set_is_warned_of(paths, caplog, off_mm, differen
     errors = np.add([54.04, 36.75], off_mm)
     scores = {"long": make_scores(30, *errors - 2), "short": make_scores(10, *errors + 6)}
     write_check(paths, scores, {}, difference)
-    assert ("published result is 54.04 / 36.75 mm" in caplog.text) == warns
-    assert ("**MPJPE" in paths[1].read_text()) == warns
+    assert ("54.04 / 36.75" in caplog.text) == warns
+    assert ("**" in paths[1].read_text()) == warns
     assert pd.read_csv(paths[0]).iloc[0, 1:4].tolist() == pytest.approx([40, *errors])
-    assert ("agree with METRO" in paths[1].read_text()) == (not warns and not difference)
+    assert ("0.5 mm" in paths[1].read_text()) == (not warns and not difference)
 
 
 def test_other_poses_are_not_shown_beside_metros_result(paths, caplog):
@@ -54,22 +56,22 @@ def test_other_poses_are_not_shown_beside_metros_result(paths, caplog):
 def test_a_bad_sequence_is_named_and_fails_the_target(paths, caplog, capsys):
     write_check(paths, {"good": make_scores(5, 99.0, 99.0)}, {"S9 Walking 1": "a.npz: cut off"}, "")
     assert caplog.messages == ["S9 Walking 1: a.npz: cut off"]
-    with pytest.raises(InputError, match=r"S9 Walking 1: bad or missing files .*check\.md"):
+    with pytest.raises(InputError, match=r"S9 Walking 1: .*check\.md"):
         show_check(*paths)
     assert "54.04" in capsys.readouterr().out
     assert pd.read_csv(paths[0]).iloc[-1, -1] == "a.npz: cut off"
-    assert paths[1].read_text().startswith("**INCOMPLETE, without S9 Walking 1**")
+    assert re.match(r"\*\*INCOMPLETE.* S9 Walking 1\*\*", paths[1].read_text())
 
 
 @pytest.mark.parametrize(
     ("human36m", "frames", "n_sequences", "reason"),
     [
-        ({"subjects": ["S11", "S9"]}, {"width": 200}, 59, ""),
-        ({}, {}, 56, "the test set has 59 sequences, but this run has 56"),
-        ({}, {"count": 9}, 59, "the test set has every fifth frame of the whole videos"),
-        ({"cameras": ["54138969"]}, {}, 59, "the test set has S9 and S11, and camera 60457274"),
+        ({"subjects": ["S11", "S9"]}, {"width": 200}, 59, "^$"),
+        ({}, {}, 56, r"\b59\b.*\b56\b"),
+        ({}, {"count": 9}, 59, "frame"),
+        ({"cameras": ["54138969"]}, {}, 59, "S9.*S11.*60457274"),
     ],
 )
 def test_what_the_complete_test_set_is(human36m, frames, n_sequences, reason):
     section, settings = Human36m(**human36m).model_dump(), FrameSettings(step=5, **frames)
-    assert compare_with_test_set(section, settings, n_sequences) == reason
+    assert re.search(reason, compare_with_test_set(section, settings, n_sequences))

@@ -46,7 +46,7 @@ def tabulate(tmp_path):
             table=pd.read_csv(csv),
             summary=summary.set_index("method"),
             md=md.read_text(),
-            prose=" ".join(md.read_text().split()),
+            prose=" ".join(re.sub(r"(?m)^\|.*", "", md.read_text()).split()),
             tex=tex.read_text(),
         )
 
@@ -103,7 +103,7 @@ def test_a_sentence_says_why_two_cycles_have_the_same_pose(
     rows = [make_row(f"{label}, {n}", cycles=n, finetuning=x) for n, x in finetunings.items()]
     rows.insert(0, make_row(INITIAL))
     result = tabulate(*write_study([(row, {"mpjpe_mm": [1]}) for row in rows]))
-    assert ("second cycle only finetunes the flow" in result.prose) == is_said
+    assert ("second cycle" in result.prose) == is_said
 
 
 def test_the_order_of_the_files_does_not_matter(write_study, tabulate, rng):
@@ -210,7 +210,7 @@ def test_a_comparison_with_a_row_that_lacks_the_metric_is_not_dropped(write_stud
     result = tabulate(*write_study(results, metrics=["epe_px"]))
     differences = parse_tables(result.md)[1][1:]
     assert differences == [["filter", "its initial estimate", ""], ["guided", "filter", "n/a"]]
-    assert "n/a: the other row has no values" in result.prose
+    assert "n/a" in result.prose
 
 
 def test_a_baseline_of_another_estimator_is_named_with_it(write_study, tabulate):
@@ -231,10 +231,10 @@ def label_three_of_five():
 def test_nothing_counts_the_sequences_without_labels(write_study, tabulate, tmp_path):
     result = tabulate(*write_study(label_three_of_five()))
     join_runs(result.means, [], tmp_path / "all.csv", tmp_path / "all.md")
-    for text in (result.prose, result.tex, (tmp_path / "all.md").read_text()):
-        assert set(re.findall(r"(?:over|in) (\d+|n) sequences", text)) == {"3"}
+    for text in (result.md, result.prose, result.tex, (tmp_path / "all.md").read_text()):
+        assert set(re.findall(r"\b(\d+|n) sequences", text)) == {"3"}
         assert "n =" not in text and "†" not in text
-    assert "30 frames in total" in result.prose and "no value in 2 other" in result.prose
+    assert " 30 frames" in result.prose and " 2 other" in result.prose
     counts = result.summary.filter(like="n_sequences").loc["guided"].to_dict()
     assert counts == {
         "mpjpe_mm_n_sequences": 3,
@@ -261,7 +261,7 @@ def test_a_row_that_lacks_the_hard_sequence_does_not_win(write_study, tabulate, 
     assert means[-1][:2] == joined[-1][:2] == ["guided", "16.0† (n = 2)"]
     assert pooled[-1][1] == "16.00† (n = 2)" and differences[-1][2] == "+1.0"
     assert "textbf" not in result.tex and r"16.0$^\dagger$ (n = 2)" in result.tex
-    assert "compared with, in 2 sequences" in result.prose and "brackets" not in result.prose
+    assert " 2 sequences" in result.prose and result.prose.count("95 %") == 1
 
 
 def test_as_many_but_other_sequences_are_not_comparable(write_study, tabulate):
@@ -271,7 +271,7 @@ def test_as_many_but_other_sequences_are_not_comparable(write_study, tabulate):
     ]
     result = tabulate(*write_study(results))
     assert parse_tables(result.md)[0][1:] == [[INITIAL, "55.0†"], ["guided", "15.5†"]]
-    assert "textbf" not in result.tex and "compared with, in 1 sequence of" in result.prose
+    assert "textbf" not in result.tex and re.search(r"\b1 sequence\b", result.prose)
 
 
 @pytest.mark.parametrize("hard", [np.s_[:, -1], np.s_[:5]], ids=["head", "frames"])
@@ -290,7 +290,7 @@ def test_a_row_gains_nothing_by_lacking_joints_or_frames(write_study, tabulate, 
     assert means[-1] == ["guided", "9.0†", "39.000"]
     assert differences[-1][2] == "−1.0† [−1.0, −1.0]"
     assert re.findall(r"textbf{(.*?)}", result.tex) == ["39.000", "$-$1.000"]
-    assert "lacks sequences, frames or joints" in result.prose and "common ones" in result.prose
+    assert result.prose.count("†") == 2
     assert result.table["partial"].fillna("").tolist() == [""] * 3 + ["mpjpe_mm"] * 3
     partial = pd.read_csv(result.means)["partial"].fillna("")
     assert partial.tolist() == ["", "mpjpe_mm mpjpe_mm_difference"]
@@ -300,23 +300,23 @@ def test_scores_of_other_frames_are_refused(write_study, provenance):
     study, files = write_study(compare(-6))
     names = {"method": "id of guided", "sequence": "a"}
     write_scores(files[3], make_scores({"mpjpe_mm": 1}, 7, **names), (), provenance)
-    with pytest.raises(InputError, match=r"a: .* different numbers of frames"):
+    with pytest.raises(InputError, match=r"^a: .*frames"):
         read_means(study, files)
 
 
 @pytest.mark.parametrize(
-    ("asked", "ran", "column", "sentence"),
+    ("asked", "ran", "column", "terms"),
     [
-        ("int8", ["int8"] * 4, None, "The flow networks ran in int8."),
-        ("auto", ["float32"] * 4, None, "The flow networks ran in float32."),
-        ("int8", ["float32"] * 4, None, "quick ran in float32, although its settings ask for int8"),
-        ("int8", ["int8"] * 2 + ["tf32"] * 2, ["int8", "tf32"], "quick partly ran in tf32, alth"),
-        ("auto", ["tf32"] * 3 + ["int8"], ["tf32", "int8 and tf32"], "in different precisions"),
-        ("float32", [""] * 4, None, ""),
+        ("int8", ["int8"] * 4, None, ["int8"]),
+        ("auto", ["float32"] * 4, None, ["float32"]),
+        ("int8", ["float32"] * 4, None, ["float32", "float32", "int8"]),
+        ("int8", ["int8"] * 2 + ["tf32"] * 2, ["int8", "tf32"], ["partly", "tf32", "int8"]),
+        ("auto", ["tf32"] * 3 + ["int8"], ["tf32", "int8 and tf32"], ["precisions"]),
+        ("float32", [""] * 4, None, []),
     ],
 )
 def test_the_tables_say_which_precision_ran(
-    write_study, tabulate, provenance, asked, ran, column, sentence
+    write_study, tabulate, provenance, asked, ran, column, terms
 ):
     """The final flow of the guided method is that of its crops."""
     settings = {"flow.precision": "bfloat16", "crop_flow.precision": asked}
@@ -331,9 +331,10 @@ def test_the_tables_say_which_precision_ran(
     assert read_csv(result.csv, ["precision"])["precision"].tolist() == ran
     heading, *cells = parse_tables(result.md)[0]
     assert ([row[1] for row in cells] if "precision" in heading else None) == column
-    assert sentence in result.prose and sentence in result.tex
-    assert ("although" in result.prose) == ("alth" in sentence)
-    assert ("ran in" in result.prose or "differs" in result.prose) == bool(sentence)
+    assert re.findall(r"int8|tf32|b?float\d+|partly|precisions", result.prose) == terms
+    assert all(term in result.tex for term in terms)
+    # An empty name would leave a space before a full stop.
+    assert " ." not in result.prose
 
 
 def test_the_authors_means_are_over_all_frames(write_study, tabulate):
@@ -345,13 +346,13 @@ def test_the_authors_means_are_over_all_frames(write_study, tabulate):
     assert result.summary["mpjpe_mm_pooled"][INITIAL] == pytest.approx(
         (10**2 + 20**2 + 90**2) / 120
     )
-    assert "120 frames in total. " in result.prose and "over 14 joints" in result.prose
+    assert " 120 frames" in result.prose and " 14 joints" in result.prose
 
 
 @pytest.mark.parametrize(("rate_hz", "text"), [(12.5, "12.5"), (29.97, "30"), (0.4, "0.4")])
 def test_the_caption_states_the_frame_rate(write_study, tabulate, rate_hz, text):
     result = tabulate(*write_study(compare(-3, ["mpjpe_mm"]), fields={"rate_hz": rate_hz}))
-    assert f"The frame rate is {text} Hz." in result.prose
+    assert f" {text} Hz" in result.prose
 
 
 def test_the_csv_has_all_metrics_with_values_and_markdown_fits_a_terminal(write_study, tabulate):
@@ -376,7 +377,7 @@ def test_the_true_flow_is_a_row_that_does_not_compete(write_study, tabulate):
 def test_one_sequence_without_ground_truth(write_study, tabulate):
     result = tabulate(*write_study(compare(-2, WITHOUT_TRUTH, [5])))
     assert parse_tables(result.md)[0][2] == ["guided", "3.00", "3.0", "3.00", "3.000", "3.00"]
-    assert "only how plausible" in result.prose and "−2.000" in result.md
+    assert "plausible" in result.prose and "−2.000" in result.md
     assert "nan" not in result.md + result.tex and "[" not in result.md
 
 
@@ -394,25 +395,27 @@ def test_sequences_without_scores_are_rows_with_their_reason(write_study, tabula
     )
     assert result.table.groupby("method", sort=False)["mpjpe_mm"].mean().tolist() == [40, 34]
     assert list(result.table)[-1] == "missing" and ",2,run,S9,Run," in result.csv.read_text()
-    assert result.md.startswith("**INCOMPLETE, without run**\n") and "out sit." in result.prose
-    assert result.tex.count(r"\caption{INCOMPLETE, without run.") == 2
+    assert re.match(r"\*\*INCOMPLETE.* run\*\*\n", result.md)
+    assert re.search(r"\bsit\b", result.prose)
+    assert len(re.findall(r"\\caption{INCOMPLETE[^.]* run\b", result.tex)) == 2
 
 
 def test_frames_are_counted_and_a_sequence_without_a_person_is_named(write_study, tabulate):
     counts = {"scored": 8, "interpolated": 1, "repaired": 3}
     fields = {"flags": {flag: np.arange(10) < n for flag, n in counts.items()}, "has_person": False}
     result = tabulate(*write_study(compare(0, errors=[4.1234567]), fields=fields))
-    assert ',a,,10,8,1,3,0,4.12346,4.12346,,"nobody was found' in result.csv.read_text()
-    assert re.search("scored in 8 .* not usable in 1 .* Nobody was found in a", result.prose)
+    assert ",a,,10,8,1,3,0,4.12346,4.12346,," in result.csv.read_text()
+    assert result.table["missing"].notna().all()
+    assert re.search(r"\b8\D+1\D+\ba\.", result.prose)
 
 
 def test_scores_that_are_missing_are_an_error(write_study, tmp_path):
     study, files = write_study(compare(np.nan, errors=[np.nan]))
     for arguments, message in (
-        ((study, files), "no metric has a value"),
-        ((study, files[:1]), "a: no file has the scores of id of guided"),
-        ((study, [tmp_path / "none.h5"]), "none.h5: no such file"),
-        ((replace(study, sequences=[]), []), "my set: no sequences"),
+        ((study, files), "my set: .*metric"),
+        ((study, files[:1]), "^a: .*id of guided"),
+        ((study, [tmp_path / "none.h5"]), "none.h5: "),
+        ((replace(study, sequences=[]), []), "my set: .*sequences"),
     ):
         with pytest.raises(InputError, match=message):
             read_means(*arguments)
@@ -425,7 +428,7 @@ def test_all_runs_joins_the_tables_that_it_can_read(write_study, tabulate, tmp_p
     bad, gone, csv, md = (tmp_path / name for name in ("bad.csv", "gone.csv", "all.csv", "all.md"))
     bad.write_text("a,b\n1,2\n")
     join_runs(unknown.means, [bad, gone, known.means], csv, md)
-    assert f"{bad}: not a table of this version" in caplog.text and str(gone) in caplog.text
+    assert f"{bad}: " in caplog.text and str(gone) in caplog.text
     for (_, rows), alone in zip(pd.read_csv(csv).groupby("dataset"), (known, unknown), strict=True):
         alone = pd.read_csv(alone.means)
         rows = rows[alone.columns].reset_index(drop=True)

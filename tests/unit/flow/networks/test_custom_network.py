@@ -110,17 +110,17 @@ def test_a_module_that_offers_a_start_gets_it_and_takes_fewer_iterations():
 
 
 def test_iterations_are_refused_for_a_module_without_them():
-    with pytest.raises(InputError, match=r"^flow.iterations: no effect, as my.py:build has no"):
+    with pytest.raises(InputError, match=r"^flow.iterations: .*my.py:build"):
         estimate(Function(None), iterations=3)
 
 
 @pytest.mark.parametrize(
     ("function", "problem"),
     [
-        (lambda layer, x, _: layer(x)[..., ::4, ::4], r"\(1, 2, 128, 192\), found \(1, 2, 32, 48"),
-        (lambda layer, x, _: layer(x).permute(0, 2, 3, 1), r"found \(1, 128, 192, 2\)"),
-        (lambda layer, x, _: {"flow": layer(x)}, "found dict"),
-        (lambda layer, x, _: layer(x) * np.nan, "its flow of 150 x 100 px is not finite"),
+        (lambda layer, x, _: layer(x)[..., ::4, ::4], r"\(1, 2, 128, 192\).*\(1, 2, 32, 48"),
+        (lambda layer, x, _: layer(x).permute(0, 2, 3, 1), r"\(1, 128, 192, 2\)"),
+        (lambda layer, x, _: {"flow": layer(x)}, r"\bdict\b"),
+        (lambda layer, x, _: layer(x) * np.nan, "150 x 100.*finite"),
     ],
 )
 @pytest.mark.parametrize("use", [estimate, train])
@@ -140,7 +140,7 @@ def test_a_wrong_flow_is_explained(function, problem, use):
 def test_a_training_that_reaches_hardly_any_weights_is_refused(function, n_trained):
     module = Function(function)
     module.unused = nn.Parameter(torch.zeros(992))
-    with pytest.raises(InputError, match=f"only {n_trained} of 1,000 parameters received a"):
+    with pytest.raises(InputError, match=rf"^flow.model: .*\b{n_trained}\b.*\b1,000\b"):
         train(module)
 
 
@@ -148,7 +148,7 @@ def test_a_module_without_weights_estimates_but_is_not_trained():
     module = Function(lambda _, images, __: images[:, :2])
     module.layer = None
     assert estimate(module).shape == (100, 150, 2)
-    with pytest.raises(InputError, match="it has no parameters"):
+    with pytest.raises(InputError, match=r"^flow.model: .*parameters"):
         train(module)
 
 
@@ -226,7 +226,7 @@ def test_damaged_weights_are_named_with_a_remedy(load, tmp_path, damage):
     content = bytearray(path.read_bytes())
     content[content.index(network.model.bias.detach().numpy().tobytes())] ^= 1
     path.write_bytes({"empty": b"", "cut": content[:-100], "flipped": content}[damage])
-    with pytest.raises(InputError, match=r"weights_1.pt: damaged: .*\(delete it, and make"):
+    with pytest.raises(InputError, match=r"weights_1.pt: damaged.*delete"):
         load(weights=path)
 
 
@@ -241,8 +241,8 @@ def test_the_checkpoint_of_a_training_script_loads(load, tmp_path, key):
 @pytest.mark.parametrize(
     ("content", "problem"),
     [
-        (nn.Conv2d(3, 2, 1), "not a checkpoint that loads without running code"),
-        (nn.Conv2d(3, 2, 3).state_dict(), "1 of its 2 tensors .* weight does not match"),
+        (nn.Conv2d(3, 2, 1), r"\bcode\b"),
+        (nn.Conv2d(3, 2, 3).state_dict(), r"\b1\b.*\b2\b.*\bweight\b"),
     ],
 )
 def test_a_wrong_checkpoint_is_explained(load, tmp_path, content, problem):
@@ -252,7 +252,7 @@ def test_a_wrong_checkpoint_is_explained(load, tmp_path, content, problem):
 
 
 @pytest.mark.parametrize(
-    ("function", "problem"), [("make", "has no function make"), ("build_nothing", "found dict")]
+    ("function", "problem"), [("make", r":make: .*\bmake\b"), ("build_nothing", r"\bdict\b")]
 )
 def test_a_wrong_function_is_explained(load, function, problem):
     with pytest.raises(InputError, match=f"^flow.model: .*{problem}"):

@@ -2,6 +2,7 @@
 
 import logging
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -227,7 +228,7 @@ def fake_cpu(monkeypatch, offset_px=0.0, int8_seconds=()):
 
 @pytest.mark.parametrize(
     ("offset_px", "seconds", "problem"),
-    [(1, 1, "deviates by"), (np.nan, 1, "deviates by"), (0, 100, "slower")],
+    [(1, 1, "1.41 px"), (np.nan, 1, "nan px"), (0, 100, "slower")],
 )
 def test_an_int8_that_is_off_or_slower_is_not_used_and_each_job_says_so(
     run_job, monkeypatch, caplog, offset_px, seconds, problem
@@ -311,4 +312,4 @@ def test_int8_does_not_overflow_on_a_cpu_without_vnni(downloads):
     command = [sys.executable, "-c", code, downloads(FlowSettings().weights)]
     environment = os.environ | {"ONEDNN_MAX_CPU_ISA": "AVX2"}
     log = subprocess.check_output(command, cwd=SCRIPTS, env=environment, text=True)
-    assert float(log.partition("as fast, and deviates by ")[2].split()[0]) < 0.1
+    assert float(re.search(r"int8\.compilation:.* (\S+) px", log)[1]) < 0.1

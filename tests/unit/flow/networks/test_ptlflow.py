@@ -202,16 +202,16 @@ def test_a_named_checkpoint_is_downloaded_once_and_verified(ptlflow, tmp_path, m
     urls["things"].unlink()
     load("raft_small", "things").save(tmp_path / "weights_1.pt")
     assert ptlflow.get_model("raft_small", str(tmp_path / "weights_1.pt")).train_size == (3, 4)
-    with pytest.raises(InputError, match=r"damaged: cannot download .* invalid hash"):
+    with pytest.raises(InputError, match=r"flow.weights: damaged: .*invalid hash"):
         load("raft_small", "damaged")
 
 
 @pytest.mark.parametrize(
     ("name", "weights", "problem"),
     [
-        ("searaft_m", "things", r"searaft_m: no such model \(ptlflow has sea_raft_m"),
-        ("splatflow", "a.ckpt", r"splatflow: ptlflow cannot build it .*: No module named 'cupy'"),
-        ("pwcnet", "kitti", r"has no checkpoint of this name .* one of: things, sintel"),
+        ("searaft_m", "things", r"searaft_m: .*sea_raft_m"),
+        ("splatflow", "a.ckpt", r"splatflow: .*No module named 'cupy'"),
+        ("pwcnet", "kitti", r"flow.weights: kitti: .*pwcnet.*things, sintel"),
     ],
 )
 def test_a_wrong_name_is_explained(name, weights, problem):

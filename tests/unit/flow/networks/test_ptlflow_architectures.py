@@ -31,10 +31,10 @@ REFUSED = {
     "scv8": "torch_scatter not found",
     "separableflow": "Could not import libs.GANet",
     "splatflow": "No module named 'cupy'",
-    "streamflow": "it fails on two frames",
+    "streamflow": r"\d+ x \d+ px",
     "waft_dinov3_a2": "thirdparty/dinov3",
     # It downloads its backbone.
-    "memfof": "cannot build it on this machine: .*offline",
+    "memfof": "offline",
 }
 # These need larger frames than the others.
 SIDES_PX = {"dicl": 384, "vcn": 384, "vcn_small": 384}

@@ -82,33 +82,33 @@ def test_saved_checkpoints_load(tmp_path):
 
 
 def test_a_missing_checkpoint_is_named(tmp_path):
-    with pytest.raises(InputError, match=r"none.pth: no such file .*flow.weights"):
+    with pytest.raises(InputError, match=r"none.pth: .*flow.weights"):
         load_raft(tmp_path / "none.pth", "raft_large")
 
 
 @pytest.mark.parametrize(
     ("content", "problem"),
     [
-        (b"", "damaged: it is empty"),
-        (b"no checkpoint", "not a checkpoint that loads without running"),
-        (b"PK\x03\x04 no checkpoint", "damaged: .*not a zip file"),
+        (b"", "empty"),
+        (b"no checkpoint", r"\bcode\b"),
+        (b"PK\x03\x04 no checkpoint", "BadZipFile"),
     ],
 )
 def test_a_file_of_something_else_is_named(tmp_path, content, problem):
     (tmp_path / "raft.pth").write_bytes(content)
-    with pytest.raises(InputError, match=f"raft.pth: {problem}"):
+    with pytest.raises(InputError, match=f"raft.pth: .*{problem}"):
         load_raft(tmp_path / "raft.pth", "raft_large")
 
 
 @pytest.mark.parametrize("content", [[1, 2], {"state": {"a": torch.zeros(1)}}])
 def test_a_checkpoint_of_no_tensors_is_named(saved, content):
-    with pytest.raises(InputError, match=r"raft.pth: not a checkpoint: no dictionary of tensors"):
+    with pytest.raises(InputError, match=r"raft.pth: .*dictionary"):
         load_raft(saved(content), "raft_large")
 
 
 def test_code_in_a_checkpoint_is_not_run(saved, tmp_path):
     path = saved({"fnet.conv1.weight": Command(tmp_path / "run")})
-    with pytest.raises(InputError, match=r"raft.pth: not a checkpoint that loads without running"):
+    with pytest.raises(InputError, match=r"raft.pth: .*\bcode\b"):
         load_raft(path, "raft_large")
     assert not (tmp_path / "run").exists()
 
@@ -116,27 +116,27 @@ def test_code_in_a_checkpoint_is_not_run(saved, tmp_path):
 @pytest.mark.parametrize(("size", "other"), [tuple(BUILDERS), tuple(BUILDERS)[::-1]])
 def test_a_checkpoint_of_the_other_size_is_named(saved, size, other):
     state = random_model(other).state_dict()
-    message = rf"raft.pth: expected weights of {size}, found those of {other} .*model to {other}"
+    message = rf"raft.pth: .*{size}.*{other}.*flow.model.*{other}"
     with pytest.raises(InputError, match=message):
         load_raft(saved(state), size)
 
 
 def test_a_checkpoint_of_another_network_is_named(saved):
-    with pytest.raises(InputError, match=r"raft.pth: not a checkpoint of raft_small: 0 of its 106"):
+    with pytest.raises(InputError, match=r"raft.pth: .*raft_small.*\b0\b.*\b106\b"):
         load_raft(saved({"weight": torch.zeros(1)}), "raft_small")
 
 
 def test_a_checkpoint_with_a_tensor_of_another_shape_is_named(saved):
     state = raft_small().state_dict()
     state["feature_encoder.conv.bias"] = torch.zeros(3)
-    with pytest.raises(InputError, match=r"raft.pth: not a checkpoint of raft_small: 105 of its"):
+    with pytest.raises(InputError, match=r"raft.pth: .*raft_small.*\b105\b.*\b106\b"):
         load_raft(saved(state), "raft_small")
 
 
 def test_weights_that_are_not_finite_are_named(saved):
     state = raft_small().state_dict()
     state["feature_encoder.conv.bias"][0] = torch.nan
-    with pytest.raises(InputError, match=r"raft.pth: weights that are not finite"):
+    with pytest.raises(InputError, match=r"raft.pth: .*finite"):
         load_raft(saved(state), "raft_small")
 
 

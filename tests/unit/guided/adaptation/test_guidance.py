@@ -184,5 +184,5 @@ def test_blank_frames_of_any_shape_stay_at_rest(shape, grey):
 def test_an_estimate_that_is_not_finite_is_refused(scene):
     broken = DenseInverseSearch()
     broken.estimate_forward = lambda image, next_image, start: np.nan * start
-    with pytest.raises(InputError, match="crop_flow: it has values that are not finite"):
+    with pytest.raises(InputError, match=r"crop_flow: .*finite"):
         adapted(scene.make_guide(), broken)

@@ -489,9 +489,9 @@ def test_few_frames_are_enough(noise, n):
 
 
 def test_frames_whose_rate_is_not_known_are_refused(walk):
-    with pytest.raises(InputError, match="timestamps are missing"):
+    with pytest.raises(InputError, match=r"frames: .*timestamps"):
         replace(walk, time=np.zeros(T)).refined(walk.estimate())
-    with pytest.raises(InputError, match="timestamps are missing"):
+    with pytest.raises(InputError, match=r"frames: .*timestamps"):
         smooth(walk.estimate(), walk.keypoints, walk.camera, np.zeros(T))
 
 
@@ -501,7 +501,7 @@ def test_flows_of_too_few_frames_are_refused(walk, name):
         "flow": JointFlow(walker(range(0, 50, 5)).pixels),
         "fb_errors": np.zeros((9, 15, 20), np.float32),
     }
-    with pytest.raises(InputError, match=f"{name}s?: found 9 for 19 frame pairs"):
+    with pytest.raises(InputError, match=rf"{name}s?: \D*9\D+19\b"):
         walk.refined(walk.estimate(), **{name: too_short[name]})
 
 

@@ -1,5 +1,6 @@
 """Faults that were put into estimates of a doll that sways its limbs and turns."""
 
+import re
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -243,7 +244,8 @@ def test_the_log_and_the_file_say_what_was_repaired(body, tmp_path, provenance):
     fault[7:9] = ARMS
     scene.swap(fault, NO_SWAPS)
     repairs = scene.detect()
-    assert repairs.summary() == ["keypoints: left and right arms swapped in frames [7, 8]"]
+    (line,) = repairs.summary()
+    assert re.search(r"keypoints: .*\barms\b.*\[7, 8\]", line)
     pose = Pose(scene.joints, np.zeros((T, 3)), scene.keypoints)
     write_pose(tmp_path / "pose_1.h5", replace(pose, repairs=repairs), provenance)
     with hdf5.open_file(tmp_path / "pose_1.h5") as h5:

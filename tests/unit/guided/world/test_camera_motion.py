@@ -43,7 +43,7 @@ def test_a_pan_may_be_wider_than_a_right_angle_and_may_be_blurred_for_a_moment(c
     film = Film(near, follow(near), focal=500.0)
     pose = film.refine(film.background(unknown=slice(10, 12)))
     assert pose.camera_estimate.rotation[-1, 2, 2] < np.cos(np.radians(110))
-    assert film.path_error(pose) < 0.03 and "change its place" not in caplog.text
+    assert film.path_error(pose) < 0.03 and not caplog.records
 
 
 def test_files_keep_the_camera_and_feet_project_into_the_moving_image(pan, tmp_path):
@@ -74,7 +74,7 @@ def test_files_keep_the_camera_and_feet_project_into_the_moving_image(pan, tmp_p
 def test_a_camera_that_travels_or_zooms_is_named_and_not_taken_for_a_pan(camera, caplog):
     film = Film(PASSING, **camera)
     estimate = film.refine(film.background()).camera_estimate
-    assert "seems to change its place or to zoom" in caplog.text
+    assert "zoom" in caplog.text
     error = Rotation.from_matrix(estimate.rotation[-1].T @ film.rotation[0].T @ film.rotation[-1])
     assert np.degrees(error.magnitude()) < 3 and estimate.focal_length_px is None
 

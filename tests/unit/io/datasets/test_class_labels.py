@@ -26,19 +26,19 @@ def test_a_folder_is_a_class_below_its_split(names, labels, splits):
 @pytest.mark.parametrize(
     ("names", "message"),
     [
-        ("train/golf/a test/b", "train/golf/a and test/b: they are at different depths"),
-        ("golf/a stray", "different depths"),
-        ("train/a test/b", "train may be a split or a class"),
-        ("TrainSet/a test_videos/b", "TrainSet may be a split or a class"),
-        ("train/golf/a test/unknown/b", "unknown may be no class"),
-        ("golf/train/a walk/train/b", "train may be a split or a class"),
-        ("golf/anna/a walk/anna/b", "its class may be anna or golf"),
-        ("train/golf/a old/golf/a", "golf or old, which is no split"),
-        ("a_b/c/train/golf/a a/b_c/train/golf/a", "two splits would have one name"),
+        ("train/golf/a test/b", "train/golf/a.*test/b: "),
+        ("golf/a stray", "golf/a.*stray: "),
+        ("train/a test/b", "train/a: .*train"),
+        ("TrainSet/a test_videos/b", "TrainSet/a: .*TrainSet"),
+        ("train/golf/a test/unknown/b", "test/unknown/b: .*unknown"),
+        ("golf/train/a walk/train/b", "golf/train/a: (?!.*golf).*train"),
+        ("golf/anna/a walk/anna/b", "golf/anna/a: .*anna.*golf"),
+        ("train/golf/a old/golf/a", r"old/golf/a: .*golf.*\bold\b"),
+        ("a_b/c/train/golf/a a/b_c/train/golf/a", "a_b/c/train/golf/a: .*splits"),
     ],
 )
 def test_a_tree_that_can_be_read_in_two_ways_is_refused(names, message):
-    with pytest.raises(InputError, match=f"{message}.*labels"):
+    with pytest.raises(InputError, match=f"{message}.*--labels"):
         find_labels(names.split())
 
 
@@ -56,7 +56,7 @@ def test_a_table_gives_the_classes_also_of_clips_that_are_not_there(read, caplog
     classes, labels, splits = read(f"name, class, split|{rows}")
     assert classes == ["golf", "jump, high", "walk"] and labels == {"a": 1, "x/b.1": 2, "c": -1}
     assert splits == {"test2": ["a"], "train": ["a"]}
-    assert "no class: c\n" in caplog.text and "have no clip: gone\n" in caplog.text
+    assert [message.split()[-1] for message in caplog.messages] == ["c", "gone"]
 
 
 def test_numbers_are_their_own_labels(read):
@@ -67,15 +67,15 @@ def test_numbers_are_their_own_labels(read):
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("", "expected the columns"),
-        ("name,class,splits|a,golf,train", "found name, class, splits"),
-        ("name,class|a,golf|a.avi,walk", "row 2: a has the classes 'golf' and 'walk'"),
-        ("name,class|a,jump, high", "row 1: too many cells"),
-        ("name,class|a,1|c,NA", "some classes are numbers, but not NA"),
-        ("name,class|,golf", "the name is empty"),
-        ("name,class,split|a,golf,train test", "a row of its own"),
-        ("name,class,split|a,golf,all", "cannot be called 'all'"),
-        ("name,class|ucf/a,golf", "none of its names .* such as a"),
+        ("", "name, class"),
+        ("name,class,splits|a,golf,train", "name, class, splits"),
+        ("name,class|a,golf|a.avi,walk", r"row 2: .*\ba\b.*'golf'.*'walk'"),
+        ("name,class|a,jump, high", "row 1: .*comma"),
+        ("name,class|a,1|c,NA", r"\bNA\b"),
+        ("name,class|,golf", "row 1: .*name"),
+        ("name,class,split|a,golf,train test", "row 1: .*'train test'"),
+        ("name,class,split|a,golf,all", "row 1: .*'all'"),
+        ("name,class|ucf/a,golf", r"\ba\)"),
     ],
 )
 def test_a_wrong_table_is_refused(read, text, message):

@@ -197,9 +197,7 @@ def test_sparse_files_belong_to_the_pair_whose_first_image_has_their_name(sparse
 def test_a_sparse_flow_without_its_mask_is_refused(tmp_path, sparse_folders, mask):
     (tmp_path / mask / "image_5.png").unlink()
     flow_files = read_true_flow(*sparse_folders)
-    with pytest.raises(
-        InputError, match=r"image_5\.flo: no mask with the same name .*for every flow"
-    ):
+    with pytest.raises(InputError, match=r"image_5\.flo: .*mask"):
         list(flow_files.iter_pairs(header(range(N_VIDEO), filenames=IMAGE_NAMES)))
 
 
@@ -208,34 +206,34 @@ def test_a_sparse_flow_without_its_mask_is_refused(tmp_path, sparse_folders, mas
 )
 def test_sparse_files_need_consecutive_images(sparse_folders, step, filenames):
     flow_files = read_true_flow(*sparse_folders)
-    with pytest.raises(InputError, match=r"flow: 2 files for . pairs .*use a folder of images"):
+    with pytest.raises(InputError, match=r"flow: .*\b2\b.*images"):
         next(flow_files.iter_pairs(header(range(0, N_VIDEO, step), filenames=filenames)))
 
 
 def test_flow_of_consecutive_frames_is_refused_if_frames_are_skipped(folder):
     flow_files = read_true_flow(folder(constant_flows(N_VIDEO - 1, float)) / "flow")
-    with pytest.raises(InputError, match=r"flow: 8 files for 3 pairs .*frames.step: 1"):
+    with pytest.raises(InputError, match=r"flow: .*\b8\b.*\b3\b.*frames.step: 1"):
         next(flow_files.iter_pairs(header([0, 2, 4, 6])))
 
 
 def test_masks_of_other_frames_are_refused(folder):
     root = folder(constant_flows(3, float), masks=[np.ones((HEIGHT, WIDTH), bool)] * 3)
     flow_files = read_true_flow(root / "flow", root / "person")
-    with pytest.raises(InputError, match=r"person: 3 masks for 4 frames that are used"):
+    with pytest.raises(InputError, match=r"person: .*\b3\b.*\b4\b"):
         next(flow_files.iter_pairs(header([0, 2, 4, 6])))
 
 
 def test_files_of_another_size_than_the_video_are_refused(folder):
     root = folder([np.zeros((HEIGHT, WIDTH // 2, 2))] * 3)
-    with pytest.raises(InputError, match=r"frame_0000.flo: 30 x 40 px, the video has 60 x 40"):
+    with pytest.raises(InputError, match=r"frame_0000.flo: .*30 x 40.*60 x 40"):
         next(read_true_flow(root / "flow").iter_pairs(header([0, 1, 2, 3])))
 
 
 @pytest.mark.parametrize(
     ("name", "message"),
     [
-        ("0.flo", r"0.flo: not a flow file in Middlebury's format"),
-        ("0.png", r"0.png: not a readable image"),
+        ("0.flo", r"0.flo: .*Middlebury"),
+        ("0.png", r"0.png: .*image"),
     ],
 )
 @pytest.mark.parametrize("content", [b"", b"PIEH" + b"\x7f" * 1000])
@@ -250,25 +248,25 @@ def test_a_truncated_file_is_named(folder):
     root = folder([np.zeros((HEIGHT, WIDTH, 2))] * 2) / "flow"
     content = (root / "frame_0001.flo").read_bytes()
     (root / "frame_0001.flo").write_bytes(content[:-8])
-    with pytest.raises(InputError, match=r"frame_0001.flo: .*, or truncated"):
+    with pytest.raises(InputError, match=r"frame_0001.flo: .*truncated"):
         list(read_true_flow(root).iter_pairs(header([0, 1, 2])))
 
 
 def test_an_image_without_flow_is_refused(tmp_path):
     for n in range(2):
         files.write_mask(tmp_path / f"{n}.png", np.ones((HEIGHT, WIDTH), bool))
-    with pytest.raises(InputError, match=r"0.png: not a flow file in KITTI's format"):
+    with pytest.raises(InputError, match=r"0.png: .*KITTI"):
         next(read_true_flow(tmp_path).iter_pairs(header([0, 1, 2])))
 
 
 def test_folders_without_files_or_with_two_formats_are_refused(tmp_path, folder, flows):
-    with pytest.raises(InputError, match=r"none: no flow files"):
+    with pytest.raises(InputError, match=r"none: .*no flow"):
         read_true_flow(tmp_path / "none")
     root = folder(flows)
-    with pytest.raises(InputError, match=r"person: no mask files"):
+    with pytest.raises(InputError, match=r"person: .*mask"):
         read_true_flow(root / "flow", root / "person")
     files.write_kitti_flow(root / "flow" / "more.png", flows[0])
-    with pytest.raises(InputError, match=r"flow: flows both as .flo and as .png"):
+    with pytest.raises(InputError, match=r"flow: .*\.flo.*\.png"):
         read_true_flow(root / "flow")
 
 

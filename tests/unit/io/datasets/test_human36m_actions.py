@@ -28,7 +28,7 @@ def test_the_data_set_has_two_actions_of_each_activity():
 
 
 def test_an_unknown_activity_is_named():
-    with pytest.raises(InputError, match=r"action Dancing 1: expected one of Directions"):
+    with pytest.raises(InputError, match=r"Dancing 1: .*Directions"):
         get_activity("Dancing 1")
 
 
@@ -39,5 +39,5 @@ def test_the_name_of_a_video_has_action_and_camera():
 
 @pytest.mark.parametrize("name", ["Walking.mp4", ".60457274.mp4"])
 def test_a_video_named_otherwise_is_refused(name):
-    with pytest.raises(InputError, match=r"expected a name like 'Walking 1.60457274.mp4'"):
+    with pytest.raises(InputError, match=rf"{name}: .*Walking 1.60457274.mp4"):
         split_video_name(name)

@@ -50,7 +50,7 @@ def test_projection_agrees_with_the_formula_in_px_and_double_precision(point, na
 
 
 def test_an_unknown_camera_or_subject_is_named():
-    with pytest.raises(InputError, match=r"camera 7: expected one of .*60457274"):
+    with pytest.raises(InputError, match=r"camera 7: .*60457274"):
         H36mCamera("S9", "7")
-    with pytest.raises(InputError, match=r"subject S2: expected one of S1, S5"):
+    with pytest.raises(InputError, match=r"subject S2: .*S1, S5"):
         H36mCamera("S2", "60457274")

@@ -112,22 +112,14 @@ def test_labels_under_the_videos_name_are_found(tmp_path, key):
 @pytest.mark.parametrize(
     ("key", "joints", "message"),
     [
-        (
-            "Walking",
-            WALKING_IN_CAMERA,
-            "expected world coordinates .*, but .* in camera coordinates",
-        ),
-        (
-            f"Walking.{CAMERA}",
-            WALKING,
-            "expected camera coordinates .*, but .* in world coordinates",
-        ),
-        ("Walking", WALKING - WALKING[:, :1], "relative to it"),
-        ("Walking", 1000 * WALKING, "joints span 1.51e.03 m"),
-        ("Walking", WALKING + np.float32([0, 0, 20]), r"pelvis is mostly at \(.*, 20.9\)"),
-        ("Walking", np.full_like(WALKING, np.nan), r"all joints are missing"),
-        ("Walking", WALKING[:, :17], r"shape \(frames, 32, 3\), found float32 of shape \(9, 17, 3"),
-        ("Walking", "a word", "found 'a word'"),
+        ("Walking", WALKING_IN_CAMERA, "world.*camera"),
+        (f"Walking.{CAMERA}", WALKING, "camera.*world"),
+        ("Walking", WALKING - WALKING[:, :1], "relative"),
+        ("Walking", 1000 * WALKING, "1.51e.03 m"),
+        ("Walking", WALKING + np.float32([0, 0, 20]), r"\(.*, 20.9\)"),
+        ("Walking", np.full_like(WALKING, np.nan), r"joints.*missing"),
+        ("Walking", WALKING[:, :17], r"\(frames, 32, 3\).*float32.*\(9, 17, 3"),
+        ("Walking", "a word", "'a word'"),
     ],
 )
 def test_labels_that_contradict_their_key_are_refused(tmp_path, key, joints, message):
@@ -138,16 +130,16 @@ def test_labels_that_contradict_their_key_are_refused(tmp_path, key, joints, mes
 
 def test_missing_labels_are_named(tmp_path):
     path = save(tmp_path / "3d.npz", positions_3d=POSITIONS)
-    with pytest.raises(InputError, match="expected labels of subject S1, found those of S9, S11"):
+    with pytest.raises(InputError, match=r"3d.npz: .*\bS1\b.*S9, S11"):
         _read_labels_3d(path, "S1", "Walking", CAMERA)
-    with pytest.raises(InputError, match="no labels of S9 Posing; found those of Eating 1, Walk"):
+    with pytest.raises(InputError, match=r"3d.npz: .*S9 Posing.*Eating 1, Walk"):
         _read_labels_3d(path, "S9", "Posing", CAMERA)
-    with pytest.raises(InputError, match=r"no labels of S11 Directions: its labels are left out"):
+    with pytest.raises(InputError, match=r"3d.npz: .*S11 Directions.*damaged"):
         _read_labels_3d(path, "S11", "Directions", CAMERA)
     mono = save(tmp_path / "mono.npz", positions_3d={"S9": {"Walking.54138969": WALKING_IN_CAMERA}})
-    with pytest.raises(InputError, match=r"no labels of S9 Walking.60457274; .* Walking.54138969"):
+    with pytest.raises(InputError, match=r"mono.npz: .*S9 Walking.60457274.*Walking.54138969"):
         _read_labels_3d(mono, "S9", "Walking", CAMERA)
-    with pytest.raises(InputError, match=r"3d.npz: expected an entry positions_2d, found posit"):
+    with pytest.raises(InputError, match=r"3d.npz: .*positions_2d.*positions_3d"):
         _read_labels_2d(path, "S9", "Walking")
 
 
@@ -157,7 +149,7 @@ def test_a_file_of_something_else_is_named(tmp_path, content):
     wrapped = np.empty((), object)
     wrapped[()] = content
     np.savez(path, positions_3d=wrapped)
-    with pytest.raises(InputError, match=r"3d.npz: positions_3d: expected labels"):
+    with pytest.raises(InputError, match=r"3d.npz: positions_3d: "):
         _read_labels_3d(path, "S9", "Walking", CAMERA)
 
 
@@ -167,12 +159,12 @@ VIEWS = [GOLDEN[f"pos2d/S9/Walking/{i}"] for i in range(4)]
 @pytest.mark.parametrize(
     ("views", "message"),
     [
-        (VIEWS[:3], "expected labels of 4 cameras, 54138969, .*, found 3"),
-        (VIEWS[0][0, 0, 0], "expected labels of 4 cameras, .*, found 0"),
-        ([view[:, :14] for view in VIEWS], "expected 17 or 32 joints, found 14"),
-        ([*VIEWS[:3], WALKING], r"camera 60457274: expected .*\(frames, 17, 2\), found .*32, 3"),
-        ([*VIEWS[:3], [[1, 2], [3]]], r"expected numbers of .*found \[\[1"),
-        ([1, 2, 3, 4], "expected 17 or 32 joints, found 0"),
+        (VIEWS[:3], r"\b4\b.*54138969.*\b3\b"),
+        (VIEWS[0][0, 0, 0], r"\b4\b.*54138969.*\b0\b"),
+        ([view[:, :14] for view in VIEWS], r"\b17\b.*\b32\b.*\b14\b"),
+        ([*VIEWS[:3], WALKING], r"camera 60457274: .*\(frames, 17, 2\).*32, 3"),
+        ([*VIEWS[:3], [[1, 2], [3]]], r"camera 60457274: .*\[\[1"),
+        ([1, 2, 3, 4], r"\b17\b.*\b32\b.*\b0\b"),
     ],
 )
 def test_2d_labels_of_other_cameras_or_joints_are_refused(tmp_path, views, message):
@@ -187,7 +179,7 @@ def test_malicious_pickles_are_refused_and_nothing_runs(tmp_path, container):
     command = Command(tmp_path / "ran")
     payload = np.array([command], object) if container == "array" else command
     path = save(tmp_path / "3d.npz", positions_3d={"S9": {"Walking": payload}})
-    with pytest.raises(InputError, match=r"3d.npz: refused: the file references \w+\.system"):
+    with pytest.raises(InputError, match=r"3d.npz: .*\w+\.system"):
         _read_labels_3d(path, "S9", "Walking", CAMERA)
     assert not (tmp_path / "ran").exists()
 
@@ -199,7 +191,7 @@ def test_a_flipped_byte_is_noticed(tmp_path, rng):
         damaged = bytearray(content)
         damaged[offset] ^= 1 << rng.integers(8)
         (tmp_path / "bad.npz").write_bytes(damaged)
-        with pytest.raises(InputError, match=r"bad.npz: not a readable npz file"):
+        with pytest.raises(InputError, match=r"bad.npz: "):
             read_pickled(tmp_path / "bad.npz", "positions_3d")
 
 
@@ -207,7 +199,7 @@ def test_a_truncated_file_is_named(tmp_path):
     write(tmp_path, POSITIONS)
     content = (tmp_path / "3d.npz").read_bytes()
     (tmp_path / "3d.npz").write_bytes(content[: len(content) // 2])
-    with pytest.raises(InputError, match=r"3d.npz: not a readable npz file"):
+    with pytest.raises(InputError, match=r"3d.npz: "):
         _read_labels_3d(tmp_path / "3d.npz", "S9", "Walking", CAMERA)
 
 

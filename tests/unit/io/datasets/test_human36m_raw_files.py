@@ -58,7 +58,7 @@ def test_actions_get_the_names_of_the_labels(tmp_path):
         write_cdf(tmp_path / f"{name}.cdf", raw("S9", "Walking"))
     assert sorted(read_raw(tmp_path, "S9")) == ["Photo 1", "WalkDog"]
     write_cdf(tmp_path / "Photo 1.cdf", raw("S9", "Walking"))
-    with pytest.raises(InputError, match="Photo 1 exists twice"):
+    with pytest.raises(InputError, match=rf"{tmp_path}: .*Photo 1"):
         read_raw(tmp_path, "S9")
 
 
@@ -71,44 +71,42 @@ def test_matlab_files_beside_the_cdf_files_change_nothing(tmp_path):
 @pytest.mark.parametrize(
     ("columns", "description", "suffix", "write"),
     [
-        (64, r"64: positions in the image \(D2_Positions\)", ".cdf", write_cdf),
+        (64, "64.*image", ".cdf", write_cdf),
         (51, "51", ".cdf.mat", write_mat),
     ],
 )
 def test_other_poses_are_refused_by_name(tmp_path, columns, description, suffix, write):
     write(tmp_path / f"Walking.60457274{suffix}", np.ones((5, columns), np.float32))
-    with pytest.raises(
-        InputError, match=rf"Walking.60457274{suffix}: expected 96 .* found {description}"
-    ):
+    with pytest.raises(InputError, match=rf"Walking.60457274{suffix}: .*\b96\b.*\b{description}"):
         read_raw(tmp_path, "S9")
 
 
 def test_positions_in_camera_coordinates_are_refused(tmp_path):
     camera_mm = 1000 * GOLDEN["cam3d_32/S9/Walking/3"].reshape(-1, 96)
     write_cdf(tmp_path / "mono" / "Walking.60457274.cdf", raw("S9", "Walking"))
-    with pytest.raises(InputError, match="positions in the coordinates of camera 60457274"):
+    with pytest.raises(InputError, match=r"Walking.60457274.cdf: .*60457274"):
         read_raw(tmp_path / "mono", "S9")
     write_cdf(tmp_path / "renamed" / "Walking.cdf", camera_mm)
-    with pytest.raises(InputError, match=r"Walking.cdf: positions in camera coordinates .*mono"):
+    with pytest.raises(InputError, match=r"Walking.cdf: .*camera.*mono"):
         read_raw(tmp_path / "renamed", "S9")
 
 
 def test_another_unit_is_named(tmp_path):
     write_cdf(tmp_path / "Walking.cdf", np.float32(0.1 * raw("S9", "Walking") + 20))
-    with pytest.raises(InputError, match=r"Walking.cdf: the joints span .*in mm"):
+    with pytest.raises(InputError, match=r"Walking.cdf: .*\bmm\b"):
         read_raw(tmp_path, "S9")
 
 
 def test_another_variable_is_named(tmp_path):
     write_cdf(tmp_path / "Walking.cdf", raw("S9", "Walking"), variable="Angles")
-    with pytest.raises(InputError, match=r"Walking.cdf: expected a variable Pose, found Angles"):
+    with pytest.raises(InputError, match=r"Walking.cdf: .*Pose.*Angles"):
         read_raw(tmp_path, "S9")
 
 
 def test_another_dataset_is_named(tmp_path):
     with h5py.File(tmp_path / "Walking.h5", "w") as h5:
         h5["2D_positions"] = np.zeros((64, 5))
-    with pytest.raises(InputError, match="expected a dataset 3D_positions, found 2D_positions"):
+    with pytest.raises(InputError, match=r"Walking.h5: .*3D_positions.*2D_positions"):
         read_raw(tmp_path, "S9")
 
 
@@ -118,14 +116,14 @@ def test_a_truncated_file_is_named(tmp_path, suffix):
     path = next(folder.rglob(f"Walking{suffix}"))
     for length in (path.stat().st_size // 2, 0):
         path.write_bytes(path.read_bytes()[:length])
-        with pytest.raises(InputError, match=rf"Walking{suffix}: not a readable file: .*truncated"):
+        with pytest.raises(InputError, match=rf"Walking{suffix}: .*truncated"):
             read_raw(folder, "S9")
 
 
 def test_a_truncated_archive_is_named(tmp_path):
     archive = write_tgz(tmp_path / "S9.tgz", write_subject(tmp_path / "S9", ".cdf"))
     archive.write_bytes(archive.read_bytes()[: archive.stat().st_size // 2])
-    with pytest.raises(InputError, match=r"S9.tgz: not a readable file: .*truncated"):
+    with pytest.raises(InputError, match=r"S9.tgz: .*truncated"):
         read_raw(archive, "S9")
 
 
@@ -133,22 +131,22 @@ def test_a_value_that_is_not_finite_is_named(tmp_path):
     values = raw("S9", "Walking").copy()
     values[3, 7] = np.nan
     write_cdf(tmp_path / "Walking.cdf", values)
-    with pytest.raises(InputError, match=r"Walking.cdf: values that are not finite"):
+    with pytest.raises(InputError, match=r"Walking.cdf: .*finite"):
         read_raw(tmp_path, "S9")
 
 
 def test_a_folder_without_positions_and_a_missing_one_are_named(tmp_path):
-    with pytest.raises(InputError, match=r"no 3D positions: expected \*\.cdf, \*\.cdf\.mat"):
+    with pytest.raises(InputError, match=rf"{tmp_path}: .*\*\.cdf, \*\.cdf\.mat"):
         read_raw(tmp_path, "S9")
-    with pytest.raises(InputError, match=r"none: no such file or folder"):
+    with pytest.raises(InputError, match=r"none: .*human36m.raw"):
         read_raw(tmp_path / "none", "S9")
 
 
 def test_files_of_another_subject_are_refused(tmp_path):
     folder = write_subject(tmp_path / "S9", ".cdf")
-    with pytest.raises(InputError, match="expected files of S11, found files of S9"):
+    with pytest.raises(InputError, match=r"S9: .*S11.*S9"):
         read_raw(folder, "S11")
-    with pytest.raises(InputError, match=r"a.tgz: .*expected files of S11, found files of S9"):
+    with pytest.raises(InputError, match=r"a.tgz: .*S11.*S9"):
         read_raw(write_tgz(tmp_path / "a.tgz", folder), "S11")
 
 
@@ -171,7 +169,7 @@ def archive(tmp_path):
 def test_path_traversal_in_an_archive_is_refused(tmp_path, archive, name):
     add_member(archive, name, b"x")
     archive.close()
-    with pytest.raises(InputError, match="refused: a link, or a path that leads out"):
+    with pytest.raises(InputError, match=r"a.tgz: .*Walking.cdf: .*\bpath\b"):
         read_raw(tmp_path / "in" / "a.tgz", "S9")
     assert [path.name for path in tmp_path.rglob("*")] == ["in", "a.tgz"]
 
@@ -183,7 +181,7 @@ def test_a_member_that_is_not_a_file_is_refused(tmp_path, archive, member_type):
     member.linkname = "/etc/passwd"
     archive.addfile(member)
     archive.close()
-    with pytest.raises(InputError, match="refused: a link"):
+    with pytest.raises(InputError, match=r"a.tgz: .*Walking.cdf: .*\blink\b"):
         read_raw(tmp_path / "in" / "a.tgz", "S9")
 
 
@@ -191,12 +189,12 @@ def test_a_member_too_large_is_refused(tmp_path, archive, monkeypatch):
     monkeypatch.setattr("flowpose.io.datasets.h36m_raw._MAX_MEMBER_BYTES", 100)
     add_member(archive, f"S9/{POSITIONS_FOLDER}/Walking.cdf", bytes(101))
     archive.close()
-    with pytest.raises(InputError, match="refused: 101 bytes, too large"):
+    with pytest.raises(InputError, match=r"a.tgz: .*Walking.cdf: .*\b101\b"):
         read_raw(tmp_path / "in" / "a.tgz", "S9")
 
 
 def test_an_archive_of_something_else_is_named(tmp_path, archive):
     add_member(archive, "S9/MyPoseFeatures/D2_Positions/Walking.60457274.cdf", b"x")
     archive.close()
-    with pytest.raises(InputError, match=r"expected S9/MyPoseFeatures/D3_Positions/\*\.cdf in it"):
+    with pytest.raises(InputError, match=r"a.tgz: .*S9/MyPoseFeatures/D3_Positions/\*\.cdf"):
         read_raw(tmp_path / "in" / "a.tgz", "S9")

@@ -1,5 +1,6 @@
 """The truth of one sequence of Human3.6M: which labels belong to it, and in which frames."""
 
+import re
 from pathlib import Path
 
 import numpy as np
@@ -56,7 +57,7 @@ def test_world_labels_are_transformed_to_camera_coordinates(files, camera):
     golden = GOLDEN[f"pos2d/S9/Walking/{index}"]
     np.testing.assert_allclose(labels.joints_2d, golden, atol=1e-3)
     assert labels.skeleton_2d == HUMAN36M_17 and labels.video_size == H36mCamera("S9", camera).size
-    assert labels.remarks == ("the 3D labels are in world coordinates",)
+    assert len(labels.remarks) == 1 and "world" in labels.remarks[0]
 
 
 def test_labels_of_a_camera_stay_as_they_are(files):
@@ -64,7 +65,7 @@ def test_labels_of_a_camera_stay_as_they_are(files):
     labels = read(files)
     np.testing.assert_array_equal(labels.joints_3d, JOINTS_CAMERA)
     assert labels.video_size == SIZE
-    assert labels.remarks == ("the 3D labels are in camera coordinates",)
+    assert len(labels.remarks) == 1 and "camera" in labels.remarks[0]
 
 
 def test_truth_has_the_frames_that_are_used_under_their_joints_names(files):
@@ -87,11 +88,11 @@ def test_frames_after_the_last_label_are_nan_with_a_warning(files, caplog):
     truth = assemble_truth(read(files), header(3, F - 1, F, 98))
     for points in (truth.joints_3d, truth.joints_2d):
         assert np.isfinite(points[:2]).all() and np.isnan(points[2:]).all()
-    assert "S9 Walking: labels of 9 frames, but the video has 99: only frames with" in caplog.text
+    assert re.search(r"S9 Walking: .*\b9\b.*\b99\b", caplog.text)
 
 
 def test_a_video_of_another_size_is_refused(files):
-    with pytest.raises(InputError, match=r"labels are for \(1000, 1002\) px, .*\(500, 501"):
+    with pytest.raises(InputError, match=r"S9 Walking: .*\(1000, 1002\).*\(500, 501"):
         assemble_truth(read(files), header(0, 1, size=(500, 501)))
 
 
@@ -101,7 +102,7 @@ def test_cameras_in_another_order_are_refused_by_name(files, form, order):
         save(files[0], positions_3d={"S9": BY_CAMERA})
     save(files[1], positions_2d={"S9": {"Walking": [VIEWS[i] for i in order]}})
     actual = CAMERAS[order[3]]
-    message = rf"2d.npz: S9 Walking: .*listed for camera 60457274 belong to {actual}"
+    message = rf"2d.npz: S9 Walking: [^(]*60457274[^(]*{actual}"
     with pytest.raises(InputError, match=message):
         read(files)
 
@@ -109,9 +110,7 @@ def test_cameras_in_another_order_are_refused_by_name(files, form, order):
 def test_2d_labels_that_are_no_projection_of_the_world_labels_are_refused(files):
     other = [GOLDEN[f"pos2d/S11/Walking/{i}"] for i in range(4)]
     save(files[1], positions_2d={"S9": {"Walking": other}})
-    with pytest.raises(
-        InputError, match=r"neither camera 60457274 nor another one projects .*another subj"
-    ):
+    with pytest.raises(InputError, match=r"2d.npz: S9 Walking: .*60457274.*subject"):
         read(files)
 
 
@@ -121,7 +120,7 @@ def test_2d_labels_that_do_not_fit_labels_of_a_camera_are_only_remarked_on(files
     half = [view / 2 for view in VIEWS]
     save(files[1], positions_2d={"S9": {"Walking": half}})
     labels = read(files)
-    assert labels.video_size is None and "no" in labels.remarks[1]
+    assert labels.video_size is None and "Human3.6M" in labels.remarks[1]
     truth = assemble_truth(labels, header(0, 1, size=(500, 501)))
     np.testing.assert_allclose(truth.joints_2d, half[3][:2])
 
@@ -131,7 +130,7 @@ def test_the_authors_form_of_labels_is_read():
     data = Path(__file__).parents[3] / "golden" / "ws_s0" / "data"
     labels = read((data / "data_3d_h36m.npz", data / "h36m" / "data_2d_h36m_gt.npz"))
     assert labels.joints_3d.shape == (40, 32, 3) and labels.joints_2d.shape == (40, 32, 2)
-    assert labels.remarks[0] == "the 3D labels are in camera coordinates"
+    assert "camera" in labels.remarks[0]
 
 
 @given(st.integers(0, 3), st.floats(0, 2), st.randoms(use_true_random=False))
@@ -147,7 +146,7 @@ def test_labels_within_a_few_px_are_those_of_their_camera(tmp_path_factory, inde
 
 def test_3d_and_2d_labels_of_different_lengths_are_refused(files):
     save(files[1], positions_2d={"S9": {"Walking": [view[:5] for view in VIEWS]}})
-    with pytest.raises(InputError, match="3D labels of 9 frames, 2D labels of 5"):
+    with pytest.raises(InputError, match=r"2d.npz: S9 Walking: .*\b9\b.*\b5\b"):
         read(files)
 
 
@@ -155,4 +154,4 @@ def test_shifted_recordings_get_a_remark(files):
     for path, name in zip(files, ("positions_3d", "positions_2d"), strict=True):
         labels = np.load(path, allow_pickle=True)[name].item()["S9"]
         save(path, **{name: {"S9": {"Waiting 1": labels["Walking"]}}})
-    assert "200 mm off" in read(files, action="Waiting 1").remarks[1]
+    assert "200 mm" in read(files, action="Waiting 1").remarks[1]

@@ -66,8 +66,7 @@ def test_lens_distortion_is_applied(read, arrays):
 
 
 def test_other_numbers_of_distortion_coefficients_are_refused(read):
-    message = r"distortion: expected 4, 5, 8, 12 or 14 coefficients, found 6"
-    with pytest.raises(InputError, match=message):
+    with pytest.raises(InputError, match=r"multiview.npz: distortion: .*\b14\b.*\b6\b"):
         read(distortion=np.zeros((2, 6)))
 
 
@@ -86,5 +85,5 @@ def test_labels_must_cover_the_whole_video(read):
 
 
 def test_joints_of_another_skeleton_are_refused(read):
-    with pytest.raises(InputError, match=r"joints_world_mm: expected .* found .*\(6, 17, 3\)"):
+    with pytest.raises(InputError, match=r"joints_world_mm: .*\(6, 17, 3\)"):
         read(joints_world_mm=np.zeros((F, 17, 3)))

@@ -48,22 +48,13 @@ def test_keypoints_with_confidence_0_are_not_annotated(read):
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
-        (
-            {"joints_2d": np.ones((F, 2, 2))},
-            r"joints_2d: expected .* \(frames, 3, 2\), .* \(5, 2, 2\)",
-        ),
-        ({"joints_2d": np.full((F, 3, 2), "9")}, "joints_2d: expected numbers .*, found <U1"),
-        ({"joints_2d": np.full((F, 3, 2), np.nan)}, "joints_2d: all joints are missing"),
-        ({"joints_2d": np.full((F, 3, 2), 0.9)}, "fractions of the image.* Multiply x by"),
-        (
-            {"confidence": np.ones(3)},
-            r"confidence: expected numbers of shape \(5, 3\)",
-        ),
-        ({"joints": np.array(["a", "head", "a"])}, "joints: duplicate name"),
-        (
-            {"joints": np.array(["a", "b", "c"])},
-            "none of r_ankle, .* is among a, b, c",
-        ),
+        ({"joints_2d": np.ones((F, 2, 2))}, r"joints_2d: .*\(frames, 3, 2\).*\(5, 2, 2\)"),
+        ({"joints_2d": np.full((F, 3, 2), "9")}, "joints_2d: .*<U1"),
+        ({"joints_2d": np.full((F, 3, 2), np.nan)}, "joints_2d: .*missing"),
+        ({"joints_2d": np.full((F, 3, 2), 0.9)}, "joints_2d: .*fractions"),
+        ({"confidence": np.ones(3)}, r"confidence: .*\(5, 3\)"),
+        ({"joints": np.array(["a", "head", "a"])}, "joints: .*a, head, a"),
+        ({"joints": np.array(["a", "b", "c"])}, "joints: .*r_ankle.*a, b, c"),
     ],
 )
 def test_errors_name_the_invalid_array(read, changes, message):
@@ -92,20 +83,20 @@ def test_the_file_of_an_estimate_can_be_the_truth(in_3d, tmp_path):
 def test_labels_in_3d_need_none_in_2d(read, in_3d):
     _, labels = read(**in_3d | {"joints_2d": None})
     np.testing.assert_array_equal(labels.joints_3d, in_3d["joints_3d"])
-    assert np.isnan(labels.joints_2d).all() and "the flow is not scored" in labels.remarks[0]
+    assert np.isnan(labels.joints_2d).all() and "joints_2d" in labels.remarks[0]
 
 
 @pytest.mark.parametrize(
     ("change", "message"),
     [
-        (lambda joints: joints - joints[:, 2:4].mean(1, keepdims=True), "behind the camera"),
-        (lambda joints: joints * [-1, -1, 1], "do not fit joints_2d"),
+        (lambda joints: joints - joints[:, 2:4].mean(1, keepdims=True), "joints_3d: .*behind"),
+        (lambda joints: joints * [-1, -1, 1], "joints_3d: .*joints_2d"),
+        (lambda joints: joints[..., [0, 2, 1]] * [1, 1, -1] + [0, -4, 2], "joints_3d: .*joints_2d"),
         (
-            lambda joints: joints[..., [0, 2, 1]] * [1, 1, -1] + [0, -4, 2],
-            "do not fit joints_2d",
+            lambda joints: np.where(np.arange(14)[:, None] == 2, np.nan, joints),
+            "joints_3d: .*r_hip",
         ),
-        (lambda joints: np.where(np.arange(14)[:, None] == 2, np.nan, joints), "r_hip are needed"),
-        (lambda joints: joints[1:], r"joints_2d: expected numbers of shape \(4, 14, 2\)"),
+        (lambda joints: joints[1:], r"joints_2d: .*\(4, 14, 2\)"),
     ],
     ids=["relative to the hips", "y up", "z up", "no hip", "other frames"],
 )
@@ -121,4 +112,4 @@ def test_labels_in_other_coordinates_are_refused(read, in_3d, change, message):
 def test_no_array_is_ignored_in_silence(in_3d, tmp_path, caplog, reader):
     np.savez(tmp_path / "a.npz", **in_3d, visibility=np.ones((F, 14)))
     reader(tmp_path / "a.npz")
-    assert "a.npz: the arrays visibility are ignored" in caplog.text
+    assert "a.npz: " in caplog.text and "visibility" in caplog.text

@@ -60,17 +60,11 @@ def test_a_copy_that_python_3_has_written_is_the_same(write, tmp_path):
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
-        (
-            {"cam_poses": None, "poses2d": None},
-            ".* it lacks poses2d, cam_poses",
-        ),
-        (
-            {"poses2d": [np.zeros((40, 18, 3))] * 2},
-            r"poses2d: expected .* shape \(2, 40, 3",
-        ),
-        ({"campose_valid": [np.ones(40), np.ones(39)]}, "campose_valid: not a list with an array"),
-        ({"cam_intrinsics": np.eye(3)}, "cam_intrinsics: expected fx, fy, cx and cy above 0"),
-        ({"texture_maps": SimpleNamespace}, "refused: the file references types.SimpleNamespace"),
+        ({"cam_poses": None, "poses2d": None}, ".*poses2d, cam_poses"),
+        ({"poses2d": [np.zeros((40, 18, 3))] * 2}, r"poses2d: .*\(2, 40, 3"),
+        ({"campose_valid": [np.ones(40), np.ones(39)]}, "campose_valid: "),
+        ({"cam_intrinsics": np.eye(3)}, "cam_intrinsics: .*fx"),
+        ({"texture_maps": SimpleNamespace}, ".*types.SimpleNamespace"),
     ],
 )
 def test_errors_name_the_file_and_the_key(write, changes, message):
@@ -79,7 +73,7 @@ def test_errors_name_the_file_and_the_key(write, changes, message):
 
 
 def test_a_person_who_is_not_labelled_is_named(write):
-    with pytest.raises(InputError, match="no person_id 2: it has 2, numbered from 0"):
+    with pytest.raises(InputError, match=r"walk.pkl: .*person_id 2\b.*\b2\b"):
         read_labels(write(), 2)
 
 

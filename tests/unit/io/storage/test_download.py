@@ -24,9 +24,7 @@ def test_a_file_is_downloaded_once(server, tmp_path, files_under):
 def test_a_file_with_another_sha256_is_refused_or_replaced(server, tmp_path, files_under):
     server.files["/a.zip"] = b"other"
     url = server.url("/a.zip")
-    with pytest.raises(
-        FlowposeError, match=rf"{url}: .*expected {SHA256} but got .*save it as .*zip"
-    ):
+    with pytest.raises(FlowposeError, match=rf"{url}: .*{SHA256}.*{tmp_path}/a.zip"):
         fetch(tmp_path, url=url, sha256=SHA256)
     assert files_under(tmp_path) == []
     (tmp_path / "a.zip").write_text("damaged")
@@ -39,7 +37,7 @@ def test_an_interrupted_transfer_leaves_no_partial_file(server, tmp_path, files_
     server.files["/a.zip"] = CONTENT
     server.faults["/a.zip"] = [cut(2**19)]
     url = server.url("/a.zip")
-    with pytest.raises(FlowposeError, match=rf"{url}: .*run the same command again"):
+    with pytest.raises(FlowposeError, match=rf"{url}: .*{tmp_path}/a.zip"):
         fetch(tmp_path, url=url)
     assert files_under(tmp_path) == []
     fetch(tmp_path, url=url)
@@ -47,7 +45,7 @@ def test_an_interrupted_transfer_leaves_no_partial_file(server, tmp_path, files_
 
 
 def test_a_file_that_does_not_exist_is_named(server, tmp_path):
-    with pytest.raises(FlowposeError, match=r"404 .*Not Found for url: .*/a.zip.*save it as"):
+    with pytest.raises(FlowposeError, match=rf"/a.zip: .*404 .*Not Found.*{tmp_path}/a.zip"):
         fetch(tmp_path, url=server.url("/a.zip"))
 
 
@@ -56,15 +54,13 @@ def test_without_a_network_only_local_files_are_used(no_network, tmp_path):
         "a.zip": {"url": "https://example.org/a.zip", "sha256": SHA256},
         "a==1.whl": {"requirement": "a==1", "sha256": SHA256},
     }
-    with pytest.raises(
-        FlowposeError, match=r"https://example.org/a.zip: .*unreachable.*the network"
-    ):
+    with pytest.raises(FlowposeError, match=r"https://example.org/a.zip: .*unreachable"):
         fetch(tmp_path, **sources["a.zip"])
     for name, source in sources.items():
         (tmp_path / name).write_bytes(CONTENT)
         assert fetch(tmp_path, **source) == [tmp_path / name]
     with pytest.raises(
-        FlowposeError, match=rf"folders/{ROOT}: .*unreachable.*save it as metro_estimates_h36m"
+        FlowposeError, match=rf"folders/{ROOT}: .*unreachable.*metro_estimates_h36m"
     ):
         fetch(tmp_path, gdrive=ROOT)
 
@@ -77,7 +73,7 @@ def test_a_package_is_downloaded_by_pip_and_verified(tiny_wheel, tmp_path, monke
     sha256 = hashlib.sha256(tiny_wheel.read_bytes()).hexdigest()
     (file,) = fetch(folder, requirement="tiny==1.5", sha256=sha256)
     assert file.read_bytes() == tiny_wheel.read_bytes()
-    with pytest.raises(FlowposeError, match=rf"tiny==1.5: .*expected {SHA256} but got {sha256}"):
+    with pytest.raises(FlowposeError, match=rf"tiny==1.5: .*{SHA256}.*{sha256}"):
         fetch(folder, requirement="tiny==1.5", sha256=SHA256)
     with pytest.raises(FlowposeError, match=r"(?s)tiny==2: .*No matching distribution"):
         fetch(folder, requirement="tiny==2", sha256=SHA256)
@@ -113,9 +109,7 @@ def test_a_folder_of_google_drive_is_completed_after_a_failure(drive, tmp_path):
     """Google no longer hands out a file: the error says where to save it by hand."""
     first, second = tmp_path / "S9" / "a & 1.npz", tmp_path / "S11" / "a & 1.npz"
     drive.faults[f"/drive.google.com/uc?id={ONE}"] = [page(QUOTA)]
-    with pytest.raises(
-        FlowposeError, match=rf"(?s)uc\?id={ONE}: .*Too many users.*save it as {first}"
-    ):
+    with pytest.raises(FlowposeError, match=rf"(?s)uc\?id={ONE}: .*Too many users.*{first}"):
         fetch(tmp_path, gdrive=ROOT)
     first.write_text("by hand")
     drive.requests.clear()
@@ -142,8 +136,8 @@ def test_a_file_comes_from_its_authors_or_else_from_a_package(
     for _ in range(2):
         assert fetch(folder, sha256=sha256, **source) == list(folder.iterdir())
     assert (folder / "tiny.py").read_text() == right and len(server.requests) == 1
-    said = [] if served == right else ["tiny.py comes from its second source, tiny==1.5"]
-    assert [message.partition(", with")[0] for message in caplog.messages] == said
+    assert len(caplog.messages) == (0 if served == right else 1)
+    assert all("tiny.py" in message and "tiny==1.5" in message for message in caplog.messages)
     assert capfd.readouterr().out == ""
-    with pytest.raises(FlowposeError, match=r"(?s)no tiny.py with the SHA-256 .*fetched/tiny.py"):
+    with pytest.raises(FlowposeError, match=rf"(?s)tiny.py.*{SHA256}.*fetched/tiny.py"):
         fetch(folder, sha256=SHA256, **source)

@@ -118,9 +118,7 @@ def test_a_pose_of_another_shape_is_refused(tmp_path, provenance, refined):
         origin = h5["root_translation"][:5]
         del h5["root_translation"]
         h5["root_translation"] = origin
-    with pytest.raises(
-        InputError, match=r"pose.h5: root_translation: expected Float \(T 3\), found \(5, 3\)"
-    ):
+    with pytest.raises(InputError, match=r"pose.h5: root_translation: .*\(T 3\).*\(5, 3\)"):
         read_pose(path)
 
 
@@ -164,7 +162,7 @@ def test_appended_frames_can_be_read(tmp_path, provenance, rng, dtype):
     with create(path, provenance) as h5:
         for frame in values.astype(dtype):
             append(h5, "frames", frame, "frame row column rgb")
-        with pytest.raises(ValueError, match=r"shape \(3, 7, 5\), expected \(5, 7, 3\)"):
+        with pytest.raises(ValueError, match=r"frames: .*\(3, 7, 5\).*\(5, 7, 3\)"):
             append(h5, "frames", values[0].T, "frame row column rgb")
     for library in (h5py, pyfive):
         with library.File(str(path)) as h5:
@@ -179,7 +177,7 @@ def test_appended_frames_have_a_checksum(tmp_path, provenance):
     content = bytearray(path.read_bytes())
     content[chunk.byte_offset + chunk.size - 1] ^= 1
     path.write_bytes(content)
-    with open_file(path) as h5, pytest.raises(InputError, match=r"frames\.h5: damaged"):
+    with open_file(path) as h5, pytest.raises(InputError, match=r"frames\.h5: .*damaged"):
         read(h5, "frames")
 
 

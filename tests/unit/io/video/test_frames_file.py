@@ -173,7 +173,7 @@ def test_frames_are_used_by_their_time(extract, images):
     frames, header = extract(first=0, step=None, rate=25, start=0.1, end=0.2)
     assert header.index.tolist() == [5, 7, 9]
     np.testing.assert_array_equal(frames, images[[5, 7, 9]])
-    with pytest.raises(InputError, match=r"14 frames, of which 0 are used \(one in 1, from 14\)"):
+    with pytest.raises(InputError, match=r"video.avi: .*\b14\b.*\b0\b.*\b14\b"):
         extract(first=0, step=1, start=1)
 
 
@@ -221,14 +221,14 @@ def test_jpeg_is_of_quality_75_with_colours_at_half_the_size(images):
 
 
 def test_a_missing_video_is_named(extract, tmp_path):
-    with pytest.raises(InputError, match=r"none.mp4: no such video"):
+    with pytest.raises(InputError, match=r"none.mp4: .*no such"):
         extract(tmp_path / "none.mp4")
 
 
 def test_a_truncated_video_is_noticed_even_if_the_frames_used_are_there(extract, video, tmp_path):
     cut = tmp_path / "cut.avi"
     cut.write_bytes(video.read_bytes()[: video.stat().st_size // 2])
-    with pytest.raises(InputError, match=r"cut.avi: expected 14 frames, only \d+ can be decoded"):
+    with pytest.raises(InputError, match=r"cut.avi: .*\b14\b.*truncated"):
         extract(cut, step=1, count=3)
     assert not (tmp_path / "frames.h5").exists()
 
@@ -237,23 +237,23 @@ def test_a_video_without_frames_is_named(extract, tmp_path):
     path = tmp_path / "empty.avi"
     fourcc = cv2.VideoWriter.fourcc(*"FFV1")
     cv2.VideoWriter(str(path), fourcc, FPS, (WIDTH, HEIGHT)).release()
-    with pytest.raises(InputError, match=r"empty.avi: no frame of the video can be decoded"):
+    with pytest.raises(InputError, match=r"empty.avi: .*frame"):
         extract(path)
 
 
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
-        ({"first": 12, "step": 1}, "14 frames, of which [012] are used"),
-        ({"first": 99}, "14 frames, of which [012] are used"),
-        ({"crop": (0, 0, 65, 48)}, "the crop extends to .* 64 x 48 px"),
-        ({"crop": (0, 1, 64, 48)}, "the crop extends to .* 64 x 48 px"),
-        ({"crop": (0, 0, 15, 48)}, "frames would be 15 x 48 px .*at least 16"),
-        ({"crop": (0, 0, 64, 20), "width": 32}, "frames would be 32 x 10 px .*at least 16"),
+        ({"first": 12, "step": 1}, r"\b14\b.*\b2\b"),
+        ({"first": 99}, r"\b14\b.*\b0\b"),
+        ({"crop": (0, 0, 65, 48)}, "crop.*64 x 48"),
+        ({"crop": (0, 1, 64, 48)}, "crop.*64 x 48"),
+        ({"crop": (0, 0, 15, 48)}, r"15 x 48.*\b16\b"),
+        ({"crop": (0, 0, 64, 20), "width": 32}, r"32 x 10.*\b16\b"),
     ],
 )
 def test_settings_that_do_not_fit_the_video_or_raft_are_refused(extract, changes, message):
-    with pytest.raises(InputError, match=f"video.avi: {message}"):
+    with pytest.raises(InputError, match=rf"video.avi: .*{message}"):
         extract(**changes)
 
 
@@ -265,7 +265,7 @@ def test_a_damaged_frame_is_noticed_when_it_is_read(extract, tmp_path):
     content = bytearray(path.read_bytes())
     content[chunk.byte_offset + 9] ^= 1
     path.write_bytes(content)
-    with open_frames(path) as frames, pytest.raises(InputError, match=r"frames.h5: damaged"):
+    with open_frames(path) as frames, pytest.raises(InputError, match=r"frames.h5: .*damaged"):
         assert frames[0].shape == (HEIGHT, WIDTH, 3)
         frames[2]
 

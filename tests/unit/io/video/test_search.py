@@ -29,7 +29,7 @@ def test_a_tree_has_videos_and_folders_of_images(caplog):
     assert list_videos("set") == expected
     Path("set/a/loop").unlink()
     assert list_videos("set/a", "set/c/") == expected
-    assert "3 in all, such as set/c/v.dv" in caplog.text
+    assert re.search(r"set: .*\b3\b.*set/c/v.dv", caplog.text)
 
 
 def test_our_results_are_skipped_but_not_the_video_beside_them(caplog):
@@ -47,19 +47,15 @@ def test_our_results_are_skipped_but_not_the_video_beside_them(caplog):
 @pytest.mark.parametrize(
     ("files", "names", "warning"),
     [
-        ("a.mp4 1.jpg 2.jpg", "a", "2 in all"),
-        (
-            "x/a.mp4 x/1.jpg x/2.jpg x/3.jpg",
-            "x/a",
-            "set/x is no clip, .* beside videos",
-        ),
-        ("1.mp4 2.mp4 3.mp4 1.jpg 2.jpg 3.jpg", "1 2 3", "3 in all"),
-        ("1.png 2.png 3.png a/1.png a/2.png a/3.png", "a", "set is no clip"),
-        ("a.mp4 x/1.png x/2.png x/4.png", "a", "set/x is no clip, as .* 4.png follows 2.png"),
-        ("a.mp4 x/1.png x/2.png x/2.jpg x/3.png", "a", "set/x is no clip"),
-        ("a.mp4 x/c1_1.png x/c1_2.png x/c2_3.png", "a", "c2_3.png follows c1_2.png"),
-        ("a.mp4 x/flow_0.jpg x/flow_1.jpg x/img_2.jpg", "a", "img_2.jpg follows flow_1.jpg"),
-        ("1.png 2.png 3.png x/a.f4v", "set", "1 in all, such as set/x/a.f4v"),
+        ("a.mp4 1.jpg 2.jpg", "a", r"set: .*\b2\b.*set/2.jpg"),
+        ("x/a.mp4 x/1.jpg x/2.jpg x/3.jpg", "x/a", "set/x[ :].*videos"),
+        ("1.mp4 2.mp4 3.mp4 1.jpg 2.jpg 3.jpg", "1 2 3", r"set: .*\b3\b.*set/3.jpg"),
+        ("1.png 2.png 3.png a/1.png a/2.png a/3.png", "a", "set[ :].*videos"),
+        ("a.mp4 x/1.png x/2.png x/4.png", "a", "set/x[ :].*4.png.*2.png"),
+        ("a.mp4 x/1.png x/2.png x/2.jpg x/3.png", "a", "set/x[ :].*2.png.*2.jpg"),
+        ("a.mp4 x/c1_1.png x/c1_2.png x/c2_3.png", "a", "c2_3.png.*c1_2.png"),
+        ("a.mp4 x/flow_0.jpg x/flow_1.jpg x/img_2.jpg", "a", "img_2.jpg.*flow_1.jpg"),
+        ("1.png 2.png 3.png x/a.f4v", "set", r"set: .*\b1\b.*set/x/a.f4v"),
         ("a.mp4 x/S9_5.png x/S9_10.png x/S9_15.JPG", "a x", "^$"),
         ("a.mp4 x/0_0ms.png x/1_33ms.png x/2_67ms.png", "a x", "^$"),
     ],
@@ -72,13 +68,13 @@ def test_images_are_a_clip_only_as_one_even_sequence_without_videos(caplog, file
 
 def test_a_folder_that_is_named_itself_is_refused_instead():
     touch("1.png 2.png 4.png")
-    with pytest.raises(InputError, match=r"set: its images are no even sequence: 4\.png follows"):
+    with pytest.raises(InputError, match=r"set: .*4\.png.*2\.png"):
         list_videos("set")
 
 
 def test_a_rate_that_may_be_meant_for_skipped_images_is_refused():
     touch("a.mp4 b/1.png b/2.png b/4.png")
-    with pytest.raises(InputError, match=r"fps: it would retime the videos, .* set/b are skipped"):
+    with pytest.raises(InputError, match=r"fps: .*set/b"):
         list_videos("set", fps=10)
     touch("c/1.png c/2.png c/3.png")
     assert list(list_videos("set", fps=10)) == ["a", "c"]
@@ -89,4 +85,4 @@ def test_a_broken_link_and_a_second_name_of_a_folder_are_named(caplog):
     Path("set/jump").symlink_to("gone")
     Path("set/latest").symlink_to("golf")
     assert list(list_videos("set")) == ["golf/a"]
-    assert "set/jump is skipped" in caplog.text and "set/latest is skipped" in caplog.text
+    assert "set/jump" in caplog.text and "set/latest" in caplog.text

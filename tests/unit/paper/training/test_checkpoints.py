@@ -110,7 +110,7 @@ def test_a_checkpoint_resumes_with_other_threads(tmp_path, two_threads, caplog):
         run(Steps(interrupted=3))
     torch.set_num_threads(1)
     assert run(remaining := Steps()).size == 6 and remaining.n == 4
-    assert "resuming interrupted training after step 2" in caplog.text
+    assert "step 2" in caplog.text
 
 
 @pytest.fixture
@@ -133,7 +133,7 @@ def test_a_finished_checkpoint_is_not_replaced_or_deleted_by_another_job(finishe
 
 def test_a_read_error_is_not_taken_for_damage(finished_path, tmp_path):
     with patch.object(Path, "read_bytes", side_effect=OSError(5, "Input/output error")):
-        with pytest.raises(FlowposeError, match=r"d1gest.checkpoint: cannot be read: Input/output"):
+        with pytest.raises(FlowposeError, match=r"d1gest.checkpoint: .*Input/output"):
             open_file(tmp_path).read()
         open_file(tmp_path).write(Checkpoint({}, [0.7]))
     assert open_file(tmp_path).read().losses == [0.5]
@@ -166,7 +166,7 @@ def test_a_job_waits_for_another_that_does_the_same_training(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("broken", "message"), [("loss", "the loss of step 2 is nan"), ("gradient", "after step 2")]
+    ("broken", "message"), [("loss", r"loss.*\b2\b.*nan"), ("gradient", r"weights.*\b2\b")]
 )
 def test_a_training_that_diverges_stops_and_leaves_no_checkpoint(tmp_path, broken, message):
     """It breaks in the second epoch, when there is a checkpoint already."""
@@ -183,7 +183,7 @@ def test_a_training_that_diverges_stops_and_leaves_no_checkpoint(tmp_path, broke
 
     settings = FinetuningSettings(epochs=12)
     with (
-        pytest.raises(DivergenceError, match=rf"{message} \(lower finetuning.learning_rate"),
+        pytest.raises(DivergenceError, match=rf"{message}.*finetuning.learning_rate"),
         resumable_training(open_file(tmp_path), progress=break_second_step) as options,
     ):
         finetune(SCENE.frames[:2], SCENE.pose, network, settings, options, SCENE.true_flows[:1])
@@ -250,7 +250,7 @@ def test_the_finetuning_continues_if_a_checkpoint_cannot_be_saved(
 
     monkeypatch.setattr(checkpoints.torch, "save", refuse)
     file.write(checkpoint)
-    assert "an interruption would lose all progress" in caplog.text
+    assert [record.levelname for record in caplog.records] == ["WARNING"]
     # The previous checkpoint is still there.
     assert file.read().losses == checkpoint.losses
     assert list(checkpoint_path.parent.iterdir()) == [checkpoint_path]

@@ -87,7 +87,7 @@ def test_both_modes_learn_the_motion_of_the_pose(downloads, device, mode):
 
 def test_a_pose_without_anybody_is_refused():
     nobody, _ = make_empty_estimates(3)
-    with pytest.raises(InputError, match=r"the pose has nobody.*exclude this sequence"):
+    with pytest.raises(InputError, match=r"^finetuning: .*\bpose\b"):
         finetune(SCENE.frames, nobody, make_network(), FinetuningSettings(), TrainingOptions())
 
 

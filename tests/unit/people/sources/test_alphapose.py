@@ -30,7 +30,7 @@ def test_other_images_are_found_by_name_and_their_first_number_is_not_guessed(lo
     entries = [entry("0002.jpg"), entry("0005.jpg")]
     images = tuple(f"{number:04}" for number in range(1, 13))
     assert load(entries, images).frames.tolist() == [1, 4]
-    with pytest.raises(InputError, match="not clear which is the first frame"):
+    with pytest.raises(InputError, match=r"alphapose-results.json: .*\{first: 0\}"):
         load(entries)
 
 
@@ -48,8 +48,8 @@ def test_the_number_of_joints_gives_the_skeleton(load, n_joints):
 @pytest.mark.parametrize(
     ("content", "message"),
     [
-        ([entry("0.jpg", 21)], "keypoints: expected 17, 26, 68, 133, 136 joints, found 21"),
-        ({"0.jpg": {"version": "AlphaPose v0.3", "people": []}}, "not a JSON .*--format coco"),
+        ([entry("0.jpg", 21)], r"keypoints: .*17, 26, 68, 133, 136\D+21\b"),
+        ({"0.jpg": {"version": "AlphaPose v0.3", "people": []}}, ".*--format coco"),
     ],
 )
 def test_errors_say_what_to_do(load, content, message):

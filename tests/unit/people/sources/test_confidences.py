@@ -64,7 +64,7 @@ def test_the_peaks_of_heatmaps_are_clipped(name, tmp_path):
 @pytest.mark.parametrize("score", [-0.5, -4, 87, np.inf, -np.inf])
 @pytest.mark.parametrize("name", WITH_HEATMAPS + WITH_PROBABILITIES)
 def test_logits_percentages_and_infinities_are_refused(name, score, tmp_path):
-    message = rf"({tmp_path}|keypoints).*(confidences from 0 to 1, found {score}|not finite)"
+    message = rf"({tmp_path}|keypoints).*( {score}\b|finite)"
     with pytest.raises(InputError, match=message):
         load(name, [0.4, score], tmp_path)
 
@@ -81,7 +81,7 @@ def test_logits_percentages_and_infinities_are_refused(name, score, tmp_path):
 )
 def test_each_format_has_its_own_limit(name, largest, too_large, tmp_path):
     assert load(name, [largest, 0.5], tmp_path).tolist() == [1, 0.5]
-    with pytest.raises(InputError, match=f"found {too_large}"):
+    with pytest.raises(InputError, match=rf": .* {too_large}\b"):
         load(name, [too_large, 0.5], tmp_path)
 
 
@@ -93,5 +93,5 @@ def test_a_missing_keypoint_may_have_any_score(name, tmp_path):
 def test_the_confidences_of_ground_truth_are_checked(tmp_path):
     file = tmp_path / "truth.npz"
     np.savez(file, joints=["neck"], joints_2d=[[[50, 50]]] * 2, confidence=[[3.1], [-0.7]])
-    with pytest.raises(InputError, match=r"truth\.npz: confidence: expected confidences"):
+    with pytest.raises(InputError, match=r"truth\.npz: confidence: .* 3\.1\b"):
         read_source("truth", {"format": "npz", "file": file})

@@ -40,7 +40,7 @@ def test_a_joint_at_the_origin_was_not_detected(tmp_path):
 
 
 def test_a_file_without_detections_is_refused(tmp_path):
-    with pytest.raises(InputError, match=r"d\.json: there are no people in it"):
+    with pytest.raises(InputError, match=r"d\.json: .*people"):
         load(tmp_path, [])
 
 
@@ -49,5 +49,5 @@ def test_a_file_without_detections_is_refused(tmp_path):
 )
 def test_a_file_that_is_not_a_result_is_named(tmp_path, text):
     (tmp_path / "d.json").write_text(text)
-    with pytest.raises(InputError, match=r"d\.json: not a DCPose result file"):
+    with pytest.raises(InputError, match=r"d\.json: .*DCPose"):
         read("dcpose", video(3), file=tmp_path / "d.json")

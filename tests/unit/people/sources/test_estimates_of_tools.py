@@ -81,11 +81,11 @@ def test_annotations_of_coco_give_the_image_size(tmp_path):
     for image in content["images"]:
         image |= {"width": 160, "height": 120}
     (tmp_path / "small.json").write_text(json.dumps(content))
-    with pytest.raises(InputError, match="a video of 160 x 120 px, but this one has 640 x 480"):
+    with pytest.raises(InputError, match=r"small\.json: .*160 x 120.*640 x 480"):
         load("coco", tmp_path / "small.json")
     content["images"][0]["width"] = 320
     (tmp_path / "small.json").write_text(json.dumps(content))
-    with pytest.raises(InputError, match=r"small\.json: images: they have different sizes"):
+    with pytest.raises(InputError, match=r"small\.json: images: "):
         load("coco", tmp_path / "small.json")
 
 
@@ -93,44 +93,39 @@ def test_joint_names_of_other_tools_are_recognised():
     names = ["LeftHip", "rhip", "R_Knee", "left-knee", "ankle_l", "RAnkle", "HEAD", "Toe 2", "köpf"]
     expected = ("l_hip", "rhip", "r_knee", "l_knee", "l_ankle", "r_ankle", "head", "toe_2", "köpf")
     assert find_skeleton(names, "names").joints == expected
-    with pytest.raises(InputError, match="names: duplicate name: left_hip, LHip"):
+    with pytest.raises(InputError, match=r"names: .*left_hip, LHip"):
         find_skeleton(["left_hip", "LHip"], "names")
 
 
 @pytest.mark.parametrize(
     ("format", "name", "content", "message"),
     [
-        ("ultralytics", "a_1.txt", "0 0.5 0.5 0.1 0.1", "expected 56 to 58 numbers .* found 5"),
-        ("ultralytics", "a_1.txt", "a cat", "not an Ultralytics label file"),
-        ("ultralytics", "a_1.txt", "", "nobody was detected in any of the 1 files"),
-        ("ultralytics", "a_1.json", '[{"name": "dog"}]', "not an Ultralytics JSON file: KeyErr"),
-        ("ultralytics", "a_1.csv", "", r"no files \*.txt or \*.json"),
-        (
-            "mmpose",
-            "a.json",
-            '[{"keypoints": [[1, 2]]}]',
-            "not an MMPose JSON file for a video: KeyError",
-        ),
-        ("mmpose", "a.json", "[]", "nobody was detected in any of the 0 frames"),
+        ("ultralytics", "a_1.txt", "0 0.5 0.5 0.1 0.1", r"a_1.txt: \D*56\D+58\D+5\b"),
+        ("ultralytics", "a_1.txt", "a cat", "a_1.txt: .*Ultralytics"),
+        ("ultralytics", "a_1.txt", "", r": \D*1 file"),
+        ("ultralytics", "a_1.json", '[{"name": "dog"}]', "a_1.json: .*Ultralytics.*KeyError"),
+        ("ultralytics", "a_1.csv", "", r"\*\.txt.*\*\.json"),
+        ("mmpose", "a.json", '[{"keypoints": [[1, 2]]}]', "a.json: .*MMPose.*KeyError"),
+        ("mmpose", "a.json", "[]", r"a.json: \D*0 frames"),
         (
             "mmpose",
             "a.json",
             '[{"frame_id": 0, "instances": [{"keypoints": [[1, 2, 3]], "keypoint_scores": [1]}]}]',
-            r"joints in 2D, found \(1, 3\)",
+            r"a.json: .*2D.*\(1, 3\)",
         ),
         (
             "mmpose",
             "a.json",
             '[{"frame_id": 0, "instances": [{"keypoints": [[1, 2]], "keypoint_scores": [1]}]}]',
-            r"expected 17, 26, 133 joints in 2D, found \(1, 2\)",
+            r"a.json: .*17, 26, 133.*\(1, 2\)",
         ),
-        ("coco", "a.json", '{"info": {}}', "not a JSON file of COCO keypoints: KeyError"),
-        ("coco", "a.json", "[]", "there are no people in it"),
+        ("coco", "a.json", '{"info": {}}', "a.json: .*COCO.*KeyError"),
+        ("coco", "a.json", "[]", "a.json: .*people"),
         ("coco", "a.json", '[{"image_id": 1, "keypoints": [1, 2]}]', "ValueError.* reshape"),
-        ("movement", "a.nc", "CDF", "not a netCDF4 pose file from the movement package"),
-        ("phalp", "a.pkl", "", "not a readable joblib file"),
-        ("phalp", "a.pkl", pickle.dumps({"a": {"time": 0}}), "not a PHALP result file: KeyError"),
-        ("phalp", "a.pkl", pickle.dumps(Path("a")), "refused: the file references pathlib"),
+        ("movement", "a.nc", "CDF", "a.nc: .*netCDF4"),
+        ("phalp", "a.pkl", "", "a.pkl: .*joblib"),
+        ("phalp", "a.pkl", pickle.dumps({"a": {"time": 0}}), "a.pkl: .*PHALP.*KeyError"),
+        ("phalp", "a.pkl", pickle.dumps(Path("a")), "a.pkl: .*pathlib"),
     ],
 )
 def test_malformed_files_are_named(tmp_path, format, name, content, message):
@@ -150,5 +145,5 @@ def test_trc_markers_are_in_m_and_empty_cells_and_zeros_are_nan(tmp_path):
     missing = [np.nan] * 3
     np.testing.assert_allclose(pose.joints_3d, [[[1, 2, 0], missing], [missing, [0.5, 0, 0]]])
     (tmp_path / "a.trc").write_text("PathFileType")
-    with pytest.raises(InputError, match="not markers in TRC"):
+    with pytest.raises(InputError, match=r"a\.trc: .*TRC"):
         read("trc", video(3), "pose", file=tmp_path / "a.trc")

@@ -40,21 +40,21 @@ def test_estimates_are_those_of_the_camera(load, arrays):
     np.testing.assert_array_equal(people.confidence, arrays["visibility"][1])
     np.testing.assert_array_equal(people.frames, np.arange(F))
     assert people.skeleton == MEDIAPIPE_33 and people.needs_lifting and people.weak_camera is None
-    with pytest.raises(InputError, match="a video of 100 x 100 px, but this one has 640 x 480"):
+    with pytest.raises(InputError, match=r"mediapipe.npz: .*100 x 100.*640 x 480"):
         load("cam01")
 
 
 @pytest.mark.parametrize(
     ("name", "array", "shapes"),
     [
-        ("world_m", np.zeros((2, F, 14, 3)), r"\(2, 8, 33.* found .*\(2, "),
-        ("visibility", np.zeros((2, F)), r"\(2, 8, 33.* found .*\(2, "),
-        ("visibility", np.zeros((2, 7, 33)), r"\(2, 8, 33\), found .*\(2, 7, 33\)"),
-        ("image_size_px", np.zeros((1, 2), int), r"\(2, 2\), found .*\(1, 2"),
+        ("world_m", np.zeros((2, F, 14, 3)), r"\(2, 8, 33.*\(2, "),
+        ("visibility", np.zeros((2, F)), r"\(2, 8, 33.*\(2, "),
+        ("visibility", np.zeros((2, 7, 33)), r"\(2, 8, 33\).*\(2, 7, 33\)"),
+        ("image_size_px", np.zeros((1, 2), int), r"\(2, 2\).*\(1, 2"),
     ],
 )
 def test_arrays_of_another_shape_are_named(load, name, array, shapes):
-    with pytest.raises(InputError, match=f"mediapipe.npz: {name}: expected .*{shapes}"):
+    with pytest.raises(InputError, match=f"mediapipe.npz: {name}: .*{shapes}"):
         load(**{name: array})
 
 

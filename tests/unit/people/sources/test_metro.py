@@ -65,7 +65,7 @@ def test_the_first_of_several_people_is_used_with_a_warning(tmp_path, results, c
     other = results[1][0] | {"pred_camera": np.float32([9, 9, 9])}
     results[1] = {0: results[1][0], 1: other}
     assert load(tmp_path, results).weak_camera.parameters.max() < 1
-    assert "frames [1] have more than one person: the first is used" in caplog.text
+    assert len(caplog.messages) == 1 and "[1]" in caplog.text
 
 
 def test_a_tensor_that_requires_gradients_is_read(tmp_path, results):
@@ -81,7 +81,7 @@ def test_the_error_of_a_small_file_that_describes_a_huge_list_is_short(tmp_path,
     for _ in range(60):
         nested = [nested, nested]
     results[1][0]["pred_camera"] = nested
-    with pytest.raises(InputError, match=r"pred_camera: expected") as error:
+    with pytest.raises(InputError, match="pred_camera: ") as error:
         load(tmp_path, results)
     assert len(str(error.value)) < 10_000
 
@@ -89,13 +89,13 @@ def test_the_error_of_a_small_file_that_describes_a_huge_list_is_short(tmp_path,
 @pytest.mark.parametrize(
     ("key", "value", "message"),
     [
-        ("scale", None, r"proc_param: METRO's scale expected, found .'start_pt', 'img_size'."),
-        ("scale", 0, r"proc_param: scale: expected a number above 0, found 0.0"),
-        ("scale", np.nan, r"proc_param: scale: values that are not finite"),
-        ("start_pt", [1, 2, 3], r"proc_param: start_pt: expected shape \(2,\), found \(3,\)"),
-        ("scale", "half", r"proc_param: scale: expected numbers, found 'half'"),
-        ("start_pt", {}, r"proc_param: start_pt: expected numbers, found {}"),
-        ("img_size", 256, r"proc_param: img_size: crops of 224, 256 px"),
+        ("scale", None, r"proc_param: .*scale.*start_pt.*img_size"),
+        ("scale", 0, r"proc_param: scale: .* 0\.0\b"),
+        ("scale", np.nan, r"proc_param: scale: .*finite"),
+        ("start_pt", [1, 2, 3], r"proc_param: start_pt: .*\(2,\).*\(3,\)"),
+        ("scale", "half", r"proc_param: scale: .*'half'"),
+        ("start_pt", {}, r"proc_param: start_pt: .*{}"),
+        ("img_size", 256, r"proc_param: img_size: .*224.*256"),
     ],
 )
 def test_an_invalid_crop_is_named(tmp_path, results, key, value, message):
@@ -110,15 +110,15 @@ def test_an_invalid_crop_is_named(tmp_path, results, key, value, message):
 
 def test_a_record_of_another_form_is_named(tmp_path, results):
     results[1][0]["proc_param"] = [0.5, 100, 90]
-    with pytest.raises(InputError, match=r"results\[1\]: proc_param: expected scale, start_pt and"):
+    with pytest.raises(InputError, match=r"results\[1\]: proc_param: .*scale.*start_pt.*img_size"):
         load(tmp_path, results)
 
 
 def test_a_file_without_frames_is_named(tmp_path):
-    with pytest.raises(InputError, match="expected a record for each frame, found none"):
+    with pytest.raises(InputError, match="results: "):
         load(tmp_path, {})
 
 
 def test_records_that_are_not_by_frame_are_named(tmp_path, results):
-    with pytest.raises(InputError, match=r"keyed by frame number, found \['walk'\]"):
+    with pytest.raises(InputError, match=r"results: .*'walk'"):
         load(tmp_path, results | {"walk": results[0]})

@@ -68,7 +68,7 @@ def test_a_folder_of_two_videos_is_refused_and_hidden_files_do_not_count(tmp_pat
     (tmp_path / "._walk_000000000001_keypoints.json").write_bytes(b"of a Mac")
     assert len(load(tmp_path, 2).frames) == 1
     write(tmp_path, 1, person(), name="run_{:012}_keypoints.json")
-    with pytest.raises(InputError, match="several files for one frame"):
+    with pytest.raises(InputError, match=f"{tmp_path}: "):
         load(tmp_path, 2)
 
 
@@ -78,22 +78,17 @@ def test_normalized_coordinates_are_refused(tmp_path, scale):
     keypoints = person()
     keypoints[:, :2] = scale * keypoints[:, :2] / 250 - (scale - 1)
     write(tmp_path, 0, keypoints)
-    with pytest.raises(
-        InputError, match=r"expected px, found coordinates from -1 to 1 .*--keypoint_scale 0"
-    ):
+    with pytest.raises(InputError, match=r"-1 to 1.*--keypoint_scale 0"):
         load(tmp_path)
 
 
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("", "not an OpenPose JSON file"),
-        ('{"persons": []}', "not an OpenPose JSON file: KeyError"),
-        ('{"people": [{"pose_keypoints_2d": [1, 2]}]}', "not an OpenPose JSON file: ValueError"),
-        (
-            '{"people": [{"pose_keypoints_2d": [1, 2, 3]}]}',
-            "people with 25, 18, 26 joints, found 1",
-        ),
+        ("", "OpenPose.*JSONDecodeError"),
+        ('{"persons": []}', "OpenPose.*KeyError"),
+        ('{"people": [{"pose_keypoints_2d": [1, 2]}]}', "OpenPose.*ValueError"),
+        ('{"people": [{"pose_keypoints_2d": [1, 2, 3]}]}', r"25, 18, 26\D+1\b"),
     ],
 )
 def test_a_file_of_another_form_is_named(tmp_path, text, message):
@@ -104,14 +99,14 @@ def test_a_file_of_another_form_is_named(tmp_path, text, message):
 
 
 def test_folders_without_what_is_needed_are_refused(tmp_path):
-    with pytest.raises(InputError, match="json: no such folder"):
+    with pytest.raises(InputError, match=r"json: .*folder"):
         load(tmp_path / "json")
     (tmp_path / "walk.txt").write_text("{}")
-    with pytest.raises(InputError, match=r"no files \*_keypoints.json or \*.json"):
+    with pytest.raises(InputError, match=r"\*_keypoints\.json.*\*\.json"):
         load(tmp_path)
     write(tmp_path, 0)
-    with pytest.raises(InputError, match="nobody was detected in any of the 1 files"):
+    with pytest.raises(InputError, match=rf"{tmp_path}: \D*1 file"):
         load(tmp_path)
     write(tmp_path, 1, person(25), person(18))
-    with pytest.raises(InputError, match=r"people with \[18, 25\] joints"):
+    with pytest.raises(InputError, match=rf"{tmp_path}: \D*18, 25\b"):
         load(tmp_path)

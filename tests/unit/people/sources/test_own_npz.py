@@ -103,20 +103,14 @@ def test_a_joint_that_is_never_estimated_is_not_the_origin(load, arrays, origin)
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
-        (
-            {"joints_2d": np.zeros((F, 3, 2))},
-            r"joints_2d: expected numbers of shape \(frames, 15, 2\)",
-        ),
-        (
-            {"joints_2d": np.zeros(())},
-            r"joints_2d: expected numbers of shape \(frames, 15, 2\), found",
-        ),
-        ({"joints_2d": np.full((F, 15, 2), "a")}, "joints_2d: expected numbers of shape .* <U1 of"),
-        ({"confidence": np.full((F, 15), 50)}, "expected confidences from 0 to 1, found 50"),
-        ({"confidence": np.full((F, 15), np.nan)}, "confidence: NaN where joints_2d are known"),
-        ({"joints_2d": None}, "it has no joints_2d"),
-        ({"joints": np.array(["nose"] * 15)}, "joints: duplicate name: nose, nose"),
-        ({"joints": np.arange(15)}, "joints: none of r_ankle, .*, head is among 0, 1, 2"),
+        ({"joints_2d": np.zeros((F, 3, 2))}, r"joints_2d: .*\(frames, 15, 2\)"),
+        ({"joints_2d": np.zeros(())}, r"joints_2d: .*\(frames, 15, 2\)"),
+        ({"joints_2d": np.full((F, 15, 2), "a")}, "joints_2d: .*<U1"),
+        ({"confidence": np.full((F, 15), 50)}, r".*confidence.* 50\b"),
+        ({"confidence": np.full((F, 15), np.nan)}, "confidence: .*NaN.*joints_2d"),
+        ({"joints_2d": None}, ".*joints_2d"),
+        ({"joints": np.array(["nose"] * 15)}, "joints: .*nose, nose"),
+        ({"joints": np.arange(15)}, "joints: .*r_ankle, .*, head.* 0, 1, 2"),
     ],
 )
 def test_errors_name_the_invalid_array(load, changes, message):

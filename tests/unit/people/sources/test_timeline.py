@@ -1,6 +1,7 @@
 """Which frames of the video a file has."""
 
 import json
+import re
 
 import numpy as np
 import pytest
@@ -79,12 +80,12 @@ def test_a_file_has_every_frame_and_its_format_says_how_it_counts(
 def test_detections_that_end_in_the_second_half_may_be_of_another_rate(locate, caplog):
     assert locate(ALPHAPOSE, [1, 2, 11], {"step": 1}) == [1, 2, 11] and not caplog.text
     assert locate(ALPHAPOSE, [1, 2, 11]) == [1, 2, 11]
-    assert "it has 12 frames, but the video has 20 (is it from another video or" in caplog.text
+    assert re.search(r"a\.npz: \D*12\D+20\b", caplog.text)
 
 
-UNCLEAR = r"its numbers begin at \d+, .* \{first: -1\} if from 1"
-MISFIT = "it has {} frames, but the video has 20 .* with its key frames: "
-EARLY = MISFIT + r".* If it only ends early, set \{{step: 1\}}"
+UNCLEAR = r"frames.*\{first: -1\}"
+MISFIT = r": \D*{}\D+20\b.*frames: "
+EARLY = MISFIT + r".*\{{step: 1\}}"
 
 
 @pytest.mark.parametrize(
@@ -127,12 +128,12 @@ def test_any_other_file_needs_the_key_frames(locate, tool, numbers, message, fra
         *((tool, range(23), None, MISFIT.format(23)) for tool in (OPENPOSE, COCO, METRO, NPZ)),
         (YOLO, [3, 40], None, MISFIT.format(40)),
         (DCPOSE, [3, 39], None, MISFIT.format(40)),
-        (DCPOSE, range(N), {"step": 2}, "20 frames, .* its key frames selects 10"),
+        (DCPOSE, range(N), {"step": 2}, r": \D*20\D+20\D+10\b"),
         # A row for every frame cannot end early.
-        (NPZ, range(17), {"step": 1}, "17 frames, .* its key frames selects 20 .* Give NaN"),
-        (YOLO, range(1, N + 1), {"first": -1}, "counts from 1 .leave frames.first out"),
-        (METRO, range(4), {"step": 2}, "4 frames, .* its key frames selects 10"),
-        (("openpose", "{}_rgb.json"), range(N), None, "must end in a frame number, found 0_rgb"),
+        (NPZ, range(17), {"step": 1}, r": \D*17\D+20\D+20\b.*NaN"),
+        (YOLO, range(1, N + 1), {"first": -1}, r"frames\.first"),
+        (METRO, range(4), {"step": 2}, r": \D*4\D+20\D+10\b"),
+        (("openpose", "{}_rgb.json"), range(N), None, r": .*\b0_rgb"),
     ],
 )
 def test_a_file_that_does_not_fit_is_refused(locate, tool, numbers, frames, message):
@@ -163,8 +164,7 @@ def test_a_file_whose_image_was_taken_out_of_the_folder_has_no_frame():
 
 
 def test_files_that_are_numbered_unlike_the_images_are_refused(locate):
-    message = r"for \['0000'\] has no image, .* \['0020'\] has no file"
-    with pytest.raises(InputError, match=message):
+    with pytest.raises(InputError, match=r": .*\b0000\b.*\b0020\b"):
         locate(OPENPOSE_IMAGES, range(N), images=IMAGES)
 
 

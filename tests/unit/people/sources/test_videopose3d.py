@@ -73,17 +73,17 @@ def test_an_exact_figure_that_rests_before_and_after_its_motion_has_no_gaps(read
 
 def test_a_file_without_any_motion_is_kept_with_a_warning(read, caplog):
     assert find_detected(read, POINTS[[0] * 5]) == list(range(5))
-    assert "all frames are the same" in caplog.text
+    assert "mine.npz: positions_2d: " in caplog.text
 
 
 @pytest.mark.parametrize(
     ("keys", "message"),
     [
-        ({}, r"2 videos \(set the key video to one of a.mp4, b.mp4\)"),
-        ({"video": "a"}, r"no video a \(set the key video"),
-        ({"video": "b.mp4"}, r"b.mp4: expected numbers of shape \(frames, 17, 2\)"),
-        ({"video": "a.mp4", "size": (64, 36)}, "a video of 640 x 360 px, but this one has 64 x"),
-        ({"format": "npz"}, "a VideoPose3D file .*set format: videopose3d"),
+        ({}, r"positions_2d: \D*2\b.*video.*a.mp4, b.mp4"),
+        ({"video": "a"}, r"positions_2d: .*video a\b.*a.mp4, b.mp4"),
+        ({"video": "b.mp4"}, r"b.mp4: .*\(frames, 17, 2\)"),
+        ({"video": "a.mp4", "size": (64, 36)}, "positions_2d: .*640 x 360.*64 x 36"),
+        ({"format": "npz"}, "mine.npz: .*format: videopose3d"),
     ],
 )
 def test_errors_say_what_to_set(read, keys, message):
