@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 from puppet import changed, detected, filmed, find_visible, squats
 from scipy.spatial.transform import Rotation
+from scipy.stats import norm
 from walker import JointFlow, walker
 
 from flowpose.exports.coco_keypoints import convert_to_coco
@@ -70,6 +71,18 @@ def test_the_expected_error_grows_with_the_residuals_of_an_angles_joints():
     np.testing.assert_allclose(errors[[HIP, KNEE, ANKLE]], [9, 9, 8.25], atol=0.01)
     np.testing.assert_allclose(errors[LIMBS[:, :2, 1]], 6)
     assert np.isnan(errors[LIMBS[1, 2]]).all()
+
+
+@pytest.mark.parametrize("fps", [25, 100])
+def test_a_wrong_keypoint_raises_the_expected_error_of_the_frames_around_it(fps):
+    """The added error is a Gaussian over time, with a sigma of 0.08 s at any frame rate."""
+    time = np.arange(-fps, fps + 1) / fps
+    joints = np.tile(squats(1)[0][0] + [0, 0, 4], (len(time), 1, 1))
+    residual, seen = np.zeros((len(time), 14)), np.ones(joints.shape[:2], bool)
+    residual[fps, KNEE] = 0.6
+    errors = estimate_angle_errors(joints, time, seen, residual, is_lifted=False)[:, KNEE]
+    gaussian = norm.pdf(time, scale=0.08) / fps
+    np.testing.assert_allclose(errors, 6 + 150 * 0.6 / 3 * gaussian, atol=0.01)
 
 
 def test_a_lifted_forearm_that_points_at_the_camera_has_a_large_error():
