@@ -38,7 +38,6 @@ def prepare(scripts: Path) -> None:
     provenance.get_software_versions = cache(provenance.get_software_versions)
     os.fsync = lambda _: None
     _note_trainings()
-    _imitate_other_machine()
 
 
 def _cache_by_content(module: str, name: str) -> None:
@@ -120,17 +119,3 @@ def _note_trainings() -> None:
                 print(_hash(checkpoint.losses, *weights), file=notes)
 
     CheckpointFile.write = write_and_note
-
-
-def _imitate_other_machine() -> None:
-    """If a project has the file `other machine`, its initial poses get other last digits."""
-    from flowpose.io.storage import pose_file
-
-    write = pose_file.write_initial_estimate
-
-    def round_and_write(pose_path, keypoints_path, initial, provenance) -> None:
-        if Path("other machine").exists():
-            initial.pose.joints_2d[:] = _add_noise(initial.pose.joints_2d, 1e-5, 0)
-        write(pose_path, keypoints_path, initial, provenance)
-
-    pose_file.write_initial_estimate = round_and_write

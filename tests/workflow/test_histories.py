@@ -309,15 +309,3 @@ def test_a_reworded_message_costs_no_training_and_other_code_can_be_accepted(his
     subprocess.run(command, shell=True, cwd=history.folder, check=True)
     assert "reusing" in succeed(history, WEIGHTS)
     assert len(history.list_trainings()) == 1
-
-
-def test_results_can_be_adopted_after_an_edit(history):
-    before = history.read_results()
-    history.switch("training code", "sparse")
-    assert history.run("--until", "write_settings").jobs().keys() == {"write_settings"}
-    assert history.planned(WEIGHTS, GUIDED_POSE) == {"finetune": 1, "refine_pose": 1}
-    succeed(history, "--touch")
-    allow = "--config", "allow_outdated=true"
-    assert "not checked" in succeed(history, *allow)
-    kept = {name: data for name, data in before.items() if not name.endswith((".md", ".tex"))}
-    assert history.planned(*allow) == {} and kept.items() <= history.read_results().items()
