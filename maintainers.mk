@@ -2,13 +2,15 @@
 
 # One worker per core, at most 4. Each runs whole test files, in the order that tests/conftest.py sets.
 PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
-QUICK := -m "not slow and not sweep"
+QUICK := -m "not slow and not release"
+# conda, SLURM and the browser each have one real run in CI. `make test-release` adds their variants.
+ONE_RUN := -m "not release"
 # For programs that start one process per core, or that measure times.
 ONE_THREAD := OMP_NUM_THREADS=1 $(BIN)/python
 # The last file that the renderer writes.
 RENDERED := data/scenes/whirl/joints.npz
 
-.PHONY: test test-shapes test-slow test-footage test-release test-sweeps test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
+.PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench scenes fusion-pairs train-fusion results-fusion docs animation lock
 .PHONY: results-wild results-dense results-demo results-paper results-cost results-clips results-h36m results-good-poses results-actions results-sintel results-long-scenes results-limbs results-page
 
@@ -19,20 +21,22 @@ test: .venv/dev
 test-shapes: .venv/dev
 	FLOWPOSE_SHAPES=1 $(BIN)/python -m pytest $(PARALLEL) $(QUICK)
 
-# Most runs of the workflow, the large RAFT, ptlflow, failing jobs, and a training of our network.
-test-slow: .venv/dev .venv/ptlflow .venv/detectors .venv/trackeval .venv/mmaction
-	$(BIN)/python -m pytest $(PARALLEL) -m "slow and not sweep and not histories and not footage"
+# Runs of the workflow, what they repeat after a change, and the large RAFT.
+test-slow: .venv/dev
+	$(BIN)/python -m pytest $(PARALLEL) -m "slow and not release and not histories and not footage"
 
 # The tracker's hard cases whose footage is in no package. They download it from GitHub,
 # unless the folder FOOTAGE has files with the same SHA-256.
 test-footage: .venv/dev
 	FLOWPOSE_FOOTAGE="$(FOOTAGE)" $(BIN)/python -m pytest -m footage tests/unit/tracking
 
-# The sweeps over networks, versions and random inputs. They take hours, so CI leaves them out.
-test-release: test-footage test-sweeps test-histories test-architectures test-pythons golden
+# All that CI leaves out. It takes hours, and SLURM needs root.
+test-release: ONE_RUN :=
+test-release: test-variants test-conda test-browser test-slurm test-footage test-histories test-architectures test-pythons golden
 
-test-sweeps: .venv/dev .venv/ptlflow
-	$(BIN)/python -m pytest $(PARALLEL) -m sweep
+# The tests with the mark `release`: further data sets, other tools, rare failures, and many seeds.
+test-variants: .venv/dev .venv/ptlflow .venv/detectors .venv/trackeval .venv/mmaction
+	$(BIN)/python -m pytest $(PARALLEL) -m release
 
 # Random histories of changes and failures. Each must end with the results of a clean run.
 HISTORIES ?= 200
@@ -47,19 +51,19 @@ test-architectures: .venv/dev .venv/ptlflow
 
 # Tests of profiles/slurm and profiles/generic. Run them as root on Debian: they install SLURM and start it on this machine.
 test-slurm: .venv/dev
-	FLOWPOSE_SLURM=1 $(BIN)/python -m pytest tests/workflow/test_slurm.py
+	FLOWPOSE_SLURM=1 $(BIN)/python -m pytest $(ONE_RUN) tests/workflow/test_slurm.py
 
 # Tests of the page of a sequence in a browser. As root on Debian, they install Chromium if needed.
 test-browser: .venv/dev
-	FLOWPOSE_BROWSER=1 $(BIN)/python -m pytest tests/unit/viz/test_page_in_browser.py
+	FLOWPOSE_BROWSER=1 $(BIN)/python -m pytest $(ONE_RUN) tests/unit/viz/test_page_in_browser.py
 
 # An own video, `pip install .` and the unit tests with Python 3.11 and 3.14, which micromamba installs.
 test-pythons: .venv/dev
 	FLOWPOSE_PYTHONS=1 $(BIN)/python -m pytest tests/workflow/test_pythons.py
 
-# `snakemake --sdm conda` from a Snakemake without other packages, also with MediaPipe's own package. micromamba installs conda.
+# `snakemake --sdm conda` from a Snakemake without other packages. micromamba installs conda.
 test-conda: .venv/dev
-	FLOWPOSE_CONDA=1 $(BIN)/python -m pytest tests/workflow/test_conda.py
+	FLOWPOSE_CONDA=1 $(BIN)/python -m pytest $(ONE_RUN) tests/workflow/test_conda.py
 
 # The tests of the library alone, without runs of the workflow.
 unit: .venv/dev
@@ -93,7 +97,7 @@ golden: .venv/workflow
 	$(BIN)/python tests/golden/random_raft.py .venv/raft-random.pth
 	$(BIN)/python tests/helpers/golden_check.py tests/golden --weights .venv/raft-random.pth
 
-# Interrupt twenty runs at random moments, and finish them. `make test-sweeps` does this with two.
+# Interrupt twenty runs at random moments, and finish them. `make test-variants` does this with two.
 faults: .venv/dev
 	FAULTS=20 $(BIN)/python -m pytest tests/workflow/test_faults.py
 

@@ -49,7 +49,7 @@ def test_raft_step(weights):
     assert_agreement(list(as_rounded(golden_check.check_raft_step(case, weights), CPU)), 100)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_raft_step_without_rounding(weights, monkeypatch):
     """In float64, gradients differ from the authors' only by the rounding of their float32."""
     grid = training.make_coords_grid

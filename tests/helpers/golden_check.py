@@ -56,6 +56,7 @@ from flowpose.paper.targets import _sample_bones
 from flowpose.people.sources.paper import DCPOSE_17
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
+from jobs import keep_freed_memory
 
 
 class Case(Mapping):
@@ -246,6 +247,7 @@ def main() -> int:
     parser.add_argument("--weights", type=Path, metavar="FILE", help="RAFT, if DIR has none")
     parser.add_argument("--device", type=torch.device, default="cpu", help="of RAFT: cpu or cuda")
     arguments = parser.parse_args()
+    keep_freed_memory()
     print(f"{'quantity':52} {'largest':>9} {'allowed':>9}")
     rows = []
     try:

@@ -1,7 +1,7 @@
 """Compare a whole run of two cycles with the authors' code, from files in their formats."""
 
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Generator, Iterator, Mapping
 from pathlib import Path
 
 import numpy as np
@@ -100,8 +100,7 @@ class Run:
         flow = self._flows(model)
         yield from self._compare_flow("flow0/infer1_mode0", flow, RAFT_PX)
         yield self._compare_epe(0, flow)
-        yield from self._cycle(0, model, self._metro)
-        flow = self._flows(model)
+        flow = yield from self._cycle(0, model, self._metro)
         refined = self._refine(flow)
         names = ("pose1/loss", "pose1/X_optim", "pose1/camera_optim")
         golden = (self._golden(name) for name in names)
@@ -109,8 +108,8 @@ class Run:
         yield from self._cycle(1, model, refined)
         yield from self._compare_poses(refined)
 
-    def _cycle(self, cycle: int, model, pose: Pose) -> Iterator[Row]:
-        """Compare a finetuning, and the flow before and after it."""
+    def _cycle(self, cycle: int, model, pose: Pose) -> Generator[Row, None, np.ndarray]:
+        """Compare a finetuning, and the flow before and after it. Returns the flow after it."""
         trained, finetuned = CYCLES[cycle]
         base = self._flows(model, training=True)
         yield from self._compare_flow(trained, base, FLOW_PX[1] if cycle else RAFT_PX)
@@ -123,6 +122,7 @@ class Run:
         flow = self._flows(model)
         yield from self._compare_flow(finetuned, flow, tolerance)
         yield self._compare_epe(cycle + 1, flow)
+        return flow
 
     def _flows(self, model, training: bool = False) -> np.ndarray:
         model.train(training)

@@ -69,7 +69,7 @@ def test_the_examples_run(demo, name):
     assert result.attempted and not result.failed
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_notebook_of_examples_runs(demo):
     """`make test-pythons` also runs it after `pip install .`."""
     notebook = nbformat.read(ROOT / "docs/example.ipynb", as_version=4)

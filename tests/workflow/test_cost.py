@@ -139,7 +139,7 @@ def test_an_exact_finetuning_of_hours_stops_at_once_unless_the_cpu_is_asked_for(
     assert "ValueError: the training begins" in run.text, run.text
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_its_job_stops_too_but_other_targets_run(long_training):
     """In a module, nothing is checked at the start."""
     run = long_training.snakemake("--no-hooks")
@@ -169,7 +169,7 @@ def test_the_ablation_of_the_papers_terms_shares_the_first_finetuning(h36m):
     assert planned["finetune_again"] == planned["estimate_finetuned_flow_again"] == n * (1 + 5 + 4)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_real_run_takes_the_disk_that_check_has_stated(tmp_path, downloads):
     demo = yaml.safe_load((ROOT / "config" / "config.yaml").read_text())["sequences"]["cam01"]
     config = {

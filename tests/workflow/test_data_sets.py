@@ -76,6 +76,7 @@ def test_the_table_of_all_runs_has_all_data_sets(two):
     assert run_another(two, "--dry-run", target=[TABLE, ALL_RUNS]).jobs() == {"all_runs": 1}
 
 
+@pytest.mark.release
 def test_a_data_set_can_update_its_table_while_another_writes_the_shared_tables(history):
     own = "results/b/table.csv"
     assert history.run(own, dataset="b").ok

@@ -68,6 +68,7 @@ def test_no_interruption_and_no_number_of_shards_repeats_a_clip(project):
     assert project.planned(target="extract") == {"extract_shard": 5, "extract": 1}
 
 
+@pytest.mark.release
 def test_two_runs_at_once_never_list_clips_of_two_settings(project):
     (project.folder / "clips/golf/bad.avi").unlink()
     runs = [start_command(project, f"--step={step}") for step in (1, 2)]

@@ -94,7 +94,7 @@ def broken(finished, tmp_path_factory):
     return finished.copy(tmp_path_factory.mktemp("broken") / "project")
 
 
-@pytest.mark.sweep
+@pytest.mark.release
 @pytest.mark.parametrize("number", range(ROUNDS))
 def test_kill(broken, number):
     """After kill -9 of Snakemake or of a job at a random moment, the same command completes it."""
@@ -147,6 +147,7 @@ def test_an_interrupted_finetuning_continues(project, tmp_path):
         assert (folder / name).read_bytes() == expected.read_bytes()
 
 
+@pytest.mark.release
 def test_two_runs_at_once_and_an_interrupted_one(project):
     table = (project.folder / "results" / "sequences.csv").read_bytes()
     target = f"results/toy/right/{GUIDED}/pose_1.h5"
@@ -179,6 +180,7 @@ def small_disk(tmp_path):
     subprocess.run(["umount", disk], check=True)
 
 
+@pytest.mark.release
 def test_full_disk(project, small_disk):
     """Every stage reports a full disk, leaves no partial files, and succeeds with more space."""
     config = project.config

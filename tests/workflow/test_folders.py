@@ -74,6 +74,7 @@ def test_a_deleted_folder_is_an_error(project):
     assert not run.ok and f"keypoints.folder: {FOLDER}: " in run.text
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("flat", [False, True])
 def test_a_folder_is_fetched(project, flat):
     """The folder may be part of the archive, or its whole content."""

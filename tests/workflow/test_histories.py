@@ -17,7 +17,7 @@ import pandas as pd
 import pytest
 import torch
 from faulty_runs import Fault
-from history import GUIDED_POSE, INITIAL_FLOW, WEIGHTS, History
+from history import INITIAL_FLOW, WEIGHTS, History
 from toy import SEQUENCES, TABLE
 
 pytestmark = pytest.mark.slow
@@ -160,6 +160,7 @@ def test_a_trial_of_other_settings_and_a_failure_cost_no_training(history):
     assert history.read_results() == before and len(history.list_trainings()) == 2
 
 
+@pytest.mark.release
 def test_a_surviving_training_does_not_replace_the_weights_of_other_frames(history):
     history.switch("epochs")
     assert not history.fail(Fault("survivor"), WEIGHTS).ok
@@ -170,6 +171,7 @@ def test_a_surviving_training_does_not_replace_the_weights_of_other_frames(histo
     assert history.read_results() == before and history.planned(WEIGHTS, TABLE) == {}
 
 
+@pytest.mark.release
 def test_a_surviving_job_with_the_same_settings_does_not_disturb_the_new_one(history):
     """Both would write the same temporary file. The old one ends just as the new one does."""
     before = history.read_results()
@@ -179,12 +181,14 @@ def test_a_surviving_job_with_the_same_settings_does_not_disturb_the_new_one(his
     assert history.read_results() == before
 
 
+@pytest.mark.release
 def test_a_survivor_that_starts_after_the_next_run_does_not_write_its_old_table(history):
     assert not history.fail(Fault("late survivor"), "--forcerun", "make_tables").ok
     history.switch("name")
     check_end(history)
 
 
+@pytest.mark.release
 def test_a_run_that_is_refused_does_not_disturb_a_running_job(history):
     before = history.read_results()
     # This leaves Snakemake's lock, and a job in the middle of its work.
@@ -196,6 +200,7 @@ def test_a_run_that_is_refused_does_not_disturb_a_running_job(history):
     assert history.read_results() == before
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("damage", ["deleted", "cut off", "not written"])
 def test_a_bad_settings_file_does_not_hide_a_change(history, damage):
     history.switch("epochs")
@@ -217,6 +222,7 @@ def test_a_bad_settings_file_does_not_hide_a_change(history, damage):
 # --- Deleted results ---
 
 
+@pytest.mark.release
 def test_a_new_flow_reaches_the_table_even_if_it_is_deleted_before(history):
     """Snakemake then has no date to compare."""
     history.switch("epochs")
@@ -225,6 +231,7 @@ def test_a_new_flow_reaches_the_table_even_if_it_is_deleted_before(history):
     history.check_table()
 
 
+@pytest.mark.release
 def test_a_deleted_flow_that_is_only_made_again_takes_nothing_with_it(history):
     (history.folder / LAST_FLOW).unlink()
     assert not history.fail(Fault("job"), LAST_FLOW).ok
@@ -245,6 +252,7 @@ def test_an_edit_that_keeps_the_date_and_the_size_does_not_run_old_bytecode(hist
     history.check_table("b")
 
 
+@pytest.mark.release
 def test_a_forced_run_trains_again_if_other_parameters_are_frozen(history):
     before = torch.load(history.folder / WEIGHTS)
     history.switch("frozen")
@@ -253,6 +261,7 @@ def test_a_forced_run_trains_again_if_other_parameters_are_frozen(history):
     history.compare_tables()
 
 
+@pytest.mark.release
 def test_two_networks_may_have_files_of_the_same_names(history):
     network = (history.folder / "network.py").read_text()
     network += "import runpy\nSHIFT = runpy.run_path(__file__[:-6] + 'cfg.py')['SHIFT']\n"
@@ -275,12 +284,14 @@ def test_two_networks_may_have_files_of_the_same_names(history):
 # --- Copied and adopted results ---
 
 
+@pytest.mark.release
 def test_results_that_are_copied_without_dates_cost_no_training(history):
     history.mix_up_dates()
     history.check_table()
     assert len(history.list_trainings()) == 1
 
 
+@pytest.mark.release
 def test_results_that_are_copied_and_touched_are_current_until_something_changes(history):
     history.mix_up_dates()
     succeed(history, "--touch")
@@ -290,6 +301,7 @@ def test_results_that_are_copied_and_touched_are_current_until_something_changes
     assert "estimate_flow" not in history.check_table().jobs()
 
 
+@pytest.mark.release
 def test_results_that_are_copied_with_their_dates_are_current(history):
     """At first, Snakemake's own records are still those of the earlier run."""
     history.switch("epochs")

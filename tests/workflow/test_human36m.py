@@ -118,6 +118,7 @@ def test_the_check_has_the_first_errors_of_the_table(project, table, tmp_path):
         )
 
 
+@pytest.mark.release
 def test_own_poses_are_checked_and_compared_with_metros(project, finished_errors, table, tmp_path):
     """The own poses are the truth, with the head 14 cm too far away: an MPJPE of 10 mm."""
     project = project.copy(tmp_path / "project")
@@ -153,6 +154,7 @@ def test_own_poses_are_checked_and_compared_with_metros(project, finished_errors
     assert after["mpjpe_mm_difference"] == pytest.approx(after["mpjpe_mm"] - 10, abs=0.02)
 
 
+@pytest.mark.release
 def test_a_part_is_tried_and_its_sequences_are_kept(project, finished_errors, table, tmp_path):
     project = project.copy(tmp_path / "project")
     part = ["--config", "human36m={subjects: [S9], actions: [Walking]}"]
@@ -168,6 +170,7 @@ def test_a_part_is_tried_and_its_sequences_are_kept(project, finished_errors, ta
     np.testing.assert_array_equal(read_pose(project.folder / target).joints_3d, whole.joints_3d[:3])
 
 
+@pytest.mark.release
 def test_a_bad_sequence_costs_only_itself(project, finished_errors, table, tmp_path):
     project = project.copy(tmp_path / "project")
     metro = project.folder / "metro_estimates_h36m/S9/Walking 1.60457274_results.npz"
@@ -189,6 +192,7 @@ def test_a_bad_sequence_costs_only_itself(project, finished_errors, table, tmp_p
     assert "labels" in rest.loc[("S11 Directions", "guided"), "missing"]
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("rule", ["check_data", "prepare_videopose3d_npz"])
 def test_the_check_fails_if_no_sequence_can_be_scored(project, finished_errors, tmp_path, rule):
     project = project.copy(tmp_path / "project")
@@ -256,6 +260,7 @@ def test_a_bad_raw_file_is_named_and_its_action_left_out(project, finished_error
     assert [(spoilt.folder / stage).is_file() for stage in stages] == [False, True]
 
 
+@pytest.mark.release
 def test_our_network_can_be_trained_and_used_instead_of_metro(project, finished_errors, tmp_path):
     project = project.copy(tmp_path / "project")
     labels, weights = tmp_path / "labels.npz", project.folder / "data/h36m/lifter.npz"

@@ -1,7 +1,7 @@
 """The documented commands for Human3.6M, with the configs as they are, on a synthetic dataset.
 
 A local server plays Dropbox and Google Drive. It does not have RAFT's real weights, and the whole
-training takes too long on a CPU. So after the weights are refused, the last test changes their
+training takes too long on a CPU. So after the weights are refused, the last tests change their
 checksum, the size of the frames and the length of the training.
 """
 
@@ -21,7 +21,7 @@ import torch
 import yaml
 from forked_snakemake import run_snakemake
 from torchvision.models.optical_flow import raft_large
-from toy import ONE_THREAD, ROOT, TABLE, Run, copy_sources
+from toy import ONE_THREAD, ROOT, SEQUENCES, TABLE, Run, copy_sources
 from web import serving
 
 from flowpose.geometry.skeletons import HUMAN36M_17
@@ -38,6 +38,7 @@ CLUSTER = f"--profile profiles/slurm {PAPER} --config device=cuda"
 FAST = "--configfile config/h36m_fast.yaml"
 DOWNLOADS = yaml.safe_load((ROOT / "config" / "h36m.yaml").read_text())["downloads"]
 SUBJECTS = ("S9", "S11")
+ONE_SUBJECT = "human36m={subjects: [S9]}"
 RECORDINGS = [r for r in mini.RECORDINGS if r.action == "Walking 1"]
 # Python runs this at the start of every job.
 SITECUSTOMIZE = """
@@ -150,8 +151,8 @@ def test_the_demo_lists_the_rules_of_the_paper_and_says_what_they_need(folder):
     assert "human36m.raw: " in run(folder, "prepare_videopose3d_npz").text
 
 
-@pytest.mark.slow
-def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, downloads):
+def run_the_papers_experiment(folder, server) -> list[float]:
+    """Follow docs/reproduce.md, and check each step. Returns METRO's MPJPE by subject, mm."""
     # Nothing is downloaded while the licensed files are missing.
     assert not run(folder, PAPER).ok and not server.requests
     errors = write_licensed_files(folder)
@@ -169,8 +170,8 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     small += [f"downloads={{raft-things: {{sha256: '{sha256}'}}}}"]
     checked = run(folder, CHECK, *small)
     assert checked.ok and f"{sum(errors) / 2:.2f}" in checked.text, checked.text
-    one = "human36m={subjects: [S9]}"
-    paper = run(folder, PAPER, *small, one, "finetunings={exact: {epochs: 1}}", fork_jobs=True)
+    small += [ONE_SUBJECT, "finetunings={exact: {epochs: 1}}"]
+    paper = run(folder, PAPER, *small, fork_jobs=True)
     assert paper.ok and paper.jobs()["finetune_again"] == 1, paper.text
     results = folder / "results/h36m/S9 Walking 1/paper/metro.raft-exact.exact"
     # The page's estimate of the hours adds the times of the five jobs with RAFT.
@@ -185,10 +186,26 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
 
     differences = "cropped frames|scaled frames|without JPEG|fast mode"
     assert set(re.findall(differences, " ".join(paper.text.split()))) == {"scaled frames"}
+    return errors
 
+
+@pytest.mark.slow
+def test_the_papers_experiment_fetches_its_inputs_and_refines_metros_poses(folder, server):
+    errors = run_the_papers_experiment(folder, server)
+    initial, once, twice = pd.read_csv(folder / SEQUENCES).itertuples()
+    assert initial.mpjpe_mm == pytest.approx(errors[0], abs=0.01)
+    # METRO's errors are independent in each frame, so the method must reduce the jitter.
+    assert once.accel_mm < 0.8 * initial.accel_mm
+    # The paper's last cycle only finetunes RAFT.
+    assert twice.mpjpe_mm == once.mpjpe_mm
+
+
+@pytest.mark.release
+def test_the_fast_experiment_comes_into_one_table_with_the_papers(folder, server, downloads):
+    errors = run_the_papers_experiment(folder, server)
     weights = downloads("resources/downloads/raft-sintel/raft-sintel.pth")
     flows = {name: {"weights": str(weights)} for name in ("raft-int8", "raft-control")}
-    keys = [one, "frames={max_side: 160}", f"flows={flows}"]
+    keys = [ONE_SUBJECT, "frames={max_side: 160}", f"flows={flows}"]
     fast = run(folder, f"all_runs {FAST}", "--config", *keys, fork_jobs=True)
     assert fast.ok and not any("fetch" in rule for rule in fast.jobs()), fast.text
     assert "cropped frames" in " ".join(fast.text.split())
@@ -209,11 +226,7 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server, do
     assert set(means["h36m-fast"].index) == {initial, once, twice, guided, *controls, *with_dis}
     # Both start from METRO's estimates.
     assert means[:, initial].tolist() == pytest.approx([errors[0]] * 2, abs=0.01)
-    # METRO's errors are independent in each frame, so both methods must reduce the jitter.
-    assert jitter["h36m", once] < 0.8 * jitter["h36m", initial]
     assert jitter["h36m-fast", guided] < 0.95 * jitter["h36m-fast", initial]
-    # The paper's last cycle only finetunes RAFT.
-    assert means["h36m", twice] == means["h36m", once]
     # Only a test on this CPU may refuse int8.
     logs = [
         log

@@ -14,7 +14,7 @@ from toy_jobs import without_settings
 import flowpose
 from flowpose.io.storage.flow_file import open_flows
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 
 INT8 = CONFIG["flows"]["small"] | {"precision": "int8"}
 

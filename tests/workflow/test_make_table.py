@@ -67,6 +67,7 @@ def test_a_failed_run_ends_with_the_reason_and_the_log(project):
     assert "right.avi" in reason and reason in (project.folder / log).read_text()
 
 
+@pytest.mark.release
 def test_a_run_that_cannot_start_says_why(project):
     locks = project.folder / ".snakemake/locks"
     locks.mkdir(exist_ok=True, parents=True)
@@ -76,6 +77,7 @@ def test_a_run_that_cannot_start_says_why(project):
     assert code != 0 and "--unlock" in " ".join(lines), lines
 
 
+@pytest.mark.release
 def test_an_error_of_yaml_has_its_file_and_line(project):
     (project.folder / "config/config.yaml").write_text("dataset: a\nframes: {step: 2\nfps: 3\n")
     for config in ("", "config/config.yaml"):
@@ -84,6 +86,7 @@ def test_an_error_of_yaml_has_its_file_and_line(project):
         assert re.search("config/config.yaml, line 3: .*line 2", lines[-2])
 
 
+@pytest.mark.release
 @pytest.mark.parametrize(
     ("before", "within", "reason"),
     [
@@ -105,6 +108,7 @@ def test_a_job_without_an_error_in_its_log_has_a_reason_below_the_bar(
     assert re.search(reason, "\n".join(lines).rpartition(" steps, ")[2]), lines
 
 
+@pytest.mark.release
 def test_ctrl_c_while_a_job_starts_prints_one_line(project):
     script = "import time\nopen('started', 'w')\ntime.sleep(100)\n"
     (project.folder / "workflow/scripts/filter/filter_pose.py").write_text(script)

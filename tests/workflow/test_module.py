@@ -56,7 +56,7 @@ def elsewhere(folder: Path, *arguments: str | Path) -> Run:
     return Run(done.returncode == 0, done.stdout + done.stderr)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_results_are_current_wherever_the_workflow_lies(finished, tmp_path):
     """Snakemake finds the default profile of the workflow from any folder."""
     folder = without_sources(finished, tmp_path / "data")
@@ -66,7 +66,7 @@ def test_results_are_current_wherever_the_workflow_lies(finished, tmp_path):
     assert run.jobs() == {} and "Nothing to be done" in run.text
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_results_can_be_adopted_by_a_module(finished, tmp_path):
     """Its settings files differ, because it knows the user's files by their paths and dates."""
     folder = without_sources(finished, tmp_path / "user", "profiles")
@@ -101,7 +101,7 @@ def test_the_table_of_a_module_follows_a_failed_job_and_a_video_that_is_made_aga
     assert history.planned() == {}
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_an_outdated_result_of_a_module_that_cannot_be_made_again_is_an_error(history):
     history.use_as_module()
     assert history.run().ok
@@ -111,14 +111,14 @@ def test_an_outdated_result_of_a_module_that_cannot_be_made_again_is_an_error(hi
     assert not run.ok and "inputs/right.avi" in run.text, run.text
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_demo_is_found_from_any_folder(tmp_path):
     run = elsewhere(tmp_path, "--", "results/table.csv")
     assert run.ok and f"{ROOT}/resources/demo/mediapipe.npz" in run.text, run.text
     assert list(tmp_path.glob("[!.]*")) == []
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_rules_with_a_prefix_keep_their_time_limits_and_can_be_grouped(finished, tmp_path):
     folder = without_sources(finished, tmp_path / "user", "profiles")
     project = deploy(folder, repr(str(SNAKEFILE)), CONFIG)

@@ -9,7 +9,7 @@ import pytest
 from toy import ONE_THREAD, ROOT, Run
 
 
-@pytest.mark.sweep
+@pytest.mark.release
 def test_the_lowest_version_that_is_allowed_works(project, tmp_path):
     """Only Snakemake itself has the old version. Its dependencies are the installed ones."""
     version = re.search(r'min_version\("(.+)"\)', (ROOT / "Snakefile").read_text())[1]

@@ -65,7 +65,7 @@ def study(project):
     return project
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_model_runs_once_and_a_new_error_repeats_only_the_refinement(study):
     poses = list(map(locate_pose, ("toy", "mine", "good")))
     run = study.snakemake(target=poses)
@@ -122,7 +122,7 @@ def boxed(tmp_path_factory):
     return project
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_an_edit_of_the_detector_tracks_again_and_a_model_can_do_without_a_gpu(boxed, tmp_path):
     project = boxed.copy(tmp_path / "project")
     assert "find_people" not in project.planned()
@@ -133,7 +133,7 @@ def test_an_edit_of_the_detector_tracks_again_and_a_model_can_do_without_a_gpu(b
         assert re.search(rf"rule {rule}:\n( .*\n)* .*gpu={gpus}", text), text
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_single_pose_is_never_given_to_two_people(study):
     video = CONFIG["sequences"]["right"]["video"]
     study.set("sequences", {f"p{n}": {"video": video, "person": n} for n in (1, 2)})
@@ -143,7 +143,7 @@ def test_a_single_pose_is_never_given_to_two_people(study):
     assert re.search("estimators.mine.pose: .*p1.*p2.*boxes: true", run.text), run.text
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_model_gets_the_tracked_persons_box_in_every_frame(boxed):
     (file,) = boxed.folder.glob("results/video/spot/models/mine-*.h5")
     output, people = read_people(file, "keypoints"), read_people(file.parents[1] / "people.h5")
@@ -165,7 +165,7 @@ def build(device):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_models_pose_in_the_boxes_of_an_unsure_track_is_unsure(boxed, tmp_path):
     project = boxed.copy(tmp_path / "project")
     low_score = "import fake_mediapipe; fake_mediapipe.SCORE = 0.3\nbar ="
@@ -180,7 +180,7 @@ def test_a_models_pose_in_the_boxes_of_an_unsure_track_is_unsure(boxed, tmp_path
     np.testing.assert_allclose(read_track(file).scores, [0.3] * 28, atol=1e-6)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_on_a_cluster_it_gets_a_gpu_between_the_tracker_and_the_short_jobs(boxed):
     options = "--profile", "profiles/generic", "--config", "device=cuda"
     run = boxed.snakemake("--dry-run", "--forceall", *options)
@@ -215,7 +215,7 @@ torch.onnx.export(Network(3, 17 * 896), torch.ones(1, 3, 256, 192), "weights", d
 }
 
 
-@pytest.mark.sweep
+@pytest.mark.release
 @pytest.mark.parametrize("tool", RANDOM_WEIGHTS)
 def test_an_example_finds_keypoints_in_the_box_with_random_weights(boxed, packages, tool, tmp_path):
     project = boxed.copy(tmp_path / "project")
@@ -239,7 +239,7 @@ def test_an_example_finds_keypoints_in_the_box_with_random_weights(boxed, packag
     assert np.mean(np.abs(offsets) < 0.85) > 0.9 and offsets.std() > 0.1
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_rule_of_the_users_may_make_an_estimate_and_make_it_again(project):
     project.keep_only("right")
     project.set("sequences.right.estimators.toy.file", "results/made/{sequence}.npz")

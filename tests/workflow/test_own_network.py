@@ -90,7 +90,7 @@ def test_on_a_cluster_a_network_gets_a_gpu_also_without_a_file_of_weights(demo, 
     assert f"gpu={gpus}" in resources[1].split(", ")
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_page_compares_two_networks_by_two_estimators(demo):
     config = yaml.safe_load(COMPARISON) | {"finetunings": CONFIG["finetunings"]}
     # The toy has no person for the tracker, but it has METRO's poses.
@@ -135,7 +135,7 @@ def test_a_folder_of_flows_is_the_initial_flow_of_our_method(demo):
     assert demo.planned(*arguments).keys() >= {"import_flow", "refine_pose"}
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_model_of_ptlflow_goes_through_the_workflow(demo):
     import ptlflow
 

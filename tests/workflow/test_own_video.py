@@ -124,6 +124,7 @@ def test_the_pose_does_not_wait_for_raft(project):
     assert flow["estimate_flow"] == 1
 
 
+@pytest.mark.release
 def test_the_crop_of_a_video_can_follow_an_own_estimator_in_place_of_the_tracker(project, tmp_path):
     project, target = project.copy(tmp_path / "project"), "results/video/right/pose.npz"
     config = {"videos": "inputs/right.avi", "estimators": {"mine": ESTIMATES["right"]}}

@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 import yaml
 from golden.random_raft import write_random_raft
-from golden_compare import CPU, Row, as_rounded
+from golden_compare import CPU, LOSS_LATE, RAFT_PX, Row, absolute, as_rounded, relative
 from mini_human36m import locate_estimates
-from toy import ROOT, Project, copy_sources
+from toy import ROOT, Project, new_project
 
 GOLDEN = ROOT / "tests" / "golden"
 CASE = "S9/Walking.60457274/"
@@ -34,14 +34,18 @@ ROWS = ("initial estimate", "the paper's method, 1 cycle", "the paper's method, 
 PAPER = "paper/metro.raft-exact.exact"
 
 
-@pytest.fixture(scope="module")
-def folder(tmp_path_factory) -> Path:
-    """The project after a whole run on inputs of the authors' code."""
-    project = Project(tmp_path_factory.mktemp("paper") / "project")
-    copy_sources(project.folder)
+def make_project(folder: Path) -> Project:
+    """Create a project with the inputs of the authors' code."""
+    project = new_project(folder / "project", CONFIG)
     (project.folder / "ws_s0").symlink_to(GOLDEN / "ws_s0")
     write_random_raft(project.folder / "raft-random.pth")
-    project.write_config(CONFIG)
+    return project
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory) -> Path:
+    """The project after a whole run."""
+    project = make_project(tmp_path_factory.mktemp("paper"))
     run = project.snakemake()
     assert run.ok, run.text
     return project.folder
@@ -58,6 +62,26 @@ def assert_agrees(row):
 
 
 @pytest.mark.slow
+def test_the_initial_flow_and_the_first_steps(tmp_path, golden):
+    """The rules give the training the authors' frames, targets and settings.
+
+    `make golden` compares the library over both cycles. The second loss follows a step of Adam.
+    """
+    project, results = make_project(tmp_path), "results/golden/S9 Walking"
+    project.set("frames.count", 3)
+    project.set("finetunings.exact.epochs", 1)
+    run = project.snakemake(target=f"{results}/{PAPER}/weights_1.h5")
+    assert run.ok, run.text
+    stride = int(golden["flow_stride"])
+    with h5py.File(project.folder / results / "flows/raft-exact/flow_0.h5") as h5:
+        flows = h5["flow"][:, ::stride, ::stride]
+    assert_agrees(absolute("flow", flows, golden[f"{CASE}flow0/infer1_mode0"][:2], RAFT_PX))
+    with h5py.File(project.folder / results / PAPER / "weights_1.h5") as h5:
+        losses = h5["loss"][0]
+    assert_agrees(relative("loss", losses, golden[f"{CASE}flow0/loss"][0, :2], LOSS_LATE))
+
+
+@pytest.mark.release
 def test_errors_of_every_cycle(folder, golden):
     table = Project(folder).read_table().set_index(["sequence", "method"]).loc["S9 Walking"]
     for cycle, row in enumerate(ROWS):
@@ -70,7 +94,7 @@ def test_errors_of_every_cycle(folder, golden):
     assert table.loc[ROWS[2], "mpjpe_mm"] == pytest.approx(after, abs=0.3)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.parametrize(
     ("stage", "name", "tolerance"),
     [

@@ -66,6 +66,7 @@ def test_the_frames_begin_and_end_with_a_person_only_if_they_follow_it(project, 
     assert read_header(project.folder / target).index.tolist() == list(visible)
 
 
+@pytest.mark.release
 def test_a_study_picks_another_person_without_a_new_search(project, two_people):
     config = project.config
     sequence = {"video": "two.mkv", "truth": {"format": "none"}, "crop": "person"}
@@ -129,6 +130,7 @@ def test_the_keypoints_number_the_people_and_each_gets_their_own_pose(project, m
         np.testing.assert_allclose(person.pose.joints_3d, alone.pose.joints_3d, atol=1e-4)
 
 
+@pytest.mark.release
 def test_mediapipe_says_what_the_demo_ships(tmp_path):
     """This downloads the real networks."""
     copy_sources(tmp_path / "project")

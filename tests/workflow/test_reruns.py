@@ -197,7 +197,7 @@ def test_the_date_of_a_users_file_does_not_count(project):
     assert not list(project.folder.glob(".snakemake/metadata/*"))
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_only_a_run_that_starts_outdates_anything(project):
     before, changed = read_dates(project), ["--config", "finetunings={fast: {epochs: 5}}"]
     assert project.planned(*changed)["finetune"] == 2

@@ -13,7 +13,7 @@ from toy_jobs import LAST_CYCLE, without_settings
 from flowpose.flow.networks.raft.weights import load_raft
 from flowpose.io.storage.flow_file import read_pairs
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 
 RESULTS = "results/toy/right/paper/toy.small.fast"
 WEIGHTS, FLOW = f"{RESULTS}/paper/weights_2.pt", f"{RESULTS}/paper/flow_2.h5"

@@ -18,7 +18,7 @@ from flowpose.guided.adaptation.limbs import draw_person_masks
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.pose_file import read_initial_estimate, read_pose
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 
 SCENE, N_FRAMES = "alley_2", 5
 # Of the frames that are used, the last does not show the person, as far as the estimates tell.

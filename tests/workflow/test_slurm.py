@@ -16,7 +16,6 @@ from spot_clips import make_project, take_events
 from toy import (
     CONFIG,
     GUIDED,
-    NETWORK_RULES,
     ONE_THREAD,
     PAPER,
     ROOT,
@@ -123,9 +122,9 @@ def hungry(slurm, tmp_path_factory) -> Iterator[Submitted]:
 
 
 @pytest.fixture(scope="module")
-def local(hungry, tmp_path_factory) -> Project:
+def local(slurm, tmp_path_factory) -> Project:
     """The toy project with one sequence, run without SLURM."""
-    config = CONFIG | {"methods": [PAPER, GUIDED]}
+    config = CONFIG | {"methods": [PAPER | {"cycles": 1}, GUIDED]}
     project = new_project(tmp_path_factory.mktemp("local") / "project", config)
     write_inputs(project.folder / "inputs")
     project.keep_only(SEQUENCE)
@@ -134,12 +133,40 @@ def local(hungry, tmp_path_factory) -> Project:
     return project
 
 
+def copy_without_results(local: Project, folder: Path) -> Project:
+    project = local.copy(folder / "project")
+    shutil.rmtree(project.folder / "results")
+    shutil.rmtree(project.folder / ".snakemake")
+    return project
+
+
+def assert_same_results(project: Project, local: Project) -> None:
+    for file in (TABLE, SEQUENCES, EXPORTS[1]):
+        assert (project.folder / file).read_bytes() == (local.folder / file).read_bytes()
+    assert project.planned(target=[TABLE, *EXPORTS]) == {}
+
+
+def test_a_run_groups_its_short_jobs_and_gives_the_table_of_a_local_one(local, tmp_path):
+    project = copy_without_results(local, tmp_path)
+    with Submitted(project.folder, *TOY, TABLE, *EXPORTS) as run:
+        done = run.end()
+    assert done.ok, done.text
+    assert_same_results(project, local)
+    assert len(re.findall(r"submitted.*/group_prepare_", done.text)) == 1
+    # All scores of the sequence.
+    assert len(re.findall(r"submitted.*/group_measure_", done.text)) == 1
+    # The settings and the tables are written on the login node.
+    alone = set(re.findall(r"submitted.*/slurm_logs/rule_(\w+)/", done.text))
+    networks = {"estimate_flow", "finetune", "estimate_finetuned_flow", "adapt_flow"}
+    assert alone == {*networks, "refine_pose", "refine_pose_paper", "export_pose"}
+    # No job asks for a GPU.
+    assert set(re.findall(r"Auto-selected partition '(\w+)'", done.text)) == {"cpu"}
+
+
 @pytest.fixture(scope="module")
 def pipeline(hungry, local, tmp_path_factory) -> tuple[Project, Run, Run]:
     """The same project, run on SLURM, cancelled during a finetuning, and run again."""
-    project = local.copy(tmp_path_factory.mktemp("pipeline") / "project")
-    shutil.rmtree(project.folder / "results")
-    shutil.rmtree(project.folder / ".snakemake")
+    project = copy_without_results(local, tmp_path_factory.mktemp("pipeline"))
     with Submitted(project.folder, *TOY, TABLE, *EXPORTS) as run:
         wait((hungry.folder / "other_gpu").exists, "two jobs on GPUs")
         (job,) = jobs("rule_finetune")
@@ -155,36 +182,22 @@ def pipeline(hungry, local, tmp_path_factory) -> tuple[Project, Run, Run]:
         return project, cancelled, run.end()
 
 
+@pytest.mark.release
 def test_cancelled_run_resumes_to_the_table_of_a_local_one(pipeline, local):
     project, cancelled, resumed = pipeline
     assert not cancelled.ok
     assert resumed.ok, resumed.text
     assert "extract_frames" not in resumed.jobs()
-    for file in (TABLE, SEQUENCES, EXPORTS[1]):
-        assert (project.folder / file).read_bytes() == (local.folder / file).read_bytes()
-    assert project.planned(target=[TABLE, *EXPORTS]) == {}
+    assert_same_results(project, local)
 
 
-def test_stages_around_the_flows_share_a_job(pipeline):
-    text = "".join(run.text for run in pipeline[1:])
-    assert len(re.findall(r"submitted.*/group_prepare_", text)) == 1
-    # All scores of the sequence.
-    assert len(re.findall(r"submitted.*/group_measure_", text)) == 1
-    # The settings and the tables are written on the login node.
-    alone = set(re.findall(r"submitted.*/slurm_logs/rule_(\w+)/", text))
-    assert alone == {*NETWORK_RULES, "refine_pose", "refine_pose_paper", "export_pose"}
-
-
-def test_without_a_gpu_all_jobs_go_to_the_other_partition(pipeline):
-    text = "".join(run.text for run in pipeline[1:])
-    assert set(re.findall(r"Auto-selected partition '(\w+)'", text)) == {"cpu"}
-
-
+@pytest.mark.release
 def test_gpu_jobs_of_one_time_hold_different_gpus(hungry, pipeline):
     held = [(hungry.folder / file).read_text().strip() for file in ("gpu", "other_gpu")]
     assert set(held) < GPUS and held[0] != held[1]
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("profile", ["slurm", "generic"])
 def test_device_cuda_asks_for_a_gpu_although_this_machine_has_none(local, tmp_path, profile):
     """The nodes have none either, so the job fails after SLURM has started it."""
@@ -203,6 +216,7 @@ def test_device_cuda_asks_for_a_gpu_although_this_machine_has_none(local, tmp_pa
     assert not failed.ok and re.search(f"estimate_flow {SEQUENCE}.*GPU", failed.text)
 
 
+@pytest.mark.release
 def test_the_generic_profile_makes_the_same_table_and_scores_in_one_job(local, tmp_path):
     project = local.copy(tmp_path / "project")
     project.write_config(project.config | {"device": "auto"})
@@ -215,6 +229,7 @@ def test_the_generic_profile_makes_the_same_table_and_scores_in_one_job(local, t
     assert re.search("device: auto: .*device=cuda", done.text)
 
 
+@pytest.mark.release
 def test_a_shard_that_is_cancelled_or_loses_a_worker_continues_in_a_new_job(slurm, tmp_path):
     project = make_project(tmp_path / "project")
     (project.folder / "clips/golf/2.waits").touch()
@@ -230,6 +245,7 @@ def test_a_shard_that_is_cancelled_or_loses_a_worker_continues_in_a_new_job(slur
     assert project.read_table("out/videos.csv")["people"].fillna(0).tolist() == [1] * 5 + [0] * 2
 
 
+@pytest.mark.release
 def test_second_attempt_has_more_memory_and_time(hungry, pipeline):
     run = hungry.end()
     assert run.ok, run.text

@@ -149,6 +149,7 @@ def test_showing_another_row_only_repeats_the_export_at_the_short_path(study):
     assert without_settings(planned) == {"export_pose": 1}
 
 
+@pytest.mark.release
 def test_both_methods_and_a_control_are_in_one_figure(project):
     project.keep_only("right")
     control = GUIDED | {"name": "control", "refinement": "guided-without-flow", "crop_flow": "none"}

@@ -9,7 +9,7 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.storage.frames_file import read_header
 from flowpose.settings.parts import OWN_VIDEO_METHOD
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 
 CONFIGS = ["config/3dpw.yaml", "config/toy.yaml"]
 # The x and the side of each labelled person's spot. A bystander is larger than both.

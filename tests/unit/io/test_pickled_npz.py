@@ -171,7 +171,7 @@ FUZZ = Path(__file__).with_name("fuzz_pickles.py")
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("n_pickles", [300, pytest.param(10_000, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("n_pickles", [300, pytest.param(10_000, marks=pytest.mark.release)])
 def test_no_pickle_crashes_calls_or_opens_anything(n_pickles):
     """Mutated pickles and made-up streams of opcodes, in a process of their own."""
     process = subprocess.run(

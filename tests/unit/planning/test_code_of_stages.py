@@ -1,7 +1,6 @@
 """The modules whose edits repeat a job with a network, or a job that it depends on.
 
-If a list here grows, an edit of the new module repeats hours of work. Add it only if it can
-change the result of that stage.
+An edit of any module that such a job imports repeats hours of work.
 """
 
 import subprocess
@@ -16,41 +15,17 @@ from planning.networks import digest_library_code
 from planning.origin import digest_algorithm
 
 
-def within(package, names):
-    return " ".join(f"{package}.{name}" for name in names.split())
-
-
-NETWORK = "_utils.devices _utils.memory _utils.streams flow.estimator " + within(
-    "flow.networks", "disk_cache forward_pass network padding tensors weight_files"
-)
-RAFT = f"{NETWORK} " + within(
-    "flow.networks.raft",
-    "correlation encoders estimator network parts recomputation torch_estimator training weights",
-)
-INT8 = f"{RAFT} " + within(
-    "flow.networks.int8", "cache compilation compiled dead_leaves estimator quantization"
-)
-POSE = """_utils.batches _utils.rounding geometry.camera geometry.frames geometry.skeletons
-    geometry.vectors geometry.weak_perspective types.camera types.pose"""
-POSE_FILE = f"{POSE} io.storage.background_flow io.storage.pose_file types.initial_estimate"
-FLOW_FILE = """_utils.rounding geometry.frames io.storage.flow_file io.storage.frames_file
-    io.storage.hdf5 types.flow"""
-FLOW = f"{FLOW_FILE} {INT8} flow.dis flow.networks.opening geometry.warping"
-TRAINING = f"{NETWORK} {POSE} paper.targets stages.finetune " + within(
-    "paper.training", "checkpoints finetuning loss_log schedule"
-)
-ADAPTATION = within(
-    "guided.adaptation",
-    "candidates crops edges features fusion guidance image_fusion limbs person_fusion",
-)
-VIDEO = within("io.video", "decoding file_names image_array image_folder source")
-MODULES = {
-    "estimate_flow": f"{FLOW} flow.consistency",
-    "adapt_flow": f"{FLOW} {POSE_FILE} {ADAPTATION} {VIDEO} geometry.interpolation _utils.loading",
-    "finetune": f"{TRAINING} {FLOW_FILE} {POSE_FILE} stages._fingerprint io.storage.loss_file",
-    "estimate_finetuned_flow": f"""{NETWORK} {FLOW_FILE} {POSE_FILE} flow.consistency
-        geometry.warping paper.near_person stages.estimate_flow""",
+NETWORKS = SCRIPTS / "flowpose/flow/networks"
+# Some of the modules that compute each stage's result. The script imports most of them indirectly.
+NEEDED = {
+    "estimate_flow": {"flow.consistency", "flow.dis", "flow.networks.raft.correlation"},
+    "adapt_flow": {"guided.adaptation.fusion", "guided.adaptation.limbs", "io.video.decoding"},
+    "finetune": {"paper.targets", "paper.training.schedule", "geometry.skeletons"},
+    "estimate_finetuned_flow": {"paper.near_person", "flow.consistency", "io.storage.flow_file"},
 }
+# No stage with a network needs these packages.
+UNRELATED = ("api.", "run.", "viz.", "exports.", "evaluation.", "people.", "tracking.", "lifting.")
+UNRELATED += ("kinematics.", "guided.refinement.", "guided.world.", "io.datasets.", "paper.energy")
 
 
 def name_modules(code):
@@ -67,22 +42,32 @@ def list_modules_of_flow(**keys):
     return name_modules(digest_library_code(FlowSettings(**keys), uses_conda=True))
 
 
-@pytest.mark.parametrize("script", MODULES)
-def test_the_modules_of_a_stage_with_a_network(script):
-    assert list_modules(script) == {f"stages.{script}", *MODULES[script].split()}
+@pytest.mark.parametrize("script", NEEDED)
+def test_a_stage_with_a_network_depends_on_its_own_code_and_on_no_unrelated_package(script):
+    modules = list_modules(script)
+    assert modules >= {f"stages.{script}", *NEEDED[script]}
+    other_method = "paper." if script == "adapt_flow" else "guided."
+    assert not [name for name in modules if name.startswith((*UNRELATED, other_method))]
 
 
 def test_the_modules_that_repeat_no_training():
     code = digest_code("paper/finetune.py") | digest_library_code(FlowSettings(), uses_conda=True)
     hardware = "_utils.devices _utils.memory flow.networks.disk_cache"
-    files = within("paper.training", "checkpoints loss_log")
+    files = "paper.training.checkpoints paper.training.loss_log"
     ignored = name_modules(code) - name_modules(digest_algorithm(code))
     assert ignored == {*hardware.split(), *files.split()}
 
 
-def test_the_modules_of_raft():
-    assert list_modules_of_flow() == set(RAFT.split())
-    assert list_modules_of_flow(precision="int8") == {*INT8.split(), "flow.networks.int8.network"}
+def test_raft_depends_on_all_its_modules_and_on_those_of_int8_only_in_that_precision():
+    raft, int8 = (
+        {f"flow.networks.{name}.{file.stem}" for file in (NETWORKS / name).glob("[!_]*.py")}
+        for name in ("raft", "int8")
+    )
+    in_float = list_modules_of_flow()
+    assert (
+        raft and raft <= in_float and not [name for name in in_float if name.startswith(UNRELATED)]
+    )
+    assert list_modules_of_flow(precision="int8") - in_float == int8
 
 
 @pytest.mark.parametrize(

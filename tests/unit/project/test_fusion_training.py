@@ -80,7 +80,7 @@ def test_the_shipped_network_is_small_and_invents_no_motion(rng):
     np.testing.assert_allclose(flow, 7, rtol=1e-5)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_short_training_lowers_the_error_and_keeps_a_checkpoint(
     files, examples, tmp_path, monkeypatch
 ):
@@ -96,7 +96,7 @@ def test_a_short_training_lowers_the_error_and_keeps_a_checkpoint(
     assert train(0) == trained
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_short_training_of_the_edges_beats_the_flow_that_they_had(files, tmp_path):
     pixels = train_edges.collect_pixels(files)
     export(train_edges.train(pixels, 400), tmp_path / "edges.onnx")

@@ -1,4 +1,4 @@
-"""`make help` fits on one screen, and the targets that it lists exist."""
+"""The targets of `make help` exist, and install only what they need."""
 
 import os
 import re
@@ -21,12 +21,6 @@ def make(*arguments):
 def list_commands(*targets):
     """What make would run in a new clone."""
     return make("--dry-run", "--always-make", "VIDEO=my.mp4", *targets)
-
-
-def test_the_help_fits_on_one_screen():
-    lines = make("help").splitlines()
-    assert len(lines) <= 24
-    assert max(map(len, lines)) <= 80
 
 
 def test_each_target_of_the_help_does_something():

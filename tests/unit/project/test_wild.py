@@ -193,7 +193,7 @@ def test_a_spectator_and_a_second_track_on_the_performer_are_counted():
     assert people.count_doubled_tracks(poses) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_trackeval_sees_misses_a_false_track_and_a_change_of_identity(tmp_path):
     box = [*PIXELS[0].min(0) - 6, *np.ptp(PIXELS[0], axis=0) + 12]
     labels = [[t + 1, 1, *box, 1, -1, -1, -1] for t in range(T)]

@@ -97,7 +97,7 @@ def test_the_table_has_every_clip_and_no_failure_stops_the_others(out):
     assert (out / "flows_val.txt").read_text() == "val/golf/a/denseflow 9 1\n"
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_mmaction2_reads_the_skeletons(out):
     from mmaction import datasets as mm
 
@@ -120,7 +120,7 @@ def test_mmaction2_reads_the_skeletons(out):
     assert [heatmaps[n]["imgs"].max() > 0.5 for n in range(3)] == [True, False, True]
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_mmaction2_reads_the_flows(out):
     from mmaction import datasets as mm
 
@@ -302,7 +302,7 @@ def test_a_run_that_fails_keeps_the_lists_and_the_wish_to_overwrite():
     assert take_events() == ["MediaPipe", "a"]
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_worker_builds_a_model_once_and_a_run_notices_its_edit():
     Path("model").mkdir()
     Path("model/mine.py").write_text(MODEL)

@@ -123,7 +123,7 @@ def test_a_man_upside_down_outranks_his_larger_photograph_and_a_small_one_is_a_s
     assert people.select_person(spectator).joints_2d[..., 0].mean() > 540
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_detr_finds_a_man_who_is_too_small_for_mediapipe(downloads, monkeypatch):
     monkeypatch.setattr("flowpose.api.clip.locate_file", downloads)
     video = read_demo(downloads, range(0, 24, 6))
@@ -137,7 +137,7 @@ def test_detr_finds_a_man_who_is_too_small_for_mediapipe(downloads, monkeypatch)
     assert np.median(np.abs(far.joints_2d - [300, 0] - near.joints_2d)) < 3
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.parametrize("name", ["facebook/detr-resnet-5", "microsoft/resnet-50"])
 def test_a_name_of_no_detector_gets_one_line(name):
     message = f"^detector: {name}: .{{10,300}}facebook/detr-resnet-50.{{0,30}}$"

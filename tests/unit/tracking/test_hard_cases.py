@@ -88,6 +88,7 @@ def test_a_track_does_not_stay_on_the_traffic_when_a_cyclist_has_left(track, dow
     assert people.count == 1 and set(range(16, 21)) <= set(people.frames) <= set(range(15, 24))
 
 
+@pytest.mark.release
 def test_a_rabbit_is_no_sure_person(track, downloads):
     people = track(read(downloads(f"{CLIPS}/bigbuckbunny.mp4"), 0.5)[::4], 6.25)
     assert len(people.doubts) == people.count

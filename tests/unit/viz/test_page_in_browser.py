@@ -113,6 +113,7 @@ def test_the_errors_follow_the_video_and_the_selected_joint(opened, walk):
     np.testing.assert_allclose(curve, EPE[:, WRIST])
 
 
+@pytest.mark.release
 def test_without_a_truth_nothing_is_made_up(opened, walk):
     page = opened(walk, np.full_like(walk, np.nan), missing=(2,))
     titles = page.locator("#errors b").all_inner_texts()
@@ -154,6 +155,7 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
     assert not errors
 
 
+@pytest.mark.release
 def test_an_uncertain_angle_has_a_pale_line_and_a_question_mark(browser, tmp_path):
     """The ankles are hidden in the first of two squats."""
     joints, time = squats(2)
@@ -182,6 +184,7 @@ def test_an_uncertain_angle_has_a_pale_line_and_a_question_mark(browser, tmp_pat
     assert 50 < uncertain < 220 < certain
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("size", [(1366, 700), (360, 640)])
 @pytest.mark.parametrize("shape", [(640, 360), (360, 640)])
 def test_the_chosen_curve_is_on_the_first_screen_with_its_range(browser, tmp_path, size, shape):
@@ -214,6 +217,7 @@ def slide_to(page, frame):
     page.wait_for_timeout(200)
 
 
+@pytest.mark.release
 def test_the_flows_follow_the_timeline(opened, walk):
     """The last flow is 0 in pair 1, and goes to the left in the others."""
     page = opened(walk, walk)
@@ -230,6 +234,7 @@ def count_people(page):
     return 1 + int((np.diff(columns) > 20).sum())
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("width", [1400, 360])
 def test_the_3d_view_has_everybody_and_can_be_turned(browser, tmp_path, width):
     """The second person stands 2 m beside the first, from frame 30 on."""
@@ -258,6 +263,7 @@ def test_the_3d_view_has_everybody_and_can_be_turned(browser, tmp_path, width):
     assert count_people(page) == 1
 
 
+@pytest.mark.release
 def test_the_skeletons_can_be_switched_and_the_initial_one_is_off_at_first(opened, walk):
     """The left side and the initial estimate are both orange."""
     page = opened(walk, walk)
@@ -276,6 +282,7 @@ def test_the_skeletons_can_be_switched_and_the_initial_one_is_off_at_first(opene
     assert has_blue_and_orange() == [False, True]
 
 
+@pytest.mark.release
 def test_an_unsure_person_has_a_dashed_skeleton_and_a_question_mark(browser, tmp_path):
     pose, path, parts = filmed(*squats(1)), tmp_path / "page.html", []
     video, page = VideoSource(black_video(tmp_path, pose)), browser.new_page(offline=True)
@@ -292,6 +299,7 @@ def test_an_unsure_person_has_a_dashed_skeleton_and_a_question_mark(browser, tmp
     assert "1?" in page.text_content("#person") and "it is dim" in page.inner_text("#about")
 
 
+@pytest.mark.release
 def test_a_page_without_people_explains_neither_the_3d_view_nor_the_curves(browser, tmp_path):
     pose, path = filmed(*squats(1)), tmp_path / "page.html"
     video = VideoSource(black_video(tmp_path, pose))
@@ -303,6 +311,7 @@ def test_a_page_without_people_explains_neither_the_3d_view_nor_the_curves(brows
     assert page.is_hidden("#space-help") and page.is_hidden("#curve-help")
 
 
+@pytest.mark.release
 def test_the_angles_and_the_links_follow_the_shots_until_somebody_is_picked(browser, tmp_path):
     """Person 2 is in the first of three shots, and person 1 in the second."""
     joints, time = squats(2)

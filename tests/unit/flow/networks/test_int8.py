@@ -274,7 +274,7 @@ def test_a_finetuned_flow_is_int8_only_if_its_encoders_are(
         assert network.hardware["precision"] == ("int8" if is_int8 else network.precision)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_compiling_and_running_loads_no_telemetry_and_opens_no_connection(tmp_path):
     """The telemetry would also write files into the home folder. It is silent if CI is set."""
     code = """if True:
@@ -291,7 +291,7 @@ def test_compiling_and_running_loads_no_telemetry_and_opens_no_connection(tmp_pa
     assert output == b"True [] []\n" and not list(tmp_path.iterdir())
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_trained_raft_is_as_accurate_in_int8(downloads):
     weights, scene = downloads(FlowSettings().weights), make_scene(3, (256, 320), (5, -3))
     errors = {}
@@ -303,7 +303,7 @@ def test_the_trained_raft_is_as_accurate_in_int8(downloads):
     assert errors["int8"] < 1.1 * errors["float32"] < 0.3
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_int8_does_not_overflow_on_a_cpu_without_vnni(downloads):
     """oneDNN, which OpenVINO uses, can be limited to the instructions of an older CPU."""
     code = "import logging, sys; logging.basicConfig(level=20, stream=sys.stdout); "

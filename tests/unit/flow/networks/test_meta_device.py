@@ -56,7 +56,7 @@ def test_adaptation(model, scene):
     assert 100 < audit.peak_mb < estimate_inference_mb(*PAPER_SHAPE)
 
 
-@pytest.mark.parametrize("iterations", [2, pytest.param(20, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("iterations", [2, pytest.param(20, marks=pytest.mark.release)])
 def test_the_exact_finetuning_fits_into_5_gb_if_memory_is_short_and_never_waits(iterations):
     audit, n_waits = audit_finetuning("exact", PAPER_SHAPE, iterations, memory_mb=8000)
     assert 100 < audit.peak_mb < 5000 and not audit.mixed and n_waits == 0
@@ -117,6 +117,7 @@ def test_the_audit_counts_the_waits_of_torchvision(model):
     assert audit.n_waits >= 3
 
 
+@pytest.mark.release
 @pytest.mark.filterwarnings("ignore:.*copying from a non-meta parameter")
 @pytest.mark.parametrize("mode", ["exact", "fast"])
 def test_a_checkpoint_from_the_cpu_is_resumed_on_the_device(model, mode):

@@ -18,7 +18,7 @@ from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.finetune import finetune
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 # SEA-RAFT, WAFT, GMFlow, NeuFlow v2, RPKNet and PWC-Net.
 NAMES = ["sea_raft_s", "waft_twins_a2", "gmflow", "neuflow2", "rpknet", "pwcnet"]
 VIDEO = "resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"
@@ -48,7 +48,6 @@ def call_directly(model, frames):
         return model.eval()({"images": images[None]})["flows"][0, 0].permute(1, 2, 0).numpy()
 
 
-@pytest.mark.sweep
 @pytest.mark.parametrize("name", NAMES)
 def test_a_network_runs_in_both_methods_and_learns_and_ptlflow_loads_the_result(
     ptlflow, inputs, tmp_path, monkeypatch, name
@@ -108,7 +107,7 @@ def run_paper(video, flow, **keys):
     return poses[-1], np.asarray(flows[-1])
 
 
-@pytest.mark.parametrize("run", [run_guided, pytest.param(run_paper, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("run", [run_guided, run_paper])
 def test_its_raft_gives_the_pose_and_the_flow_of_our_own(downloads, request, run):
     """The frames are 120 px high, where ptlflow alone gives NaN."""
     estimates = request.config.rootpath / "resources/demo/mediapipe.npz"
@@ -124,7 +123,6 @@ def test_its_raft_gives_the_pose_and_the_flow_of_our_own(downloads, request, run
     assert np.abs(flows - expected).mean() < 3e-3 * np.abs(expected).mean()
 
 
-@pytest.mark.sweep
 def test_the_finetuning_lowers_the_error_of_gmflow(downloads, request):
     """Its weights are those of a frame interpolator. This is the demo's start, at 192 px."""
     demo = request.config.rootpath / "resources/demo"
@@ -153,7 +151,6 @@ def save_random(ptlflow, name, path, **hyperparameters):
     return state
 
 
-@pytest.mark.sweep
 @pytest.mark.parametrize(("name", "cached"), [("rapidflow", "weight_h"), ("craft", "pos_coder")])
 def test_weights_that_a_model_caches_are_trained(ptlflow, tmp_path, name, cached):
     """The exact mode first runs the model without gradients."""

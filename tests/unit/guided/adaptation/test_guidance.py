@@ -114,7 +114,7 @@ def make_walk(wall_contrast):
     return GuidedScene(frames, masks, pose, np.zeros(2)), true_flows
 
 
-@pytest.fixture(scope="module", params=["dis", pytest.param("raft", marks=pytest.mark.sweep)])
+@pytest.fixture(scope="module", params=["dis", pytest.param("raft", marks=pytest.mark.release)])
 def estimator(request):
     if request.param == "dis":
         return DIS

@@ -13,7 +13,7 @@ from benchmarks.mocap import read_recordings
 from flowpose.guided.refinement.flow_weights import sample_joint_flow
 from flowpose.types.pose import Repairs
 
-pytestmark = pytest.mark.sweep
+pytestmark = pytest.mark.release
 
 SEEDS = range(200)
 FAULTS = Rates(swap_all=0.03, swap_legs=0.03, swap_arms=0.03, outlier=0.02, missing=0.03)

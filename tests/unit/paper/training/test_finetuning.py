@@ -70,7 +70,7 @@ def test_the_network_starts_from_the_motion_of_the_pose(model):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mode", ["exact", "fast"])
+@pytest.mark.parametrize("mode", [pytest.param("exact", marks=pytest.mark.release), "fast"])
 def test_both_modes_learn_the_motion_of_the_pose(downloads, device, mode):
     """The pose moves 1.4 px otherwise than the person in the images."""
     raft = RaftNetwork(load_raft(downloads(FlowSettings().weights)).to(device), 4)

@@ -177,7 +177,7 @@ def test_each_frame_is_encoded_once_and_the_results_are_those_without_a_folder(m
     assert len(calls) == 2 * len(SCENE.frames) + 3
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.parametrize("batch_norm", ["frozen", "train"])
 def test_the_folder_changes_nothing_with_threads_or_batch_norm(tmp_path, two_threads, batch_norm):
     """The flow encodes each frame with one thread. PyTorch would round differently with both."""
