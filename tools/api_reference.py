@@ -19,6 +19,9 @@ After `pip install .`, `import flowpose` provides these names. For a flow networ
 `.[torch]`. [The example](docs/example.md) shows how they work together. In the examples below,
 `video` is `flowpose.steps.fetch_demo_video()`, and `weights` is a RAFT checkpoint.
 
+The API leaves the settings of your process alone. If other programs use the same cores, set
+[four environment variables](docs/cluster.md#a-busy-machine) first, or PyTorch becomes very slow.
+
 The classes in `flowpose.settings` have the keys of [a config](config/README.md): `FrameSettings`
 (`frames`), `EstimateSettings` (`estimators`), `FlowSettings` (`flows`), `FinetuningSettings`
 (`finetunings`), and `PoseSettings`, `PaperSettings` and `FilterSettings` (`refinements`)."""

@@ -12,16 +12,15 @@ sys.path.insert(0, str(HOME / "workflow" / "scripts"))
 # Otherwise, the jobs would prefer an installed flowpose, which may have other code.
 os.environ.update(PYTHONPATH=os.pathsep.join(filter(None, [sys.path[0], os.getenv("PYTHONPATH")])))
 
+from flowpose.threads import choose_thread_variables
 from planning.configuration import Config, locate_demo_files
 from planning.given_files import exit_on_input_error
 
 # Planning makes many objects, but little garbage. Searching it would take a tenth longer.
 gc.set_threshold(100_000)
 
-# The jobs inherit these. OpenCV would use all cores, but our images are too small to gain from it.
-os.environ.setdefault("OPENCV_FOR_THREADS_NUM", "1")
-# Idle threads of OpenBLAS sleep after 2**20 cycles. By default, each spins for a tenth of a second.
-os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "20")
+# The jobs inherit the variables below. A cluster's node sets them when it reads this file again.
+os.environ.update(choose_thread_variables(os.environ))
 # Pydantic would search all installed packages for plugins.
 os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "1")
 # Messages give advice for the command that the user has typed. The Makefile sets this, too.

@@ -14,6 +14,7 @@ import yaml
 import flowpose
 from flowpose.errors import FlowposeError, InputError, check, describe_error
 from flowpose.settings import Export, ExtractionSettings, merge
+from flowpose.threads import choose_thread_variables
 
 # These options are keys of the section `frames`.
 _FRAME_KEYS = ("start", "end", "step")
@@ -94,9 +95,8 @@ def _extract_many(
 def main() -> None:
     """Run the command. An error is one line, and gives a status other than 0."""
     os.environ["FLOWPOSE_COMMAND"] = "flowpose"
-    # Our own threads use all cores. Those of OpenCV and OpenBLAS would only spin while they wait.
-    os.environ.setdefault("OPENCV_FOR_THREADS_NUM", "1")
-    os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "20")
+    # NumPy, OpenCV and PyTorch are imported only later, so they still read these variables.
+    os.environ.update(choose_thread_variables(os.environ))
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     logging.basicConfig(format="Warning: %(message)s")
     status = logging.getLogger("flowpose.status")

@@ -1,6 +1,7 @@
 """Extracting many videos in worker processes (docs/data-set.md)."""
 
 import logging
+import os
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import closing, suppress
@@ -28,10 +29,10 @@ from flowpose.run.plan import VERSION, Plan
 from flowpose.run.video import Extraction
 from flowpose.settings import ExtractionSettings
 from flowpose.settings.parts import WORKER_MB
+from flowpose.threads import choose_thread_variables
 
 _WORKER_VARIABLES = {
     "TQDM_DISABLE": "1",
-    "OPENCV_FOR_THREADS_NUM": "1",
     # glibc then keeps the memory of freed arrays, and need not clear it for the next ones.
     "MALLOC_MMAP_THRESHOLD_": str(2**25),
     "MALLOC_TRIM_THRESHOLD_": str(2**28),
@@ -107,7 +108,8 @@ def extract_clips(data: DataSet, names: list[str], cores: int) -> dict[str, Outc
     # The workers must not all download these at once.
     locate_mediapipe()
     n_workers = min(data.keys.jobs or _count_workers(data.keys, cores), len(tasks))
-    variables = _WORKER_VARIABLES | {"OMP_NUM_THREADS": str(max(1, cores // n_workers))}
+    variables = _WORKER_VARIABLES | choose_thread_variables(os.environ)
+    variables["OMP_NUM_THREADS"] = str(max(1, cores // n_workers))
     extract = partial(_extract_clip, keeps_versions=keeps_versions)
     outcomes = {task.name: Outcome(f"{task.video}: not tried, as {_STOPPED}") for task in tasks}
     has_worked, n_failures = False, 0
