@@ -11,7 +11,7 @@ ONE_THREAD := OMP_NUM_THREADS=1 $(BIN)/python
 RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
-.PHONY: lint lint-python lint-workflow wheel bench scenes fusion-pairs train-fusion results-fusion docs animation lock
+.PHONY: lint lint-python lint-workflow wheel bench bench-busy scenes fusion-pairs train-fusion results-fusion docs animation lock
 .PHONY: results-wild results-dense results-demo results-paper results-cost results-clips results-h36m results-good-poses results-actions results-sintel results-long-scenes results-limbs results-page
 
 test: .venv/dev
@@ -102,10 +102,12 @@ faults: .venv/dev
 	FAULTS=20 $(BIN)/python -m pytest tests/workflow/test_faults.py
 
 # Compare the fast finetuning with the exact one, ptlflow in flowpose with a direct call, and other speeds with the authors' code.
+# Time a finetuning beside busy processes.
 # Also compare the flow of an own video with RAFT. With VIDEO=<file> alone, do only that, on this video.
 # BASELINE=<commit> compares the demo, VIDEO=<file or folder> or STUDY=<config>
 # with that commit: see benchmarks/bench_baseline.py. Each number is the median of REPEATS runs, by default 3.
 PRECISION ?= auto
+BENCH_BUSY := $(BIN)/python -m benchmarks.bench_busy
 BENCH_VIDEO_FLOW := $(ONE_THREAD) -m benchmarks.bench_video_flow
 bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(findstring scenes,$(STUDY)),$(RENDERED))
 ifdef BASELINE
@@ -115,10 +117,15 @@ else ifdef VIDEO
 	$(BENCH_VIDEO_FLOW) "$(VIDEO)"
 else
 	$(SNAKEMAKE) fetch
+	$(BENCH_BUSY)
 	$(BIN)/python -m benchmarks.bench_page
 	$(BENCH_VIDEO_FLOW) resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4
 	$(BIN)/python -m benchmarks.bench --device $(or $(DEVICE),cpu)
 endif
+
+# Only the finetuning beside busy processes.
+bench-busy: .venv/workflow
+	$(BENCH_BUSY)
 
 # Render the scenes of benchmarks/configs/scenes.yaml to data/scenes.
 scenes: .venv/scenes/installed
