@@ -2,11 +2,13 @@
 
 Snakemake runs the job `finetune` on one view of the demo, for 200 fast steps on two cores. The job
 runs with the variables of flowpose/threads.py, and in turns with PyTorch's own defaults. Both are
-timed beside two busy processes, and on idle cores. This writes results/bench_busy.csv.
+timed beside two busy processes and on idle cores, and must give the same weights. This needs Linux,
+and writes results/bench_busy.csv.
 """
 
 import csv
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -21,8 +23,10 @@ from benchmarks.measure import REPEATS, make_row, write_rows
 from tools import ROOT
 
 N_STEPS, N_CORES = 200, 2
-# A user's own variables win, so these bring back what OpenMP does without flowpose.
-OPENMP_DEFAULTS = {"GOMP_SPINCOUNT": "300000", "KMP_BLOCKTIME": "200"}
+# A user's own variable wins, so this brings back what OpenMP does without flowpose.
+OPENMP_DEFAULTS = {"GOMP_SPINCOUNT": "300000"}
+# This loop also ends if the benchmark is killed.
+BUSY_LOOP = "import os\nparent = os.getppid()\nwhile os.getppid() == parent: sum(range(10**5))"
 WEIGHTS = "demo/cam01/paper/mediapipe.quick-raft.fast/weights_1.pt"
 BENCHMARK_FILE = "demo/cam01/logs/finetune.mediapipe.quick-raft.fast.tsv"
 
@@ -30,7 +34,7 @@ BENCHMARK_FILE = "demo/cam01/logs/finetune.mediapipe.quick-raft.fast.tsv"
 @contextmanager
 def busy_processes(count: int) -> Iterator[None]:
     """Run processes that each use a whole core, until the end of the `with`."""
-    processes = [subprocess.Popen([sys.executable, "-c", "while True: pass"]) for _ in range(count)]
+    processes = [subprocess.Popen([sys.executable, "-c", BUSY_LOOP]) for _ in range(count)]
     try:
         yield
     finally:
@@ -51,15 +55,20 @@ def write_config(results: Path) -> None:
 
 def time_finetuning(results: Path, variables: Mapping[str, str]) -> float:
     """Train from the start, and return the job's time on the clock, s."""
-    for path in [*results.glob("checkpoints/*/*.checkpoint"), results / WEIGHTS]:
-        path.unlink(missing_ok=True)
-    command = [sys.executable, "-m", "snakemake", str(results / WEIGHTS), "--cores", str(N_CORES)]
+    weights = results / WEIGHTS
+    earlier = weights.read_bytes() if weights.exists() else None
+    if earlier:
+        weights.unlink()
+        shutil.rmtree(results / "checkpoints")
+    command = [sys.executable, "-m", "snakemake", str(weights), "--cores", str(N_CORES)]
     command += ["--configfile", str(results / "config.yaml")]
     done = subprocess.run(
         command, cwd=ROOT, env={**os.environ, **variables}, capture_output=True, text=True
     )
     if done.returncode:
         sys.exit(f"{done.stderr}\nThe finetuning has failed.")
+    if earlier and weights.read_bytes() != earlier:
+        sys.exit(f"With the variables {variables}, the finetuning has given other weights.")
     with (results / BENCHMARK_FILE).open() as file:
         return float(next(csv.DictReader(file, delimiter="\t"))["s"])
 
@@ -79,6 +88,9 @@ def compare(results: Path, n_busy: int) -> dict[str, object]:
 def main() -> None:
     # All child processes inherit these cores, so they compete on a larger machine, too.
     os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[:N_CORES])
+    # The variables of this shell would win over those of flowpose.
+    for name in ("GOMP_SPINCOUNT", "OMP_WAIT_POLICY", "KMP_LIBRARY"):
+        os.environ.pop(name, None)
     with tempfile.TemporaryDirectory() as folder:
         results = Path(folder)
         write_config(results)
