@@ -32,7 +32,7 @@ test-footage: .venv/dev
 
 # All that CI leaves out. It takes hours, and SLURM needs root.
 test-release: ONE_RUN :=
-test-release: test-variants test-conda test-browser test-slurm test-footage test-histories test-architectures test-pythons golden
+test-release: test-shapes test-variants test-conda test-browser test-slurm test-footage test-histories test-architectures test-pythons golden
 
 # The tests with the mark `release`: further data sets, other tools, rare failures, and many seeds.
 test-variants: .venv/dev .venv/ptlflow .venv/detectors .venv/trackeval .venv/mmaction

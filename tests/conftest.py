@@ -11,6 +11,8 @@ os.environ["OPENCV_FOR_THREADS_NUM"] = "1"
 os.environ["OMP_WAIT_POLICY"] = "PASSIVE"
 # Otherwise, each of a thousand jobs would compile the library again.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
+# Some tests run make. It must not inherit the options of the make that runs the tests.
+os.environ.pop("MAKEFLAGS", None)
 # The large imports make many objects, but no garbage.
 gc.set_threshold(100_000)
 
@@ -41,17 +43,7 @@ settings.load_profile("flowpose")
 
 
 # The slowest test files, the slowest first. If they ran last, the other workers would be idle.
-_LONGEST = [
-    "paper",
-    "demo",
-    "faults",
-    "histories",
-    "paper_toy",
-    "human36m_paper",
-    "api",
-    "sintel",
-    "reruns",
-]
+_LONGEST = ["paper", "api", "kept_results", "reruns", "demo", "human36m_paper", "shots", "command"]
 
 # METRO_14 joints of a man who stands with his arms out, relative to the middle of his hips, mm.
 _BODY_MM = [
