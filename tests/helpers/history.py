@@ -57,13 +57,12 @@ use rule * from flowpose as flowpose_*
 # The switches that edit flowpose: the stage, its old text, and the new one.
 EDITS = {
     "training code": ("finetune", "return draw_target(", "return 2 * draw_target("),
-    "training message": ("finetune", "the pose has nobody, so", "nobody is in the pose, so"),
+    "training message": ("finetune", 'problem = "', 'problem = "reworded: '),
     "harmless training code": ("finetune", "range(len(frames) - 1)", "range(0, len(frames) - 1)"),
     "filter code": ("filter_pose", "initial.header.time", "3 * initial.header.time"),
 }
 INITIAL_FLOW = "results/a/right/flows/own/flow_0.h5"
 WEIGHTS = "results/a/right/paper/toy.own.fast/weights_1.pt"
-GUIDED_POSE = "results/a/right/guided/toy.own.guided/pose_1.h5"
 
 
 def make_methods(on: Callable[[str], bool]) -> list[dict]:

@@ -298,7 +298,7 @@ def test_a_wrong_flow_for_the_crops_is_refused(demo, model, message):
         flowpose.steps.adapt_flow(*arguments, crop_flow={"model": model})
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_mediapipes_landmarks_give_the_same_as_arrays_as_files_and_from_a_model(demo, tmp_path):
     recording = np.load(file := ROOT / "resources/demo/mediapipe.npz")
     joints, points, scores = (recording[name][0] for name in ("world_m", "image_px", "visibility"))

@@ -106,7 +106,7 @@ def test_a_data_set_that_is_removed_leaves_the_table(two, tmp_path):
 def test_a_sequence_outside_the_config_is_not_a_target(project):
     run = project.snakemake("--dry-run", target="results/toy/nobody/frames.h5")
     assert not run.ok
-    assert "'nobody'" in run.text
+    assert re.search("sequence.*'nobody'", run.text) and "KeyError" not in run.text
 
 
 def test_a_result_of_a_sequence_outside_the_config_can_be_an_input(project):

@@ -70,7 +70,7 @@ def test_demo_gets_better(demo):
     assert "Nothing to be done" in demo.snakemake(*ONE_THREAD).text
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_fast_finetuning_lowers_the_error_of_rafts_flow(downloads):
     """One view of the demo at 192 px. With BatchNorm in training mode, this view got worse."""
     demo = yaml.safe_load((ROOT / "config" / "config.yaml").read_text())

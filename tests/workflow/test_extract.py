@@ -75,7 +75,7 @@ def test_two_runs_at_once_never_list_clips_of_two_settings(project):
     errors = "".join(run.communicate(timeout=120)[1].decode() for run in runs)
     assert "Traceback" not in errors
     # Neither run takes a result of the other for a file of the user's.
-    assert not re.search(r"Error: \S*out/\S+\.\w+: ", errors), errors
+    assert not re.search(r"out/\S+\.\w+: .*flowpose", errors), errors
     if (file := project.folder / "out/skeletons.pkl").exists():
         clips = pickle.loads(file.read_bytes())["annotations"]
         lengths = {clip["frame_dir"]: clip["total_frames"] for clip in clips}

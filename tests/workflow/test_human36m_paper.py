@@ -192,12 +192,16 @@ def run_the_papers_experiment(folder, server) -> list[float]:
 @pytest.mark.slow
 def test_the_papers_experiment_fetches_its_inputs_and_refines_metros_poses(folder, server):
     errors = run_the_papers_experiment(folder, server)
-    initial, once, twice = pd.read_csv(folder / SEQUENCES).itertuples()
+    table = pd.read_csv(folder / SEQUENCES).query("algorithm != 'filter'")
+    initial, once, twice = table.itertuples()
     assert initial.mpjpe_mm == pytest.approx(errors[0], abs=0.01)
     # METRO's errors are independent in each frame, so the method must reduce the jitter.
     assert once.accel_mm < 0.8 * initial.accel_mm
     # The paper's last cycle only finetunes RAFT.
     assert twice.mpjpe_mm == once.mpjpe_mm
+    # `make h36m` takes the same files. The next test runs it.
+    planned = run(folder, f"{TABLE} {FAST}", "-n", "--config", ONE_SUBJECT).jobs()
+    assert planned.keys() >= {"finetune_again", "adapt_flow"} and "fetch_metro" not in planned
 
 
 @pytest.mark.release

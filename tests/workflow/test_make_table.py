@@ -120,6 +120,7 @@ def test_ctrl_c_while_a_job_starts_prints_one_line(project):
     assert code and len(lines) <= 4 and lines[-2].startswith("Interrupted"), lines
 
 
+@pytest.mark.release
 def test_make_video_keeps_the_poses_after_ctrl_c_and_continues(project, downloads):
     for path in DETECTOR, LANDMARKS:
         (project.folder / path).parent.mkdir(parents=True)

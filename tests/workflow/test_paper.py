@@ -5,11 +5,27 @@ from pathlib import Path
 import h5py
 import numpy as np
 import pytest
+import torch
 import yaml
+from exact_raft import estimate_flow, finetune_toward
 from golden.random_raft import write_random_raft
-from golden_compare import CPU, LOSS_LATE, RAFT_PX, Row, absolute, as_rounded, relative
+from golden_compare import (
+    CPU,
+    LOSS_LATE,
+    RAFT_PX,
+    Row,
+    absolute,
+    as_rounded,
+    draw_targets,
+    relative,
+)
 from mini_human36m import locate_estimates
+from torchvision.models.optical_flow import raft_small
 from toy import ROOT, Project, new_project
+
+from flowpose.io.storage.flow_file import open_flows
+from flowpose.io.storage.frames_file import open_frames
+from flowpose.io.storage.pose_file import read_pose
 
 GOLDEN = ROOT / "tests" / "golden"
 CASE = "S9/Walking.60457274/"
@@ -79,6 +95,37 @@ def test_the_initial_flow_and_the_first_steps(tmp_path, golden):
     with h5py.File(project.folder / results / PAPER / "weights_1.h5") as h5:
         losses = h5["loss"][0]
     assert_agrees(relative("loss", losses, golden[f"{CASE}flow0/loss"][0, :2], LOSS_LATE))
+
+
+@pytest.mark.slow
+def test_both_cycles_compute_what_the_functions_of_make_golden_do(tmp_path):
+    """`make golden` calls the library directly. A small RAFT shows that the rules do the same."""
+    project, results = make_project(tmp_path), "results/golden/S9 Walking"
+    # The video has 256 px, so the limbs have the authors' 30 px in these frames.
+    project.set("frames", {"jpeg": True, "count": 3, "width": 128})
+    project.set("finetunings.exact.limb_width", "60 px")
+    project.set("flows.raft-exact", {"model": "raft_small", "weights": "small.pt", "iterations": 2})
+    torch.manual_seed(0)
+    torch.save((model := raft_small()).state_dict(), project.folder / "small.pt")
+    run = project.snakemake(target=f"{results}/{PAPER}/paper/flow_2.h5")
+    assert run.ok, run.text
+    with open_frames(project.folder / results / "frames.h5") as stored:
+        frames = list(stored)
+    cycles = {
+        "estimators/metro/pose_0.h5": f"{PAPER}/flow_1.h5",
+        f"{PAPER}/paper/pose_1.h5": f"{PAPER}/paper/flow_2.h5",
+    }
+    for pose_file, flow_file in cycles.items():
+        joints = read_pose(project.folder / results / pose_file).joints_2d
+        before = np.stack(list(estimate_flow(model.train(), frames, iterations=2)))
+        finetune_toward(model, frames, draw_targets(before, joints), epochs=2, iterations=2)
+        after = np.stack(list(estimate_flow(model, frames, iterations=2)))
+        with open_flows(project.folder / results / flow_file) as stored:
+            errors = np.abs(list(stored) - after).max(-1)
+        x, y = joints[0].round().astype(int).T
+        assert errors[0, y, x].max() < 1e-5 < 0.01 * np.abs(after - before)[0, y, x].max()
+        # Far from the person, a finetuned flow is rounded to 1/32 px.
+        assert errors.max() <= 1 / 64 + 1e-5
 
 
 @pytest.mark.release

@@ -68,6 +68,16 @@ def test_other_bones_repeat_the_training(paper, tmp_path):
 
 
 @pytest.mark.slow
+def test_another_refined_pose_repeats_only_the_second_training(paper, tmp_path):
+    project, target = paper.copy(tmp_path / "project"), f"{RESULTS}/paper/weights_2.pt"
+    project.set("refinements.paper.steps", 10)
+    run = project.snakemake(target=target)
+    assert run.ok and "finetune" not in run.jobs(), run.text
+    before, after = (torch.load(item.folder / target) for item in (paper, project))
+    assert not all(torch.equal(before[name], after[name]) for name in before)
+
+
+@pytest.mark.slow
 def test_a_finetuning_that_diverges_costs_no_earlier_training(paper, tmp_path):
     project, target = paper.copy(tmp_path / "project"), f"{RESULTS}/weights_1.pt"
     run = project.snakemake("--config", "finetunings={fast: {learning_rate: 1e30}}")

@@ -16,7 +16,7 @@ def test_arrays_survive_a_round_trip(tmp_path, rng):
 
 
 def test_a_missing_file_array_or_camera_is_named(tmp_path):
-    with pytest.raises(InputError, match=r"none.npz: "):
+    with pytest.raises(InputError, match=r"none.npz: .*no such"):
         read_npz(tmp_path / "none.npz")
     data = {"cameras": np.array(["left"]), "R": np.eye(3)}
     np.savez(tmp_path / "a.npz", **data)

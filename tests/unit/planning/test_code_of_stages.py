@@ -14,7 +14,6 @@ from planning.code_digest import SCRIPTS, digest_code
 from planning.networks import digest_library_code
 from planning.origin import digest_algorithm
 
-
 NETWORKS = SCRIPTS / "flowpose/flow/networks"
 # Some of the modules that compute each stage's result. The script imports most of them indirectly.
 NEEDED = {
@@ -46,8 +45,9 @@ def list_modules_of_flow(**keys):
 def test_a_stage_with_a_network_depends_on_its_own_code_and_on_no_unrelated_package(script):
     modules = list_modules(script)
     assert modules >= {f"stages.{script}", *NEEDED[script]}
-    other_method = "paper." if script == "adapt_flow" else "guided."
-    assert not [name for name in modules if name.startswith((*UNRELATED, other_method))]
+    other_methods = {"estimate_flow": ("paper.", "guided."), "adapt_flow": ("paper.",)}
+    forbidden = UNRELATED + other_methods.get(script, ("guided.",))
+    assert not [name for name in modules if name.startswith(forbidden)]
 
 
 def test_the_modules_that_repeat_no_training():

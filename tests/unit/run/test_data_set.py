@@ -148,7 +148,7 @@ def run_example(first_line):
     return variables
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_pipelines_of_the_docs_give_the_true_motion(out, monkeypatch):
     monkeypatch.chdir(out.parent)
     example = run_example("import numpy as np")
@@ -169,7 +169,7 @@ def test_the_pipelines_of_the_docs_give_the_true_motion(out, monkeypatch):
     assert (right - left).mean((0, 1)) == pytest.approx([130, 0], abs=1)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_official_lists_of_ucf101_become_labels():
     """As in the real ones, the classes are not sorted, and only the training lists have labels."""
     files = {
@@ -288,7 +288,7 @@ def test_a_second_run_takes_only_the_new_changed_and_unfinished_clips(capsys):
     assert re.search(r"same: .*heights.*skeletons.npz", capsys.readouterr().err)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_run_that_fails_keeps_the_lists_and_the_wish_to_overwrite():
     clip = write_clip("clips/a.mkv")
     extract()

@@ -384,7 +384,7 @@ def test_a_clip_that_another_run_has_changed_is_an_error(project):
 
 
 @pytest.mark.parametrize("held", ["out/golf/a", "out"])
-@pytest.mark.release
+@pytest.mark.slow
 def test_no_clip_changes_while_another_run_has_it_or_gathers_it(project, held):
     Path(held, ".flowpose").mkdir(parents=True)
     with ThreadPoolExecutor() as pool:
@@ -470,8 +470,8 @@ def take_step(project, step, keys, rng):
     return keys
 
 
-@pytest.mark.release
-@pytest.mark.parametrize("seed", range(int(os.environ.get("HISTORIES", 2))))
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(int(os.environ.get("HISTORIES", 1))))
 def test_a_random_history_ends_like_a_fresh_run(project, seed):
     rng, keys = random.Random(seed), BASE
     steps = ["key", "model", "video", "update", "failure", "kill", "kill", "two runs"]

@@ -92,6 +92,11 @@ def click_on_frame(page, t):
     page.wait_for_function(f"byId('remark').textContent.startsWith('frame {2 * t} ')")
 
 
+def is_hidden(page, selector):
+    """Playwright also calls an element hidden if the page does not have it."""
+    return page.locator(selector).count() == 1 and page.is_hidden(selector)
+
+
 def chart_values(page, panel):
     """The values above a chart of errors."""
     return page.locator("#errors > div").nth(panel).locator("span").all_inner_texts()
@@ -141,7 +146,7 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
     page.wait_for_function("video.readyState >= 2")
     assert page.inner_text("h1") == "<b>"
     assert re.search(r"\b0\.0\b.*\b4\.0 s", page.inner_text("#summary"))
-    assert page.is_hidden("#evaluation")
+    assert is_hidden(page, "#evaluation")
     assert page.evaluate("document.documentElement.scrollWidth") <= width
     knee = page.locator("#curves canvas").first
     knee.click(position={"x": 38 + (knee.bounding_box()["width"] - 52) / 4, "y": 50})
@@ -308,7 +313,7 @@ def test_a_page_without_people_explains_neither_the_3d_view_nor_the_curves(brows
     page.goto(path.as_uri())
     text = page.inner_text("body")
     assert "flowpose" in text and "3D" not in text
-    assert page.is_hidden("#space-help") and page.is_hidden("#curve-help")
+    assert is_hidden(page, "#space-help") and is_hidden(page, "#curve-help")
 
 
 @pytest.mark.release
@@ -333,9 +338,11 @@ def test_the_angles_and_the_links_follow_the_shots_until_somebody_is_picked(brow
         assert "not seen" not in page.inner_text("#curves") and count_people(page) == 1
     text = page.inner_text("body")
     assert "3 shots" in text and page.inner_text("#links a") == "shots.csv"
-    assert "truth" not in text and page.is_hidden("#truth-help") and page.is_hidden("#before-help")
+    assert (
+        "truth" not in text and is_hidden(page, "#truth-help") and is_hidden(page, "#before-help")
+    )
     slide_to(page, 90)
-    assert "Nobody" in page.inner_text("#about") and page.is_hidden("#curve-help")
+    assert "Nobody" in page.inner_text("#about") and is_hidden(page, "#curve-help")
     page.click("#tracks", position={"x": 30, "y": 22})
     slide_to(page, 60)
     assert "person 2" in page.inner_text("#about") and "not seen" in page.inner_text("#curves")

@@ -92,7 +92,7 @@ def test_a_missing_file_is_named(tmp_path):
 
 def test_a_file_that_is_not_hdf5_is_named(tmp_path):
     (tmp_path / "a.h5").write_text("no HDF5")
-    with pytest.raises(InputError, match=r"a.h5: .*damaged"):
+    with pytest.raises(InputError, match=r"a.h5: .*damaged.*delete"):
         read(tmp_path / "a.h5")
 
 

@@ -68,7 +68,7 @@ class Steps:
         ("fast", raft_small, "frozen"),
         ("exact", OneConvolution, "train"),
         # Only the large RAFT has BatchNorm.
-        pytest.param("fast", raft_large, "train", marks=pytest.mark.slow),
+        pytest.param("fast", raft_large, "train", marks=pytest.mark.release),
         pytest.param("exact", raft_large, "train", marks=pytest.mark.slow),
     ],
 )
