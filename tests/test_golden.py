@@ -44,7 +44,9 @@ def test_pose(name):
     assert_agreement(list(golden_check.check_pose(case)), 20)
 
 
+@pytest.mark.release
 def test_raft_step(weights):
+    """In CI, `make golden` makes this comparison."""
     case = golden_check.Case(GOLDEN / "raft_step_s0.npz")
     assert_agreement(list(as_rounded(golden_check.check_raft_step(case, weights), CPU)), 100)
 

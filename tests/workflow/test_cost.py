@@ -101,7 +101,7 @@ def test_check_computes_nothing_and_outdates_nothing(project):
     assert project.planned() == {} and project.planned(target="check") == run.jobs()
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_check_names_each_download_that_fails_and_where_to_put_it(project):
     downloads = {name: {"url": f"http://127.0.0.1:1/{name}.pth"} for name in ("one", "two")}
     small = project.config["flows"]["small"]
@@ -148,7 +148,7 @@ def test_its_job_stops_too_but_other_targets_run(long_training):
     assert run.ok and run.jobs() == {"assemble_truth": 1}, run.text
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_finetuning_does_not_begin_without_the_space_that_check_states(long_training):
     long_training.edit("workflow/scripts/planning/cost.py", "_BYTES = 8", "_BYTES = 10**12")
     run = long_training.snakemake("--config", "device=cpu", target=["check", "table"])
@@ -158,7 +158,7 @@ def test_a_finetuning_does_not_begin_without_the_space_that_check_states(long_tr
     assert not run.ok and "the training begins" not in run.text
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_the_ablation_of_the_papers_terms_shares_the_first_finetuning(h36m):
     """Five rows repeat the second finetuning, and four both. One more row needs none."""
     project = Project(h36m.folder, [H36M, "config/ablation_paper.yaml"])

@@ -35,6 +35,7 @@ def run_another(project, *arguments, target=TABLE):
     return Project(project.folder, "config/another.yaml").snakemake(*arguments, target=target)
 
 
+@pytest.mark.release
 def test_a_data_set_that_fails_leaves_the_tables_of_others(project):
     add_another(project)
     before = (project.folder / TABLE).read_bytes()
@@ -87,6 +88,7 @@ def test_a_data_set_can_update_its_table_while_another_writes_the_shared_tables(
     assert run.ok and run.jobs() == {"make_tables": 1}, run.text
 
 
+@pytest.mark.release
 def test_a_report_shows_its_own_data_set(two):
     run = run_another(two, "--report", "another.html", target="results/another/table.csv")
     assert run.ok, run.text

@@ -40,6 +40,7 @@ def interrupt_command(project, clip, number):
     return process.communicate(timeout=60)[1].decode()
 
 
+@pytest.mark.release
 def test_no_interruption_and_no_number_of_shards_repeats_a_clip(project):
     assert "Interrupted" in interrupt_command(project, 1, signal.SIGTERM).splitlines()[-1]
     interrupt_command(project, 3, signal.SIGKILL)

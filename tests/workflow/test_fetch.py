@@ -74,6 +74,7 @@ def test_a_video_and_weights_are_fetched_once(tmp_path):
     assert (project.folder / DOWNLOADS / "raft" / "models" / "raft.pth").stat().st_size > 1_000_000
 
 
+@pytest.mark.release
 def test_a_new_archive_replaces_all_members_of_the_old_one(tmp_path):
     """The folder of keypoints is read whole."""
     project = Project(tmp_path / "project")

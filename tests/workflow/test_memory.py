@@ -66,7 +66,7 @@ def test_jobs_ask_for_what_they_may_hold(project):
 
 
 @pytest.mark.parametrize(("jobs_that_fit", "side_by_side"), [(2, True), (1.5, False)])
-@pytest.mark.slow
+@pytest.mark.release
 def test_as_many_jobs_run_as_the_machine_holds(project, machine, jobs_that_fit, side_by_side):
     """This needs no options."""
     machine(int(jobs_that_fit * (asked(project) + FUSION_MB + 10)))

@@ -97,6 +97,7 @@ def test_another_video_of_the_same_name_is_refused(project, tmp_path):
     assert re.search(".*".join(map(re.escape, names)), run.text), run.text
 
 
+@pytest.mark.release
 @pytest.mark.parametrize(
     ("named", "name"),
     [

@@ -76,6 +76,7 @@ def expected(clip, network):
     return bootstrap(clip, network)
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("name", SETTINGS)
 def test_a_cycle_gives_the_same_numbers(clip, network, expected, name):
     with SETTINGS[name]():

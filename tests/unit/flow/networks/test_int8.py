@@ -160,7 +160,7 @@ def test_encoders_that_were_trained_are_not_compiled(weights, tmp_path, keys):
     assert not (tmp_path / "int8").exists()
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_finetuned_network_compiles_to_the_same_encoders(weights, int8):
     """That happens if the cache is deleted between two jobs."""
     model, frame = load_raft(weights, "raft_small"), make_scene(2).frames[0]

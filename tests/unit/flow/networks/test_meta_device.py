@@ -136,6 +136,7 @@ def test_a_checkpoint_from_the_cpu_is_resumed_on_the_device(model, mode):
     assert len(saved[3].losses) == 3 and saved[2].optimizer["param_groups"][0]["foreach"]
 
 
+@pytest.mark.release
 def test_storing_all_activations_takes_13_6_gb_as_estimated(model):
     with Audit() as audit:
         images = torch.empty(2, 3, 1008, 1000, device="meta")
