@@ -6,9 +6,11 @@ python -m tools.result_tables EXPERIMENT
 the experiment has begun without results/.cache/encodings and results/checkpoints.
 """
 
+import json
 import re
 import sys
 from collections.abc import Iterator, Sequence
+from functools import cache
 from pathlib import Path
 
 import numpy as np
@@ -19,9 +21,9 @@ from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
 from flowpose.geometry.camera import rotate_from_crop_camera
 from flowpose.geometry.joint_angles import angle_differences, joint_angles
 from flowpose.geometry.skeletons import METRO_14
+from flowpose.io.storage.hdf5 import open_file, read_text_attribute
 from flowpose.io.storage.pose_file import read_pose
 from flowpose.io.storage.truth_file import read_truth
-from planning.records import read_record
 from tools import ROOT
 from tools.pages import make_table, mark_lowest, write_results
 from tools.results_page import write_results_page
@@ -65,10 +67,9 @@ def sum_time(row: pd.Series) -> float:
     """
     if pd.isna(row.n_frames):
         return np.nan
-    dataset = f"results/{row.dataset}"
-    sequence = Path(dataset, row.sequence)
+    sequence = Path("results", row.dataset, row.sequence)
     method = ".".join(str(part).removesuffix(".0") for part in row[_ID_COLUMNS].dropna())
-    needed = list_ancestors(dataset, f"{sequence}/scores/{method}.h5")
+    needed = list_ancestors(f"{sequence}/scores/{method}.h5")
     seconds = []
     logs = sequence.glob("logs/*.log")
     for log in (path.read_text() for path in logs if not _POSE_LOG.match(path.name)):
@@ -80,10 +81,16 @@ def sum_time(row: pd.Series) -> float:
     return sum(seconds) if seconds else np.nan
 
 
-def list_ancestors(dataset: str, path: str) -> set[str]:
+@cache
+def list_ancestors(path: str) -> set[str]:
     """List all files from which a result was made, directly or not."""
-    inputs = record.inputs if (record := read_record(dataset, path)) else ()
-    return set(inputs).union(*(list_ancestors(dataset, name) for name in inputs))
+    # The inputs of weights_1.pt are in the attributes of weights_1.h5.
+    result = Path(path).with_suffix(".h5")
+    if not (path.startswith("results/") and result.is_file()):
+        return set()
+    with open_file(result) as h5:
+        inputs = json.loads(read_text_attribute(h5, "inputs"))
+    return set(inputs).union(*map(list_ancestors, inputs))
 
 
 def read_means(dataset: str, titles: dict[str, str] | None = None) -> dict[str, pd.Series]:

@@ -126,8 +126,15 @@ def test_random_histories(installation, tmp_path, direction):
     for number, switch in enumerate(islice(cycle(SWITCHES[::direction]), n_histories), 1):
         rng, goal, events = random.Random(f"{direction} {number}"), history.switches ^ {switch}, []
         try:
+            needs_force = False
             for step in draw_steps(rng, switch):
+                # This is the only case of docs/results.md, "When the dates are wrong", in here.
+                if step in ("no result", "no flows") and set(events) & {*SWITCHES, *TRIALS}:
+                    needs_force = True
                 events += take_step(history, step, rng).split(", ")
+            if needs_force:
+                succeed(history, "--forceall")
+                events.append("--forceall at the end")
             check_end(history)
             print(f"{number} passed: {', '.join(events)}", flush=True)
         except (AssertionError, OSError) as error:
@@ -223,12 +230,14 @@ def test_a_bad_settings_file_does_not_hide_a_change(history, damage):
 
 
 @pytest.mark.release
-def test_a_new_flow_reaches_the_table_even_if_it_is_deleted_before(history):
-    """Snakemake then has no date to compare."""
+def test_a_forced_run_brings_a_new_flow_to_the_table_if_the_flow_was_deleted_before(history):
+    """Snakemake then has no date to compare. docs/results.md gives this remedy."""
     history.switch("epochs")
     succeed(history, LAST_FLOW)
     delete_flows(history)
-    history.check_table()
+    succeed(history, "--forceall")
+    history.compare_tables()
+    assert len(history.list_trainings()) == 2
 
 
 @pytest.mark.release
@@ -282,6 +291,17 @@ def test_two_networks_may_have_files_of_the_same_names(history):
 
 
 # --- Copied and adopted results ---
+
+
+def test_a_forced_run_mends_touched_results_and_repeats_no_training(history):
+    """The new settings concern only the pose, which the single finetuning does not read."""
+    history.switch("steps")
+    succeed(history, "--until", "write_settings")
+    succeed(history, "--touch")
+    assert history.planned() == {}
+    assert "reusing" in succeed(history, "--forceall")
+    history.compare_tables()
+    assert len(history.list_trainings()) == 1
 
 
 @pytest.mark.release

@@ -70,8 +70,7 @@ def test_results_are_current_wherever_the_workflow_lies(finished, tmp_path):
 def test_results_can_be_adopted_by_a_module(finished, tmp_path):
     """Its settings files differ, because it knows the user's files by their paths and dates."""
     folder = without_sources(finished, tmp_path / "user", "profiles")
-    config = CONFIG | {"allow_outdated": True}
-    project, table = deploy(folder, repr(str(SNAKEFILE)), config), "results/toy/table.tex"
+    project, table = deploy(folder, repr(str(SNAKEFILE)), CONFIG), "results/toy/table.tex"
     assert project.snakemake("--until", "flowpose_write_settings", target=table).ok
     assert project.snakemake("--touch", target=table).ok
     report = ["--report", "report.zip", "--report-after-run"]

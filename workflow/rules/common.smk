@@ -371,6 +371,18 @@ def all_scores(w):
     return [path for sequence in dataset.sequences for path in scores_of(sequence)]
 
 
+def logs_of_inputs(w):
+    """The logs of the jobs that compare a user's estimates, flows and labels with their video."""
+    jobs = ["extract_frames", "assemble_truth"]
+    jobs += [f"assemble_estimates.{name}" for name in study.list_names("estimator")]
+    jobs += [f"import_flow.{name}" for name, flow in dataset.flows.items() if flow.folder]
+    return [
+        f"{item.folder}/logs/{job}.log"
+        for item in dataset.sequences.values()
+        for job in jobs + ["assemble_true_flow"] * bool(item.true_flow)
+    ]
+
+
 def has_other_content(path, original):
     path, original = Path(path), Path(original)
     return not (path.exists() and original.exists()) or path.read_bytes() != original.read_bytes()

@@ -45,8 +45,6 @@ rule draw_methods:
         code=code("draw_methods"),
         settings=settings("tables"),
         scores=all_scores,
-        # Its job checks that the scores are not outdated.
-        table=f"{DATASET}/table.csv",
     output:
         report(
             f"{DATASET}/figure.png",

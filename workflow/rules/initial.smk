@@ -40,7 +40,7 @@ rule assemble_estimates:
         video=video,
         # A given height only silences this job's warning about the person's size. The results are
         # the same, so a new height does not repeat the job.
-        ancient_height=lambda w: ancient(settings("sequences/{sequence}/height").format(**w)),
+        height=lambda w: ancient(settings("sequences/{sequence}/height").format(**w)),
     output:
         pose=INITIAL_POSE,
         keypoints=KEYPOINTS,

@@ -28,8 +28,8 @@ ALGORITHMS["paper"] = Algorithm(
 rule finetune:
     """Train the network toward its own flow, with the motion of the pose drawn over it.
 
-    Each training is kept in results/checkpoints, and named after what it is made from. If it is
-    there already, this job only copies the weights, or continues after the last epoch.
+    Each training is kept in results/checkpoints, and named by the content of what it reads. If it
+    is there already, this job only copies the weights, or continues after the last epoch.
     """
     input:
         unpack(lambda w: pretrained(w.flow)),

@@ -1,7 +1,8 @@
 # The errors of each frame and joint, and their means in tables.
-from planning.outdated_scores import COPIED_TABLES, has_unchecked_settings
 
 GATHERED = f"{SEQUENCE}/scores/.gathered"
+# The tables of the last run are copied to the top of the results.
+COPIED_TABLES = "table.csv", "table.md", "sequences.csv"
 
 
 rule score:
@@ -63,7 +64,6 @@ rule make_tables:
         scores=all_scores,
         gathered=lambda w: expand(GATHERED, sequence=list(dataset.sequences)),
         missing=missing_files,
-        trigger=lambda w: run_if(has_unchecked_settings(DATASET)),
     output:
         csv=report(
             f"{DATASET}/table.csv",
@@ -95,6 +95,7 @@ rule make_tables:
         ENVIRONMENT
     params:
         contents=lambda w: dataset.describe_tables(),
+        input_logs=logs_of_inputs,
     script:
         "../scripts/tables/make_tables.py"
 

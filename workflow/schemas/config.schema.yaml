@@ -2010,11 +2010,6 @@ properties:
     default: false
     description: '`true` skips sequences whose files are missing'
     type: boolean
-  allow_outdated:
-    default: false
-    description: '`true` writes the tables without [checking their scores](../docs/results.md#the-check-before-a-table).
-      They then say so'
-    type: boolean
   metrics:
     anyOf:
     - items:

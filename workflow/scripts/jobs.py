@@ -17,17 +17,14 @@ from itertools import product
 from pathlib import Path
 from typing import Any
 
-from flowpose.errors import DOES_NOT_FIT, FlowposeError, check
+from flowpose.errors import FlowposeError, check
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.io.storage.provenance import Provenance, get_software_versions
 from flowpose.io.storage.user_files import delete_bytecode, digest_network
 from flowpose.settings import VideoSettings
-from planning.code_digest import digest_value, list_edited
+from planning.code_digest import digest_training, digest_value, list_edited
 from planning.given_files import digest_file
-from planning.later_results import backdate_later_results
-from planning.origin import Origin, digest_settings, join_origins
-from planning.records import read_origin, write_records
 
 # Snakemake has written the job's inputs and parameters into this file. Python may start much later.
 _SCRIPT = Path(sys.argv[0])
@@ -62,7 +59,7 @@ def job(snakemake) -> Iterator[Provenance]:
     # The log itself cannot be the lock, because Snakemake deletes it before each job.
     with exclusive(log.with_name(f".{log.stem}.lock")), logged(snakemake):
         provenance = _collect_provenance(snakemake)
-        origin = find_origin(snakemake, provenance)
+        _check_unchanged(snakemake, provenance.inputs)
         for path in map(Path, snakemake.input):
             if path.name == FOLDER_MANIFEST:
                 check_folder(path)
@@ -76,16 +73,6 @@ def job(snakemake) -> Iterator[Provenance]:
             for output in filter(Path.is_file, map(Path, snakemake.output)):
                 output.unlink()
             raise
-        dataset, outputs = snakemake.config["folder"], list(map(str, snakemake.output))
-        write_records(dataset, outputs, provenance.inputs, _read_misfits(log), origin)
-        if sequence := snakemake.wildcards.get("sequence"):
-            backdate_later_results(dataset, sequence, outputs)
-
-
-def _read_misfits(log: Path) -> list[str]:
-    """Read the warnings that a table has to repeat, without their date and time."""
-    lines = log.read_text("utf-8", errors="replace").splitlines()
-    return [line.split(maxsplit=2)[2] for line in lines if DOES_NOT_FIT in line]
 
 
 def read_settings(path: str) -> dict[str, Any]:
@@ -115,23 +102,15 @@ def get_video_settings(values: Mapping[str, Any]) -> VideoSettings:
     return VideoSettings(**{name: values[name] for name in names})
 
 
-def find_origin(snakemake, provenance: Provenance) -> Origin:
-    """Hash the given files, the settings and the code of a job, and of all jobs before it.
+def digest_training_code(snakemake, provenance: Provenance) -> str:
+    """Hash the code that a finetuning runs: the training, and the network with a user's files.
 
     Raises:
-        InputError: Its code or its inputs have changed after the planning.
+        InputError: The job's code or its inputs have changed after the planning.
     """
     _check_unchanged(snakemake, provenance.inputs)
-    settings = _read_all_settings(snakemake)
-    names = {str(path): name for name, path in snakemake.input.items()}
-    origins = [(name, Origin(str(value))) for name, value in snakemake.params.items()]
-    for path, sha256 in provenance.inputs.items():
-        if path in settings:
-            origin = digest_settings(settings[path])
-        else:
-            origin = read_origin(snakemake.config["folder"], path, sha256)
-        origins.append((names.get(path, ""), origin))
-    return join_origins(origins)
+    network = _read_json(snakemake.input.network)
+    return digest_value([digest_training(network["code"]), list(network["network"].values())])
 
 
 def get_cache(snakemake, frames=None):
@@ -291,10 +270,8 @@ def _collect_provenance(snakemake) -> Provenance:
         for path, content in settings.items()
         if content["values"]
     }
-    # The outputs do not depend on these inputs.
-    names = [name for name, _ in snakemake.input.items() if name.startswith("ancient_")]
-    ignored = [snakemake.input.get(name) for name in ("trigger", *names)]
-    paths = [str(path) for path in snakemake.input if path not in ignored]
+    # The trigger only makes a job run. No output depends on its content.
+    paths = [str(path) for path in snakemake.input if path != snakemake.input.get("trigger")]
     return Provenance(
         stage=snakemake.rule,
         parameters=values | dict(snakemake.params.items()),

@@ -10,9 +10,8 @@ import pytest
 
 from flowpose.people.writers import POSE_WRITERS
 from flowpose.settings import FlowSettings
-from planning.code_digest import SCRIPTS, digest_code
+from planning.code_digest import SCRIPTS, digest_code, digest_modules, digest_training
 from planning.networks import digest_library_code
-from planning.origin import digest_algorithm
 
 NETWORKS = SCRIPTS / "flowpose/flow/networks"
 # Some of the modules that compute each stage's result. The script imports most of them indirectly.
@@ -51,10 +50,11 @@ def test_a_stage_with_a_network_depends_on_its_own_code_and_on_no_unrelated_pack
 
 
 def test_the_modules_that_repeat_no_training():
-    code = digest_code("paper/finetune.py") | digest_library_code(FlowSettings(), uses_conda=True)
+    network = digest_library_code(FlowSettings(), uses_conda=True)
+    code = digest_modules("flowpose.stages.finetune") | network
     hardware = "_utils.devices _utils.memory flow.networks.disk_cache"
     files = "paper.training.checkpoints paper.training.loss_log"
-    ignored = name_modules(code) - name_modules(digest_algorithm(code))
+    ignored = name_modules(code) - name_modules(digest_training(network))
     assert ignored == {*hardware.split(), *files.split()}
 
 

@@ -109,7 +109,6 @@ WITHOUT_EFFECT = ("custom", "device", "downloads", "exports", "extract", "result
 # those of the sequences.
 CONCERNS = {
     "action": "",
-    "allow_outdated": "",
     "dataset": "",
     "methods": "method",
     "metrics": "",

@@ -15,7 +15,7 @@ with job(snakemake) as provenance:
     estimate = assemble_estimates(
         found["keypoints"],
         found.get("pose"),
-        get_video_settings(values | read_settings(inputs.ancient_height)),
+        get_video_settings(values | read_settings(inputs.height)),
         header=header,
         video=inputs.video,
         calibrated_size=tuple(size) if size else None,

@@ -8,11 +8,11 @@ from flowpose.io.storage.frames_file import open_frames, read_header
 from flowpose.io.storage.loss_file import write_loss
 from flowpose.io.storage.pose_file import read_pose
 from flowpose.paper.training.checkpoints import CheckpointFile, resumable_training
+from flowpose.paper.training.fingerprint import compute_fingerprint
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages._fingerprint import compute_fingerprint, identify_estimates
 from flowpose.stages.finetune import configure_for_training, finetune
 from jobs import (
-    find_origin,
+    digest_training_code,
     get_cache,
     get_device,
     job,
@@ -39,12 +39,8 @@ with (
     cache = get_cache(snakemake, frames)
     with open_network(flow, inputs.get("weights") or None, device, threads, cache) as network:
         # Only now is all code loaded, so that a later edit cannot reach the training.
-        data, code = find_origin(snakemake, provenance)
-        # The later cycles differ by the weights that they start from.
-        if not snakemake.wildcards.get("cycle"):
-            own_flows = [flows[0]] if flow.file else []
-            data += identify_estimates(checkpoints / "estimates" / data, pose, header, own_flows)
-        name = compute_fingerprint(data, network)
+        code = digest_training_code(snakemake, provenance)
+        name = compute_fingerprint(frames, header, pose, flows, network, flow, settings)
         file = CheckpointFile(checkpoints / code / f"{name}.checkpoint", network.hardware)
         with resumable_training(
             file,

@@ -33,6 +33,16 @@ _IGNORED_FILES = (
 )
 # A module's data files, such as a network's weights, have its name, and are in the same folder.
 _DATA_SUFFIXES = (".html", ".js", ".npz", ".onnx")
+# A finetuning imports these modules, but they only deal with hardware, caches and logs.
+_NOT_PART_OF_TRAINING = {
+    "flowpose/_utils/devices.py",
+    "flowpose/_utils/memory.py",
+    "flowpose/flow/networks/disk_cache.py",
+    "flowpose/flow/networks/int8/cache.py",
+    "flowpose/flow/networks/int8/compiled.py",
+    "flowpose/paper/training/checkpoints.py",
+    "flowpose/paper/training/loss_log.py",
+}
 # The variables for the parts of an error message.
 _MESSAGE_NAMES = ("where", "problem", "remedy")
 
@@ -64,9 +74,26 @@ def digest_files(files: Iterable[Path]) -> dict[str, str]:
     return {path.as_posix().removeprefix(folder): _digest_module(path) for path in files}
 
 
-def digest_without_messages(name: str) -> str:
-    """Hash a file that `digest_files` has named, without the texts of its logs and errors."""
-    return _add_data_files(SCRIPTS / name, _parse(SCRIPTS / name).without_messages)
+def digest_training(network_code: Mapping[str, str]) -> dict[str, str]:
+    """Hash the files whose edit changes what a finetuning computes from the same inputs.
+
+    These are the job's script, the training with its imports, and the network. The texts of logs
+    and errors do not count. Neither do the readers of files, because the fingerprint of a
+    finetuning has the arrays that they have read.
+
+    Args:
+        network_code: The digests of the network's modules, and the version of its package.
+
+    Returns:
+        The digests, by the paths of the files.
+    """
+    script = digest_files([SCRIPTS / "paper/finetune.py"])
+    code = {**script, **digest_modules("flowpose.stages.finetune"), **network_code}
+    return {
+        name: _digest_without_messages(SCRIPTS / name) if name.endswith(".py") else digest
+        for name, digest in code.items()
+        if name not in _NOT_PART_OF_TRAINING
+    }
 
 
 def digest_value(value: object) -> str:
@@ -100,6 +127,10 @@ def list_code(*files: Path) -> list[Path]:
 def _digest_module(path: Path) -> str:
     """Hash the code of a module and its data files, as 12 hexadecimal digits."""
     return _add_data_files(path, _parse(path).digest)
+
+
+def _digest_without_messages(path: Path) -> str:
+    return _add_data_files(path, _parse(path).without_messages)
 
 
 def _add_data_files(path: Path, digest: str) -> str:

@@ -284,11 +284,6 @@ class Config(SequenceSettings):
         "the [files](../docs/exports.md) that a run without a target makes",
     )
     allow_missing: bool = key(False, "`true` skips sequences whose files are missing")
-    allow_outdated: bool = key(
-        False,
-        "`true` writes the tables without [checking their scores]"
-        "(../docs/results.md#the-check-before-a-table). They then say so",
-    )
     metrics: Annotated[list[MetricName], Field(min_length=1)] | None = key(
         None,
         "the [metrics](../docs/results.md#metrics) of the tables and of "

@@ -146,8 +146,6 @@ class Dataset:
             for name, item in self._all.items()
         }
         notes = [ABOUT_JOINTS if self.config.threedpw else self._describe_protocol()]
-        if self.config.allow_outdated:
-            notes.append("The scores were not checked: they may come from other settings or code.")
         return {
             "dataset": self.config.dataset,
             "methods": rows,

@@ -7,12 +7,13 @@ from flowpose.evaluation.tables.text_tables import write_main_table, write_text_
 from flowpose.io.storage.tables import write_csv
 from flowpose.viz.differences import draw_differences
 from jobs import job
-from planning.outdated_scores import check_scores
+from planning.misfits import read_misfits
 
 with job(snakemake):
     inputs, params, output = snakemake.input, snakemake.params, snakemake.output
-    misfits = check_scores(snakemake.config, inputs.scores, [inputs.settings, inputs.code])
-    study = StudyDescription.from_dict(params.contents | {"misfits": misfits})
+    study = StudyDescription.from_dict(
+        params.contents | {"misfits": read_misfits(params.input_logs)}
+    )
     means = read_means(study, list(inputs.scores))
     summary = build_summary(study, means)
     write_csv(build_table(study, summary), output.csv)

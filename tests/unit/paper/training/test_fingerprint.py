@@ -1,6 +1,7 @@
 """The fingerprint changes with all that decides the finetuned weights, and with nothing else."""
 
 import sys
+from copy import deepcopy
 from dataclasses import replace
 
 import numpy as np
@@ -13,12 +14,32 @@ from torchvision.models.optical_flow import raft_small
 from flowpose.flow.networks.network import open_network
 from flowpose.geometry.frames import CropTransform
 from flowpose.paper.training.checkpoints import TrainingOptions
+from flowpose.paper.training.fingerprint import compute_fingerprint
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages._fingerprint import compute_fingerprint, identify_estimates
 from flowpose.stages.finetune import configure_for_training, finetune
+from flowpose.types.pose import PaperVariables
 from planning.code_digest import SCRIPTS, digest_modules
 
 SCENE = make_scene(3)
+
+
+def fingerprint(**changes):
+    arguments = {
+        "frames": SCENE.frames,
+        "header": SCENE.header,
+        "pose": SCENE.pose,
+        "flows": SCENE.true_flows,
+        "network": make_network(),
+        "flow_settings": FlowSettings(model="here/my.py:build"),
+        "settings": FinetuningSettings(),
+    }
+    return compute_fingerprint(**arguments | changes)
+
+
+def change_last_bit(values):
+    changed = np.array(values)
+    changed.reshape(-1)[-1:].view(np.uint8)[0] ^= 1
+    return changed
 
 
 @pytest.mark.parametrize(
@@ -33,32 +54,30 @@ SCENE = make_scene(3)
 def test_the_weights_count_and_so_does_which_of_them_are_trained(edit):
     network = make_network()
     edit(network.model)
-    assert compute_fingerprint("a", network) != compute_fingerprint("a", make_network())
+    assert fingerprint(network=network) != fingerprint()
 
 
-def test_the_origin_counts_and_the_hardware_does_not():
-    own = compute_fingerprint("a", make_network())
-    on_gpu = replace(make_network(), device="A100", precision="bfloat16")
-    assert compute_fingerprint("a", on_gpu) == own != compute_fingerprint("b", on_gpu)
-
-
-def test_estimates_keep_their_name_unless_they_change_by_more_than_rounding(tmp_path):
-    def identify(header=SCENE.header, flow=SCENE.true_flows[0], **changes):
-        return identify_estimates(tmp_path, replace(SCENE.pose, **changes), header, [flow])
-
-    (tmp_path / "cut off.json").write_text("[[")
-    first, points = identify(), SCENE.pose.joints_2d
-    centre = points.mean((0, 1))
+def test_each_input_counts_to_the_last_bit():
+    keypoints = PaperVariables(keypoints=np.ones((3, 15, 3)))
     others = [
-        identify(joints_2d=points + 1),
-        identify(joints_2d=centre + 1.05 * (points - centre)),
-        identify(joints_2d=points + np.array([0.3, -0.3, 0.3])[:, None, None]),
-        identify(joints_3d=SCENE.pose.joints_3d + (0, 0, 0.03)),
-        identify(header=replace(SCENE.header, crop=CropTransform((2, 0, 128, 128)))),
-        identify(flow=1.2 * SCENE.true_flows[0]),
+        fingerprint(frames=change_last_bit(SCENE.frames)),
+        fingerprint(flows=change_last_bit(SCENE.true_flows)),
+        fingerprint(pose=replace(SCENE.pose, joints_2d=change_last_bit(SCENE.pose.joints_2d))),
+        fingerprint(pose=replace(SCENE.pose, paper=keypoints)),
+        fingerprint(header=replace(SCENE.header, crop=CropTransform((0, 0, 64, 64), (2.0, 2.0)))),
+        fingerprint(flow_settings=FlowSettings(model="here/my.py:other")),
+        fingerprint(flow_settings=FlowSettings(model="here/my.py:build", iterations=3)),
+        fingerprint(flow_settings=FlowSettings(model="here/my.py:build", precision="tf32")),
+        fingerprint(settings=FinetuningSettings(epochs=4)),
     ]
-    assert len({first, *others}) == 7
-    assert identify(joints_2d=1.002 * points, flow=0.99 * SCENE.true_flows[0]) == first
+    assert len({fingerprint(), *others}) == 1 + len(others)
+
+
+def test_copies_the_hardware_and_the_folder_of_a_network_do_not_count():
+    on_gpu = replace(make_network(), device="A100", precision="bfloat16")
+    moved = FlowSettings(model="there/my.py:build", files=["there/config.yaml"])
+    copy = deepcopy(SCENE.pose)
+    assert fingerprint(network=on_gpu, flow_settings=moved, pose=copy) == fingerprint()
 
 
 def test_the_stage_and_the_network_import_all_code_that_a_training_runs(tmp_path):

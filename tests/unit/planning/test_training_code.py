@@ -1,4 +1,4 @@
-"""Which changes cost a training."""
+"""Which edits of the code cost a training."""
 
 import shutil
 
@@ -6,17 +6,14 @@ import pytest
 
 from flowpose.settings import FlowSettings
 from planning import code_digest
-from planning.code_digest import SCRIPTS, digest_modules
-from planning.given_files import digest_file
+from planning.code_digest import SCRIPTS, digest_training
 from planning.networks import digest_library_code
-from planning.origin import Origin, digest_algorithm, digest_settings, join_origins
-from planning.records import read_origin, write_records
 
 INT8, PTLFLOW = FlowSettings(precision="int8"), FlowSettings(model="ptlflow:gma")
 
 
-def list_code(flow):
-    return digest_modules("flowpose.stages.finetune") | digest_library_code(flow, uses_conda=True)
+def digest_network_code(flow):
+    return digest_library_code(flow, uses_conda=True)
 
 
 @pytest.fixture
@@ -25,15 +22,16 @@ def trains_again(tmp_path, monkeypatch):
     shutil.copytree(
         SCRIPTS / "flowpose", tmp_path / "flowpose", ignore=shutil.ignore_patterns("*.pyc", "*.npz")
     )
+    shutil.copytree(SCRIPTS / "paper", tmp_path / "paper")
     (tmp_path / "__pycache__").symlink_to(SCRIPTS / "__pycache__")
 
     def trains_again(module, old, new):
-        code = list_code(PTLFLOW if "ptlflow" in module else INT8)
-        before, path = digest_algorithm(code), tmp_path / f"flowpose/{module}.py"
+        code = digest_network_code(PTLFLOW if "ptlflow" in module else INT8)
+        before, path = digest_training(code), tmp_path / f"flowpose/{module}.py"
         assert old in path.read_text()
         path.write_text(path.read_text().replace(old, new))
         monkeypatch.setattr(code_digest, "SCRIPTS", tmp_path)
-        return digest_algorithm(code) != before
+        return digest_training(code) != before
 
     return trains_again
 
@@ -43,6 +41,9 @@ def trains_again(tmp_path, monkeypatch):
     [
         ("_utils/devices", "_POLL_INTERVAL_S = ", "_POLL_INTERVAL_S = 2 * "),
         ("flow/networks/disk_cache", "EVICTION = ", "EVICTION = 0.5 * "),
+        # The fingerprint has what these modules compute or read.
+        ("paper/energy", "joints.diff(dim=0)", "2 * joints.diff(dim=0)"),
+        ("io/storage/flow_file", "np.float32(self._units_px[n])", "self._units_px[n]"),
         ("stages/finetune", 'problem = "', 'problem = f"{pose}: '),
         ("stages/finetune", ', problem, "', ', problem, "please '),
         ("flow/networks/raft/recomputation", '_log.info("', '_log.info("note: '),
@@ -59,6 +60,7 @@ def test_messages_and_other_modules_cost_no_training(trains_again, edit):
         ("stages/finetune", 'batch_norm == "train"', 'batch_norm == "frozen"'),
         ("stages/finetune", "check(has_person", "check(not has_person"),
         ("paper/training/finetuning", '"l1": l1_loss', '"l1": mse_loss'),
+        ("../paper/finetune", "options, flows, header)", "options, None, header)"),
         ("geometry/camera", "import numpy as np", "import numpy as np, os"),
         ("flow/networks/padding", '"edge"', '"reflect"'),
         ("flow/networks/raft/training", "_MARGIN_CELLS = ", "_MARGIN_CELLS = 1 + "),
@@ -71,30 +73,5 @@ def test_the_step_and_the_network_count(trains_again, edit):
 
 
 def test_the_version_of_ptlflow_counts():
-    names = digest_algorithm(list_code(PTLFLOW))
+    names = digest_training(digest_network_code(PTLFLOW))
     assert any("ptlflow" in name and not name.endswith(".py") for name in names)
-
-
-def test_a_users_model_counts_by_its_content_and_not_by_its_folder():
-    def digest(folder, content):
-        values = {"model": f"{folder}/my.py:build", "files": [folder]}
-        return digest_settings({"values": values, "code": {}, "network": {folder: content}})
-
-    assert digest("here", "1") == digest("there", "1") != digest("there", "2")
-
-
-def test_inputs_count_by_their_names_and_not_by_their_order():
-    a, b = Origin("a"), Origin("b")
-    origin = join_origins([("pose", a), ("keypoints", b)])
-    assert origin == join_origins([("keypoints", b), ("pose", a)])
-    assert origin != join_origins([("pose", b), ("keypoints", a)])
-
-
-def test_a_result_that_was_replaced_counts_by_its_content(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    path, origin = "a/walk/pose.h5", Origin("data", "code")
-    (tmp_path / path).parent.mkdir(parents=True)
-    (tmp_path / path).touch()
-    write_records("a", [path], {}, origin=origin)
-    assert read_origin("a", path, digest_file(path)) == origin
-    assert read_origin("a", path, "other") == Origin("other")
