@@ -15,6 +15,7 @@ nav:
   - Install: docs/install.md
   - Tutorial: docs/tutorial.md
   - Reproduce the paper: docs/reproduce.md
+  - Extend the paper: docs/extend.md
   - How-to:
       - Your own video: docs/own-video.md
       - A whole data set: docs/data-set.md

@@ -25,7 +25,13 @@ from snakemake.settings.types import ConfigSettings, OutputSettings, ResourceSet
 from flowpose.evaluation.metrics.sequence import METRICS
 from flowpose.evaluation.tables.csv_tables import COUNTS
 from flowpose.formats import FORMATS
-from flowpose.settings import EstimateSettings, FinetuningSettings, FlowSettings, PoseModelSettings
+from flowpose.settings import (
+    EstimateSettings,
+    FinetuningSettings,
+    FlowSettings,
+    PoseModelSettings,
+    TermSettings,
+)
 from flowpose.settings.merging import flatten
 from flowpose.settings.parts import FINETUNINGS, FLOWS, REFINEMENTS
 from planning.configuration import (
@@ -197,6 +203,7 @@ def make_files() -> dict[Path, str]:
         "config/README.md": describe_config(),
         "docs/own-estimates.md": {"formats": describe_formats()},
         "docs/own-model.md": {"keys": make_table(_KEY_HEADING, list_keys(PoseModelSettings))},
+        "docs/extend.md": {"keys": make_table(_KEY_HEADING, list_keys(TermSettings))},
         "docs/results.md": {"metrics": describe_metrics()},
     }
     files = {ROOT / "workflow/schemas/config.schema.yaml": make_schema()}

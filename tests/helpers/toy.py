@@ -141,6 +141,15 @@ class Project:
         """Remove the other sequences from the config."""
         self.set("sequences", {name: self.config["sequences"][name] for name in names})
 
+    def copy_downloads(self, downloads, *paths: str) -> None:
+        """Give the project these paths in resources/downloads, from the fixture `downloads`."""
+        for path in map(Path, paths):
+            package = Path(*path.parts[:3])
+            source = downloads(str(path)).parents[len(path.parts) - 1]
+            for file in package / "fetched/VERIFIED.sha256", path:
+                (self.folder / file).parent.mkdir(parents=True, exist_ok=True)
+                shutil.copy2(source / file, self.folder / file)
+
     def copy(self, folder: Path) -> "Project":
         shutil.copytree(self.folder, folder, symlinks=True)
         return Project(folder)

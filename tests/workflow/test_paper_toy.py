@@ -56,6 +56,21 @@ def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_p
 
 
 @pytest.mark.slow
+def test_a_new_term_with_the_weight_0_repeats_no_training(paper, tmp_path):
+    project, target = paper.copy(tmp_path / "project"), f"{RESULTS}/paper/weights_2.pt"
+    (project.folder / "my.py").write_text("from order import N\nterm = lambda x, *_: x.diff(N, 0)")
+    (project.folder / "order.py").write_text("N = 2")
+    project.set("refinements.paper.terms", {"mine": {"function": "my.py:term", "weight": 0}})
+    run = project.snakemake(target=target)
+    assert run.ok and run.jobs()["refine_pose_paper"] == 1 and "reusing" in run.text, run.text
+    before, after = (list(item.folder.rglob("*.checkpoint")) for item in (paper, project))
+    assert len(after) == len(before)
+    assert (project.folder / target).read_bytes() == (paper.folder / target).read_bytes()
+    (project.folder / "order.py").write_text("N = 1")
+    assert project.planned(target=target) == run.jobs()
+
+
+@pytest.mark.slow
 def test_other_bones_repeat_the_training(paper, tmp_path):
     """The joints, and the code of the loop and the network, stay the same."""
     project = paper.copy(tmp_path / "project")

@@ -1528,6 +1528,29 @@ $defs:
         minimum: 0
         type: number
     type: object
+  TermSettings:
+    additionalProperties: false
+    description: A term that a user adds to the paper's energy (docs/extend.md).
+    properties:
+      function:
+        description: the function that computes the residual, such as `my_terms.py:acceleration`
+        pattern: ^[^{}]+\.py:\w+$
+        type: string
+      weight:
+        description: the weight of the term. With 0, the term changes nothing
+        minimum: 0
+        type: number
+      files:
+        default: []
+        description: further files or folders that the function reads. A change of one repeats the pose
+        items:
+          pattern: ^[^{}]+$
+          type: string
+        type: array
+    required:
+    - function
+    - weight
+    type: object
 additionalProperties: false
 description: A config of flowpose. config/README.md explains its keys.
 properties:
@@ -1843,6 +1866,13 @@ properties:
               type: number
             weights:
               $ref: '#/$defs/PaperWeights'
+            terms:
+              default: {}
+              description: '[your own terms](../docs/extend.md#a-new-term) by their names'
+              patternProperties:
+                ^[\w-]+$:
+                  $ref: '#/$defs/TermSettings'
+              type: object
           type: object
         - additionalProperties: false
           description: How the guided method refines the pose.

@@ -21,10 +21,10 @@ from flowpose.errors import FlowposeError, check
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.io.storage.provenance import Provenance, get_software_versions
-from flowpose.io.storage.user_files import delete_bytecode, digest_network
+from flowpose.io.storage.user_files import delete_bytecode
 from flowpose.settings import VideoSettings
 from planning.code_digest import digest_training, digest_value, list_edited
-from planning.given_files import digest_file
+from planning.given_files import digest_file, digest_user_code
 
 # Snakemake has written the job's inputs and parameters into this file. Python may start much later.
 _SCRIPT = Path(sys.argv[0])
@@ -64,7 +64,7 @@ def job(snakemake) -> Iterator[Provenance]:
             if path.name == FOLDER_MANIFEST:
                 check_folder(path)
         settings = _read_all_settings(snakemake).values()
-        delete_bytecode(path for content in settings for path in content["network"])
+        delete_bytecode(path for content in settings for path in content["user_digests"])
         yield provenance
         try:
             _check_unchanged(snakemake, provenance.inputs)
@@ -110,7 +110,7 @@ def digest_training_code(snakemake, provenance: Provenance) -> str:
     """
     _check_unchanged(snakemake, provenance.inputs)
     network = _read_json(snakemake.input.network)
-    return digest_value([digest_training(network["code"]), list(network["network"].values())])
+    return digest_value([digest_training(network["code"]), list(network["user_digests"].values())])
 
 
 def get_cache(snakemake, frames=None):
@@ -124,7 +124,7 @@ def get_cache(snakemake, frames=None):
 
     # The network's code and its listed files count, but not their paths.
     content = _read_json(snakemake.input.network)
-    code = digest_value([content["code"], list(content["network"].values())])
+    code = digest_value([content["code"], list(content["user_digests"].values())])
     return Cache(Path(snakemake.config["results"], ".cache"), code, frames)
 
 
@@ -276,7 +276,7 @@ def _collect_provenance(snakemake) -> Provenance:
         stage=snakemake.rule,
         parameters=values | dict(snakemake.params.items()),
         threads=snakemake.threads,
-        code=digest_value([[item["code"], item["network"]] for item in settings.values()]),
+        code=digest_value([[item["code"], item["user_digests"]] for item in settings.values()]),
         inputs={path: digest_file(path) or "" for path in paths},
         software=get_software_versions(),
     )
@@ -301,11 +301,8 @@ def _check_unchanged(snakemake, checksums: Mapping[str, str]) -> None:
 def _list_changed_files(snakemake, content: Mapping[str, Any]) -> list[str]:
     """List the code and the user's files that differ from their digests in a settings file."""
     changed = list_edited(content["code"])
-    if content["network"]:
-        network = digest_network(
-            content["values"]["model"], content["values"]["files"], digest_file
-        )
-        changed += dict(network.items() ^ content["network"].items())
+    user_digests = digest_user_code(content["user_code"])
+    changed += dict(user_digests.items() ^ content["user_digests"].items())
     for name, file in content["files"].items():
         path = snakemake.input.get(name)
         # Finetuned weights take the place of the user's own.

@@ -39,9 +39,8 @@ def moving():
 def compute_energy(joints, keypoints, flow, *, has_person=True):
     """Compute the energy of 2D joints, and its gradient."""
     variables = torch.tensor(joints, requires_grad=True)
-    loss = PaperEnergy2D(keypoints, np.array([True, has_person]), flow, unscaled_pixels(2), PAPER)(
-        variables
-    )
+    energy = PaperEnergy2D(keypoints, np.array([True, has_person]), flow, unscaled_pixels(2), PAPER)
+    loss = sum(energy.terms(variables).values())
     loss.backward()
     return loss.item(), variables.grad.numpy()
 

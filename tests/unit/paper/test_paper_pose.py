@@ -206,17 +206,19 @@ def test_joints_go_to_where_they_were_detected(body):
 
 def paraboloid(x):
     """A loss with its minimum at 1."""
-    return ((x - 1) ** 2).sum()
+    return {"only": ((x - 1) ** 2).sum()}
 
 
 @pytest.mark.parametrize(("limit", "steps"), [(7, 7), (20, 11)])
 def test_minimisation_stops_after_eleven_equal_losses_or_all_steps(limit, steps):
-    _, losses = _minimize(lambda x: 5 + 0 * x.sum(), [np.ones(3)], PaperSettings(steps=limit))
+    _, losses, _ = _minimize(
+        lambda x: {"a": 5 + 0 * x.sum()}, [np.ones(3)], PaperSettings(steps=limit)
+    )
     assert losses.tolist() == steps * [5]
 
 
 def test_minimisation_stops_if_the_rounded_loss_does_not_change():
-    _, losses = _minimize(paraboloid, [np.zeros(3)], PaperSettings(steps=500, learning_rate=0.1))
+    _, losses, _ = _minimize(paraboloid, [np.zeros(3)], PaperSettings(steps=500, learning_rate=0.1))
     rounded = [f"{loss:.4f}" for loss in losses]
     stops = [n for n in range(10, len(losses)) if len(set(rounded[n - 10 : n + 1])) == 1]
     assert stops == [len(losses) - 1] and len(losses) < 500
@@ -232,7 +234,7 @@ def test_steps_are_those_of_pytorchs_adam(rng):
         (torch.tensor(scale) * expected**2).sum().backward()
         adam.step()
     options = PaperSettings(steps=30, learning_rate=0.02)
-    (actual,), _ = _minimize(lambda x: (torch.tensor(scale) * x**2).sum(), [start], options)
+    (actual,), *_ = _minimize(lambda x: {"a": (torch.tensor(scale) * x**2).sum()}, [start], options)
     np.testing.assert_allclose(actual, expected.detach().numpy(), rtol=1e-9)
 
 

@@ -95,6 +95,7 @@ VALUES = {
     "sequences": {"run": {"video": "c.mp4"}},
     "show": "paper",
     "subject": "S1",
+    "terms": {"mine": {"function": "my.py:term", "weight": 1}},
     "threedpw.folder": "other",
     "threedpw.videos": ["walk"],
     "true_flow": {"folder": "flow"},

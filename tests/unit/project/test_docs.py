@@ -131,7 +131,9 @@ def test_the_examples_of_configs_are_valid(name, tmp_path, monkeypatch):
     touch("data/h36m/S9/Videos/Walking 1.60457274.mp4")
     touch("clips/jump.mp4", "labels/jump.npz", "my_model.py")
     mini_3dpw.write_pickle(Path("data/3dpw/sequenceFiles/test/flat_guitar_01.pkl"), {})
-    for files, keys in list_configs((ROOT / name).read_text()):
+    # The examples of this page build on each other. tests/workflow/test_extend.py runs them.
+    page = "" if name == "docs/extend.md" else (ROOT / name).read_text()
+    for files, keys in list_configs(page):
         if "estimator" in keys:
             assert plan_poses(ExtractionSettings.parse(keys)) and parse_video_flow(keys["flow"])
             continue

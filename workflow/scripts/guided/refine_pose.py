@@ -1,5 +1,6 @@
 """Repair the initial estimate, and refine it against the keypoints and the flow."""
 
+import logging
 from contextlib import nullcontext
 
 from flowpose.io.storage.flow_file import open_flows
@@ -24,4 +25,5 @@ with (
         fb_errors=flows and flows.fb_errors,
         progress=progress(snakemake, "step"),
     )
+    logging.info("the weighted terms of the energy:\n%s", refined.describe_terms())
     write_pose(snakemake.output[0], refined, provenance)

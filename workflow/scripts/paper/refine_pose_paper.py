@@ -1,5 +1,7 @@
 """Minimise the paper's energy of the pose."""
 
+import logging
+
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.pose_file import read_initial_estimate, write_pose
 from flowpose.settings import PaperSettings
@@ -10,4 +12,5 @@ with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows, ti
     initial = read_initial_estimate(snakemake.input.estimate, snakemake.input.keypoints)
     settings = PaperSettings(**read_settings(snakemake.input.refinement))
     refined = refine_pose_paper(initial, flows, settings, progress(snakemake, "step"))
+    logging.info("the weighted terms of the energy:\n%s", refined.describe_terms())
     write_pose(snakemake.output[0], refined, provenance)

@@ -5,12 +5,13 @@ import os
 import stat
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from flowpose.errors import InputError
 from flowpose.io.storage.atomic import sha256
+from flowpose.io.storage.user_files import digest_network
 
 # The digests of earlier runs. They can be deleted at any time.
 _DIGESTS = ".snakemake/flowpose/sha256"
@@ -72,3 +73,18 @@ def digest_file(path: Path | str) -> str | None:
             cached.parent.mkdir(parents=True, exist_ok=True)
             cached.write_text(digest)
     return digest
+
+
+def digest_user_code(functions: Mapping[str, Sequence[str]]) -> dict[str, str]:
+    """Hash the files of a user's functions, with the modules that these files import.
+
+    Args:
+        functions: Names such as `my.py:build`, each with the further files that it reads.
+
+    Returns:
+        The digests, by the paths of the files.
+    """
+    digests: dict[str, str] = {}
+    for function, files in functions.items():
+        digests |= digest_network(function, files, digest_file)
+    return digests

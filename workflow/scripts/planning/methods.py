@@ -8,6 +8,8 @@ from typing import Any
 
 from flowpose._utils.validation import Model
 from flowpose.errors import check
+from flowpose.io.storage.user_files import check_function, list_user_files
+from flowpose.settings import PaperSettings
 from flowpose.settings.merging import flatten, merge
 from flowpose.settings.parts import NONE, REFINEMENTS
 from planning.configuration import Config, MethodEntry
@@ -226,6 +228,9 @@ class Study:
         known = merge(built_in, self._config.refinements)
         _check_name(name, known, where)
         settings = algorithm.refinement.parse(known[name], f"refinements.{name}.")
+        for key, term in settings.terms.items() if isinstance(settings, PaperSettings) else ():
+            check_function(f"refinements.{name}.terms.{key}.function", term.function)
+            list_user_files(f"refinements.{name}.terms.{key}.files", "", term.files)
         is_same = self.refinements.setdefault(name, settings) == settings
         check(is_same, where, f"another algorithm uses {name}, too", "give each its own refinement")
 

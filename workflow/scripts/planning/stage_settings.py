@@ -1,18 +1,18 @@
 """What the rule `write_settings` writes for each part and stage; see rules/settings.smk."""
 
 import json
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
 from flowpose.errors import InputError
-from flowpose.io.storage.user_files import digest_network
-from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
+from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS, Model, PaperSettings
 from flowpose.settings.fields import is_function
 from planning.code_digest import digest_modules, digest_value
 from planning.dataset import Dataset
-from planning.given_files import digest_file
+from planning.given_files import digest_file, digest_user_code
 from planning.methods import Method, Study
 from planning.named_videos import check_same_video
 from planning.networks import digest_library_code, locate_weights
@@ -34,13 +34,14 @@ class Content:
         paths: The files that the config names, by the names of their inputs. Only their content
             counts, so they can be moved.
         code: The digests of flowpose's modules, by their paths, and that of the rule's file.
-        network: The digests of the files of a user's flow network or pose model.
+        user_code: The user's functions, such as `my.py:build`, each with the further files that
+            it reads. They are a flow network, a pose model, a detector, or terms of the energy.
     """
 
     values: Mapping[str, Any] = field(default_factory=dict)
     paths: Mapping[str, str] = field(default_factory=dict)
     code: Mapping[str, str] = field(default_factory=dict)
-    network: Mapping[str, str] = field(default_factory=dict)
+    user_code: Mapping[str, Sequence[str]] = field(default_factory=dict)
 
 
 def locate_settings(folder: str, key: str) -> str:
@@ -52,7 +53,8 @@ def format_settings(dataset: Dataset, key: str, uses_conda: bool) -> str:
     """Write the JSON of the settings file `key`, such as "flows/raft" or "code/paper/finetune"."""
     content = _describe(dataset, key, uses_conda)
     files = {name: _identify(dataset, path) for name, path in content.paths.items()}
-    return json.dumps(vars(content) | {"files": files}, indent=1)
+    digests = {"files": files, "user_digests": digest_user_code(content.user_code)}
+    return json.dumps(vars(content) | digests, indent=1)
 
 
 def is_current(dataset: Dataset, key: str, text: str) -> bool:
@@ -86,14 +88,12 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
                 flow.model_dump(mode="json") | {"weights": None},
                 paths={"weights": weights} if weights else {},
                 code=digest_library_code(flow, uses_conda),
-                network=digest_network(flow.model, flow.files, digest_file) if flow.file else {},
+                user_code={flow.model: flow.files} if flow.file else {},
             )
         case ["finetunings", name]:
             return Content(config.finetunings[name].model_dump(mode="json"))
         case ["refinements", name] if name in study.refinements:
-            values = study.refinements[name].model_dump(mode="json")
-            weights = values.get("network")
-            return Content(values, {"lifter": weights} if isinstance(weights, str) else {})
+            return _describe_refinement(study.refinements[name])
         case ["sequences", name, *rest]:
             return _describe_sequence(dataset, dataset[name], rest)
         case ["labels"]:
@@ -109,6 +109,15 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
         case ["custom"]:
             return Content(config.custom)
     raise InputError(f"{key}: no such settings (does an entry of methods pick this part?)")
+
+
+def _describe_refinement(refinement: Model) -> Content:
+    values, user_code = refinement.model_dump(mode="json"), defaultdict(list)
+    for term in refinement.terms.values() if isinstance(refinement, PaperSettings) else ():
+        user_code[term.function] += term.files
+    weights = values.get("network")
+    paths = {"lifter": weights} if isinstance(weights, str) else {}
+    return Content(values, paths, user_code=user_code)
 
 
 def _locate_results(study: Study, method: Method) -> dict[str, str]:
@@ -173,7 +182,7 @@ def _describe_model(sequence: VideoSequence, name: str) -> Content:
         person=sequence.settings.person if run.boxes else None,
     )
     paths = {**content.paths, "weights": run.weights} if run.weights else content.paths
-    return replace(content, paths=paths, network=digest_network(run.model, run.files, digest_file))
+    return replace(content, paths=paths, user_code={run.model: sorted(run.files)})
 
 
 def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:
@@ -190,11 +199,7 @@ def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:
     values["allow_nobody"] = bool(sequence.true_flow) and not crops_to_person
     paths = {"detector": DETECTOR, "landmarks": sequence.settings.landmarks or LANDMARKS}
     detector = values["detector"]
-    if not is_function(detector):
-        return Content(values, paths)
-    return Content(
-        values | {"model": detector, "files": []}, paths, network=digest_network(detector, [])
-    )
+    return Content(values, paths, user_code={detector: []} if is_function(detector) else {})
 
 
 def _describe_sources(sources: SourceFiles, **values: Any) -> Content:

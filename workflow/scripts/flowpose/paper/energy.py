@@ -3,6 +3,8 @@
 Positions are in px of the video, so its weights mean the same for any crop and size of the frames.
 """
 
+from collections.abc import Mapping
+
 import numpy as np
 import torch
 from jaxtyping import Bool, Float
@@ -13,6 +15,7 @@ from flowpose.arrays import Flows, Joints3D, Points2D
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop
 from flowpose.paper.sampling import FlowSampler, VideoPixels
+from flowpose.paper.user_terms import UserTerm
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints
 
@@ -32,6 +35,9 @@ class PaperEnergy:
         crop: The crops of the person that the cameras refer to.
         keypoints: The detections, px of the frames.
         flows: The T-1 flows, px of the frames.
+        pixels: Converts between px of the frames and px of the video.
+        weights: The weights of the six terms.
+        user_terms: Further terms by their names. They get the same loss as the six others.
     """
 
     def __init__(
@@ -42,6 +48,7 @@ class PaperEnergy:
         flows: Flows,
         pixels: VideoPixels,
         weights: PaperWeights,
+        user_terms: Mapping[str, UserTerm] | None = None,
     ) -> None:
         self._initial_joints = torch.tensor(initial_joints, dtype=torch.float32)
         detections = np.nan_to_num(pixels.to_video(keypoints.joints_2d))
@@ -51,26 +58,31 @@ class PaperEnergy:
         self._crop_half_size = crop.size // 2
         self._crop_inverse_scale = torch.tensor(crop.inverse_scale)
         self._flow_sampler = FlowSampler(flows, len(METRO_14))
-        self._pixels, self._weights = pixels, weights
+        self._pixels, self._user_terms = pixels, user_terms or {}
+        user_weights = {name: term.weight for name, term in self._user_terms.items()}
+        self._weights = weights.model_dump() | user_weights
 
     def __call__(self, joints: JointsTensor, camera: CameraTensor) -> Scalar:
         """Compute the energy per frame, in float64, of joints (m) and cameras (s, tx, ty)."""
-        terms = [
-            getattr(self._weights, name) * _smooth_l1(residual)
+        return sum_terms(self.terms(joints, camera))
+
+    def terms(self, joints: JointsTensor, camera: CameraTensor) -> dict[str, Scalar]:
+        """Compute the weighted terms of the energy per frame, by their names."""
+        return {
+            name: self._weights[name] * _smooth_l1(residual) / len(joints)
             for name, residual in self.residuals(joints, camera).items()
-        ]
-        return torch.stack(terms).sum() / len(joints)
+        }
 
     def residuals(self, joints: JointsTensor, camera: CameraTensor) -> dict[str, Tensor]:
         """Compute what each term wants to be zero, for joints (m) and cameras (s, tx, ty).
 
         Returns:
-            The residuals, by the names of `PaperWeights`. They have a row for each frame, or for
-            each pair of frames if they are differences over time.
+            The residuals, by the names of `PaperWeights` and of the user's terms. They have a row
+            for each frame, or for each pair of frames if they are differences over time.
         """
         joints_2d = self._project(joints, camera)
         joint_flow = _sample_flow(self._flow_sampler, self._pixels, joints_2d[:-1])
-        return {
+        residuals = {
             "keypoints": self._is_detected * (joints_2d - self._keypoints),
             "prior": joints - self._initial_joints,
             "temporal": joints.diff(dim=0),
@@ -78,6 +90,9 @@ class PaperEnergy:
             "bones": _compute_bone_lengths(joints).diff(dim=0),
             "flow": joints_2d.diff(dim=0) - joint_flow,
         }
+        for name, term in self._user_terms.items():
+            residuals[name] = term.compute_residual(joints, joints_2d, joint_flow)
+        return residuals
 
     def _project(self, joints: JointsTensor, camera: CameraTensor) -> Float[Tensor, "T 14 2"]:
         """Project joints to px of the video, like `Crop.project`, but with gradients."""
@@ -115,8 +130,8 @@ class PaperEnergy2D:
         self._image_size = torch.tensor(self._flow_sampler.size)
         self._pixels, self._weights = pixels, weights
 
-    def __call__(self, joints_2d: Float[Tensor, "T J 2"]) -> Scalar:
-        """Compute the energy per frame of joints in px."""
+    def terms(self, joints_2d: Float[Tensor, "T J 2"]) -> dict[str, Scalar]:
+        """Compute the weighted terms of the energy per frame, for joints in px."""
         starts = joints_2d[:-1]
         in_frames = torch.from_numpy(self._pixels.to_frame(starts.detach().numpy()))
         has_flow = (in_frames < self._image_size).all(-1) & starts.any(-1) & self._pair_has_person
@@ -126,7 +141,12 @@ class PaperEnergy2D:
         flow_residual = joints_2d.diff(dim=0) - flow
         prior_term = self._weights.prior * _smooth_l1(joints_2d - self._keypoints)
         flow_term = self._weights.flow * _smooth_l1(flow_residual[has_flow])
-        return (prior_term + flow_term) / len(joints_2d)
+        return {"prior": prior_term / len(joints_2d), "flow": flow_term / len(joints_2d)}
+
+
+def sum_terms(terms: Mapping[str, Scalar]) -> Scalar:
+    """Add the weighted terms of an energy."""
+    return torch.stack(list(terms.values())).sum()
 
 
 def _compute_bone_lengths(joints: JointsTensor) -> Float[Tensor, "T 15"]:

@@ -16,10 +16,11 @@ from flowpose.geometry.camera import PinholeCamera, solve_translation
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
-from flowpose.paper.energy import PaperEnergy, PaperEnergy2D
+from flowpose.paper.energy import PaperEnergy, PaperEnergy2D, sum_terms
 from flowpose.paper.sampling import VideoPixels
+from flowpose.paper.user_terms import load_user_term
 from flowpose.settings import PaperSettings
-from flowpose.types.pose import Keypoints, PaperVariables, Pose
+from flowpose.types.pose import Keypoints, PaperVariables, Pose, TermValues
 
 # Adam stops when the loss has been equal to this many decimals for this many steps.
 _STOP_DECIMALS = 4
@@ -43,21 +44,23 @@ def refine_joints_3d(
         header: Where the frames are in the video, and their camera.
 
     Returns:
-        The refined pose, with the loss before each step.
+        The refined pose, with the loss before each step, and its terms at the first and last step.
 
     Raises:
-        InputError: The loss is not finite, or a joint is where the authors' code cannot read the
-            flow.
+        InputError: The loss is not finite, a joint is where the authors' code cannot read the
+            flow, or a user's term returns no valid residual.
+        ModelError: The function of a user's term has raised an error.
     """
     weak_camera, pixels = estimate.paper.weak_camera, VideoPixels.from_header(header)
     if weak_camera is None:
         weak_camera = fit_weak_perspective(estimate.joints_3d, pixels.to_video(estimate.joints_2d))
     initial_joints = estimate.joints_3d.astype(np.float32)
+    user_terms = {name: load_user_term(name, term) for name, term in settings.terms.items()}
     energy = PaperEnergy(
-        initial_joints, weak_camera.crop, keypoints, flows, pixels, settings.weights
+        initial_joints, weak_camera.crop, keypoints, flows, pixels, settings.weights, user_terms
     )
     initial = [initial_joints, weak_camera.parameters.astype(np.float32)]
-    (joints_3d, parameters), losses = _minimize(energy, initial, settings, progress)
+    (joints_3d, parameters), losses, terms = _minimize(energy.terms, initial, settings, progress)
 
     weak_camera = replace(weak_camera, parameters=parameters)
     joints_2d = pixels.to_frame(weak_camera.project(joints_3d))
@@ -69,6 +72,7 @@ def refine_joints_3d(
         joints_2d=joints_2d,
         paper=PaperVariables(weak_camera),
         loss=losses,
+        terms=terms,
     )
     return pose.with_detections(keypoints.joints_2d, keypoints.weights())
 
@@ -111,8 +115,10 @@ def refine_joints_2d(
         The pose with the refined 2D joints, and the loss before each step.
 
     Raises:
-        InputError: The loss is not finite.
+        InputError: The loss is not finite, or the settings have terms of the user's.
     """
+    problem = "these terms need 3D joints, but the estimator gives only 2D keypoints"
+    check(not settings.terms, "terms", problem, "remove them, or give the estimator a pose")
     assert estimate.paper.keypoints is not None
     detections = estimate.paper.keypoints.astype(np.float64)
     keypoints, confidence = detections[..., :2], detections[..., 2:]
@@ -120,7 +126,7 @@ def refine_joints_2d(
     initial = np.where(is_detected, pixels.to_video(keypoints), keypoints)
     has_person = np.any(is_detected, axis=(1, 2))
     energy = PaperEnergy2D(initial, has_person, flows, pixels, settings.weights)
-    (in_video,), losses = _minimize(energy, [initial], settings, progress)
+    (in_video,), losses, terms = _minimize(energy.terms, [initial], settings, progress)
 
     refined = np.where(is_detected, pixels.to_frame(in_video), in_video)
     correction = np.where(is_detected, refined - keypoints, 0)
@@ -129,28 +135,37 @@ def refine_joints_2d(
         joints_2d=estimate.joints_2d + correction[:, : len(METRO_14)],
         paper=PaperVariables(keypoints=np.dstack([refined, confidence]).astype(np.float32)),
         loss=losses,
+        terms=terms,
     )
 
 
 def _minimize(
-    energy: Callable[..., Tensor],
+    compute_terms: Callable[..., dict[str, Tensor]],
     initial: Sequence[np.ndarray],
     settings: PaperSettings,
     progress: Progress = iter,
-) -> tuple[list[np.ndarray], Float[np.ndarray, "steps"]]:
-    """Minimise `energy(*variables)`. Return the final variables, and the loss before each step."""
+) -> tuple[list[np.ndarray], Float[np.ndarray, "steps"], TermValues]:
+    """Minimise the sum of `compute_terms(*variables)` with Adam.
+
+    Returns:
+        The final variables, the loss before each step, and the terms of the first and last loss.
+    """
     variables = [torch.tensor(values, requires_grad=True) for values in initial]
     update = _create_adam(variables, settings.learning_rate)
     remedy = "lower refinement.learning_rate or refinement.weights"
     losses: list[float] = []
     for step in progress(range(1, settings.steps + 1)):
-        loss = energy(*variables)
+        terms = compute_terms(*variables)
+        if step == 1:
+            first_terms = terms
+        loss = sum_terms(terms)
         losses.append(loss.item())
         check(math.isfinite(losses[-1]), "pose", f"the energy is not finite at step {step}", remedy)
         update(torch.autograd.grad(loss, variables, materialize_grads=True))
         if _has_converged(losses):
             break
-    return [variable.detach().numpy() for variable in variables], np.array(losses)
+    values = {name: (first_terms[name].item(), terms[name].item()) for name in terms}
+    return [variable.detach().numpy() for variable in variables], np.array(losses), values
 
 
 def _create_adam(

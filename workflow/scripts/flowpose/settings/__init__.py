@@ -26,6 +26,7 @@ from flowpose.settings.pose import (
     PaperSettings,
     PaperWeights,
     PoseSettings,
+    TermSettings,
 )
 from flowpose.settings.video import ALTERNATIVES, FrameSettings, VideoSettings
 
@@ -54,6 +55,7 @@ __all__ = [
     "PoseSettings",
     "Positive",
     "SourceOf",
+    "TermSettings",
     "Text",
     "VideoSettings",
     "fill_in_step",

@@ -1,12 +1,10 @@
 """The keys of the parts in `refinements`. Each algorithm has its own."""
 
-from typing import Annotated, Literal
+from typing import Annotated, Literal, Self
 
-from pydantic import (
-    Field,
-)
+from pydantic import Field, model_validator
 
-from flowpose._utils.validation import Model, expects
+from flowpose._utils.validation import Model, expects, make_error
 from flowpose.settings.fields import Count, File, NonNegative, Positive, key
 
 
@@ -93,9 +91,36 @@ class PaperWeights(Model):
     flow: NonNegative = key(0.01, "weight of the flow")
 
 
+class TermSettings(Model):
+    """A term that a user adds to the paper's energy (docs/extend.md)."""
+
+    function: Annotated[str, Field(pattern=r"^[^{}]+\.py:\w+$"), expects("FILE.py:FUNCTION")] = key(
+        ..., "the function that computes the residual, such as `my_terms.py:acceleration`"
+    )
+    weight: NonNegative = key(..., "the weight of the term. With 0, the term changes nothing")
+    files: list[File] = key(
+        [], "further files or folders that the function reads. A change of one repeats the pose"
+    )
+
+
+TermName = Annotated[
+    str, Field(pattern=r"^[\w-]+$"), expects("a name of letters, digits and dashes")
+]
+
+
 class PaperSettings(Model):
     """How the paper's method refines the pose. The defaults are the authors'."""
 
     steps: Count = key(1500, "maximum number of Adam steps for the pose")
     learning_rate: Positive = key(1e-3, "learning rate of those steps")
     weights: PaperWeights = Field(default_factory=PaperWeights)
+    terms: dict[TermName, TermSettings] = key(
+        {}, "[your own terms](../docs/extend.md#a-new-term) by their names"
+    )
+
+    @model_validator(mode="after")
+    def _check_names_of_terms(self) -> Self:
+        problem = "the paper's energy has a term of this name (choose another name)"
+        if taken := [name for name in self.terms if name in PaperWeights.model_fields]:
+            raise make_error([(("terms", name), problem) for name in taken])
+        return self

@@ -7,7 +7,7 @@ import numpy as np
 
 from flowpose._utils.rounding import round_joints
 from flowpose._utils.streams import Stream
-from flowpose.arrays import FbErrorMap, Flows, Joints3D, Progress, Values, Vectors, Weights
+from flowpose.arrays import FbErrorMap, Flows, Joints3D, Progress, Vectors, Weights
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.vectors import norm
@@ -20,6 +20,7 @@ from flowpose.guided.refinement.other_tools import (
 )
 from flowpose.guided.refinement.preparation import compute_prior_weights, repair_estimate
 from flowpose.guided.refinement.smoothing import bridge_bad_frames
+from flowpose.guided.refinement.solver import EnergyHistory
 from flowpose.guided.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.guided.world.camera_motion import estimate_camera
 from flowpose.guided.world.ground import add_world_frame
@@ -94,7 +95,7 @@ def refine_pose(
         repaired, observations, camera, height=height, network=settings.network, error_mm=error_mm
     )
     start = _Start(joints, root, compute_prior_weights(estimate, repairs))
-    pose, energy_history = _fit_pose(
+    pose, history = _fit_pose(
         estimate, start, observations, camera, motion.rotation, settings, progress
     )
 
@@ -103,7 +104,7 @@ def refine_pose(
     pose = add_feet(pose, keypoints, camera, time)
     pose = pose.with_detections(observations.keypoints, observations.confidence)
     pose = add_world_frame(pose.in_first_camera(motion))
-    return replace(pose.round(), repairs=repairs, loss=energy_history)
+    return replace(pose.round(), repairs=repairs, loss=history.total, terms=history.terms)
 
 
 def _get_default_error(estimate: Pose) -> float:
@@ -133,8 +134,8 @@ def _fit_pose(
     rotation: Rotations | None,
     settings: PoseSettings,
     progress: Progress,
-) -> tuple[Pose, Values]:
-    """Minimise the energy. Return the pose with its residuals, and the energy after each step."""
+) -> tuple[Pose, EnergyHistory]:
+    """Minimise the energy. Return the pose with its residuals, and how the energy has fallen."""
     joints, root, weights = start
     # A pose that is lifted from the keypoints has their definition of the joints already.
     if not estimate.traits.needs_lifting:

@@ -1,5 +1,6 @@
 """The 3D pose and the 2D keypoints of one person in a sequence."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -15,6 +16,8 @@ from flowpose.geometry.weak_perspective import WeakCamera
 from flowpose.types.camera import CameraEstimate, Rotations
 
 _LEGS = list(LIMB_GROUPS).index("legs")
+# For each term of an energy: its value at the first step, and at the last step.
+TermValues = Mapping[str, tuple[float, float]]
 
 
 @dataclass(frozen=True)
@@ -114,6 +117,8 @@ class Pose:
         traits: What is still to be mended, if this is an estimate.
         paper: What only the paper's method needs.
         loss: The energy at the start of the refinement, and after each of its iterations.
+        terms: The weighted value of each term of the energy, at the first and at the last step, by
+            the name of the term. The values add up to the first and the last `loss`.
     """
 
     joints_3d: Joints3D
@@ -130,6 +135,7 @@ class Pose:
     traits: EstimateTraits = field(default_factory=EstimateTraits)
     paper: PaperVariables = field(default_factory=PaperVariables)
     loss: Values | None = None
+    terms: TermValues | None = None
 
     def __repr__(self) -> str:
         lines = [f"Pose of {len(self.joints_3d)} frames, of which {len(self.missing)} are missing"]
@@ -168,6 +174,13 @@ class Pose:
         centred_m = subtract_mean(self.in_moving_camera().joints_3d[..., :2], axis=1)
         centred_px = subtract_mean(self.joints_2d, axis=1)
         return np.nansum(centred_m * centred_px, axis=(1, 2)) / np.nansum(centred_m**2, axis=(1, 2))
+
+    def describe_terms(self) -> str:
+        """Write the `terms` of a refined pose as a table for a log, with one line for each term."""
+        lines = [f"{'term':<16}{'first step':>14}{'last step':>14}"]
+        for name, (first, last) in (self.terms or {}).items():
+            lines.append(f"{name:<16}{first:14.5g}{last:14.5g}")
+        return "\n".join(lines)
 
     def round(self) -> "Pose":
         """Round the joints far below their errors, to save disk and memory.
@@ -244,7 +257,8 @@ class Pose:
             camera: The camera of the frames.
 
         Returns:
-            A copy with the new joints in 3D and 2D, and no `loss`. Joints that were NaN stay NaN.
+            A copy with the new joints in 3D and 2D, without `loss` and `terms`. Joints that were NaN
+            stay NaN.
         """
         joints = mask_points(joints, is_finite(self.joints_3d))
         joints_2d = camera.project(joints + root_translation[:, None])
@@ -254,6 +268,7 @@ class Pose:
             root_translation=root_translation,
             joints_2d=joints_2d,
             loss=None,
+            terms=None,
         )
 
 

@@ -167,9 +167,12 @@ class State:
     @cached_property
     def energy(self) -> float:
         """The sum of the Huber loss over all residuals."""
-        residuals = np.concatenate([*self.residuals.values()], axis=None)
-        clipped = residuals.clip(-1, 1)
-        return float(clipped @ (residuals - clipped / 2))
+        return _sum_huber(np.concatenate([*self.residuals.values()], axis=None))
+
+    @property
+    def terms(self) -> dict[str, float]:
+        """The part of the energy that each term contributes, by the name of the term."""
+        return {name: _sum_huber(residual.ravel()) for name, residual in self.residuals.items()}
 
 
 class NormalEquations(NamedTuple):
@@ -348,6 +351,11 @@ class PoseEnergy:
 def split_variables(variables: Variables) -> tuple[Joints3D, Vectors]:
     """Split variables (T, 45) into the joints X (T, 14, 3) and the root r (T, 3), all in m."""
     return variables[:, :-3].reshape(-1, _N_JOINTS, 3), variables[:, -3:]
+
+
+def _sum_huber(residuals: Float[np.ndarray, "n"]) -> float:
+    clipped = residuals.clip(-1, 1)
+    return float(clipped @ (residuals - clipped / 2))
 
 
 def _compute_flow_sigma(

@@ -1,6 +1,7 @@
 """Minimising the energy of a pose sequence by the Levenberg-Marquardt method."""
 
 from contextlib import suppress
+from typing import NamedTuple
 
 import numpy as np
 from scipy.linalg import LinAlgError, solveh_banded
@@ -17,6 +18,7 @@ from flowpose.guided.refinement.energy import (
     split_variables,
 )
 from flowpose.settings import EnergySettings
+from flowpose.types.pose import TermValues
 
 # Long sequences are solved in windows, so that memory does not grow with their length.
 _WINDOW_FRAMES = 600
@@ -43,6 +45,18 @@ _MIN_RELATIVE_CURVATURE = 1e-6
 _STEP_LENGTHS = (1, 2, 4)
 
 
+class EnergyHistory(NamedTuple):
+    """How the energy has fallen in one window of frames.
+
+    Attributes:
+        total: The energy at the start, and after each iteration.
+        terms: The part of each term, at the start and after the last iteration.
+    """
+
+    total: Values
+    terms: TermValues
+
+
 def minimise_energy(
     joints: Joints3D,
     root: Vectors,
@@ -52,7 +66,7 @@ def minimise_energy(
     prior_weights: Weights,
     config: EnergySettings,
     progress: Progress = iter,
-) -> tuple[Joints3D, Vectors, Values]:
+) -> tuple[Joints3D, Vectors, EnergyHistory]:
     """Find the pose sequence with the lowest `PoseEnergy`, in overlapping windows if it is long.
 
     Args:
@@ -61,8 +75,7 @@ def minimise_energy(
         prior_weights: The reliability of each estimated joint, shape (T, 14).
 
     Returns:
-        The refined joints, the refined root translation, and the energy of the first window at
-        the start and after each iteration.
+        The refined joints, the refined root translation, and the energy of the first window.
     """
     n_frames = len(joints)
     weighted_sum = np.zeros((n_frames, N_VARIABLES))
@@ -91,9 +104,9 @@ def minimise_energy(
     return joints, root, histories[0]
 
 
-def _run_levenberg_marquardt(energy: PoseEnergy) -> tuple[Variables, Values]:
-    """Return the variables at the minimum, and the energy at the start and after each iteration."""
-    state = energy.evaluate(energy.initial_variables, Rotation.identity())
+def _run_levenberg_marquardt(energy: PoseEnergy) -> tuple[Variables, EnergyHistory]:
+    """Return the variables at the minimum, and how the energy has fallen on the way."""
+    state = start = energy.evaluate(energy.initial_variables, Rotation.identity())
     damping = _INITIAL_DAMPING
     history = [state.energy]
     while len(history) <= _MAX_ITERATIONS and damping < _MAX_DAMPING:
@@ -113,7 +126,9 @@ def _run_levenberg_marquardt(energy: PoseEnergy) -> tuple[Variables, Values]:
         history.append(state.energy)
         if history[-2] - history[-1] < _RELATIVE_TOLERANCE * history[-2]:
             break
-    return state.variables, np.array(history)
+    first, last = start.terms, state.terms
+    terms = {name: (first[name], last[name]) for name in first}
+    return state.variables, EnergyHistory(np.array(history), terms)
 
 
 def _compute_step(energy: PoseEnergy, state: State, damping: float) -> tuple[Variables, Values]:

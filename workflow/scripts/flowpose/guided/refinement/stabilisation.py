@@ -12,10 +12,10 @@ from functools import partial
 import numpy as np
 from scipy.spatial.transform import Rotation
 
-from flowpose.arrays import Joints3D, Progress, Values, Vectors, Weights
+from flowpose.arrays import Joints3D, Progress, Vectors, Weights
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.guided.refinement.energy import Observations
-from flowpose.guided.refinement.solver import minimise_energy
+from flowpose.guided.refinement.solver import EnergyHistory, minimise_energy
 from flowpose.settings import EnergySettings
 from flowpose.types.camera import Rotations
 
@@ -40,7 +40,7 @@ def minimise_stabilised_energy(
     prior_weights: Weights,
     config: EnergySettings,
     progress: Progress = iter,
-) -> tuple[Joints3D, Vectors, Values]:
+) -> tuple[Joints3D, Vectors, EnergyHistory]:
     """Do what `minimise_energy` does, for a camera that may turn.
 
     Args:
@@ -51,7 +51,7 @@ def minimise_stabilised_energy(
 
     Returns:
         The refined joints and root translation, which are in the axes of each frame like the
-        estimated ones, and the energy of the first window after each iteration.
+        estimated ones, and the energy of the first window.
     """
     minimise = partial(minimise_energy, config=config, progress=progress)
     if rotation is None:

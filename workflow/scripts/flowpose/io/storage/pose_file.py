@@ -76,6 +76,8 @@ def _add_pose(h5: h5py.Group, pose: Pose) -> None:
         h5.attrs["focal_length_px"] = focal_length
     if pose.loss is not None:
         add(h5, "loss", pose.loss, axes="step")
+    for name, values in (pose.terms or {}).items():
+        add(h5, f"terms/{name}", values, axes="first_last")
     if pose.repairs is not None:
         _add_repairs(h5, pose.repairs)
 
@@ -83,7 +85,8 @@ def _add_pose(h5: h5py.Group, pose: Pose) -> None:
 def read_pose(path: File) -> Pose:
     """Read the pose of pose_k.h5, with 3D joints in m and 2D joints in px of the frames.
 
-    It has no `loss`. Otherwise, a job that changes the pose would write that of the job before.
+    It has no `loss` and no `terms`. Otherwise, a job that changes the pose would write the values
+    of the job before.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.
@@ -101,6 +104,7 @@ def read_pose(path: File) -> Pose:
             traits=_read_traits(h5),
             paper=_read_paper_variables(h5),
             loss=None,
+            terms=None,
         )
 
 

@@ -1,0 +1,100 @@
+"""Terms that a user adds to the paper's energy, as functions in a file (docs/extend.md)."""
+
+from collections.abc import Callable
+from typing import Any
+
+from jaxtyping import Float
+from torch import Tensor
+
+from flowpose._utils.user_code import allow_imports, explain_errors, load_function
+from flowpose.errors import check
+from flowpose.settings import TermSettings
+
+# Each difference over time costs a row. The jerk, which is the third difference, has T - 3 rows.
+_MAX_DIFFERENCES = 3
+
+
+class UserTerm:
+    """A user's function from the joints and the flow to a residual, with its weight.
+
+    Args:
+        function: The user's function; see `compute_residual`.
+        weight: The factor of the term's loss in the energy.
+        where: The key of the term and the file of its function, with which errors begin.
+    """
+
+    def __init__(self, function: Callable[..., Any], weight: float, where: str) -> None:
+        self._function, self.weight, self._where = function, weight, where
+
+    def compute_residual(
+        self,
+        joints_3d: Float[Tensor, "T 14 3"],
+        joints_2d: Float[Tensor, "T 14 2"],
+        flow: Float[Tensor, "T-1 14 2"],
+    ) -> Float[Tensor, "..."]:
+        """Call the user's function, and check its result.
+
+        Args:
+            joints_3d: The joints relative to the root, m.
+            joints_2d: The projection of these joints, px of the video.
+            flow: The flow at the projected joints, from each frame to the next, px of the video.
+
+        Returns:
+            The residual, with a row for each frame or for each difference of frames. With the
+            weight 0, it is a constant, so that the term cannot change a single bit of the pose.
+
+        Raises:
+            ModelError: The function has raised an error.
+            InputError: Its result is no tensor, has a wrong shape, has no gradient, or is not
+                finite. A gradient that is not finite raises this error in the backward pass.
+        """
+        # The function may change its arguments in place, and the other terms must not see that.
+        joints = joints_3d.clone(), joints_2d.clone()
+        for argument in joints:
+            argument.register_hook(self._check_gradient)
+        with explain_errors(self._where):
+            residual = self._function(*joints, flow.clone())
+        self._check_residual(residual, n_frames=len(joints_3d))
+        return residual if self.weight else residual.detach()
+
+    def _check_residual(self, residual: Any, n_frames: int) -> None:
+        where = self._where
+        problem = f"expected the function to return a tensor, found {type(residual).__name__}"
+        check(isinstance(residual, Tensor), where, problem, "compute the residual with PyTorch")
+
+        min_rows = max(0, n_frames - _MAX_DIFFERENCES)
+        problem = (
+            f"the residual has the shape {tuple(residual.shape)}, but its first axis must be the "
+            f"time, with {min_rows} to {n_frames} rows for these {n_frames} frames"
+        )
+        remedy = "return the residual of each frame; flowpose applies the loss and takes the mean"
+        check(residual.ndim and min_rows <= len(residual) <= n_frames, where, problem, remedy)
+
+        problem = "the residual has no gradient, so it cannot change the pose"
+        remedy = "compute it from joints_3d or joints_2d, without NumPy, detach() or no_grad()"
+        check(residual.requires_grad, where, problem, remedy)
+
+        remedy = "avoid a division by 0, or lower the term's weight if the pose has diverged"
+        check(residual.isfinite().all(), where, "the residual is not finite", remedy)
+
+    def _check_gradient(self, gradient: Tensor) -> None:
+        problem = "the gradient of the residual is not finite"
+        remedy = "a square root has no gradient at 0; add a small number to its argument"
+        check(gradient.isfinite().all(), self._where, problem, remedy)
+
+
+def load_user_term(name: str, settings: TermSettings) -> UserTerm:
+    """Import the function of a user's term.
+
+    Args:
+        name: The name of the term in the key `terms` of a refinement.
+        settings: Its function, such as `my_terms.py:acceleration`, and its weight.
+
+    Raises:
+        InputError: The file or the function does not exist.
+        ModelError: Importing the file has raised an error.
+    """
+    where = f"terms.{name}: {settings.function}"
+    # The next term may have files of the same names, so each file is imported on its own.
+    with allow_imports(settings.function.rpartition(":")[0]), explain_errors(where):
+        return UserTerm(load_function(settings.function, where), settings.weight, where)
