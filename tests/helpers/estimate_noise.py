@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from itertools import pairwise
 
-import mini_human36m_body as body
+import doll_body as body
 import mini_human36m_files as files
 import numpy as np
 from flow_of_strips import StripFlow

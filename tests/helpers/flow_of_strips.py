@@ -2,8 +2,8 @@
 
 import cv2
 import numpy as np
+from doll_render import STRIPS
 from jaxtyping import Float, Int
-from mini_human36m_render import STRIPS
 
 
 class StripFlow:

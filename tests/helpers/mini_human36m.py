@@ -22,9 +22,9 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-import mini_human36m_body as body
+import doll_body as body
+import doll_render as render
 import mini_human36m_files as files
-import mini_human36m_render as render
 import numpy as np
 import yaml
 from jaxtyping import Float

@@ -19,10 +19,10 @@ from pathlib import Path
 from typing import Any
 
 import cv2
+import doll_body as body
+import doll_render as render
 import mini_human36m as mini
-import mini_human36m_body as body
 import mini_human36m_files as files
-import mini_human36m_render as render
 import numpy as np
 import yaml
 

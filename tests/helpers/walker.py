@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from pathlib import Path
 
-import mini_human36m_body as body
+import doll_body as body
 import mini_human36m_files as files
 import numpy as np
 from jaxtyping import Float

@@ -10,8 +10,8 @@ import numpy as np
 import pandas as pd
 import pytest
 import yaml
+from doll_body import Camera
 from human36m_files import write_cdf
-from mini_human36m_body import Camera
 from snakemake.utils import update_config
 from toy import ROOT, Project, copy_sources
 

@@ -3,12 +3,12 @@
 from dataclasses import replace
 from functools import cache
 
-import mini_human36m_body as body
+import doll_body as body
 import numpy as np
 import pytest
+from doll_render import Doll
 from jaxtyping import Float
 from mini_human36m import pose_noise
-from mini_human36m_render import Doll
 from walker import FOCAL_PX, SIZE, Scene, walker, walking
 
 from flowpose.geometry.skeletons import METRO_14, swap_permutations

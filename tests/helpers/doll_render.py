@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import cv2
-import mini_human36m_body as body
+import doll_body as body
 import numpy as np
 from jaxtyping import Bool, Float, Int, UInt8
 
