@@ -107,6 +107,15 @@ def delete_flows(history: History) -> None:
         path.unlink(missing_ok=True)
 
 
+def is_mended_by_a_plain_run(history: History) -> bool:
+    succeed(history)
+    try:
+        history.compare_tables()
+    except AssertionError:
+        return False
+    return True
+
+
 def check_end(history: History) -> None:
     """The table must be right before the last survivors end, and after that."""
     history.check_table()
@@ -126,15 +135,15 @@ def test_random_histories(installation, tmp_path, direction):
     for number, switch in enumerate(islice(cycle(SWITCHES[::direction]), n_histories), 1):
         rng, goal, events = random.Random(f"{direction} {number}"), history.switches ^ {switch}, []
         try:
-            needs_force = False
+            may_be_stale = False
             for step in draw_steps(rng, switch):
-                # This is the only case of docs/results.md, "When the dates are wrong", in here.
-                if step in ("no result", "no flows") and set(events) & {*SWITCHES, *TRIALS}:
-                    needs_force = True
+                # Snakemake misses a change whose only newer file is deleted (docs/results.md).
+                if step in ("no result", "no flows") and history.run("--dry-run").jobs():
+                    may_be_stale = True
                 events += take_step(history, step, rng).split(", ")
-            if needs_force:
+            if may_be_stale and not is_mended_by_a_plain_run(history):
                 succeed(history, "--forceall")
-                events.append("--forceall at the end")
+                events.append("stale until --forceall")
             check_end(history)
             print(f"{number} passed: {', '.join(events)}", flush=True)
         except (AssertionError, OSError) as error:

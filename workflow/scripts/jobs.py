@@ -205,6 +205,14 @@ def timed() -> Iterator[None]:
     logging.info("processor time: %.3f s", time.process_time() - start)
 
 
+def log_terms(pose) -> None:
+    """Log the value of each term of the energy, at the first and the last step of a refinement."""
+    lines = [f"{'term':<16}{'first step':>14}{'last step':>14}"]
+    for name, (first, last) in (pose.terms or {}).items():
+        lines.append(f"{name:<16}{first:14.5g}{last:14.5g}")
+    logging.info("the weighted terms of the energy:\n%s", "\n".join(lines))
+
+
 def _raise_on_sigterm(*_: object) -> None:
     """End a job that was told to stop. If it is killed instead, its log has no end."""
     raise FlowposeError("terminated by a user or by the cluster's time limit")

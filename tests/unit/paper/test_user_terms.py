@@ -67,9 +67,12 @@ def test_the_weight_0_changes_no_bit(residual):
 
 def test_the_value_of_a_term_is_its_weighted_loss_per_frame():
     """The smooth L1 loss of 3 is 2.5, and that of 0.5 is 0.125."""
-    pose = refine("0 * joints_2d[1:, 0] + torch.tensor([3, 0.5])", 4)
+    pose = refine("joints_2d[1:, 0] - joints_2d[1:, 0].detach() + torch.tensor([3, 0.5])", 4)
     assert pose.terms["mine"] == pytest.approx([4 * 2.625 * (T - 1) / T] * 2)
-    assert pose.describe_terms().splitlines()[-1].split() == ["mine", "9.1875", "9.1875"]
+
+
+def test_a_term_that_is_met_from_the_start_is_no_error():
+    assert refine("(joints_3d.abs() - 10).relu()").terms["mine"] == (0, 0)
 
 
 def test_the_terms_of_both_methods_add_up_to_the_first_and_the_last_loss():
@@ -92,6 +95,9 @@ def test_the_terms_of_both_methods_add_up_to_the_first_and_the_last_loss():
         ("joints_3d[0, 0]", r"shape \(3,\)"),
         ("joints_3d.detach()", "no gradient"),
         ("flow", "no gradient"),
+        ("joints_2d.round()", "no gradient"),
+        ("torch.nn.Linear(3, 3)(joints_3d.detach())", "no gradient"),
+        ("joints_3d.norm(dim=-1).sub_(0.3)", "RuntimeError.*inplace"),
         ("joints_3d.detach().numpy()", "ndarray"),
         ("None", "NoneType"),
         ("joints_3d / 0", "residual is not finite"),

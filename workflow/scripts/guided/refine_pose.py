@@ -1,13 +1,12 @@
 """Repair the initial estimate, and refine it against the keypoints and the flow."""
 
-import logging
 from contextlib import nullcontext
 
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.pose_file import read_initial_estimate, write_pose
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
-from jobs import job, progress, read_settings, timed
+from jobs import job, log_terms, progress, read_settings, timed
 
 inputs = snakemake.input
 
@@ -25,5 +24,5 @@ with (
         fb_errors=flows and flows.fb_errors,
         progress=progress(snakemake, "step"),
     )
-    logging.info("the weighted terms of the energy:\n%s", refined.describe_terms())
+    log_terms(refined)
     write_pose(snakemake.output[0], refined, provenance)

@@ -1,16 +1,14 @@
 """Minimise the paper's energy of the pose."""
 
-import logging
-
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.pose_file import read_initial_estimate, write_pose
 from flowpose.settings import PaperSettings
 from flowpose.stages.refine_pose_paper import refine_pose_paper
-from jobs import job, progress, read_settings, timed
+from jobs import job, log_terms, progress, read_settings, timed
 
 with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows, timed():
     initial = read_initial_estimate(snakemake.input.estimate, snakemake.input.keypoints)
     settings = PaperSettings(**read_settings(snakemake.input.refinement))
     refined = refine_pose_paper(initial, flows, settings, progress(snakemake, "step"))
-    logging.info("the weighted terms of the energy:\n%s", refined.describe_terms())
+    log_terms(refined)
     write_pose(snakemake.output[0], refined, provenance)

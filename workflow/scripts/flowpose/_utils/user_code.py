@@ -1,4 +1,4 @@
-"""Importing and calling a user's flow network or pose model."""
+"""Importing and calling a user's flow network, pose model, or term of the energy."""
 
 import importlib
 import logging

@@ -32,6 +32,7 @@ def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str, scale: float = 
             to an even number of the flow's px.
         scale: The flow's px per px of the video.
     """
+    # If this reads another field of the pose, add that field to `compute_fingerprint`.
     unit_px = max(flow.shape[:2]) / 100 if limb_width.endswith("%") else scale
     radius = max(1, round(float(limb_width.rstrip("px% ")) * unit_px / 2))
     if (keypoints := pose.paper.keypoints) is not None:

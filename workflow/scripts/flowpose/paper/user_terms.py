@@ -1,8 +1,9 @@
 """Terms that a user adds to the paper's energy, as functions in a file (docs/extend.md)."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
+import torch
 from jaxtyping import Float
 from torch import Tensor
 
@@ -12,6 +13,10 @@ from flowpose.settings import TermSettings
 
 # Each difference over time costs a row. The jerk, which is the third difference, has T - 3 rows.
 _MAX_DIFFERENCES = 3
+_NO_GRADIENT = (
+    "the residual has no gradient by the joints, so it cannot change the pose",
+    "compute it from joints_3d or joints_2d, without NumPy, detach(), no_grad() or rounding",
+)
 
 
 class UserTerm:
@@ -25,6 +30,7 @@ class UserTerm:
 
     def __init__(self, function: Callable[..., Any], weight: float, where: str) -> None:
         self._function, self.weight, self._where = function, weight, where
+        self._is_first_call = True
 
     def compute_residual(
         self,
@@ -48,14 +54,20 @@ class UserTerm:
             InputError: Its result is no tensor, has a wrong shape, has no gradient, or is not
                 finite. A gradient that is not finite raises this error in the backward pass.
         """
-        # The function may change its arguments in place, and the other terms must not see that.
+        # Only the gradient of this term passes through these copies.
         joints = joints_3d.clone(), joints_2d.clone()
         for argument in joints:
             argument.register_hook(self._check_gradient)
+        # The function may change its arguments in place, so it gets copies of its own.
         with explain_errors(self._where):
-            residual = self._function(*joints, flow.clone())
+            residual = self._function(*(tensor.clone() for tensor in (*joints, flow)))
         self._check_residual(residual, n_frames=len(joints_3d))
-        return residual if self.weight else residual.detach()
+        if not self.weight:
+            return residual.detach()
+        if self._is_first_call:
+            self._check_backward_pass(residual, joints)
+            self._is_first_call = False
+        return residual
 
     def _check_residual(self, residual: Any, n_frames: int) -> None:
         where = self._where
@@ -67,15 +79,23 @@ class UserTerm:
             f"the residual has the shape {tuple(residual.shape)}, but its first axis must be the "
             f"time, with {min_rows} to {n_frames} rows for these {n_frames} frames"
         )
-        remedy = "return the residual of each frame; flowpose applies the loss and takes the mean"
+        remedy = "flowpose takes the mean itself; to leave out frames, fill their rows with zeros"
         check(residual.ndim and min_rows <= len(residual) <= n_frames, where, problem, remedy)
 
-        problem = "the residual has no gradient, so it cannot change the pose"
-        remedy = "compute it from joints_3d or joints_2d, without NumPy, detach() or no_grad()"
-        check(residual.requires_grad, where, problem, remedy)
+        check(residual.requires_grad, where, *_NO_GRADIENT)
 
         remedy = "avoid a division by 0, or lower the term's weight if the pose has diverged"
         check(residual.isfinite().all(), where, "the residual is not finite", remedy)
+
+    def _check_backward_pass(self, residual: Tensor, joints: Sequence[Tensor]) -> None:
+        """Differentiate the residual once on its own, so that a failure can be blamed on it."""
+        with explain_errors(self._where):
+            gradients = torch.autograd.grad(
+                residual, joints, residual.detach(), retain_graph=True, materialize_grads=True
+            )
+        # A term that is met already, such as a limit that no joint exceeds, has no gradient yet.
+        has_gradient = any(gradient.any() for gradient in gradients) or not residual.any()
+        check(has_gradient, self._where, *_NO_GRADIENT)
 
     def _check_gradient(self, gradient: Tensor) -> None:
         problem = "the gradient of the residual is not finite"

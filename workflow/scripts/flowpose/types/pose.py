@@ -175,13 +175,6 @@ class Pose:
         centred_px = subtract_mean(self.joints_2d, axis=1)
         return np.nansum(centred_m * centred_px, axis=(1, 2)) / np.nansum(centred_m**2, axis=(1, 2))
 
-    def describe_terms(self) -> str:
-        """Write the `terms` of a refined pose as a table for a log, with one line for each term."""
-        lines = [f"{'term':<16}{'first step':>14}{'last step':>14}"]
-        for name, (first, last) in (self.terms or {}).items():
-            lines.append(f"{name:<16}{first:14.5g}{last:14.5g}")
-        return "\n".join(lines)
-
     def round(self) -> "Pose":
         """Round the joints far below their errors, to save disk and memory.
 
@@ -257,8 +250,8 @@ class Pose:
             camera: The camera of the frames.
 
         Returns:
-            A copy with the new joints in 3D and 2D, without `loss` and `terms`. Joints that were NaN
-            stay NaN.
+            A copy with the new joints in 3D and 2D, without `loss` and `terms`. Joints that were
+            NaN stay NaN.
         """
         joints = mask_points(joints, is_finite(self.joints_3d))
         joints_2d = camera.project(joints + root_translation[:, None])

@@ -1,4 +1,4 @@
-"""The Python files of a user's flow network or pose model.
+"""The Python files of a user's flow network, pose model, or term of the energy.
 
 Running a model would need PyTorch, and take seconds. So we follow its `import` statements. The user
 lists any other files in the key `files`.

@@ -7,9 +7,7 @@ that job finds the checkpoint of the earlier training, and only copies its weigh
 
 import hashlib
 import json
-from dataclasses import fields
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 
@@ -48,11 +46,15 @@ def compute_fingerprint(
     model = network.model
     # A buffer need not be in the `state_dict`.
     tensors = model.state_dict() | dict(model.named_buffers())
+    # If BatchNorm is trained, the finetuning estimates flows of its own, and ignores these.
+    # The flows of a user's network still count: they show if it has read an untracked file.
+    n_flows = len(flows) if settings.batch_norm == "frozen" or flow_settings.file else 0
     inputs = {
         "frames": [_digest_array(frames[t]) for t in range(len(frames))],
-        "flows": [_digest_array(flows[t]) for t in range(len(flows))],
+        "flows": [_digest_array(flows[t]) for t in range(n_flows)],
         "scales": header.scales,
-        "pose": pose,
+        # `draw_target` reads nothing else of the pose.
+        "pose": [pose.joints_2d, pose.paper.keypoints],
         "weights": [tensor.numpy(force=True) for tensor in tensors.values()],
         "trained": [name for name, value in model.named_parameters() if value.requires_grad],
         # A user's network may be moved. Its files are part of the digest of the code.
@@ -60,14 +62,7 @@ def compute_fingerprint(
         "inference": flow_settings.model_dump(include={"iterations", "precision"}),
         "finetuning": settings.model_dump(),
     }
-    return hashlib.sha256(json.dumps(inputs, default=_to_json).encode()).hexdigest()[:32]
-
-
-def _to_json(value: Any) -> Any:
-    """Convert an array to its digest, and a dataclass to its fields, for `json.dumps`."""
-    if isinstance(value, np.ndarray | np.generic):
-        return _digest_array(np.asarray(value))
-    return [getattr(value, field.name) for field in fields(value)]
+    return hashlib.sha256(json.dumps(inputs, default=_digest_array).encode()).hexdigest()[:32]
 
 
 def _digest_array(array: np.ndarray) -> str:
