@@ -10,7 +10,7 @@ CONFIGFILE = $(if $(CONFIG),--configfile $(CONFIG))
 ALL_KEYS = $(if $(DEVICE),device=$(DEVICE)) $(KEYS)
 SET_KEYS = $(if $(strip $(ALL_KEYS)),--config $(ALL_KEYS))
 
-.PHONY: table video paper h36m pose detectors ptlflow gpu-check site help
+.PHONY: table video h36m-demo h36m pose detectors ptlflow gpu-check site help
 .DELETE_ON_ERROR:
 
 table: .venv/workflow ## Install flowpose and run the demo, or CONFIG=study.yaml.
@@ -22,8 +22,16 @@ video: .venv/pose ## Show the flow and the poses in VIDEO=my.mp4 or a folder.
 	$(if $(DEVICE),$(error a video takes no DEVICE: set the key device in CONFIG=my.yaml))
 	@$(if $(filter command,$(origin CORES)),OMP_NUM_THREADS=$(CORES)) $(BIN)/flowpose "$$VIDEO" $(if $(CONFIG),--config "$$CONFIG") $(OPTIONS)
 
-paper: .venv/workflow ## Compare the paper's exact finetuning with the fast one.
-	$(SNAKEMAKE) results/table.csv --configfile config/demo_paper.yaml $(SET_KEYS)
+# Each device and each profile has results of its own. Otherwise, a second machine would have nothing to do.
+H36M_DEMO_RESULTS = results$(if $(DEVICE),-$(DEVICE))$(if $(PROFILE),-$(notdir $(PROFILE:/=)))
+FOOTAGE_FOLDER = resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos
+# Snakemake would look for the files of a profile with a relative path in the folder h36m-demo.
+h36m-demo: .venv/workflow ## Run the paper's five stages on a miniature of Human3.6M.
+	@$(CALM) $(FOOTAGE_FOLDER)/cam01.mp4 $(FOOTAGE_FOLDER)/cam04.mp4 resources/downloads/raft-sintel/raft-sintel.pth
+	@$(BIN)/python -m tools.h36m_demo h36m-demo
+	@$(CALM) table --directory h36m-demo $(if $(PROFILE),--profile $(or $(realpath $(PROFILE)),$(PROFILE))) \
+	  --configfile config/h36m.yaml config/h36m_demo.yaml --config results=$(H36M_DEMO_RESULTS) $(ALL_KEYS)
+	@echo "The inputs and the results are in the folder h36m-demo."
 
 h36m: .venv/workflow ## Run Human3.6M without a GPU. It needs licensed files.
 	$(SNAKEMAKE) check --configfile config/h36m_fast.yaml $(SET_KEYS)
@@ -49,6 +57,7 @@ help: ## Show this list.
 	@awk -F ':.* ## ' '/^[a-z.].* ## / { printf "make %-16s%s\n", $$1, $$2 }' Makefile
 	@echo
 	@echo "Options: CORES=4, PYTHON=python3.12, DEVICE=cpu or DEVICE=cuda."
+	@echo "PROFILE=profiles/slurm runs make h36m-demo on a cluster."
 	@echo "KEYS='height=1.8' changes keys of a study's config."
 	@echo "OPTIONS='--export bvh' passes options to the command of make video."
 	@echo "maintainers.mk has the targets for tests, linters, benchmarks and docs."

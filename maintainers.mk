@@ -12,7 +12,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench bench-busy scenes fusion-pairs train-fusion results-fusion docs animation lock
-.PHONY: results-wild results-dense results-demo results-paper results-cost results-clips results-h36m results-good-poses results-actions results-sintel results-long-scenes results-limbs results-page
+.PHONY: results-wild results-dense results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-good-poses results-actions results-sintel results-long-scenes results-limbs results-page
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -165,14 +165,13 @@ results-dense: $(RENDERED)
 	$(ONE_THREAD) -m benchmarks.dense
 
 results-demo: table
+	$(SNAKEMAKE) results/demo-cycles/cycles.png --configfile benchmarks/configs/demo_cycles.yaml
 	$(WRITE_TABLES) demo
+	cp results/demo-cycles/cycles.png docs/cycles.png
 	cp results/demo/figure.png docs/demo.png
 
 animation: .venv/pose
 	$(BIN)/python -m tools.animation
-
-results-paper: paper
-	$(WRITE_TABLES) paper
 
 results-cost: .venv/workflow
 	$(BIN)/python -m benchmarks.h36m_cost
@@ -190,10 +189,22 @@ results-good-poses: .venv/pose
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/good_poses.yaml
 	$(WRITE_TABLES) good-poses
 
+# The figures in results/h36m-sample-fast show images of Human3.6M, which may not be published.
 results-h36m: .venv/workflow
 	$(CONVERT_C2F)
-	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/h36m_sample.yaml
+	$(CALM) --configfile config/h36m_fast.yaml benchmarks/configs/h36m_sample_fast.yaml
 	$(WRITE_TABLES) h36m
+
+# device=cpu confirms that the exact mode may take its time there. DEVICE=cuda uses a GPU.
+results-h36m-modes: .venv/workflow
+	$(CONVERT_C2F)
+	$(CALM) table --configfile benchmarks/configs/h36m_windows.yaml --config device=$(or $(DEVICE),cpu)
+	$(WRITE_TABLES) h36m-modes
+
+results-h36m-poses: .venv/workflow
+	$(CONVERT_C2F)
+	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/h36m_sample.yaml
+	$(WRITE_TABLES) h36m-poses
 
 # SA_GCN and CAMERAS are clones of the repositories that docs/benchmarks.md names.
 results-actions: .venv/workflow

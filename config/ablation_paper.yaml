@@ -1,6 +1,7 @@
 # Measures the effect of each part of the paper's method on Human3.6M. Add this file to h36m.yaml:
 #     snakemake --cores 2 results/table.csv --configfile config/h36m.yaml config/ablation_paper.yaml
 # Each row costs up to as much as the experiment itself, so delete those that you do not need.
+# We chose these rows from the terms and settings of the authors' code. They need not be those of the paper's ablation.
 refinements:
   no-keypoints: {weights: {keypoints: 0}}
   no-smoothness: {weights: {temporal: 0, camera: 0}}
@@ -14,16 +15,17 @@ finetunings:
   frozen-batch-norm: {mode: exact, limb_width: 30 px, batch_norm: frozen}
 
 methods:
-  - &paper {algorithm: paper, estimator: metro, flow: raft-exact, finetuning: exact}
+  - &paper {name: exact mode, algorithm: paper, estimator: metro, flow: raft-exact, finetuning: exact}
   # The network is finetuned only once. This row costs nothing.
-  - {<<: *paper, name: one cycle, cycles: 1, compared_with: paper}
+  - {<<: *paper, name: "exact mode, one cycle", cycles: 1, compared_with: exact mode}
+  - {<<: *paper, name: "control: exact mode without training", finetuning: exact-no-steps, cycles: 1, compared_with: "exact mode, one cycle"}
   # These share the first finetuning and its flow. Each refines its own pose, and repeats the second finetuning.
   - <<: *paper
-    name: other energy
+    name: exact mode with another energy
     refinement: [paper-without-flow, no-keypoints, no-smoothness, no-bone-lengths, no-prior]
-    compared_with: paper
+    compared_with: exact mode
   # These repeat both finetunings.
   - <<: *paper
-    name: other training
+    name: exact mode with another training
     finetuning: [higher-rate, l1-loss, narrow-limbs, frozen-batch-norm]
-    compared_with: paper
+    compared_with: exact mode

@@ -8,13 +8,15 @@ flows:
 # The rows of the table. MediaPipe takes the place of the paper's METRO and DCPose.
 methods:
   - {name: Gaussian filter, algorithm: filter}
-  - {name: "the paper's method", algorithm: paper, flow: quick-raft, cycles: [1, 2]}
+  - {name: "the paper's method, fast mode", algorithm: paper, flow: quick-raft, cycles: [1, 2]}
+  # This control runs the same cycles without a step of training. It shows what the pose contributes to the flow.
+  - {name: "control: fast mode without training", algorithm: paper, flow: quick-raft, finetuning: no-steps, compared_with: "the paper's method, fast mode, 2 cycles"}
   - {name: the guided method, algorithm: guided, flow: quick-raft}
   # These controls show what the flow contributes to the pose.
-  - {name: "the paper's method without flow", algorithm: paper, flow: quick-raft, finetuning: none, refinement: paper-without-flow, compared_with: "the paper's method, 1 cycle"}
-  - {name: the guided method without flow, algorithm: guided, flow: quick-raft, crop_flow: none, refinement: guided-without-flow, compared_with: the guided method}
+  - {name: "control: the paper's pose only, without flow", algorithm: paper, flow: quick-raft, finetuning: none, refinement: paper-without-flow, compared_with: "the paper's method, fast mode, 1 cycle"}
+  - {name: "control: the guided pose without flow", algorithm: guided, flow: quick-raft, crop_flow: none, refinement: guided-without-flow, compared_with: the guided method}
   # This one only draws the pose's motion over the initial flow. That alone lowers the EPE at the joints.
-  - {name: pose alone, algorithm: drawn, flow: quick-raft, compared_with: the guided method}
+  - {name: "control: the guided pose, drawn over the flow", algorithm: drawn, flow: quick-raft, compared_with: the guided method}
 
 # Besides the table and its figure, a run makes a page for each sequence.
 exports: [table.csv, page.html]

@@ -2,13 +2,15 @@
 #     snakemake --cores 2 results/table.csv --configfile config/h36m.yaml
 # With the target `check`, it only scores the initial estimates and states the disk.
 # config/README.md explains all keys.
-# It needs a GPU. h36m_fast.yaml runs both methods without one.
+# It needs a GPU. h36m_fast.yaml runs both methods without one, and `make h36m-demo` runs this config on a miniature.
 dataset: h36m
 
 methods:
   - {name: Gaussian filter, algorithm: filter, estimator: metro}
   # All of RAFT is finetuned, for 8 epochs in each cycle. The pose is refined with the paper's energy.
-  - {name: "the paper's method", algorithm: paper, estimator: metro, flow: raft-exact, finetuning: exact, cycles: [1, 2]}
+  - {name: "the paper's method, exact mode", algorithm: paper, estimator: metro, flow: raft-exact, finetuning: exact, cycles: [1, 2]}
+  # The recipe also adapts BatchNorm's statistics to the video. This control does only that, and so ignores the pose.
+  - {name: "control: exact mode without training", algorithm: paper, estimator: metro, flow: raft-exact, finetuning: exact-no-steps, cycles: 1, compared_with: "the paper's method, exact mode, 1 cycle"}
 
 flows:
   raft-exact:

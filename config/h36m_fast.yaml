@@ -6,19 +6,19 @@ dataset: h36m-fast
 
 methods:
   - {name: Gaussian filter, algorithm: filter, estimator: metro}
-  - {name: "the paper's method", algorithm: paper, estimator: metro, flow: raft-int8, finetuning: long, cycles: [1, 2]}
+  - {name: "the paper's method, fast mode", algorithm: paper, estimator: metro, flow: raft-int8, finetuning: long, cycles: [1, 2]}
+  - {name: "control: fast mode without training", algorithm: paper, estimator: metro, flow: raft-int8, finetuning: no-steps, compared_with: "the paper's method, fast mode, 2 cycles"}
   - {name: the guided method, algorithm: guided, estimator: metro}
   # These controls show what the flow contributes to the pose.
-  - {name: "the paper's method without flow", algorithm: paper, estimator: metro, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: "the paper's method, 1 cycle"}
-  - {name: the guided method without flow, algorithm: guided, estimator: metro, crop_flow: none, refinement: guided-without-flow, compared_with: the guided method}
-  # These show what the pose contributes to the flow.
-  - {name: "the paper's method without training", algorithm: paper, estimator: metro, flow: raft-int8, finetuning: no-steps, compared_with: "the paper's method, 2 cycles"}
-  - {name: without pose motion, algorithm: guided, estimator: metro, crop_flow: raft-control, compared_with: the guided method}
-  # This shows how low the EPE at the joints gets without a look at the images.
-  - {name: pose alone, algorithm: drawn, estimator: metro, compared_with: the guided method}
+  - {name: "control: the paper's pose only, without flow", algorithm: paper, estimator: metro, flow: raft-int8, finetuning: none, refinement: paper-without-flow, compared_with: "the paper's method, fast mode, 1 cycle"}
+  - {name: "control: the guided pose without flow", algorithm: guided, estimator: metro, crop_flow: none, refinement: guided-without-flow, compared_with: the guided method}
+  # This one shows what the pose contributes to the guided flow.
+  - {name: "control: the guided flow without pose motion", algorithm: guided, estimator: metro, crop_flow: raft-control, compared_with: the guided method}
+  # This one shows how low the EPE at the joints gets without a look at the images.
+  - {name: "control: the guided pose, drawn over the flow", algorithm: drawn, estimator: metro, compared_with: the guided method}
   # The guided method without a flow network, and its control.
   - {name: the guided method with DIS, algorithm: guided, estimator: metro, flow: dis}
-  - {name: DIS without pose motion, algorithm: guided, estimator: metro, flow: dis, crop_flow: dis-control, compared_with: the guided method with DIS}
+  - {name: "control: DIS without pose motion", algorithm: guided, estimator: metro, flow: dis, crop_flow: dis-control, compared_with: the guided method with DIS}
 
 # The person covers only an eighth of the video, so RAFT sees a crop that follows them.
 crop: person
@@ -27,7 +27,6 @@ frames: {max_side: 352}
 
 finetunings:
   long: {max_steps: 640, limb_width: 30 px}
-  no-steps: {max_steps: 0}
 flows:
   raft-control: {iterations: 6, precision: int8, use_pose_motion: false}
   dis-control: {model: dis, use_pose_motion: false}

@@ -17,4 +17,5 @@ refinements:
   paper: {learning_rate: 0.1, weights: {flow: 300, prior: 400}}
 
 methods:
-  - {algorithm: paper, estimator: joints-2d, flow: raft-exact, finetuning: exact, cycles: [1, 2]}
+  - {name: "the paper's method, exact mode", algorithm: paper, estimator: joints-2d, flow: raft-exact, finetuning: exact, cycles: [1, 2]}
+  - {name: "control: exact mode without training", algorithm: paper, estimator: joints-2d, flow: raft-exact, finetuning: exact-no-steps, cycles: 1, compared_with: "the paper's method, exact mode, 1 cycle"}

@@ -43,7 +43,17 @@ settings.load_profile("flowpose")
 
 
 # The slowest test files, the slowest first. If they ran last, the other workers would be idle.
-_LONGEST = ["paper", "api", "kept_results", "reruns", "demo", "human36m_paper", "shots", "command"]
+_LONGEST = [
+    "h36m_demo",
+    "paper",
+    "extend",
+    "api",
+    "kept_results",
+    "reruns",
+    "demo",
+    "shots",
+    "command",
+]
 
 # METRO_14 joints of a man who stands with his arms out, relative to the middle of his hips, mm.
 _BODY_MM = [

@@ -24,8 +24,9 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.storage.hdf5 import open_file, read_text_attribute
 from flowpose.io.storage.pose_file import read_pose
 from flowpose.io.storage.truth_file import read_truth
+from flowpose.settings import PaperWeights
 from tools import ROOT
-from tools.pages import make_table, mark_lowest, write_results
+from tools.pages import make_table, write_results
 from tools.results_page import write_results_page
 
 # The page, the name of the part in it, and its table.
@@ -35,6 +36,7 @@ _POSE_METRICS = ("mpjpe_mm", "pa_mpjpe_mm")
 # These name the file with a method's scores, in this order.
 _ID_COLUMNS = ["algorithm", "estimator", "flow", "finetuning", "refinement", "crop_flow", "cycles"]
 _GUIDED = "the guided method"
+_FAST, _UNTRAINED = "the paper's method, fast mode", "control: fast mode without training"
 _TIME_HEADING = "CPU time per pair (s)"
 _POSE_LOG = re.compile("(refine|filter)_pose")
 # The rows of the guided method's flow, by their names in the configs.
@@ -126,21 +128,17 @@ def describe_demo() -> Iterator[Part]:
     table = pd.read_csv(ROOT / "results/demo/table.csv", index_col="method")
     names = *_POSE_METRICS, "accel_mm", "epe_px"
     write_results_page(tabulate_metrics(dict(table.iterrows()), names))
-    main = table[table.compared_with.isna() | (table.compared_with == "initial estimate")]
+    is_main = table.compared_with.isna() | (table.compared_with == "initial estimate")
+    main = table[is_main | (table.index == _UNTRAINED)]
     yield "README.md", "errors", tabulate_metrics(dict(main.iterrows()), names)
 
-
-def describe_paper() -> Iterator[Part]:
-    """The fast and the exact finetuning on the demo."""
-    titles = {
-        "initial estimate, raft": "initial estimate",
-        "fast": "fast",
-        "BatchNorm trained": "fast, with `batch_norm: train`",
-        "exact": "exact",
-    }
-    rows = read_means("demo-paper", titles)
-    names = "mpjpe_mm", "epe_px", "epe_reference", "photometric_error"
-    yield "docs/paper.md", "errors", tabulate_metrics(rows, names)
+    pose = ROOT / "results/demo/cam01/paper/mediapipe.quick-raft.fast/paper/pose_1.h5"
+    with open_file(pose) as h5:
+        rows = [
+            [f"`{name}`", f"{weight:g}", *(f"{value:.3f}" for value in h5["terms"][name])]
+            for name, weight in PaperWeights()
+        ]
+    yield "docs/extend.md", "terms", make_table(["term", "weight", "first step", "last step"], rows)
 
 
 def describe_sintel() -> Iterator[Part]:
@@ -149,9 +147,9 @@ def describe_sintel() -> Iterator[Part]:
     scenes = list(table.index.unique("sequence").drop("mean"))
     titles = {
         "initial estimate, raft-small": "RAFT-small",
-        "paper": "the paper's method",
+        _FAST: _FAST,
+        _UNTRAINED: _UNTRAINED,
         **_GUIDED_TITLES,
-        "paper without training": "control: the paper's cycles without training",
         **_CONTROL_TITLES,
         "pose alone": "control: the pose's motion, drawn over RAFT's flow",
     }
@@ -169,9 +167,9 @@ def tabulate_cycles(dataset: str, names: Sequence[str]) -> str:
     """Make the table of the paper's two cycles, and of their control without training."""
     titles = {
         "initial estimate": "initial flow",
-        "paper, 1 cycle": "cycle 1",
-        "paper, 2 cycles": "cycle 2",
-        "without training": "cycle 2 without training",
+        f"{_FAST}, 1 cycle": "fast mode, 1 cycle",
+        f"{_FAST}, 2 cycles": "fast mode, 2 cycles",
+        _UNTRAINED: "control: 2 cycles without training",
     }
     return tabulate_metrics(read_means(dataset, titles), names)
 
@@ -182,7 +180,7 @@ def describe_long_scenes() -> Iterator[Part]:
     table = read_table("long-scenes")
 
     def list_changes(scene: str) -> list[str]:
-        before, after = table.loc[scene, "initial estimate"], table.loc[scene, "paper, 2 cycles"]
+        before, after = table.loc[scene, "initial estimate"], table.loc[scene, f"{_FAST}, 2 cycles"]
         ratios = (after[name] / before[name] for name in names)
         return [f"{100 * (ratio - 1):+.0f} %" for ratio in ratios]
 
@@ -193,7 +191,50 @@ def describe_long_scenes() -> Iterator[Part]:
 
 
 def describe_h36m() -> Iterator[Part]:
-    """The pose in the real recording of Human3.6M."""
+    """The paper's fast mode and its controls in the real recording of Human3.6M."""
+    means, names = read_means("h36m-sample-fast"), ("mpjpe_mm", "epe_px")
+    drawn = "control: the guided pose, drawn over the flow"
+    titles = {
+        "initial estimate": "initial estimate: C2F and RAFT",
+        f"{_FAST}, 1 cycle": f"{_FAST}, 1 cycle",
+        f"{_FAST}, 2 cycles": f"{_FAST}, 2 cycles",
+        f"{_UNTRAINED}, 2 cycles": "control: 2 cycles without training",
+        "Gaussian filter": "control: Gaussian filter",
+        drawn: drawn,
+        _GUIDED: _GUIDED,
+    }
+    yield "README.md", "errors", tabulate_metrics(read_means("h36m-sample-fast", titles), names)
+
+    cycles = "1 cycle", "2 cycles", "3 cycles", "4 cycles"
+    rows = []
+    for name in _FAST, _UNTRAINED:
+        results = [means["initial estimate"], *(means[f"{name}, {count}"] for count in cycles)]
+        rows.append([name, *(" / ".join(format_metrics(row, names)) for row in results)])
+    heading = ["MPJPE (mm) / EPE at the joints (px)", "initial estimate", *cycles]
+    yield "docs/benchmarks.md", "cycles", make_table(heading, rows)
+
+
+def describe_h36m_modes() -> Iterator[Part]:
+    """The exact and the fast mode in three windows of that recording."""
+    table = read_table("h36m-windows")
+    windows, rows = list(table.index.unique("sequence")), []
+    for mode, flow, title in (
+        ("exact", "raft-exact", "RAFT in float32"),
+        ("fast", "raft-int8", "RAFT in int8"),
+    ):
+        initial = f"initial estimate, {flow}"
+        for name in initial, f"{mode} mode", f"control: {mode} mode without training":
+            errors = [format_metrics(table.loc[window, name], ["epe_px"])[0] for window in windows]
+            mean, before = table.loc["mean", name], table.loc["mean", initial]
+            change = f"{100 * (mean.epe_px / before.epe_px - 1):+.0f} %" * (name != initial)
+            label = f"initial flow: {title}" if name == initial else name
+            rows.append([label, *errors, change, format_time(mean)])
+    heading = ["EPE at the joints (px)", *windows, "change of the mean", _TIME_HEADING]
+    yield "docs/paper.md", "errors", make_table(heading, rows)
+
+
+def describe_h36m_poses() -> Iterator[Part]:
+    """The pose of three estimators in that recording, refined against DIS."""
     means = read_means("h36m-sample")
     columns = {"c2f": "C2F", "c2f-alone": "C2F with its own keypoints", "mediapipe": "MediaPipe"}
 
@@ -207,24 +248,12 @@ def describe_h36m() -> Iterator[Part]:
     titles = {
         "initial estimate": "initial estimate",
         "Gaussian filter": "Gaussian filter",
-        "paper": "the paper's method",
-        "paper without flow": "the same without flow",
+        "the paper's pose only": "the paper's method, pose only",
+        "the paper's pose only without flow": "the paper's method, pose only, without flow",
         "guided": _GUIDED,
         "guided without flow": "the guided method without flow",
     }
     yield "docs/benchmarks.md", "errors", tabulate(titles, list(columns))
-
-    labels = "initial estimate", "Gaussian filter", "paper", "guided"
-    errors = pd.DataFrame(
-        {
-            name: [means[f"{label}, {name}"].mpjpe_mm for label in labels]
-            for name in ("c2f", "mediapipe")
-        },
-        [titles[label] for label in labels],
-    )
-    heading = ["MPJPE (mm)", "starting from C2F", "starting from MediaPipe"]
-    cells = mark_lowest(errors, METRICS_BY_NAME["mpjpe_mm"].format).itertuples()
-    yield "README.md", "errors", make_table(heading, cells)
 
 
 def describe_good_poses() -> Iterator[Part]:
@@ -321,9 +350,10 @@ def tabulate_angle_errors(clips: list[list[dict[str, np.ndarray]]]) -> str:
 
 EXPERIMENTS = {
     "demo": describe_demo,
-    "paper": describe_paper,
     "clips": describe_clips,
     "h36m": describe_h36m,
+    "h36m-modes": describe_h36m_modes,
+    "h36m-poses": describe_h36m_poses,
     "good-poses": describe_good_poses,
     "actions": describe_actions,
     "sintel": describe_sintel,

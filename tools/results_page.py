@@ -16,8 +16,8 @@ _PAGE = """\
 
 {table}
 
-The paper's second cycle only finetunes the flow, so it has the pose of the first. The last three
-rows are controls, which [the tutorial](../docs/tutorial.md#read-the-table) explains.
+The paper's second cycle only finetunes the flow, so it has the pose of the first.
+[The tutorial](../docs/tutorial.md#read-the-table) explains the controls.
 
 ![The poses, flows and errors of the initial estimate and both methods](../docs/demo.png)
 
@@ -44,6 +44,7 @@ _DATASET_FILES = {
     "main_table.md": "the table that the run prints",
     "sequences.csv": "all metrics and settings of each method in each sequence",
     "figure.png": "the figure above. `make table` also makes it, and the pages",
+    "cycles.png": "the flow before and after the paper's cycles, and its error in each cycle",
 }
 _SEQUENCE_FILES = {
     "frames.h5 truth.h5": "the frames, and their ground truth",

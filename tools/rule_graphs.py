@@ -46,7 +46,7 @@ def make_config(algorithm: str) -> dict:
             "actions": ["Walking"],
             "raw": {"S9": "data/h36m/S9"},
         }
-        return config | {"methods": [config["methods"][-1] | {"cycles": 2}]}
+        return config | {"methods": [config["methods"][1] | {"cycles": 2}]}
     del config["sequences"]["cam04"]
     return config | {"methods": [{"algorithm": algorithm}]}
 

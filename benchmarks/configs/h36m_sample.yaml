@@ -1,5 +1,5 @@
 # One real recording of Human3.6M: S9, Posing 1, camera 55011271, 394 frames at 10 Hz.
-#     make results-h36m C2F=<folder>
+#     make results-h36m-poses C2F=<folder>
 # docs/benchmarks.md says where the files are from. The workflow does not download them.
 dataset: h36m-sample
 
@@ -21,7 +21,7 @@ frames: {first: 0, step: 1, max_side: 320}
 # Both methods only refine the pose, against dense inverse search.
 methods:
   - {name: Gaussian filter, algorithm: filter, estimator: &all [c2f, c2f-alone, mediapipe]}
-  - &paper {algorithm: paper, estimator: *all, flow: dis, finetuning: none}
-  - {<<: *paper, name: paper without flow, refinement: paper-without-flow, compared_with: paper}
+  - &paper {name: the paper's pose only, algorithm: paper, estimator: *all, flow: dis, finetuning: none}
+  - {<<: *paper, name: the paper's pose only without flow, refinement: paper-without-flow, compared_with: the paper's pose only}
   - &guided {algorithm: guided, estimator: *all, flow: dis, crop_flow: none}
   - {<<: *guided, name: guided without flow, refinement: guided-without-flow, compared_with: guided}

@@ -43,9 +43,6 @@ sequences:
 focal_length: 280 px
 frames: {first: 0, step: 1}
 
-finetunings:
-  no-steps: {max_steps: 0}
-
 methods:
-  - {algorithm: paper, cycles: [1, 2]}
-  - {name: without training, algorithm: paper, finetuning: no-steps, compared_with: "paper, 2 cycles"}
+  - {name: "the paper's method, fast mode", algorithm: paper, cycles: [1, 2]}
+  - {name: "control: fast mode without training", algorithm: paper, finetuning: no-steps, compared_with: "the paper's method, fast mode, 2 cycles"}

@@ -6,7 +6,8 @@ dataset: scenes
 
 # The paper's row takes most of the time.
 methods:
-  - {algorithm: paper, flow: raft-int8}
+  - {name: "the paper's method, fast mode", algorithm: paper, flow: raft-int8}
+  - {name: "control: fast mode without training", algorithm: paper, flow: raft-int8, finetuning: no-steps, compared_with: "the paper's method, fast mode"}
   - {algorithm: guided}
   # This control has the same crops and the same fusion, but not the pose's motion.
   - {name: without pose motion, algorithm: guided, crop_flow: raft-control, compared_with: guided}

@@ -6,9 +6,9 @@ dataset: sintel-small
 allow_missing: true
 
 methods:
-  - {algorithm: paper, flow: raft-small}
+  - {name: "the paper's method, fast mode", algorithm: paper, flow: raft-small}
   - {algorithm: guided, flow: raft-small}
-  - {name: paper without training, algorithm: paper, flow: raft-small, finetuning: no-steps, compared_with: paper}
+  - {name: "control: fast mode without training", algorithm: paper, flow: raft-small, finetuning: no-steps, compared_with: "the paper's method, fast mode"}
   - {name: without pose motion, algorithm: guided, flow: raft-small, crop_flow: raft-control, compared_with: guided}
   - {name: pose alone, algorithm: drawn, flow: raft-small, compared_with: guided}
   # The guided method without a flow network, and its control.
@@ -26,7 +26,6 @@ flows:
 finetunings:
   # The paper draws limbs of this width on Sintel.
   fast: {limb_width: 6 px}
-  no-steps: {max_steps: 0}
 
 # The pose comes from MediaPipe, and so does the mask of the person.
 follow: mediapipe

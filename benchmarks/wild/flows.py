@@ -24,7 +24,7 @@ from planning.code_digest import digest_modules
 from planning.networks import digest_library_code
 
 DIS, RAFT, HALF_RAFT = "DIS", "RAFT", "RAFT at half the size"
-PAPER, BEFORE_FINETUNING = "the paper's method", "control: the paper's without finetuning"
+PAPER, BEFORE_FINETUNING = "the paper's method, fast mode", "control: its RAFT without finetuning"
 GUIDED, WITHOUT_POSE = "the guided method", "control: the guided without a pose"
 # The rows of the table in docs/flow.md.
 MAX_SIDES = {f"`max_side={side}`": side for side in (640, 427, 320)}

@@ -5,7 +5,7 @@ from jaxtyping import Float
 from scipy.ndimage import gaussian_filter1d
 
 import flowpose
-from benchmarks.wild.flows import GUIDED, PAPER
+from benchmarks.wild.flows import GUIDED
 from benchmarks.wild.people import N_LIMB_JOINTS, measure_size
 from flowpose.arrays import Joints2D
 from flowpose.geometry.vectors import is_finite, mask_points, norm
@@ -21,7 +21,9 @@ def estimate_joints(clip: flowpose.Clip) -> dict[str, Joints2D]:
     """Run each method. Its joints are in px of the video, and NaN where there is no keypoint."""
     keypoints = clip.header.crop.to_video(clip.keypoints.detected_joints())
     poses = {
-        PAPER: flowpose.steps.refine_pose_paper(clip, flowpose.steps.estimate_flow(clip)),
+        "the paper's method, pose only": flowpose.steps.refine_pose_paper(
+            clip, flowpose.steps.estimate_flow(clip)
+        ),
         f"{GUIDED} without flow": flowpose.refine_pose(clip, refinement="guided-without-flow"),
         GUIDED: flowpose.refine_pose(clip),
     }

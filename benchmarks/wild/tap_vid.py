@@ -19,8 +19,14 @@ BASELINES = Path(__file__).with_name("tap_vid_baselines.csv")
 BACKGROUNDS = Path(__file__).with_name("tap_vid_backgrounds.npz")
 # A point is fast if it moves farther than this in one pair.
 _FAST_PX = 20
-_COMPARED = [flows.DIS, flows.RAFT, flows.HALF_RAFT, flows.PAPER, flows.GUIDED]
-_CONTROLS = [flows.BEFORE_FINETUNING, flows.WITHOUT_POSE]
+_COMPARED = [
+    flows.DIS,
+    flows.RAFT,
+    flows.HALF_RAFT,
+    flows.PAPER,
+    flows.BEFORE_FINETUNING,
+    flows.GUIDED,
+]
 _HEADINGS = {
     "error": "mean error (px)",
     "capped": f"capped at {MAX_ERROR_PX} px",
@@ -96,7 +102,8 @@ def summarise_flow(rows: pd.DataFrame) -> str:
     """Make the README's table."""
     headings = {"error": "error on people (px)", "halo": "halo (px)"}
     headings["seconds"] = "CPU time per frame (s)"
-    means = _average(rows).loc[[flows.DIS, flows.RAFT, flows.PAPER, flows.GUIDED], list(headings)]
+    methods = [method for method in _COMPARED if method != flows.HALF_RAFT]
+    means = _average(rows).loc[methods, list(headings)]
     return make_table(["", *headings.values()], mark_lowest(means, "{:.2f}".format).itertuples())
 
 
@@ -104,8 +111,8 @@ def tabulate_flow(rows: pd.DataFrame) -> str:
     """Make the tables of the benchmarks' page: the means, and the paired differences."""
     others = [method for method in _COMPARED if method != flows.GUIDED] + [flows.WITHOUT_POSE]
     pairs = {method: (method, flows.GUIDED) for method in others}
-    pairs["**the paper's method minus its control**"] = flows.PAPER, flows.BEFORE_FINETUNING
-    means = _tabulate_means(_describe(rows), _average(rows).loc[_COMPARED + _CONTROLS])
+    pairs["**the paper's fast mode minus its control**"] = flows.PAPER, flows.BEFORE_FINETUNING
+    means = _tabulate_means(_describe(rows), _average(rows).loc[[*_COMPARED, flows.WITHOUT_POSE]])
     return f"{means}\n\n{_tabulate_differences(rows, f'minus {flows.GUIDED}', pairs)}"
 
 

@@ -1,4 +1,4 @@
-"""The person and the cameras of the synthetic Human3.6M dataset."""
+"""A doll with Human3.6M's joints and cameras. Its motion is exact, so its flow can be rendered."""
 
 from dataclasses import dataclass
 
@@ -13,6 +13,8 @@ L_HIP, L_KNEE, L_ANKLE, L_TOE_BASE = 6, 7, 8, 9
 NECK, NOSE, HEAD = 13, 14, 15
 L_SHOULDER, L_ELBOW, L_WRIST, L_HAND = 17, 18, 19, 22
 R_SHOULDER, R_ELBOW, R_WRIST, R_HAND = 25, 26, 27, 30
+# METRO's 14 joints among these 32.
+METRO_14 = (3, 2, 1, 6, 7, 8, 27, 26, 25, 17, 18, 19, 13, 15)
 _PARENTS = (
     *(-1, 0, 1, 2, 3, 4, 0, 6, 7, 8, 9, 0, 11, 12, 13, 14),
     *(12, 16, 17, 18, 19, 20, 19, 22, 12, 24, 25, 26, 27, 28, 27, 30),
@@ -23,6 +25,10 @@ _ARM = (0.257, 0.151, 0.279, 0.252, 0.0, 0.1, 0.09, 0.0)
 _LENGTHS = np.array([0, *_LEG, *_LEG, 0, 0.233, 0.257, 0.121, 0.115, *_ARM, *_ARM])
 _PELVIS_HEIGHT = 0.96
 _TWIST_RAD = 0.12  # rotation of hips and shoulders in opposite directions while walking, rad
+# Errors of an estimator, as root mean square in x, y, z, m. The first change slowly, the second
+# ones are independent in each frame.
+_DRIFT_M, _JITTER_M = np.array([0.018, 0.018, 0.05]), np.array([0.005, 0.005, 0.012])
+_HIPS = [METRO_14.index(joint) for joint in (R_HIP, L_HIP)]
 
 
 @dataclass(frozen=True)
@@ -140,3 +146,14 @@ CAMERAS = {
         (-1.59073805809021, -3.8541688919067383, 1.5780175924301147),
     ),
 }
+
+
+def pose_noise(shape: tuple[int, ...], rng: np.random.Generator) -> Float[np.ndarray, "T 14 3"]:
+    """Errors of 3D joints, m, like those of an estimator that takes every fifth frame."""
+    time = np.arange(shape[0])[:, None, None] * 5 / FPS
+    bias, sway = rng.standard_normal((2, *shape[1:]))
+    phase = rng.uniform(0, 2 * np.pi, shape[1:])
+    drift = bias + sway * np.sin(np.pi * time + phase)
+    drift[:, _HIPS] *= 0.4  # estimates of the hips are the most accurate
+    drift /= np.sqrt((drift**2).mean((0, 1)))
+    return _DRIFT_M * drift + _JITTER_M * rng.standard_normal(shape)

@@ -1,12 +1,10 @@
-"""Renders the videos of the synthetic Human3.6M dataset: a doll in front of a wall.
+"""Renders a doll in front of a wall, with its exact flow.
 
 Every bone is a flat strip between two joints, and every joint is a ball. All have textures, so that
 the image around a joint moves like the joint. The true flow is known for every pixel.
 """
 
-from collections.abc import Iterable
 from dataclasses import dataclass
-from pathlib import Path
 
 import cv2
 import doll_body as body
@@ -193,14 +191,6 @@ class _Layer:
         box, covering = self.covered(image.shape[:2])
         below = image[box]
         below[:] = np.rint(below * (1 - covering[..., 3:]) + covering[..., :3])
-
-
-def write_video(path: Path, images: Iterable[Image], size: tuple[int, int]) -> None:
-    """Encode BGR images as an MPEG-4 video. `size` is their width and height, px."""
-    writer = cv2.VideoWriter(str(path), cv2.VideoWriter_fourcc(*"mp4v"), body.FPS, size)
-    for image in images:
-        writer.write(image)
-    writer.release()
 
 
 def _length(patch: Float[np.ndarray, "h w 4"]) -> int:

@@ -16,7 +16,6 @@ from functools import lru_cache
 from itertools import pairwise
 
 import doll_body as body
-import mini_human36m_files as files
 import numpy as np
 from flow_of_strips import StripFlow
 from jaxtyping import Bool, Float
@@ -132,7 +131,7 @@ def noisy_sequence(seed: int, noise: Noise, rates: Rates) -> NoisySequence:
     """Generate 16 frames of 96 x 96 px, 0.1 s apart, with a person about 64 px high."""
     noise_rng, fault_rng = (np.random.default_rng([seed, kind]) for kind in (1, 2))
     joints, pixels, flow, camera = _moving_doll(seed)
-    truth, true_2d = joints[:, files.METRO_14], pixels[:, files.METRO_14]
+    truth, true_2d = joints[:, body.METRO_14], pixels[:, body.METRO_14]
     faults = _draw_faults(fault_rng, noise, rates)
     points, confidence = _draw_detections(true_2d, noise, faults, noise_rng, fault_rng)
     relative = truth - truth[:, HIPS].mean(1, keepdims=True)

@@ -10,8 +10,8 @@ The folder data/mini-sintel gets, for each scene,
     training/occlusions/<scene>/frame_0001.png, ...   as many as flows
 
 and what MPI-Sintel lacks: estimates/<scene>.npz, an estimate of the pose in 3D and in 2D, and
-persons/<scene>/frame_0001.png, masks of the person. The person is the doll of the mini Human3.6M
-dataset, so that the motion of every pixel is known exactly.
+persons/<scene>/frame_0001.png, masks of the person. The person is a rendered doll, so
+that the motion of every pixel is known exactly.
 """
 
 from collections.abc import Sequence
@@ -21,14 +21,20 @@ from typing import Any
 import cv2
 import doll_body as body
 import doll_render as render
-import mini_human36m as mini
-import mini_human36m_files as files
+import flow_images as files
 import numpy as np
 import yaml
 
 FOLDER = Path("data", "mini-sintel")
 SCENES = ("alley_2", "bamboo_2", "cave_2", "cave_4")
-# Names of the joints `files.METRO_14`.
+_WALK = {"speed": 0.55, "stride": 0.32, "sway": 0.3}
+_MOTIONS = (
+    body.Motion(0.3, start=(-0.2, 0.2), **_WALK),
+    body.Motion(-2.2, start=(0.3, 0.5), **_WALK),
+    body.Motion(-2.3, arms=(1.0, 2.2, 1.0, 2.2)),
+    body.Motion(-1.3, sway=0.2, arms=(0.0, 0.3, 1.2, 1.5)),
+)
+# Names of the joints `body.METRO_14`.
 _JOINTS = (
     *("r_ankle", "r_knee", "r_hip", "l_hip", "l_knee", "l_ankle"),
     *("r_wrist", "r_elbow", "r_shoulder", "l_shoulder", "l_elbow", "l_wrist", "neck", "head"),
@@ -40,7 +46,7 @@ _NOISE_PX = 2.0
 
 
 class _Camera(body.Camera):
-    """The camera of the mini Human3.6M dataset, with images of Sintel's size."""
+    """The doll's camera, with images of Sintel's size."""
 
     size = (1024, 436)
     focal_px = np.array([800.0, 800.0])
@@ -80,11 +86,10 @@ def _write_scene(folder: Path, scene: str, n_frames: int, rng: np.random.Generat
     persons = folder / "persons" / scene
     for made in (images, flows, occlusions, persons, folder / "estimates"):
         made.mkdir(parents=True, exist_ok=True)
-    recording = mini.RECORDINGS[SCENES.index(scene)]
-    h36m_camera = body.CAMERAS[recording.subject]
+    h36m_camera = body.CAMERAS["S9"]
     camera = _Camera(h36m_camera.orientation, h36m_camera.position)
     doll = render.Doll(camera, rng)
-    joints = camera.to_camera(recording.motion.joints_world(_STEP * n_frames)[::_STEP])
+    joints = camera.to_camera(_MOTIONS[SCENES.index(scene)].joints_world(_STEP * n_frames)[::_STEP])
     for t in range(n_frames):
         motion = doll.motion(joints[t], joints[min(t + 1, n_frames - 1)])
         name = f"frame_{t + 1:04}"
@@ -93,11 +98,11 @@ def _write_scene(folder: Path, scene: str, n_frames: int, rng: np.random.Generat
         if t + 1 < n_frames:
             cv2.writeOpticalFlow(str(flows / f"{name}.flo"), motion.flow)
             files.write_mask(occlusions / f"{name}.png", motion.occluded)
-    points, pixels = joints[:, files.METRO_14], camera.to_pixels(joints)[:, files.METRO_14]
+    points, pixels = joints[:, body.METRO_14], camera.to_pixels(joints)[:, body.METRO_14]
     np.savez(
         folder / "estimates" / f"{scene}.npz",
         joints=_JOINTS,
-        joints_3d=points - points[:, :1] + mini.pose_noise(points.shape, rng),
+        joints_3d=points - points[:, :1] + body.pose_noise(points.shape, rng),
         joints_2d=pixels + rng.normal(0, _NOISE_PX, pixels.shape),
     )
 

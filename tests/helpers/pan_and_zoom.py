@@ -6,7 +6,7 @@ estimates are exact, but their legs are swapped in two frames.
 
 import cv2
 import numpy as np
-from mini_human36m_files import METRO_14 as IN_HUMAN36M
+from doll_body import METRO_14 as IN_HUMAN36M
 from scipy.spatial.transform import Rotation
 from textured_man import make_texture
 from walker import walking

@@ -2,7 +2,7 @@
 
 import cv2
 import numpy as np
-from mini_human36m_files import METRO_14 as IN_HUMAN36M
+from doll_body import METRO_14 as IN_HUMAN36M
 from walker import walking
 
 from flowpose.geometry.skeletons import FLOW_BONES

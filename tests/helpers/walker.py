@@ -4,7 +4,6 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import doll_body as body
-import mini_human36m_files as files
 import numpy as np
 from jaxtyping import Float
 from refining import refine_pose
@@ -122,7 +121,7 @@ def walking(frames=range(0, 100, 5), speed: float = 1.0) -> Float[np.ndarray, "T
 
 def walker(frames=range(0, 100, 5), speed: float = 1.0) -> Scene:
     """The man of `walking`."""
-    return film_joints(walking(frames, speed)[:, files.METRO_14], np.array(frames) / body.FPS)
+    return film_joints(walking(frames, speed)[:, body.METRO_14], np.array(frames) / body.FPS)
 
 
 def film_joints(joints: Float[np.ndarray, "T 14 3"], time: Float[np.ndarray, "T"]) -> Scene:

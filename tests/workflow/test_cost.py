@@ -160,12 +160,12 @@ def test_a_finetuning_does_not_begin_without_the_space_that_check_states(long_tr
 
 @pytest.mark.release
 def test_the_ablation_of_the_papers_terms_shares_the_first_finetuning(h36m):
-    """Five rows repeat the second finetuning, and four both. One more row needs none."""
+    """Five rows repeat the second finetuning, and four both. The control has only the first."""
     project = Project(h36m.folder, [H36M, "config/ablation_paper.yaml"])
     planned, n = project.planned("--config", "human36m={actions: [Photo 1]}"), 2
     for rule in ("extract_frames", "assemble_estimates", "estimate_flow"):
         assert planned[rule] == n
-    assert planned["finetune"] == planned["estimate_finetuned_flow"] == n * (1 + 4)
+    assert planned["finetune"] == planned["estimate_finetuned_flow"] == n * (1 + 4 + 1)
     assert planned["finetune_again"] == planned["estimate_finetuned_flow_again"] == n * (1 + 5 + 4)
 
 

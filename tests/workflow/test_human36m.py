@@ -1,17 +1,17 @@
-"""The guided method runs on a small synthetic dataset in the formats of Human3.6M."""
+"""The guided method runs on a miniature of Human3.6M."""
 
 import re
 import shutil
 import subprocess
 import sys
 
-import mini_human36m as mini
 import numpy as np
 import pandas as pd
 import pytest
 import yaml
 from doll_body import Camera
 from human36m_files import write_cdf
+from miniature import compute_mpjpe, write_users_files
 from snakemake.utils import update_config
 from toy import ROOT, Project, copy_sources
 
@@ -22,11 +22,17 @@ from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import read_pose
 from flowpose.io.storage.truth_file import read_truth
 from flowpose.lifting.network import WEIGHTS_FILE
+from tools.h36m_demo import ESTIMATED_FRAMES, Recording
 
 pytestmark = pytest.mark.slow
 
-NAMES = ("S9 Walking 1", "S9 TakingPhoto 1", "S11 Directions", "S11 TakingPhoto")
-RECORDINGS = [r for r in mini.RECORDINGS if f"{r.subject} {r.action}" in NAMES]
+RECORDINGS = [
+    Recording("S9", "Walking 1", "cam01", range(30)),
+    Recording("S9", "TakingPhoto 1", "cam04", range(30)),
+    # The label files that VideoPose3D makes lack this one (docs/paper.md, B17).
+    Recording("S11", "Directions", "cam01", range(30, 37)),
+    Recording("S11", "TakingPhoto", "cam04", range(30, 60)),
+]
 LABELS = "results/h36m/labels"
 WALKING = "results/h36m/S9 Walking 1"
 GUIDED = {"algorithm": "guided", "estimator": "metro", "flow": "dis"}
@@ -47,9 +53,19 @@ def project(tmp_path_factory) -> Project:
 
 
 @pytest.fixture(scope="module")
-def finished_errors(project) -> dict[str, float]:
+def finished_errors(project, downloads) -> dict[str, float]:
     """Create the dataset and run the project. Returns the MPJPE of METRO by sequence, mm."""
-    errors = mini.write_data_set(project.folder, recordings=RECORDINGS)
+    write_users_files(project.folder, downloads, RECORDINGS)
+    # flowpose must ignore these videos.
+    for name in "_ALL.60457274", "Walking 1.54138969":
+        (project.folder / f"data/h36m/S9/Videos/{name}.mp4").touch()
+    # METRO has found nobody in one frame of the last recording.
+    metro = project.folder / "metro_estimates_h36m/S11/TakingPhoto.60457274_results.npz"
+    results = np.load(metro, allow_pickle=True)["results"]
+    del results[()][1]
+    np.savez(metro, results=results)
+    errors = {item: compute_mpjpe(item) for item in RECORDINGS}
+    errors[RECORDINGS[-1]] = compute_mpjpe(RECORDINGS[-1], interpolated=1)
     run = project.snakemake()
     assert run.ok, run.text
     return {f"{r.subject} {canonical_action(r.action)}": error for r, error in errors.items()}
@@ -82,10 +98,10 @@ def test_estimates_that_are_there_are_not_fetched(project, finished_errors):
 def test_the_poses_have_the_camera_of_the_data_set(project, table):
     header = read_header(project.folder / WALKING / "estimators/metro/pose_0.h5")
     assert header.video.intrinsics == pytest.approx([*Camera.focal_px, *Camera.centre_px])
-    truth = mini.Truth.of(RECORDINGS[0], 30).camera[mini.FIRST :: mini.STEP]
+    truth = RECORDINGS[0].read_truth()[ESTIMATED_FRAMES]
     pose = read_pose(project.folder / WALKING / "guided/metro.dis.guided/pose_1.h5")
     # With a guessed focal length, the person would be 26 % nearer.
-    assert pose.root_translation[:, 2].mean() == pytest.approx(truth[:, 0, 2].mean(), rel=0.05)
+    assert pose.root_translation[:, 2].mean() == pytest.approx(truth[:, 2:4, 2].mean(), rel=0.05)
 
 
 def test_table(project, finished_errors, table):
@@ -124,7 +140,7 @@ def test_own_poses_are_checked_and_compared_with_metros(project, finished_errors
     project = project.copy(tmp_path / "project")
     truth = read_truth(project.folder / WALKING / "truth.h5")
     joints_3d, joints_2d = (
-        np.repeat(joints, mini.STEP, axis=0)
+        np.repeat(joints, ESTIMATED_FRAMES.step, axis=0)
         for joints in (truth.joints_3d, truth.metro_joints_2d())
     )
     joints_3d[:, METRO_14.index["head"], 2] += 0.14

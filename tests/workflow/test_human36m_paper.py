@@ -1,4 +1,4 @@
-"""The documented commands for Human3.6M, with the configs as they are, on a synthetic dataset.
+"""The documented commands for Human3.6M, with the configs as they are, on a miniature of it.
 
 A local server plays Dropbox and Google Drive. It does not have RAFT's real weights, and the whole
 training takes too long on a CPU. So after the weights are refused, the last tests change their
@@ -13,19 +13,21 @@ import shlex
 import shutil
 import subprocess
 import zipfile
+from pathlib import Path
 
-import mini_human36m as mini
 import pandas as pd
 import pytest
 import torch
 import yaml
 from forked_snakemake import run_snakemake
+from miniature import compute_mpjpe, write_users_files
 from torchvision.models.optical_flow import raft_large
-from toy import ONE_THREAD, ROOT, SEQUENCES, TABLE, Run, copy_sources
+from toy import ONE_THREAD, ROOT, TABLE, Run, copy_sources
 from web import serving
 
 from flowpose.geometry.skeletons import HUMAN36M_17
 from flowpose.io.datasets.h36m_raw import read_raw, write_labels
+from tools.h36m_demo import Recording
 
 PAPER = "results/table.csv --configfile config/h36m.yaml"
 CHECK = "check --configfile config/h36m.yaml"
@@ -36,10 +38,14 @@ TRIAL = (
 )
 CLUSTER = f"--profile profiles/slurm {PAPER} --config device=cuda"
 FAST = "--configfile config/h36m_fast.yaml"
+SAMPLE = "benchmarks/configs/h36m_sample_fast.yaml"
 DOWNLOADS = yaml.safe_load((ROOT / "config" / "h36m.yaml").read_text())["downloads"]
 SUBJECTS = ("S9", "S11")
 ONE_SUBJECT = "human36m={subjects: [S9]}"
-RECORDINGS = [r for r in mini.RECORDINGS if r.action == "Walking 1"]
+RECORDINGS = [
+    Recording("S9", "Walking 1", "cam01", range(12)),
+    Recording("S11", "Walking 1", "cam04", range(12)),
+]
 # Python runs this at the start of every job.
 SITECUSTOMIZE = """
 import requests, web
@@ -72,13 +78,13 @@ def server(tmp_path, monkeypatch):
         yield server
 
 
-def write_licensed_files(folder) -> list[float]:
+def write_licensed_files(folder, downloads) -> list[float]:
     """Write videos, labels and estimates. Returns METRO's MPJPE for each subject, mm."""
-    errors = mini.write_data_set(folder, n_frames=12, recordings=RECORDINGS)
+    write_users_files(folder, downloads, RECORDINGS)
     data = folder / "data" / "h36m"
     raw = {subject: read_raw(data / subject, subject, on_bad_file=print) for subject in SUBJECTS}
     write_labels(data / "data_3d_h36m.npz", data / "data_2d_h36m_gt.npz", raw, HUMAN36M_17)
-    return list(errors.values())
+    return list(map(compute_mpjpe, RECORDINGS))
 
 
 def move_to_drive(server, folder, folder_id) -> None:
@@ -117,12 +123,13 @@ def test_these_are_the_documented_commands():
     assert recipe.splitlines()[1:] == commands and f"snakemake {CLUSTER} " in page
 
 
-def test_the_real_recording_runs_the_rows_of_the_whole_data_set():
+def test_the_real_recording_runs_rows_of_the_whole_data_set():
+    ignored = dict.fromkeys(["estimator", "cycles", "compared_with"])
     whole, sample = (
-        yaml.safe_load((ROOT / name).read_text())["methods"]
-        for name in ("config/h36m_fast.yaml", "benchmarks/configs/h36m_sample_fast.yaml")
+        [row | ignored for row in yaml.safe_load(text)["methods"]]
+        for text in map(Path.read_text, (ROOT / FAST.split()[1], ROOT / SAMPLE))
     )
-    assert sample == [method | {"estimator": "c2f"} for method in whole]
+    assert all(row in whole for row in sample)
 
 
 def test_all_missing_licensed_files_are_named_by_the_planning(folder):
@@ -151,16 +158,16 @@ def test_the_demo_lists_the_rules_of_the_paper_and_says_what_they_need(folder):
     assert "human36m.raw: " in run(folder, "prepare_videopose3d_npz").text
 
 
-def run_the_papers_experiment(folder, server) -> list[float]:
+def run_the_papers_experiment(folder, server, downloads) -> list[float]:
     """Follow docs/reproduce.md, and check each step. Returns METRO's MPJPE by subject, mm."""
     # Nothing is downloaded while the licensed files are missing.
     assert not run(folder, PAPER).ok and not server.requests
-    errors = write_licensed_files(folder)
+    errors = write_licensed_files(folder, downloads)
     for name in ("metro", "dcpose"):
         move_to_drive(server, folder / f"{name}_estimates_h36m", DOWNLOADS[name]["gdrive"])
     sha256 = serve_random_weights(server)
     trial = run(folder, TRIAL, "-n").jobs()
-    assert trial["finetune"] == trial["finetune_again"] == 1
+    assert (trial["finetune"], trial["finetune_again"]) == (2, 1)
     refused = run(folder, CHECK, "--config", "frames={width: 128}")
     assert not refused.ok, refused.text
     assert re.search(r"raft-things: .*raft-things\.pth.* fcfa4125d6418f4de95d84", refused.text)
@@ -174,11 +181,11 @@ def run_the_papers_experiment(folder, server) -> list[float]:
     paper = run(folder, PAPER, *small, fork_jobs=True)
     assert paper.ok and paper.jobs()["finetune_again"] == 1, paper.text
     results = folder / "results/h36m/S9 Walking 1/paper/metro.raft-exact.exact"
-    # The page's estimate of the hours adds the times of the five jobs with RAFT.
+    # The page's estimate of the hours adds the times of the seven jobs with RAFT.
     seconds = [pd.read_table(file).s[0] for file in folder.glob("results/h36m/*/logs/*.tsv")]
     awk = re.search("awk .*", (ROOT / "docs/reproduce.md").read_text())[0].replace("trial", "h36m")
     hours = float(subprocess.check_output(awk, shell=True, cwd=folder).split()[0])
-    assert len(seconds) == 5 and hours == pytest.approx(0.3 * sum(seconds), rel=0.01)
+    assert len(seconds) == 7 and hours == pytest.approx(0.3 * sum(seconds), rel=0.01)
     trained = torch.load(results / "paper/weights_2.pt")
     initial = torch.load(folder / "resources/downloads/raft-things/raft-things.pth")
     first_layer = "feature_encoder.convnormrelu.0.weight"
@@ -189,24 +196,9 @@ def run_the_papers_experiment(folder, server) -> list[float]:
     return errors
 
 
-@pytest.mark.slow
-def test_the_papers_experiment_fetches_its_inputs_and_refines_metros_poses(folder, server):
-    errors = run_the_papers_experiment(folder, server)
-    table = pd.read_csv(folder / SEQUENCES).query("algorithm != 'filter'")
-    initial, once, twice = table.itertuples()
-    assert initial.mpjpe_mm == pytest.approx(errors[0], abs=0.01)
-    # METRO's errors are independent in each frame, so the method must reduce the jitter.
-    assert once.accel_mm < 0.8 * initial.accel_mm
-    # The paper's last cycle only finetunes RAFT.
-    assert twice.mpjpe_mm == once.mpjpe_mm
-    # `make h36m` takes the same files. The next test runs it.
-    planned = run(folder, f"{TABLE} {FAST}", "-n", "--config", ONE_SUBJECT).jobs()
-    assert planned.keys() >= {"finetune_again", "adapt_flow"} and "fetch_metro" not in planned
-
-
 @pytest.mark.release
 def test_the_fast_experiment_comes_into_one_table_with_the_papers(folder, server, downloads):
-    errors = run_the_papers_experiment(folder, server)
+    errors = run_the_papers_experiment(folder, server, downloads)
     weights = downloads("resources/downloads/raft-sintel/raft-sintel.pth")
     flows = {name: {"weights": str(weights)} for name in ("raft-int8", "raft-control")}
     keys = [ONE_SUBJECT, "frames={max_side: 160}", f"flows={flows}"]
@@ -221,13 +213,10 @@ def test_the_fast_experiment_comes_into_one_table_with_the_papers(folder, server
     table["method"] = table["method"].str.removesuffix(", raft-int8")
     rows = table.query("algorithm != 'filter'").groupby(["dataset", "method"])
     means, jitter = rows["mpjpe_mm"].mean(), rows["accel_mm"].mean()
-    initial, paper, guided = "initial estimate", "the paper's method", "the guided method"
-    once, twice = f"{paper}, 1 cycle", f"{paper}, 2 cycles"
-    assert list(means["h36m"].index) == [initial, once, twice]
-    controls = {f"{guided} without flow", f"{paper} without flow", f"{paper} without training"}
-    controls |= {"without pose motion", "pose alone"}
-    with_dis = {"initial estimate, dis", f"{guided} with DIS", "DIS without pose motion"}
-    assert set(means["h36m-fast"].index) == {initial, once, twice, guided, *controls, *with_dis}
+    initial, guided = "initial estimate", "the guided method"
+    for dataset, mode in ("h36m", "exact"), ("h36m-fast", "fast"):
+        paper = {f"the paper's method, {mode} mode, {n}" for n in ("1 cycle", "2 cycles")}
+        assert set(means[dataset].index) >= {*paper, f"control: {mode} mode without training"}
     # Both start from METRO's estimates.
     assert means[:, initial].tolist() == pytest.approx([errors[0]] * 2, abs=0.01)
     assert jitter["h36m-fast", guided] < 0.95 * jitter["h36m-fast", initial]

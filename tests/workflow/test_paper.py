@@ -19,18 +19,22 @@ from golden_compare import (
     draw_targets,
     relative,
 )
-from mini_human36m import locate_estimates
 from torchvision.models.optical_flow import raft_small
 from toy import ROOT, Project, new_project
 
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.frames_file import open_frames
 from flowpose.io.storage.pose_file import read_pose
+from planning.human36m import PAPER_ESTIMATES
 
 GOLDEN = ROOT / "tests" / "golden"
 CASE = "S9/Walking.60457274/"
 # The authors' code divides the sum of errors by 32 joints times the number of pairs of frames.
 COUNTED = 32 * 7
+ESTIMATES = {
+    kind: source | {"file": f"ws_s0/{source['file']}", "frames": {"first": 1, "step": 5}}
+    for kind, source in PAPER_ESTIMATES.items()
+}
 CONFIG = {
     "dataset": "golden",
     "device": "cpu",
@@ -41,12 +45,13 @@ CONFIG = {
         "subjects": ["S9"],
     },
     "frames": {"jpeg": True},
-    "estimators": {"metro": locate_estimates("ws_s0")},
+    "estimators": {"metro": ESTIMATES},
     "flows": {"raft-exact": {"weights": "raft-random.pth"}},
     "finetunings": {"exact": {"epochs": 2, "limb_width": "30 px"}},
-    "methods": yaml.safe_load((ROOT / "config/h36m.yaml").read_text())["methods"],
+    "methods": yaml.safe_load((ROOT / "config/h36m.yaml").read_text())["methods"][:2],
 }
-ROWS = ("initial estimate", "the paper's method, 1 cycle", "the paper's method, 2 cycles")
+EXACT = "the paper's method, exact mode"
+ROWS = ("initial estimate", f"{EXACT}, 1 cycle", f"{EXACT}, 2 cycles")
 PAPER = "paper/metro.raft-exact.exact"
 
 

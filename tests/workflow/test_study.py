@@ -8,6 +8,7 @@ import pytest
 from toy import ESTIMATES, GUIDED, N_FRAMES, PAPER, SIDE, STEP, TABLE, Project, copy_sources
 from toy_jobs import TABLES, without_settings
 
+from flowpose.errors import DOES_NOT_FIT
 from flowpose.evaluation.metrics.flow import end_point_errors
 from flowpose.evaluation.metrics.pose import mpjpe
 from flowpose.geometry.skeletons import METRO_14
@@ -155,7 +156,7 @@ def test_both_methods_and_a_control_are_in_one_figure(project):
     control = GUIDED | {"name": "control", "refinement": "guided-without-flow", "crop_flow": "none"}
     project.set("methods", [PAPER, GUIDED, control | {"compared_with": "guided"}])
     run = project.snakemake(target="all")
-    jobs = {"refine_pose": 1, "score": 1, "draw_methods": 1, "all": 1, **TABLES}
+    jobs = {"refine_pose": 1, "score": 1, "draw_methods": 1, "draw_cycles": 1, "all": 1, **TABLES}
     assert run.ok and without_settings(run.jobs()) == jobs, run.text
     assert (project.folder / "results/toy/figure.png").exists()
     summary = project.read_table("results/toy/table.csv").set_index("method")
@@ -206,3 +207,16 @@ def test_the_profile_for_slurm_keeps_its_time_limits(tmp_path, option):
     resources = dict(re.findall(r"rule (\w+):\n(?:    .*\n)*?    resources: (.*)", run.text))
     assert "runtime=480" in resources["finetune"], run.text
     assert "runtime=30" in resources["refine_pose_paper"]
+
+
+@pytest.mark.slow
+def test_the_table_repeats_the_warnings_about_its_own_inputs(project):
+    logs = project.folder / "results/toy/right/logs"
+    used = "extract_frames", "assemble_truth", "assemble_estimates.toy"
+    for job in *used, "assemble_estimates.former":
+        log = logs / f"{job}.log"
+        assert log.exists() == (job in used)
+        log.write_text(f"2027-01-01 12:00:00 {job}: {DOES_NOT_FIT}\n")
+    assert project.snakemake("--forcerun", "make_tables").ok
+    table = (project.folder / "results/table.md").read_text()
+    assert set(re.findall(rf"right: (\S+): {DOES_NOT_FIT}", table)) == set(used)

@@ -324,7 +324,10 @@ def list_targets():
     if "table.csv" not in CONFIG.exports:
         return targets
     has_flow = any(method.has("flow") for method in study.list_main())
-    return [f"{CONFIG.results}/table.csv", *targets, *[f"{DATASET}/figure.png"] * has_flow]
+    figures = [f"{DATASET}/figure.png"] * has_flow + [f"{DATASET}/cycles.png"] * bool(
+        list_finetuned()
+    )
+    return [f"{CONFIG.results}/table.csv", *targets, *figures]
 
 
 def scored_results(w):
@@ -441,8 +444,23 @@ def example_methods():
     return [study.get_initial_estimate(with_flow[-1]), *list(last.values())[-3:]]
 
 
-def example_results(w):
-    sequence, methods = next(iter(dataset.sequences)), example_methods()
+def list_finetuned():
+    """The main rows of the paper's method that finetune a network."""
+    return [row for row in study.list_main() if row.algorithm == "paper" and row.has("finetuning")]
+
+
+def finetuned_example():
+    """The last of these rows, after its initial estimate."""
+    if not (finetuned := list_finetuned()):
+        sys.exit(
+            f"{DATASET}/cycles.png: no method has a finetuning (add one with algorithm: paper)"
+        )
+    return [study.get_initial_estimate(finetuned[-1]), finetuned[-1]]
+
+
+def example_results(methods):
+    """The files that a figure shows of some methods. They are those of the first sequence."""
+    sequence = next(iter(dataset.sequences))
     return {
         "frames": FRAMES.format(sequence=sequence),
         "truth": TRUTH.format(sequence=sequence),

@@ -1,4 +1,4 @@
-# The page of a method in a sequence, and a figure of all methods.
+# The page of a method in a sequence, a figure of all methods, and one of the paper's cycles.
 
 
 rule draw_page:
@@ -41,7 +41,7 @@ use rule draw_page as draw_overlay with:
 rule draw_methods:
     """The initial estimate and the methods in one figure."""
     input:
-        unpack(example_results),
+        unpack(lambda w: example_results(example_methods())),
         code=code("draw_methods"),
         settings=settings("tables"),
         scores=all_scores,
@@ -64,3 +64,29 @@ rule draw_methods:
         examples=lambda w: [method.name for method in example_methods()],
     script:
         "../scripts/figures/draw_methods.py"
+
+
+rule draw_cycles:
+    """A flow before and after the paper's finetuning, and its error in each cycle."""
+    input:
+        unpack(lambda w: example_results(finetuned_example())),
+        code=code("draw_cycles"),
+        settings=settings("tables"),
+        scores=all_scores,
+    output:
+        report(
+            f"{DATASET}/cycles.png",
+            caption="../report/cycles.rst",
+            category="Dataset",
+            labels={"shows": "the flow in the paper's cycles"},
+        ),
+    log:
+        f"{DATASET_LOGS}/draw_cycles.log",
+    localrule: True
+    conda:
+        ENVIRONMENT
+    params:
+        contents=lambda w: dataset.describe_tables(),
+        examples=lambda w: [method.name for method in finetuned_example()],
+    script:
+        "../scripts/figures/draw_cycles.py"

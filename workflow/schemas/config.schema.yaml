@@ -29,6 +29,12 @@ $defs:
           type: string
         - type: 'null'
         default: null
+      folder:
+        anyOf:
+        - pattern: ^[^{}]*[^{}/]$
+          type: string
+        - type: 'null'
+        default: null
       sha256:
         anyOf:
         - pattern: ^[0-9a-f]{64}$
@@ -846,7 +852,7 @@ $defs:
       batch_norm:
         default: frozen
         description: with `train`, BatchNorm uses the statistics of each single image, which [can raise
-          the error](../docs/paper.md#the-fast-finetuning). That is the default in exact mode.
+          the error](../docs/paper.md#against-the-exact-mode). That is the default in exact mode.
         enum:
         - frozen
         - train
@@ -1542,7 +1548,7 @@ $defs:
         type: number
       files:
         default: []
-        description: further files or folders that the function reads. A change of one repeats the pose
+        description: further files or folders that it reads. If one changes, the pose is refined again
         items:
           pattern: ^[^{}]+$
           type: string
@@ -2051,6 +2057,13 @@ properties:
     default: null
     description: the [metrics](../docs/results.md#metrics) of the tables and of `comparison.pdf`, such
       as `[mpjpe_mm, epe_px]`
+  note:
+    anyOf:
+    - minLength: 1
+      type: string
+    - type: 'null'
+    default: null
+    description: a sentence that the tables add to their captions
   downloads:
     default: {}
     description: '[files to download](#downloads)'

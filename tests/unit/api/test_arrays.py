@@ -10,7 +10,7 @@ import numpy as np
 import pandas as pd
 import pytest
 import torch
-from mini_human36m_files import METRO_14 as IN_HUMAN36M
+from doll_body import METRO_14 as IN_HUMAN36M
 from scipy.spatial.transform import Rotation
 from textured_man import ALL_JOINTS, FOCAL_PX, JOINTS, SIZE, draw_frames, project
 

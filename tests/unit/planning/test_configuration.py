@@ -28,7 +28,8 @@ CONFIGS = {
 ADDED_TO = {
     "ablation.yaml": "config.yaml",
     "ablation_paper.yaml": "h36m.yaml",
-    "demo_paper.yaml": "config.yaml",
+    "demo_cycles.yaml": "config.yaml",
+    "h36m_demo.yaml": "h36m.yaml",
     "h36m_lifter.yaml": "h36m.yaml",
     "h36m_sample_fast.yaml": "h36m_fast.yaml",
     "sintel_paper.yaml": "sintel.yaml",

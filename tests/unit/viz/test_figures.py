@@ -9,6 +9,7 @@ import pytest
 from matplotlib.figure import Figure
 
 from flowpose.evaluation.tables.study import INITIAL, Row, StudyDescription
+from flowpose.viz.cycles_figure import draw_cycles
 from flowpose.viz.methods_figure import Estimate, Example, draw_methods
 from flowpose.viz.palette import COLOURS
 from flowpose.viz.panels import _save_figure, draw_losses
@@ -25,6 +26,41 @@ def test_the_same_figure_gives_the_same_file(tmp_path):
         _save_figure(figure, tmp_path / f"{name}.pdf", tmp_path / f"{name}.png")
     for kind in ("pdf", "png"):
         assert (tmp_path / f"a.{kind}").read_bytes() == (tmp_path / f"b.{kind}").read_bytes()
+
+
+def test_the_curves_of_the_cycles_begin_at_their_own_initial_flow(walk, monkeypatch):
+    def paper(label, cycles, finetuning):
+        parts = {"flow": "raft", "finetuning": finetuning, "cycles": cycles}
+        settings = {"finetuning.max_steps": 0 if finetuning == "no-steps" else 9}
+        return Row("", f"{label}, {cycles} cycles", label, "paper", parts, None, settings)
+
+    errors = [
+        (Row("", "dis", "", INITIAL, {"flow": "dis"}), 9),
+        (Row("", "raft", "", INITIAL, {"flow": "raft"}), 5),
+        (paper("fast", 3, "fast"), 3),
+        (paper("fast", 2, "fast"), 4),
+        (paper("control", 2, "no-steps"), 6),
+        (paper("pose only", 1, "none"), 5),
+    ]
+    study = StudyDescription("mine", {row.name: row for row, _ in errors}, ["a", "b"])
+    index = pd.MultiIndex.from_product(
+        [study.methods, study.sequences], names=["method", "sequence"]
+    )
+    means = pd.DataFrame({"epe_px": [x + step for _, x in errors for step in (-1.0, 1.0)]}, index)
+    before, after = (
+        Estimate(10 + 5 * walk[0, :, :2], walk[0], np.full((24, 32, 2), [x, 0.0])) for x in (1, 5)
+    )
+    example = Example(0, np.zeros((24, 32, 3), np.uint8), before, {"raft": before, "fast": after})
+    monkeypatch.setattr("flowpose.viz.panels._save_figure", lambda x, _: figures.append(x))
+    figures = []
+    draw_cycles(example, study, means, "cycles.png")
+    *_, change, curves = figures[0].axes
+    assert (change.images[0].get_array() == 4).all()
+    assert {line.get_label(): line.get_xydata().tolist() for line in curves.lines} == {
+        "fast": [[0, 5], [2, 4], [3, 3]],
+        "control": [[0, 5], [2, 6]],
+    }
+    assert [line.get_linestyle() for line in curves.lines] == ["-", "--"]
 
 
 def test_the_loss_says_whether_each_training_has_converged():

@@ -110,15 +110,17 @@ class Download(Model):
     url: _matching(r"^https?://[^/]+/.*[^/]$", "the http or https URL of a file") | None = None
     requirement: _matching(r"^[\w.-]+==[\w.+-]+$", "a package as name==version") | None = None
     gdrive: _matching(r"^[\w-]{25,}$", "the last part of a Drive folder's URL") | None = None
+    folder: Folder | None = None
     sha256: _matching(r"^[0-9a-f]{64}$", "64 hexadecimal digits") | None = None
 
     @model_validator(mode="after")
     def _check_combination(self) -> Self:
         keys = set(self.model_dump(exclude_none=True))
-        whole_files = ({"url"}, {"url", "sha256"}, {"requirement", "sha256"}, {"gdrive"})
-        if keys not in whole_files and not ({"file", "sha256"} < keys and "gdrive" not in keys):
+        whole = ({"url"}, {"url", "sha256"}, {"requirement", "sha256"}, {"gdrive"}, {"folder"})
+        is_from_archive = {"file", "sha256"} < keys <= {"file", "sha256", "url", "requirement"}
+        if keys not in whole and not is_from_archive:
             allowed = (
-                "url, with or without sha256; or requirement and sha256; or gdrive; "
+                "url, with or without sha256; or requirement and sha256; or gdrive; or folder; "
                 "or file and sha256 with url, requirement or both"
             )
             raise make_error([((), f"expected {allowed}")])
@@ -289,6 +291,7 @@ class Config(SequenceSettings):
         "the [metrics](../docs/results.md#metrics) of the tables and of "
         "`comparison.pdf`, such as `[mpjpe_mm, epe_px]`",
     )
+    note: Text | None = key(None, "a sentence that the tables add to their captions")
     downloads: dict[DownloadName, Download] = key({}, "[files to download](#downloads)")
     extract: dict[str, Any] | None = key(
         None, "the keys of the rule `extract`, for [a data set](../docs/data-set.md#on-a-cluster)"

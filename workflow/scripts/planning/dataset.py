@@ -145,7 +145,7 @@ class Dataset:
             name: [item.entry.get("subject") or "", item.entry.get("action") or ""]
             for name, item in self._all.items()
         }
-        notes = [ABOUT_JOINTS if self.config.threedpw else self._describe_protocol()]
+        protocol = ABOUT_JOINTS if self.config.threedpw else self._describe_protocol()
         return {
             "dataset": self.config.dataset,
             "methods": rows,
@@ -153,7 +153,7 @@ class Dataset:
             "missing": self.missing,
             "left_out": self.left_out,
             "recordings": {name: pair for name, pair in labels.items() if any(pair)},
-            "note": " ".join(filter(None, notes)),
+            "note": " ".join(filter(None, [self.config.note, protocol])),
             "metrics": self.config.metrics,
         }
 

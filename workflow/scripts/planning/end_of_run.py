@@ -29,6 +29,10 @@ def describe_results(dataset: Dataset, since: float) -> str:
     if is_new(table := Path(dataset.folder, "main_table.md")):
         whole = f"The table with the controls and the differences: {dataset.folder}/table.md"
         lines = [table.read_text("utf-8"), whole, *lines]
+    if is_new(actions := Path(dataset.folder, "by_action.md")):
+        lines.append(f"The errors of each action: {actions}")
+    if is_new(cycles := Path(dataset.folder, "cycles.png")):
+        lines.append(f"The flow in the paper's cycles: {cycles}")
     if is_new(figure := Path(dataset.folder, "figure.png")):
         lines.append(f"Figure: {figure}")
     pages = [path for path in exports if path.name == "page.html" and path.exists()]

@@ -6,9 +6,9 @@ from functools import cache
 import doll_body as body
 import numpy as np
 import pytest
+from doll_body import pose_noise
 from doll_render import Doll
 from jaxtyping import Float
-from mini_human36m import pose_noise
 from walker import FOCAL_PX, SIZE, Scene, walker, walking
 
 from flowpose.geometry.skeletons import METRO_14, swap_permutations

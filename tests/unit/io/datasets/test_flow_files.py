@@ -1,7 +1,7 @@
 """Ground-truth flow and masks in folders of .flo and PNG files."""
 
 import cv2
-import mini_human36m_files as files
+import flow_images as files
 import numpy as np
 import pytest
 

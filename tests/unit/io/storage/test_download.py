@@ -21,6 +21,19 @@ def test_a_file_is_downloaded_once(server, tmp_path, files_under):
     assert len(server.requests) == 1
 
 
+def test_a_local_folder_is_copied_with_its_subfolders(tmp_path, files_under):
+    (source := tmp_path / "source").mkdir()
+    for missing in source, tmp_path / "none":
+        with pytest.raises(FlowposeError, match=f"{missing}: .*folder"):
+            fetch(tmp_path / "fetched", folder=str(missing))
+    (source / "S9").mkdir()
+    (source / "S9/Walking 1.npz").write_bytes(CONTENT)
+    (source / ".DS_Store").touch()
+    (copy,) = fetch(tmp_path / "fetched", folder=str(source))
+    assert copy == tmp_path / "fetched/S9/Walking 1.npz" and copy.read_bytes() == CONTENT
+    assert files_under(source / "S9") == ["Walking 1.npz"]
+
+
 def test_a_file_with_another_sha256_is_refused_or_replaced(server, tmp_path, files_under):
     server.files["/a.zip"] = b"other"
     url = server.url("/a.zip")

@@ -176,7 +176,7 @@ class FinetuningSettings(Model):
     batch_norm: Literal["frozen", "train"] = key(
         "frozen",
         "with `train`, BatchNorm uses the statistics of each single image, which [can raise the "
-        "error](../docs/paper.md#the-fast-finetuning). That is the default in exact mode.",
+        "error](../docs/paper.md#against-the-exact-mode). That is the default in exact mode.",
     )
     loss: Literal["smooth_l1", "l1", "l2"] = key(
         "smooth_l1", "`smooth_l1`, `l1`, or `l2` for the squared distance"

@@ -12,7 +12,13 @@ FLOWS: dict[str, dict[str, Any]] = {
     "raft-exact": {"inference": "exact", "precision": "float32"},
     "dis": {"model": "dis"},
 }
-FINETUNINGS: dict[str, dict[str, Any]] = {"fast": {}, "exact": {"mode": "exact"}}
+FINETUNINGS: dict[str, dict[str, Any]] = {
+    "fast": {},
+    "exact": {"mode": "exact"},
+    # The controls, which run the same cycles without a step of training.
+    "no-steps": {"max_steps": 0},
+    "exact-no-steps": {"mode": "exact", "max_steps": 0},
+}
 # A refinement belongs to one algorithm, because each algorithm has other keys.
 REFINEMENTS: dict[str, dict[str, dict[str, Any]]] = {
     "filter": {"gaussian": {}, "savitzky-golay": {"filter": "savitzky_golay"}},

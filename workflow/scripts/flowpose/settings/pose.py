@@ -99,7 +99,8 @@ class TermSettings(Model):
     )
     weight: NonNegative = key(..., "the weight of the term. With 0, the term changes nothing")
     files: list[File] = key(
-        [], "further files or folders that the function reads. A change of one repeats the pose"
+        [],
+        "further files or folders that it reads. If one changes, the pose is refined again",
     )
 
 

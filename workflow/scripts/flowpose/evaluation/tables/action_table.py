@@ -83,6 +83,7 @@ def _format(
         sentences.append(
             f"± is half the width of the 95 % interval of the mean over {counts} actions."
         )
-    caption = " ".join([*sentences, *explain_partial(numbers, ABOUT_PARTIAL_MEANS)])
+    sentences += explain_partial(numbers, ABOUT_PARTIAL_MEANS)
+    caption = " ".join([*sentences, study.note]).strip()
     kind = f"by-action-{metric.name}"
     return TextTable(kind, metric.heading, table[["method"]], numbers, caption)

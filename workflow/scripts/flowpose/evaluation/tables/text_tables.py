@@ -107,9 +107,14 @@ def write_main_table(
     """Write the means of table.md, without the rows that are compared with another method.
 
     If they are at least half of the methods, as in an ablation, the study is about them. They stay.
+    The control without training always stays, because a finetuned flow means little without it.
     """
     methods = {row.name for row in study.compared}
-    controls = [row.name for row in study.compared if row.compared_with in methods]
+    controls = [
+        row.name
+        for row in study.compared
+        if row.compared_with in methods and row.settings.get("finetuning.max_steps") != 0
+    ]
     is_ablation = 2 * len(controls) >= len(methods)
     main = summary if is_ablation else summary[~summary["method"].isin(controls)]
     tables = _tabulate_means(study, means, main, select_main_metrics(list(means), study.metrics))

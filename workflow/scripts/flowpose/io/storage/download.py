@@ -1,4 +1,4 @@
-"""Downloading a file, a Python package or a folder of Google Drive."""
+"""Downloading a file, a Python package, a folder of Google Drive, or a local folder."""
 
 import json
 import logging
@@ -14,7 +14,7 @@ from urllib.parse import unquote, urlsplit
 import gdown
 import pooch
 
-from flowpose.errors import FlowposeError
+from flowpose.errors import FlowposeError, check
 from flowpose.io.storage import atomic
 from flowpose.io.storage.manifest import (
     has_other_source,
@@ -23,6 +23,7 @@ from flowpose.io.storage.manifest import (
     unzip,
     write_manifest,
 )
+from flowpose.io.storage.user_files import list_files_below
 
 # A server that is silent for this long has failed.
 _TIMEOUT_S = 60
@@ -67,24 +68,27 @@ def fetch_download(manifest: Path, download: Mapping[str, str]) -> None:
 
 
 def fetch(
-    folder: Path,
+    target: Path,
     *,
     url: str | None = None,
     requirement: str | None = None,
     gdrive: str | None = None,
+    folder: str | None = None,
     sha256: str | None = None,
     file: str | None = None,
 ) -> list[Path]:
     """Download files to a folder, unless they are already there, and return their paths.
 
-    Give exactly one of `url`, `requirement` and `gdrive`. With `file`, the first two can be
-    combined.
+    Give exactly one of `url`, `requirement`, `gdrive` and `folder`. With `file`, the first two can
+    be combined.
 
     Args:
+        target: The folder that gets the files.
         url: Address of a file, http or https.
         requirement: A Python package, `name==version`, without its dependencies. If it has several
             wheels, the one for Python 3.12 and Linux on x86-64 is used.
         gdrive: ID of a public folder on Google Drive.
+        folder: A folder on this machine, whose files are copied.
         sha256: Expected SHA-256 of the file or package. A local file with another one is replaced.
         file: Keep only the file with this name and `sha256`. It is extracted from the zip archive
             at `url`, or from the package if that fails.
@@ -94,15 +98,28 @@ def fetch(
     """
     if file:
         sources = [{"url": url}, {"requirement": requirement}]
-        return [_fetch_from_archives(folder / file, sha256, sources)]
+        return [_fetch_from_archives(target / file, sha256, sources)]
     if gdrive:
-        return _fetch_drive_folder(folder, gdrive)
+        return _fetch_drive_folder(target, gdrive)
+    if folder:
+        return _copy_folder(target, Path(folder))
     if requirement:
-        return [_retrieve(folder / f"{requirement}.whl", requirement, sha256, _download_package)]
+        return [_retrieve(target / f"{requirement}.whl", requirement, sha256, _download_package)]
     assert url is not None
     name = Path(unquote(urlsplit(url).path)).name
     download = pooch.HTTPDownloader(progressbar=sys.stderr.isatty(), timeout=_TIMEOUT_S)
-    return [_retrieve(folder / name, url, sha256, download)]
+    return [_retrieve(target / name, url, sha256, download)]
+
+
+def _copy_folder(target: Path, source: Path) -> list[Path]:
+    """Copy the files of a folder and of its subfolders, and return the paths of the copies."""
+    files = list_files_below(source) if source.is_dir() else []
+    check(files, source, "expected a folder with files", "correct the key folder of this download")
+    copies = [target / file.relative_to(source) for file in files]
+    for file, copy in zip(files, copies, strict=True):
+        with atomic.atomic_write(copy) as temporary:
+            shutil.copyfile(file, temporary)
+    return copies
 
 
 def _fetch_from_archives(

@@ -1,0 +1,13 @@
+"""Draw a flow before and after the paper's cycles, and its error in each cycle."""
+
+from flowpose.evaluation.tables.study import StudyDescription, read_means
+from flowpose.viz.cycles_figure import draw_cycles
+from flowpose.viz.methods_figure import read_example
+from jobs import job
+
+with job(snakemake):
+    inputs, names = snakemake.input, snakemake.params.examples
+    study = StudyDescription.from_dict(snakemake.params.contents)
+    files = zip(inputs.example_poses, inputs.example_flows, strict=True)
+    example = read_example(inputs.frames, inputs.truth, None, dict(zip(names, files, strict=True)))
+    draw_cycles(example, study, read_means(study, list(inputs.scores)), snakemake.output[0])

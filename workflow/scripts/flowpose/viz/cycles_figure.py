@@ -1,0 +1,81 @@
+"""The figure of the paper's cycles: a flow before and after them, and its error in each cycle."""
+
+import re
+from collections import defaultdict
+
+import pandas as pd
+from matplotlib.axes import Axes
+from matplotlib.ticker import MaxNLocator
+
+from flowpose.arrays import File
+from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
+from flowpose.evaluation.tables.columns import count_sequences
+from flowpose.evaluation.tables.study import INITIAL, Row, StudyDescription, average_sequences
+from flowpose.geometry.vectors import norm
+from flowpose.settings.parts import NONE
+from flowpose.viz.methods_figure import Example
+from flowpose.viz.panels import (
+    create_figure,
+    draw_flows,
+    draw_image,
+    draw_maps,
+    find_person_crop,
+)
+
+# The curves show the first of these that has values. The last one needs no ground truth, and is no
+# error: it only says how well the flow agrees with the pose.
+_METRICS = "epe_px", "epe_person_px", "pose_flow_px"
+
+
+def draw_cycles(example: Example, study: StudyDescription, means: pd.DataFrame, path: File) -> None:
+    """Draw a frame, its flow before and after the finetuning, and the flow's error by cycle.
+
+    Args:
+        example: A pair of frames with two methods: the initial estimate, and the paper's method.
+        study: The rows of the table. Each finetuned flow among them is a point of a curve.
+        means: The result of `flowpose.evaluation.tables.study.read_means`.
+        path: The image file to write.
+    """
+    (_, before), (name, after) = example.methods.items()
+    assert before.flow is not None and after.flow is not None
+    crop = find_person_crop(example.image, [before.joints_2d, after.joints_2d])
+    title = (
+        f"{study.dataset}: {name}. The pictures show {means.index[0][1]} at {example.time:.2f} s."
+    )
+    with create_figure([path], title, (16, 4.6)) as figure:
+        frame, *flows, change, errors = figure.subplots(1, 5, width_ratios=[1, 1, 1, 1, 1.6])
+        draw_image(frame, "frame", example.image[crop])
+        draw_flows(flows, [before.flow[crop], after.flow[crop]])
+        flows[0].set_title("flow before")
+        flows[1].set_title("flow after")
+        draw_maps([change], "change of the flow", [norm(after.flow - before.flow)[crop]])
+        _draw_errors(errors, study, means)
+        figure.legend(loc="outside lower right", ncols=2)
+
+
+def _draw_errors(axes: Axes, study: StudyDescription, means: pd.DataFrame) -> None:
+    """Draw one curve for the rows that differ only in their cycles. Cycle 0 is the initial flow."""
+    metric = METRICS_BY_NAME[next(name for name in _METRICS if name in means)]
+    errors = average_sequences(means, metric.name)
+    curves: dict[tuple[str | int, ...], list[Row]] = defaultdict(list)
+    for row in study.methods.values():
+        if row.algorithm == "paper" and row.parts["finetuning"] != NONE:
+            curves[tuple(name for part, name in row.parts.items() if part != "cycles")].append(row)
+    for rows in curves.values():
+        rows.sort(key=lambda row: row.parts["cycles"])
+        cycles = [0, *(row.parts["cycles"] for row in rows)]
+        names = [_find_initial_estimate(study, rows[0]).name, *(row.name for row in rows)]
+        is_control = rows[0].settings.get("finetuning.max_steps") == 0
+        label = re.sub(r", \d+ cycles?$", "", rows[-1].name)
+        axes.plot(cycles, errors["mean"][names], "o--" if is_control else "o-", label=label)
+    sequences = count_sequences(int(errors["n_sequences"].max()))
+    axes.set(title=f"{metric.title}, {sequences}", xlabel="cycle", ylabel=metric.unit)
+    axes.xaxis.set_major_locator(MaxNLocator(integer=True))
+
+
+def _find_initial_estimate(study: StudyDescription, method: Row) -> Row:
+    return next(
+        row
+        for row in study.methods.values()
+        if row.algorithm == INITIAL and row.parts.items() <= method.parts.items()
+    )
