@@ -44,7 +44,7 @@ def load_spots(*_):
     return FakeMediaPipe()
 
 
-def extract_spots(task, **options):
+def extract_spots(task):
     """Do a worker's task. It dies or waits if the clip has a file with that suffix beside it."""
     from flowpose.api import clip
     from flowpose.run import videos
@@ -57,7 +57,7 @@ def extract_spots(task, **options):
         waits.rename("waiting")
         time.sleep(600)
     clip.MediaPipe, clip.locate_file = load_spots, lambda _: __file__
-    return videos._extract_clip(task, **options)
+    return videos._extract_clip(task)
 
 
 def pretend_version(monkeypatch, version):
@@ -77,7 +77,7 @@ def make_project(folder):
     # As after the light installation.
     project.edit("workflow/scripts/planning/networks.py", 'find_spec("torch")', "False")
     file = "workflow/scripts/flowpose/run/videos.py"
-    project.edit(file, "partial(_extract_clip", "partial(extract_spots")
+    project.edit(file, "map_in_workers(_extract_clip", "map_in_workers(extract_spots")
     imports = f"sys.path.append({str(Path(__file__).parent)!r})\nfrom spot_clips import *\n"
     project.edit(file, "import sys\n", f"import sys\n{imports}")
     for n in range(6):

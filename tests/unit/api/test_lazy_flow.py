@@ -87,7 +87,11 @@ def test_a_video_may_not_change_but_the_working_directory_may(tmp_path, monkeypa
     flows = make_flows("a.mkv")
     monkeypatch.chdir("/")
     next(loop := iter(flows))
-    path.write_bytes(path.read_bytes())
+    path.chmod(0o600)
+    path.touch()
+    next(loop)
+    # The edit keeps the size and the date.
+    path.write_bytes(path.read_bytes().replace(b"Lavf", b"lavf"))
     os.utime(path, ns=(status.st_atime_ns, status.st_mtime_ns))
     for read in lambda: next(loop), lambda: flows[0]:
         with pytest.raises(flowpose.InputError, match=r"a.mkv: .*changed"):

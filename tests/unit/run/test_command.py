@@ -2,6 +2,7 @@
 
 import json
 import logging
+import os
 import re
 import shlex
 import shutil
@@ -20,6 +21,7 @@ from video_files import write_video
 
 import flowpose
 from flowpose.__main__ import command
+from flowpose.io.storage.result_folder import Entry, ResultFolder
 from flowpose.run.plan import VERSION
 
 OUT = Path("results/two")
@@ -157,6 +159,18 @@ def test_no_result_replaces_its_video():
             result.save("a.mp4")
 
 
+@pytest.mark.parametrize("file", ["../a.png", "..\\a.png", "C:a.png", "\\a.png"])
+def test_an_entry_cannot_name_a_file_outside_its_folder_on_any_system(file):
+    """On Linux, the last three are only odd names in the folder."""
+    OUT.mkdir(parents=True)
+    (OUT / file).write_text("mine")
+    listed = [4, (OUT / file).stat().st_mtime_ns, ""]
+    results = ResultFolder(OUT)
+    results.entries["a"] = Entry("", {}, {file: listed})
+    results.delete("a")
+    assert (OUT / file).exists()
+
+
 def test_an_entry_cannot_delete_a_file_outside_its_folder():
     run("--end 0.2")
     shutil.copy2(OUT / "people.png", "results/people.png")
@@ -178,6 +192,58 @@ def test_the_tracks_belong_to_the_videos_content_and_the_version(searches, monke
     pretend_version(monkeypatch, "9")
     run("--end 0.2")
     assert len(searches) == 3 and "updated" in caplog.text
+
+
+def test_an_update_keeps_an_exported_flow_and_says_so(searches, monkeypatch, caplog):
+    def list_flows():
+        return {name: date for name, date in list_dates().items() if name.startswith("flo")}
+
+    run("--end 0.2 --export flo")
+    flows = list_flows()
+    pretend_version(monkeypatch, "9")
+    for options in "--export flo", "--height 1.5 --export bvh", "--export kitti":
+        caplog.clear()
+        run(f"--end 0.2 {options}")
+        assert list_flows() == flows and len(searches) == 2
+        assert re.search(r"WARNING.*version.*flow\.h5, flo\b.*--overwrite", caplog.text)
+    # It is converted from the old flow.
+    assert "flo, kitti" in caplog.text
+    for options in "--end 0.2 --overwrite", "--end 0.3":
+        pretend_version(monkeypatch, options)
+        caplog.clear()
+        run(f"--export flo {options}")
+        assert not list_flows().items() & flows.items() and "--overwrite" not in caplog.text
+        flows = list_flows()
+
+
+def test_null_is_not_the_default_of_a_key():
+    """The video is wider than the default of max_side."""
+    write_video(Path("two.mkv"), np.tile(IMAGES[:3, 60:156], (1, 1, 4, 1)), "ffv1", fps=30)
+    run("--people 1 --export denseflow --export rgb", max_side=None)
+    assert cv2.imread(f"{OUT}/denseflow/img_00000.jpg").shape[1] == 1280
+    run("--people 1 --export denseflow")
+    assert {cv2.imread(file).shape[1] for file in OUT.glob("denseflow/*.jpg")} == {1024}
+
+
+def test_an_open_result_is_refused_before_anything_is_deleted(monkeypatch):
+    """As on Windows, the file can neither be renamed nor deleted."""
+
+    def refuse(function):
+        def call(path, *arguments, **options):
+            if Path(path).name == "angles.csv" and ".flowpose" not in str(path):
+                raise PermissionError(13, "used by another process", path)
+            return function(path, *arguments, **options)
+
+        return call
+
+    run("--end 0.2")
+    for name in "rename", "replace", "unlink":
+        monkeypatch.setattr(os, name, refuse(getattr(os, name)))
+    run("--end 0.2 --export bvh")
+    before = list_dates()
+    for options in "--end 0.3", "--end 0.2 --height 1.5", "--end 0.2 --overwrite":
+        assert re.search(r"people/1/angles.csv: .*Excel", run(options, status=1))
+        assert list_dates() == before
 
 
 def test_a_run_that_stops_while_it_moves_its_files_is_finished_by_the_next(monkeypatch):

@@ -74,7 +74,7 @@ def out(tmp_path_factory):
         write_clip("clips/train/catch/a.mkv").with_suffix(".dies").touch()
         Path("clips/train/catch/b.avi").write_text("no video")
         write_clip("clips/train/golf/a.mkv", 8, [(0, 8), (0, 8)])
-        write_clip("clips/train/high jump/-a(1).mkv", spans=[])
+        write_clip("clips/train/high_jump/-a(1).mkv", spans=[])
         write_clip("clips/val/golf/a.mkv", 10, fps=60)
         arguments = "clips -o out --export denseflow --export mmaction --export rgb --jobs 1"
         assert CliRunner().invoke(command, arguments, standalone_mode=False).return_value == 1
@@ -87,13 +87,13 @@ def test_the_table_has_every_clip_and_no_failure_stops_the_others(out):
     assert "b.avi: " in table["error"][1] and "Killed" not in table["error"][1]
     assert table[["name", "frames", "shots", "people"]][2:].values.tolist() == [
         ["train/golf/a", 8, 1, 2],
-        ["train/high jump/-a(1)", 6, 1, 0],
+        ["train/high_jump/-a(1)", 6, 1, 0],
         ["val/golf/a", 10, 1, 1],
     ]
     assert table["error"][2:].isna().all() and "detector" in table["warnings"][3]
     assert take_events(out.parent) == ["MediaPipe", *table["name"]]
     assert {file.name for file in out.rglob("*.h*")} == {"tracks.h5", "tracks.h5.json"}
-    assert (out / "classes.txt").read_text() == "catch\ngolf\nhigh jump\n"
+    assert (out / "classes.txt").read_text() == "catch\ngolf\nhigh_jump\n"
     assert (out / "flows_val.txt").read_text() == "val/golf/a/denseflow 9 1\n"
 
 

@@ -83,7 +83,7 @@ OTHER_VALUES = {
     "max_side": 64,
     "bound": 1,
 }
-CLIPS = {"golf/a": (6, [(0, 6), (0, 6)]), "high jump/b": (7, [(0, 7), (0, 7)])}
+CLIPS = {"golf/a": (6, [(0, 6), (0, 6)]), "high_jump/b": (7, [(0, 7), (0, 7)])}
 LISTS = "flows.txt", "skeletons.pkl"
 
 
@@ -209,7 +209,7 @@ def test_every_key_is_an_input_unless_it_cannot_change_a_clip():
 
 @pytest.mark.slow
 def test_a_run_with_another_value_of_each_key_equals_a_fresh_one(project):
-    shutil.rmtree("clips/high jump")
+    shutil.rmtree("clips/high_jump")
     project.run(BASE, "base")
     before = read_files("base")
     for key, value in OTHER_VALUES.items():
@@ -237,7 +237,7 @@ def test_a_run_with_another_value_of_each_key_equals_a_fresh_one(project):
     ids=["flow", "detector", "model", "file", "lifter"],
 )
 def test_a_run_after_an_edit_of_a_users_file_equals_a_fresh_one(project, keys):
-    shutil.rmtree("clips/high jump")
+    shutil.rmtree("clips/high_jump")
     project.run(keys := BASE | keys)
     before = read_files("out")
     project.edit_models(1.5)
@@ -255,14 +255,14 @@ def test_finished_clips_stay_after_an_update_also_in_a_copy_but_none_mixes_two(p
     Path("out/golf/a/skeletons.npz").unlink()
     table = project.run(keys, clips="moved")
     assert table["version"].tolist() == ["2", "1"]
-    assert not table["differs"]["golf/a"] and "version" in table["differs"]["high jump/b"]
-    assert re.search(r"version.*high jump/b", caplog.text)
+    assert not table["differs"]["golf/a"] and "version" in table["differs"]["high_jump/b"]
+    assert re.search(r"version.*high_jump/b", caplog.text)
     files = read_files("out")
-    assert select(files, "high jump/b") == select(before, "high jump/b")
+    assert select(files, "high_jump/b") == select(before, "high_jump/b")
     assert select(files, "golf/a") == select(project.run_fresh(keys), "golf/a")
     assert files["golf/a/tracks.h5"] != before["golf/a/tracks.h5"]
     assert project.run(keys, clips="moved").equals(table) and not project.tasks
-    write_clip("moved/high jump/b.mkv")
+    write_clip("moved/high_jump/b.mkv")
     assert project.run(keys, clips="moved")["version"].tolist() == ["2", "2"]
 
 
@@ -281,14 +281,28 @@ def test_nothing_is_kept_that_an_edit_during_the_run_may_have_reached(project, e
     assert [path.name for path in Path("out").rglob("*.[ch]*")] == ["shots.csv", "shots.csv.json"]
 
 
+def test_new_permissions_or_dates_during_a_run_change_nothing(project):
+    def tag(*_):
+        for file in *Path("clips").rglob("*.mkv"), Path("lifter.npz"):
+            file.chmod(0o600)
+            os.utime(file)
+        return FakeMediaPipe()
+
+    shutil.rmtree("clips/high_jump")
+    project.patch.setattr("flowpose.api.clip.MediaPipe", tag)
+    project.after_clip = lambda: Path("clips/golf/a.mkv").chmod(0o644)
+    table = project.run({"page": False, "refinement": {"network": "lifter.npz"}})
+    assert table[["people", "error"]].values.tolist() == [[2, ""]]
+
+
 @pytest.mark.slow
 def test_a_failed_model_is_tried_again_but_an_implausible_pose_is_not(project):
     keys = {"exports": ["mmaction"], "estimator": {"pose": POSE}}
     Path("no memory").write_text("7")
     errors = project.run(keys)["error"]
-    assert not errors["golf/a"] and "MemoryError" in errors["high jump/b"]
+    assert not errors["golf/a"] and "MemoryError" in errors["high_jump/b"]
     Path("no memory").unlink()
-    assert not project.run(keys)["error"].any() and project.tasks == ["high jump/b"]
+    assert not project.run(keys)["error"].any() and project.tasks == ["high_jump/b"]
     project.edit_models(-1)
     table = project.run(keys)
     assert not table["error"].any() and not table["people"].any() and table["warnings"].all()
@@ -335,7 +349,9 @@ def test_other_weights_of_the_tracker_count_and_the_same_poses_keep_their_flow(p
     assert "detector files" in caplog.text
 
 
-def test_an_edit_of_the_landmark_network_tracks_again_and_a_wrong_one_is_refused(project):
+def test_an_edit_of_the_landmark_network_tracks_again_and_a_wrong_one_is_refused(
+    project, downloads
+):
     keys, file = {"landmarks": "heavy.tflite", "page": False}, Path("out/a/tracks.h5")
     project.run(keys, clips="clips/golf")
     date = file.stat().st_mtime_ns
@@ -346,7 +362,8 @@ def test_an_edit_of_the_landmark_network_tracks_again_and_a_wrong_one_is_refused
         project.run(keys | {"landmarks": "haevy.tflite"}, clips="clips/golf")
 
     project.patch.setattr("flowpose.api.clip.MediaPipe", MediaPipe)
-    with pytest.raises(flowpose.InputError, match="TensorFlow Lite"):
+    project.patch.setattr("flowpose.api.clip.locate_file", downloads)
+    with pytest.raises(flowpose.InputError, match=r"mine\.py: .*TensorFlow Lite"):
         project.run(keys | {"landmarks": "mine.py"}, clips="clips/golf")
     assert file.exists() and Path("out/videos.csv").exists()
 
@@ -379,7 +396,7 @@ def test_a_clip_that_another_run_has_changed_is_an_error(project):
 
     project.after_clip = run_another
     errors = project.run(BASE)["error"]
-    assert "changed" in errors["golf/a"] and not errors["high jump/b"]
+    assert "changed" in errors["golf/a"] and not errors["high_jump/b"]
     assert len(Path("out/flows.txt").read_text().splitlines()) == 1
 
 
@@ -397,31 +414,44 @@ def test_no_clip_changes_while_another_run_has_it_or_gathers_it(project, held):
 
 
 @pytest.mark.slow
-def test_a_disk_without_locks_gives_a_warning_and_one_without_links_an_error(project, caplog):
+def test_a_disk_without_locks_gives_a_warning(project, caplog):
     def refuse(*_, **__):
         raise OSError(errno.EOPNOTSUPP, "Operation not supported")
 
     project.patch.setattr(fcntl, "flock", refuse)
-    project.patch.setattr(os, "symlink", refuse)
-    with pytest.raises(flowpose.InputError, match=r"flows\.txt.*'high jump/b'"):
-        project.run(BASE)
-    assert not project.tasks and re.search(r"out: .*locks", caplog.text)
     table = project.run({"exports": ["mmaction"]})
+    assert re.search(r"out: .*locks", caplog.text)
     assert not table["error"].any() and "locks" not in "".join(table["warnings"])
 
 
-def test_the_rate_of_images_does_not_retime_the_videos_beside_them(project):
+def test_a_space_in_a_name_costs_only_the_lists_of_flows(project, caplog):
+    shutil.rmtree("clips/golf")
+    Path("clips/high_jump").rename("clips/high jump")
+    assert not project.run(BASE)["error"].any()
+    assert re.search(r"flows\.txt.*space.*high jump/b", caplog.text)
+    files = {path.name for path in Path("out").iterdir() if path.is_file()}
+    assert files == {"videos.csv", "classes.txt", "skeletons.pkl"}
+    # The warning's advice costs no new flow.
+    date = Path("out/high jump/b/denseflow/pixels.csv").stat().st_mtime_ns
+    for folder in "clips", "out":
+        Path(folder, "high jump").rename(f"{folder}/high_jump")
+    project.run(BASE)
+    assert Path("out/flows.txt").read_text() == "high_jump/b/denseflow 6 0\n"
+    assert Path("out/high_jump/b/denseflow/pixels.csv").stat().st_mtime_ns == date
+
+
+def test_the_rate_of_images_is_refused_if_it_would_retime_the_videos_beside_them(project):
     Path("clips/golf/images").mkdir()
     for t, frame in enumerate(VideoFrames("clips/golf/a.mkv", range(6))):
         cv2.imwrite(f"clips/golf/images/{t}.png", frame)
-    project.run({"page": False, "fps": 5}, clips="clips/golf")
-    ends = [pd.read_csv(f"out/{name}/shots.csv")["last_time_s"][0] for name in ("a", "images")]
-    assert ends == pytest.approx([5 / 30, 1], abs=1e-3)
+    with pytest.raises(flowpose.InputError, match=r"fps: .*golf/images.*golf/a\.mkv"):
+        project.run({"page": False, "fps": 5}, clips="clips/golf")
+    assert not project.tasks
 
 
 @pytest.mark.slow
 def test_an_export_that_a_kill_has_left_incomplete_is_not_kept(project):
-    shutil.rmtree("clips/high jump")
+    shutil.rmtree("clips/high_jump")
     project.run({"page": False})
     shutil.copytree("out", "before")
     n_steps = project.kill(keys := {"exports": ["openpose"]}, 10**6)
@@ -500,16 +530,18 @@ def check_lists():
 
 
 def compare_with_fresh_runs(project, keys, table):
-    """Each clip equals that of the version which the table names, except for its kept exports."""
+    """Each clip equals that of its version in the table, except for what `differs` names."""
     files, present, fresh = read_files("out"), project.version, {}
     for version in sorted({*table["version"], present}, key=int):
         project.update(version)
         fresh[version] = project.run_fresh(keys)
     for name, row in table.iterrows():
-        assert ("version" in row["differs"]) == (row["version"] != present)
+        differs, _, old_flows = row["differs"].partition("has a flow")
+        assert ("version" in differs) == (row["version"] != present)
         differences = list_differences(select(files, name), select(fresh[row["version"]], name))
+        differences = [file for file in differences if not (old_flows and "/denseflow/" in file)]
         assert not set(differences) & fresh[present].keys(), differences
-        kept = MADE_FROM.keys() & row["differs"].split()
+        kept = MADE_FROM.keys() & differs.replace(",", "").split() - {*old_flows.split()}
         assert bool(differences) == bool(kept), differences
     if set(table["version"]) == {present}:
         assert [files[name] for name in LISTS] == [fresh[present][name] for name in LISTS]

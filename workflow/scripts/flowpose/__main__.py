@@ -1,5 +1,6 @@
 """The command `flowpose` (docs/own-video.md)."""
 
+import io
 import logging
 import os
 import re
@@ -98,6 +99,9 @@ def main() -> None:
     # NumPy, OpenCV and PyTorch are imported only later, so they still read these variables.
     os.environ.update(choose_thread_variables(os.environ))
     signal.signal(signal.SIGTERM, signal.default_int_handler)
+    # On Windows, redirected output has a code page that lacks most letters of file names.
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(errors="backslashreplace")
     logging.basicConfig(format="Warning: %(message)s")
     status = logging.getLogger("flowpose.status")
     status.addHandler(logging.StreamHandler(sys.stdout))

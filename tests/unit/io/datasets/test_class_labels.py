@@ -59,6 +59,16 @@ def test_a_table_gives_the_classes_also_of_clips_that_are_not_there(read, caplog
     assert [message.split()[-1] for message in caplog.messages] == ["c", "gone"]
 
 
+def test_a_name_may_be_spelt_as_on_another_system(tmp_path, caplog):
+    """macOS stores an accent apart from its letter. Windows has backslashes, and ignores case."""
+    names = ["e\u0301pe\u0301e/a", "golf/b", "golf/\xe9"]
+    rows = "name,class\n\xe9p\xe9e/a.avi,\xe9p\xe9e\nGolf\\b.AVI,golf\ngolf/e\u0301,e\u0301p\xe9e"
+    (tmp_path / "labels.csv").write_text(rows, "utf-8")
+    classes, labels, _ = read_labels(tmp_path / "labels.csv", names)
+    assert list(labels.values()) == [1, 0, 1] and not caplog.text
+    assert find_labels(names).classes == classes == ["golf", "\xe9p\xe9e"]
+
+
 def test_numbers_are_their_own_labels(read):
     classes, labels, _ = read("class,name|10.0,a|02,x/b.1|-1,c")
     assert labels == {"a": 10, "x/b.1": 2, "c": -1} and classes == list(map(str, range(11)))
@@ -81,3 +91,8 @@ def test_numbers_are_their_own_labels(read):
 def test_a_wrong_table_is_refused(read, text, message):
     with pytest.raises(InputError, match=f"labels.csv.*{message}"):
         read(text)
+
+
+def test_splits_that_would_share_a_file_on_windows_are_refused(read):
+    with pytest.raises(InputError, match="Train, train: "):
+        read("name,class,split|a,golf,Train|c,golf,train")

@@ -86,3 +86,18 @@ def test_a_broken_link_and_a_second_name_of_a_folder_are_named(caplog):
     Path("set/latest").symlink_to("golf")
     assert list(list_videos("set")) == ["golf/a"]
     assert "set/jump" in caplog.text and "set/latest" in caplog.text
+
+
+@pytest.mark.parametrize(
+    "files", ["A.mp4 a.mov", "X/a.mp4 x/a.mp4", "\xe9.mp4 e\u0301.avi", "a..mp4 a.avi"]
+)
+def test_names_that_are_one_folder_on_windows_or_macos_are_refused(files):
+    touch(files)
+    with pytest.raises(InputError, match=r"set/.* and set/.*: "):
+        list_videos("set")
+
+
+def test_no_folder_of_results_ends_with_a_space():
+    touch("x/a.mp4")
+    Path("set/x/b .mp4").touch()
+    assert list(list_videos("set")) == ["x/a", "x/b"] and list(list_videos("set/x/b .mp4")) == ["b"]

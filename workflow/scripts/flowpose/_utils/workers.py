@@ -6,6 +6,7 @@ In Python's own pools, it would fail all tasks or hang, and we would not learn w
 import multiprocessing
 import os
 import signal
+import sys
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Mapping
 from contextlib import suppress
@@ -17,10 +18,16 @@ from tqdm import tqdm
 
 # A worker without further tasks gets this long to clean up.
 _EXIT_TIMEOUT_S = 10
+# On Windows, a process can wait for only about this many pipes at a time.
+_MAX_WORKERS = 60 if sys.platform == "win32" else sys.maxsize
 
 
 class Death(NamedTuple):
-    """Takes the place of a result. `cause` names the signal or the exit status."""
+    """Takes the place of a task's result if the worker process has ended during the task.
+
+    Attributes:
+        cause: The signal or the exit status, and what the user can do.
+    """
 
     cause: str
 
@@ -42,7 +49,7 @@ def map_in_workers(
     waiting, busy = deque(tasks), dict[Any, _Worker]()
     try:
         while waiting or busy:
-            while waiting and len(busy) < n_workers:
+            while waiting and len(busy) < min(n_workers, _MAX_WORKERS):
                 worker = _Worker(environment)
                 busy[worker.pipe] = worker
                 worker.send(function, waiting.popleft())
@@ -90,7 +97,11 @@ class _Worker:
         except (EOFError, OSError):
             self.stop(_EXIT_TIMEOUT_S)
             code = self._process.exitcode or 0
-            return Death(str(signal.strsignal(-code)) if code < 0 else f"exit status {code}")
+            cause = str(signal.strsignal(-code)) if code < 0 else f"exit status {code}"
+            # Linux and macOS send the signal 9, SIGKILL, if the memory is exhausted.
+            if code == -9:
+                return Death(f"{cause} (if the memory was too small, use fewer jobs)")
+            return Death(f"{cause} (run flowpose on this video alone to see the reason)")
 
     def stop(self, timeout_s: float) -> None:
         """Let the process end, and kill it if that takes longer than the timeout."""
@@ -107,9 +118,11 @@ def _serve(pipe: Connection) -> None:
     Thread(target=_exit_with_parent, daemon=True).start()
     # Its own lock would outlive a killed worker, and Python would warn of that.
     tqdm.set_lock(RLock())
-    # The processes of a user's model must not keep the pipe open after this one's death.
-    os.set_inheritable(pipe.fileno(), False)
-    os.register_at_fork(after_in_child=pipe.close)
+    # The processes of a user's model must not keep the pipe open after this one's death. On
+    # Windows, they do not inherit it anyway.
+    if sys.platform != "win32":
+        os.set_inheritable(pipe.fileno(), False)
+        os.register_at_fork(after_in_child=pipe.close)
     with suppress(EOFError, ConnectionError):
         while True:
             function, task = pipe.recv()

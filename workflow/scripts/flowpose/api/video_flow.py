@@ -30,7 +30,7 @@ from flowpose.errors import check
 from flowpose.flow.networks.opening import Device, Module
 from flowpose.flow.shots import find_cuts
 from flowpose.geometry.frames import CropTransform, FramesHeader
-from flowpose.io.storage.atomic import read_state
+from flowpose.io.storage.atomic import hash_file
 from flowpose.io.video.frame_selection import MIN_FRAMES, check_crop, select_indices
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.settings import ExtractionSettings, FlowSettings, FrameSettings, VideoSettings
@@ -193,9 +193,9 @@ def make_lazy_flow(
     """Prepare the guided flow of these frames. Each loop over it loads its own estimator."""
     poses = [(person.header, person.pose) for person in people.values()] if people else []
     stage = GuidedFlow(video.listed, header, poses, settings, fps=video.fps, is_preview=is_preview)
-    states = {}
+    hashes = {}
     if network is None:
-        states = {file: read_state(file) for file in list_network_files(settings)}
+        hashes = {file: hash_file(file) for file in list_network_files(settings)}
     else:
         from flowpose.flow.networks.weight_files import copy_module
 
@@ -203,8 +203,8 @@ def make_lazy_flow(
 
     def compute(pairs: range, backward: bool) -> Iterator[list[FlowResult]]:
         video.check_unchanged(header.frame_range[pairs.start : pairs.start + 2])
-        for file, state in states.items():
-            check(read_state(file) == state, file, "it has changed or moved", "start again")
+        for file, earlier in hashes.items():
+            check(hash_file(file) == earlier, file, "it has changed or moved", "start again")
         with load_estimator(settings, network, device, is_lazy=True) as estimator:
             if not settings.is_network:
                 estimator.threads = jobs or _count_jobs(header, backward)

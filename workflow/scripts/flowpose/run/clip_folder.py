@@ -7,15 +7,16 @@ import shutil
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, get_args
 
 from flowpose.errors import advise_key, check
-from flowpose.io.storage.atomic import read_state, write_text
+from flowpose.io.storage.atomic import hash_named_files, read_state, write_text
 from flowpose.io.storage.locks import exclusive
-from flowpose.io.storage.result_folder import HIDDEN, Record, ResultFolder, status
+from flowpose.io.storage.result_folder import HIDDEN, Entry, Record, ResultFolder, status
 from flowpose.io.storage.user_files import list_files_below
-from flowpose.io.video.file_names import list_frames
+from flowpose.io.video.file_names import fold_name, list_frames
 from flowpose.run.inputs import (
+    FLOW_EXPORTS,
     MADE_FROM,
     Digest,
     Task,
@@ -24,6 +25,7 @@ from flowpose.run.inputs import (
     list_results,
     list_used_inputs,
 )
+from flowpose.settings.extraction import FlowExport
 
 # The entries of a data set's lists have this in the place of a video.
 DATA_SET = "a data set"
@@ -70,6 +72,11 @@ def read_user_state(path: str) -> str:
     return digest_value([(str(f), read_state(f)) for f in sorted(list_files_below(Path(path)))])
 
 
+def hash_user_files(path: str) -> str:
+    """Hash the name and the content of a file, or those of all files below a folder."""
+    return hash_named_files(sorted(list_files_below(Path(path))))
+
+
 class ClipFolder(ResultFolder):
     """Makes each result only once, and deletes those that `MADE_FROM` shows to be outdated.
 
@@ -102,6 +109,12 @@ class ClipFolder(ResultFolder):
         """Name the results of earlier runs that this one does not ask for."""
         return [name for name in MADE_FROM if name in self.entries and name not in self._asked]
 
+    def list_old_flows(self) -> list[str]:
+        """Name the exports of the flow that another version of flowpose has computed."""
+        records = {name: self.entries[name].record for name in FLOW_EXPORTS if name in self.entries}
+        version = self._inputs["version"]
+        return [name for name, old in records.items() if old.get("version", version) != version]
+
     def note(self, message: str) -> None:
         """Log a message, and add it to the notes."""
         status.info(message)
@@ -111,13 +124,15 @@ class ClipFolder(ResultFolder):
         """Say why earlier results are outdated, if any are.
 
         Raises:
-            InputError: The folder has another video's results, or a file is in the way.
+            InputError: The folder has another video's results, a file is in the way, or another
+                program has a file open that must be replaced.
         """
         for name in self._asked:
             # Only a result with a suffix is known to be one file with that name.
             earlier = self.entries[name].files if name in self.entries else ()
             for file in [name] if Path(name).suffix else earlier:
                 self.check_free(file)
+        self.check_closed(filter(self._may_be_replaced, self.entries.keys() & MADE_FROM))
         names = [name for name in MADE_FROM if name in self.entries and self.entries[name].record]
         if self._overwrites and names:
             return self.note("The earlier results are replaced, as a run has asked to overwrite.")
@@ -136,7 +151,9 @@ class ClipFolder(ResultFolder):
 
     def is_current(self, name: str) -> bool:
         """Tell whether a result can be reused."""
-        return not self._overwrites and self.has(name, self.make_record(name))
+        if self._overwrites or name not in self.entries or self._list_changes(name):
+            return False
+        return self.has(name, self.entries[name].record)
 
     def is_finished(self) -> bool:
         """Tell whether all results are current that the settings ask for, and none is outdated."""
@@ -150,7 +167,11 @@ class ClipFolder(ResultFolder):
             for message in self.entries[name].warnings:
                 _log.warning(message)
         else:
-            self.write(name, self.make_record(name), write)
+            record = self.make_record(name)
+            if name in get_args(FlowExport) and self.is_current("flow.h5"):
+                # The export is converted from this flow, which may be of another version.
+                record["version"] = self.entries["flow.h5"].record["version"]
+            self.write(name, record, write)
             shutil.rmtree(self.hidden / "parts" / name, ignore_errors=True)
             # New poses outdate the flows.
             self._delete_outdated()
@@ -190,6 +211,7 @@ class ClipFolder(ResultFolder):
             "disk_mb": self.measure_mb(),
             "version": self._inputs["version"],
             "kept": " ".join(self.list_kept()),
+            "old flows": " ".join(self.list_old_flows()),
             "digest": digest_value(sorted(sha for *_, sha in files)),
         }
 
@@ -197,21 +219,34 @@ class ClipFolder(ResultFolder):
         """Name the inputs of an earlier result that have changed.
 
         Those without an effect in this run do not count, so a run without denseflow keeps it with
-        any bound. The pose files count as soon as there are any.
+        any bound. The pose files count as soon as there are any. An exported flow of another
+        version is kept, although the present version probably gives slightly different poses.
         """
         old, new = self.entries[name].record, self.make_record(name)
         known = self._used - {"pose files"}
         known |= {"pose files"} if "poses" in self.entries else set()
-        return {key for key in MADE_FROM[name] if key in known and old.get(key) != new.get(key)}
+        known -= {"version", "pose files"} if name in self.list_old_flows() else set()
+        # A missing key has its default. That need not be None, which stands for `null`.
+        return {key for key in known & set(MADE_FROM[name]) if old.get(key, ()) != new.get(key, ())}
+
+    def _may_be_replaced(self, name: str) -> bool:
+        """Tell whether this run may delete an earlier result, or write it again."""
+        gets_new_poses = "pose files" in MADE_FROM[name] and not self.is_current("poses")
+        is_redone = name in self._asked and not self.is_current(name)
+        return gets_new_poses or is_redone or self._must_go(name)
 
     def _must_go(self, name: str) -> bool:
+        """Tell whether there is an earlier result with this name that must be deleted."""
+        if name not in self.entries:
+            return False
         files = self.entries[name].files
         is_deleted = bool(files) and not any((self.path / file).exists() for file in files)
         return self._overwrites or is_deleted or bool(self._list_changes(name))
 
     def _delete_outdated(self) -> None:
+        self.check_closed(filter(self._must_go, MADE_FROM))
         for name in MADE_FROM:
-            if name in self.entries and self._must_go(name):
+            if self._must_go(name):
                 self._begin_change()
                 self.delete(name)
 
@@ -229,7 +264,14 @@ class ClipFolder(ResultFolder):
             for out in (folder for folder in path.parents if (folder / HIDDEN).is_dir()):
                 with exclusive(out / HIDDEN / "lock", quiet=True):
                     lists, clip = ResultFolder(out), path.relative_to(out).as_posix()
-                    for name, entry in list(lists.entries.items()):
-                        if entry.video == DATA_SET and clip in entry.record.get("names", [clip]):
-                            self.note(f"Withdrawn: {lists.describe(name)}.")
-                            lists.delete(name)
+                    names = [name for name, entry in lists.entries.items() if _lists(entry, clip)]
+                    lists.check_closed(names)
+                    for name in names:
+                        self.note(f"Withdrawn: {lists.describe(name)}.")
+                        lists.delete(name)
+
+
+def _lists(entry: Entry, clip: str) -> bool:
+    """Tell whether a result is a data set's list, such as videos.csv, that may name this clip."""
+    names = map(fold_name, entry.record.get("names", [clip]))
+    return entry.video == DATA_SET and fold_name(clip) in names

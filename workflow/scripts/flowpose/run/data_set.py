@@ -1,16 +1,17 @@
 """The clips of a data set. Snakemake plans with this, so it needs no NumPy."""
 
 import logging
-import shutil
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
-from flowpose.errors import InputError, check
+from flowpose._utils.messages import name_some
+from flowpose.errors import FlowposeError, check
 from flowpose.io.datasets.class_labels import ClassLabels, find_labels, read_labels
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder
+from flowpose.io.video.file_names import hash_video
 from flowpose.io.video.search import list_videos
 from flowpose.run.clip_folder import (
     ClipFolder,
@@ -19,7 +20,7 @@ from flowpose.run.clip_folder import (
     read_user_state,
     read_video_state,
 )
-from flowpose.run.inputs import Task, digest_value
+from flowpose.run.inputs import Task
 from flowpose.settings import ExtractionSettings
 from flowpose.settings.extraction import ShardSettings
 
@@ -32,30 +33,29 @@ class DataSet:
     Attributes:
         tasks: Each clip's own settings, by its name.
         labels: They are None without the export mmaction.
-        flow_lists: The names of the clips in each list of flows, by its file's name.
+        flow_lists: The names of the clips in each list of flows, by its file's name. There are no
+            such lists if a clip has a space in its name.
 
     Raises:
-        InputError: The labels are not valid, or the folders do not show them clearly.
+        InputError: The labels are not valid, or the folders do not show them clearly. Or `fps` is
+            set for a mixture of video files and folders of images.
     """
 
     def __init__(self, videos: Mapping[str, str], out: Path, keys: ExtractionSettings) -> None:
         check(videos, "videos", "there are none")
-        self.out, self.keys, self.tasks = out, keys, {}
-        for_images = for_files = keys.for_clips()
-        folders = {video for video in videos.values() if Path(video).is_dir()}
-        if folders:
-            # Here, the rate is meant for the images. It must not retime the videos beside them.
-            for_files = for_images.model_copy(update={"fps": None})
-        for name, video in videos.items():
-            own = for_images if video in folders else for_files
-            self.tasks[name] = Task(name, Path(video), out / name, own)
+        self.out, self.keys, own = out, keys, keys.for_clips()
+        self.tasks = {
+            name: Task(name, Path(file), out / name, own) for name, file in videos.items()
+        }
+        if keys.fps:
+            _check_one_kind([task.video for task in self.tasks.values()])
 
         self.labels: ClassLabels | None = None
         self.flow_lists: dict[str, list[str]] = {}
         if "mmaction" in keys.exports:
             names = list(videos)
             self.labels = read_labels(keys.labels, names) if keys.labels else find_labels(names)
-            if "denseflow" in keys.exports:
+            if "denseflow" in keys.exports and not any(map(_has_space, names)):
                 self.flow_lists = {"flows.txt": names}
                 self.flow_lists |= {f"flows_{n}.txt": own for n, own in self.labels.splits.items()}
 
@@ -69,16 +69,27 @@ class DataSet:
         """Name every n-th clip, so that the shards, which count from 0, take about equally long."""
         return list(self.tasks)[shard::n_shards]
 
-    def read_finished(self, names: Iterable[str]) -> dict[str, Row]:
-        """Read the rows of those clips that are finished. They may be of another version."""
+    def read_finished(self, names: Iterable[str], *, may_hash: bool = False) -> dict[str, Row]:
+        """Read the rows of videos.csv for those of some clips that are finished.
+
+        Args:
+            names: The names of the clips.
+            may_hash: Whether to read a video whose dates or permissions have changed, to see if
+                its content is still the same. Otherwise, its clip counts as unfinished.
+
+        Returns:
+            The row of each finished clip, by its name. A clip may be of another version.
+        """
         rows, read_once = {}, cache(read_user_state)
         for task in map(self.tasks.__getitem__, names):
-            summary = read_summary(task.folder)
-            if not summary or summary.video != read_video_state(task.video):
+            if not (summary := read_summary(task.folder)):
                 continue
             # A worker will report a damaged folder.
-            with suppress(OSError, InputError):
-                if all(read_once(path) == state for path, state in summary.states.items()):
+            with suppress(OSError, FlowposeError):
+                is_same = summary.video == read_video_state(task.video) or (
+                    may_hash and summary.digests["video"] == hash_video(task.video)
+                )
+                if is_same and all(read_once(file) == old for file, old in summary.states.items()):
                     results = ClipFolder(task, summary.digests)
                     if results.is_finished():
                         rows[task.name] = summary.row | results.sum_up()
@@ -93,28 +104,31 @@ class DataSet:
             lists = ResultFolder(self.out)
             for name in "videos.csv", *names:
                 lists.check_free(name)
-            for name in self.flow_lists.get("flows.txt", ()):
-                self.link_flows(name)
+            lists.check_closed(lists.entries)
+        self.warn_of_spaces()
 
-    def link_flows(self, name: str) -> str:
-        """Return a path from `out` to a clip's flows. MMAction2 cannot read one with spaces."""
-        if (folder := f"{name}/denseflow").split() == [folder]:
-            return folder
-        link = self.out / HIDDEN / "links" / digest_value(name)
-        try:
-            if not link.is_symlink():
-                # A copy of the data set may have a folder in the link's place.
-                shutil.rmtree(link, ignore_errors=True)
-                link.parent.mkdir(exist_ok=True)
-                link.symlink_to(f"../../{folder}")
-        except FileExistsError:
-            # Without locks, another shard may have been faster.
-            pass
-        except OSError as error:
-            problem = f"flows.txt needs a link for {name!r}, as this name has a space"
-            remedy = "remove the spaces, or put the results on a disk that has links"
-            raise InputError(f"{link}: {error.strerror}: {problem} ({remedy})") from error
-        return link.relative_to(self.out).as_posix()
+    def warn_of_spaces(self) -> None:
+        """Log a warning if the lists of flows are left out because of spaces in clips' names."""
+        if self.labels and "denseflow" in self.keys.exports and not self.flow_lists:
+            message = (
+                "%s is not written, because MMAction2 cannot read a name with a space from that "
+                "list: %s. All other files are written (to get the list, replace the spaces with _ "
+                "in the names of these videos and of their folders of results, and run it again)"
+            )
+            names = list(filter(_has_space, self.tasks))
+            _log.warning(message, self.out / "flows.txt", name_some(names))
+
+
+def _has_space(name: str) -> bool:
+    return any(map(str.isspace, name))
+
+
+def _check_one_kind(videos: list[Path]) -> None:
+    """Refuse a mixture of video files and folders of images, which would share the key `fps`."""
+    examples = {video.is_dir(): video for video in videos}
+    if len(examples) > 1:
+        problem = f"the images in {examples[True]} need it, but it would retime {examples[False]}"
+        check(False, "fps", problem, "process the images and the video files in separate runs")
 
 
 def warn_of_missing_locks(folder: Path) -> None:

@@ -1,7 +1,7 @@
 """What each result of a video is made from. Snakemake plans with this, so it needs no NumPy.
 
 A result's record has the values of its inputs. If one of them changes, the result is outdated.
-This holds in the same way for one video and for a data set.
+This holds in the same way for one video and for a data set. The one exception is `FLOW_EXPORTS`.
 """
 
 import hashlib
@@ -50,6 +50,8 @@ MADE_FROM: dict[str, Inputs] = {
     "denseflow": (*_FLOW, "max_side", "bound"),
     "rgb": (*_SHOTS, "max_side"),
 }
+# These results may have taken hours, so an update of flowpose alone does not outdate them.
+FLOW_EXPORTS = ("flow.h5", "flo", "kitti", "denseflow", "rgb")
 _RESULT_NAMES = {"coco": "pose.coco.json", "mmaction": "skeletons.npz", "overlay": "overlay.mp4"}
 
 

@@ -15,6 +15,7 @@ from flowpose.io.datasets.class_labels import NO_LABEL, ClassLabels
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, status
+from flowpose.io.video.file_names import fold_name
 from flowpose.run.clip_folder import DATA_SET, Row
 from flowpose.run.data_set import DataSet
 from flowpose.run.inputs import digest_value
@@ -45,7 +46,7 @@ def gather(data: DataSet, errors: Mapping[str, str]) -> pd.DataFrame:
     """
     # No listed clip can change while this lock is held; see `ClipFolder`.
     with exclusive(data.out / HIDDEN / "lock"):
-        rows = data.read_finished(data.tasks)
+        rows = data.read_finished(data.tasks, may_hash=True)
         table = _tabulate(data, rows, errors)
         lists = ResultFolder(data.out, DATA_SET)
 
@@ -61,13 +62,14 @@ def gather(data: DataSet, errors: Mapping[str, str]) -> pd.DataFrame:
             if entry.video == DATA_SET and not is_wanted:
                 status.info("Deleted, as this run does not write it: %s", lists.describe(name))
                 lists.delete(name)
-        update("videos.csv", text := table.to_csv(index=False), partial(write_text, text=text))
+        text = table.to_csv(index=False, lineterminator="\n")
+        update("videos.csv", text, partial(write_text, text=text))
         if data.labels and rows:
-            folders = {name: data.link_flows(name) for name in rows if data.flow_lists}
-            write = partial(_write_lists, data=data, labels=data.labels, rows=rows, folders=folders)
-            update("lists", [rows, data.labels, folders], write)
+            write = partial(_write_lists, data=data, labels=data.labels, rows=rows)
+            update("lists", [rows, data.labels, data.flow_lists], write)
     if changed := [name for name in data.tasks if name not in rows and not errors.get(name)]:
         _log.warning("%s: %s", name_some(changed), _CHANGED)
+    data.warn_of_spaces()
     _warn_of_differences(data, table)
     _sum_up(data, table[table["error"] == ""], len(table))
     return table
@@ -81,6 +83,8 @@ def _tabulate(data: DataSet, rows: Mapping[str, Row], errors: Mapping[str, str])
             row |= rows[name]
             differences = ["is of another version of flowpose"] if row["version"] != VERSION else []
             differences += [f"also has {row['kept']}"] if row["kept"] else []
+            if row["old flows"]:
+                differences.append(f"has a flow of another version in {row['old flows']}")
             row["differs"] = ", and ".join(differences)
         else:
             row["error"] = errors.get(name) or f"{task.video}: {_CHANGED}"
@@ -88,16 +92,14 @@ def _tabulate(data: DataSet, rows: Mapping[str, Row], errors: Mapping[str, str])
     return pd.DataFrame(cells, columns=list(_COLUMNS), dtype=object).astype(_COLUMNS)
 
 
-def _write_lists(
-    path: Path, data: DataSet, labels: ClassLabels, rows: Mapping[str, Row], folders: dict[str, str]
-) -> None:
+def _write_lists(path: Path, data: DataSet, labels: ClassLabels, rows: Mapping[str, Row]) -> None:
     """Write the classes, the skeletons, and the lists of a `RawframeDataset` beside a path."""
     write_text(path.with_name("classes.txt"), "".join(f"{name}\n" for name in labels.classes))
     skeletons = {name: data.out / name / "skeletons.npz" for name in rows}
     write_annotations(path.with_name("skeletons.pkl"), skeletons, labels)
     for file, names in data.flow_lists.items():
         lines = (
-            f"{folders[name]} {rows[name]['frames'] - 1} {labels.labels[name]}\n"
+            f"{name}/denseflow {rows[name]['frames'] - 1} {labels.labels[name]}\n"
             for name in names
             if name in rows
         )
@@ -116,11 +118,12 @@ def _warn_of_differences(data: DataSet, table: pd.DataFrame) -> None:
 
 
 def _find_other_clips(data: DataSet) -> Iterator[str]:
+    own = set(map(fold_name, data.tasks))
     for folder, subfolders, _ in os.walk(data.out):
         name = Path(folder).relative_to(data.out).as_posix()
         if Path(folder, HIDDEN, "shots.csv.json").exists() and name != ".":
             subfolders.clear()
-            if name not in data.tasks:
+            if fold_name(name) not in own:
                 yield name
 
 

@@ -1,7 +1,6 @@
 """The checked settings of the command, and the digests of the code and of the user's files."""
 
 from collections.abc import Iterable
-from functools import lru_cache
 from importlib.metadata import distributions
 from pathlib import Path
 
@@ -12,7 +11,7 @@ from flowpose.api.poses import plan_poses
 from flowpose.api.video_flow import parse_video_flow
 from flowpose.errors import check
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS
-from flowpose.io.storage.atomic import hash_named_files, read_state
+from flowpose.io.storage.atomic import hash_named_files
 from flowpose.io.storage.user_files import delete_bytecode, list_files_below, list_user_files
 from flowpose.run.inputs import Digest, digest_value, list_used_inputs
 from flowpose.settings import ExtractionSettings
@@ -107,14 +106,8 @@ def read_version() -> str:
 
 def _digest_files(files: Iterable[Path | str]) -> str:
     """Hash the contents and the names of some files, as OpenPose's names number the frames."""
-    states = tuple((Path(file).absolute(), read_state(file)) for file in files)
-    return _hash_unchanged(states) if states else ""
-
-
-@lru_cache(maxsize=16)
-def _hash_unchanged(states: tuple[tuple[Path, object], ...]) -> str:
-    """A worker hashes large weights only once."""
-    return hash_named_files(file for file, _ in states)
+    paths = list(map(Path, files))
+    return hash_named_files(paths) if paths else ""
 
 
 # The version that runs. An update may replace its files later.

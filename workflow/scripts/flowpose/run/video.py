@@ -22,7 +22,7 @@ from flowpose.api.poses import check_span, estimate_poses, find_shots
 from flowpose.api.settings import Keys
 from flowpose.api.video_flow import make_lazy_flow, select_flow_frames
 from flowpose.arrays import File, Flow
-from flowpose.errors import InputError, blame_model, check
+from flowpose.errors import InputError, advise_key, blame_model, check
 from flowpose.exports.flow_formats import export_flow, export_frames, read_clipped_percent
 from flowpose.exports.mmaction import write_skeletons
 from flowpose.geometry.frames import FramesHeader
@@ -43,6 +43,7 @@ from flowpose.run.clip_folder import (
     ClipFolder,
     Row,
     Summary,
+    hash_user_files,
     read_summary,
     read_user_state,
     read_video_state,
@@ -76,9 +77,10 @@ def extract_video(
 ) -> VideoPoses:
     """Write the results of `video_poses` and `video_flow` into a folder (docs/own-video.md).
 
-    Results of the same video, settings and code are reused, and outdated ones are deleted.
-    No other file is deleted or replaced. An interrupted call continues at the shot or the part of
-    the flow that it has not finished. The logger `flowpose.status` names each result.
+    Results of the same video, settings and code are reused, and outdated ones are deleted. An
+    exported flow is also kept after an update of flowpose, with a warning. No other file is deleted
+    or replaced. An interrupted call continues at the shot or the part of the flow that it has not
+    finished. The logger `flowpose.status` names each result.
 
     Args:
         video: A video file, or a folder of images.
@@ -109,9 +111,7 @@ class Extraction:
         self._task, self._keys, self._plan = task, task.keys, Plan(task.keys)
         self._plan.add_clip_files(task.name)
         self._settings, self._asked = self._plan.poses.video, list_results(task.keys)
-        # The states come first, so that an edit during the hashing shows later.
-        self._video_state = read_video_state(task.video)
-        self._states = {path: read_user_state(path) for path in self._plan.paths}
+        self._hashes = {path: hash_user_files(path) for path in self._plan.paths}
         self._video = Snapshot(task.video, self._settings.fps)
         check(task.video.exists(), task.video, "no such video")
         self.digests = self._plan.read_digests()
@@ -134,7 +134,7 @@ class Extraction:
             digests: dict[Digest, str] = {**self.digests, "version": summary.digests["version"]}
             results = ClipFolder(self._task, digests)
             if is_finished := results.is_finished():
-                results.finish(Summary(self._video_state, self._states, digests, summary.row))
+                results.finish(self._summarise(digests, summary.row))
         return is_finished
 
     def run(self, overwrite: bool = False) -> VideoPoses:
@@ -161,13 +161,28 @@ class Extraction:
                     self._write_poses(people)
                     self._write_flows(people)
                 row = self._make_row(people, warnings + later_warnings)
-                results.finish(Summary(self._video_state, self._states, self.digests, row))
+                results.finish(self._summarise(self.digests, row))
             finally:
                 if deleted := sorted(earlier - results.entries.keys()):
                     results.note(f"Deleted, as they were outdated: {', '.join(deleted)}.")
         if kept := results.list_kept():
             status.info("Kept from an earlier run with other exports: %s", ", ".join(kept))
+        if old := results.list_old_flows():
+            message = (
+                "%s: another version of flowpose has computed the flow in %s. That flow is kept, "
+                "although the poses are now those of this version (to compute it again, %s)"
+            )
+            _log.warning(message, folder, ", ".join(old), advise_key("overwrite", True))
         return people
+
+    def _summarise(self, digests: dict[Digest, str], row: Row) -> Summary:
+        """Make the summary of a finished clip, with the present states of its input files."""
+        video_state = read_video_state(self._task.video)
+        states = {path: read_user_state(path) for path in self._plan.paths}
+        # The checks come second, so that no edit can hide behind the new states.
+        self._video.check_unchanged()
+        self._check_unchanged()
+        return Summary(video_state, states, digests, row)
 
     def _update(self, name: str, write: Callable[[Path], None]) -> Path:
         """Make a result unless it is current. It is thrown away if its inputs change meanwhile."""
@@ -183,8 +198,8 @@ class Extraction:
         """Code and weights are loaded when they are needed, so a later edit would reach them."""
         remedy = "run the same command again"
         check(read_version() == VERSION, "flowpose", "it has been updated during the run", remedy)
-        for path, state in self._states.items():
-            check(read_user_state(path) == state, path, "it has changed during the run", remedy)
+        for path, earlier in self._hashes.items():
+            check(hash_user_files(path) == earlier, path, "it has changed during the run", remedy)
 
     def _estimate_bytes(self) -> float:
         preview, flow = map(self._select_frames, ("preview.h5", "flow.h5"))

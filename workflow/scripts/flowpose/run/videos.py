@@ -5,7 +5,6 @@ import os
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import closing, suppress
-from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -93,9 +92,7 @@ def extract_videos(
 def extract_clips(data: DataSet, names: list[str], cores: int) -> dict[str, Outcome]:
     """Extract those of some clips that are not finished, and say how each of these has ended."""
     # After an update, a data set keeps its finished clips, because they may have taken days.
-    keeps_versions = len(data.tasks) > 1
     rows = data.read_finished(names)
-    rows = {name: row for name, row in rows.items() if keeps_versions or row["version"] == VERSION}
     status.info("%d of %d videos are finished.", len(rows), len(names))
     # Clips for which a model has failed come last, so that they cannot stop every run.
     tasks = sorted((data.tasks[name] for name in names if name not in rows), key=_has_failed)
@@ -103,17 +100,16 @@ def extract_clips(data: DataSet, names: list[str], cores: int) -> dict[str, Outc
         return {}
     summaries = filter(None, (read_summary(task.folder) for task in tasks))
     if n_old := sum(summary.digests["version"] != VERSION for summary in summaries):
-        message = "%d clips are of another version. Those that need more work lose all old results."
+        message = "%d clips are of another version. Those that need more work get new poses."
         status.info(message, n_old)
     # The workers must not all download these at once.
     locate_mediapipe()
     n_workers = min(data.keys.jobs or _count_workers(data.keys, cores), len(tasks))
     variables = _WORKER_VARIABLES | choose_thread_variables(os.environ)
     variables["OMP_NUM_THREADS"] = str(max(1, cores // n_workers))
-    extract = partial(_extract_clip, keeps_versions=keeps_versions)
     outcomes = {task.name: Outcome(f"{task.video}: not tried, as {_STOPPED}") for task in tasks}
     has_worked, n_failures = False, 0
-    with closing(map_in_workers(extract, tasks, n_workers, variables)) as results:
+    with closing(map_in_workers(_extract_clip, tasks, n_workers, variables)) as results:
         for task, outcome in _show_progress(results, len(tasks)):
             outcomes[task.name] = outcome
             # In a clip without people, a model may not even be called.
@@ -134,8 +130,7 @@ def _show_progress(
     with make_progress_bar("Videos")(total=n_tasks, smoothing=0, delay=0) as bar:
         for n_done, (task, outcome) in enumerate(results, 1):
             if isinstance(outcome, Death):
-                remedy = "if the memory was too small, use fewer jobs"
-                error = f"{task.video}: its worker has died: {outcome.cause} ({remedy})"
+                error = f"{task.video}: its worker has died: {outcome.cause}"
                 outcome = Outcome(error, may_be_the_model=True, has_died=True)
             if outcome.error and (n_errors := n_errors + 1) <= _MAX_SHOWN:
                 tqdm.write(f"Error: {outcome.error}", sys.stderr)
@@ -167,15 +162,14 @@ def _count_workers(keys: ExtractionSettings, cores: int) -> int:
     return max(1, min(cores, int(measure_free_memory() / 1e6 / WORKER_MB)))
 
 
-def _extract_clip(task: Task, keeps_versions: bool) -> Outcome:
+def _extract_clip(task: Task) -> Outcome:
     """Extract one clip in a worker. Its warnings go into its summary, and are not shown."""
     logging.basicConfig(handlers=[logging.NullHandler()], force=True)
     extraction = None
     try:
         extraction = Extraction(task)
         keep_networks(extraction.digests | {"video": "", "title": "", "estimates": ""})
-        is_finished = keeps_versions and extraction.renew_summary()
-        has_people = not is_finished and bool(extraction.run())
+        has_people = not extraction.renew_summary() and bool(extraction.run())
         outcome = Outcome(has_people=has_people, disk_mb=ResultFolder(task.folder).measure_mb())
     except Exception as error:
         message = "; ".join(map(str.strip, describe_error(error, str(task.video)).splitlines()))

@@ -164,7 +164,9 @@ class _Network:
 
     def __init__(self, file: File, output_sizes: tuple[int, ...], threads: int) -> None:
         with wrap_parse_errors(file, "a TensorFlow Lite model"):
-            outputs = Interpreter(str(file)).get_output_details()
+            # On Windows, LiteRT may fail to open a path with letters outside ASCII.
+            model = Path(file).read_bytes()
+            outputs = Interpreter(model_content=model).get_output_details()
         index_by_size = {int(np.prod(output["shape"])): output["index"] for output in outputs}
         check(
             index_by_size.keys() >= set(output_sizes),
@@ -174,7 +176,6 @@ class _Network:
             "the model can be pose_landmark_lite.tflite, or the full or heavy one",
         )
         self._outputs = [index_by_size[size] for size in output_sizes]
-        model = Path(file).read_bytes()
         if len(index_by_size) > len(output_sizes):
             model = _prune_model(model, self._outputs)
         # An interpreter for each thread is faster than one interpreter with several threads.

@@ -113,7 +113,7 @@ def draw_page(
         re.sub(r"{{(\w+)}}", lambda match: fragments[match[1]], half)
         for half in template.split("{{data}}")
     )
-    with atomic_write(page) as temporary, temporary.open("w", encoding="utf-8") as file:
+    with atomic_write(page) as temporary, temporary.open("w", encoding="utf-8", newline="") as file:
         file.writelines(chain([before], _encode(data | {"people": collected}), [after]))
 
 

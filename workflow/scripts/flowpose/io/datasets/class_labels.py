@@ -7,10 +7,11 @@ from collections import defaultdict
 from collections.abc import Mapping
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
+from unicodedata import normalize
 
 from flowpose._utils.messages import name_some
 from flowpose.errors import check, wrap_parse_errors
-from flowpose.io.video.file_names import drop_suffix
+from flowpose.io.video.file_names import drop_suffix, fold_name, trim_name
 
 # MMAction2 gives this label to a clip without one.
 NO_LABEL = -1
@@ -46,7 +47,8 @@ def find_labels(names: list[str]) -> ClassLabels:
     Raises:
         InputError: The folders can be read in two ways.
     """
-    folders = {name: PurePosixPath(name).parent for name in names}
+    # macOS may store an accent apart from its letter. That must not change the labels.
+    folders = {name: PurePosixPath(normalize("NFC", name)).parent for name in names}
     remedy = "move the folders, or name a CSV file with --labels or with the key labels"
     depths = {len(folder.parts): name for name, folder in folders.items()}
     problem = "they are at different depths, so the classes are not clear"
@@ -84,19 +86,22 @@ def read_labels(path: Path | str, names: list[str]) -> ClassLabels:
         InputError: The file is not valid, or has none of these clips.
     """
     with wrap_parse_errors(path, "a CSV file in UTF-8"):
-        reader = csv.DictReader(Path(path).read_text("utf-8-sig").splitlines(), restval="")
+        text = normalize("NFC", Path(path).read_text("utf-8-sig"))
+        reader = csv.DictReader(text.splitlines(), restval="")
         columns = reader.fieldnames = [name.strip() for name in reader.fieldnames or ()]
         rows = list(reader)
     problem = f"expected the columns name, class and perhaps split, found {', '.join(columns)}"
     check(set(columns) - {"split"} == {"name", "class"}, path, problem)
-    clips, class_of = set(names), dict[str, str]()
+    clips, class_of = {fold_name(name): name for name in names}, dict[str, str]()
     splits: dict[str, dict[str, None]] = defaultdict(dict)
     for number, row in enumerate(rows, 1):
         where = f"{path}, row {number}"
         check(None not in row, where, "too many cells", "put quotes around a text with a comma")
         name, kind, split = (row.get(key, "").strip() for key in ("name", "class", "split"))
         check(name, where, "the name is empty")
-        name = name if name in clips else drop_suffix(PurePosixPath(name)).as_posix()
+        if fold_name(name) not in clips:
+            name = trim_name(drop_suffix(PurePosixPath(name.replace("\\", "/"))).as_posix())
+        name = clips.get(fold_name(name), name)
         if _NUMBER.fullmatch(kind):
             kind = "" if float(kind) == NO_LABEL else str(int(float(kind)))
         problem = f"{name} has the classes {class_of.get(name)!r} and {kind!r}"
@@ -128,6 +133,8 @@ def _collect(
     class_of: Mapping[str, str],
     splits: Mapping[str, list[str]],
 ) -> ClassLabels:
+    problem = "each split gets a file, so their names must differ in more than their case"
+    check(len(set(map(fold_name, splits))) == len(splits), ", ".join(splits), problem, "rename one")
     numbers = {kind: n for n, kind in enumerate(classes)}
     labels = {name: numbers.get(class_of.get(name, ""), NO_LABEL) for name in names}
     return ClassLabels(classes, labels, dict(sorted(splits.items())))

@@ -238,6 +238,8 @@ def _read_kitti(path: Path) -> Flow:
 
 def _read_image(path: Path, flags: int) -> np.ndarray:
     """Read an image with OpenCV, which returns None for a damaged file."""
-    image = cv2.imread(str(path), flags)
+    # On Windows, cv2.imread cannot open a path with letters outside ASCII.
+    content = np.fromfile(path, np.uint8)
+    image = cv2.imdecode(content, flags) if content.size else None
     check(image is not None, path, "not a readable image")
     return np.asarray(image)

@@ -86,7 +86,7 @@ def read_opencap(file: File, calibration: File, camera: str) -> Labels:
         InputError: A file is malformed, or lacks the camera or a body.
     """
     with wrap_parse_errors(file, "the JSON of a motion that OpenCap's visualizer shows"):
-        content = json.loads(Path(file).read_text())
+        content = json.loads(Path(file).read_bytes())
         time = np.array(content["time"], np.float64)
         origins = [content["bodies"][body]["translation"] for body in _OPENSIM_BODIES]
         joints = np.array(origins, np.float64).reshape(len(origins), len(time), 3).swapaxes(0, 1)

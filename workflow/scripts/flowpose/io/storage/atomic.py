@@ -5,9 +5,10 @@ import io
 import os
 import shutil
 import zipfile
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from errno import EDQUOT, ENOSPC
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -21,14 +22,40 @@ def sha256(path: Path | str) -> str:
     """Compute the SHA-256 of a file, or of the names and contents of the files in a folder."""
     if Path(path).is_dir():
         # Without the hidden file that Snakemake writes to folders.
-        return hash_named_files(sorted(Path(path).glob("[!.]*")))
+        return hash_named_files(sorted(Path(path).glob("[!.]*")), sha256)
     with Path(path).open("rb") as stream:
         return hashlib.file_digest(stream, "sha256").hexdigest()
 
 
-def hash_named_files(files: Iterable[Path]) -> str:
-    """Compute one SHA-256 of the names and the contents of some files."""
-    listing = "".join(f"{sha256(file)}  {file.name}\n" for file in files)
+def hash_file(file: Path | str) -> str:
+    """Compute the SHA-256 of a file, and remember it until the file system reports a change.
+
+    Comparing two results tells cheaply whether a file's content has changed. New permissions, a tag
+    or a new date make this function read the file again, but give the same result.
+
+    Returns:
+        The SHA-256 in hexadecimal digits, or an empty text if there is no such file.
+
+    Raises:
+        FlowposeError: The disk fails, or the permission is missing.
+    """
+    return _hash_in_state(Path(file).absolute(), read_state(file))
+
+
+# The cache has room for the images of an hour of video.
+@lru_cache(maxsize=2**17)
+def _hash_in_state(file: Path, state: tuple[int, ...]) -> str:
+    """Compute the SHA-256 of a file. `state`, from `read_state`, only serves as the cache's key."""
+    try:
+        return sha256(file) if state else ""
+    except OSError:
+        check_readable(file)
+        raise
+
+
+def hash_named_files(files: Iterable[Path], digest: Callable[[Path], str] = hash_file) -> str:
+    """Compute one SHA-256 of the names and the contents of some files. `digest` hashes one file."""
+    listing = "".join(f"{digest(file)}  {file.name}\n" for file in files)
     return hashlib.sha256(os.fsencode(listing)).hexdigest()
 
 
@@ -41,9 +68,9 @@ def atomic_write(path: Path | str) -> Iterator[Path]:
         otherwise.
 
     Raises:
-        FlowposeError: The disk is full.
+        FlowposeError: The disk is full, or another program has the file open on Windows.
     """
-    path = Path(path)
+    check_closed(path := Path(path))
     path.parent.mkdir(parents=True, exist_ok=True)
     # Always the same name, so that the next job deletes what a killed one has remaining.
     temporary = path.with_name(f".{path.name}.part")
@@ -62,9 +89,26 @@ def atomic_write(path: Path | str) -> Iterator[Path]:
 
 
 def write_text(path: Path | str, text: str) -> None:
-    """Write a text file atomically, in UTF-8."""
+    """Write a text file atomically, in UTF-8. Windows gets the same line ends as other systems."""
     with atomic_write(path) as temporary:
-        temporary.write_text(text, "utf-8")
+        temporary.write_bytes(text.encode())
+
+
+def check_closed(path: Path) -> None:
+    """Check that no other program prevents a file from being replaced or deleted.
+
+    On Windows, programs such as Excel and video players do that while they show the file.
+
+    Raises:
+        InputError: The file is open in another program. A missing file is not an error.
+    """
+    try:
+        # This changes nothing, but Windows refuses it whenever it would refuse a deletion.
+        path.rename(path)
+    except OSError as error:
+        problem = "flowpose must replace this file, but another program, such as Excel, has it open"
+        remedy = "close the file, and run the same command again"
+        check(not isinstance(error, PermissionError), path, problem, remedy)
 
 
 def check_no_files(folder: Path) -> None:
@@ -172,7 +216,11 @@ def format_size(n_bytes: float) -> str:
 
 
 def read_state(file: Path | str) -> tuple[int, ...]:
-    """Read the numbers that every change of a file alters. A missing file has none."""
+    """Read a file's inode, size and dates. A missing file gives an empty tuple.
+
+    An edit changes these numbers, but so does a `chmod` or a tag in the Finder. So equal states
+    show that a file is unchanged, and only `hash_file` shows that it has changed.
+    """
     if not Path(file).exists():
         return ()
     status = Path(file).stat()

@@ -164,7 +164,7 @@ def _download_package(requirement: str, path: str, _: object) -> None:
     with TemporaryDirectory(dir=Path(path).parent) as folder:
         options = ["--no-deps", "--only-binary=:all:", *_WHEEL_OPTIONS, "--dest", folder]
         command = [sys.executable, "-m", "pip", "download", *options, requirement]
-        process = subprocess.run(command, capture_output=True, text=True, check=False)
+        process = subprocess.run(command, capture_output=True, errors="replace", check=False)
         if process.returncode:
             reason = process.stderr.strip().rpartition("\n")[2]
             raise FlowposeError(f"{' '.join(command)} failed: {reason}")

@@ -42,7 +42,7 @@ def has_other_source(manifest: Path, download: Mapping[str, str]) -> bool:
 
 def _read_manifest(manifest: Path) -> dict[Path, str]:
     """Return the SHA-256 of each listed file, by path."""
-    lines = (line.split("  ", 1) for line in manifest.read_text().splitlines())
+    lines = (line.split("  ", 1) for line in manifest.read_text("utf-8").splitlines())
     return {manifest.parent / name: digest for digest, name in lines}
 
 

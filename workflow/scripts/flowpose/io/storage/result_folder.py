@@ -9,14 +9,14 @@ import logging
 import os
 import shutil
 import stat
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
-from pathlib import Path
+from pathlib import Path, PureWindowsPath
 from typing import Any, NamedTuple
 
 from flowpose._utils.messages import collect_warnings
 from flowpose.errors import InputError, check
-from flowpose.io.storage.atomic import sha256, write_text
+from flowpose.io.storage.atomic import check_closed, sha256, write_text
 
 HIDDEN = ".flowpose"
 # An entry has this suffix while its files are moved in or deleted, so that a kill shows.
@@ -103,7 +103,12 @@ class ResultFolder:
             self.delete(name)
 
     def delete(self, name: str) -> None:
-        """Delete a result, but not those of its files that the user has changed."""
+        """Delete a result, but not those of its files that the user has changed.
+
+        Raises:
+            InputError: Another program has one of the files open. Nothing is deleted then.
+        """
+        self.check_closed([name])
         incomplete = self.hidden / f"{name}{_INCOMPLETE}"
         with suppress(FileNotFoundError):
             (self.hidden / f"{name}.json").replace(incomplete)
@@ -115,6 +120,13 @@ class ResultFolder:
             elif (self.path / file).exists():
                 _log.warning("%s is outdated, but stays, as it was edited", self.path / file)
         incomplete.unlink(missing_ok=True)
+
+    def check_closed(self, names: Iterable[str]) -> None:
+        """Raise an InputError if another program has a file of these results open on Windows."""
+        for name in names:
+            for file, listed in self.entries[name].files.items():
+                if self._is_unchanged(file, listed):
+                    check_closed(self.path / file)
 
     def check_free(self, file: str) -> None:
         """Raise an InputError if a new file with this relative path would replace the user's."""
@@ -150,8 +162,9 @@ class ResultFolder:
     def _is_unchanged(self, file: str, listed: list[Any]) -> bool:
         """Tell whether a file is still as it was written. A copy of the folder has other dates."""
         (size, date, sha), path = listed, self.path / file
-        # An entry may come from somebody else, so it must not lead out of the folder.
-        if not file.startswith("/") and ".." not in file.split("/"):
+        # An entry may come from somebody else, so it must not lead out of the folder. Windows has
+        # the most ways to do that: drives, and both kinds of slashes.
+        if not PureWindowsPath(file).anchor and ".." not in PureWindowsPath(file).parts:
             with suppress(FileNotFoundError, NotADirectoryError):
                 state = path.lstat()
                 has_size = stat.S_ISREG(state.st_mode) and state.st_size == size

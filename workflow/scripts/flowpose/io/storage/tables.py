@@ -11,7 +11,7 @@ from flowpose.io.storage.atomic import atomic_write, wrap_read_errors
 def write_csv(table: pd.DataFrame, path: File) -> None:
     """Write a table as CSV, with six significant digits and without its index."""
     with atomic_write(path) as temporary:
-        table.to_csv(temporary, index=False, float_format="%.6g")
+        table.to_csv(temporary, index=False, float_format="%.6g", lineterminator="\n")
 
 
 def read_csv(path: File, texts: Iterable[str]) -> pd.DataFrame:

@@ -67,7 +67,7 @@ def digest_network(
         for path in list_files_below(Path(listed).resolve()):
             is_code = path.suffix == ".py"
             digests[path] = _parse(path.read_bytes())[0] if is_code else str(digest_file(path))
-    return {os.path.relpath(path): digests[path][:12] for path in sorted(digests)}
+    return {_shorten_path(path): digests[path][:12] for path in sorted(digests)}
 
 
 def list_user_files(key: str, model: str, paths: Iterable[str | None]) -> list[str]:
@@ -84,7 +84,18 @@ def list_user_files(key: str, model: str, paths: Iterable[str | None]) -> list[s
     if is_function(model):
         check_function(key, model)
         files += sorted(_follow_imports(Path(model.rpartition(":")[0]).resolve()))
-    return list(map(os.path.relpath, files))
+    return list(map(_shorten_path, files))
+
+
+def _shorten_path(path: Path) -> str:
+    """Name a file from the working directory, so that a project keeps its results if it is moved.
+
+    On Windows, no relative path leads to another drive. The path of a file there stays absolute.
+    """
+    try:
+        return os.path.relpath(path)
+    except ValueError:
+        return str(path.absolute())
 
 
 def delete_bytecode(paths: Iterable[str]) -> None:

@@ -7,6 +7,8 @@ from collections.abc import Sequence
 from itertools import pairwise
 from pathlib import Path, PurePath
 
+from flowpose.io.storage.atomic import hash_file, hash_named_files
+
 IMAGE_SUFFIXES = (".bmp", ".jpeg", ".jpg", ".png", ".tif", ".tiff", ".webp")
 VIDEO_SUFFIXES = (
     ".3gp",
@@ -43,7 +45,22 @@ def natural_sort_key(path: Path) -> tuple[list[int | str], str]:
 
 def name_video(video: Path | str) -> str:
     """Name the results of a video or a folder: as its file, without the suffix."""
-    return drop_suffix(Path(os.path.normpath(Path(video).absolute()))).name.lstrip(".") or "video"
+    name = drop_suffix(Path(os.path.normpath(Path(video).absolute()))).name
+    return trim_name(name.lstrip("."))
+
+
+def trim_name(name: str) -> str:
+    """Remove the dots and spaces at the end of a name, because Windows allows none in a folder."""
+    return name.rstrip(". ") or "video"
+
+
+def fold_name(name: str) -> str:
+    """Reduce a name to a form that is equal for all the spellings that may mean the same file.
+
+    Windows and macOS ignore the case of names. macOS may store "é" as an "e" and an accent, and
+    Windows also separates folders with backslashes.
+    """
+    return unicodedata.normalize("NFD", name).casefold().replace("\\", "/")
 
 
 def name_sequence(video: Path | str) -> str:
@@ -60,6 +77,11 @@ def list_files(folder: Path | str) -> list[Path]:
 def list_frames(video: Path) -> list[Path]:
     """List the images of a folder, or else the path itself."""
     return list(filter(is_image_file, list_files(video))) or [video]
+
+
+def hash_video(video: Path) -> str:
+    """Compute the SHA-256 of a video file, or of the names and contents of a folder's images."""
+    return hash_named_files(list_frames(video)) if video.is_dir() else hash_file(video)
 
 
 def find_break(images: Sequence[Path]) -> str:

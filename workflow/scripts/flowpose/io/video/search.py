@@ -12,11 +12,13 @@ from flowpose.io.video.file_names import (
     VIDEO_SUFFIXES,
     drop_suffix,
     find_break,
+    fold_name,
     is_image_file,
     list_files,
     list_frames,
     name_sequence,
     name_video,
+    trim_name,
 )
 
 # Fewer images than this are only pictures.
@@ -56,7 +58,7 @@ def list_videos(*paths: Path | str, fps: object = None) -> dict[str, str]:
             parts = below if below and len(paths) == 1 else (name_video(path), *below)
             is_text = video.encode(errors="replace").decode() == video
             check(is_text, repr(video), "its name is not in UTF-8", "rename it")
-            named.append(("/".join(parts), video))
+            named.append(("/".join(map(trim_name, parts)), video))
     if fps and sequences and not any(Path(video).is_dir() for _, video in named):
         problem = f"it would retime the videos, as the images in {sequences[0]} are skipped"
         check(False, "fps", problem, "leave it out, or move these images")
@@ -123,9 +125,15 @@ def _search(
 
 
 def _collect_names(videos: Iterable[tuple[str, str]]) -> dict[str, str]:
-    named: dict[str, str] = {}
+    """Make a dictionary of pairs of a name and a video, unless two would share a folder of results.
+
+    That includes `A.mp4` and `a.mov`, even on Linux: the results may be on a disk that ignores the
+    case of names, or be copied to one.
+    """
+    named: dict[str, tuple[str, str]] = {}
     for name, video in videos:
-        where = f"{named.get(name)} and {video}"
-        check(name not in named, where, f"both would have the name {name!r}", "rename one")
-        named[name] = video
-    return named
+        if earlier := named.get(fold_name(name)):
+            problem = f"the results of both would be in the same folder, {name!r}"
+            check(False, f"{earlier[1]} and {video}", problem, "rename one of the videos")
+        named[fold_name(name)] = name, video
+    return dict(named.values())

@@ -8,15 +8,15 @@ from pathlib import Path
 from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
-from flowpose.io.storage.atomic import hash_named_files, read_state, sha256
+from flowpose.io.storage.atomic import hash_file, read_state
 from flowpose.io.video.decoding import probe_video
-from flowpose.io.video.file_names import list_frames
+from flowpose.io.video.file_names import hash_video, list_frames
 from flowpose.io.video.image_array import ImageArray, VideoInput
 from flowpose.io.video.image_folder import ImageFolder
 
 
 class Snapshot:
-    """Remembers the state of a video's files, to notice a later change.
+    """Remembers the content of a video by its hash, to notice a later change.
 
     Attributes:
         source: The video. A path is absolute, as the working directory may change.
@@ -26,8 +26,7 @@ class Snapshot:
     def __init__(self, source: File | ImageArray, fps: float | None) -> None:
         self.source = source if isinstance(source, ImageArray) else Path(source).absolute()
         self._state = read_state(self.source) if isinstance(self.source, Path) else ()
-        self.fps, self._files = fps, self._list_files()
-        self._states = list(map(read_state, self._files))
+        self.fps, self._hashes = fps, self._hash_files()
 
     @cached_property
     def listed(self) -> VideoInput:
@@ -49,18 +48,26 @@ class Snapshot:
             images = self.source.read_images(range(self.source.info.n_frames))
             parts = [hashlib.sha256(image.data).hexdigest() for _, image in images]
             return hashlib.sha256("".join(parts).encode()).hexdigest()
-        return hash_named_files(self._files) if self.source.is_dir() else sha256(self.source)
+        return hash_video(self.source)
 
     def check_unchanged(self, frames: Iterable[int] | None = None) -> None:
-        """Raise an InputError if the video has changed. A folder can check only some frames."""
+        """Check that the video has the same content as before. Its permissions or tags may change.
+
+        Args:
+            frames: For a folder of images, it is enough to check the frames with these numbers.
+
+        Raises:
+            InputError: The video has been edited, moved or deleted.
+        """
         if isinstance(self.source, ImageArray):
             return
         # A folder's own state changes if a file is added or removed.
         state = read_state(self.source)
         if frames is None or state != self._state or not self.source.is_dir():
-            is_same = list(map(read_state, self._list_files())) == self._states
+            is_same = self._hash_files() == self._hashes
         else:
-            is_same = all(read_state(self._files[n]) == self._states[n] for n in frames)
+            chosen = (self._hashes[n] for n in frames)
+            is_same = all(hash_file(file) == earlier for file, earlier in chosen)
         check(is_same, self.source, "it has changed or moved since it was opened", "start again")
         self._state = state
 
@@ -69,5 +76,8 @@ class Snapshot:
         is_video = isinstance(self.source, Path) and path.resolve() == self.source.resolve()
         check(not is_video, path, "this is the video itself", "put the results elsewhere")
 
-    def _list_files(self) -> list[Path]:
-        return [] if isinstance(self.source, ImageArray) else list_frames(self.source)
+    def _hash_files(self) -> list[tuple[Path, str]]:
+        """List the video's file, or all its images, each with its SHA-256."""
+        files = [] if isinstance(self.source, ImageArray) else list_frames(self.source)
+        # A folder without images is no video. It may be huge, and is refused when it is opened.
+        return [(file, hash_file(file)) for file in files if not file.is_dir()]
