@@ -10,7 +10,7 @@ ONE_THREAD := OMP_NUM_THREADS=1 $(BIN)/python
 # The last file that the renderer writes.
 RENDERED := data/scenes/whirl/joints.npz
 
-.PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-pythons test-conda unit golden faults
+.PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-pythons test-conda test-windows unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench bench-busy scenes fusion-pairs train-fusion results-fusion docs animation lock
 .PHONY: results-wild results-dense results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-good-poses results-actions results-sintel results-long-scenes results-limbs results-page
 
@@ -32,7 +32,7 @@ test-footage: .venv/dev
 
 # All that CI leaves out. It takes hours, and SLURM needs root.
 test-release: ONE_RUN :=
-test-release: test-shapes test-variants test-conda test-browser test-slurm test-footage test-histories test-architectures test-pythons golden
+test-release: test-shapes test-variants test-conda test-browser test-slurm test-footage test-histories test-architectures test-pythons test-windows golden
 
 # The tests with the mark `release`: further data sets, other tools, rare failures, and many seeds.
 test-variants: .venv/dev .venv/ptlflow .venv/detectors .venv/trackeval .venv/mmaction
@@ -60,6 +60,10 @@ test-browser: .venv/dev
 # An own video, `pip install .` and the unit tests with Python 3.11 and 3.14, which micromamba installs.
 test-pythons: .venv/dev
 	FLOWPOSE_PYTHONS=1 $(BIN)/python -m pytest tests/workflow/test_pythons.py
+
+# The installed command and the API in a Python for Windows, under Wine. As root on Debian, it installs Wine.
+test-windows: .venv/dev
+	tests/windows/wine.sh
 
 # `snakemake --sdm conda` from a Snakemake without other packages. micromamba installs conda.
 test-conda: .venv/dev

@@ -26,3 +26,18 @@ jobs:
         run: make lint DEVICE=cpu
       - run: make test
       - run: make wheel
+
+  # The command and the Python API. Studies need Linux, macOS or WSL2.
+  windows:
+    runs-on: windows-2025
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - run: python -m pip install . pytest
+      # The checkout is on another drive than the user's cache.
+      - run: python -m pytest --noconftest --basetemp results/tests -o pythonpath= tests/windows
+        env:
+          FLOWPOSE_WINDOWS: "1"
