@@ -31,6 +31,8 @@ if [ ! -x "$folder/run" ]; then
 #!/usr/bin/env bash
 export WINEPREFIX='$folder/prefix' WINEPATH='$on_z;$on_z\\Scripts;$on_z\\Library\\bin'
 export WINEDEBUG=-all WINEDLLOVERRIDES='ucrtbase=n,b;winedbg.exe,mscoree,mshtml=d' LC_ALL=C.UTF-8
+# Otherwise, each process would compile all packages again.
+unset PYTHONDONTWRITEBYTECODE
 # Python cannot start under Wine if its output is a file. A pipe works.
 set -o pipefail
 wine "\$@" < /dev/null 2>&1 | cat
