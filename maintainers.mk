@@ -12,7 +12,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-pythons test-conda test-windows unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench bench-busy scenes fusion-pairs train-fusion results-fusion docs animation lock
-.PHONY: results-wild results-dense results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-good-poses results-actions results-sintel results-long-scenes results-limbs results-page
+.PHONY: results-wild results-dense results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-good-poses results-actions results-sintel results-long-scenes results-limbs results-toes results-page
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -229,6 +229,11 @@ results-page: .venv/pose
 
 results-limbs: .venv/dev
 	$(ONE_THREAD) -m benchmarks.check_limbs resources/mocap/feet --write
+
+WALK := resources/downloads/walk_video/video.mp4 resources/downloads/walk_joints/sample_mocap.json
+results-toes: .venv/dev
+	$(SNAKEMAKE) $(WALK) --configfile benchmarks/configs/evidence.yaml
+	$(ONE_THREAD) -m benchmarks.check_toes $(WALK) --write
 
 $(RENDERED):
 	$(MAKE) scenes

@@ -83,7 +83,7 @@ def test_openpose_has_a_file_for_every_frame_of_the_video(tmp_path, exported):
 
 
 @pytest.mark.parametrize(
-    "filenames", [(), tuple(f"{n:06}" for n in range(1, 31))], ids=["video", "images from 1"]
+    "filenames", [(), tuple(f"{n:06}.jpg" for n in range(1, 31))], ids=["video", "images from 1"]
 )
 def test_our_reader_finds_the_frames_of_a_coco_file_that_begins_late(tmp_path, exported, filenames):
     video = replace(exported.header.video, filenames=filenames)
@@ -91,6 +91,29 @@ def test_our_reader_finds_the_frames_of_a_coco_file_that_begins_late(tmp_path, e
     write_coco(tmp_path / "pose.coco.json", changed(exported, header=header))
     detections = read_back(read_coco, tmp_path / "pose.coco.json", video)
     assert detections.frames.tolist() == [4, 9, 19, 24, 29]
+
+
+@pytest.mark.parametrize("pattern", ["f{:03}.jpg", "Übung v1.2 ({}).JPEG", "{}.tiff"])
+def test_the_images_of_a_folder_keep_their_names(tmp_path, exported, pattern):
+    """The names count from 101. The person's shot has the frames 0 to 27."""
+    names = tuple(pattern.format(101 + frame) for frame in range(30))
+    video = replace(exported.header.video, filenames=names, cuts=(28,))
+    person = changed(exported, header=replace(exported.header, video=video))
+    write_coco(tmp_path / "pose.coco.json", person)
+    images = json.loads((tmp_path / "pose.coco.json").read_text())["images"]
+    assert [image["file_name"] for image in images] == [names[frame] for frame in INDEX]
+    write_openpose(tmp_path / "openpose", person)
+    expected = {f"{name.rpartition('.')[0]}_keypoints.json" for name in names[:28]}
+    assert {path.name for path in (tmp_path / "openpose").iterdir()} == expected
+    detections = read_back(read_openpose, tmp_path / "openpose", video)
+    assert detections.frames.tolist() == [*range(1, 7), *range(16, 27)]
+
+
+def test_images_that_differ_only_in_the_suffix_share_no_file_of_openpose(tmp_path, exported):
+    names = tuple(f"{n}.{suffix}" for n in range(15) for suffix in ("jpg", "png"))
+    header = replace(exported.header, video=replace(exported.header.video, filenames=names))
+    write_openpose(tmp_path / "openpose", changed(exported, header=header))
+    assert len(list((tmp_path / "openpose").iterdir())) == 30
 
 
 def test_coco_has_one_annotation_per_frame(tmp_path, exported):

@@ -89,13 +89,18 @@ def test_c3d_marks_missing_joints_as_invalid(tmp_path, exported):
         assert residuals.shape == (26, 14) and set(np.unique(residuals)) == {-1, 0}
         assert np.argwhere(residuals == -1).tolist() == [[t, 7] for t in range(8, 13)]
     assert np.argwhere(np.isnan(data["points"][0].T)).tolist() == [[t, 7] for t in range(8, 13)]
+    # pupyC3D returns the stored numbers, whatever the residual. The header has their first block.
+    content = (tmp_path / "pose.c3d").read_bytes()
+    start = 512 * (int.from_bytes(content[16:18], "little") - 1)
+    stored = np.frombuffer(content, "<f4", 26 * 14 * 4, start).reshape(26, 14, 4)
+    np.testing.assert_array_equal(stored[..., :3], data["points"][:3].T)
 
 
 def test_frames_without_a_detection_have_no_markers(tmp_path, standing, provenance):
     exported = read_person(*write_pose_files(tmp_path, standing, provenance, missing=(2,)))
     write_c3d(tmp_path / "pose.c3d", exported)
     residuals = ezc3d.c3d(str(tmp_path / "pose.c3d"))["data"]["meta_points"]["residuals"][0].T
-    assert np.flatnonzero((residuals == -1).all(1)).tolist() == [8, 9, 10, 11, 12]
+    assert np.flatnonzero((residuals == -1).all(1)).tolist() == [*range(6, 15)]
     write_trc(tmp_path / "pose.trc", exported)
     row = (tmp_path / "pose.trc").read_text().splitlines()[16].split("\t")
     assert row[0] == "12" and row[2:] == ["NaN"] * 42

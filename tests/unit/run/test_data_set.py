@@ -240,6 +240,33 @@ def test_each_shot_has_its_person_in_the_first_place_and_coco_has_the_same_value
     assert last["keypoint_scores"] == pytest.approx([0.9] * 17, abs=0.01)
 
 
+def test_coco_describes_the_images_that_exist():
+    """The poses have every second frame from frame 3 on, and the export rgb has every frame."""
+
+    def export(video, *exports, **keys):
+        keys |= {"page": False, "frames": {"first": 3}, "exports": ["coco", *exports]}
+        extract_video(video, Path("out", Path(video).stem), keys)
+        content = json.loads(Path("out", Path(video).stem, "pose.coco.json").read_text())
+        points = np.reshape(content["annotations"][-1]["keypoints"], (17, 3))[:, :2]
+        return [list(image.values()) for image in content["images"]], points
+
+    write_clip("a.mkv", 8, fps=60)
+    images, in_video = export("a.mkv")
+    assert images == [[n, f"00000{n}.png", 288, 144] for n in (3, 5, 7)]
+    for side in 144, 72:
+        images, points = export("a.mkv", "denseflow", "rgb", max_side=side)
+        names = {n: f"denseflow/img_0000{n - 3}.jpg" for n in (3, 5, 7)}
+        assert images == [[n, name, side, side // 2] for n, name in names.items()]
+        assert cv2.imread(f"out/a/{names[7]}").shape == (side // 2, side, 3)
+        np.testing.assert_allclose(points + 0.5, (in_video + 0.5) * side / 288, atol=2e-3)
+
+    Path("b").mkdir()
+    for n, frame in enumerate(VideoFrames("a.mkv", range(8)), 5):
+        cv2.imwrite(f"b/f{n}.BMP", frame)
+    images, _ = export("b", "denseflow", "rgb", max_side=72, fps=60)
+    assert images == [[n, f"f{n + 5}.BMP", 288, 144] for n in (3, 5, 7)]
+
+
 def test_the_jpegs_have_the_size_and_the_bound_and_do_not_depend_on_other_exports(caplog):
     """At half the size, the motion is 1.5 px to the right and 0.5 px up."""
     caplog.set_level("INFO", "flowpose.status")

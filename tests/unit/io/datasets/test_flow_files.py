@@ -156,7 +156,7 @@ def test_files_are_sorted_in_natural_order(tmp_path):
     assert [bool(mask[0, 0]) for _, mask, _ in pairs] == [False] * 10 + [True] * 2
 
 
-IMAGE_NAMES = tuple(f"image_{frame}" for frame in range(N_VIDEO))
+IMAGE_NAMES = tuple(f"image_{frame}.jpg" for frame in range(N_VIDEO))
 
 
 @pytest.fixture
@@ -170,7 +170,7 @@ def sparse_folders(tmp_path):
         path.mkdir()
     rows, columns = np.indices((HEIGHT, WIDTH))
     for frame in (3, 5):
-        name = IMAGE_NAMES[frame]
+        name = IMAGE_NAMES[frame].removesuffix(".jpg")
         write_flo(tmp_path / "flow" / f"{name}.flo", np.full((HEIGHT, WIDTH, 2), frame))
         files.write_mask(tmp_path / "person" / f"{name}.png", rows == frame)
         files.write_mask(tmp_path / "occluded" / f"{name}.png", columns == frame)

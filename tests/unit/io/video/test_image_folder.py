@@ -46,8 +46,7 @@ def test_images_are_frames_in_the_order_of_their_numbers(folder):
         np.stack(list(frames.values())), [make_image(n) for n in range(N)]
     )
     np.testing.assert_array_equal(video.times, np.arange(N) / 12)
-    stems = ("1", "2", "9", "010", "10", "shot 2 of 11", "shot 10 of 11")
-    assert video.info == VideoInfo((WIDTH, HEIGHT), 12, N, filenames=stems)
+    assert video.info == VideoInfo((WIDTH, HEIGHT), 12, N, filenames=tuple(NAMES))
     assert list(decode(folder, range(1, 5, 3))[1]) == [1, 4]
 
 
@@ -60,7 +59,7 @@ def test_images_become_the_frames_of_a_sequence(folder, tmp_path, provenance):
     assert header.index.tolist() == [1, 3, 5]
     np.testing.assert_allclose(header.time, np.array([1, 3, 5]) / 12)
     assert (header.crop.size, header.fps) == ((16, 16), pytest.approx(6))
-    assert header.video.filenames[2:5] == ("9 übung", "9", "10")
+    assert header.video.filenames[2:5] == ("9 übung.png", "9.png", "10.PNG")
     with open_frames(tmp_path / "frames.h5") as frames:
         assert frames[2][..., 2].tolist() == [[150] * 16] * 16
 

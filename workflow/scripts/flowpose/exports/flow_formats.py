@@ -15,6 +15,8 @@ from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.settings.parts import DENSEFLOW_BOUND_PX
 
+# denseflow's name for an image. It counts the frames that are written, from 0.
+FRAME_NAME = "img_{:05}.jpg"
 # A .flo file begins with these bytes, the float 202021.25.
 _FLO_MAGIC = b"PIEH"
 # KITTI stores 64 * flow + 2^15 as uint16.
@@ -107,7 +109,7 @@ def export_flow(
                 numbers = *larger.shape[::-1], bound, np.mean(larger > bound)
                 cells += [f"{number:.6g}" for number in numbers]
             lines.append(",".join(cells))
-        (temporary / "pixels.csv").write_text("\n".join(lines) + "\n")
+        (temporary / "pixels.csv").write_text("\n".join(lines) + "\n", "utf-8", newline="")
 
 
 def export_frames(folder: Path, frames: Iterable[Frame]) -> None:
@@ -116,10 +118,10 @@ def export_frames(folder: Path, frames: Iterable[Frame]) -> None:
         temporary.mkdir()
         for t, frame in enumerate(frames):
             _, jpeg = cv2.imencode(".jpg", cv2.cvtColor(frame, cv2.COLOR_RGB2BGR))
-            (temporary / f"img_{t:05}.jpg").write_bytes(jpeg.tobytes())
+            (temporary / FRAME_NAME.format(t)).write_bytes(jpeg.tobytes())
 
 
 def read_clipped_percent(folder: Path) -> float:
     """Read how many of all pixels in a folder of denseflow's files were clipped, %."""
-    rows = csv.DictReader((folder / "pixels.csv").read_text().splitlines())
+    rows = csv.DictReader((folder / "pixels.csv").read_text("utf-8").splitlines())
     return 100 * float(np.mean([float(row["clipped"]) for row in rows]))

@@ -17,6 +17,7 @@ from flowpose.people.person import Person
 _MAX_C3D_FRAME = 2**16 - 2
 # C3D marks an invalid point by this residual.
 _C3D_INVALID = -1
+_C3D_BLOCK_BYTES = 512
 
 
 def write_trc(path: File, person: Person) -> None:
@@ -62,7 +63,9 @@ def write_trc(path: File, person: Person) -> None:
 def write_c3d(path: File, person: Person) -> None:
     """Write the refined joints as C3D points: mm, y up, at the video's frame rate.
 
-    The number of the first frame gives its time. Joints that are not visible are marked as invalid.
+    The number of the first frame gives its time. A joint that is not seen has the residual -1,
+    which is C3D's mark of an invalid point. Its coordinates are NaN, for the readers that ignore
+    the residual.
 
     Raises:
         InputError: The pose ends after frame 65,534, or a hip or an ankle has no 3D position.
@@ -95,3 +98,7 @@ def write_c3d(path: File, person: Person) -> None:
         warnings.catch_warnings(action="ignore", category=UserWarning),
     ):
         writer.write(stream)
+        # The writer has given each invalid point its last valid position, which looks like a joint
+        # at rest (findings/c3d-invalid-point-keeps-position.sh). So the points are written again.
+        stream.seek(_C3D_BLOCK_BYTES * (int(writer.header.data_block) - 1))
+        stream.write(frames[..., :4].tobytes())

@@ -8,8 +8,11 @@ from jaxtyping import Float
 
 from flowpose.arrays import File
 from flowpose.exports.coco_keypoints import convert_to_coco
+from flowpose.exports.flow_formats import FRAME_NAME
+from flowpose.exports.trajectories import find_seen_joints
 from flowpose.geometry.camera import get_focal_length, get_principal_point
-from flowpose.geometry.interpolation import resample_cubic, resample_linear
+from flowpose.geometry.frames import CropTransform, FramesHeader
+from flowpose.geometry.interpolation import resample_cubic
 from flowpose.geometry.skeletons import BODY_25, COCO_17, HIPS, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.io.storage.atomic import atomic_write, write_text
@@ -95,7 +98,10 @@ def write_csv(path: File, person: Person) -> None:
     row_format = ",".join(["%d,%.6f,%s,%d", *formats]) + "\n"
 
     # Write frame by frame, because an hour of video has two million rows.
-    with atomic_write(path) as temporary, temporary.open("w") as stream:
+    with (
+        atomic_write(path) as temporary,
+        temporary.open("w", encoding="utf-8", newline="") as stream,
+    ):
         stream.write(",".join(["frame", "time_s", "joint", "estimated", *columns]) + "\n")
         for t, (frame, time) in enumerate(zip(person.frames, person.time, strict=True)):
             rows = np.column_stack([column[t] for column in columns.values()]).tolist()
@@ -118,6 +124,9 @@ def write_openpose(path: File, person: Person) -> None:
     count the files. Skipped frames are interpolated, and frames without a pose have no people.
     Joints that are seen get the confidence 1, and all others 0.
 
+    The files have OpenPose's names: `pose_000000000012_keypoints.json` for frame 12 of a video
+    file, and `f012_keypoints.json` for the image `f012.jpg` of a folder.
+
     Args:
         path: The folder to create or replace.
     """
@@ -125,9 +134,11 @@ def write_openpose(path: File, person: Person) -> None:
     first, last = map(header.video.find_shot, header.index[[0, -1]].tolist())
     used, frames = header.index.astype(float), np.arange(first.start, last.stop, dtype=float)
     joints_2d = resample_cubic(person.joints_2d.astype(float), used, frames)
-    # In a skipped frame, a joint has to be seen both before and after.
-    seen = resample_linear(person.seen.astype(float), used, frames, 0)
-    joints_2d = mask_points(joints_2d, seen == 1)
+    joints_2d = mask_points(joints_2d, find_seen_joints(person, frames))
+    stems = header.video.stems
+    # A video file has no names, and the images `a.jpg` and `a.png` would share one file.
+    if len(set(stems)) < header.video.n_frames:
+        stems = [f"pose_{frame:012}" for frame in range(last.stop)]
 
     names = tuple(joint.replace("_toe", "_big_toe") for joint in person.joints)
     points = convert_joints(joints_2d, Skeleton(names), BODY_25)
@@ -141,11 +152,14 @@ def write_openpose(path: File, person: Person) -> None:
                 keypoints = _flatten_keypoints(row, valid_flag=1)
                 people.append({"person_id": [-1], "pose_keypoints_2d": keypoints} | empty_parts)
             text = json.dumps({"version": 1.3, "people": people})
-            (folder / f"pose_{frame:012}_keypoints.json").write_text(text)
+            (folder / f"{stems[frame]}_keypoints.json").write_text(text, "utf-8")
 
 
-def write_coco(path: File, *people: Person) -> None:
-    """Write the refined 2D joints as COCO keypoint annotations, in px of the video.
+def write_coco(path: File, *people: Person, rgb: FramesHeader | None = None) -> None:
+    """Write the refined 2D joints as COCO keypoint annotations, in px of the images that it names.
+
+    A folder of images keeps its names, such as `f012.jpg`. A video file has no images, so its frame
+    12 is called `000012.png`, unless `rgb` is given.
 
     It lists only the frames that were used, because an image without an annotation counts as
     empty. Image ids are frame numbers. Keypoints that are not visible are not labelled. People
@@ -154,17 +168,28 @@ def write_coco(path: File, *people: Person) -> None:
     Args:
         *people: Those of one video. `track_id` is their number in people.png, or else counts
             them from 1.
+        rgb: Describes the frames that `export_frames` writes into the folder `denseflow` beside
+            `path`. The annotations of a video file are then of these images, which may be scaled.
     """
     video = people[0].header.video
-    width, height = video.size
-    images = []
-    for frame in sorted({frame for person in people for frame in person.frames.tolist()}):
-        name = video.filenames[frame] if video.filenames else f"{frame:06}"
-        images.append({"id": frame, "file_name": f"{name}.png", "width": width, "height": height})
+    frames = sorted({frame for person in people for frame in person.frames.tolist()})
+    crop = CropTransform((0, 0, *video.size))
+    if video.filenames:
+        files = [video.filenames[frame] for frame in frames]
+    elif rgb:
+        crop = rgb.crop.at(0)
+        files = [f"denseflow/{FRAME_NAME.format(rgb.frame_range.index(frame))}" for frame in frames]
+    else:
+        files = [f"{frame:06}.png" for frame in frames]
+    images = [
+        {"id": frame, "file_name": file, "width": crop.size[0], "height": crop.size[1]}
+        for frame, file in zip(frames, files, strict=True)
+    ]
     annotations: list[dict[str, Any]] = []
     for number, person in enumerate(people, 1):
         points, scores, seen, carried = convert_to_coco(person)
-        points, scores = mask_points(points, seen), (scores * seen).round(_JSON_DECIMALS)
+        points = mask_points(crop.to_frame(points), seen)
+        scores = (scores * seen).round(_JSON_DECIMALS)
         for t, frame in enumerate(person.frames.tolist()):
             if is_finite(points[t]).any():
                 # COCO's evaluation treats the id 0 as no annotation.

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from flowpose.arrays import File, Indices, Points3D, Values
+from flowpose.arrays import File, Indices, JointMask, Points3D, Values
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
@@ -54,8 +54,25 @@ def ground_aligned_joints(
     return resample_cubic(joints, person.time, uniform_times(person.header))
 
 
+def find_seen_joints(person: Person, frames: Values) -> JointMask:
+    """Find the joints that are seen in any frames of the video, also in those that the pose skips.
+
+    For example, a pose has the frames 10, 12 and 14, and a wrist is unseen in frame 12. The wrist
+    is then unseen in the frames 11 to 13, because an interpolation would use the guess of frame 12.
+    All exports share this rule, so that they have the same gaps.
+
+    Args:
+        frames: Numbers of frames in the video, shape (n,).
+
+    Returns:
+        A mask of shape (n, J). It is false before the pose begins, and after it ends.
+    """
+    return resample_linear(person.seen.astype(float), person.frames.astype(float), frames, 0) == 1
+
+
 def make_markers(person: Person, path: File) -> Points3D:
-    """Do what `ground_aligned_joints` does, with NaN for the joints that are not seen."""
+    """Make the joints of `ground_aligned_joints`, with NaN for the joints that are not seen."""
     header = person.header
-    seen = resample_linear(person.seen.astype(float), header.time, uniform_times(header))
-    return mask_points(ground_aligned_joints(person, path), seen >= 0.5)
+    # Containers round their times, so a marker's time is only near that of its frame.
+    frames = np.interp(uniform_times(header), header.time, header.index).round()
+    return mask_points(ground_aligned_joints(person, path), find_seen_joints(person, frames))

@@ -7,6 +7,7 @@ from bisect import bisect_right
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from itertools import pairwise
+from pathlib import PurePath
 
 import cv2
 import numpy as np
@@ -24,7 +25,8 @@ class VideoInfo:
         fps: The mean frame rate in Hz.
         n_frames: The number of frames that can be decoded.
         aspect: The pixel aspect ratio, width divided by height.
-        filenames: The file names without suffix, if the video is a folder of images.
+        filenames: The name of each frame's file, such as `f007.jpg`, if the video is a folder of
+            images. A video file has none.
         focal_length: Such as "1500 px", or "26 mm" as the 35 mm equivalent. None if unknown.
         intrinsics: fx, fy, cx, cy of a calibrated camera in px. They override `focal_length`.
         bars: The width of the black bar at each side, and the height of that above and below, px.
@@ -41,6 +43,11 @@ class VideoInfo:
     intrinsics: tuple[float, ...] | None = None
     bars: Size = (0, 0)
     cuts: tuple[int, ...] = ()
+
+    @property
+    def stems(self) -> list[str]:
+        """The `filenames` without their suffixes. Other tools name their results after these."""
+        return [PurePath(name).stem for name in self.filenames]
 
     def find_shot(self, frame: int) -> range:
         """Find the numbers of all frames in the shot of this one."""

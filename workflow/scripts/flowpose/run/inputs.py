@@ -22,7 +22,8 @@ FlowKey = Literal["flow", "max_side", "bound"]
 TrackKey = Literal["crop", "detector", "landmarks"]
 Key = Literal["fps", "frames", "cuts", "estimator", "exports", TrackKey, PoseKey, FlowKey]
 # The page has a `max_side` only if flow.h5 is asked for. It then shows that flow.
-Input = Literal[Digest, Key, "the page's max_side"]
+# COCO's file names the images of the export `rgb` if that is asked for, and has their size.
+Input = Literal[Digest, Key, "the page's max_side", "the images of rgb"]
 Inputs = tuple[Input, ...]
 
 _SHOTS: Inputs = ("version", "video", "fps", "frames", "cuts")
@@ -41,7 +42,8 @@ MADE_FROM: dict[str, Inputs] = {
     "people.png": _PEOPLE,
     "poses": _POSES,
     **dict.fromkeys(["bvh", "trc", "c3d", "openpose"], _POSES),
-    **dict.fromkeys(["pose.coco.json", "skeletons.npz"], _POSES),
+    "pose.coco.json": (*_POSES, "the images of rgb"),
+    "skeletons.npz": _POSES,
     "overlay.mp4": (*_POSES, "title"),
     "preview.h5": _FLOW,
     "flow.h5": (*_FLOW, "max_side"),
@@ -97,6 +99,8 @@ def collect_inputs(task: Task, digests: Mapping[Digest, str]) -> dict[str, Any]:
         inputs["exports"] = sorted(set(task.keys.exports))
     if "max_side" in inputs and "flow.h5" in list_results(task.keys):
         inputs["the page's max_side"] = inputs["max_side"]
+    if "rgb" in task.keys.exports:
+        inputs["the images of rgb"] = {"max_side": task.keys.max_side}
     if "estimator" in inputs:
         text = json.dumps(inputs["estimator"], sort_keys=True)
         inputs["estimator"] = text.replace("{sequence}", task.name)

@@ -25,6 +25,7 @@ from flowpose.arrays import File, Flow
 from flowpose.errors import InputError, advise_key, blame_model, check
 from flowpose.exports.flow_formats import export_flow, export_frames, read_clipped_percent
 from flowpose.exports.mmaction import write_skeletons
+from flowpose.exports.pose_formats import write_coco
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.storage.atomic import format_size, measure_free
 from flowpose.io.storage.flow_file import open_flows, write_flows
@@ -278,7 +279,7 @@ class Extraction:
             writers[file.removeprefix("pose.")] = partial(_save_each, people, [file])
         header = self._select_frames("flow.h5")
         others: dict[str, Callable[[Path], None]] = {
-            "pose.coco.json": people.save if people else lambda _: None,
+            "pose.coco.json": partial(_save_coco, people, header if "rgb" in self._asked else None),
             "skeletons.npz": partial(write_skeletons, people=people, header=header),
             "overlay.mp4": people.save,
         }
@@ -387,6 +388,12 @@ class Extraction:
 def _choose_preview_step(header: FramesHeader) -> int:
     """Choose the distance between the pairs of a preview. Slow motion is played slowly."""
     return max(1, round(header.fps / compute_slowdown(header.video.fps) / _PREVIEW_RATE_HZ))
+
+
+def _save_coco(people: VideoPoses, rgb: FramesHeader | None, path: Path) -> None:
+    """Write everybody's keypoints with `write_coco`. A video without people gets no file."""
+    if people:
+        write_coco(path, *people.values(), rgb=rgb)
 
 
 def _save_each(people: VideoPoses, names: list[str], path: Path) -> None:

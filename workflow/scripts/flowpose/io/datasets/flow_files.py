@@ -118,7 +118,7 @@ def _list_files(folder: File, patterns: Sequence[str], description: str) -> list
 
 def _match_by_name(files: Sequence[Path], header: FramesHeader) -> list[Path | None]:
     """Give each pair the file named like its first image, or None; [] if names do not apply."""
-    image_names = header.video.filenames
+    image_names = header.video.stems
     by_name = {path.stem: path for path in files}
     if header.frame_range.step != 1 or not by_name.keys() <= set(image_names):
         return []

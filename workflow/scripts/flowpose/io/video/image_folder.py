@@ -42,7 +42,7 @@ class ImageFolder:
         )
         check(bool(self._files), folder, f"a folder without images ({', '.join(IMAGE_SUFFIXES)})")
         self.size = _read_image(self._files[0]).shape[1::-1]
-        names = tuple(path.stem for path in self._files)
+        names = tuple(path.name for path in self._files)
         with Image.open(self._files[0]) as first:
             focal_length_mm = first.getexif().get_ifd(ExifTags.IFD.Exif).get(_FOCAL_LENGTH_TAG)
         focal_length = f"{focal_length_mm} mm" if focal_length_mm else None

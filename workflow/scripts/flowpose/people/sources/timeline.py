@@ -84,8 +84,8 @@ class Timeline:
             InputError: The names do not say which frames they are, or do not fit the video.
         """
         video = self.header.video
-        if not self.frames and set(video.filenames) & set(names):
-            return _match_images(names, video.filenames, source)
+        if not self.frames and set(video.stems) & set(names):
+            return _match_images(names, video.stems, source)
         is_shifted_twice = first == 1 and self.frames and self.frames["first"] < 0
         check(not is_shifted_twice, source, "this format counts from 1", "leave frames.first out")
         numbers = _parse_numbers(names, source) - (first or 0)
