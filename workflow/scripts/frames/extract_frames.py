@@ -15,7 +15,7 @@ with job(snakemake) as provenance:
     sources = get_sources(inputs, values["formats"])
     frames = extract_frames(
         video,
-        read_files(sources, used).get("keypoints"),
+        read_files(sources, used, video).get("keypoints"),
         settings,
         only_with_person=values["only_with_person"],
         threads=threads,

@@ -11,7 +11,7 @@ with job(snakemake) as provenance:
     header, size = read_header(inputs.frames), values["calibrated_size"]
     sources = get_sources(inputs, values["formats"])
     # A study takes a sequence as one shot.
-    found = read_files(sources, header.with_cuts([]))
+    found = read_files(sources, header.with_cuts([]), inputs.video)
     estimate = assemble_estimates(
         found["keypoints"],
         found.get("pose"),

@@ -69,6 +69,7 @@ def write_npz(path: File, person: Person) -> None:
         "estimated": person.estimated,
         "score": person.score,
         "sure": person.sure,
+        "tool_id": person.track.tool_id,
         "principal_point_px": get_principal_point(header.video),
         "camera_to_world": person.camera_to_world,
         **_collect_joint_arrays(person),
@@ -202,7 +203,7 @@ def write_coco(path: File, *people: Person, rgb: FramesHeader | None = None) -> 
                 annotations.append(annotation | {"track_id": person.track.person or number})
     names = [joint.replace("l_", "left_").replace("r_", "right_") for joint in COCO_17.joints]
     content = {
-        "info": COCO_INFO,
+        "info": COCO_INFO | {"video_fingerprint": video.fingerprint},
         "images": images,
         "annotations": annotations,
         "categories": [{"id": _COCO_PERSON_ID, "name": "person", "keypoints": names}],

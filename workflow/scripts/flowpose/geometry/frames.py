@@ -5,7 +5,7 @@ Pixel centres are at integer coordinates, both in the video and in the frames.
 
 from bisect import bisect_right
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import pairwise
 from pathlib import PurePath
 
@@ -32,6 +32,8 @@ class VideoInfo:
         bars: The width of the black bar at each side, and the height of that above and below, px.
         cuts: The first frame of each shot but the first, ascending. Only the part of the video
             that is used has been searched.
+        fingerprint: A hash of the video's content, by which flowpose's own files are recognised as
+            results of this video. It is empty for images in memory.
     """
 
     size: Size
@@ -43,6 +45,7 @@ class VideoInfo:
     intrinsics: tuple[float, ...] | None = None
     bars: Size = (0, 0)
     cuts: tuple[int, ...] = ()
+    fingerprint: str = field(default="", compare=False)
 
     @property
     def stems(self) -> list[str]:

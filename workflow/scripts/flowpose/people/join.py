@@ -50,7 +50,7 @@ def assemble_estimates(
             are not plausible.
     """
     header = _add_intrinsics(header, settings, calibrated_size)
-    if not (keypoints.count or keypoints.needs_checks):
+    if keypoints.searched and not keypoints.count:
         _log.warning("nobody was found, so this sequence keeps its initial flow")
         return InitialEstimate(header, *make_empty_estimates(len(header.index)))
     person = keypoints.select_person(settings.person)
@@ -117,6 +117,7 @@ def _describe_track(
         doubt=scored.doubts.get(int(scored.numbers[0]), ""),
         scores=None if np.isnan(scored.scores).all() else spread(scored, scored.scores),
         face=None if np.isnan(face).all() else spread(person, face),
+        tool_id=person.get_tool_id(number),
     )
 
 

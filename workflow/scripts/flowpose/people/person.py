@@ -59,7 +59,8 @@ class Person:
         carried: Which joints the detector has lost, and the flow has carried, shape (T, J).
         pose: The given `Pose`, which guides the flow. It is not scaled to fit other people.
         header: Where the frames of `pose` are in the video.
-        track: Who this is among the people of the video.
+        track: Who this is among the people of the video. `track.tool_id` is the person's ID in
+            the keypoints of another tool, as text.
         is_refined: False if `pose` is the initial estimate.
         is_lifted: Whether the depth is from MediaPipe or our network alone.
 
@@ -96,6 +97,7 @@ class Person:
 
     def __repr__(self) -> str:
         name = f"{'Person' if self.sure else 'Unsure track'} {self.track.person or 1}"
+        name += f" (ID {self.track.tool_id})" if self.track.tool_id else ""
         start, end = self.time[[0, -1]]
         lines = [f"{name}: {len(self.time)} frames from {start:.2f} to {end:.2f} s"]
         angles = self.angles.filter(regex="knee|hip flexion|elbow").dropna(axis=1, how="all")

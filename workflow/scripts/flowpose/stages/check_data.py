@@ -59,7 +59,7 @@ def _score_initial_estimate(files: SequenceFiles, threads: int) -> Scores:
     """Run the first stages on a sequence, and compare their pose with the ground truth."""
     video, settings = files.video, files.settings
     used = select_used(video, probe_video(video, threads, settings.fps), settings.frames)
-    found = read_files({"keypoints": files.keypoints, "pose": files.pose}, used)
+    found = read_files({"keypoints": files.keypoints, "pose": files.pose}, used, video)
     keypoints, poses = found["keypoints"], found.get("pose")
     header = extract_frames(
         video, keypoints, settings, only_with_person=files.only_with_person, threads=threads

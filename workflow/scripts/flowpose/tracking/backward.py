@@ -19,6 +19,7 @@ from flowpose.tracking.identity import Identity
 from flowpose.tracking.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.tracking.observation import Observation, is_on_body
+from flowpose.tracking.prominence import CameraMotion
 from flowpose.tracking.recorder import Recorder, Track, drop_doubles
 from flowpose.tracking.selection import find_doubt, is_brief, is_spectator, rank_people
 from flowpose.tracking.tracker import Tracker
@@ -43,6 +44,7 @@ class BackwardTracker:
         tracked: The numbers of the frames that the tracker gets.
         rate: Their rate, Hz.
         used: Those among them that get results.
+        camera: The motion of the background in the used frames.
     """
 
     video: VideoInput
@@ -53,11 +55,12 @@ class BackwardTracker:
     tracked: range
     rate: float
     used: range
+    camera: CameraMotion
 
     def extend_tracks(self, tracks: dict[int, Track]) -> dict[int, Track]:
         """Drop the tracks with low scores, and extend the most prominent ones of the others."""
         tracks, searched_s = dict(tracks), float(np.ptp(self.header.time[self.used]))
-        tracklets = [track.to_tracklet(i, self.header, self.used) for i, track in tracks.items()]
+        tracklets = [track.to_tracklet(i, self.header, self.camera) for i, track in tracks.items()]
         ranked = rank_people([Identity([tracklet]) for tracklet in tracklets], searched_s)
         people = {person.tracklets[0].track_id: person for person in ranked}
         sure = [i for i, person in people.items() if not find_doubt(person, searched_s)]

@@ -6,7 +6,8 @@ and somebody of a similar size is near. Each also happens alone, so a track is c
 come together.
 
 The pieces are then linked, like the tracks of somebody who leaves and comes back. Another tool's
-keypoints come without colours and flow. Their tracks are never cut, and are linked by their places.
+keypoints come without colours and flow. Their tracks are never cut, and are linked by their places,
+unless the tool has given them different IDs.
 """
 
 from dataclasses import dataclass, fields, replace
@@ -48,8 +49,8 @@ _SWITCH_S = 0.5
 _MAX_SLIP = 0.1
 # Somebody is near within this distance, in sizes.
 _NEAR = 0.4
-# Two people who have crossed come out again within this time, and twice that distance.
-_CROSSING_S = 4.0
+# Two people who have crossed come out again within this time and this distance, in sizes.
+_CROSSING_S, SAME_PLACE = 4.0, 0.8
 
 _Mask = Bool[np.ndarray, "n"]  # of the frames of a tracklet
 
@@ -64,14 +65,17 @@ class Tracklet:
         time: The time of each frame, s, shape (n,).
         centre: The middle of the person's box, px, shape (n, 2).
         size: Its longer side, px, shape (n,).
-        motion: The result of `measure_motion`, shape (n,).
+        motion: The larger of `measure_motion` and `measure_travel`, shape (n,).
         moves: Whether the person really moves, shape (n,).
         prominence: The result of `measure_prominence`, shape (n,).
         colours: The result of `sample_colours`, shape (n, 4, 3).
         slip: The result of `measure_slip`, px, shape (n,).
         scores: How sure each pose is, shape (n,); see scores.py.
-        is_detected: Whether a user's detector has found this person.
+        is_detected: Whether a user's detector, or the tracker of another tool, vouches for this
+            person.
         max_interval_s: A longer time between two of its frames is a gap.
+        tool_id: The ID that another tool has given to this track, if any. Two tracks that both
+            have an ID are never linked.
     """
 
     track_id: int
@@ -87,6 +91,7 @@ class Tracklet:
     scores: Values
     is_detected: bool = False
     max_interval_s: float = np.inf
+    tool_id: str = ""
 
     @property
     def duration(self) -> float:
@@ -280,6 +285,8 @@ def _link_tracklets(tracklets: list[Tracklet]) -> list[list[Tracklet]]:
 
 def _compare(person: list[Tracklet], later: Tracklet) -> float:
     """Rate how badly a tracklet continues a person, as a colour difference; inf if it cannot."""
+    if later.tool_id and any(piece.tool_id for piece in person):
+        return np.inf
     last = person[-1]
     gap_s, distance = _measure_gap(last, later)
     if gap_s <= 0 or distance > _NEAR + _MAX_SPEED_SIZES_PER_S * gap_s:
@@ -287,16 +294,27 @@ def _compare(person: list[Tracklet], later: Tracklet) -> float:
     if np.isfinite(later.look).any():
         return min(compare_colours(piece.look, later.look) for piece in person[-_MAX_REMEMBERED:])
     # The frames next to a gap often show only a part of the person.
-    before = last.size[last.time > last.time[-1] - _SWITCH_S].max()
-    after = later.size[later.time < later.time[0] + _SWITCH_S].max()
+    first = np.searchsorted(last.time, last.time[-1] - _SWITCH_S, "right")
+    end = last.select_frames(slice(first, None))
+    start = later.select_frames(slice(np.searchsorted(later.time, later.time[0] + _SWITCH_S)))
+    before, after = end.size.max(), start.size.max()
     has_same_size = max(before / after, after / before) < MAX_SIZE_RATIO
-    return MAX_COLOUR_DIFFERENCE * distance / (distance + 1) if has_same_size else np.inf
+    # Without colours, only the place tells. So the person must have got there at their own pace.
+    speed = max(_measure_speed(end), _measure_speed(start))
+    is_same = has_same_size and distance < SAME_PLACE + speed * gap_s
+    return MAX_COLOUR_DIFFERENCE * distance / (distance + 1) if is_same else np.inf
+
+
+def _measure_speed(tracklet: Tracklet) -> float:
+    """Measure the mean speed in the image from the first frame to the last, in sizes/s."""
+    way = norm(tracklet.centre[-1] - tracklet.centre[0]) / tracklet.size.max()
+    return float(way / tracklet.duration) if tracklet.duration else _MAX_SPEED_SIZES_PER_S
 
 
 def _ends_near(earlier: Tracklet, later: Tracklet) -> bool:
     """Tell whether a tracklet ends shortly before another starts, at about the same place."""
     gap_s, distance = _measure_gap(earlier, later)
-    return gap_s < _CROSSING_S and distance < 2 * _NEAR
+    return gap_s < _CROSSING_S and distance < SAME_PLACE
 
 
 def _measure_gap(earlier: Tracklet, later: Tracklet) -> tuple[float, float]:

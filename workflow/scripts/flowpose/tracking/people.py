@@ -22,8 +22,9 @@ from flowpose.tracking.detectors import Detector
 from flowpose.tracking.identity import Identity
 from flowpose.tracking.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
 from flowpose.tracking.mediapipe_pose import MediaPipe
+from flowpose.tracking.prominence import CameraMotion
 from flowpose.tracking.recorder import Recorder, Track
-from flowpose.tracking.selection import find_doubt, is_spectator, select_people
+from flowpose.tracking.selection import describe_people, number_across_shots, select_people
 from flowpose.tracking.tracker import Tracker
 from flowpose.types.flow import TRACK_STEPS, BackgroundFlow
 from flowpose.types.people import People, Shot
@@ -32,8 +33,6 @@ from flowpose.types.people import People, Shot
 _MIN_TRACKING_RATE_HZ = 18
 # The decoder may be this many frames ahead of the networks, so that neither waits for the other.
 _PREFETCH_FRAMES = 6
-# The joints of a living person move against each other by more than this, in sizes/s.
-_MIN_LIVING_MOTION = 0.005
 # The arrays of `People` that come from the tracks, without any rows.
 _EMPTY_COLUMNS = {
     "joints_2d": np.empty((0, len(MEDIAPIPE_33), 2), np.float32),
@@ -87,13 +86,13 @@ def track_shot(
         with_people = _track(source.read_images(tracked), tracker)
         tracks, background, bars = _record(with_people, header.video, transform, used, iter(ticks))
 
-    backward = BackwardTracker(video, fps, networks, header, transform, tracked, rate, used)
+    camera = CameraMotion(header.time[used], background.homography)
+    backward = BackwardTracker(video, fps, networks, header, transform, tracked, rate, used, camera)
     tracks = backward.extend_tracks(tracks)
     # A pose needs two frames.
-    tracklets = [t.to_tracklet(i, header, used) for i, t in tracks.items() if len(t.frames) > 1]
+    tracklets = [t.to_tracklet(i, header, camera) for i, t in tracks.items() if len(t.frames) > 1]
     searched_s = float(np.ptp(header.time[used]))
     people = select_people(tracklets, searched_s)
-    numbered = list(enumerate(people, 1))
     return People(
         **_join_rows(people, tracks),
         source=str(video),
@@ -104,11 +103,7 @@ def track_shot(
         searched=used,
         background=background,
         estimator=networks.name,
-        ending_at_crossing=tuple(n for n, p in numbered if p.ends_at_crossing),
-        doubts={n: doubt for n, p in numbered if (doubt := find_doubt(p, searched_s))},
-        spectators=tuple(n for n, p in numbered if is_spectator(p, people[0])),
-        motionless=tuple(n for n, p in numbered if p.join("motion").mean() < _MIN_LIVING_MOTION),
-        prominence=tuple(float(p.join("prominence").sum()) for p in people),
+        **describe_people(people, searched_s),
     )
 
 
@@ -123,15 +118,6 @@ def join_shots(
         estimator: The name of the pose estimator.
         source: The name of the video.
     """
-    ranked = sorted(
-        (n in part.doubts, -prominence, shot, n)
-        for shot, part in enumerate(parts)
-        for n, prominence in enumerate(part.prominence, 1)
-    )
-    numbers = {(shot, n): number for number, (*_, shot, n) in enumerate(ranked, 1)}
-
-    def renumber(name: str) -> tuple[int, ...]:
-        return tuple(numbers[s, n] for s, part in enumerate(parts) for n in getattr(part, name))
 
     def join(empty: dict[str, Any], items: list[Any]) -> dict[str, Any]:
         return {k: np.concatenate([empty[k], *(getattr(x, k) for x in items)]) for k in empty}
@@ -139,10 +125,9 @@ def join_shots(
     if len(parts) == 1:
         header = replace(header, video=replace(header.video, bars=parts[0].header.video.bars))
     no_background = vars(BackgroundTracker(header.video.size).result())
-    doubts = [doubt for part in parts for doubt in part.doubts.values()]
     return People(
         **join(_EMPTY_COLUMNS | {"frames": np.empty(0, int)}, parts),
-        numbers=np.array(renumber("numbers"), int),
+        **number_across_shots(parts),
         source=source,
         skeleton=MEDIAPIPE_33,
         axes="crop",
@@ -151,11 +136,6 @@ def join_shots(
         searched=used,
         background=BackgroundFlow(**join(no_background, [part.background for part in parts])),
         estimator=estimator,
-        ending_at_crossing=renumber("ending_at_crossing"),
-        doubts=dict(zip(renumber("doubts"), doubts, strict=True)),
-        spectators=renumber("spectators"),
-        motionless=renumber("motionless"),
-        prominence=tuple(parts[shot].prominence[n - 1] for shot, n in numbers),
         shots=tuple(Shot(part.searched, part.header.video.bars) for part in parts),
     )
 

@@ -1,10 +1,13 @@
 """Whom a video is about: somebody who is large, is near the middle, and moves."""
 
+from typing import NamedTuple
+
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Size, Values
+from flowpose.arrays import Size, Times, Values
 from flowpose.geometry.vectors import is_finite, norm
+from flowpose.geometry.warping import apply_homography
 from flowpose.tracking.boxes import Boxes, box_centre, box_size
 
 # Below this motion, a person hardly moves. Somebody who walks has about 0.2 sizes/s.
@@ -13,6 +16,10 @@ MIN_MOTION = 0.1
 _MOTION_S = 0.3
 # A joint counts with at most this speed, so that clapping hands make no performer.
 _MAX_JOINT_SPEED = 0.5
+# Somebody who passes the background faster than this, in sizes/s, moves even if their limbs rest.
+# That is about 0.3 m/s. The limit is above MIN_MOTION, because the parallax of a hand-held camera
+# also shifts people against the background.
+_MIN_TRAVEL = 0.2
 # The flow has lost a joint if its forward-backward error is above this fraction of the size.
 MAX_FB_ERROR = 0.01
 # Somebody is small beside another person below this fraction of their size.
@@ -21,6 +28,18 @@ SMALL = 0.8
 # left or right edge, a person's weight falls from 1 to the lowest.
 _OFFSETS = 0.4, 0.9
 _MIN_WEIGHT = 0.25
+
+
+class CameraMotion(NamedTuple):
+    """How the background of a shot moves in the image.
+
+    Attributes:
+        time: The times of the frames that are used, s, shape (T,).
+        homography: Maps the background from frame t-1 to frame t, px; NaN where it is not known.
+    """
+
+    time: Times
+    homography: Float[np.ndarray, "T 3 3"]
 
 
 def measure_motion(
@@ -46,9 +65,45 @@ def measure_keypoint_motion(
     keypoints: Float[np.ndarray, "n K 2"], time: Values, boxes: Boxes
 ) -> Values:
     """Do what `measure_motion` does, for the keypoints (px) of one track at these times (s)."""
+    return measure_motion(_measure_velocity(keypoints, time), boxes)
+
+
+def measure_travel(
+    steps: Float[np.ndarray, "steps K 2"], time: Values, boxes: Boxes, camera: CameraMotion
+) -> Values:
+    """Measure how fast a whole person moves past the background, as in a wheelchair or on skis.
+
+    A spectator whom a pan sweeps through the picture does not travel. A rider whom the camera keeps
+    in the middle does. Where the background's motion is not known, nobody travels.
+
+    Args:
+        steps: How far each joint moves from each of a track's n frames to the next, px, shape
+            (n-1, K, 2); NaN where unknown.
+        time: The times of these frames, s, shape (n,).
+        boxes: The person's boxes in these frames, px, shape (n, 4).
+
+    Returns:
+        A motion on the scale of `measure_motion`, shape (n,). It is 0 or above `MIN_MOTION`.
+    """
+    centres, elapsed_s = box_centre(boxes)[:-1, None], np.diff(time)[:, None]
+    into = np.searchsorted(camera.time, time[:-1], "right").clip(1, len(camera.time) - 1)
+    shifts = (apply_homography(camera.homography[into], centres) - centres)[:, 0]
+    background = shifts * elapsed_s / np.diff(camera.time)[into - 1, None]
+    own = np.ma.median(np.ma.masked_invalid(steps), axis=1).filled(np.nan)
+    # The background's velocity at the start of a long gap does not hold for all of it.
+    is_gap = elapsed_s > _MOTION_S + np.diff(camera.time).max()
+    path = np.vstack([[0, 0], np.nan_to_num(own - background) * ~is_gap]).cumsum(0)
+    speed = norm(_measure_velocity(path[:, None], time))[:, 0] / box_size(boxes)
+    return np.where(speed > _MIN_TRAVEL, speed * MIN_MOTION / _MIN_TRAVEL, 0)
+
+
+def _measure_velocity(
+    points: Float[np.ndarray, "n K 2"], time: Values
+) -> Float[np.ndarray, "n K 2"]:
+    """Measure the mean velocity of points (px) in the `_MOTION_S` after each time (s), px/s."""
     later = np.searchsorted(time, time + _MOTION_S).clip(max=len(time) - 1)
     elapsed_s = np.maximum(time[later] - time, _MOTION_S)[:, None, None]
-    return measure_motion((keypoints[later] - keypoints) / elapsed_s, boxes)
+    return np.asarray((points[later] - points) / elapsed_s)
 
 
 def measure_prominence(

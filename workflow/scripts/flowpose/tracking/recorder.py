@@ -24,9 +24,11 @@ from flowpose.tracking.observation import Observation, is_on_body
 from flowpose.tracking.prominence import (
     MAX_FB_ERROR,
     MIN_MOTION,
+    CameraMotion,
     measure_keypoint_motion,
     measure_motion,
     measure_prominence,
+    measure_travel,
 )
 
 
@@ -67,20 +69,28 @@ class Track:
         columns = {name: values[rows] for name, values in self.columns.items()}
         return replace(self, frames=self.frames[rows], columns=columns)
 
-    def to_tracklet(self, track_id: int, header: FramesHeader, used: range) -> Tracklet:
-        """Collect what tells whose track it is. The header is of all frames of the video."""
+    def to_tracklet(self, track_id: int, header: FramesHeader, camera: CameraMotion) -> Tracklet:
+        """Collect what tells whose track it is.
+
+        Args:
+            header: All frames of the video.
+            camera: The motion of the background in the used frames of the track's shot.
+        """
         keypoints, image_size = self.keypoints, header.video.size
         boxes = enclose(keypoints, image_size)
         is_reliable = self.columns["fb_error"] < MAX_FB_ERROR * box_size(boxes)[:, None]
         flow = np.where(is_reliable[:, None, :, None], self.columns["flow"], np.nan)
-        rate = frame_rate(header.time[used])
+        rate = frame_rate(camera.time)
         # Over two frames, because some videos show each image twice.
         velocities = flow[:, 1].astype(np.float32) * rate / 2
         motion = measure_motion(velocities, boxes)
         time = header.time[self.frames]
         # The flow may be that of somebody in front, and keypoints jitter. So both must move.
         moves = np.minimum(motion, measure_keypoint_motion(keypoints, time, boxes)) > MIN_MOTION
-        steps = np.diff(self.frames) // used.step
+        ways = flow[:-1, 0].astype(np.float32), np.diff(keypoints, axis=0)
+        travel = np.min([measure_travel(way, time, boxes, camera) for way in ways], axis=0)
+        motion, moves = np.maximum(motion, travel), moves | (travel > 0)
+        steps = np.diff(np.searchsorted(camera.time, time))
         return Tracklet(
             track_id,
             rows=range(len(self.frames)),

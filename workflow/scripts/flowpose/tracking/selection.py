@@ -1,4 +1,9 @@
-"""Which tracks are of people, and which of these the video is about."""
+"""Which tracks are of people, and which of these the video is about.
+
+These rules number the people of every source: of flowpose's tracker, of a file and of a model.
+"""
+
+from typing import Any
 
 import numpy as np
 
@@ -6,6 +11,7 @@ from flowpose.geometry.interpolation import find_runs
 from flowpose.tracking.identity import Identity, Tracklet, identify_people
 from flowpose.tracking.prominence import SMALL
 from flowpose.tracking.scores import SURE_SCORE, TRACK_SCORE
+from flowpose.types.people import People
 
 # Shorter tracks are mostly false positives. One with a low score has to last longer.
 _MIN_TRACK_S, _MIN_UNSURE_TRACK_S = 0.4, 1.0
@@ -13,6 +19,8 @@ _MIN_TRACK_S, _MIN_UNSURE_TRACK_S = 0.4, 1.0
 _MIN_TRACK_FRACTION = 0.5
 # Somebody moves if they do so in this fraction of their frames, or for this long without a pause.
 _MOVING_FRACTION, _MOVING_S = 0.25, 1.0
+# The joints of a living person move against each other by more than this, in sizes/s.
+_MIN_LIVING_MOTION = 0.005
 
 
 def select_people(tracks: list[Tracklet], searched_s: float) -> list[Identity]:
@@ -29,6 +37,55 @@ def select_people(tracks: list[Tracklet], searched_s: float) -> list[Identity]:
     people = identify_people(sure) + identify_people(unsure)
     # A track that was cut may leave pieces that are brief, or that are on a thing.
     return _drop_false(people, searched_s)
+
+
+def describe_people(people: list[Identity], searched_s: float) -> dict[str, Any]:
+    """Judge who is unsure, who is a spectator, and how prominent everybody is.
+
+    Args:
+        people: The people of one shot, in the order of `rank_people`. The first gets the number 1.
+        searched_s: The length of the part of the shot that was searched, s.
+
+    Returns:
+        The fields of `People` that have these judgements, by their names.
+    """
+    numbered = list(enumerate(people, 1))
+    return {
+        "ending_at_crossing": tuple(n for n, p in numbered if p.ends_at_crossing),
+        "doubts": {n: doubt for n, p in numbered if (doubt := find_doubt(p, searched_s))},
+        "spectators": tuple(n for n, p in numbered if is_spectator(p, people[0])),
+        "motionless": tuple(n for n, p in numbered if p.join("motion").mean() < _MIN_LIVING_MOTION),
+        "prominence": tuple(float(p.join("prominence").sum()) for p in people),
+    }
+
+
+def number_across_shots(parts: list[People]) -> dict[str, Any]:
+    """Number the people of all shots together: the sure ones first, and then by their prominence.
+
+    Args:
+        parts: The people of each shot, numbered from 1, with the fields of `describe_people`.
+
+    Returns:
+        `numbers` for the concatenated rows of the parts, and the fields of `describe_people` with
+        the new numbers.
+    """
+    ranked = sorted(
+        (n in part.doubts, -prominence, shot, n)
+        for shot, part in enumerate(parts)
+        for n, prominence in enumerate(part.prominence, 1)
+    )
+    numbers = {(shot, n): number for number, (*_, shot, n) in enumerate(ranked, 1)}
+
+    def renumber(name: str) -> tuple[int, ...]:
+        return tuple(numbers[s, n] for s, part in enumerate(parts) for n in getattr(part, name))
+
+    doubts = [doubt for part in parts for doubt in part.doubts.values()]
+    return {
+        "numbers": np.array(renumber("numbers"), int),
+        "doubts": dict(zip(renumber("doubts"), doubts, strict=True)),
+        "prominence": tuple(parts[shot].prominence[n - 1] for shot, n in numbers),
+        **{name: renumber(name) for name in ("ending_at_crossing", "spectators", "motionless")},
+    }
 
 
 def _drop_false(people: list[Identity], searched_s: float) -> list[Identity]:

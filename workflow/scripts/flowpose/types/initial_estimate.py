@@ -24,6 +24,7 @@ class TrackInfo:
             where there is none. None if another tool has found the person.
         face: x and y in px of the video, and the confidence, of the FACE, shape (T, 5, 3). It is
             0 where it is not detected. None if the keypoints have no face.
+        tool_id: The person's ID in the keypoints of another tool. It is empty if they have none.
     """
 
     person: int | None = None
@@ -32,6 +33,7 @@ class TrackInfo:
     doubt: str = ""
     scores: Float[np.ndarray, "T"] | None = field(default=None, compare=False)
     face: Float[np.ndarray, "T 5 3"] | None = field(default=None, compare=False)
+    tool_id: str = ""
 
 
 @dataclass(frozen=True)

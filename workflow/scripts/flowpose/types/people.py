@@ -4,7 +4,7 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Float, Shaped
 
 from flowpose.arrays import Indices, Joints2D, Person, Size
 from flowpose.errors import check
@@ -39,6 +39,9 @@ class People:
         confidence: Theirs, from 0 to 1, shape (n, J). It is 0 for joints that are not detected.
         joints_3d: Positions in m with any origin, shape (n, J, 3).
         scores: How sure each pose is, from 0 to 1, shape (n,); see docs/detectors.md.
+        tool_ids: The ID that another tool has given to the person of each row, as text, shape (n,).
+            It is "" for a row without an ID. None if the source promises to follow one person, or
+            is flowpose's tracker.
         axes: Those of `joints_3d`: of each frame's "camera"; of a virtual camera that looks at the
             person, if the estimator saw only a "crop"; or any fixed ones of the "world".
         weak_camera: The estimator's own camera for each row, which projects `joints_3d`.
@@ -70,6 +73,7 @@ class People:
     confidence: Float[np.ndarray, "n J"]
     joints_3d: Float[np.ndarray, "n J 3"]
     scores: Float[np.ndarray, "n"]
+    tool_ids: Shaped[np.ndarray, "n"] | None = None
     axes: PoseAxes = "camera"
     weak_camera: WeakCamera | None = None
     needs_checks: bool = True
@@ -110,6 +114,10 @@ class People:
     def needs_lifting(self) -> bool:
         """Whether the 3D joints are as MediaPipe gives them. They are then lifted anew."""
         return self.axes == "crop" and is_mediapipe(self.skeleton)
+
+    def get_tool_id(self, number: int) -> str:
+        """Get the ID that another tool has given to the person with this number, if any."""
+        return "" if self.tool_ids is None else str(max(self.tool_ids[self.numbers == number]))
 
     def select_person(self, person: Person) -> "People":
         """Copy the rows of one person. `searched`, `background` and the bars are their shot's.

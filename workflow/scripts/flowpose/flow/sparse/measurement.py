@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Progress
+from flowpose.arrays import Indices, Progress
 from flowpose.flow.sparse.background import BACKGROUND_SIDE_PX, BackgroundTracker
 from flowpose.flow.sparse.joint_tracker import JointTracker
 from flowpose.flow.sparse.lucas_kanade import Pyramid, build_pyramid
@@ -17,7 +17,7 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite
 from flowpose.io.video.image_array import VideoInput
 from flowpose.io.video.source import VideoSource
-from flowpose.types.flow import JointFlow, SparseFlow
+from flowpose.types.flow import BackgroundFlow, JointFlow, SparseFlow
 from flowpose.types.pose import Keypoints
 
 
@@ -56,8 +56,28 @@ def track_sparse_flow(
     return SparseFlow(flow, background.result())
 
 
+def track_background(
+    video: VideoInput, header: FramesHeader, frames: Indices, keypoints: Float[np.ndarray, "n K 2"]
+) -> BackgroundFlow:
+    """Measure the flow of the background around all people, in the frames that are used.
+
+    Args:
+        video: A video file, or a folder of images.
+        frames: The frame number of each row of keypoints, ascending, shape (n,).
+        keypoints: A row for each person in each frame, px of the video, shape (n, K, 2).
+
+    Raises:
+        InputError: The video is damaged, or is not the one of the header.
+    """
+    info, tracker = header.video, BackgroundTracker(header.video.size)
+    images = VideoSource(video, fps=info.fps).read_images(info, header.frame_range, info.size)
+    for frame, image in zip(header.index, images, strict=True):
+        update_background(tracker, build_pyramid(image), list(keypoints[frames == frame]))
+    return tracker.result()
+
+
 def update_background(
-    tracker: BackgroundTracker, pyramid: Pyramid, people: Sequence[Float[np.ndarray, "14 2"]]
+    tracker: BackgroundTracker, pyramid: Pyramid, people: Sequence[Float[np.ndarray, "K 2"]]
 ) -> None:
     """Give the next frame to a tracker of the background.
 

@@ -34,6 +34,8 @@ def add_header(h5: h5py.Group, header: FramesHeader) -> None:
     h5.attrs["video_frames"] = header.video.n_frames
     h5.attrs["video_fps"] = header.video.fps
     h5.attrs["video_px_aspect"] = header.video.aspect
+    if header.video.fingerprint:
+        write_text_attribute(h5, "video_fingerprint", header.video.fingerprint)
     if header.video.focal_length:
         write_text_attribute(h5, "focal_length", header.video.focal_length)
     if header.video.intrinsics:
@@ -95,6 +97,7 @@ def _read_video_info(h5: h5py.Group) -> VideoInfo:
     """Return the video's properties from a header."""
     filenames = read(h5, "filenames") if "filenames" in h5 else ()
     has_focal_length = "focal_length" in h5.attrs
+    has_fingerprint = "video_fingerprint" in h5.attrs
     bar_width, bar_height = map(int, h5.attrs.get("black_bars_px", (0, 0)))
     return VideoInfo(
         size=tuple(h5.attrs["video_size_px"].tolist()),
@@ -106,6 +109,7 @@ def _read_video_info(h5: h5py.Group) -> VideoInfo:
         intrinsics=tuple(map(float, h5.attrs.get("intrinsics_px", ()))) or None,
         bars=(bar_width, bar_height),
         cuts=tuple(read(h5, "cuts").tolist()) if "cuts" in h5 else (),
+        fingerprint=read_text_attribute(h5, "video_fingerprint") if has_fingerprint else "",
     )
 
 

@@ -61,6 +61,7 @@ def _read_people(h5: h5py.Group, header: FramesHeader) -> People:
         skeleton=Skeleton.with_midpoints(hdf5.read_joint_names(h5, "joints_2d")),
         frames=hdf5.read(h5, "frame"),
         numbers=hdf5.read(h5, "person"),
+        tool_ids=hdf5.read(h5, "tool_id").astype(str) if "tool_id" in h5 else None,
         background=read_background_flow(h5),
         searched=range(*h5.attrs["searched"].tolist()),
         shots=tuple(Shot(range(*frames), (width, height)) for *frames, width, height in shots),
@@ -77,6 +78,8 @@ def _add_people(h5: h5py.Group, people: People) -> None:
     hdf5.add(h5, "scores", people.scores, axes="row")
     for name in ("joints_2d", "joints_3d", "confidence"):
         hdf5.add_joints(h5, name, getattr(people, name), people.skeleton.joints, "row")
+    if people.tool_ids is not None:
+        hdf5.add(h5, "tool_id", people.tool_ids.astype(bytes), axes="row")
     if people.flow is not None:
         joints = METRO_14.joints
         hdf5.add(h5, "flow", people.flow, axes="row step joint xy", unit="px", joints=joints)

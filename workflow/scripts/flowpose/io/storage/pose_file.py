@@ -191,6 +191,7 @@ def read_track(path: File) -> TrackInfo:
             h5.attrs.get("doubt", ""),
             read(h5, "scores") if "scores" in h5 else None,
             read(h5, "face") if "face" in h5 else None,
+            h5.attrs.get("tool_id", ""),
         )
 
 

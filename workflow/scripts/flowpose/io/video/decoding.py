@@ -7,7 +7,7 @@ import zlib
 from collections import deque
 from collections.abc import Container, Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import lru_cache, partial
 from itertools import chain, takewhile
@@ -24,6 +24,7 @@ from flowpose.arrays import File, RgbImage, Size, VideoTimes
 from flowpose.errors import DecodingError, InputError, advise_key, check
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.io.storage.atomic import check_readable, read_state
+from flowpose.io.video.fingerprint import fingerprint_video
 from flowpose.io.video.image_array import ImageArray, VideoInput
 from flowpose.io.video.image_folder import ImageFolder
 
@@ -208,7 +209,8 @@ class Video:
         ticks, tick_s = self._count_ticks()
         span_s = ticks[-1] * tick_s
         fps = float((n_frames - 1) / span_s) if span_s else 0.0
-        return VideoInfo(self.size, fps, n_frames, self.aspect, focal_length=self.focal_length)
+        info = VideoInfo(self.size, fps, n_frames, self.aspect, focal_length=self.focal_length)
+        return replace(info, fingerprint=fingerprint_video([Path(self._path)]))
 
     @property
     def _packet_timestamps(self) -> list[int]:

@@ -3,6 +3,7 @@
 import logging
 import os
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from functools import lru_cache
 from itertools import takewhile
 from pathlib import Path
@@ -15,6 +16,7 @@ from flowpose.errors import DecodingError, check
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.io.storage.atomic import check_readable
 from flowpose.io.video.file_names import IMAGE_SUFFIXES, find_break, is_image_file, list_files
+from flowpose.io.video.fingerprint import fingerprint_video
 
 _FOCAL_LENGTH_TAG = ExifTags.Base.FocalLengthIn35mmFilm
 
@@ -47,7 +49,8 @@ class ImageFolder:
             focal_length_mm = first.getexif().get_ifd(ExifTags.IFD.Exif).get(_FOCAL_LENGTH_TAG)
         focal_length = f"{focal_length_mm} mm" if focal_length_mm else None
         self.times = np.arange(len(names)) / fps
-        self.info = VideoInfo(self.size, fps, len(names), 1.0, names, focal_length)
+        info = VideoInfo(self.size, fps, len(names), 1.0, names, focal_length)
+        self.info = replace(info, fingerprint=fingerprint_video(self._files))
 
     def probe(self) -> FramesHeader:
         """Return a header for all frames, without a crop."""

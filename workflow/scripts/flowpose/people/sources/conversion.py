@@ -1,5 +1,6 @@
 """Turning the arrays of another tool into `People`. Every reader ends with `make_people`."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -21,8 +22,11 @@ from flowpose.geometry.skeletons import (
 from flowpose.geometry.vectors import is_finite, mask_points, norm
 from flowpose.geometry.weak_perspective import WeakCamera
 from flowpose.io.conventions import PEAKS_OR_FLAGS, clip_confidence, is_detected
+from flowpose.io.video.image_array import VideoInput
+from flowpose.people.sources.tool_ids import drop_false_ids, parse_ids
 from flowpose.tracking.boxes import enclose
-from flowpose.tracking.given_keypoints import track_keypoints
+from flowpose.tracking.given_keypoints import rank_tracks, split_shots, track_keypoints
+from flowpose.tracking.prominence import CameraMotion
 from flowpose.types.people import People
 
 # A pose is centred on the hips if their middle is this near to the origin. This is half the width
@@ -47,6 +51,7 @@ def make_rows(
     frames: Indices,
     skeleton: Skeleton,
     *,
+    ids: Sequence[object] | None = None,
     joints_2d: Float[np.ndarray, "n J 2"] | None = None,
     confidence: Float[np.ndarray, "n J"] | None = None,
     limits: tuple[float, float] = PEAKS_OR_FLAGS,
@@ -61,6 +66,8 @@ def make_rows(
         source: The file or the model, for messages.
         header: The frames that are used.
         frames: The frame of each row in the video; see `Timeline`.
+        ids: The tool's ID for the person of each row, as the file has it; see `parse_ids`. Without
+            this argument, rows that are alone in their frames are all taken to be of one person.
         joints_2d: In px of the video. Missing joints are NaN, (0, 0) or (-1, -1).
         confidence: Their scores. If None, all have 1.
         limits: The lowest and the highest score that the format allows.
@@ -96,6 +103,7 @@ def make_rows(
         confidence=np.where(detected, confidence, 0),
         joints_3d=_mask_placeholders(joints_3d, skeleton),
         scores=np.full(len(frames), np.nan),
+        tool_ids=None if ids is None else parse_ids(ids),
         axes=axes or ("crop" if is_mediapipe(skeleton) else "camera"),
         weak_camera=weak_camera,
     )
@@ -109,24 +117,52 @@ def drop_empty_rows(people: People) -> People:
 
 
 def number_people(rows: People, header: FramesHeader, keypoints: People | None = None) -> People:
-    """Track the rows in each shot of a header, and leave out those that belong to nobody.
+    """Group the rows of each shot by person, and number the people as flowpose's tracker does.
+
+    An ID that goes on after a cut gets a new number there, as every person does.
 
     Args:
+        header: The frames that are used.
         keypoints: The same rows with keypoints, if these rows have none.
+
+    Returns:
+        The rows that belong to somebody, between the first and the last used frame of a shot.
     """
-    points, numbers = (keypoints or rows).keypoints, np.zeros(len(rows.frames), int)
-    spectators, count = [], 0
-    for shot in header.split_at_cuts():
-        first, last = header.index[[shot[0], shot[-1]]]
-        start, stop = np.searchsorted(rows.frames, [first, last + 1])
-        tracks = track_keypoints(points[start:stop], rows.frames[start:stop], header.video)
-        for own, is_spectator in tracks:
-            count += 1
-            numbers[start + own] = count
-            if is_spectator:
-                spectators.append(count)
-    people = replace(rows, header=header, numbers=numbers, spectators=tuple(spectators))
-    return people.select_rows(numbers > 0)
+    located = replace(keypoints or rows, header=header)
+    labels = np.zeros(len(rows.frames), int)
+    ids = None if located.tool_ids is None else located.tool_ids.copy()
+    for own, searched_s in split_shots(located, header):
+        shot = located.select_rows(own)
+        shot = replace(shot, tool_ids=drop_false_ids(shot))
+        labels[own] = track_keypoints(shot, searched_s)
+        if ids is not None:
+            ids[own] = shot.tool_ids
+    kept = np.flatnonzero(labels)
+    people = rank_tracks(replace(located, numbers=labels, tool_ids=ids).select_rows(kept), header)
+    names = "source", "skeleton", "joints_2d", "confidence", "joints_3d", "axes"
+    values = vars(rows.select_rows(kept))
+    return replace(people, **{name: values[name] for name in names})
+
+
+def renumber_with_video(people: People, header: FramesHeader, video: VideoInput | None) -> People:
+    """Number the people of a file or a model again, now that the camera's motion can be measured.
+
+    Keypoints alone do not tell somebody who rolls through the picture from a spectator whom a pan
+    sweeps through it. The video is read for that, unless there is only one person to number.
+
+    Args:
+        people: The result of `number_people`. The people of flowpose's tracker stay as they are.
+        header: The frames that are used.
+        video: A video file, or a folder of images. With None, the people stay as they are.
+    """
+    if video is None or people.searched or people.count < 2:
+        return people
+    # This import takes long, and most files have only one person.
+    from flowpose.flow.sparse.measurement import track_background
+
+    background = track_background(video, header, people.frames, people.keypoints)
+    camera = CameraMotion(header.index / header.video.fps, background.homography)
+    return rank_tracks(people, header, camera)
 
 
 def _mask_placeholders(

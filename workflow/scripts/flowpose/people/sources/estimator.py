@@ -7,6 +7,7 @@ from typing import TypeVar
 from flowpose.arrays import Person, Progress
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.video.image_array import VideoInput
+from flowpose.people.sources.conversion import renumber_with_video
 from flowpose.people.sources.files import read_files, select_output
 from flowpose.people.sources.model import run_pose_model
 from flowpose.settings import ESTIMATE_KINDS, EstimateSettings, VideoSettings
@@ -50,7 +51,7 @@ def open_sources(
     found = dict(given or {})
     sources = {kind: getattr(estimator, kind) for kind in ESTIMATE_KINDS if kind not in found}
     files = {kind: keys for kind, keys in sources.items() if keys and "format" in keys}
-    found |= read_files(files, header)
+    found |= read_files(files, header, video)
     tracks = track() if estimator.has_boxes or None in sources.values() else None
     chosen = choose(tracks) if tracks and estimator.has_boxes else None
     if estimator.models:
@@ -90,4 +91,6 @@ def _run_models(
             progress=progress,
         )
         found |= {name: select_output(outputs, name, header, same[name].axes) for name in same}
+    if "keypoints" in found:
+        found["keypoints"] = renumber_with_video(found["keypoints"], header, video)
     return found

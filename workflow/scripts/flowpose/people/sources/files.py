@@ -10,17 +10,21 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite
 from flowpose.io.conventions import check_row_count
 from flowpose.io.storage.people_file import read_groups
-from flowpose.people.sources.conversion import drop_empty_rows, number_people
+from flowpose.io.video.image_array import VideoInput
+from flowpose.people.sources.conversion import drop_empty_rows, number_people, renumber_with_video
 from flowpose.people.sources.timeline import Timeline
 from flowpose.types.people import People
 
 
-def read_files(sources: Mapping[str, Source], header: FramesHeader) -> dict[str, People]:
+def read_files(
+    sources: Mapping[str, Source], header: FramesHeader, video: VideoInput | None = None
+) -> dict[str, People]:
     """Read the "keypoints", the "pose" or both. A file that has both is read once.
 
     Args:
         sources: The `format` of each, with its other keys. The format `none` gives no result.
         header: The frames that are used. People are numbered within each of its shots.
+        video: It shows who moves past the background, which counts for the people's numbers.
 
     Raises:
         InputError: A file is missing, is not of its format, or does not fit the video.
@@ -30,7 +34,9 @@ def read_files(sources: Mapping[str, Source], header: FramesHeader) -> dict[str,
         keys = dict(source)
         reader = FORMATS[kind][keys.pop("format")].load()
         if (call := (reader, str(source))) not in results:
-            results[call] = reader(timeline=Timeline(header, keys.pop("frames", None)), **keys)
+            people = reader(timeline=Timeline(header, keys.pop("frames", None)), **keys)
+            is_keypoints = people and source == sources.get("keypoints")
+            results[call] = renumber_with_video(people, header, video) if is_keypoints else people
         if people := results[call]:
             points = people.joints_3d if kind == "pose" else people.joints_2d
             problem = f"it has no joints_{points.shape[2]}d"
@@ -63,6 +69,7 @@ def _read_own(file: File, name: str, timeline: Timeline) -> dict[str, People]:
     groups, video = read_groups(file, name), timeline.header.video
     check_row_count(str(file), groups[name].header.video.n_frames, video.n_frames)
     check(groups[name].header.video.size == video.size, file, "it is of a video with another size")
+    timeline.check_fingerprint(file, groups[name].header.video.fingerprint)
     return groups
 
 

@@ -4,6 +4,7 @@ import json
 import re
 from collections.abc import Callable
 from dataclasses import replace
+from operator import itemgetter
 from pathlib import Path
 from typing import Any
 
@@ -43,8 +44,8 @@ _YOLO_KEYPOINTS_END = _YOLO_KEYPOINTS_START + 3 * len(COCO_17)
 # The box's confidence and a track id may follow.
 _YOLO_MAX_COLUMNS = _YOLO_KEYPOINTS_END + 2
 
-# For each person in a frame: x, y and confidence of the keypoints.
-_FramePeople = list[Float[np.ndarray, "K 3"]]
+# For each person in a frame: x, y and confidence of the keypoints, and the field with their ID.
+_FramePeople = list[tuple[Float[np.ndarray, "K 3"], object]]
 
 
 def read_coco(file: File, timeline: Timeline) -> People:
@@ -56,6 +57,7 @@ def read_coco(file: File, timeline: Timeline) -> People:
         file: Either results, `[{"image_id": 0, "keypoints": [x, y, confidence, ...]}]`, whose image
             ids are frame numbers from 0 or file names. Or annotations, `{"images", "annotations",
             "categories"}`, whose file names identify the frames. Their flags above 0 count as 1.
+            A person's ID is their `track_id`, also among CVAT's `attributes`, or AlphaPose's `idx`.
 
     Raises:
         InputError: The file is malformed, or has no people, an unknown number of joints, or images
@@ -63,10 +65,11 @@ def read_coco(file: File, timeline: Timeline) -> People:
     """
     remedy = "if it is AlphaPose's, write it with --format coco"
     with wrap_parse_errors(file, "a JSON file of COCO keypoints", remedy):
-        content = json.loads(Path(file).read_text())
+        content = json.loads(Path(file).read_bytes())
         people = content["annotations"] if isinstance(content, dict) else content
         check(people, file, "there are no people in it")
         ids = [person["image_id"] for person in people]
+        track_ids = [_get_coco_track_id(person) for person in people]
         keypoints = np.array([person["keypoints"] for person in people], np.float64)
         keypoints = keypoints.reshape(len(people), -1, 3)
         if isinstance(content, dict):
@@ -80,7 +83,9 @@ def read_coco(file: File, timeline: Timeline) -> People:
             skeleton = _guess_coco_skeleton(keypoints.shape[1], f"{file}: keypoints")
             names, size = {image_id: str(image_id) for image_id in ids}, None
 
-        if isinstance(content, dict) and content.get("info") == COCO_INFO:
+        info = content.get("info") if isinstance(content, dict) else None
+        if isinstance(info, dict) and COCO_INFO.items() <= info.items():
+            timeline.check_fingerprint(file, info.get("video_fingerprint", ""))
             every_frame = replace(timeline, frames=timeline.frames or {"first": 0, "step": 1})
             frames = every_frame.locate(file, np.array(ids))
         else:
@@ -88,7 +93,7 @@ def read_coco(file: File, timeline: Timeline) -> People:
             found = timeline.locate_names(file, [Path(name).stem for name in names.values()], first)
             frame_by_id = dict(zip(names, found, strict=True))
             frames = np.array([frame_by_id[image_id] for image_id in ids])
-    return _make_people(file, timeline, frames, skeleton, keypoints, image_size=size)
+    return _make_people(file, timeline, frames, skeleton, keypoints, track_ids, image_size=size)
 
 
 def read_mmpose(file: File, timeline: Timeline) -> People:
@@ -96,12 +101,13 @@ def read_mmpose(file: File, timeline: Timeline) -> People:
 
     Args:
         file: The JSON of `MMPoseInferencer(...)(video, pred_out_dir=...)` or of a demo script.
+            An instance may have a `track_id`.
 
     Raises:
         InputError: The file is malformed, has no people, or has another skeleton.
     """
     with wrap_parse_errors(file, "an MMPose JSON file for a video"):
-        content = json.loads(Path(file).read_text())
+        content = json.loads(Path(file).read_bytes())
         # The demo scripts wrap the list of frames, and count from 1.
         items, first = (content["instance_info"], 1) if isinstance(content, dict) else (content, 0)
         instances = [
@@ -122,7 +128,8 @@ def read_mmpose(file: File, timeline: Timeline) -> People:
         keypoints = np.dstack([points, [person["keypoint_scores"] for _, person in instances]])
     frames = timeline.locate(file, np.array([number for number, _ in instances]), len(items))
     skeleton = _MMPOSE_SKELETONS[points.shape[1]]
-    return _make_people(file, timeline, frames, skeleton, keypoints, limits=_MMPOSE_SCORES)
+    ids = [person.get("track_id") for _, person in instances]
+    return _make_people(file, timeline, frames, skeleton, keypoints, ids, limits=_MMPOSE_SCORES)
 
 
 def read_movement(file: File, timeline: Timeline) -> People:
@@ -131,7 +138,7 @@ def read_movement(file: File, timeline: Timeline) -> People:
     https://movement.neuroinformatics.dev describes its datasets of 2D poses.
 
     Args:
-        file: The netCDF4 file of `to_netcdf`.
+        file: The netCDF4 file of `to_netcdf`. The names of its individuals are the IDs.
 
     Raises:
         InputError: The file is malformed, is not 2D, or has no keypoint with a known name.
@@ -143,6 +150,7 @@ def read_movement(file: File, timeline: Timeline) -> People:
         # Times are in seconds if the file has a frame rate, and in frames otherwise.
         numbers = np.rint(h5["time"][()] * h5.attrs.get("fps", 1)).astype(int)
         names = h5["keypoint" if "keypoint" in h5 else "keypoints"].asstr()[()].tolist()
+        ids = h5["individual" if "individual" in h5 else "individuals"].asstr()[()].tolist()
         points = _read_transposed(h5["position"], "time", "individual", "keypoint", "space")
         confidence = _read_transposed(h5["confidence"], "time", "individual", "keypoint")
     _, n_people, n_keypoints, n_axes = points.shape
@@ -152,7 +160,7 @@ def read_movement(file: File, timeline: Timeline) -> People:
     keypoints = np.concatenate([points, confidence[..., None]], axis=-1).reshape(-1, n_keypoints, 3)
     skeleton = find_skeleton(names, f"{file}: keypoints")
     frames = timeline.locate(file, numbers).repeat(n_people)
-    return _make_people(file, timeline, frames, skeleton, keypoints)
+    return _make_people(file, timeline, frames, skeleton, keypoints, ids * len(numbers))
 
 
 def read_openpose(folder: Folder, timeline: Timeline) -> People:
@@ -160,20 +168,21 @@ def read_openpose(folder: Folder, timeline: Timeline) -> People:
 
     Args:
         folder: Has a file for every frame, counted from 0. These are OpenPose's
-            `<video>_000000000012_keypoints.json`, or Pose2Sim's `<video>_000012.json`.
+            `<video>_000000000012_keypoints.json`, or Pose2Sim's `<video>_000012.json`. A
+            `person_id` other than -1 is the person's ID.
 
     Raises:
         InputError: Files are missing or malformed, have no people, or have normalized coordinates.
     """
     files = _list_files(folder, ("*_keypoints.json", "*.json"), "made by --write_json?")
-    rows, skeleton, keypoints = _read_frame_files(folder, files, _parse_openpose_json)
+    rows, skeleton, keypoints, ids = _read_frame_files(folder, files, _parse_openpose_json)
     has_px = (np.abs(keypoints[keypoints[..., 2] > 0, :2]) > 1).any()
     problem = "expected px, found coordinates from -1 to 1"
     check(has_px, folder, problem, "run OpenPose with --keypoint_scale 0")
     names = [path.stem.removesuffix("_keypoints") for path in files]
     first = 0 if all(re.fullmatch(r".*_\d{12}", name) for name in names) else None
     frames = timeline.locate_names(folder, names, first, has_all=True)[rows]
-    return _make_people(folder, timeline, frames, skeleton, keypoints)
+    return _make_people(folder, timeline, frames, skeleton, keypoints, ids)
 
 
 def read_ultralytics(folder: Folder, timeline: Timeline) -> People:
@@ -181,7 +190,8 @@ def read_ultralytics(folder: Folder, timeline: Timeline) -> People:
 
     Args:
         folder: Has the `.txt` files of `save_txt=True`, which count a video's frames from 1. Or it
-            has `.json` files with the text of `to_json()`, which count from 0.
+            has `.json` files with the text of `to_json()`, which count from 0. Both have IDs if
+            they were made by `model.track`.
 
     Raises:
         InputError: Files are missing or malformed, or have no people.
@@ -189,13 +199,16 @@ def read_ultralytics(folder: Folder, timeline: Timeline) -> People:
     files = _list_files(folder, ("*.txt", "*.json"), "made with save_txt=True?")
     names, first = [path.stem for path in files], None
     if files[0].suffix == ".json":
-        rows, skeleton, keypoints = _read_frame_files(folder, files, _parse_yolo_json)
+        rows, skeleton, keypoints, ids = _read_frame_files(folder, files, _parse_yolo_json)
     else:
-        rows, skeleton, keypoints = _read_frame_files(folder, files, _parse_yolo_labels)
+        rows, skeleton, keypoints, ends = _read_frame_files(folder, files, _parse_yolo_labels)
+        # A line ends with the box's confidence, the ID, both or neither. An ID is a whole number.
+        has_confidence = any(len(end) == 2 or end[0] % 1 for end in ends if end)
+        ids = [end[1:] if has_confidence else end for end in ends]
         keypoints[..., :2] *= timeline.header.video.size
         first = 1 if all(re.fullmatch(r".*_[1-9]\d*", name) for name in names) else None
     frames = timeline.locate_names(folder, names, first)[rows]
-    return _make_people(folder, timeline, frames, skeleton, keypoints, limits=PROBABILITIES)
+    return _make_people(folder, timeline, frames, skeleton, keypoints, ids, limits=PROBABILITIES)
 
 
 def _make_people(
@@ -204,12 +217,19 @@ def _make_people(
     frames: Indices,
     skeleton: Skeleton,
     keypoints: Float[np.ndarray, "n K 3"],
+    ids: list[Any],
     **keys: Any,
 ) -> People:
     """Split x, y and confidence. Keypoints beyond those of the skeleton are left out."""
     used = keypoints[:, : len(skeleton)]
     keys |= {"joints_2d": used[..., :2], "confidence": used[..., 2]}
-    return make_people(source, timeline.header, frames, skeleton, **keys)
+    return make_people(source, timeline.header, frames, skeleton, ids=ids, **keys)
+
+
+def _get_coco_track_id(person: dict) -> object:
+    """Get the ID of a person's track. COCO's own field `id` only numbers the annotations."""
+    fields = person | (person.get("attributes") or {})
+    return fields.get("track_id", fields.get("idx"))
 
 
 def _parse_coco_skeleton(categories: list[dict], where: str) -> Skeleton:
@@ -253,26 +273,30 @@ def _list_files(folder: File, patterns: tuple[str, str], remedy: str) -> list[Pa
 
 def _read_frame_files(
     folder: File, files: list[Path], parse: Callable[[Path], _FramePeople]
-) -> tuple[Indices, Skeleton, Float[np.ndarray, "n K 3"]]:
-    """Parse one file per frame. Return the file of each person, the skeleton, and the keypoints."""
-    instances = [(index, person) for index, path in enumerate(files) for person in parse(path)]
+) -> tuple[Indices, Skeleton, Float[np.ndarray, "n K 3"], list[Any]]:
+    """Parse one file per frame. Return each row's file, the skeleton, the keypoints and the IDs."""
+    instances = [(index, *person) for index, path in enumerate(files) for person in parse(path)]
     check(instances, folder, f"nobody was detected in any of the {len(files)} files")
-    counts = sorted({len(person) for _, person in instances})
+    indices, keypoints, ids = zip(*instances, strict=True)
+    counts = sorted(set(map(len, keypoints)))
     check(len(counts) == 1, folder, f"people with {counts} joints", "made by several models?")
     skeleton = (_OPENPOSE_SKELETONS | _MMPOSE_SKELETONS)[counts[0]]
-    keypoints = np.stack([person for _, person in instances])
-    return np.array([index for index, _ in instances]), skeleton, keypoints
+    return np.array(indices), skeleton, np.stack(keypoints), list(ids)
 
 
 def _parse_openpose_json(path: Path) -> _FramePeople:
     """Parse the file of one frame, in px."""
     with wrap_parse_errors(path, "an OpenPose JSON file"):
-        entries = json.loads(path.read_text())["people"]
+        entries = json.loads(path.read_bytes())["people"]
         flat_arrays = [np.array(entry["pose_keypoints_2d"], np.float64) for entry in entries]
         # Pose2Sim writes NaN for frames in which it failed.
-        people = [flat.reshape(-1, 3) for flat in flat_arrays if not np.isnan(flat).all()]
+        people = [
+            (flat.reshape(-1, 3), entry.get("person_id"))
+            for flat, entry in zip(flat_arrays, entries, strict=True)
+            if not np.isnan(flat).all()
+        ]
     supported = ", ".join(map(str, _OPENPOSE_SKELETONS))
-    for keypoints in people:
+    for keypoints, _ in people:
         check(
             len(keypoints) in _OPENPOSE_SKELETONS,
             path,
@@ -283,9 +307,10 @@ def _parse_openpose_json(path: Path) -> _FramePeople:
 
 
 def _parse_yolo_labels(path: Path) -> _FramePeople:
-    """Parse the text file of one frame, in normalized coordinates."""
+    """Parse the text file of one frame, in normalized coordinates. Keep the end of each line."""
     with wrap_parse_errors(path, "an Ultralytics label file"):
-        rows = [np.array(line.split(), np.float64) for line in path.read_text().splitlines()]
+        lines = path.read_text(encoding="utf-8-sig").splitlines()
+        rows = [np.array(line.split(), np.float64) for line in lines if line.strip()]
     expected = f"{_YOLO_KEYPOINTS_END} to {_YOLO_MAX_COLUMNS} numbers per line"
     for row in rows:
         check(
@@ -294,17 +319,19 @@ def _parse_yolo_labels(path: Path) -> _FramePeople:
             f"expected {expected}, found {len(row)}",
             "use a pose model, such as yolo11n-pose",
         )
-    return [row[_YOLO_KEYPOINTS_START:_YOLO_KEYPOINTS_END].reshape(-1, 3) for row in rows]
+    start, end = _YOLO_KEYPOINTS_START, _YOLO_KEYPOINTS_END
+    return [(row[start:end].reshape(-1, 3), row[end:].tolist()) for row in rows]
 
 
 def _parse_yolo_json(path: Path) -> _FramePeople:
     """Parse the JSON file of one frame, in px."""
     with wrap_parse_errors(path, "an Ultralytics JSON file"):
-        entries = [entry["keypoints"] for entry in json.loads(path.read_text())]
+        entries, get_columns = json.loads(path.read_bytes()), itemgetter("x", "y", "visible")
         people = [
-            np.array([entry["x"], entry["y"], entry["visible"]], np.float64).T for entry in entries
+            (np.array(get_columns(entry["keypoints"]), np.float64).T, entry.get("track_id"))
+            for entry in entries
         ]
-    other_counts = {len(keypoints) for keypoints in people} - {len(COCO_17)}
+    other_counts = {len(keypoints) for keypoints, _ in people} - {len(COCO_17)}
     check(
         not other_counts, path, f"expected people with {len(COCO_17)} joints, found {other_counts}"
     )

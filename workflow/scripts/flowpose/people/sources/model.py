@@ -3,6 +3,7 @@
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from numbers import Integral
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -31,10 +32,17 @@ _log = logging.getLogger(__name__)
 
 
 class _Row(NamedTuple):
-    """One person in one frame: their number among the tracks or else 0, and the model's values."""
+    """One person in one frame.
+
+    Attributes:
+        number: The person's number among the tracks whose boxes the model gets, or else 0.
+        tool_id: The ID that the model has given to the person, if any.
+        values: The "pose", the "keypoints" or both.
+    """
 
     frame: int
     number: int
+    tool_id: int | None
     values: dict[str, np.ndarray]
 
 
@@ -120,13 +128,23 @@ def _select_frames(
 def _split_result(
     result: Any, skeletons: Mapping[str, Skeleton], where: str, frame: int, track: People | None
 ) -> list[_Row]:
-    """Check the result of a frame, and make a row for each of its people."""
-    parts = parse_result(result, skeletons, where)
-    people = [dict(zip(parts, values, strict=True)) for values in zip(*parts.values(), strict=True)]
+    """Check the result of a frame, and make a row for each of its people.
+
+    A dict with integer keys has the result of one person for each of the model's IDs.
+    """
+    has_ids = isinstance(result, Mapping) and all(isinstance(key, Integral) for key in result)
+    people: list[tuple[int | None, dict[str, np.ndarray]]] = []
+    for tool_id, item in result.items() if has_ids else [(None, result)]:
+        parts = parse_result(item, skeletons, where)
+        rows = zip(*parts.values(), strict=True)
+        people += [(tool_id, dict(zip(parts, values, strict=True))) for values in rows]
     if track is None:
-        return [_Row(frame, 0, values) for values in people]
+        is_located = len(people) < 2 or all("keypoints" in values for _, values in people)
+        remedy = "only keypoints tell whose pose it is: yield both, and name the model as both"
+        check(is_located, where, f"{len(people)} people, but not all have keypoints", remedy)
+        return [_Row(frame, 0, *person) for person in people]
     check(len(people) < 2, where, f"{len(people)} people in one box", "yield only the one in it")
-    return [_Row(frame, int(track.numbers[0]), values) for values in people if frame in track.span]
+    return [_Row(frame, int(track.numbers[0]), *person) for person in people if frame in track.span]
 
 
 def _join_rows(
@@ -143,7 +161,8 @@ def _join_rows(
     if kind == "keypoints":
         arrays = {"joints_2d": values[..., :2], "confidence": values[..., 2]}
     frames, numbers = np.array([row[:2] for row in rows], int).reshape(-1, 2).T
-    people = make_rows(f"{name}: {kind}", whole, frames, skeleton, **arrays)
+    ids = [row.tool_id for row in rows]
+    people = make_rows(f"{name}: {kind}", whole, frames, skeleton, ids=ids, **arrays)
     return replace(people, numbers=numbers)
 
 

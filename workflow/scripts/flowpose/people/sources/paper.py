@@ -54,13 +54,15 @@ def read_dcpose(file: File, timeline: Timeline) -> People:
     Args:
         file: JSON like `{"Info": [{"image_path": ".../00000012.jpg", "keypoints": ...}]}`. Each
             entry has one person with 17 x `[x, y, score]`. The image's name is the frame number.
+            DCPose's demo writes no IDs, but an entry may have PoseTrack's `track_id`.
 
     Raises:
         InputError: The file is malformed, or has no people or values that are not finite.
     """
     with wrap_parse_errors(file, "a DCPose result file"):
-        entries = json.loads(Path(file).read_text())["Info"]
+        entries = json.loads(Path(file).read_bytes())["Info"]
         names = [Path(entry["image_path"]).stem for entry in entries]
+        ids = [entry.get("track_id") for entry in entries]
         keypoints = np.array([entry["keypoints"] for entry in entries], np.float64)
         keypoints = keypoints.reshape(len(names), len(DCPOSE_17), 3)
     check(names, file, "there are no people in it")
@@ -70,8 +72,10 @@ def read_dcpose(file: File, timeline: Timeline) -> People:
     points = keypoints[..., :2]
     confidence = clip_confidence(keypoints[..., 2], points, PEAKS_OR_FLAGS, str(file))
     confidence = confidence.clip(min=_MIN_DCPOSE_CONFIDENCE)
+    arrays = {"joints_2d": points, "confidence": confidence}
+    # The paper's files follow one person without IDs, and must keep all their frames.
     return make_people(
-        file, timeline.header, frames, DCPOSE_17, joints_2d=points, confidence=confidence
+        file, timeline.header, frames, DCPOSE_17, ids=ids if any(ids) else None, **arrays
     )
 
 

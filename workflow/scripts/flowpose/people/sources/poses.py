@@ -113,7 +113,7 @@ def read_phalp(file: File, timeline: Timeline, axes: PoseAxes = "crop") -> Peopl
         InputError: The file is malformed, or has no people.
     """
     results: Any = read_joblib(file)
-    keys = ("tracked_time", "size", "2d_joints", "3d_joints")
+    keys = ("tracked_time", "tid", "size", "2d_joints", "3d_joints")
     with wrap_parse_errors(file, "a PHALP result file"):
         rows = [
             (frame["time"], *person)
@@ -123,7 +123,7 @@ def read_phalp(file: File, timeline: Timeline, axes: PoseAxes = "crop") -> Peopl
             if frames_since_detection == 0
         ]
         check(rows, file, f"nobody was found in any of the {len(results)} frames")
-        numbers, sizes, joints_2d, joints_3d = map(np.array, zip(*rows, strict=True))
+        numbers, ids, sizes, joints_2d, joints_3d = map(np.array, zip(*rows, strict=True))
         joints_2d = joints_2d.reshape(len(rows), _N_PHALP_JOINTS, 2)[:, _METRO_IN_PHALP]
         joints_3d = joints_3d.reshape(len(rows), _N_PHALP_JOINTS, 3)[:, _METRO_IN_PHALP]
         height, width = sizes[0].tolist()
@@ -135,6 +135,7 @@ def read_phalp(file: File, timeline: Timeline, axes: PoseAxes = "crop") -> Peopl
         timeline.header,
         timeline.locate(file, numbers, len(results)),
         METRO_14,
+        ids=ids.tolist(),
         joints_2d=joints_2d * side - padding,
         image_size=(width, height),
         joints_3d=joints_3d,
@@ -152,7 +153,7 @@ def read_trc(file: File, timeline: Timeline, axes: PoseAxes = "world") -> People
         InputError: The file is malformed, has no frames, or has no marker with a known name.
     """
     with wrap_parse_errors(file, "markers in TRC with units of m or mm"):
-        with Path(file).open(encoding="utf-8", errors="replace", newline="") as stream:
+        with Path(file).open(encoding="utf-8-sig", errors="replace", newline="") as stream:
             _, keys, values, column_names, _, *lines = csv.reader(stream, delimiter="\t")
         header = dict(zip(keys, values, strict=False))
         m_per_unit = _M_PER_TRC_UNIT[header["Units"].strip()]

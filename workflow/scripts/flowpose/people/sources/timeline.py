@@ -33,6 +33,31 @@ class Timeline:
     header: FramesHeader
     frames: Mapping[str, int] | None = None
 
+    def check_fingerprint(self, source: File, fingerprint: str) -> None:
+        """Check that a file which flowpose has written was made from this video.
+
+        Size and length do not show that, because those of synchronised cameras are equal.
+
+        Args:
+            source: The file, for messages.
+            fingerprint: The `VideoInfo.fingerprint` that the file has stored. If the file or the
+                video has none, a warning says that the two cannot be compared.
+
+        Raises:
+            InputError: The file was made from another video.
+        """
+        own = self.header.video.fingerprint
+        if fingerprint and own:
+            problem = f"it was made from another video (fingerprint {fingerprint} instead of {own})"
+            remedy = "give the results of this video. A copy that was encoded again needs its own"
+            check(fingerprint == own, source, problem, remedy)
+        elif fingerprint or own:
+            message = (
+                "%s: flowpose cannot verify that this file was made from this video, because the "
+                "file is of an older version or the frames were given as arrays"
+            )
+            _log.warning(message, source)
+
     def locate(
         self, source: File, numbers: Indices, length: int | None = None, *, is_array: bool = False
     ) -> Indices:

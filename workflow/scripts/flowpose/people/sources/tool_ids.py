@@ -1,0 +1,88 @@
+"""The IDs that another tool has given to its people, and which of them can be believed.
+
+Many formats have a field for an ID even if the tool has not tracked anybody. The field then has a
+placeholder, or the person's place in the list of their frame.
+"""
+
+import logging
+from collections.abc import Sequence
+from itertools import combinations, pairwise, product
+
+import numpy as np
+from jaxtyping import Shaped
+
+from flowpose.geometry.vectors import norm
+from flowpose.people.plausibility import compute_max_shift
+from flowpose.tracking.boxes import box_size
+from flowpose.types.people import People
+
+# The distances are in sizes of a person. Two rows that are nearer than this show the same person.
+_SAME_PERSON = 0.11
+# An ID has left its person if it moves by more than this fraction of the farthest possible way.
+# People who stand side by side are nearer to each other than that whole way.
+_LEAP_FRACTION = 0.6
+
+ToolIds = Shaped[np.ndarray, "n"]  # text; "" for a row without an ID
+
+_log = logging.getLogger(__name__)
+
+
+def parse_ids(values: Sequence[object]) -> ToolIds:
+    """Convert the ID field of each row to text, and its placeholders to "".
+
+    Placeholders are None, NaN, negative numbers, and 0 if no row has another ID. OpenPose and
+    AlphaPose wrap an ID in a list.
+
+    Examples:
+        >>> parse_ids([7, 7.0, [3], "Ada", 0, None, [-1]]).tolist()
+        ['7', '7', '3', 'Ada', '0', '', '']
+    """
+    ids = np.array([_parse_id(value) for value in values], str)
+    return np.full(len(ids), "") if set(ids) <= {"", "0"} else ids
+
+
+def _parse_id(value: object) -> str:
+    if isinstance(value, list):
+        return _parse_id(value[0]) if value else ""
+    if isinstance(value, int | float | np.number):
+        return f"{value:.15g}" if float(value) >= 0 else ""
+    return "" if value in (None, "-1") else str(value)
+
+
+def drop_false_ids(shot: People) -> ToolIds | None:
+    """Remove the IDs that do not follow one person through a shot, and warn of them.
+
+    Such an ID is on two people in one frame, or it leaps to the place that another ID had in the
+    frame before. The second happens if the IDs only count the people of each frame.
+
+    Returns:
+        The `tool_ids` of the shot, with "" in all rows of these IDs.
+    """
+    ids, keypoints, sizes = shot.tool_ids, shot.keypoints, box_size(shot.boxes)
+    if ids is None or not any(ids):
+        return ids
+
+    def measure(row: int, other: int) -> float:
+        distances = norm(keypoints[row] - keypoints[other]) / max(sizes[row], sizes[other])
+        known = distances[np.isfinite(distances)]
+        return float(np.median(known)) if len(known) else np.nan
+
+    rows = np.flatnonzero(ids != "")
+    frames = np.split(rows, np.flatnonzero(np.diff(shot.frames[rows])) + 1)
+    pairs = (pair for frame in frames for pair in combinations(frame, 2))
+    false = {ids[a] for a, b in pairs if ids[a] == ids[b] and measure(a, b) > _SAME_PERSON}
+    for before, after in pairwise(frames):
+        elapsed_s = (shot.frames[after[0]] - shot.frames[before[0]]) / shot.header.video.fps
+        limit = _LEAP_FRACTION * compute_max_shift(np.array(elapsed_s))
+        for old, new in product(before, after):
+            if ids[old] == ids[new] and measure(old, new) > limit:
+                others = {ids[other] for other in before if measure(other, new) < _SAME_PERSON}
+                false |= {ids[new], *others} if others else set()
+    if false:
+        message = (
+            "%s: the IDs %s are ignored from frame %d to %d, because each is on two people at once "
+            "or leaps from one person to another. flowpose tracks these people itself (correct "
+            "the IDs, or remove them if they only count the people of each frame)"
+        )
+        _log.warning(message, shot.source, ", ".join(sorted(false)), *shot.frames[[0, -1]])
+    return np.where(np.isin(ids, list(false)), "", ids)
