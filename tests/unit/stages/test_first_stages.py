@@ -2,6 +2,7 @@
 
 import json
 import re
+from pathlib import Path
 
 import cv2
 import numpy as np
@@ -127,8 +128,16 @@ def test_settings_that_do_not_fit_the_video_are_refused(tracks, change, message)
         assemble_tracks(tracks, settings(**change))
 
 
-@pytest.mark.parametrize("shape", [(60, 480, 480, 3), (30, 240, 320, 3)])
+def test_tracks_are_taken_for_a_copy_of_their_video(video, tracks, tmp_path, provenance, caplog):
+    (copy := tmp_path / "renamed.mkv").write_bytes(Path(video).read_bytes())
+    write_people(file := tmp_path / "people.h5", {"tracks": tracks}, provenance)
+    found = read_files({"keypoints": {"format": "people", "file": file}}, probe_video(copy))
+    assert found["keypoints"].count == 2 and "people.h5" not in caplog.text
+
+
+@pytest.mark.parametrize("shape", [(60, 480, 480, 3), (30, 240, 320, 3), (60, 240, 320, 3)])
 def test_tracks_of_another_video_are_refused(tracks, shape, tmp_path, provenance):
+    """The last video has the size and the length of the right one, as a second camera has."""
     other = write_video(tmp_path / "other.mkv", np.zeros(shape, np.uint8), "ffv1", fps=30)
     write_people(file := tmp_path / "people.h5", {"tracks": tracks}, provenance)
     with pytest.raises(InputError, match=r"people\.h5"):

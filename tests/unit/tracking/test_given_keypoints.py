@@ -102,9 +102,10 @@ def test_each_shot_has_its_own_people(place, is_crowded):
     figures = [place(FRAMES, 800, confidence=1.0)] + is_crowded * [place(FRAMES, 200, px_per_m=60)]
     people = detect(*figures, header=HEADER.with_cuts([30]))
     found = [people.select_person(n + 1) for n in range(people.count)]
-    shots, confidences = (range(30), range(30, 90)), (1, 0.5)[: len(figures)]
-    assert [(p.span, p.confidence.max()) for p in found] == list(product(shots, confidences))
-    assert people.spectators == ((2, 4) if is_crowded else ())
+    # As for the tracker's people, the numbers follow the prominence, not the order of the shots.
+    shots, confidences = (range(30, 90), range(30)), (1, 0.5)[: len(figures)]
+    assert [(p.confidence.max(), p.span) for p in found] == list(product(confidences, shots))
+    assert people.spectators == ((4, 3) if is_crowded else ())
 
 
 @pytest.mark.parametrize(("moving", "is_spectator"), [(FRAMES, False), (range(10), True)])

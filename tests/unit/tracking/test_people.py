@@ -17,6 +17,7 @@ from flowpose.people.selection import select_pose_rows
 from flowpose.people.sources.files import read_tracks
 from flowpose.people.sources.timeline import Timeline
 from flowpose.tracking.observation import Observation
+from flowpose.tracking.prominence import CameraMotion
 from flowpose.tracking.recorder import Track
 from flowpose.types.flow import BackgroundFlow
 from flowpose.types.people import People
@@ -157,5 +158,6 @@ def test_somebody_moves_only_if_the_flow_and_the_keypoints_say_so(rng, by_flow, 
         "is_detected": np.zeros(20),
     }
     track = Track(0, Mock(Observation), frames, columns)
-    moves = track.to_tracklet(0, all_frames(frames / 10, SIZE), range(20)).moves
+    camera = CameraMotion(frames / 10, np.full((20, 3, 3), np.nan))
+    moves = track.to_tracklet(0, all_frames(frames / 10, SIZE), camera).moves
     assert (moves[:-3] == by_flow * by_keypoints).all()

@@ -23,7 +23,7 @@ def load(name, scores, folder, first_at=50.0):
     n_joints = {"mediapipe": 33, "openpose": 25}.get(name, 17)
     points, padded = np.full((n_joints, 2), 50.0), np.full(n_joints, 0.5)
     points[0], padded[: len(scores)] = first_at, scores
-    keypoints, header = np.column_stack([points, padded]), video(1, (99, 99))
+    keypoints, header = np.column_stack([points, padded]), video(2, (99, 99))
     if name == "array":
         arrays = parse_keypoints([keypoints], COCO_17, 1)
         people = convert_arrays("keypoints", Timeline(header), COCO_17, arrays, None)

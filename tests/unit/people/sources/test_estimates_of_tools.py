@@ -56,6 +56,21 @@ def test_all_people_are_read_with_their_frame_numbers(format, name):
     assert skeleton.joints == COCO_17.joints and skeleton.midpoints == COCO_17.midpoints
 
 
+@pytest.mark.parametrize(
+    ("format", "name", "ids"),
+    [
+        ("ultralytics", "ultralytics_txt", ["1", "2"]),
+        ("ultralytics", "ultralytics_json", ["1", "2"]),
+        ("mmpose", "mmpose.json", ["", ""]),
+        ("coco", "coco.keypoints.json", ["", ""]),
+        ("movement", "movement.nc", ["anna", "ben"]),
+        ("phalp", "phalp.pkl", ["1", "2"]),
+    ],
+)
+def test_the_ids_are_those_that_the_tool_has_written(format, name, ids):
+    assert load(format, name).tool_ids.tolist() == [ids[person] for _, person in PEOPLE]
+
+
 def test_phalp_gives_the_poses_and_the_2d_joints_of_everybody():
     """Made like the end of `PHALP.track` at commit b41f606, with joblib 1.6.0.
 

@@ -21,7 +21,7 @@ def write(folder, frame, *people, name="walk_{:012}_keypoints.json"):
     (folder / name.format(frame)).write_text(json.dumps({"version": 1.3, "people": flat}))
 
 
-def load(folder, n_frames=1):
+def load(folder, n_frames=2):
     return read("openpose", video(n_frames), folder=folder)
 
 
