@@ -93,7 +93,7 @@ def add(
     row_shape = values.shape[1:]
     # HDF5 cannot chunk scalars or empty rows.
     if values.ndim and 0 not in row_shape:
-        chunk_rows = min(len(values), 1 + _CHUNK_BYTES // values[0].nbytes) if len(values) else 1
+        chunk_rows = min(len(values), 1 + _CHUNK_BYTES // values[:1].nbytes) if len(values) else 1
         storage = {"chunks": (chunk_rows, *row_shape), "maxshape": (None, *row_shape), **_FILTERS}
     dataset = h5.create_dataset(name, data=values, **storage)
     write_text_attribute(dataset, "axes", axes)
