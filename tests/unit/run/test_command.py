@@ -201,14 +201,14 @@ def test_an_update_keeps_an_exported_flow_and_says_so(searches, monkeypatch, cap
     run("--end 0.2 --export flo")
     flows = list_flows()
     pretend_version(monkeypatch, "9")
-    for options in "--export flo", "--height 1.5 --export bvh", "--export kitti":
+    for options in "--export flo", "--export bvh", "--export kitti":
         caplog.clear()
         run(f"--end 0.2 {options}")
         assert list_flows() == flows and len(searches) == 2
         assert re.search(r"WARNING.*version.*flow\.h5, flo\b.*--overwrite", caplog.text)
     # It is converted from the old flow.
     assert "flo, kitti" in caplog.text
-    for options in "--end 0.2 --overwrite", "--end 0.3":
+    for options in "--end 0.2 --overwrite", "--end 0.3", "--end 0.3 --height 1.5":
         pretend_version(monkeypatch, options)
         caplog.clear()
         run(f"--export flo {options}")
@@ -221,6 +221,9 @@ def test_null_is_not_the_default_of_a_key():
     write_video(Path("two.mkv"), np.tile(IMAGES[:3, 60:156], (1, 1, 4, 1)), "ffv1", fps=30)
     run("--people 1 --export denseflow --export rgb", max_side=None)
     assert cv2.imread(f"{OUT}/denseflow/img_00000.jpg").shape[1] == 1280
+    date = list_dates()["denseflow/pixels.csv"]
+    run("--people 1 --export denseflow", max_side=None, frames={"rate": None})
+    assert list_dates()["denseflow/pixels.csv"] == date
     run("--people 1 --export denseflow")
     assert {cv2.imread(file).shape[1] for file in OUT.glob("denseflow/*.jpg")} == {1024}
 

@@ -259,6 +259,14 @@ def test_coco_describes_the_images_that_exist():
         assert images == [[n, name, side, side // 2] for n, name in names.items()]
         assert cv2.imread(f"out/a/{names[7]}").shape == (side // 2, side, 3)
         np.testing.assert_allclose(points + 0.5, (in_video + 0.5) * side / 288, atol=2e-3)
+    shutil.copy("out/a/pose.coco.json", "scaled.json")
+    estimator = {"keypoints": {"format": "coco", "file": "scaled.json"}}
+    person = flowpose.video_poses("a.mkv", frames={"first": 3}, estimator=estimator)[1]
+    np.testing.assert_allclose(person.joints_2d[-1, 2:4].mean(0), in_video[11:13].mean(0), atol=1)
+    extract_video(
+        "a.mkv", "out/a", {"frames": {"first": 3}, "exports": ["denseflow"], "page": False}
+    )
+    assert not Path("out/a/pose.coco.json").exists() and not list(Path("out").rglob("img_*"))
 
     Path("b").mkdir()
     for n, frame in enumerate(VideoFrames("a.mkv", range(8)), 5):

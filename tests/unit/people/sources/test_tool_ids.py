@@ -231,3 +231,8 @@ def test_a_model_gives_ids_as_the_keys_of_a_dict(draw, body, tmp_path, provenanc
     assert poses.numbers.tolist() == keypoints.numbers.tolist() and poses.source.endswith("pose")
     with pytest.raises(InputError, match=r"frame 0: 2 people.*keypoints"):
         run_pose_model(frames, lambda _: [{1: body, 2: body}] * N, {"pose": "metro14"})
+
+
+def test_one_false_detection_does_not_cost_its_id(load, caplog):
+    found = dict(load(track(LEFT, 1) + track(RIGHT, 2) + [(3, 100, 1)]))
+    assert found == {"1": path(LEFT), "2": path(RIGHT)} and not caplog.text

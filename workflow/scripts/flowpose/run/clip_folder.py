@@ -18,6 +18,7 @@ from flowpose.io.video.file_names import fold_name, list_frames
 from flowpose.run.inputs import (
     FLOW_EXPORTS,
     MADE_FROM,
+    POSE_SETTINGS,
     Digest,
     Task,
     collect_inputs,
@@ -92,6 +93,9 @@ class ClipFolder(ResultFolder):
     ) -> None:
         super().__init__(task.folder, str(task.video.resolve()))
         self._inputs = collect_inputs(task, digests)
+        self._pose_settings = digest_value(
+            {k: v for k, v in self._inputs.items() if k in POSE_SETTINGS}
+        )
         self._asked, self._used = list_results(task.keys), list_used_inputs(task.keys)
         self._overwrites = overwrite or (self.path / OVERWRITE).exists()
         self._has_changed = False
@@ -168,6 +172,8 @@ class ClipFolder(ResultFolder):
                 _log.warning(message)
         else:
             record = self.make_record(name)
+            if name in FLOW_EXPORTS:
+                record["pose settings"] = self._pose_settings
             if name in get_args(FlowExport) and self.is_current("flow.h5"):
                 # The export is converted from this flow, which may be of another version.
                 record["version"] = self.entries["flow.h5"].record["version"]
@@ -220,12 +226,14 @@ class ClipFolder(ResultFolder):
 
         Those without an effect in this run do not count, so a run without denseflow keeps it with
         any bound. The pose files count as soon as there are any. An exported flow of another
-        version is kept, although the present version probably gives slightly different poses.
+        version is kept even if the poses differ, unless the user has changed the poses' settings.
         """
         old, new = self.entries[name].record, self.make_record(name)
         known = self._used - {"pose files"}
         known |= {"pose files"} if "poses" in self.entries else set()
-        known -= {"version", "pose files"} if name in self.list_old_flows() else set()
+        if name in self.list_old_flows():
+            is_same = old.get("pose settings", self._pose_settings) == self._pose_settings
+            known -= {"version", "pose files"} if is_same else {"version"}
         # A missing key has its default. That need not be None, which stands for `null`.
         return {key for key in known & set(MADE_FROM[name]) if old.get(key, ()) != new.get(key, ())}
 
@@ -241,6 +249,9 @@ class ClipFolder(ResultFolder):
             return False
         files = self.entries[name].files
         is_deleted = bool(files) and not any((self.path / file).exists() for file in files)
+        if "the images of rgb" in self.entries[name].record and name not in self._asked:
+            # A COCO file of an earlier run stays only as long as the images that it names.
+            is_deleted |= "rgb" not in self.entries or self._must_go("rgb")
         return self._overwrites or is_deleted or bool(self._list_changes(name))
 
     def _delete_outdated(self) -> None:

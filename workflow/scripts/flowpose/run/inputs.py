@@ -54,6 +54,8 @@ MADE_FROM: dict[str, Inputs] = {
 }
 # These results may have taken hours, so an update of flowpose alone does not outdate them.
 FLOW_EXPORTS = ("flow.h5", "flo", "kitti", "denseflow", "rgb")
+# Of the inputs of the poses, an update changes only the version. The user changes these.
+POSE_SETTINGS = tuple(name for name in _POSES if name != "version")
 _RESULT_NAMES = {"coco": "pose.coco.json", "mmaction": "skeletons.npz", "overlay": "overlay.mp4"}
 
 
@@ -93,6 +95,9 @@ def list_used_inputs(keys: ExtractionSettings) -> set[Input]:
 def collect_inputs(task: Task, digests: Mapping[Digest, str]) -> dict[str, Any]:
     """Give the inputs their values, as JSON has them. Defaults and empty digests are left out."""
     values = task.keys.model_dump(mode="json", exclude_unset=True)
+    if isinstance(frames := values.get("frames"), dict):
+        # Within this section, null means that a key is not set.
+        values["frames"] = {key: item for key, item in frames.items() if item is not None} or None
     defaults = ExtractionSettings().model_dump(mode="json")
     inputs = {key: value for key, value in values.items() if value != defaults.get(key)}
     if "exports" in inputs:

@@ -112,6 +112,8 @@ class Extraction:
         self._task, self._keys, self._plan = task, task.keys, Plan(task.keys)
         self._plan.add_clip_files(task.name)
         self._settings, self._asked = self._plan.poses.video, list_results(task.keys)
+        # The states come first, so that an edit during the hashing shows later.
+        self._states = {path: read_user_state(path) for path in self._plan.paths}
         self._hashes = {path: hash_user_files(path) for path in self._plan.paths}
         self._video = Snapshot(task.video, self._settings.fps)
         check(task.video.exists(), task.video, "no such video")
@@ -179,11 +181,10 @@ class Extraction:
     def _summarise(self, digests: dict[Digest, str], row: Row) -> Summary:
         """Make the summary of a finished clip, with the present states of its input files."""
         video_state = read_video_state(self._task.video)
-        states = {path: read_user_state(path) for path in self._plan.paths}
-        # The checks come second, so that no edit can hide behind the new states.
+        # The check comes second, so that no edit can hide behind the new state.
         self._video.check_unchanged()
         self._check_unchanged()
-        return Summary(video_state, states, digests, row)
+        return Summary(video_state, self._states, digests, row)
 
     def _update(self, name: str, write: Callable[[Path], None]) -> Path:
         """Make a result unless it is current. It is thrown away if its inputs change meanwhile."""
@@ -200,7 +201,11 @@ class Extraction:
         remedy = "run the same command again"
         check(read_version() == VERSION, "flowpose", "it has been updated during the run", remedy)
         for path, earlier in self._hashes.items():
-            check(hash_user_files(path) == earlier, path, "it has changed during the run", remedy)
+            if (state := read_user_state(path)) != self._states[path]:
+                check(
+                    hash_user_files(path) == earlier, path, "it has changed during the run", remedy
+                )
+                self._states[path] = state
 
     def _estimate_bytes(self) -> float:
         preview, flow = map(self._select_frames, ("preview.h5", "flow.h5"))

@@ -64,6 +64,8 @@ def track_keypoints(shot: People, searched_s: float) -> Indices:
     labels, is_alone = np.zeros(len(shot.frames), int), np.diff(shot.frames).all()
     if is_alone and (shot.tool_ids is None or not shot.confidence.any()):
         return labels + 1
+    if not shot.confidence.any():
+        return labels
     ids = [""] * len(labels) if shot.tool_ids is None else shot.tool_ids.tolist()
     tracks = _associate(shot, ids)
     tracklets = [_make_tracklet(i, shot.select_rows(rows)) for i, rows in enumerate(tracks)]

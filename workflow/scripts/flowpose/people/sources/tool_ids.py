@@ -21,6 +21,8 @@ _SAME_PERSON = 0.11
 # An ID has left its person if it moves by more than this fraction of the farthest possible way.
 # People who stand side by side are nearer to each other than that whole way.
 _LEAP_FRACTION = 0.6
+# An ID is false if more than this fraction of its rows share their frame with another of its rows.
+_MAX_DOUBLED = 0.1
 
 ToolIds = Shaped[np.ndarray, "n"]  # text; "" for a row without an ID
 
@@ -52,8 +54,9 @@ def _parse_id(value: object) -> str:
 def drop_false_ids(shot: People) -> ToolIds | None:
     """Remove the IDs that do not follow one person through a shot, and warn of them.
 
-    Such an ID is on two people in one frame, or it leaps to the place that another ID had in the
-    frame before. The second happens if the IDs only count the people of each frame.
+    Such an ID is often on two people in one frame, or it leaps to the place that another ID had in
+    the frame before. The second happens if the IDs only count the people of each frame. If an ID is
+    only seldom on two people, just these rows lose it.
 
     Returns:
         The `tool_ids` of the shot, with "" in all rows of these IDs.
@@ -70,11 +73,13 @@ def drop_false_ids(shot: People) -> ToolIds | None:
     rows = np.flatnonzero(ids != "")
     frames = np.split(rows, np.flatnonzero(np.diff(shot.frames[rows])) + 1)
     pairs = (pair for frame in frames for pair in combinations(frame, 2))
-    false = {ids[a] for a, b in pairs if ids[a] == ids[b] and measure(a, b) > _SAME_PERSON}
+    doubled = [(a, b) for a, b in pairs if ids[a] == ids[b] and measure(a, b) > _SAME_PERSON]
+    is_doubled = np.isin(np.arange(len(ids)), doubled)
+    false = {name for name in set(ids[is_doubled]) if is_doubled[ids == name].mean() > _MAX_DOUBLED}
     for before, after in pairwise(frames):
         elapsed_s = (shot.frames[after[0]] - shot.frames[before[0]]) / shot.header.video.fps
         limit = _LEAP_FRACTION * compute_max_shift(np.array(elapsed_s))
-        for old, new in product(before, after):
+        for old, new in product(before[~is_doubled[before]], after[~is_doubled[after]]):
             if ids[old] == ids[new] and measure(old, new) > limit:
                 others = {ids[other] for other in before if measure(other, new) < _SAME_PERSON}
                 false |= {ids[new], *others} if others else set()
@@ -85,4 +90,4 @@ def drop_false_ids(shot: People) -> ToolIds | None:
             "the IDs, or remove them if they only count the people of each frame)"
         )
         _log.warning(message, shot.source, ", ".join(sorted(false)), *shot.frames[[0, -1]])
-    return np.where(np.isin(ids, list(false)), "", ids)
+    return np.where(np.isin(ids, list(false)) | is_doubled, "", ids)
