@@ -74,7 +74,7 @@ def changed(person, **attributes):
     """A copy of a person with other attributes, and without caches."""
     assert attributes.keys() <= vars(person).keys()
     person = person.place(person.camera_to_world)
-    for cache in "seen", "angle_error":
+    for cache in "seen", "expected_errors":
         vars(person).pop(cache, None)
     vars(person).update(attributes)
     person.time = person.header.time

@@ -44,7 +44,7 @@ def test_joints_are_in_camera_coordinates_and_in_px_of_the_video(exported, walk)
 
 def test_angles_do_not_depend_on_the_blocks_of_frames(exported, monkeypatch):
     whole = exported.compute_angles(exported.joints_camera)
-    monkeypatch.setattr("flowpose.people.person._BLOCK_FRAMES", 4)
+    monkeypatch.setattr("flowpose.people.person.BLOCK_FRAMES", 4)
     np.testing.assert_equal(exported.compute_angles(exported.joints_camera), whole)
 
 

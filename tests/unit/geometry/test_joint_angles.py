@@ -4,7 +4,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from scipy.spatial.transform import Rotation
 
-from flowpose.geometry.joint_angles import ANGLES, angle_differences, joint_angles
+from flowpose.geometry.joint_angles import ANGLES, angle_differences, joint_angles, unwrap_degrees
 from flowpose.geometry.skeletons import METRO_14, MIRRORED
 
 # ISB's axes (forward, up, right) of somebody who faces the camera, in camera coordinates.
@@ -186,6 +186,18 @@ def test_angles_that_need_a_missing_joint_are_nan(walk):
         if frame == 2
     }
     assert lost == {("flexion", "l_knee"), ("lean_forward", "l_ankle"), ("lean_right", "l_ankle")}
+
+
+@pytest.mark.parametrize("sign", [1, -1])
+def test_a_curve_wraps_only_in_a_whole_turn_and_while_the_head_is_down(sign):
+    handstand = sign * np.array([0.0, 60, 120, 175, 200, 178, 190, 120, 60, -5])
+    somersault = sign * np.arange(0.0, 361, 20)
+    handstand_found, found = (
+        unwrap_degrees((a + 180) % 360 - 180) for a in (handstand, somersault)
+    )
+    np.testing.assert_allclose(handstand_found, handstand)
+    (jump,) = np.flatnonzero(np.abs(np.diff(found)) > 21)
+    assert abs(found[jump]) >= 160 and found[0] == found[-1] == 0
 
 
 def test_differences_of_angles_go_the_short_way():

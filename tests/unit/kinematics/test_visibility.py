@@ -5,23 +5,41 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from puppet import changed, detected, filmed, find_visible, squats
+from puppet import changed, detected, filmed, find_visible, puppet, squats
 from scipy.spatial.transform import Rotation
 from scipy.stats import norm
 from walker import JointFlow, walker
 
 from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.exports.pose_formats import write_coco, write_openpose
-from flowpose.geometry.skeletons import COCO_17, LIMBS, WITH_FEET
+from flowpose.geometry.skeletons import COCO_17, LIMBS, NECK, WITH_FEET
 from flowpose.io.storage.pose_file import write_keypoints, write_pose
 from flowpose.kinematics.visibility import estimate_angle_errors
+from flowpose.people.join import _warn_of_unsure_poses
 from flowpose.people.person import read_person
 from flowpose.people.sources.keypoints import BODY_25
 from flowpose.types.pose import Keypoints
+from flowpose.viz.summary import list_caveats
 
 RIGHT_FOOT = {"r_ankle", "r_heel", "r_toe"}
 ANKLE, KNEE, HIP = (WITH_FEET.index[f"r_{name}"] for name in ("ankle", "knee", "hip"))
 FAULT = slice(60, 90)
+UP = np.array([0.0, -1, 0])
+
+
+def estimate_errors(joints, time, residual=None, up=UP, *, is_lifted=False):
+    """The expected errors of joints that are all seen, 40 m from the camera."""
+    seen = np.ones(joints.shape[:2], bool)
+    return estimate_angle_errors(joints + [0, 0, 40], time, seen, residual, up, is_lifted=is_lifted)
+
+
+def turn(joints, axis, degrees):
+    return joints @ Rotation.from_euler(axis, degrees, degrees=True).as_matrix().T
+
+
+def stand():
+    """Joints and times of somebody who stands, and faces to the right."""
+    return puppet(np.zeros((3, 2)), 0), np.arange(3) / 30
 
 
 def find_unseen(joints, residual=None):
@@ -64,12 +82,12 @@ def test_dorsiflexion_needs_the_heel_and_an_ankle_that_was_not_lost():
 
 def test_the_expected_error_grows_with_the_residuals_of_an_angles_joints():
     joints, time = squats(1)
-    residual, seen = np.zeros((len(time), 14)), np.ones(joints.shape[:2], bool)
+    residual = np.zeros((len(time), 14))
     residual[:, KNEE] = 0.06
-    errors = estimate_angle_errors(joints + [0, 0, 4], time, seen, residual, is_lifted=False)[0]
+    errors = estimate_errors(joints, time, residual)["flexion"][0]
     # 150 degrees for each m of the mean of three joints, or of the ankle's four.
-    np.testing.assert_allclose(errors[[HIP, KNEE, ANKLE]], [9, 9, 8.25], atol=0.01)
-    np.testing.assert_allclose(errors[LIMBS[:, :2, 1]], 6)
+    np.testing.assert_allclose(errors[[HIP, KNEE, ANKLE]], [5, 9, 6.25], atol=0.01)
+    np.testing.assert_allclose(errors[LIMBS[:, 1, 1]], 6)
     assert np.isnan(errors[LIMBS[1, 2]]).all()
 
 
@@ -77,22 +95,84 @@ def test_the_expected_error_grows_with_the_residuals_of_an_angles_joints():
 def test_a_wrong_keypoint_raises_the_expected_error_of_the_frames_around_it(fps):
     """The added error is a Gaussian over time, with a sigma of 0.08 s at any frame rate."""
     time = np.arange(-fps, fps + 1) / fps
-    joints = np.tile(squats(1)[0][0] + [0, 0, 4], (len(time), 1, 1))
-    residual, seen = np.zeros((len(time), 14)), np.ones(joints.shape[:2], bool)
+    joints = np.tile(squats(1)[0][0], (len(time), 1, 1))
+    residual = np.zeros((len(time), 14))
     residual[fps, KNEE] = 0.6
-    errors = estimate_angle_errors(joints, time, seen, residual, is_lifted=False)[:, KNEE]
+    errors = estimate_errors(joints, time, residual)["flexion"][:, KNEE]
     gaussian = norm.pdf(time, scale=0.08) / fps
     np.testing.assert_allclose(errors, 6 + 150 * 0.6 / 3 * gaussian, atol=0.01)
 
 
 def test_a_lifted_forearm_that_points_at_the_camera_has_a_large_error():
     joints, time = squats(1)
-    seen, elbow = np.ones(joints.shape[:2], bool), LIMBS[1, 1, 0]
     side, front = (
-        estimate_angle_errors(points + [0, 0, 40], time, seen, None, is_lifted=True)[0, elbow]
+        estimate_errors(points, time, is_lifted=True)["flexion"][0, LIMBS[1, 1, 0]]
         for points in (joints, joints[..., ::-1] * [1, 1, -1])
     )
     assert side == pytest.approx(6, abs=0.1) and front >= 20
+
+
+def test_a_side_view_shows_the_hips_flexion_and_a_frontal_view_its_adduction():
+    """4 cm of depth tilt a thigh of 42 cm by 5.4 degrees, and a trunk of 50 cm by 4.6."""
+    joints, time = stand()
+    side, front = (estimate_errors(turn(joints, "y", a), time, is_lifted=True) for a in (0, 90))
+    found = [view[name][0, HIP] for view in (side, front) for name in ("flexion", "adduction")]
+    np.testing.assert_allclose(found, [2, 2 + 5.4, 2 + np.hypot(5.4, 4.6), 2], atol=0.2)
+    for degrees, is_marked in (0, True), (90, False):
+        person = changed(filmed(turn(joints, "y", degrees), time), is_lifted=True)
+        assert (person.uncertain.filter(like="adduction") == is_marked).all(axis=None)
+
+
+def test_an_upper_arm_that_points_at_the_camera_has_an_uncertain_elevation():
+    joints, time = stand()
+    shoulder, elbow, wrist = LIMBS[1, :, 0]
+    joints[:, [elbow, wrist]] = joints[:, [shoulder]] + [[0.3, 0, 0], [0.55, 0, 0]]
+    side, front = (
+        estimate_errors(turn(joints, "y", a), time, is_lifted=True)["elevation"][0, shoulder]
+        for a in (0, 90)
+    )
+    assert side < 4 and front > 20
+
+
+@pytest.mark.parametrize(("pitch", "expected"), [(0, 2 + 4), (60, 2 + 8)])
+def test_the_error_of_the_lean_includes_that_of_the_vertical(pitch, expected):
+    joints, time = stand()
+    errors = estimate_errors(turn(joints, "x", pitch), time, up=turn(UP, "x", pitch))
+    for name in "lean_forward", "lean_right":
+        assert errors[name][0, NECK] == pytest.approx(expected, abs=0.1)
+    assert errors["flexion"][0, HIP] == pytest.approx(2)
+
+
+@pytest.mark.parametrize("roll", [-60, 60])
+def test_a_side_plank_has_no_certain_lean_forward(roll):
+    """The hips are nearly above one another, so their depths decide which way is forward."""
+    joints, time = stand()
+    plank = turn(turn(joints, "y", 90), "z", roll)
+    assert estimate_errors(plank, time, is_lifted=True)["lean_forward"][0, NECK] > 20
+
+
+@pytest.mark.parametrize("bend", [-30, 20, 33])
+def test_a_side_bend_that_is_held_is_not_taken_for_lying_under_the_camera(bend):
+    joints, time = stand()
+    joints = turn(joints, "y", 90)
+    joints[:, 6:14] = turn(joints[:, 6:14] * [1, 1, 0], "z", bend)
+    leans = filmed(joints, time).angles.filter(like="lean").abs().max()
+    np.testing.assert_allclose(leans, [0, abs(bend)], atol=10)
+
+
+@pytest.mark.parametrize(
+    ("y_m", "score", "is_cut_off"), [(-0.4, 0.45, True), (-0.4, 0.7, False), (0.2, 0.45, False)]
+)
+def test_a_trunk_that_is_squeezed_into_the_picture_is_uncertain(y_m, score, is_cut_off, caplog):
+    """It takes both a low score, and a neck that is near the edge."""
+    joints, time = stand()
+    person = filmed(joints + [0, y_m, 0], time)
+    scores = np.full(3, score, np.float32)
+    person = changed(person, track=replace(person.track, scores=scores, doubt="it is dim"))
+    assert (person.uncertain.filter(regex="hip|lean") == is_cut_off).all(axis=None)
+    _warn_of_unsure_poses(person.pose, replace(person.track, person=1), person.header)
+    for text in caplog.text, " ".join(list_caveats(person)):
+        assert ("outside" in text, "animal" in text) == (is_cut_off, not is_cut_off)
 
 
 @pytest.mark.parametrize(("turn", "factor"), [(0, 1), (90, 1), (-90, 0.1), (180, 1)])

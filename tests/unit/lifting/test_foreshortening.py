@@ -144,7 +144,7 @@ def test_an_angle_that_this_view_does_not_show_is_given_but_marked():
     """This doll's straight knee gets 60 degrees."""
     pose, _ = refine_doll("warrior", holds=True)
     uncertain = pose.find_uncertain_angles()["flexion"]
-    assert np.flatnonzero(uncertain.any(0)).tolist() == [KNEES[0]] and uncertain[:, KNEES[0]].all()
+    assert uncertain[:, LIMBS[:, 1]].any(0).sum() == 1 and uncertain[:, KNEES[0]].all()
     assert np.isfinite(pose.compute_angles(pose.joints_camera)["flexion"][:, KNEES]).all()
     # The depth of another tool is not doubted.
     assert not changed(pose, is_lifted=False).find_uncertain_angles()["flexion"].any()

@@ -10,7 +10,6 @@ import numpy as np
 from jaxtyping import Float, Shaped
 
 from flowpose.arrays import Angle, Points3D, Vectors
-from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import HIPS, LIMBS, NECK, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import body_axes, left_to_right, mask_points, norm, root_relative
 
@@ -25,6 +24,9 @@ _GIMBAL_MARGIN_DEG = 20
 _MAX_FROM_FRONTAL_DEG = 30
 # and at least this far from straight up.
 _MIN_FROM_VERTICAL_DEG = 30
+# The angles at which a curve may wrap, in the order of preference. At all of these, the segment is
+# upside down.
+_WRAP_DEG = 180, 195, 165, 210, 150, 225, 135
 # The clinical name of each angle on the page and in the API, with its angle and its joint.
 _NAMED_ANGLES = {
     f"{side} {joint} {name}": (angle, f"{side[0]}_{joint}")
@@ -114,22 +116,19 @@ def name_angles(
 
 
 def unwrap_degrees(angle: Angle) -> Angle:
-    """Unwrap an angle in degrees over time, shape (T,), so that it continues beyond 180.
+    """Continue an angle in degrees, shape (T,), beyond 180, so that its curve does not jump there.
 
-    NaN marks a gap. Each run between gaps is shifted by whole turns toward the circular mean of all
-    values.
+    The trunk of a handstand sways from 175 to 185 degrees, and not to -175. All values stay within
+    one turn, so an upright trunk reads about 0 also after a somersault, or after a hidden limb has
+    seemed to swing round. The curve of such a whole turn wraps once, while the segment is upside
+    down. NaN stays NaN.
 
     Example:
         >>> unwrap_degrees(np.array([160, 170, -175, np.nan, -178])).tolist()
         [160.0, 170.0, 185.0, nan, 182.0]
     """
-    valid = np.isfinite(angle)
-    circular_mean = np.angle(np.exp(1j * np.radians(angle[valid])).sum(), deg=True)
-    angle = angle.copy()
-    for run in find_runs(valid):
-        unwrapped = np.unwrap(angle[run], period=360)
-        angle[run] = unwrapped - 360 * np.round((np.median(unwrapped) - circular_mean) / 360)
-    return angle
+    curves = (angle - 360 * np.ceil((angle - highest) / 360) for highest in _WRAP_DEG)
+    return min(curves, key=lambda curve: np.sum(np.abs(np.diff(curve[np.isfinite(curve)])) > 180))
 
 
 def angle_differences(a: Degrees, b: Degrees) -> Degrees:

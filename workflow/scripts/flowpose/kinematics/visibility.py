@@ -3,9 +3,15 @@
 A detector is often sure of a wrong keypoint, and unsure of a right one. But the refined pose cannot
 follow a wrong one, because it has to move like a body. So the residual between the two says most.
 
+A camera also shows the direction of a bone in the image much better than its depth. So each kind of
+bone is moved along the line of sight by its usual error, and the vertical is tilted by its own. An
+angle's expected error grows by as much as that changes the angle.
+
 We chose the constants of the expected error on real video: the development half of LAAS Parkour,
 the six clips of docs/method.md, and one recording of Human3.6M.
 """
+
+from collections.abc import Mapping
 
 import numpy as np
 from jaxtyping import Float
@@ -13,13 +19,15 @@ from scipy.ndimage import gaussian_filter1d, maximum_filter1d, uniform_filter1d
 
 from flowpose.arrays import JointMask, Points3D, Times, Weights
 from flowpose.geometry.frames import frame_interval
+from flowpose.geometry.joint_angles import ANGLES, angle_differences, joint_angles
 from flowpose.geometry.skeletons import ANKLE_OF, HIPS, LIMBS, NECK, WITH_FEET
 from flowpose.geometry.vectors import normalize
 from flowpose.guided.refinement.flips import find_flipped_frames
 from flowpose.lifting.foreshortening import find_ambiguous_flexions
 
-# An angle is uncertain if its expected error is larger.
-MAX_CERTAIN_ERROR_DEG = 10
+# An angle is uncertain if its expected error is larger. A hip's adduction spans only about 15
+# degrees in walking and running, so it has a lower limit.
+MAX_CERTAIN_ERROR_DEG = dict.fromkeys(ANGLES, 10) | {"adduction": 7}
 # A joint is detected if the detector's confidence is at least this in most frames of a window.
 # MediaPipe's is often only 0.3 for a runner's far knee in plain view.
 MIN_CONFIDENCE = 0.2
@@ -34,13 +42,35 @@ _MIN_PEAK_CONFIDENCE, _PEAK_S = 0.4, 1.0
 _UNSEEN_RESIDUAL_M = 0.2
 # A wrong keypoint also pulls the frames around it. So the residuals are smoothed by this much.
 _RESIDUAL_SIGMA_S = 0.08
-# The expected error is a constant, and grows with the mean residual of the angle's joints.
-_LEAST_ERROR_DEG, _ERROR_DEG_PER_M = 6, 150
-# For a lifted pose, it grows by this much if a bone of a leg, or of an arm, points at the camera.
-# In between, it follows these powers of the sine of the bone's tilt.
+# The expected error grows by this much with the mean residual of the angle's joints.
+_ERROR_DEG_PER_M = 150
+# It starts from a constant for each kind of joint. The ankle's is a guess: we have no true feet.
+_LEAST_ERROR_DEG = {"knee": 6, "elbow": 6, "ankle": 4, "hip": 2, "shoulder": 2, "neck": 2}
+# The usual errors of a lifted pose's depth, m. The joints of each row move together along the line
+# of sight, which tilts the trunk, the lines from left to right, the upper bones of the limbs, the
+# shanks, and the feet. A name stands for all joints that begin or end with it.
+_DEPTH_ERRORS_M: tuple[Mapping[tuple[str, ...], float], ...] = (
+    {("shoulder", "elbow", "wrist", "neck"): 0.04},
+    {("r_",): 0.015, ("l_",): -0.015},
+    {("knee", "ankle", "heel", "toe"): 0.04, ("elbow", "wrist"): 0.02},
+    {("ankle", "heel", "toe"): 0.04},
+    {("toe",): 0.03},
+)
+# The usual error of the vertical, both toward the camera and sideways. A steep camera
+# foreshortens the vertical, so the error is divided by the cosine of its pitch, down to this one.
+_VERTICAL_ERROR_RAD, _MIN_PITCH_COSINE = np.radians(4), 0.1
+# An angle that one of these errors makes undefined counts as changed by this much.
+_MAX_CHANGE_DEG = 90
+# Against markers, those errors of depth do not predict a knee's error, but the bones' tilts do.
+# The error grows by this much if a bone of a leg, or of an arm, points at the camera. In between,
+# it follows these powers of the sine of the bone's tilt.
 _TILT_ERROR_DEG, _TILT_POWERS = np.array([[4], [22]]), np.array([[2], [4]])
-# It grows by this much if the limb would look the same with another flexion.
+# A shoulder's angles suffer only if the upper arm points nearly straight at the camera.
+_SHOULDER_TILT_POWER = 12
+# The error grows by this much if the limb would look the same with another flexion.
 _AMBIGUITY_ERROR_DEG = 5
+# Angles are computed for this many frames at a time, so that a long video needs little memory.
+BLOCK_FRAMES = 2000
 
 JointValues = Float[np.ndarray, "T J"]
 
@@ -79,18 +109,26 @@ def find_visible_joints(
 
 
 def estimate_angle_errors(
-    joints: Points3D, time: Times, seen: JointMask, residual: Weights | None, *, is_lifted: bool
-) -> JointValues:
-    """Estimate the mean absolute error of the angles at each joint.
+    joints: Points3D,
+    time: Times,
+    seen: JointMask,
+    residual: Weights | None,
+    up: Float[np.ndarray, "3"],
+    *,
+    is_lifted: bool,
+) -> dict[str, JointValues]:
+    """Estimate the mean absolute error of each angle at each joint.
 
     Args:
         joints: See `find_visible_joints`, as for `time` and `residual`.
         seen: The result of that function.
-        is_lifted: Whether the depth is from MediaPipe or our network alone. The error of a knee
-            or an elbow then depends on the view.
+        up: The vertical in the axes of the camera.
+        is_lifted: Whether the depth is from MediaPipe or our network alone. Only then do the errors
+            depend on the view, because another tool may have used several cameras.
 
     Returns:
-        Degrees, shape (T, J). Joints without angles have NaN.
+        For each of the `ANGLES`, degrees, shape (T, J). Joints without any angle have NaN, and an
+        angle that is not defined has a large error.
     """
     sigma = _RESIDUAL_SIGMA_S / frame_interval(time)
     distances = gaussian_filter1d(_fill(residual, joints), sigma, axis=0)
@@ -100,13 +138,51 @@ def estimate_angle_errors(
 
     errors = np.full(seen.shape, np.nan, np.float32)
     for joint, needed in _list_needed_joints(joints.shape[1]).items():
-        errors[:, joint] = _LEAST_ERROR_DEG + _ERROR_DEG_PER_M * distances[:, needed].mean(1)
+        least = _LEAST_ERROR_DEG[WITH_FEET.joints[joint].split("_")[-1]]
+        errors[:, joint] = least + _ERROR_DEG_PER_M * distances[:, needed].mean(1)
     if is_lifted:
         bones, middles = np.diff(joints[:, LIMBS], axis=2), joints[:, LIMBS[:, 1:2]]
-        sines_of_tilt = np.nan_to_num(np.vecdot(normalize(bones), normalize(middles)))
-        errors[:, LIMBS[:, 1]] += _TILT_ERROR_DEG * np.abs(sines_of_tilt).max(2) ** _TILT_POWERS
+        sines = np.abs(np.nan_to_num(np.vecdot(normalize(bones), normalize(middles))))
+        errors[:, LIMBS[:, 1]] += _TILT_ERROR_DEG * sines.max(2) ** _TILT_POWERS
+        errors[:, LIMBS[1, 0]] += _TILT_ERROR_DEG[1] * sines[:, 1, 0] ** _SHOULDER_TILT_POWER
         errors += _AMBIGUITY_ERROR_DEG * find_ambiguous_flexions(joints, time, seen)
-    return errors
+    changes = _propagate_errors(joints, up, is_lifted=is_lifted)
+    changes["flexion"][:, LIMBS[:, 1]] = 0
+    return {name: errors + change for name, change in changes.items()}
+
+
+def _propagate_errors(
+    joints: Points3D, up: Float[np.ndarray, "3"], *, is_lifted: bool
+) -> dict[str, JointValues]:
+    """Compute by how many degrees the usual errors of the depth and the vertical change each angle.
+
+    The errors are independent, so the squares of their effects add up.
+    """
+    horizontal_axes = np.linalg.svd(up[None]).Vh[1:]
+    tilts = horizontal_axes * _VERTICAL_ERROR_RAD / max(np.hypot(*up[:2]), _MIN_PITCH_COSINE)
+    errors = [(np.zeros((joints.shape[1], 1)), tilt) for tilt in tilts]
+    if is_lifted:
+        errors += [(_list_shifts(row)[: joints.shape[1], None], 0 * up) for row in _DEPTH_ERRORS_M]
+    totals = {name: np.zeros(joints.shape[:2], np.float32) for name in ANGLES}
+    for start in range(0, len(joints), BLOCK_FRAMES):
+        block = slice(start, start + BLOCK_FRAMES)
+        angles, rays = joint_angles(joints[block], up), normalize(joints[block])
+        for shift, tilt in errors:
+            for name, changed in joint_angles(joints[block] + shift * rays, up + tilt).items():
+                change = np.fmin(angle_differences(changed, angles[name]), _MAX_CHANGE_DEG)
+                totals[name][block] = np.hypot(totals[name][block], change)
+    return totals
+
+
+def _list_shifts(row: Mapping[tuple[str, ...], float]) -> Float[np.ndarray, "J"]:
+    """Give each joint of WITH_FEET its shift in a row of `_DEPTH_ERRORS_M`."""
+    return np.array(
+        [
+            sum(m for names, m in row.items() if joint.startswith(names) or joint.endswith(names))
+            for joint in WITH_FEET.joints
+        ],
+        float,
+    )
 
 
 def _list_needed_joints(n_joints: int) -> dict[int, list[int]]:

@@ -15,8 +15,10 @@ from flowpose.people.initial_estimate import assemble_pose, make_empty_estimates
 from flowpose.people.matching import match_poses
 from flowpose.people.placement import warn_of_turning_camera
 from flowpose.settings import VideoSettings
+from flowpose.tracking.scores import find_cut_off_trunks
 from flowpose.types.initial_estimate import InitialEstimate, TrackInfo
 from flowpose.types.people import People
+from flowpose.types.pose import Pose
 
 _log = logging.getLogger(__name__)
 
@@ -58,9 +60,7 @@ def assemble_estimates(
     poses = poses and match_poses(poses, keypoints, int(person.numbers[0]))
     pose, selected = assemble_pose(person, poses, header, settings.height)
     track = _describe_track(keypoints, person, poses, header)
-    if track.doubt:
-        message = "person %d: this track is unsure, because %s. It may be an animal or an object"
-        _log.warning(message, track.person, track.doubt)
+    _warn_of_unsure_poses(pose, track, header)
 
     flow = person.select_flow(selected.detected_joints(), header)
     if flow is None and video is not None:
@@ -94,6 +94,21 @@ def _warn_of_others(
     elif count > 1 and everybody.needs_checks and settings.person == "largest":
         message = "%s has %d people, and the most prominent one is used (see the key person)"
         _log.warning(message, everybody.source, count)
+
+
+def _warn_of_unsure_poses(pose: Pose, track: TrackInfo, header: FramesHeader) -> None:
+    """Warn if the tracker is unsure of most poses, and name the likely cause."""
+    joints, size = header.crop.to_video(pose.joints_2d), header.video.size
+    is_cut_off = find_cut_off_trunks(joints, track.scores, size) & pose.estimated
+    if is_cut_off.sum() > pose.estimated.sum() / 2:
+        message = (
+            "person %d: the shoulders seem to be outside the picture, so the angles that need them "
+            "are uncertain, and the others may be (film the whole trunk and the head)"
+        )
+        _log.warning(message, track.person)
+    elif track.doubt:
+        message = "person %d: this track is unsure, because %s. It may be an animal or an object"
+        _log.warning(message, track.person, track.doubt)
 
 
 def _describe_track(

@@ -10,31 +10,30 @@ from typing import TYPE_CHECKING
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File, Indices, JointMask, Points2D, Points3D, Transform
+from flowpose.arrays import File, FrameMask, Indices, JointMask, Points2D, Points3D, Transform
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, is_in_image
 from flowpose.geometry.joint_angles import ANGLES, joint_angles, name_angles, unwrap_degrees
-from flowpose.geometry.skeletons import ANKLE_OF, HIPS, LIMBS, METRO_14, WITH_FEET
+from flowpose.geometry.skeletons import ANKLE_OF, HIPS, LIMBS, METRO_14, NECK, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import mask_points, transform_points
 from flowpose.guided.world.ground import add_world_frame
 from flowpose.io.storage.atomic import check_no_files
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import read_keypoints, read_pose, read_track
 from flowpose.kinematics.visibility import (
+    BLOCK_FRAMES,
     MAX_CERTAIN_ERROR_DEG,
     estimate_angle_errors,
     find_visible_joints,
 )
 from flowpose.people.writers import POSE_WRITERS
+from flowpose.tracking.scores import find_cut_off_trunks
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose
 
 if TYPE_CHECKING:
     import pandas as pd
-
-# Angles are computed for this many frames at a time, so that a long video needs little memory.
-_BLOCK_FRAMES = 2000
 
 
 class Person:
@@ -120,14 +119,35 @@ class Person:
             self.joints_camera, self.time, self.observable, confidence, self.pose.residual
         )
 
+    @property
+    def is_cut_off(self) -> FrameMask:
+        """The frames in which the picture seems to end below the shoulders, shape (T,)."""
+        return find_cut_off_trunks(self.joints_2d, self.track.scores, self.header.video.size)
+
     @cached_property
-    def angle_error(self) -> Float[np.ndarray, "T J"]:
-        """The expected error of the angles at each joint, degrees, shape (T, J)."""
+    def expected_errors(self) -> dict[str, Float[np.ndarray, "T J"]]:
+        """The expected error of each of the `ANGLES` at each joint, degrees, shape (T, J)."""
         joints, residual, seen = self.joints_camera, self.pose.residual, self.seen.copy()
         if self.pose.feet is not None:
             # The flow carries a lost ankle, but its foot is only guessed.
             seen[:, len(METRO_14) :] &= ~self.carried[:, ANKLE_OF]
-        return estimate_angle_errors(joints, self.time, seen, residual, is_lifted=self.is_lifted)
+        # A trunk that is squeezed into the picture also displaces the hips and the knees.
+        seen[self.is_cut_off & self.in_image[:, NECK]] = False
+        return estimate_angle_errors(
+            joints, self.time, seen, residual, self.up, is_lifted=self.is_lifted
+        )
+
+    @property
+    def angle_error(self) -> Float[np.ndarray, "T J"]:
+        """The expected error of each joint's main angle, degrees, shape (T, J).
+
+        The main angle is a shoulder's elevation, the trunk's forward lean at the neck, and the
+        flexion elsewhere.
+        """
+        errors = self.expected_errors["flexion"].copy()
+        errors[:, SHOULDERS] = self.expected_errors["elevation"][:, SHOULDERS]
+        errors[:, NECK] = self.expected_errors["lean_forward"][:, NECK]
+        return errors
 
     @property
     def frames(self) -> Indices:
@@ -161,7 +181,7 @@ class Person:
 
     @property
     def uncertain(self) -> "pd.DataFrame":
-        """Which `angles` have a large `angle_error`. `angles.mask(uncertain)` leaves them out."""
+        """Which `angles` have a large expected error. `angles.mask(uncertain)` leaves them out."""
         return self._tabulate(self.find_uncertain_angles())
 
     def save(self, path: File) -> None:
@@ -207,6 +227,8 @@ class Person:
         """
         placed = copy(self)
         placed.camera_to_world = camera_to_world
+        # The errors of the leans depend on the vertical.
+        vars(placed).pop("expected_errors", None)
         placed.joints_camera = scale * self.joints_camera
         placed.initial_joints_camera = scale * self.initial_joints_camera
         return placed
@@ -229,18 +251,11 @@ class Person:
         is_known[HIPS] = True
 
         angles = {name: np.empty(is_given.shape, joints.dtype) for name in ANGLES}
-        for start in range(0, len(is_given), _BLOCK_FRAMES):
-            block = slice(start, start + _BLOCK_FRAMES)
+        for start in range(0, len(is_given), BLOCK_FRAMES):
+            block = slice(start, start + BLOCK_FRAMES)
             for name, values in joint_angles(mask_points(joints[block], is_known), self.up).items():
                 angles[name][block] = np.where(is_given[block], values, np.nan)
-        is_certain = self.angle_error <= MAX_CERTAIN_ERROR_DEG
-        for values in angles.values():
-            for joint in np.flatnonzero(np.isfinite(values).any(0)):
-                # A guessed limb may swing round. That must not add a turn to the certain values.
-                for part in is_certain[:, joint], ~is_certain[:, joint]:
-                    unwrapped = unwrap_degrees(np.where(part, values[:, joint], np.nan))
-                    values[part, joint] = unwrapped[part]
-        return angles
+        return {name: np.apply_along_axis(unwrap_degrees, 0, angles[name]) for name in ANGLES}
 
     def find_uncertain_angles(self) -> dict[str, JointMask]:
         """Find the angles that are given, but have a large expected error.
@@ -248,9 +263,11 @@ class Person:
         Returns:
             For each of the `ANGLES`, a mask of shape (T, J).
         """
-        is_certain = self.angle_error <= MAX_CERTAIN_ERROR_DEG
-        angles = self.compute_angles(self.joints_camera)
-        return {name: np.isfinite(values) & ~is_certain for name, values in angles.items()}
+        angles, errors = self.compute_angles(self.joints_camera), self.expected_errors
+        return {
+            name: np.isfinite(angles[name]) & ~(errors[name] <= MAX_CERTAIN_ERROR_DEG[name])
+            for name in ANGLES
+        }
 
     def _tabulate(self, angles: dict[str, np.ndarray]) -> "pd.DataFrame":
         # Export jobs need no tables, and should not wait for this import.

@@ -8,7 +8,10 @@ heatmaps have high peaks only on people. A clear person scores 0.6 to 0.8, and m
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.geometry.skeletons import MEDIAPIPE_33
+from flowpose.arrays import FrameMask, Points2D, Size
+from flowpose.geometry.frames import is_in_image
+from flowpose.geometry.skeletons import ANKLES, LIMBS, MEDIAPIPE_33, NECK
+from flowpose.geometry.vectors import norm, normalize
 
 # A pose below this score is doubtful, and its track does not follow it.
 MIN_SCORE = 0.22
@@ -31,6 +34,8 @@ _N_BEST_JOINTS = 6
 _TILT_COSINES, _TILT_WEIGHTS = (0.3, 0.8), (0.9, 1)
 # People turn away and are occluded, so a track is judged by this best fraction of its frames.
 BEST_FRACTION = 0.25
+# A trunk is about this fraction of a leg's length.
+_TRUNK_PER_LEG = 0.7
 
 
 def score_pose(presence: float, peaks: Float[np.ndarray, "35"]) -> float:
@@ -49,3 +54,30 @@ def weigh_tilt(up: Float[np.ndarray, "2"]) -> float:
     """Compute a factor for the score. `up` leads from the hips to the head, in px of the image."""
     cosine = np.cos(np.arctan2(up[0], -up[1]))
     return float(np.interp(cosine, _TILT_COSINES, _TILT_WEIGHTS))
+
+
+def find_cut_off_trunks(
+    joints: Points2D, scores: Float[np.ndarray, "T"] | None, size: Size
+) -> FrameMask:
+    """Find the frames in which the picture seems to show the legs, but not the shoulders.
+
+    If the picture ends at the chest, the landmark network often draws a small trunk and a head
+    into the belly, and calls them visible. But its heatmaps have no peaks there, so the score is
+    low. A low score has other causes, too. So the neck must also be within a trunk's length of the
+    edge that lies beyond it.
+
+    Args:
+        joints: METRO_14 or WITH_FEET in px of the video, shape (T, J, 2).
+        scores: The score of each pose, shape (T,). Other tools' poses have None, and count as sure.
+        size: The width and height of the video, px.
+
+    Returns:
+        A mask of shape (T,).
+    """
+    if scores is None:
+        return np.zeros(len(joints), bool)
+    neck, feet = joints[:, NECK], joints[:, ANKLES].mean(1)
+    leg = norm(np.diff(joints[:, LIMBS[0]], axis=1)).sum(1).max(1, keepdims=True)
+    beyond = neck + _TRUNK_PER_LEG * leg * normalize(neck - feet)
+    has_knees = is_in_image(joints[:, LIMBS[0, 1]], size).any(1)
+    return (scores < SURE_SCORE) & has_knees & ~is_in_image(beyond, size)

@@ -44,7 +44,9 @@ def summarise_people(people: Mapping[int, Person], header: FramesHeader) -> str:
 def list_caveats(person: Person) -> list[str]:
     """Say in a few sentences where a pose has gaps or doubts. Most poses have none."""
     edges, sentences = _find_edges(person.header), []
-    if person.track.doubt:
+    if person.is_cut_off[person.estimated].sum() > person.estimated.sum() / 2:
+        sentences.append("The shoulders seem to be outside the picture.")
+    elif person.track.doubt:
         sentences.append(f"This may be an animal or an object, because {person.track.doubt}.")
     if gaps := "; ".join(_list_gaps(person, edges)):
         sentences.append(f"{gaps.capitalize()}.")
