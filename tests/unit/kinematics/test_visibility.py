@@ -12,7 +12,9 @@ from walker import JointFlow, walker
 
 from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.exports.pose_formats import write_coco, write_openpose
+from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import COCO_17, LIMBS, NECK, WITH_FEET
+from flowpose.guided.world.ground import estimate_camera_to_world
 from flowpose.io.storage.pose_file import write_keypoints, write_pose
 from flowpose.kinematics.visibility import estimate_angle_errors
 from flowpose.people.join import _warn_of_unsure_poses
@@ -153,10 +155,12 @@ def test_a_side_plank_has_no_certain_lean_forward(roll):
 
 @pytest.mark.parametrize("bend", [-30, 20, 33])
 def test_a_side_bend_that_is_held_is_not_taken_for_lying_under_the_camera(bend):
-    joints, time = stand()
+    joints, _ = stand()
     joints = turn(joints, "y", 90)
     joints[:, 6:14] = turn(joints[:, 6:14] * [1, 1, 0], "z", bend)
-    leans = filmed(joints, time).angles.filter(like="lean").abs().max()
+    joints = joints[:, :14] * [1, 1, 0] + [0, 0, 4]
+    angles = joint_angles(joints, estimate_camera_to_world(joints)[1, :3])
+    leans = [abs(angles[name][0, NECK]) for name in ("lean_forward", "lean_right")]
     np.testing.assert_allclose(leans, [0, abs(bend)], atol=10)
 
 

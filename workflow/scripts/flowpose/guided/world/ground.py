@@ -250,8 +250,9 @@ class _Body:
         xz = _SUPPORT_FRACTION**2 * (mean(x * z) - mean_x * mean_z)
         errors = (zz * mean_x**2 - 2 * xz * mean_x * mean_z + xx * mean_z**2) / (xx * zz - xz**2)
         # It would be a coincidence if many joints were level in a direction that is not up.
-        # But it is none in the plane of a body that stands, so there only the feet count.
-        n_contacts[self.stands] = n_contacts[self.stands].clip(max=_N_STANDING_CONTACTS)
+        # But a body that stands and faces the camera is flat, too. A side bend makes its balance
+        # poor, and it would then seem to lie under a camera at the ceiling.
+        n_contacts *= ~np.outer(self.stands, np.abs(ups[:, 2]) > np.sin(_MAX_PITCH_RAD))
         return self.leg_weight * n_contacts / _N_STANDING_CONTACTS * _student(errors, dimensions=2)
 
     def is_upright(self, ups: Directions) -> FrameScores:
