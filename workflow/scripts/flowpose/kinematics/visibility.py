@@ -65,7 +65,8 @@ _MAX_CHANGE_DEG = 90
 # The error grows by this much if a bone of a leg, or of an arm, points at the camera. In between,
 # it follows these powers of the sine of the bone's tilt.
 _TILT_ERROR_DEG, _TILT_POWERS = np.array([[4], [22]]), np.array([[2], [4]])
-# A shoulder's angles suffer only if the upper arm points nearly straight at the camera.
+# A shoulder gets the arm's error only if the upper arm points nearly straight at the camera. This
+# is a precaution: our clips have hardly any such frames, and show no effect of smaller tilts.
 _SHOULDER_TILT_POWER = 12
 # The error grows by this much if the limb would look the same with another flexion.
 _AMBIGUITY_ERROR_DEG = 5
@@ -147,6 +148,7 @@ def estimate_angle_errors(
         errors[:, LIMBS[1, 0]] += _TILT_ERROR_DEG[1] * sines[:, 1, 0] ** _SHOULDER_TILT_POWER
         errors += _AMBIGUITY_ERROR_DEG * find_ambiguous_flexions(joints, time, seen)
     changes = _propagate_errors(joints, up, is_lifted=is_lifted)
+    # For knees and elbows, the terms above already stand for the view.
     changes["flexion"][:, LIMBS[:, 1]] = 0
     return {name: errors + change for name, change in changes.items()}
 
