@@ -1,17 +1,20 @@
-"""The overlay has the video's size and the main person's angles. No foot is below the ground."""
+"""The overlay has the video's size, and the main person's angles in labels that stay apart."""
 
+from collections import defaultdict
 from dataclasses import replace
+from itertools import combinations, product
 
 import numpy as np
 import pytest
 from page_content import read_data
-from puppet import black_video, filmed, squats
+from puppet import SIZE, black_video, filmed, squats
 
 from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.io.video.source import VideoSource
 from flowpose.viz import overlay
+from flowpose.viz.labels import Label, LabelLayout
 from flowpose.viz.page import draw_page
-from flowpose.viz.palette import SIDE_COLOURS
+from flowpose.viz.palette import BLACK, SIDE_COLOURS, measure_label
 
 
 @pytest.mark.parametrize(
@@ -37,18 +40,79 @@ def test_only_the_main_person_has_angles_and_they_are_at_their_joints(tmp_path, 
     confidence[:, WITH_FEET.index["l_ankle"]] = 0.1
     main, other = filmed(joints, time, confidence), filmed(joints[::-1] + [1, 0, 0], time)
     labels = []
-    monkeypatch.setattr(overlay, "draw_label", lambda _, *label: labels.append(label))
+    monkeypatch.setattr(LabelLayout, "draw", lambda _, image, own: labels.extend(own))
     video, header = VideoSource(black_video(tmp_path, main)), main.header.select(range(30, 31))
     overlay.write_overlay(tmp_path / "a.mp4", video, {5: other, 2: main}, header, title="")
-    angles = [label for label in labels if "°" in label[0]]
-    assert len(angles) == 6 and {label[0] for label in labels[:2]} == {"2", "5"}
-    names = [(side, joint) for side in ("right", "left") for joint in ("knee", "hip", "elbow")]
-    for (text, corner, text_px, colour, _), (side, joint) in zip(angles, names, strict=True):
+    angles = [label for label in labels if "°" in label.text]
+    assert {label.text for label in labels if "°" not in label.text} == {"2", "5"}
+    names = product(("hip", "knee", "elbow"), ("right", "left"))
+    for label, (joint, side) in zip(angles, names, strict=True):
         angle = main.angles[f"{side} {joint} flexion"].iloc[30]
-        assert text.rstrip("°?") == str(round(angle)) and colour == SIDE_COLOURS[side]
+        assert label.text.rstrip("°?") == f"{joint} {round(angle)}"
+        assert label.colour == SIDE_COLOURS[side]
         position = main.joints_2d[30, WITH_FEET.index[f"{side[0]}_{joint}"]]
-        assert np.abs(corner - position).max() < text_px
-    assert (angles[0][0], angles[3][0]) == ("90°", "90°?")
+        np.testing.assert_allclose(label.target, position, atol=0.01)
+    assert (angles[2].text, angles[3].text) == ("knee 90°", "knee 90°?")
+
+
+@pytest.fixture
+def boxes(monkeypatch):
+    """The left, top, right and bottom of the labels that are drawn, by their name and colour."""
+    drawn = defaultdict(list)
+
+    def record(image, text, corner, text_px, colour, size):
+        assert size >= measure_label(text, text_px)
+        drawn[text.split()[0], colour].append([*corner, *(corner + size)])
+
+    monkeypatch.setattr("flowpose.viz.labels.draw_label", record)
+    return drawn
+
+
+def check_apart_and_inside(boxes, size):
+    """Each label has a box in each frame, shape (T, 4)."""
+    for a, b in combinations(boxes, 2):
+        assert ((a[:, 2:] <= b[:, :2]) | (b[:, 2:] <= a[:, :2])).any(1).all()
+    assert boxes.min() >= 0 and (boxes[..., 2:] <= size).all()
+
+
+@pytest.mark.parametrize("x", [0, -1.2])
+def test_the_labels_of_a_squat_neither_overlap_nor_jump(tmp_path, boxes, x):
+    """Two people are in one place, in the middle or at an edge. Both knees are in one place too."""
+    joints, time = squats(1)
+    person = filmed(joints + [x, 0, 0], time)
+    video = VideoSource(black_video(tmp_path, person))
+    people = {1: person, 2: person}
+    overlay.write_overlay(tmp_path / "a.mp4", video, people, person.header, title="")
+    placed = np.array(list(boxes.values()))
+    assert placed.shape == (8, len(time), 4)
+    check_apart_and_inside(placed, SIZE)
+    # A label is 16 px high. It may pass another one on the way down, and again on the way up.
+    assert (np.abs(np.diff(placed, axis=1)).max(2) > 16).sum(1).max() <= 2
+
+
+def test_a_label_keeps_its_side_of_another_one_and_returns_when_there_is_room(boxes):
+    image, layout = np.zeros((200, 200, 3), np.uint8), LabelLayout()
+    for y in 101, 99, 101, 99, 30:
+        centres = {"fixed": (100, 100), "moved": (100, y)}
+        layout.draw(image, [Label(text, np.array(at), 12) for text, at in centres.items()])
+    assert [box[1] + 9 for box in boxes["moved", BLACK]] == [120, 120, 120, 120, 30]
+
+
+def test_labels_are_left_out_of_a_full_image(boxes):
+    labels = [Label(f"{n}", np.array([0, 0]), 12) for n in range(10, 40)]
+    LabelLayout().draw(np.zeros((40, 60, 3), np.uint8), labels)
+    assert 4 <= len(boxes) < 30
+    check_apart_and_inside(np.array(list(boxes.values())), (60, 40))
+
+
+@pytest.mark.parametrize("turns", range(4))
+def test_the_arc_goes_from_the_straight_limb_to_the_bent_one(turns):
+    """The thigh points down, and the shank to the left. Then the leg is turned by right angles."""
+    image, joints = np.zeros((101, 101, 3), np.uint8), np.array([[0.0, -40], [0, 0], [-40, 0]])
+    rotation = np.linalg.matrix_power([[0, 1], [-1, 0]], turns)
+    overlay._draw_arc(image, joints @ rotation + 50, 28, SIDE_COLOURS["left"])
+    x, y = (np.array([[-20, 20], [20, 20], [20, -20], [-20, -20]]) @ rotation + 50).T
+    assert image[y, x].any(1).tolist() == [True, False, False, False]
 
 
 def test_the_page_lifts_a_pose_only_while_it_is_below_the_ground(tmp_path):

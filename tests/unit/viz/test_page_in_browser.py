@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 import pytest
 from page_content import EPE, GREY, TITLE, draw_results, write_results
-from puppet import black_video, changed, filmed, squats
+from puppet import black_video, changed, filmed, puppet, squats
 from video_files import write_video
 
 from flowpose.geometry.skeletons import METRO_14
@@ -226,10 +226,63 @@ def slide_to(page, frame):
 def test_the_flows_follow_the_timeline(opened, walk):
     """The last flow is 0 in pair 1, and goes to the left in the others."""
     page = opened(walk, walk)
-    read = "panels.map(({canvas}) => canvas.getContext('2d').getImageData(80, 170, 1, 1).data[0])"
+    page.check("#whole")
+    # This is the pixel (80, 170) of each panel. A panel is in the middle of its canvas.
+    read = """panels.map(({canvas}) => {
+        const scale = Math.min(canvas.width / 320, canvas.height / 240);
+        const [x, y] = [canvas.width / 2 - 80 * scale, canvas.height / 2 + 50 * scale];
+        return canvas.getContext("2d").getImageData(x, y, 1, 1).data[0];
+    })"""
     for frame, red in ((1, 255), (2, 0)):
         slide_to(page, frame)
         assert page.evaluate(read) == pytest.approx([GREY, 255, red], abs=25)
+
+
+def locate_white(page):
+    """The centre and the height of the white pixels in the video, as fractions of its canvas."""
+    picture = page.locator("#picture canvas").screenshot()
+    red = cv2.imdecode(np.frombuffer(picture, np.uint8), 1)[..., 2]
+    y, x = np.nonzero(red > 248)
+    return x.mean() / red.shape[1], np.ptp(y) / len(red)
+
+
+def test_the_video_and_the_peaks_are_those_of_the_chosen_person(browser, tmp_path):
+    """Person 2 comes in frame 30, and bends the knees to 60 and 80 degrees while moving right.
+
+    In the video, person 2 is a white bar with a third of the picture's height.
+    """
+    time = np.arange(150) / 30
+    knee = np.repeat([60, 80], 60) * np.sin(np.pi * time[:120] / 2) ** 2
+    path_m = np.outer(time[:120] / 2 - 1, [1, 0, 0])[:, None] + [0, 0, 4]
+    first = filmed(puppet(np.zeros((150, 2)), 0) + [-2, 0, 4], time)
+    second = filmed(puppet(0, np.outer(knee, [1, 1])) + path_m, time[:120])
+    people = {1: first, 2: changed(second, header=first.header.select(range(30, 150)))}
+    images = np.zeros((150, 240, 320, 3), np.uint8)
+    for image, x in zip(images[30:], second.joints_2d[:, 2, 0].astype(int), strict=True):
+        image[85:165, x - 4 : x + 4] = 255
+    path, video = tmp_path / "a.html", write_video(tmp_path / "bar.mkv", images, "ffv1", fps=30)
+    draw_page(path, tmp_path / "a.mp4", people, first.header, VideoSource(video), title="")
+    page = browser.new_page(offline=True)
+    page.goto(path.as_uri())
+    page.wait_for_function("video.readyState >= 2")
+    rows = page.locator("#peaks tbody tr")
+    assert rows.first.inner_text().split("\t") == ["right", "0", "0", "–", "–"]
+    page.select_option("#person", "2")
+    assert rows.last.inner_text().replace("?", "").split("\t")[3:] == ["70° ± 14°", "70°"]
+    assert page.evaluate("angleCharts.at(-1).lines[0].peaks.map(({row}) => row)") == [60, 120]
+
+    page.uncheck("#show-after")
+    for frame in 45, 135:
+        slide_to(page, frame)
+        x, height = locate_white(page)
+        assert x == pytest.approx(0.5, abs=0.1) and 0.65 < height < 0.95
+    page.check("#whole")
+    x, height = locate_white(page)
+    assert x > 0.55 and height < 0.35
+
+    assert "4 to 8°" in page.inner_text("#peaks") and "Click or drag" not in page.inner_text("body")
+    page.click("#curve-help summary")
+    assert "Click or drag" in page.inner_text("body")
 
 
 def count_people(page):
@@ -311,8 +364,9 @@ def test_a_page_without_people_explains_neither_the_3d_view_nor_the_curves(brows
     draw_page(path, tmp_path / "a.mp4", {}, pose.header, video, title="empty")
     page = browser.new_page(offline=True)
     page.goto(path.as_uri())
+    page.click("#views-help summary")
     text = page.inner_text("body")
-    assert "flowpose" in text and "3D" not in text
+    assert "flowpose" in text and "3D" not in text and "peaks" not in text
     assert is_hidden(page, "#space-help") and is_hidden(page, "#curve-help")
 
 
@@ -336,6 +390,7 @@ def test_the_angles_and_the_links_follow_the_shots_until_somebody_is_picked(brow
         slide_to(page, t)
         assert page.get_attribute("#own-links a", "href") == links[number]
         assert "not seen" not in page.inner_text("#curves") and count_people(page) == 1
+    page.click("#curve-help summary")
     text = page.inner_text("body")
     assert "3 shots" in text and page.inner_text("#links a") == "shots.csv"
     assert (
@@ -343,6 +398,7 @@ def test_the_angles_and_the_links_follow_the_shots_until_somebody_is_picked(brow
     )
     slide_to(page, 90)
     assert "Nobody" in page.inner_text("#about") and is_hidden(page, "#curve-help")
+    assert is_hidden(page, "#peaks")
     page.click("#tracks", position={"x": 30, "y": 22})
     slide_to(page, 60)
     assert "person 2" in page.inner_text("#about") and "not seen" in page.inner_text("#curves")

@@ -3,20 +3,28 @@
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Mapping
 from functools import lru_cache
-from itertools import combinations, repeat
+from itertools import combinations, product, repeat
 from typing import TYPE_CHECKING
 
 import numpy as np
 from jaxtyping import Float
+from scipy.ndimage import gaussian_filter1d
 
 from flowpose.arrays import Box, File, Pixels, Points2D, RgbImage, Size
-from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, is_in_image
+from flowpose.geometry.frames import (
+    CropTransform,
+    FramesHeader,
+    VideoInfo,
+    frame_interval,
+    is_in_image,
+)
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
-from flowpose.geometry.skeletons import FLOW_BONES, HIPS, METRO_14, WITH_FEET
-from flowpose.geometry.vectors import mask_points, person_height
+from flowpose.geometry.skeletons import FLOW_BONES, HEAD, HIPS, METRO_14, NECK, WITH_FEET
+from flowpose.geometry.vectors import mask_points, normalize, person_height
 from flowpose.io.video.encoding import compute_slowdown, create_video
 from flowpose.io.video.source import VideoSource
 from flowpose.people.person import Person
+from flowpose.viz.labels import Label, LabelLayout
 from flowpose.viz.palette import COLOURS, SIDE_COLOURS, WHITE, draw_label, draw_lines, encode_png
 
 if TYPE_CHECKING:
@@ -30,6 +38,13 @@ _N_MOMENTS = 3
 _TEXT_OF_IMAGE, _MIN_TEXT_PX = 1 / 80, 11
 # That of an angle stays between these fractions of its person's height.
 _TEXT_OF_PERSON = 1 / 24, 1 / 16
+# The label of an angle is beside the body. The distance from its joint to its centre is this many
+# heights of its text, along x and y. A label is wider than high.
+_LABEL_DISTANCE = np.array([7, 4])
+# A label follows its joint smoothed by this much, so that it can be read while the limb swings.
+_LABEL_SIGMA_S = 0.25
+# The radius of an angle's arc in heights of its text, and the number of points on the arc.
+_ARC_RADIUS, _N_ARC_POINTS = 1.8, 12
 _LEGEND = {"truth": "ground truth", "before": "initial estimate"}
 # Frames are skipped as long as the playback keeps this rate, which looks fluid.
 _MIN_PLAYBACK_HZ = 24
@@ -39,11 +54,9 @@ _LINE_WIDTH_FRACTION = 1 / 120
 # Each foot is a triangle.
 _FEET = zip(*map(WITH_FEET.sides, ("ankle", "heel", "toe")), strict=True)
 BONES = np.array([HIPS, *FLOW_BONES, *(bone for foot in _FEET for bone in combinations(foot, 2))])
-# The flexion is written at these joints.
-_ANGLE_JOINTS = {
-    side: [WITH_FEET.index[f"{side[0]}_{joint}"] for joint in ("knee", "hip", "elbow")]
-    for side in ("right", "left")
-}
+# The flexion is written at these joints. It is the angle between a bone that ends at the joint, and
+# one that begins there. Each entry has the first bone's start, and the second bone's end.
+_FLEXIONS = {"hip": ("shoulder", "knee"), "knee": ("hip", "ankle"), "elbow": ("shoulder", "wrist")}
 
 
 def list_bones(person: Person) -> list[tuple[int, int, str]]:
@@ -192,10 +205,10 @@ class _Crowd:
         evaluation: "Evaluation | None" = None,
     ) -> None:
         self.text_px = max(_MIN_TEXT_PX, round(_TEXT_OF_IMAGE * max(size)))
-        self._people = people
+        self._people, self._layout = people, LabelLayout()
         self._skeletons = {n: Skeletons(people[n], frames, size, evaluation) for n in people}
-        self._get_labels = lru_cache(maxsize=1)(
-            lambda number: _AngleLabels(people[number], self._skeletons[number], self.text_px)
+        self._get_angles = lru_cache(maxsize=1)(
+            lambda number: _Angles(people[number], self._skeletons[number], self.text_px)
         )
         self._present: list[list[int]] = [[] for _ in frames]
         for number in sorted(people, reverse=True):
@@ -204,27 +217,29 @@ class _Crowd:
 
     def draw(self, image: RgbImage, t: int) -> None:
         """Draw the t-th frame. The person with the lowest number is on top, and has angles."""
+        labels: list[Label] = []
         for number in self._present[t]:
             person, own = self._people[number], self._skeletons[number]
             row = t - own.rows.start
             joints, visible = own.joints[row], own.visible[row]
+            if number == self._present[t][-1]:
+                labels += self._get_angles(number).draw_arcs(image, row)
             if visible.any():
                 _draw_skeleton(image, mask_points(joints, visible), list_bones(person))
             if visible.any() and (len(self._people) > 1 or not person.sure):
-                top = joints[visible][joints[visible, 1].argmin()] - (0, 3 * self.text_px)
-                draw_label(image, format_label(number, person), top, self.text_px)
-            if number == self._present[t][-1]:
-                self._get_labels(number).draw(image, row)
-            for line, series in enumerate(own.thin if "truth" in own.thin else (), 1):
+                centre = np.nan_to_num(joints[HEAD]) - (0, 2 * self.text_px)
+                labels.append(Label(format_label(number, person), centre, self.text_px))
+            for line, series in enumerate(own.thin if "truth" in own.thin else ()):
                 thin, colour = own.thin[series][row], COLOURS[series]
                 draw_lines(image, thin[[HIPS, *FLOW_BONES]], colour, self.text_px / 11)
                 draw_lines(image, thin[:, None], colour, self.text_px / 3)
-                corner = 0, len(image) - 1.5 * self.text_px * line
-                draw_label(image, _LEGEND[series], corner, self.text_px, colour)
+                centre = np.array([0, len(image) - 2 * self.text_px * line])
+                labels.insert(0, Label(_LEGEND[series], centre, self.text_px, colour))
+        self._layout.draw(image, labels)
 
 
-class _AngleLabels:
-    """Writes a person's flexions beside their joints. An uncertain one has a question mark."""
+class _Angles:
+    """Shows a person's flexions, each by an arc at its joint and a label beside the body."""
 
     def __init__(self, person: Person, skeletons: Skeletons, text_px: int) -> None:
         self._time, self._skeletons = person.time, skeletons
@@ -232,21 +247,47 @@ class _AngleLabels:
         self._uncertain = person.find_uncertain_angles()["flexion"]
         limits = np.nan_to_num(person_height(skeletons.joints)) * np.array(_TEXT_OF_PERSON)
         self._text_px = max(_MIN_TEXT_PX, round(np.clip(text_px, *limits)))
-        # In a view from the side, two joints can be in one place. So their labels point apart.
-        x = {side: np.nansum(skeletons.joints[:, own, 0]) for side, own in _ANGLE_JOINTS.items()}
-        self._side_on_left = "right" if x["right"] < x["left"] else "left"
 
-    def draw(self, image: RgbImage, row: int) -> None:
-        own, text_px = self._skeletons, self._text_px
+        sigma = _LABEL_SIGMA_S / frame_interval(skeletons.time)
+        self._steady = gaussian_filter1d(np.nan_to_num(skeletons.joints), sigma, axis=0)
+        # In a view from the side, two joints can be in one place. So the labels of the right and
+        # the left joints are on opposite sides of the trunk, and keep them if the person turns.
+        trunk = self._steady[:, NECK] - self._steady[:, HIPS].mean(1)
+        across = np.nan_to_num(normalize(trunk[:, ::-1] * (1, -1)))
+        right, left = self._steady[:, HIPS].swapaxes(0, 1)
+        sign = np.copysign(1, np.vdot(right - left, across))
+        self._to_right = sign * across * _LABEL_DISTANCE * self._text_px
+
+    def draw_arcs(self, image: RgbImage, row: int) -> list[Label]:
+        """Draw the arcs of a frame, and return their labels. An uncertain angle gets a "?"."""
+        own, text_px, labels = self._skeletons, self._text_px, []
         t = np.abs(self._time - own.time[row]).argmin()
-        for side, joints in _ANGLE_JOINTS.items():
-            to_left = side == self._side_on_left
-            offset = text_px * np.array([-0.5 if to_left else 0.5, -0.75])
-            for joint in joints:
-                if own.visible[row, joint] and np.isfinite(angle := self._flexion[t, joint]):
-                    text = f"{round(angle)}°{'?' if self._uncertain[t, joint] else ''}"
-                    corner = own.joints[row, joint] + offset
-                    draw_label(image, text, corner, text_px, SIDE_COLOURS[side], to_left)
+        joints = mask_points(own.joints[row], own.visible[row])
+        for (name, ends), (side, sign) in product(_FLEXIONS.items(), (("right", 1), ("left", -1))):
+            start, joint, end = (
+                WITH_FEET.index[f"{side[0]}_{n}"] for n in (ends[0], name, ends[1])
+            )
+            if own.visible[row, joint] and np.isfinite(angle := self._flexion[t, joint]):
+                colour = SIDE_COLOURS[side]
+                _draw_arc(image, joints[[start, joint, end]], _ARC_RADIUS * text_px, colour)
+                text = f"{name} {round(angle)}°{'?' if self._uncertain[t, joint] else ''}"
+                centre = self._steady[row, joint] + sign * self._to_right[row]
+                labels.append(Label(text, centre, text_px, colour, joints[joint], f"{name} 100°?"))
+        return labels
+
+
+def _draw_arc(image: RgbImage, joints: Pixels, radius: float, colour: str) -> None:
+    """Draw the flexion at the middle one of three joints. Nothing is drawn if a joint is NaN.
+
+    As on a goniometer, a line continues the first bone, and the arc goes from there to the second.
+    """
+    x, y = np.diff(joints, axis=0).T
+    directions = np.linspace(*np.unwrap(np.arctan2(y, x)), _N_ARC_POINTS)
+    arc = joints[1] + radius * np.column_stack([np.cos(directions), np.sin(directions)])
+    lines = np.stack([np.vstack([joints[1], arc[:-1]]), arc], axis=1)
+    width = max(1, round(radius / 16))
+    draw_lines(image, lines, WHITE, width + 2)
+    draw_lines(image, lines, colour, width)
 
 
 def _resample_joints(

@@ -13,7 +13,7 @@ from urllib.parse import quote
 import numpy as np
 
 from flowpose import __version__
-from flowpose.arrays import Angle, File, FrameMask
+from flowpose.arrays import Angle, File
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import METRO_14
@@ -31,6 +31,7 @@ from flowpose.viz.palette import (
     get_person_colour,
     render_colour_wheel,
 )
+from flowpose.viz.peaks import find_peaks, find_seen_angles
 from flowpose.viz.summary import list_caveats, summarise_people
 
 if TYPE_CHECKING:
@@ -187,7 +188,7 @@ def _collect_person(
         "hidden": [np.flatnonzero(~row).tolist() for row in person.seen],
         "carried": [np.flatnonzero(row).tolist() for row in person.carried],
         "bones": list_bones(person),
-        "angles": _group_angles(angles, name_angles(person.find_uncertain_angles())),
+        "angles": _group_angles(angles, person),
     }
 
 
@@ -218,9 +219,13 @@ def _to_list(values: np.ndarray, digits: int) -> list:
 
 
 def _group_angles(
-    angles: Mapping[str, Mapping[str, Angle]], uncertain: Mapping[str, FrameMask]
+    angles: Mapping[str, Mapping[str, Angle]], person: Person
 ) -> dict[str, list[dict]]:
-    """Group the curves of all series by chart title. Left and right share a chart."""
+    """Group the curves of all series by chart title. Left and right share a chart.
+
+    The refined curves also get their peaks, each as a list of the fields of a `Peak`.
+    """
+    uncertain, seen = name_angles(person.find_uncertain_angles()), find_seen_angles(person.seen)
     charts: dict[str, list[dict]] = {}
     for name, series in product(angles["after"], angles):
         if np.isfinite(angle := angles[series][name]).any():
@@ -229,5 +234,8 @@ def _group_angles(
             line["values"] = _to_list(angle, 1)
             if series != "truth":
                 line["uncertain"] = uncertain[name].astype(int).tolist()
+            if series == "after":
+                peaks = find_peaks(np.where(seen[name], angle, np.nan), uncertain[name])
+                line["peaks"] = _to_list(np.array(peaks), 1)
             charts.setdefault(name.removeprefix(side).strip().capitalize(), []).append(line)
     return charts

@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 from jaxtyping import UInt8
 
-from flowpose.arrays import Flow, Pixels, RgbImage
+from flowpose.arrays import Flow, Pixels, RgbImage, Size
 
 BLACK = "#000000"
 BLUE = "#0072B2"
@@ -74,19 +74,28 @@ def draw_lines(image: RgbImage, lines: Pixels, colour: str, width: float) -> Non
         cv2.line(image, ends[0], ends[-1], to_rgb(colour), thickness, cv2.LINE_AA, _SUBPIXEL_BITS)
 
 
+def measure_label(text: str, text_px: int) -> Size:
+    """Measure the width and the height of the box that `draw_label` needs for a text, px."""
+    width = cv2.getTextSize((0, 0), text, (0, 0), cv2.FontFace("sans"), text_px, _BOLD)[2]
+    return width + text_px // 2, round(1.5 * text_px)
+
+
 def draw_label(
     image: RgbImage,
     text: str,
     corner: Sequence[float] | Pixels,
     text_px: int,
     colour: str = BLACK,
-    extends_left: bool = False,
+    size: Size | None = None,
 ) -> None:
-    """Write a text into a coloured box at an upper corner in px. The box stays in the image."""
-    font = cv2.FontFace("sans"), text_px, _BOLD
-    size = cv2.getTextSize((0, 0), text, (0, 0), *font)[2] + text_px // 2, round(1.5 * text_px)
-    corner = np.subtract(corner, (extends_left * size[0], 0))
-    x, y = corner.clip(0, np.subtract(image.shape[1::-1], size).clip(0)).astype(int).tolist()
+    """Write a text into a coloured box, which stays in the image.
+
+    Args:
+        corner: The upper left corner of the box, px.
+        size: The size of the box, px. By default, the box fits the text.
+    """
+    font, size = (cv2.FontFace("sans"), text_px, _BOLD), size or measure_label(text, text_px)
+    x, y = np.clip(corner, 0, np.subtract(image.shape[1::-1], size).clip(0)).astype(int).tolist()
     image[y : y + size[1], x : x + size[0]] = to_rgb(colour)
     ink = to_rgb(BLACK if colour == ORANGE else WHITE)
     cv2.putText(image, text, (x + text_px // 4, y + round(1.1 * text_px)), ink, *font)

@@ -1,0 +1,65 @@
+"""The peaks of an angle: one for each repetition, and none from noise, gaps or hidden limbs."""
+
+import numpy as np
+import pytest
+from page_content import read_data
+from puppet import black_video, filmed, squats
+
+from flowpose.geometry.skeletons import WITH_FEET
+from flowpose.io.video.source import VideoSource
+from flowpose.viz.page import draw_page
+from flowpose.viz.peaks import Peak, find_peaks
+
+
+def find_rows(angle, uncertain=()):
+    """The frames of the peaks, given the frames that are uncertain."""
+    mask = np.isin(range(len(angle)), uncertain)
+    return [peak.row for peak in find_peaks(np.array(angle, float), mask)]
+
+
+def test_a_stride_has_one_peak_with_the_range_from_its_lower_minimum():
+    """The knee bends to 40 degrees in the stance. The curve begins and ends in a swing."""
+    angle = np.array([80.0, 10, 40, 15, 90, 5, 40, 15, 100, 20, 40, 15, 95])
+    peaks = find_peaks(angle, np.arange(13) == 8)
+    assert peaks == [Peak(4, 90, 85, uncertain=False), Peak(8, 100, 95, uncertain=True)]
+
+
+@pytest.mark.parametrize(
+    ("angle", "rows"),
+    [
+        pytest.param([20, 29, 12, 30, 11, 20], [], id="held"),
+        pytest.param([10, 160, 150, 165, 150], [], id="reached and held"),
+        pytest.param([10, 90, 75, 90, 10], [1], id="a dip between equal maxima"),
+        pytest.param([-40, -15, -40], [1], id="small and negative"),
+        pytest.param([10, 80, np.nan, 80, 10, 90, 10], [5], id="a gap at the top"),
+        pytest.param([10, np.nan, 90, 91, 90, np.nan, 10], [], id="held between gaps"),
+        pytest.param([np.nan, np.nan], [], id="never seen"),
+        pytest.param([90], [], id="one frame"),
+    ],
+)
+def test_a_peak_needs_a_rise_and_a_fall(angle, rows):
+    assert find_rows(angle) == rows
+
+
+def test_an_uncertain_angle_must_rise_and_fall_further():
+    assert find_rows([20, 50, 20]) == [1]
+    assert find_rows([20, 50, 20], uncertain=[1]) == find_rows([20, 50, 20], uncertain=[0]) == []
+    assert find_rows([20, 70, 20], uncertain=[1]) == [1]
+    (peak,) = find_peaks(np.array([10.0, 70, 20]), np.array([True, False, False]))
+    assert peak.uncertain
+
+
+def test_the_page_has_no_peak_of_a_hidden_limb(tmp_path):
+    """The left ankle is hidden in the first of two squats, and the right toe in the second."""
+    joints, time = squats(2)
+    confidence = np.ones(joints.shape[:2])
+    confidence[:60, WITH_FEET.index["l_ankle"]] = confidence[60:, WITH_FEET.index["r_toe"]] = 0.1
+    person, page = filmed(joints, time, confidence), tmp_path / "page.html"
+    video = VideoSource(black_video(tmp_path, person))
+    draw_page(page, tmp_path / "page.mp4", {1: person}, person.header, video, title="")
+    charts = read_data(page)["people"][0]["angles"]
+    right, left = ([peak[:3] for peak in line["peaks"]] for line in charts["Knee flexion"])
+    np.testing.assert_allclose(right, [[30, 90, 90], [90, 90, 90]], atol=0.5)
+    np.testing.assert_allclose(left, [[90, 90, 90]], atol=0.5)
+    assert all(peak[0] < 60 for peak in charts["Ankle dorsiflexion"][0]["peaks"])
+    assert [line["peaks"] for line in charts["Elbow flexion"]] == [[], []]

@@ -1,0 +1,107 @@
+"""The peaks of a joint angle over time, such as the deepest point of each squat.
+
+The page marks the peaks on the curve, and has their mean in a table. They are not gait events.
+"""
+
+from typing import NamedTuple
+
+import numpy as np
+
+from flowpose.arrays import Angle, FrameMask, JointMask
+from flowpose.geometry.interpolation import find_runs
+from flowpose.geometry.joint_angles import ANGLES, name_angles
+from flowpose.geometry.skeletons import ANKLES, LIMBS, WITH_FEET
+
+# Before a peak, the angle rises by at least this much, and after it, it falls by as much. In a held
+# posture, the noise stays below this value.
+_MIN_PROMINENCE_DEG = 20
+# The rise and the fall also cover this fraction of the curve's range. So a knee has one peak in
+# each stride, in the swing, and its smaller bend in the stance does not lower the mean.
+_MIN_PROMINENCE_OF_RANGE = 0.5
+# If the peak or a minimum beside it is uncertain, the rise or the fall must reach this instead.
+_MIN_UNCERTAIN_PROMINENCE_DEG = 40
+
+
+class Peak(NamedTuple):
+    """A maximum of an angle.
+
+    Attributes:
+        row: The index of its frame in the curve.
+        angle: Its value, degrees.
+        range: Its height above the lower of the two minima beside it, degrees.
+        uncertain: Whether the angle is uncertain at the peak, or at that minimum.
+    """
+
+    row: int
+    angle: float
+    range: float
+    uncertain: bool
+
+
+def find_seen_angles(seen: JointMask) -> dict[str, FrameMask]:
+    """Find the frames in which an angle's joint and the next joint along the limb are seen.
+
+    In the other frames, the limb is only guessed. It may swing freely, so its peaks can be false.
+
+    Args:
+        seen: `Person.seen`, shape (T, J).
+
+    Returns:
+        A mask of shape (T,) for each name of `name_angles`.
+    """
+    both = seen.copy()
+    both[:, LIMBS[:, :-1]] &= seen[:, LIMBS[:, 1:]]
+    if seen.shape[1] == len(WITH_FEET):
+        both[:, ANKLES] &= seen[:, WITH_FEET.sides("toe")]
+    return name_angles(dict.fromkeys(ANGLES, both))
+
+
+def find_peaks(angle: Angle, uncertain: FrameMask) -> list[Peak]:
+    """Find the prominent maxima of an angle.
+
+    For example, a knee that bends from 10 to 90 degrees and straightens again has one peak. The
+    knee has none if it stays bent, or if the curve has a gap around 90 degrees.
+
+    Unlike `scipy.signal.find_peaks`, this search gives one peak for two maxima of the same height
+    with a small dip between them, and it does not wait for a slow import.
+
+    Args:
+        angle: Degrees, shape (T,). NaN marks a gap, which no rise and no fall may span.
+        uncertain: The frames in which the angle is uncertain, shape (T,).
+
+    Returns:
+        The peaks in the order of time.
+
+    Example:
+        >>> find_peaks(np.array([10.0, 50, 90, 50, 20, 60]), np.zeros(6, bool))
+        [Peak(row=2, angle=90.0, range=80.0, uncertain=False)]
+    """
+    is_known = np.isfinite(angle)
+    if not is_known.any():
+        return []
+    least = np.where(uncertain, _MIN_UNCERTAIN_PROMINENCE_DEG, _MIN_PROMINENCE_DEG)
+    prominence = np.maximum(least, _MIN_PROMINENCE_OF_RANGE * np.ptp(angle[is_known]))
+    peaks = []
+    for run in find_runs(is_known):
+        turns = [run.start + t for t in _find_turns(angle[run].tolist(), prominence[run].tolist())]
+        for before, row, after in zip(turns[::2], turns[1::2], turns[2::2], strict=False):
+            lowest = before if angle[before] < angle[after] else after
+            top, bottom = angle[[row, lowest]].tolist()
+            peaks.append(Peak(row, top, top - bottom, bool(uncertain[[row, lowest]].any())))
+    return peaks
+
+
+def _find_turns(values: list[float], prominence: list[float]) -> list[int]:
+    """List the indices of a minimum, a maximum, a minimum and so on.
+
+    Two neighbours in this list differ by at least the `prominence` of both.
+    """
+    turns, direction = [0], -1
+    for index, value in enumerate(values):
+        progress = direction * (value - values[turns[-1]])
+        if progress > 0:
+            turns[-1] = index
+        elif -progress >= max(prominence[index], prominence[turns[-1]]):
+            turns.append(index)
+            direction = -direction
+    return turns
