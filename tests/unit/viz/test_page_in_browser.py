@@ -157,6 +157,8 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
     assert page.locator("#curves span").first.inner_text() == "right 90°"
     page.evaluate("video.play()")
     page.wait_for_function("parseFloat(document.querySelector('output').value) > 1.2")
+    # A video that plays on would slow down all later tests.
+    page.close()
     assert not errors
 
 
@@ -241,7 +243,8 @@ def test_the_flows_follow_the_timeline(opened, walk):
 def locate_white(page):
     """The centre and the height of the white pixels in the video, as fractions of its canvas."""
     picture = page.locator("#picture canvas").screenshot()
-    red = cv2.imdecode(np.frombuffer(picture, np.uint8), 1)[..., 2]
+    # The edge of a screenshot can have a line of the white page.
+    red = cv2.imdecode(np.frombuffer(picture, np.uint8), 1)[2:-2, 2:-2, 2]
     y, x = np.nonzero(red > 248)
     return x.mean() / red.shape[1], np.ptp(y) / len(red)
 
@@ -268,7 +271,7 @@ def test_the_video_and_the_peaks_are_those_of_the_chosen_person(browser, tmp_pat
     rows = page.locator("#peaks tbody tr")
     assert rows.first.inner_text().split("\t") == ["right", "0", "0", "–", "–"]
     page.select_option("#person", "2")
-    assert rows.last.inner_text().replace("?", "").split("\t")[3:] == ["70° ± 14°", "70°"]
+    assert rows.last.inner_text().split("\t") == ["left", "2", "0", "70° ± 14°", "70°"]
     assert page.evaluate("angleCharts.at(-1).lines[0].peaks.map(({row}) => row)") == [60, 120]
 
     page.uncheck("#show-after")

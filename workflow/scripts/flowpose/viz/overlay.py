@@ -44,7 +44,7 @@ _LABEL_DISTANCE = np.array([7, 4])
 # A label follows its joint smoothed by this much, so that it can be read while the limb swings.
 _LABEL_SIGMA_S = 0.25
 # The radius of an angle's arc in heights of its text, and the number of points on the arc.
-_ARC_RADIUS, _N_ARC_POINTS = 1.8, 12
+_ARC_RADIUS, _N_ARC_POINTS = 1.8, 8
 _LEGEND = {"truth": "ground truth", "before": "initial estimate"}
 # Frames are skipped as long as the playback keeps this rate, which looks fluid.
 _MIN_PLAYBACK_HZ = 24

@@ -69,9 +69,9 @@ def draw_lines(image: RgbImage, lines: Pixels, colour: str, width: float) -> Non
         width: The width of a line or the diameter of a dot, px.
     """
     drawable = lines[(np.abs(lines) < _MAX_COORDINATE_PX).all((1, 2))]
+    rgb, thickness = to_rgb(colour), max(1, round(width))
     for ends in (2**_SUBPIXEL_BITS * drawable).round().astype(int).tolist():
-        thickness = max(1, round(width))
-        cv2.line(image, ends[0], ends[-1], to_rgb(colour), thickness, cv2.LINE_AA, _SUBPIXEL_BITS)
+        cv2.line(image, ends[0], ends[-1], rgb, thickness, cv2.LINE_AA, _SUBPIXEL_BITS)
 
 
 def measure_label(text: str, text_px: int) -> Size:
