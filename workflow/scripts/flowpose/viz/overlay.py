@@ -233,7 +233,7 @@ class _Crowd:
                 thin, colour = own.thin[series][row], COLOURS[series]
                 draw_lines(image, thin[[HIPS, *FLOW_BONES]], colour, self.text_px / 11)
                 draw_lines(image, thin[:, None], colour, self.text_px / 3)
-                centre = np.array([0, len(image) - 2 * self.text_px * line])
+                centre = np.array([0.0, len(image) - 2 * self.text_px * line])
                 labels.insert(0, Label(_LEGEND[series], centre, self.text_px, colour))
         self._layout.draw(image, labels)
 
@@ -264,9 +264,7 @@ class _Angles:
         t = np.abs(self._time - own.time[row]).argmin()
         joints = mask_points(own.joints[row], own.visible[row])
         for (name, ends), (side, sign) in product(_FLEXIONS.items(), (("right", 1), ("left", -1))):
-            start, joint, end = (
-                WITH_FEET.index[f"{side[0]}_{n}"] for n in (ends[0], name, ends[1])
-            )
+            start, end, joint = (WITH_FEET.index[f"{side[0]}_{part}"] for part in (*ends, name))
             if own.visible[row, joint] and np.isfinite(angle := self._flexion[t, joint]):
                 colour = SIDE_COLOURS[side]
                 _draw_arc(image, joints[[start, joint, end]], _ARC_RADIUS * text_px, colour)
