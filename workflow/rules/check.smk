@@ -19,7 +19,7 @@ rule check:
         sequences=lambda w: {
             name: {
                 "video": item.video,
-                "settings": item.select("fps", "frames", "crop"),
+                "settings": item.select("fps", "rotate", "frames", "crop"),
                 "flow_bytes": estimate_flow_bytes(dataset, name),
             }
             for name, item in dataset.sequences.items()

@@ -3,6 +3,7 @@
 from contextlib import ExitStack
 
 from flowpose.io.storage.flow_file import open_flows
+from flowpose.io.video.rotation import rotate_video
 from flowpose.io.video.source import VideoSource
 from flowpose.people.person import read_person
 from flowpose.viz.evaluation import read_evaluation
@@ -17,8 +18,9 @@ with job(snakemake), ExitStack() as stack:
     inputs, contents = snakemake.input, {"title": snakemake.params.title}
     person = read_person(inputs.before, inputs.keypoints, inputs.after)
     people, header = {person.track.person or 1: person}, person.header
-    fps = read_settings(inputs.estimator)["fps"]
-    video = VideoSource(inputs.video, snakemake.threads, fps, progress(snakemake, "frame"))
+    values = read_settings(inputs.estimator)
+    file = rotate_video(inputs.video, values["rotate"])
+    video = VideoSource(file, snakemake.threads, values["fps"], progress(snakemake, "frame"))
     if inputs.get("flow"):
         files = {"flow before": inputs.initial_flow, "flow after": inputs.flow}
         if inputs.initial_flow == inputs.flow:

@@ -4,13 +4,15 @@ from flowpose.io.storage.atomic import write_text
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.frame_extraction import write_frames
 from flowpose.io.video.frame_selection import select_used
+from flowpose.io.video.rotation import rotate_video
 from flowpose.people.sources.files import read_files
 from flowpose.stages.extract_frames import extract_frames
 from jobs import get_sources, get_video_settings, job, progress, read_settings
 
 with job(snakemake) as provenance:
     inputs, values = snakemake.input, read_settings(snakemake.input.settings)
-    video, settings, threads = inputs.video, get_video_settings(values), snakemake.threads
+    settings, threads = get_video_settings(values), snakemake.threads
+    video = rotate_video(inputs.video, settings.rotate)
     used = select_used(video, probe_video(video, threads, settings.fps), settings.frames)
     sources = get_sources(inputs, values["formats"])
     frames = extract_frames(

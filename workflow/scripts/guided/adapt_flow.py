@@ -4,6 +4,7 @@ from flowpose.flow.networks.opening import open_estimator
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import read_pose
+from flowpose.io.video.rotation import rotate_video
 from flowpose.settings import FlowSettings
 from flowpose.stages.adapt_flow import GuidedFlow
 from jobs import get_cache, get_device, job, keep_freed_memory, progress, read_settings, timed
@@ -13,13 +14,13 @@ keep_freed_memory()
 
 with job(snakemake) as provenance, open_flows(inputs.flow) as flows:
     flow, weights = FlowSettings(**read_settings(inputs.network)), inputs.get("weights") or None
-    header = read_header(inputs.frames)
+    header, values = read_header(inputs.frames), read_settings(inputs.estimator)
     stage = GuidedFlow(
-        inputs.video,
+        rotate_video(inputs.video, values["rotate"]),
         header,
         [(header, read_pose(inputs.pose))],
         flow,
-        fps=read_settings(inputs.estimator)["fps"],
+        fps=values["fps"],
         initial=flows.results,
         is_dis=snakemake.params.starts_from_dis,
     )

@@ -2,6 +2,7 @@
 
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import write_initial_estimate
+from flowpose.io.video.rotation import rotate_video
 from flowpose.people.join import assemble_estimates
 from flowpose.people.sources.files import read_files
 from jobs import get_sources, get_video_settings, job, progress, read_settings
@@ -17,7 +18,7 @@ with job(snakemake) as provenance:
         found.get("pose"),
         get_video_settings(values | read_settings(inputs.height)),
         header=header,
-        video=inputs.video,
+        video=rotate_video(inputs.video, values["rotate"]),
         calibrated_size=tuple(size) if size else None,
         progress=progress(snakemake, "frame"),
     )

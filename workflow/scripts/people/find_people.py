@@ -1,6 +1,7 @@
 """Find everybody in the video."""
 
 from flowpose.io.storage.people_file import write_people
+from flowpose.io.video.rotation import rotate_video
 from flowpose.people.sources.tracker import find_people
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.viz.overview import draw_people
@@ -11,8 +12,9 @@ with job(snakemake) as provenance, print_to_log(snakemake):
     inputs, output = snakemake.input, snakemake.output
     values = read_settings(inputs.settings)
     settings = get_video_settings(values)
+    video = rotate_video(inputs.video, settings.rotate)
     people = find_people(
-        inputs.video,
+        video,
         MediaPipe(inputs.detector, inputs.landmarks, snakemake.threads),
         settings,
         allow_nobody=values["allow_nobody"],
@@ -20,4 +22,4 @@ with job(snakemake) as provenance, print_to_log(snakemake):
         progress=bar,
     )
     write_people(output.people, {"tracks": people}, provenance)
-    draw_people(output.picture, people, inputs.video, settings.fps)
+    draw_people(output.picture, people, video, settings.fps)

@@ -157,8 +157,9 @@ def measure_frames(video: str, settings: VideoSettings) -> Extent | None:
     with suppress(ModuleNotFoundError, FlowposeError):
         from flowpose.io.video.decoding import probe_video
         from flowpose.io.video.frame_selection import select_frames
+        from flowpose.io.video.rotation import rotate_video
 
-        whole = probe_video(video, fps=settings.fps)
+        whole = probe_video(rotate_video(video, settings.rotate), fps=settings.fps)
         crop = None if settings.crop == "person" else settings.crop
         used = select_frames(video, whole, settings.frames, crop)
         is_jpeg = settings.frames.jpeg and not whole.video.filenames

@@ -20,7 +20,7 @@ from planning.rule_digest import digest_rule
 from planning.sequence import SourceFiles, VideoSequence
 
 # The settings on which the frames depend, and those of the initial estimate.
-FRAME_KEYS = ("fps", "frames", "crop", "person", "cuts")
+FRAME_KEYS = ("fps", "rotate", "frames", "crop", "person", "cuts")
 ESTIMATE_KEYS = (*FRAME_KEYS, "focal_length", "intrinsics")
 _UNSCALED = {"width": None, "max_side": None, "jpeg": False}
 
@@ -179,6 +179,7 @@ def _describe_model(sequence: VideoSequence, name: str) -> Content:
         skeletons=run.skeletons,
         frames=frames if run.only_used_frames else None,
         fps=sequence.settings.fps,
+        rotate=sequence.settings.rotate,
         person=sequence.settings.person if run.boxes else None,
     )
     paths = {**content.paths, "weights": run.weights} if run.weights else content.paths

@@ -12,6 +12,7 @@ from flowpose.errors import check
 from flowpose.geometry.skeletons import Skeleton, find_skeleton
 from flowpose.io.npz import Arrays, as_float_array
 from flowpose.io.video.image_array import ImageArray
+from flowpose.io.video.rotation import rotate_image
 from flowpose.io.video.snapshot import Snapshot
 
 # The name of a known skeleton, or the names of the joints.
@@ -39,13 +40,14 @@ def parse_skeleton(skeleton: SkeletonLike, name: str) -> Skeleton:
     return find_skeleton([str(joint) for joint in names], name)
 
 
-def parse_source(video: File | ArrayLike, fps: float | None) -> Snapshot:
+def parse_source(video: File | ArrayLike, fps: float | None, rotate: int = 0) -> Snapshot:
     """Take the path of a video or a folder as it is, and anything else as `parse_frames` does."""
-    return Snapshot(video if isinstance(video, str | Path) else parse_frames(video, fps), fps)
+    source = video if isinstance(video, str | Path) else parse_frames(video, fps, rotate)
+    return Snapshot(source, fps, rotate)
 
 
-def parse_frames(frames: ArrayLike, fps: float | None) -> ImageArray:
-    """Copy RGB or grey images into a video with this rate, Hz.
+def parse_frames(frames: ArrayLike, fps: float | None, rotate: int = 0) -> ImageArray:
+    """Copy RGB or grey images into a video with this rate, Hz, and rotate them clockwise, degrees.
 
     Floats are from 0 to 1. If any is above 2, they are from 0 to 255, like integers.
 
@@ -74,7 +76,7 @@ def parse_frames(frames: ArrayLike, fps: float | None) -> ImageArray:
     rgb = np.empty((*images.shape[:3], 3), np.uint8)
     for t, image in enumerate(images):
         rgb[t] = image if image.dtype == np.uint8 else np.rint(image * (255 / white)).clip(0, 255)
-    return ImageArray(list(rgb), fps or 0)
+    return ImageArray([rotate_image(image, rotate) for image in rgb], fps or 0)
 
 
 def parse_keypoints(keypoints: ArrayLike, skeleton: Skeleton, n_frames: int) -> Arrays:

@@ -78,6 +78,7 @@ class Clip(InitialEstimate):
         frames: FrameSettings | Keys | None = None,
         cuts: Sequence[int] | Literal["auto"] = "auto",
         fps: float | None = None,
+        rotate: int = 0,
         focal_length: str | None = None,
         intrinsics: ArrayLike | None = None,
         detector: str | Detector = "mediapipe",
@@ -113,13 +114,14 @@ class Clip(InitialEstimate):
             person=person,
             crop=crop,
             fps=fps,
+            rotate=rotate,
             focal_length=focal_length,
             intrinsics=intrinsics,
             detector=detector,
             landmarks=landmarks,
             cuts=cuts,
         )
-        source = parse_source(video, settings.fps)
+        source = parse_source(video, settings.fps, settings.rotate)
         part = parse_part("estimator", estimator, EstimateSettings)
         return _make_clip(source, {}, part, settings, device)
 
@@ -138,6 +140,7 @@ class Clip(InitialEstimate):
         person: int | Literal["largest"] = "largest",
         crop: Sequence[int] | Literal["person"] | None = None,
         max_side: int | None = None,
+        rotate: int = 0,
         cuts: Sequence[int] | Literal["auto"] = "auto",
         focal_length: str | None = None,
         intrinsics: ArrayLike | None = None,
@@ -162,6 +165,7 @@ class Clip(InitialEstimate):
             error_mm: The usual MPJPE of their estimator. The smaller it is, the less `refine_pose`
                 changes them. The default is 60, and 110 for MediaPipe.
             max_side: Scale the frames down to this, px, which makes a dense flow faster.
+            rotate: Rotates only the frames. The joints and keypoints must be of the rotated frames.
             estimator: It provides the joints or the keypoints that are left out.
 
         Returns:
@@ -187,11 +191,12 @@ class Clip(InitialEstimate):
             person=person,
             crop=crop,
             fps=fps,
+            rotate=rotate,
             focal_length=focal_length,
             intrinsics=intrinsics,
             cuts=cuts,
         )
-        video = Snapshot(parse_frames(frames, settings.fps), settings.fps)
+        video = Snapshot(parse_frames(frames, settings.fps, rotate), settings.fps, rotate)
         timeline, n_frames, given = Timeline(video.header), len(video.header.index), {}
         if joints_3d is not None:
             names = parse_skeleton(skeleton, "skeleton")

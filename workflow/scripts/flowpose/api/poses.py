@@ -17,7 +17,12 @@ from flowpose.errors import DecodingError, InputError, ModelError, advise_key, c
 from flowpose.flow.shots import find_cuts
 from flowpose.geometry.frames import CropTransform
 from flowpose.io.video.frame_extraction import FrameExtraction
-from flowpose.io.video.frame_selection import check_crop, select_span, select_used
+from flowpose.io.video.frame_selection import (
+    check_crop,
+    select_span,
+    select_used,
+    warn_of_slow_motion,
+)
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.people.choice import choose_main_people, choose_people
 from flowpose.people.frame_choice import choose_frames
@@ -63,6 +68,7 @@ def plan_poses(keys: PeopleSettings) -> PosePlan:
         parse_selection(keys.frames),
         crop=keys.crop or "person",
         fps=keys.fps,
+        rotate=keys.rotate,
         cuts=keys.cuts,
         focal_length=keys.focal_length,
         intrinsics=keys.intrinsics,
@@ -135,6 +141,7 @@ def estimate_poses(
         return choose_people(everybody, header, keys.people, keys.person)
 
     with collect_warnings() as warnings:
+        warn_of_slow_motion(video.source, video.header)
         keypoints, poses, numbers = open_sources(
             video.source,
             header,

@@ -51,6 +51,7 @@ def video_flow(
     frames: FrameSettings | Keys | None = None,
     cuts: Sequence[int] | Literal["auto"] = "auto",
     fps: float | None = None,
+    rotate: int = 0,
     max_side: int | None = WORKING_SIDE_PX,
     flow: FlowPart = "dis",
     network: Module | None = None,
@@ -69,6 +70,7 @@ def video_flow(
         frames: Which are used, such as `{"start": 2.5, "end": 7, "step": 2}`. By default, all are.
         cuts: See `video_poses`. If `people` is its result, the flow has the cuts of that call.
         fps: The frame rate of images or of a slow motion, Hz. By default, it is that of `people`.
+        rotate: See `video_poses`. If `people` is its result, the flow has its rotation.
         max_side: A larger video is scaled down to this for the computation, px. None never does.
         flow: The initial flow; see `estimate_flow`. That of a network changes only around people.
         network: Any flow network in its place; see `estimate_flow`.
@@ -92,16 +94,17 @@ def video_flow(
     settings = parse_video_flow(flow, network, jobs)
     check_device(device, is_used=settings.is_network)
     keys = ExtractionSettings.parse({"max_side": max_side, "jobs": jobs})
-    video_settings = parse_video(None, fps=fps, cuts=cuts)
+    video_settings = parse_video(None, fps=fps, rotate=rotate, cuts=cuts)
     max_side, fps, poses = keys.max_side, video_settings.fps, None
     if isinstance(people, VideoPoses):
         snapshot, poses = people.video, people
         check(fps in (None, snapshot.fps), "fps", "video_poses has got another value")
+        check(rotate in (0, snapshot.rotate), "rotate", "video_poses has got another value")
         has_same_cuts = video_settings.cuts in ("auto", people.settings.cuts)
         check(has_same_cuts, "cuts", "video_poses has got another value")
         video_settings = people.settings
         snapshot.check_unchanged()
-        is_same = parse_source(video, snapshot.fps).digest == snapshot.digest
+        is_same = parse_source(video, snapshot.fps, snapshot.rotate).digest == snapshot.digest
         check(is_same, "people", "they are of another video", "call video_poses with this one")
     else:
         problem = f"expected the result of video_poses or a number from 0, found {people!r:.60}"
@@ -109,10 +112,11 @@ def video_flow(
         needs_people = settings.crop_area_px or not settings.use_pose_motion
         problem = "crop_area_px and use_pose_motion have no effect without people"
         check(people != 0 or not needs_people, "flow", problem)
-        snapshot = parse_source(video, fps)
+        snapshot = parse_source(video, fps, rotate)
         select_flow_frames(snapshot, frames, max_side)
         if people != 0:
-            plan = plan_poses(PeopleSettings(people=people, frames=frames, cuts=cuts, fps=fps))
+            given = PeopleSettings(people=people, frames=frames, cuts=cuts, fps=fps, rotate=rotate)
+            plan = plan_poses(given)
             if len(select_indices(plan.video.frames, snapshot.header.time)) >= MIN_FRAMES:
                 poses = estimate_poses(snapshot, plan, find_shots(snapshot, plan.video))
     header = select_flow_frames(snapshot, frames, max_side)

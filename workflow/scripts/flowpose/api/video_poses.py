@@ -27,6 +27,7 @@ def video_poses(
     cuts: Sequence[int] | Literal["auto"] = "auto",
     crop: Sequence[int] | None = None,
     fps: float | None = None,
+    rotate: int = 0,
     focal_length: str | None = None,
     intrinsics: ArrayLike | None = None,
     detector: str | Detector = "mediapipe",
@@ -50,6 +51,8 @@ def video_poses(
             video as one shot. Each shot has its own people, camera and ground.
         crop: The region in which people are searched: x, y, width and height in px.
         fps: The frame rate of images or of a slow motion, Hz.
+        rotate: Rotates the video clockwise by 90, 180 or 270 degrees, from how a player shows it.
+            All px in the other arguments and in the results are those of the rotated video.
         focal_length: With its unit: "1500 px" of the video, or "26 mm" as on 35 mm film.
         intrinsics: fx, fy, cx and cy of a calibrated camera, in px of the video.
         detector: What finds the people: "mediapipe", a name on Hugging Face, `my.py:build`, or a
@@ -74,5 +77,5 @@ def video_poses(
     keywords = {name: value for name, value in locals().items() if name != "video"}
     plan = plan_poses(PeopleSettings.parse(keywords))
     check_device(device, is_used=plan.uses_device)
-    snapshot = parse_source(video, plan.video.fps)
+    snapshot = parse_source(video, plan.video.fps, plan.video.rotate)
     return estimate_poses(snapshot, plan, find_shots(snapshot, plan.video))

@@ -34,6 +34,8 @@ class VideoInfo:
             that is used has been searched.
         fingerprint: A hash of the video's content, by which flowpose's own files are recognised as
             results of this video. It is empty for images in memory.
+        capture_fps: The rate at which a phone says that it has recorded the video, Hz. It is 0 if
+            the file has no such tag, or if the key `fps` is set. Results do not store this rate.
     """
 
     size: Size
@@ -45,6 +47,7 @@ class VideoInfo:
     intrinsics: tuple[float, ...] | None = None
     bars: Size = (0, 0)
     cuts: tuple[int, ...] = ()
+    capture_fps: float = field(default=0.0, compare=False)
     fingerprint: str = field(default="", compare=False)
 
     @property

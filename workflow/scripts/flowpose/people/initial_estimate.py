@@ -13,7 +13,7 @@ from flowpose.arrays import FrameMask, Joints2D, Joints3D
 from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import fill_gaps
-from flowpose.geometry.skeletons import METRO_14, METRO_AND_NOSE
+from flowpose.geometry.skeletons import HIPS, METRO_14, METRO_AND_NOSE
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.lifting.feet import add_feet
 from flowpose.lifting.network import lift_pose
@@ -170,7 +170,8 @@ def _place_pose(
     if is_checked:
         estimated = mask_points(joints_3d, ~missing[:, None])
         if poses.axes == "crop":
-            estimated = rotate_from_crop_camera(estimated, translation)
+            # The crop looks at the hips, and the pose's origin may be anywhere.
+            estimated = rotate_from_crop_camera(estimated, translation + joints_3d[:, HIPS].mean(1))
         check_pose_fits_keypoints(estimated, targets, camera, where)
     pose = Pose(
         joints_3d,

@@ -20,13 +20,14 @@ Digest = Literal["version", "video", "title", "pose files", UserFiles]
 PoseKey = Literal["people", "person", "heights", "focal_length", "intrinsics", "refinement"]
 FlowKey = Literal["flow", "max_side", "bound"]
 TrackKey = Literal["crop", "detector", "landmarks"]
-Key = Literal["fps", "frames", "cuts", "estimator", "exports", TrackKey, PoseKey, FlowKey]
+VideoKey = Literal["fps", "rotate", "frames", "cuts"]
+Key = Literal[VideoKey, "estimator", "exports", TrackKey, PoseKey, FlowKey]
 # The page has a `max_side` only if flow.h5 is asked for. It then shows that flow.
 # COCO's file names the images of the export `rgb` if that is asked for, and has their size.
 Input = Literal[Digest, Key, "the page's max_side", "the images of rgb"]
 Inputs = tuple[Input, ...]
 
-_SHOTS: Inputs = ("version", "video", "fps", "frames", "cuts")
+_SHOTS: Inputs = ("version", "video", "fps", "rotate", "frames", "cuts")
 _TRACKS: Inputs = (*_SHOTS, "crop", "detector", "landmarks", "detector files")
 _PEOPLE: Inputs = (*_TRACKS, "models", "estimator", "estimates")
 _CHOSEN: Inputs = (*_PEOPLE, "people", "person")

@@ -115,7 +115,7 @@ class Extraction:
         # The states come first, so that an edit during the hashing shows later.
         self._states = {path: read_user_state(path) for path in self._plan.paths}
         self._hashes = {path: hash_user_files(path) for path in self._plan.paths}
-        self._video = Snapshot(task.video, self._settings.fps)
+        self._video = Snapshot(task.video, self._settings.fps, self._settings.rotate)
         check(task.video.exists(), task.video, "no such video")
         self.digests = self._plan.read_digests()
         self.digests |= {"version": VERSION, "video": self._video.digest}

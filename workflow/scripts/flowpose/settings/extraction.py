@@ -29,6 +29,7 @@ class PeopleSettings(Model):
     cuts: Any = "auto"
     crop: Any = None
     fps: Any = None
+    rotate: Any = 0
     focal_length: Any = None
     intrinsics: Any = None
     detector: Any = "mediapipe"

@@ -54,6 +54,9 @@ Crop = Annotated[
     Annotated[tuple[Index, Index, Count, Count], Strict(False)] | Literal["person"],
     expects("[x, y, width, height] in whole px, or person"),
 ]
+Rotation = Annotated[
+    int, Field(ge=0, le=270, multiple_of=90), expects("0, 90, 180 or 270 degrees, clockwise")
+]
 Cuts = Annotated[
     list[Index] | Literal["auto"], expects("auto, or a list of frame numbers, which may be empty")
 ]

@@ -21,6 +21,7 @@ from flowpose.settings.fields import (
     NonNegative,
     Person,
     Positive,
+    Rotation,
     Side,
     key,
 )
@@ -68,6 +69,11 @@ class VideoSettings(Model):
         None,
         "frame rate of the recording, for images and slow motion; `frames` then refers to the "
         "corrected times",
+    )
+    rotate: Rotation = key(
+        0,
+        "[rotate the video](../docs/own-video.md#a-video-on-its-side) clockwise by 90, 180 or 270 "
+        "degrees. `crop`, `intrinsics`, estimates and labels then refer to the rotated video",
     )
     focal_length: FocalLength | None = key(
         None,

@@ -10,6 +10,7 @@ from flowpose.evaluation.metrics.pose import score_pose
 from flowpose.formats import Source, read_source
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.frame_selection import select_used
+from flowpose.io.video.rotation import rotate_video
 from flowpose.people.join import assemble_estimates
 from flowpose.people.sources.files import read_files
 from flowpose.settings import VideoSettings
@@ -57,7 +58,7 @@ def check_data(
 
 def _score_initial_estimate(files: SequenceFiles, threads: int) -> Scores:
     """Run the first stages on a sequence, and compare their pose with the ground truth."""
-    video, settings = files.video, files.settings
+    video, settings = rotate_video(files.video, files.settings.rotate), files.settings
     used = select_used(video, probe_video(video, threads, settings.fps), settings.frames)
     found = read_files({"keypoints": files.keypoints, "pose": files.pose}, used, video)
     keypoints, poses = found["keypoints"], found.get("pose")

@@ -7,6 +7,7 @@ from flowpose.flow.shots import find_cuts
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.frame_extraction import FrameExtraction
+from flowpose.io.video.frame_selection import warn_of_slow_motion
 from flowpose.io.video.image_array import VideoInput
 from flowpose.people.frame_choice import choose_frames
 from flowpose.settings import VideoSettings
@@ -24,7 +25,7 @@ def extract_frames(
     threads: int = 1,
     progress: Progress = iter,
 ) -> FrameExtraction:
-    """Choose the frames of a video, and crop and scale them. Cuts get a warning.
+    """Choose the frames of a video, and crop and scale them. Cuts and slow motion get a warning.
 
     Args:
         video: A video file, or a folder of images.
@@ -41,6 +42,7 @@ def extract_frames(
     """
     whole = probe_video(video, threads, settings.fps)
     header = choose_frames(video, whole, keypoints, settings, only_with_person=only_with_person)
+    warn_of_slow_motion(video, whole)
     if keypoints and keypoints.shots:
         cuts = list(keypoints.header.video.cuts)
     else:

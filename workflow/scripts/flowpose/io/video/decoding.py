@@ -27,6 +27,7 @@ from flowpose.io.storage.atomic import check_readable, read_state
 from flowpose.io.video.fingerprint import fingerprint_video
 from flowpose.io.video.image_array import ImageArray, VideoInput
 from flowpose.io.video.image_folder import ImageFolder
+from flowpose.io.video.rotation import RotatedPath, rotate_image, rotate_size
 
 # Containers may count a frame or two that no decoder returns.
 _MAX_MISSING_FRAMES = 2
@@ -39,6 +40,9 @@ _NO_TIMES_REMEDY = (
 )
 # iPhones write this tag since iOS 26.
 _FOCAL_LENGTH_TAG = "com.apple.quicktime.camera.focal_length.35mm_equivalent"
+# Android writes the rate at which the camera has recorded. A slow motion is stored at about 30 Hz.
+# Apple's tag `full-frame-rate-playback-intent` is of no use: it is 0 in ordinary videos, too.
+_CAPTURE_FPS_TAG = "com.android.capture.fps"
 
 _log = logging.getLogger(__name__)
 
@@ -73,10 +77,11 @@ class Video:
 
     Args:
         fps: The frame rate of the recording, Hz. None trusts the file's timestamps.
+        rotate: A further clockwise rotation after the one that the file specifies, degrees.
 
     Attributes:
-        size: Width and height after the rotation that the file specifies, px.
-        aspect: The pixel aspect ratio after that rotation, width by height.
+        size: Width and height after both rotations, px.
+        aspect: The pixel aspect ratio after both rotations, width by height.
         focal_length: The 35 mm equivalent, such as "26 mm"; None if unknown.
 
     Raises:
@@ -84,13 +89,14 @@ class Video:
     """
 
     def __init__(
-        self, path: File, container: InputContainer, threads: int, fps: float | None
+        self, path: File, container: InputContainer, threads: int, fps: float | None, rotate: int
     ) -> None:
         check(bool(container.streams.video), path, "the file has no video stream")
         self._path = path
         self._container = container
         self._threads = threads
         self._fps = fps
+        self._rotate = rotate
         self._stream = container.streams.video[0]
         self._stream.thread_type = "AUTO"
         self._stream.codec_context.thread_count = threads
@@ -112,14 +118,16 @@ class Video:
             raise DecodingError(f"{path}: no frame of the video can be decoded")
         self._first = first
         self._frames = chain([first], self._frames)
-        self.size = _rotate_size((first.width, first.height), first)
+        self.size = rotate_size((first.width, first.height), first.rotation + rotate)
         # Like players, prefer the ratio of the container to that of the codec.
         ratio = self._stream.sample_aspect_ratio or self._stream.codec_context.sample_aspect_ratio
         aspect = float(ratio) if ratio and abs(ratio - 1) >= _ASPECT_TOLERANCE else 1.0
-        self.aspect = 1 / aspect if first.rotation % 180 == 90 else aspect
+        self.aspect = 1 / aspect if (first.rotation + rotate) % 180 == 90 else aspect
         tags = container.metadata | self._stream.metadata
         match = re.fullmatch(r"([\d.]+)( ?mm)?", tags.get(_FOCAL_LENGTH_TAG, ""))
         self.focal_length = f"{match[1]} mm" if match and float(match[1]) > 0 else None
+        match = re.fullmatch(r"\d+\.?\d*", tags.get(_CAPTURE_FPS_TAG, ""))
+        self._capture_fps = float(match[0]) if match and not fps else 0.0
 
     def read_images(
         self, indices: Container[int], size: Size | None = None
@@ -145,7 +153,7 @@ class Video:
         if self._packet_timestamps:
             select = self._decode_selected
         for index, frame in select(indices):
-            width, height = _rotate_size((frame.width, frame.height), frame)
+            width, height = rotate_size((frame.width, frame.height), frame.rotation + self._rotate)
             problem = (
                 f"frame {index} is {width} x {height} px, but the first is {self.size[0]} x "
                 f"{self.size[1]}"
@@ -154,7 +162,10 @@ class Video:
             check((width, height) == self.size, self._path, problem, remedy)
             if frame.is_corrupt:
                 damaged.append(index)
-            yield index, _to_upright_rgb(frame, size, scaler, converter)
+            rgb = _to_upright_rgb(
+                frame, size and rotate_size(size, self._rotate), scaler, converter
+            )
+            yield index, rotate_image(rgb, self._rotate)
         if damaged:
             _log.warning("%s: damaged frames: %s", self._path, damaged)
 
@@ -182,7 +193,7 @@ class Video:
         if known := self._packet_timestamps or self._index.timestamps:
             self._timestamps = known
             return FramesHeader.for_all_frames(self.info, self.times)
-        with open_video(self._path, self._threads, self._fps) as video:
+        with open_video(RotatedPath(self._path, self._rotate), self._threads, self._fps) as video:
             # Decode everything, but convert no frame to RGB.
             deque(video.read_images(range(0)), maxlen=0)
             return FramesHeader.for_all_frames(video.info, video.times)
@@ -210,7 +221,8 @@ class Video:
         span_s = ticks[-1] * tick_s
         fps = float((n_frames - 1) / span_s) if span_s else 0.0
         info = VideoInfo(self.size, fps, n_frames, self.aspect, focal_length=self.focal_length)
-        return replace(info, fingerprint=fingerprint_video([Path(self._path)]))
+        fingerprint = fingerprint_video([Path(self._path)], self._rotate)
+        return replace(info, capture_fps=self._capture_fps, fingerprint=fingerprint)
 
     @property
     def _packet_timestamps(self) -> list[int]:
@@ -280,7 +292,7 @@ class Video:
 
     def _decode_from_start(self) -> Iterator[av.VideoFrame]:
         with _open_container(self._path) as container:
-            yield from Video(self._path, container, self._threads, self._fps)._frames
+            yield from Video(self._path, container, self._threads, self._fps, self._rotate)._frames
 
     def _decode_selected(self, indices: Container[int]) -> Iterator[tuple[int, av.VideoFrame]]:
         """Yield the selected frames, which are known by their timestamps, and stop at the last."""
@@ -400,6 +412,7 @@ def open_video(
     """Open a video or a folder of images.
 
     Args:
+        path: The result of `rotate_video` opens with rotated images.
         fps: The frame rate of the recording, Hz. A folder needs it. The times of a video are scaled
             to match it, for example for slow motion.
 
@@ -410,10 +423,11 @@ def open_video(
     if isinstance(path, ImageFolder | ImageArray):
         yield path
         return
+    path, rotate = (path.path, path.degrees) if isinstance(path, RotatedPath) else (path, 0)
     if Path(path).is_dir():
         remedy = f"for 30 frames a second, {advise_key('fps', 30)}"
         check(fps is not None, path, "a folder of images has no frame rate", remedy)
-        yield ImageFolder(path, fps or 0)
+        yield ImageFolder(path, fps or 0, rotate)
         return
     if not Path(path).is_file():
         raise DecodingError(f"{path}: no such video")
@@ -425,7 +439,7 @@ def open_video(
             f"{path}: not a video that can be opened (truncated, or of an unknown format)"
         ) from error
     with container:
-        yield Video(path, container, threads, fps)
+        yield Video(path, container, threads, fps, rotate)
 
 
 def _open_container(path: File) -> InputContainer:
@@ -478,17 +492,12 @@ def _is_complete_avi(path: File) -> bool:
     return 8 < end <= size
 
 
-def _rotate_size(size: Size, frame: av.VideoFrame) -> Size:
-    """Return a size with width and height swapped if the frame is rotated by 90 or 270 degrees."""
-    return size[::-1] if frame.rotation % 180 == 90 else size
-
-
 def _to_upright_rgb(
     frame: av.VideoFrame, size: Size | None, scaler: VideoReformatter, converter: VideoReformatter
 ) -> RgbImage:
     """Return a frame as RGB: scaled, then rotated and mirrored as its file specifies."""
     scaled = (
-        frame if size is None else scaler.reformat(frame, *_rotate_size(size, frame), threads=1)
+        scaler.reformat(frame, *rotate_size(size, frame.rotation), threads=1) if size else frame
     )
     convert = partial(converter.reformat, scaled, interpolation=Interpolation.BICUBIC, threads=1)
     if scaled.format.name == "yuv420p" and scaled.height % 2 == 0:

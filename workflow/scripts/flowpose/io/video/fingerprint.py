@@ -10,18 +10,19 @@ from pathlib import Path
 _N_SAMPLES, _SAMPLE_BYTES = 16, 8192
 
 
-def fingerprint_video(files: Sequence[Path]) -> str:
+def fingerprint_video(files: Sequence[Path], rotate: int) -> str:
     """Hash the size and evenly spaced samples of a video file, or of the images of a folder.
 
     A copy of the video has the same fingerprint. A video that was encoded again has another one.
 
     Args:
         files: The video file, or all images in the order of their frames.
+        rotate: The key `rotate`, degrees. Keypoints of one rotation do not fit another.
 
     Returns:
         16 hexadecimal digits.
     """
-    digest = hashlib.sha256()
+    digest = hashlib.sha256(str(rotate).encode())
     for file in files[:: max(1, len(files) // _N_SAMPLES)]:
         # The decoder reports a file that cannot be read, if that frame is used at all.
         with suppress(OSError), file.open("rb") as stream:

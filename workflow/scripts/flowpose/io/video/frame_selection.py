@@ -7,7 +7,7 @@ from collections.abc import Callable
 import numpy as np
 
 from flowpose.arrays import Box, Size, VideoTimes
-from flowpose.errors import check
+from flowpose.errors import advise_key, check
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, frame_rate
 from flowpose.io.video.image_array import VideoInput
 from flowpose.settings import FrameSettings
@@ -20,6 +20,8 @@ MIN_FRAMES = 3
 _MIN_SIDE_PX = 16
 # The selected frames reach at least this fraction of the requested rate, if the video allows it.
 _MIN_RATE_FRACTION = 0.8
+# The mildest slow motion of phones halves the speed. Clocks and rounded tags differ far less.
+_MAX_SPEED_FACTOR = 1.5
 
 _log = logging.getLogger(__name__)
 
@@ -102,6 +104,27 @@ def select_frames(
         stretch = f"pixels are displayed {info.aspect:.4g} times as wide as high"
         _log.info("%s: %s; frames (%d x %d) have square pixels", video, stretch, *transform.size)
     return FramesHeader(np.array(indices), whole.time[indices], info, transform)
+
+
+def warn_of_slow_motion(video: VideoInput, whole: FramesHeader) -> None:
+    """Warn if a phone's tag says that the video was recorded at another rate than it is played.
+
+    The times are not corrected, because the tag also survives an edit that slows only a part.
+
+    Args:
+        whole: The header of all frames of the video, which are at least two.
+    """
+    recorded = whole.video.capture_fps
+    # In dim light, a phone lowers its rate for a while. Its timestamps are then still true.
+    slowest, fastest = np.quantile(1 / np.diff(whole.time), [0.1, 0.9])
+    if recorded and not slowest / _MAX_SPEED_FACTOR < recorded < fastest * _MAX_SPEED_FACTOR:
+        message = (
+            "%s seems to be a %s: its tag says that it was recorded at %g Hz, but it plays at %.3g "
+            "Hz. If so, all times and speeds are wrong by that factor (for the true times, %s)"
+        )
+        kind = "slow motion" if recorded > fastest else "time lapse"
+        advice = advise_key("fps", int(recorded) if recorded % 1 == 0 else recorded)
+        _log.warning(message, video, kind, recorded, whole.video.fps, advice)
 
 
 def check_frame_count(video: VideoInput, n_frames: int, indices: range) -> None:

@@ -9,6 +9,7 @@ import numpy as np
 from flowpose.arrays import File, RgbImage, Size
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.io.video.image_folder import ImageFolder
+from flowpose.io.video.rotation import RotatedPath
 
 
 class ImageArray:
@@ -47,4 +48,4 @@ class ImageArray:
 
 
 # A video file, a folder of images or its listing, or images in memory.
-VideoInput = File | ImageFolder | ImageArray
+VideoInput = File | RotatedPath | ImageFolder | ImageArray

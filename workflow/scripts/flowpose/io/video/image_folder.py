@@ -17,6 +17,7 @@ from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.io.storage.atomic import check_readable
 from flowpose.io.video.file_names import IMAGE_SUFFIXES, find_break, is_image_file, list_files
 from flowpose.io.video.fingerprint import fingerprint_video
+from flowpose.io.video.rotation import rotate_image
 
 _FOCAL_LENGTH_TAG = ExifTags.Base.FocalLengthIn35mmFilm
 
@@ -28,6 +29,7 @@ class ImageFolder:
 
     Args:
         fps: The frame rate of the recording, Hz.
+        rotate: A further clockwise rotation after the one that EXIF specifies, degrees.
 
     Attributes:
         size: Width and height of the images, px.
@@ -38,19 +40,20 @@ class ImageFolder:
         InputError: The folder has no images, or the first one cannot be read.
     """
 
-    def __init__(self, folder: File, fps: float) -> None:
+    def __init__(self, folder: File, fps: float, rotate: int = 0) -> None:
+        self._rotate = rotate
         self._files = _list_images(
             Path(folder), frozenset(entry.name for entry in os.scandir(folder))
         )
         check(bool(self._files), folder, f"a folder without images ({', '.join(IMAGE_SUFFIXES)})")
-        self.size = _read_image(self._files[0]).shape[1::-1]
+        self.size = rotate_image(_read_image(self._files[0]), rotate).shape[1::-1]
         names = tuple(path.name for path in self._files)
         with Image.open(self._files[0]) as first:
             focal_length_mm = first.getexif().get_ifd(ExifTags.IFD.Exif).get(_FOCAL_LENGTH_TAG)
         focal_length = f"{focal_length_mm} mm" if focal_length_mm else None
         self.times = np.arange(len(names)) / fps
         info = VideoInfo(self.size, fps, len(names), 1.0, names, focal_length)
-        self.info = replace(info, fingerprint=fingerprint_video(self._files))
+        self.info = replace(info, fingerprint=fingerprint_video(self._files, rotate))
 
     def probe(self) -> FramesHeader:
         """Return a header for all frames, without a crop."""
@@ -74,7 +77,7 @@ class ImageFolder:
             InputError: An image is damaged, or has another size than the first.
         """
         for index in takewhile(lambda n: n < len(self._files), indices):
-            image = _read_image(file := self._files[index])
+            image = rotate_image(_read_image(file := self._files[index]), self._rotate)
             height, width = image.shape[:2]
             problem = (
                 f"{width} x {height} px, {self._files[0].name} has {self.size[0]} x {self.size[1]}"

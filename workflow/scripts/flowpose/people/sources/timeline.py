@@ -49,7 +49,7 @@ class Timeline:
         own = self.header.video.fingerprint
         if fingerprint and own:
             problem = f"it was made from another video (fingerprint {fingerprint} instead of {own})"
-            remedy = "give the results of this video. A copy that was encoded again needs its own"
+            remedy = "give the results of this video. A re-encoded or rotated copy needs its own"
             check(fingerprint == own, source, problem, remedy)
         elif fingerprint or own:
             message = (
