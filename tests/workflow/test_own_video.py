@@ -28,7 +28,7 @@ FRAMES = [f"results/toy/{name}/frames.h5" for name in (NAME, "pictures")]
 def project(finished, tmp_path_factory):
     """A table with two sequences: a video with an unusual name, and its frames as pictures.
 
-    The pictures are cropped around the person.
+    The pictures lie on their side. They are rotated, and then cropped around the person.
     """
     project = finished.copy(tmp_path_factory.mktemp("own") / "project")
     inputs = project.folder / "inputs"
@@ -36,13 +36,14 @@ def project(finished, tmp_path_factory):
     (inputs / "pictures").mkdir()
     with open_video(inputs / "right.avi") as video:
         for n, picture in video.read_images(range(N_FRAMES)):
-            cv2.imwrite(str(inputs / "pictures" / f"{n}.png"), picture[..., ::-1])
+            cv2.imwrite(str(inputs / "pictures" / f"{n}.png"), np.rot90(picture)[..., ::-1])
     estimates = ["inputs/estimates.npz", "right"]
     rows = [
         ["video", "fps", "crop", "frames.step", "estimators.toy.file", "estimators.toy.camera"],
         [VIDEO.replace('"', '""').join('""'), "", "null", "3", *estimates],
         ["inputs/pictures", "50", "person", "", *estimates],
     ]
+    rows = [[*row, rotate] for row, rotate in zip(rows, ["rotate", "", "90"], strict=True)]
     text = "\n".join("\t".join(row) for row in rows)
     (project.folder / "clips.tsv").write_text(text)
     project.write_config(project.config | {"sequences": "clips.tsv", "follow": "toy"})

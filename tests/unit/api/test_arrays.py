@@ -347,3 +347,12 @@ def test_wrong_flows_labels_and_networks_get_a_message(clip, pose, flows):
     for message, call in calls.items():
         with pytest.raises(flowpose.InputError, match=message):
             call()
+
+
+@pytest.mark.parametrize("scale", [1, [1, 1, 10]], ids=["true translation", "far camera"])
+def test_a_pose_in_the_axes_of_a_crop_may_have_any_origin(caplog, scale):
+    hips = JOINTS[:T, HIPS].mean(1, keepdims=True)
+    in_crop = (TRUE - hips) @ look_at_rotation(hips[:, 0]).mT
+    pose = flowpose.refine_pose(make_clip(joints=in_crop + hips * scale, axes="crop"))
+    assert not caplog.messages
+    assert norm(root_relative(pose.joints_camera) - root_relative(JOINTS[:T])).mean() < 0.015

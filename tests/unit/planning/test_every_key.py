@@ -93,6 +93,7 @@ VALUES = {
     "pose": {"format": "npz", "file": "{sequence}.pose.npz"},
     "precision": "tf32",
     "results": "other",
+    "rotate": 90,
     "sequences": {"run": {"video": "c.mp4"}},
     "show": "paper",
     "subject": "S1",

@@ -66,6 +66,7 @@ BASE = {"exports": ["denseflow", "rgb", "mmaction"], "max_side": 96}
 # Another value of each key that can change a result.
 OTHER_VALUES = {
     "fps": 20,
+    "rotate": 180,
     "frames": {"first": 1},
     "cuts": [3],
     "crop": [0, 0, 150, 144],

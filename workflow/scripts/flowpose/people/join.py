@@ -13,7 +13,9 @@ from flowpose.io.video.image_array import VideoInput
 from flowpose.people.agreement import check_keypoints
 from flowpose.people.initial_estimate import assemble_pose, make_empty_estimates
 from flowpose.people.matching import match_poses
+from flowpose.people.mirrors import warn_of_mirror_image
 from flowpose.people.placement import warn_of_turning_camera
+from flowpose.people.sideways import warn_of_sideways_video
 from flowpose.settings import VideoSettings
 from flowpose.tracking.scores import find_cut_off_trunks
 from flowpose.types.initial_estimate import InitialEstimate, TrackInfo
@@ -57,6 +59,7 @@ def assemble_estimates(
         return InitialEstimate(header, *make_empty_estimates(len(header.index)))
     person = keypoints.select_person(settings.person)
     _warn_of_others(keypoints, person, poses, settings)
+    warn_of_mirror_image(keypoints, int(person.numbers[0]))
     poses = poses and match_poses(poses, keypoints, int(person.numbers[0]))
     pose, selected = assemble_pose(person, poses, header, settings.height)
     track = _describe_track(keypoints, person, poses, header)
@@ -73,7 +76,9 @@ def assemble_estimates(
     joint_flow, background = flow or (None, None)
     if poses and poses.axes == "world":
         warn_of_turning_camera(background, header, poses.source)
-    return InitialEstimate(header, pose, selected, joint_flow, background, track)
+    estimate = InitialEstimate(header, pose, selected, joint_flow, background, track)
+    warn_of_sideways_video(estimate, settings.rotate)
+    return estimate
 
 
 def _warn_of_others(

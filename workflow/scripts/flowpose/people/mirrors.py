@@ -1,0 +1,79 @@
+"""Noticing that a person is the mirror image of another one.
+
+A mirror image has left and right exchanged. The line from each joint to its reflection is at right
+angles to the mirror. So in the picture, all these lines meet in one vanishing point, whatever the
+person does (Fang et al., CVPR 2021). The same holds for two people who move exactly alike side by
+side, but with left to left. So the sides tell a mirror from an exercise in a group.
+"""
+
+import logging
+
+import numpy as np
+
+from flowpose.arrays import Joints2D
+from flowpose.errors import advise_key
+from flowpose.geometry.skeletons import METRO_14, convert_joints
+from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
+from flowpose.types.people import People
+
+# Fewer pairs of joints, as in about five frames, may fit a mirror by chance.
+_MIN_PAIRS = 70
+# The joints miss the lines of a mirror by less than this fraction of the person's height.
+_MAX_MISFIT = 0.03
+# They must fit clearly better than with left to left, and than at another time.
+_MAX_MISFIT_RATIO = 0.8
+# The light of a reflection has the longer way, so a reflection is smaller, apart from this error.
+_MAX_SIZE_RATIO = 1.05
+
+_log = logging.getLogger(__name__)
+
+
+def warn_of_mirror_image(everybody: People, number: int) -> None:
+    """Warn if the person with this number seems to be the reflection of somebody else."""
+    frames, numbers = everybody.frames, everybody.numbers
+    own = np.flatnonzero(numbers == number)
+    for other in np.setdiff1d(numbers[np.isin(frames, frames[own])], number).tolist():
+        theirs = np.flatnonzero((numbers == other) & np.isin(frames, frames[own]))
+        rows = np.stack([own[np.isin(frames[own], frames[theirs])], theirs])
+        points = mask_points(everybody.joints_2d[rows], everybody.confidence[rows] > 0)
+        if is_reflection(*convert_joints(points, everybody.skeleton, METRO_14)):
+            message = (
+                "person %d: this may be the mirror image of person %d. If there is a mirror, left "
+                "and right are exchanged in this pose (to take only the real person, %s)"
+            )
+            _log.warning(message, number, other, advise_key("person", other))
+            return
+
+
+def is_reflection(joints: Joints2D, original: Joints2D) -> bool:
+    """Tell whether one person is the mirror image of another one, for a camera at rest.
+
+    Args:
+        joints: The possible reflection in px, shape (T, 14, 2); NaN where a joint is missing.
+        original: The other person in the same frames.
+    """
+    height = person_height(original)
+    if not person_height(joints) < _MAX_SIZE_RATIO * height:
+        return False
+    exchanged = joints[:, METRO_14.mirror_permutation()]
+    later = np.roll(exchanged, len(joints) // 3, axis=0)
+    candidates = exchanged, joints, later
+    misfit, *others = (_measure_misfit(item / height, original / height) for item in candidates)
+    return bool(misfit < _MAX_MISFIT and misfit < _MAX_MISFIT_RATIO * np.min(others))
+
+
+def _measure_misfit(first: Joints2D, second: Joints2D) -> float:
+    """Measure how far pairs of points are from lines through one point; NaN if they are too few.
+
+    Returns:
+        The mean distance of the first point from the line between the second and the vanishing
+        point, in the unit of the points.
+    """
+    pairs = np.stack([first, second], -2)[is_finite(first + second)]
+    if len(pairs) < _MIN_PAIRS:
+        return np.nan
+    # In homogeneous coordinates, the vanishing point may also lie at infinity.
+    a, b = np.insert(pairs - pairs.mean((0, 1)), 2, 1, axis=-1).swapaxes(0, 1)
+    vanishing_point = np.linalg.svd(np.cross(a, b), full_matrices=False).Vh[-1]
+    lines = np.cross(b, vanishing_point)
+    return float(np.mean(np.abs(np.vecdot(a, lines)) / norm(lines[:, :2])))

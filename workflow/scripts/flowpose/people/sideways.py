@@ -1,0 +1,92 @@
+"""Noticing a video that lies on its side or is upside down, from the way a person moves in it.
+
+One posture does not tell. Somebody who stands still in a video on its side looks like somebody who
+lies in an upright video. So the warning needs signs that the legs carry the body.
+"""
+
+import logging
+from dataclasses import replace
+
+import numpy as np
+
+from flowpose.arrays import Joints3D
+from flowpose.errors import advise_key
+from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, NECK, SHOULDERS
+from flowpose.geometry.vectors import body_axes, left_to_right, normalize, root_relative
+from flowpose.geometry.warping import apply_homography
+from flowpose.types.initial_estimate import InitialEstimate
+
+# Where a standing person's head points in the camera's axes, by the clockwise rotation that the
+# video needs. x is right, and y is down.
+_UP = {90: (-1, 0, 0), 180: (0, 1, 0), 270: (1, 0, 0)}
+# Somebody may stand if the line from the ankles to the neck is within this angle of that direction,
+_MAX_TILT_DEG = 45
+# in at least this fraction of the frames. A cartwheel or a fall has other frames, too.
+_MIN_FRACTION = 0.9
+# Free upper arms hang within this angle, in at least this fraction of the frames. In a plank or a
+# handstand, they always reach to the floor.
+_MAX_ARM_ANGLE_DEG, _MIN_HANGING = 45, 0.25
+# In a squat, a jump or in rising, both the hips and the neck move this far along the body's line.
+# Who exercises on the floor keeps one of them there.
+_MIN_TRAVEL_M = 0.25
+# In walking and running, each ankle gets this far both before and behind the line of the trunk.
+# Who lies has the floor on one side.
+_MIN_SWING_M = 0.1
+# These quantiles stand for the two ends of a motion, so that a few wrong frames do not count.
+_ENDS = (0.05, 0.95)
+
+_log = logging.getLogger(__name__)
+
+
+def warn_of_sideways_video(estimate: InitialEstimate, rotate: int) -> None:
+    """Warn if a person stands sideways or upside down throughout, and name the key `rotate`.
+
+    Args:
+        rotate: The clockwise rotation that the video has already got, degrees.
+    """
+    if missing := find_rotation(estimate):
+        message = (
+            "person %d: this person seems to stand %s throughout. If the camera was turned, the "
+            "vertical, the ground and the leans are wrong (to rotate the video, %s)"
+        )
+        posture = "upside down" if missing == 180 else "sideways"
+        advice = advise_key("rotate", (rotate + missing) % 360)
+        _log.warning(message, estimate.track.person, posture, advice)
+
+
+def find_rotation(estimate: InitialEstimate) -> int:
+    """Find the clockwise rotation that makes a standing person upright: 0, 90, 180 or 270 degrees.
+
+    The result is 0 if the person may as well lie, or rest on the hands.
+    """
+    joints = root_relative(estimate.pose.joints_3d[estimate.pose.estimated])
+    body = normalize(joints[:, NECK] - joints[:, ANKLES].mean(1))
+    # In the mean of both arms, it cancels if somebody spreads them for balance.
+    upper_arms = normalize((joints[:, SHOULDERS] - joints[:, METRO_14.sides("elbow")]).mean(1))
+    for degrees, up in _UP.items():
+        if np.mean(body @ up > np.cos(np.radians(_MAX_TILT_DEG))) >= _MIN_FRACTION:
+            arms_hang = upper_arms @ up > np.cos(np.radians(_MAX_ARM_ANGLE_DEG))
+            # Nobody who lies on a level floor is upside down, so that needs no motion.
+            is_on_legs = degrees == 180 or _takes_steps(joints) or _rises(estimate)
+            return degrees if arms_hang.mean() > _MIN_HANGING and is_on_legs else 0
+    return 0
+
+
+def _takes_steps(joints: Joints3D) -> bool:
+    """Tell whether each ankle swings before and behind the trunk. The hips are at the origin."""
+    forward = body_axes(joints[:, NECK], left_to_right(joints, HIPS))[:, 0]
+    behind, before = np.quantile(np.vecdot(joints[:, ANKLES], forward[:, None]), _ENDS, axis=0)
+    return bool(behind.max() < -_MIN_SWING_M and before.min() > _MIN_SWING_M)
+
+
+def _rises(estimate: InitialEstimate) -> bool:
+    """Tell whether the hips and the neck both move along the image's x, against the background."""
+    pose = replace(estimate.pose, joints_2d=estimate.header.crop.to_video(estimate.pose.joints_2d))
+    points = pose.joints_2d[:, [*HIPS, NECK]]
+    # Where the camera's motion alone takes these points in the next frame.
+    carried = points[:-1]
+    if estimate.background is not None:
+        moved = apply_homography(estimate.background.homography[1:], carried)
+        carried = np.where(np.isnan(moved), carried, moved)
+    low, high = np.quantile(np.cumsum((points[1:] - carried)[..., 0], axis=0), _ENDS, axis=0)
+    return bool((high - low).min() > _MIN_TRAVEL_M * np.median(pose.px_per_m))
