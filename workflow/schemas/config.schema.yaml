@@ -1210,6 +1210,14 @@ $defs:
         default: null
         description: frame rate of the recording, for images and slow motion; `frames` then refers to
           the corrected times
+      rotate:
+        default: 0
+        description: '[rotate the video](../docs/own-video.md#a-video-on-its-side) clockwise by 90, 180
+          or 270 degrees. `crop`, `intrinsics`, estimates and labels then refer to the rotated video'
+        maximum: 270
+        minimum: 0
+        multipleOf: 90
+        type: integer
       focal_length:
         anyOf:
         - pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|mm)$
@@ -1568,6 +1576,14 @@ properties:
     default: null
     description: frame rate of the recording, for images and slow motion; `frames` then refers to the
       corrected times
+  rotate:
+    default: 0
+    description: '[rotate the video](../docs/own-video.md#a-video-on-its-side) clockwise by 90, 180 or
+      270 degrees. `crop`, `intrinsics`, estimates and labels then refer to the rotated video'
+    maximum: 270
+    minimum: 0
+    multipleOf: 90
+    type: integer
   focal_length:
     anyOf:
     - pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|mm)$

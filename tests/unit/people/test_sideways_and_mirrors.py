@@ -24,6 +24,7 @@ ELBOWS, WRISTS = METRO_14.sides("elbow"), METRO_14.sides("wrist")
 # A man seen from his right side. He walks on the spot, as on a treadmill.
 WALK = walking(range(0, 60, 3), speed=0)[:, IN_HUMAN36M] + [0.8, 0, 0]
 STAND = np.tile(WALK.mean(0), (T, 1, 1))
+GLIDE = STAND + np.linspace(-1, 1, T)[:, None, None] * [1, 0, 0]
 SQUAT = STAND + np.sin(np.linspace(0, np.pi, T))[:, None, None] * [0, 0.4, 0]
 SQUAT[:, ANKLES] = STAND[:, ANKLES]
 SQUAT[:, KNEES] = STAND[:, KNEES] + (SQUAT - STAND)[:, KNEES][..., [1, 1, 2]] * [0.8, 0.4, 0]
@@ -53,7 +54,7 @@ def assemble(*bodies, **keys):
     return assemble_estimates(people, people, VideoSettings(**keys), header=HEADER)
 
 
-@pytest.mark.parametrize("body", [WALK, SQUAT], ids=["walk", "squat"])
+@pytest.mark.parametrize("body", [WALK, SQUAT, GLIDE], ids=["walk", "squat", "glide"])
 @pytest.mark.parametrize("needed", [90, 180, 270])
 def test_the_warning_names_the_rotation_that_makes_the_person_upright(caplog, body, needed):
     assemble(turn(body, -needed))

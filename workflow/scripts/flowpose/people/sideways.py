@@ -26,9 +26,9 @@ _MIN_FRACTION = 0.9
 # Free upper arms hang within this angle, in at least this fraction of the frames. In a plank or a
 # handstand, they always reach to the floor.
 _MAX_ARM_ANGLE_DEG, _MIN_HANGING = 45, 0.25
-# In a squat, a jump or in rising, both the hips and the neck move this far along the body's line.
-# Who exercises on the floor keeps one of them there.
-_MIN_TRAVEL_M = 0.25
+# Both the hips and the neck move this far along the image's x, as in a squat, a jump or in rising.
+# Or they move this far along its y, which is more than the arms can lift a level body.
+_MIN_TRAVEL_M = np.array([0.25, 0.75])
 # In walking and running, each ankle gets this far both before and behind the line of the trunk.
 # Who lies has the floor on one side.
 _MIN_SWING_M = 0.1
@@ -67,7 +67,7 @@ def find_rotation(estimate: InitialEstimate) -> int:
         if np.mean(body @ up > np.cos(np.radians(_MAX_TILT_DEG))) >= _MIN_FRACTION:
             arms_hang = upper_arms @ up > np.cos(np.radians(_MAX_ARM_ANGLE_DEG))
             # Nobody who lies on a level floor is upside down, so that needs no motion.
-            is_on_legs = degrees == 180 or _takes_steps(joints) or _rises(estimate)
+            is_on_legs = degrees == 180 or _takes_steps(joints) or _travels(estimate)
             return degrees if arms_hang.mean() > _MIN_HANGING and is_on_legs else 0
     return 0
 
@@ -79,8 +79,8 @@ def _takes_steps(joints: Joints3D) -> bool:
     return bool(behind.max() < -_MIN_SWING_M and before.min() > _MIN_SWING_M)
 
 
-def _rises(estimate: InitialEstimate) -> bool:
-    """Tell whether the hips and the neck both move along the image's x, against the background."""
+def _travels(estimate: InitialEstimate) -> bool:
+    """Tell whether the hips and the neck of a sideways person both move against the background."""
     pose = replace(estimate.pose, joints_2d=estimate.header.crop.to_video(estimate.pose.joints_2d))
     points = pose.joints_2d[:, [*HIPS, NECK]]
     # Where the camera's motion alone takes these points in the next frame.
@@ -88,5 +88,5 @@ def _rises(estimate: InitialEstimate) -> bool:
     if estimate.background is not None:
         moved = apply_homography(estimate.background.homography[1:], carried)
         carried = np.where(np.isnan(moved), carried, moved)
-    low, high = np.quantile(np.cumsum((points[1:] - carried)[..., 0], axis=0), _ENDS, axis=0)
-    return bool((high - low).min() > _MIN_TRAVEL_M * np.median(pose.px_per_m))
+    low, high = np.quantile(np.cumsum(points[1:] - carried, axis=0), _ENDS, axis=0)
+    return bool(np.any((high - low).min(0) > _MIN_TRAVEL_M * np.median(pose.px_per_m)))
