@@ -117,10 +117,8 @@ class VideoPoses(dict[int, Person]):
         header = source.header.select(range(len(source.header.index))[pairs.start : pairs.stop + 1])
         frames = header.frame_range
         covers = frames[0] <= index[0] and index[-1] < frames[-1] + frames.step
-        is_same = (source.video.digest, source.video.rotate) == (
-            self.video.digest,
-            self.video.rotate,
-        )
+        is_same = source.video.digest == self.video.digest
+        check(source.video.rotate == self.video.rotate, "flows", "they have another key rotate")
         check(covers and is_same, "flows", "they are of other frames than these people")
         if not callable(results := source.results):
             stored: Flows = LazyStream(lambda t: results[t].flow, pairs)

@@ -149,6 +149,7 @@ class Video:
         # Setting these up anew for each frame would take a third of the conversion's time.
         scaler, converter = VideoReformatter(), VideoReformatter()
         damaged = []
+        unrotated_size = None if size is None else rotate_size(size, self._rotate)
         select = self._decode_again if self._index.timestamps else self._decode_all
         if self._packet_timestamps:
             select = self._decode_selected
@@ -162,9 +163,7 @@ class Video:
             check((width, height) == self.size, self._path, problem, remedy)
             if frame.is_corrupt:
                 damaged.append(index)
-            rgb = _to_upright_rgb(
-                frame, size and rotate_size(size, self._rotate), scaler, converter
-            )
+            rgb = _to_upright_rgb(frame, unrotated_size, scaler, converter)
             yield index, rotate_image(rgb, self._rotate)
         if damaged:
             _log.warning("%s: damaged frames: %s", self._path, damaged)
