@@ -58,8 +58,9 @@ class LabelLayout:
             starts, ends = taken[:, :2] - size, taken[:, 2:]
             # So the nearest free corner is on their edges, or level with the wanted one.
             x, y = np.vstack([wanted, starts, ends]).clip(0, limits).T
-            corners = np.stack(np.meshgrid(x, y), -1).reshape(-1, 1, 2)
-            corners = corners[~((starts < corners) & (corners < ends)).all(2).any(1), 0]
+            grid = np.stack(np.meshgrid(x, y), -1).reshape(-1, 1, 2)
+            is_inside: np.ndarray = np.all((starts < grid) & (grid < ends), axis=2)
+            corners = grid[:, 0][~is_inside.any(axis=1)]
             if len(corners):
                 distances = np.linalg.norm(corners[:, None] - [wanted, last], axis=2)
                 corner = corners[(distances @ [1, _WEIGHT_OF_LAST_PLACE]).argmin()]

@@ -280,7 +280,8 @@ def _draw_arc(image: RgbImage, joints: Pixels, radius: float, colour: str) -> No
     As on a goniometer, a line continues the first bone, and the arc goes from there to the second.
     """
     x, y = np.diff(joints, axis=0).T
-    directions = np.linspace(*np.unwrap(np.arctan2(y, x)), _N_ARC_POINTS)
+    first, last = np.unwrap(np.arctan2(y, x))
+    directions = np.linspace(first, last, _N_ARC_POINTS)
     arc = joints[1] + radius * np.column_stack([np.cos(directions), np.sin(directions)])
     lines = np.stack([np.vstack([joints[1], arc[:-1]]), arc], axis=1)
     width = max(1, round(radius / 16))
