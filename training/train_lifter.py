@@ -11,13 +11,13 @@ In shapes, n is the number of examples, and 9 the number of time offsets in a wi
 import argparse
 import os
 import time
-from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
+from collections import deque
+from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import pairwise
 from pathlib import Path
 
-# One thread makes the examples, another one trains. More threads are slower for a small network.
+# More threads are slower for a small network.
 os.environ["OPENBLAS_NUM_THREADS"] = "1"
 
 import numpy as np
@@ -25,7 +25,6 @@ import torch
 from scipy.spatial.transform import Rotation
 from torch import Tensor, nn
 
-from flowpose._utils.devices import resolve_precision
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, SHOULDERS, convert_joints
 from flowpose.io.datasets.h36m_labels import H36M_32, read_motions
@@ -38,6 +37,7 @@ from flowpose.lifting.network import (
     compute_features,
     project_to_virtual_camera,
 )
+from training.soap import Soap
 
 # The clips of this CMU subject are used only for validation and in the tests.
 HELD_OUT_SUBJECT = "07"
@@ -50,12 +50,14 @@ _MAX_CLIP_WEIGHT_S = 15
 # The network is small, so that its weights fit into the repository and it is fast in NumPy.
 _HIDDEN_WIDTH = 512
 _N_BLOCKS = 2
-_BATCH_SIZE = 512
+# Making an example takes longer than learning from it. So a batch consists of several parts: one
+# is new, and the others are drawn from the most recent parts.
+_PART_SIZE = 256
+_PARTS_PER_BATCH = 4
+_N_RECENT_PARTS = 600
 _LEARNING_RATE = 2e-3
-_WARMUP_STEPS = 200
-_STEPS_PER_REPORT = 1000
-# Training is faster in bfloat16, if the CPU supports it.
-_USE_BFLOAT16 = resolve_precision(torch.device("cpu"), "auto") == "bfloat16"
+_WARMUP_STEPS = 100
+_STEPS_PER_REPORT = 500
 
 _N_OFFSETS = len(TIME_OFFSETS_S)
 # The index of the offset 0, which is the frame whose pose is estimated.
@@ -270,11 +272,148 @@ def _synthesize_exercises(
     return posed - posed[:, :, ANKLES].mean(2, keepdims=True)
 
 
+def _sample_angles(
+    rng: np.random.Generator, is_usual: np.ndarray, usual: tuple[int, int], whole: tuple[int, int]
+) -> np.ndarray:
+    """Sample angles in rad: from the range `usual` where `is_usual` is true, or else from `whole`.
+
+    The two ranges are in degrees.
+    """
+    low, high = np.moveaxis(np.where(is_usual[..., None], usual, whole), -1, 0)
+    return np.radians(rng.uniform(low, high))
+
+
+def _sample_arm_angles(rng: np.random.Generator, *shape: int) -> np.ndarray:
+    """Sample postures of an arm in its whole range. Many arms are overhead, down or straight.
+
+    Returns:
+        Four angles, rad, shape (4, *shape): the elevation, its plane (0 is to the side, and 90
+        degrees is forward), the outward rotation of the upper arm, and the elbow's flexion.
+    """
+    kind = rng.random(shape)
+    is_overhead, is_down = kind < 0.3, kind > 0.88
+    elevation = _sample_angles(rng, is_overhead, (155, 180), (0, 175))
+    elevation[is_down] *= 0.12
+    # A horizontal arm hardly gets behind the trunk. One that is nearly vertical does.
+    plane = np.radians(rng.uniform(-25 - 65 * np.cos(elevation) ** 4, 115))
+    rotation = np.radians(rng.uniform(-75, 95, shape))
+    is_straight = rng.random(shape) < np.where(is_overhead | is_down, 0.75, 0.4)
+    flexion = _sample_angles(rng, is_straight, (-3, 10), (0, 150))
+    return np.stack([elevation, plane, rotation, flexion])
+
+
+def _sample_leg_angles(rng: np.random.Generator, *shape: int) -> np.ndarray:
+    """Sample postures of a leg in its whole range. Many legs are straight, as in a plank.
+
+    Returns:
+        Three angles, rad, shape (3, *shape): the hip's flexion, the hip's abduction, and the
+        knee's flexion.
+    """
+    is_in_line = rng.random(shape) < 0.5
+    is_straight = rng.random(shape) < np.where(is_in_line, 0.8, 0.4)
+    flexion = _sample_angles(rng, is_in_line, (-10, 12), (-25, 125))
+    abduction = _sample_angles(rng, rng.random(shape) < 0.75, (-5, 7), (-5, 45))
+    return np.stack([flexion, abduction, _sample_angles(rng, is_straight, (-3, 8), (0, 145))])
+
+
+def _sweep_angles(
+    rng: np.random.Generator, sample: Callable[..., np.ndarray], time_offsets: np.ndarray
+) -> np.ndarray:
+    """Move a pair of limbs between two postures from `sample`, or hold one posture.
+
+    Returns:
+        The k angles of the right and the left limb, rad, shape (2, k, n, 9, 1).
+    """
+    n = len(time_offsets)
+    ends = sample(rng, 2, 2, n, 1)  # The axes are angle, side, end of the motion, example and time.
+    nearly_right = ends[:, 0] + 0.04 * _randn(rng, *ends[:, 0].shape)
+    ends[:, 1] = np.where(rng.random((n, 1)) < 0.6, nearly_right, ends[:, 1])
+    speed = rng.uniform(0, 4, (n, 1)) * (rng.random((n, 1)) < 0.6)
+    phase = rng.uniform(0, 2 * np.pi, (n, 1)) + speed * time_offsets
+    progress = np.clip(0.5 + 0.8 * np.cos(phase), 0, 1)
+    angles = ends[:, :, 0] + progress * (ends[:, :, 1] - ends[:, :, 0])
+    return angles.swapaxes(0, 1)[..., None].astype(np.float32)
+
+
+def _turn(start: np.ndarray, toward: np.ndarray, angle: np.ndarray) -> np.ndarray:
+    """Turn a unit vector toward a perpendicular one, by an angle in rad."""
+    return start * np.cos(angle) + toward * np.sin(angle)
+
+
+def _place_limb(
+    joints: np.ndarray, limb: tuple[int, ...], directions: tuple[np.ndarray, np.ndarray]
+) -> None:
+    """Point the two bones of a limb in new directions, in place. They keep their lengths."""
+    lengths = np.linalg.norm(np.diff(joints[:, :, limb], axis=2), axis=-1, keepdims=True)
+    for bone, (start, end) in enumerate(pairwise(limb)):
+        joints[:, :, end] = joints[:, :, start] + lengths[:, :, bone] * directions[bone]
+
+
+def _synthesize_arms(
+    rng: np.random.Generator, joints: np.ndarray, time_offsets: np.ndarray
+) -> np.ndarray:
+    """Give people arms that move in their whole range. Few clips have an arm overhead."""
+    joints = joints.copy()
+    left, up, forward = np.moveaxis(_compute_trunk_axes(joints), -2, 0)
+    # The shoulder blade turns with a raised arm, which moves the shoulder up and toward the neck.
+    # That is farthest in a person who hangs.
+    max_rise_m = rng.uniform(0.02, 0.1, (len(joints), 1, 1))
+    max_inward_m = rng.uniform(0, 0.05, (len(joints), 1, 1))
+    angles = _sweep_angles(rng, _sample_arm_angles, time_offsets)
+    for arm, outward, arm_angles in zip(_ARMS, (-left, left), angles, strict=True):
+        elevation, plane, rotation, flexion = arm_angles
+        horizontal = _turn(outward, forward, plane)
+        upper_arm = _turn(-up, horizontal, elevation)
+        # These two directions are perpendicular to the upper arm. Adding the plane to the rotation
+        # makes the elbow of a hanging arm bend forward, whatever the plane is.
+        rising, across = _turn(horizontal, up, elevation), _turn(forward, -outward, plane)
+        forearm = _turn(upper_arm, _turn(across, rising, plane + rotation), flexion)
+        _place_limb(joints, arm, (upper_arm, forearm))
+        shift = np.clip(elevation / np.pi * 2 - 1, 0, 1) * (
+            max_rise_m * up - max_inward_m * outward
+        )
+        joints[:, :, arm] += shift[:, :, None]
+    return joints
+
+
+def _synthesize_legs(
+    rng: np.random.Generator, joints: np.ndarray, time_offsets: np.ndarray
+) -> np.ndarray:
+    """Give people legs that move in their whole range, as if they did not have to stand on them."""
+    joints = joints.copy()
+    left, up, forward = np.moveaxis(_compute_trunk_axes(joints), -2, 0)
+    angles = _sweep_angles(rng, _sample_leg_angles, time_offsets)
+    for leg, outward, (hip, abduction, knee) in zip(_LEGS, (-left, left), angles, strict=True):
+        thigh, front = _turn(-up, forward, hip), _turn(forward, up, hip)
+        thigh = _turn(thigh, outward, abduction)
+        _place_limb(joints, leg, (thigh, _turn(thigh, -front, knee)))
+    return joints
+
+
+def _bend_sideways(rng: np.random.Generator, joints: np.ndarray) -> np.ndarray:
+    """Bend people to the side by up to 45 degrees, about a point in the lower back."""
+    _, up, forward = np.moveaxis(_compute_trunk_axes(joints), -2, 0)
+    pivot = (joints[:, :, HIPS].mean(2) + 0.1 * up)[:, :, None]
+    rotation = _rotvecs_to_matrices(forward * rng.uniform(-0.8, 0.8, (len(joints), 1, 1)))
+    return np.concatenate([joints[:, :, :6], pivot + (joints[:, :, 6:] - pivot) @ rotation.mT], 2)
+
+
+def _tip_over(rng: np.random.Generator, joints: np.ndarray) -> np.ndarray:
+    """Tip people forward, backward or sideways: they lie, hold a plank or stand on their hands."""
+    n = len(joints)
+    left, _, forward = np.moveaxis(_compute_trunk_axes(joints[:, _CENTRE]), -2, 0)
+    axis = np.where(rng.random((n, 1)) < 0.7, left, forward)
+    angle = _sample_angles(rng, rng.random((n, 1)) < 0.5, (60, 100), (0, 180))
+    rotation = _rotvecs_to_matrices(axis * angle * rng.choice([-1, 1], (n, 1)))
+    return joints @ rotation.mT[:, None]
+
+
 def _sample_people(rng: np.random.Generator, clips: Clips, time_offsets: np.ndarray) -> np.ndarray:
     """Sample people with random bodies and postures.
 
     Half of them move their arms as in another clip. Trunk and limbs are rotated a little, by the
-    same angles throughout the window. A quarter do an exercise, and half are mirrored.
+    same angles throughout the window. A quarter do an exercise. A third get synthetic arms, a
+    fifth get synthetic legs, and some bend to the side or lie. Half are mirrored.
 
     Returns:
         The joints, m, shape (n, 9, 12, 3).
@@ -323,6 +462,15 @@ def _sample_people(rng: np.random.Generator, clips: Clips, time_offsets: np.ndar
         joints[:, :, wrist] = joints[:, :, elbow] + forearm @ rotation.mT
 
     joints[::4] = _synthesize_exercises(rng, joints[::4], time_offsets[::4])
+    # Most people with synthetic legs also get synthetic arms, as in a hang or a plank.
+    has_arms = rng.random(n) < 0.33
+    has_legs = rng.random(n) < np.where(has_arms, 0.45, 0.07)
+    joints[has_arms] = _synthesize_arms(rng, joints[has_arms], time_offsets[has_arms])
+    joints[has_legs] = _synthesize_legs(rng, joints[has_legs], time_offsets[has_legs])
+    is_bent = rng.random(n) < 0.05
+    joints[is_bent] = _bend_sideways(rng, joints[is_bent])
+    is_tipped = rng.random(n) < np.where(has_legs, 0.35, 0.03)
+    joints[is_tipped] = _tip_over(rng, joints[is_tipped])
     is_mirrored = rng.random(n) < 0.5
     joints[is_mirrored] = joints[is_mirrored][:, :, MIRROR] * np.array([-1, 1, 1], np.float32)
     return joints
@@ -502,21 +650,30 @@ def _layer_norm(x: Tensor) -> Tensor:
     return nn.functional.layer_norm(x, x.shape[1:])
 
 
-def _prefetch_batches(rng: np.random.Generator, clips: Clips) -> Iterator[tuple[Tensor, Tensor]]:
-    """Make the next batch in another thread while the caller trains on this one."""
-    with ThreadPoolExecutor(1) as pool:
-        future = pool.submit(make_examples, rng, clips, _BATCH_SIZE)
-        while True:
-            batch = future.result()
-            future = pool.submit(make_examples, rng, clips, _BATCH_SIZE)
-            yield batch
+def _mirror_examples(features: Tensor, target: Tensor) -> tuple[Tensor, Tensor]:
+    """Turn the result of `make_examples` into that of the same videos, flipped horizontally."""
+    features = features.unflatten(1, (_N_OFFSETS, 12, 4))[:, :, MIRROR]
+    target = target[:, MIRROR]
+    features[..., 0] *= -1
+    target[..., 0] *= -1
+    return features.flatten(1), target
+
+
+def _make_batches(rng: np.random.Generator, clips: Clips) -> Iterator[tuple[Tensor, Tensor]]:
+    """Make batches without end. An example is used four times on average, and mirrored in two."""
+    recent: deque[tuple[Tensor, Tensor]] = deque(maxlen=_N_RECENT_PARTS)
+    while True:
+        recent.append(make_examples(rng, clips, _PART_SIZE))
+        parts = [recent[-1], *(recent[i] for i in rng.choice(len(recent), _PARTS_PER_BATCH - 1))]
+        parts[1::2] = [_mirror_examples(*part) for part in parts[1::2]]
+        features, targets = zip(*parts, strict=True)
+        yield torch.cat(features), torch.cat(targets)
 
 
 def _compute_errors(network: Network, batch: tuple[Tensor, Tensor]) -> tuple[Tensor, Tensor]:
     """Compute the errors of the joints (n, 12), m, and the logarithms of the expected errors."""
     features, target = batch
-    with torch.autocast("cpu", enabled=_USE_BFLOAT16):
-        joints, log_errors = (output.float() for output in network(features))
+    joints, log_errors = network(features)
     return (joints - target).norm(dim=-1), log_errors
 
 
@@ -534,11 +691,11 @@ def _train(
     validation: tuple[Tensor, Tensor],
     n_steps: int,
 ) -> None:
-    """Train the network in place with AdamW, and print the progress.
+    """Train the network in place, and print the progress.
 
     The learning rate rises linearly during a warm-up, and then decays linearly to 0.
     """
-    optimizer = torch.optim.AdamW(network.parameters(), betas=(0.9, 0.98), fused=False)
+    optimizer = Soap(network.parameters(), _LEARNING_RATE)
     start, losses = time.monotonic(), []
     for step, batch in zip(range(1, n_steps + 1), batches, strict=False):
         schedule = min(step / _WARMUP_STEPS, 1 - (step - 1) / n_steps)
@@ -564,7 +721,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--steps", type=int, default=50_000)
+    parser.add_argument("--steps", type=int, default=8500)
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--output", type=Path, default=WEIGHTS_FILE)
     parser.add_argument("--human36m", type=Path, help="learn from this data_3d_h36m.npz instead")
@@ -572,11 +729,13 @@ def main() -> None:
     if options.human36m and options.output == WEIGHTS_FILE:
         parser.error("Human3.6M is for research only: name another file with --output")
     torch.set_num_threads(1)
+    # GELU's gradients can be so near to 0 that the CPU computes with them very slowly.
+    torch.set_flush_denormal(True)
     torch.manual_seed(options.seed)
     load = partial(_load_human36m_clips, options.human36m) if options.human36m else load_cmu_clips
     validation = make_examples(np.random.default_rng(options.seed + 1), load(held_out=True), 2000)
     network = Network()
-    batches = _prefetch_batches(np.random.default_rng(options.seed), load(held_out=False))
+    batches = _make_batches(np.random.default_rng(options.seed), load(held_out=False))
     _train(network, batches, validation, options.steps)
     weights = {name: value.half().numpy() for name, value in network.state_dict().items()}
     np.savez_compressed(options.output, **weights)
