@@ -2,7 +2,7 @@
 
 The inputs of a layer are strongly correlated: a keypoint is nearly the same 0.1 s later. Adam
 scales each weight by itself, so it learns slowly from small differences between such inputs. SOAP
-runs Adam in the eigenvectors of the gradient's covariances, and needs several times fewer steps.
+runs Adam in the eigenvectors of the gradient's covariances, where these differences count as much.
 """
 
 from collections.abc import Iterable

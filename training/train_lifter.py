@@ -3,7 +3,8 @@
 `python -m training.train_lifter` writes the weights where the workflow reads them.
 
 Each training example is synthetic. A window of a clip gets a random body and posture, and is
-projected by a random camera. Then the typical errors of keypoint detectors are added.
+projected by a random camera. Then the typical errors of keypoint detectors are added. The clips
+show ordinary motion, so some examples get synthetic limbs that reach the ends of their ranges.
 
 In shapes, n is the number of examples, and 9 the number of time offsets in a window.
 """

@@ -7,9 +7,8 @@ from scipy.spatial.transform import Rotation
 
 from benchmarks.check_limbs import film, move_doll
 from flowpose.geometry.joint_angles import joint_angles
-from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK
-from flowpose.geometry.vectors import normalize
-from flowpose.lifting.foreshortening import find_ambiguous_flexions, straighten_limbs
+from flowpose.geometry.skeletons import KNEES, LIMBS, NECK
+from flowpose.lifting.foreshortening import find_ambiguous_flexions
 from flowpose.people.person import Person
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
@@ -42,36 +41,6 @@ def find_uncertain(joints, seen=ALL_SEEN):
     return find_ambiguous_flexions(joints, TIME, seen)[:, LIMBS[:, 1]]
 
 
-def bend_in_depth(joints):
-    """Bring knees and elbows 0.1 m nearer, as the network may. The picture stays the same."""
-    joints = joints.copy()
-    joints[:, LIMBS[:, 1]] -= 0.1 * normalize(joints[:, LIMBS[:, 1]])
-    return joints
-
-
-@pytest.mark.parametrize("abduction", [45, 175])
-def test_limbs_with_their_full_length_are_straightened_and_the_picture_stays(abduction):
-    bent = bend_in_depth(make_person(0, abduction=abduction))
-    straight = straighten_limbs(bent, TIME, ALL_SEEN)
-    assert flexion_of(bent).min() > 26
-    assert flexion_of(straight).max() < 13
-    np.testing.assert_allclose(normalize(straight), normalize(bent), atol=1e-12)
-    np.testing.assert_array_equal(straight[:, HIPS + ANKLES], bent[:, HIPS + ANKLES])
-
-
-def test_limbs_that_hang_down_are_not_straightened():
-    joints = make_person(30)
-    np.testing.assert_array_equal(straighten_limbs(joints, TIME, ALL_SEEN), joints)
-
-
-@pytest.mark.parametrize("flexion", [80, 100 * ONCE], ids=["held", "once"])
-def test_a_deep_bend_of_a_limb_that_is_held_out_keeps_its_peak(flexion):
-    joints = make_person(flexion, abduction=45)
-    change = flexion_of(straighten_limbs(joints, TIME, ALL_SEEN)) - flexion_of(joints)
-    assert np.abs(change[45]).max() < 1
-    assert np.abs(change[:, 1]).max() < 1
-
-
 @pytest.mark.parametrize(
     ("flexion", "turn", "is_uncertain"),
     [(15, 0, False), (25, 0, True), (45, 0, True), (65, 0, False), (25, 75, False)],
@@ -98,26 +67,10 @@ def test_a_guessed_bend_takes_away_nothing_that_is_seen():
     assert not find_uncertain(make_person(45 * ONCE), seen).any()
 
 
-def test_a_joint_that_was_never_detected_changes_only_its_own_limb():
-    bent, seen = bend_in_depth(make_person(0, abduction=45)), ALL_SEEN.copy()
-    expected = straighten_limbs(bent, TIME, seen)
-    expected[:, KNEES[0]] = bent[:, KNEES[0]]
-    bent[:, ANKLES[0]] = expected[:, ANKLES[0]] = np.nan
-    seen[:, ANKLES[0]] = False
-    np.testing.assert_array_equal(straighten_limbs(bent, TIME, seen), expected)
-
-
 def test_curls_keep_their_angles_without_the_hips():
     joints, seen = make_person(100 * ONCE), ALL_SEEN.copy()
     joints[:, LIMBS[0]], seen[:, LIMBS[0]] = np.nan, False
     assert not find_uncertain(joints, seen).any()
-
-
-def test_the_straightening_begins_gradually():
-    bent = bend_in_depth(make_person(0, abduction=45))
-    bent[:45] = bend_in_depth(make_person(0))[:45]
-    flexion = flexion_of(straighten_limbs(bent, TIME, ALL_SEEN))
-    assert np.abs(np.diff(flexion, axis=0)).max() < 8
 
 
 def refine_doll(posture, *, holds):
@@ -141,7 +94,7 @@ def test_squats_from_the_front_keep_their_range():
 
 
 def test_an_angle_that_this_view_does_not_show_is_given_but_marked():
-    """This doll's straight knee gets 60 degrees."""
+    """This doll's straight knee is bent by the network."""
     pose, _ = refine_doll("warrior", holds=True)
     uncertain = pose.find_uncertain_angles()["flexion"]
     assert uncertain[:, LIMBS[:, 1]].any(0).sum() == 1 and uncertain[:, KNEES[0]].all()

@@ -1,4 +1,4 @@
-"""The refinement keeps the peaks of fast motions, and poses that the lifter does not know."""
+"""The refinement keeps the peaks of fast motions, and the poses of people who are not upright."""
 
 from pathlib import Path
 
@@ -50,11 +50,11 @@ def test_an_exact_runner_keeps_the_range_of_the_knees(yaw_deg):
 
 
 @pytest.mark.parametrize("pitch_deg", [-80, 120, -120])
-def test_the_lifter_leaves_a_good_estimate_of_an_unfamiliar_pose_alone(pitch_deg):
-    """The person is tipped toward the camera, as in a vault. The lifter never saw that."""
+def test_the_lifter_knows_people_who_are_not_upright(pitch_deg):
+    """The person is tipped toward the camera, as in a vault."""
     joints, camera, time = film("jacks", 30, pitch_deg)
     estimate = root_relative(joints)
     confidence = np.ones(joints.shape[:2])
     lifted = lift_pose(camera.project(joints), confidence, camera, time, estimate)
-    # The network alone is 0.09 to 0.13 m off, or more.
-    assert norm(lifted - estimate).mean() < 0.055
+    # The upright person is 0.04 m off. Without such poses in the training, these are 0.09 to 0.15.
+    assert norm(lifted - estimate).mean() < 0.07

@@ -2,7 +2,7 @@
 
 A bone of length L that is tilted out of the image plane by the angle a has the length L cos a
 in the image (Taylor, CVIU 2000). So a limb that looks straight, and has its full length, is
-straight. The lifting network does not know this, and bends limbs in postures that it has not seen.
+straight.
 
 But the cosine is flat. A bend of 30 degrees along the line of sight shortens a limb by only 3 %,
 and the keypoints are not so exact. One camera cannot tell such a limb from a straight one.
@@ -14,7 +14,7 @@ from dataclasses import dataclass
 
 import numpy as np
 from jaxtyping import Bool, Float
-from scipy.ndimage import gaussian_filter1d, maximum_filter1d
+from scipy.ndimage import maximum_filter1d
 
 from flowpose.arrays import JointMask, Points3D, Times
 from flowpose.geometry.frames import frame_interval
@@ -25,8 +25,7 @@ from flowpose.geometry.vectors import norm, normalize
 _FULL_LENGTH_QUANTILE = 0.75
 # It may never lie in the image plane, so it has at least this fraction of its estimated length.
 _MIN_FULL_LENGTH = 0.95
-# A length in the image is usually wrong by the first fraction of that, and at most by the second.
-_USUAL_LENGTH_ERROR = 0.03
+# A length in the image is wrong by at most this fraction of that.
 _MAX_LENGTH_ERROR = 0.08
 # Between these flexions, the estimate counts as evidence: it does not bend straight limbs so far.
 _RELIABLE_FLEXION_DEG = 50, 60
@@ -44,16 +43,8 @@ _SIDE_MARGIN_DEG = 10
 _FOLDED_DEG = 120
 # Its flexion is ambiguous if it would be larger by this much with the lower bone's depth mirrored.
 _MAX_AMBIGUITY_DEG = 30
-# A limb counts as elevated between these angles, to the side or above the horizontal. The network
-# knows the other limbs well, and straightening them raises the error in real clips.
+# A limb counts as elevated between these angles, to the side or above the horizontal.
 _ELEVATION_DEG = 20, 35
-# A limb is not made straighter than this, which is how people hold a straight one.
-_RELAXED_DEG = 10
-# How knee and ankle, and elbow and wrist, move in depth to straighten their limb. The ankle may
-# stand on the ground, but the wrist's depth is the least certain of all.
-_SHIFT_WEIGHTS = np.array([[1, 0], [0.5, -1]])
-# The motion that this adds is smoothed by so much, or a limb would snap straight.
-_SMOOTHING_SIGMA_S = 0.07
 # Avoids a division by 0 for a bone that points at the camera.
 _MIN_LENGTH_M = 1e-6
 
@@ -62,41 +53,6 @@ _LimbValues = Float[np.ndarray, "T 2 2"]
 _LimbMask = Bool[np.ndarray, "T 2 2"]
 _BoneValues = Float[np.ndarray, "2 T 2 2"]
 _BoneConstants = Float[np.ndarray, "2 1 2 2"]
-
-
-def straighten_limbs(joints: Points3D, time: Times, seen: JointMask) -> Points3D:
-    """Straighten the limbs that are elevated, as far as their lengths in the image demand.
-
-    Only knees, elbows and wrists move, and only along their lines of sight. So the projected pose,
-    the hips and the feet stay where they are.
-
-    Args:
-        joints: METRO_14 relative to the camera in m, shape (T, 14, 3).
-        time: The time of each frame in s, shape (T,).
-        seen: The joints that tell the lengths of the bones, shape (T, 14).
-
-    Returns:
-        A copy of the joints. A limb that is never seen is unchanged.
-    """
-    limbs = _Limbs.measure(joints, seen)
-    max_tilt = limbs.compute_tilt(_USUAL_LENGTH_ERROR)
-    # The tilts of the two bones differ by the bend along the line of sight. It may only shrink.
-    bend = np.subtract(*limbs.tilt)
-    allowed = np.sign(bend) * np.subtract(*limbs.tilt.clip(-max_tilt, max_tilt))
-    excess = np.maximum(np.abs(bend) - np.maximum(allowed, np.radians(_RELAXED_DEG)), 0)
-
-    excess *= limbs.elevation * (1 - limbs.compute_confidence(np.degrees(np.abs(bend))))
-    # An elbow that is clearly bent stays: in real clips, its bend is already too small.
-    min_flexion = limbs.find_min_flexion(time)[:, 1]
-    excess[:, 1] *= np.interp(min_flexion, [_NEARLY_STRAIGHT_DEG, _CLEAR_BEND_DEG], [1, 0])
-
-    # If the middle joint alone comes nearer by this much, the bend loses about its excess.
-    shift = np.nan_to_num(np.sign(bend) * excess / (1 / limbs.length).sum(0))
-    shift = gaussian_filter1d(shift, _SMOOTHING_SIGMA_S / frame_interval(time), axis=0)
-    moves = shift[:, :, None, :, None] * normalize(joints[:, LIMBS[:, 1:]])
-    straightened = joints.copy()
-    straightened[:, LIMBS[:, 1:]] -= np.nan_to_num(_SHIFT_WEIGHTS[..., None, None] * moves)
-    return straightened
 
 
 def find_ambiguous_flexions(joints: Points3D, time: Times, seen: JointMask) -> JointMask:

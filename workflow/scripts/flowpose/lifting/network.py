@@ -48,11 +48,6 @@ _BATCH_FRAMES = 500
 # The errors assumed for MediaPipe's joints in x, y and z when they are fused with the network's.
 # They are larger than their real errors, because the network has already used both.
 _ESTIMATE_SIGMA_M = np.array([0.1, 0.1, 0.25], np.float32)
-# If the network's runs are this far from their mean, the pose is as likely to be unlike all that it
-# has learned as not. Their distance is about 0.02 m in walking.
-_UNFAMILIAR_SPREAD_M = 0.085
-# How steeply that probability rises with the distance.
-_UNFAMILIAR_EXPONENT = 4
 
 _WindowValues = Float[np.ndarray, "frames offsets 12"]  # for each joint at each time offset
 
@@ -87,14 +82,13 @@ def lift_pose(
     confidence = confidence[:, :_N_JOINTS]
     if estimate is None:
         filled = fill_gaps(mask_points(np.dstack([rays, confidence]), confidence > 0), time)
-        joints, *_ = _lift_rays(filled[..., :3], filled[..., 3], time, None, network)
+        joints, _ = _lift_rays(filled[..., :3], filled[..., 3], time, None, network)
     else:
         limbs = estimate[:, :_N_JOINTS]
-        joints, sigma, spread = _lift_rays(rays, confidence, time, limbs, network)
+        joints, sigma = _lift_rays(rays, confidence, time, limbs, network)
         # The two poses are weighted by their inverse variances.
         prior = limbs - limbs.mean(1, keepdims=True)
         gain = _ESTIMATE_SIGMA_M**2 / (_ESTIMATE_SIGMA_M**2 + sigma[..., None] ** 2)
-        gain *= _compute_familiarity(spread, time)[:, None, None]
         joints = prior + gain * (joints - prior)
     joints = root_relative(joints)
     neck = joints[:, SHOULDERS].mean(1)
@@ -160,16 +154,14 @@ def _lift_rays(
     time: Times,
     estimate: Points3D | None = None,
     network: File = WEIGHTS_FILE,
-) -> tuple[Points3D, Float[np.ndarray, "T 12"], Values]:
+) -> tuple[Points3D, Float[np.ndarray, "T 12"]]:
     """Run the network on a whole sequence.
 
     `rays` lead from the camera to the joints. The person has the size of `estimate`, or of an
     average adult. The inputs may be NaN in some frames, but not in all.
 
     Returns:
-        The 12 joints relative to their centroid, their expected errors, and for each frame the
-        spread of the network's runs: their RMS distance from their mean at the average size. All
-        are in m.
+        The 12 joints relative to their centroid, and their expected errors, both in m.
     """
     detected = is_finite(rays)
     has_keypoints = detected.any(-1)
@@ -187,28 +179,25 @@ def _lift_rays(
 
     joints = np.zeros(rays.shape, np.float32)
     errors = np.zeros(confidence.shape, np.float32)
-    spread = np.zeros(len(time))
     keypoint_samples = time[has_keypoints], points[has_keypoints], confidence[has_keypoints]
     depth_samples = time[has_depths], depths, np.ones(depths.shape[:2], np.float32)
     for start in range(0, len(time), _BATCH_FRAMES):
         batch = slice(start, start + _BATCH_FRAMES)
         xy, weights = _sample_windows(time[batch], *keypoint_samples)
         z, _ = _sample_windows(time[batch], *depth_samples)
-        joints[batch], errors[batch], spread[batch] = _run_augmented(
-            xy, weights, z[..., 0], network
-        )
-    return size / AVERAGE_SIZE_M * joints, size / AVERAGE_SIZE_M * errors, spread
+        joints[batch], errors[batch] = _run_augmented(xy, weights, z[..., 0], network)
+    return size / AVERAGE_SIZE_M * joints, size / AVERAGE_SIZE_M * errors
 
 
 def _run_augmented(
     points: Pixels, confidence: _WindowValues, depths: _WindowValues, network: File
-) -> tuple[Float[np.ndarray, "n 12 3"], Float[np.ndarray, "n 12"], Float[np.ndarray, "n"]]:
+) -> tuple[Float[np.ndarray, "n 12 3"], Float[np.ndarray, "n 12"]]:
     """Run the network four times: mirrored or not, with depths or without.
 
     The errors of the runs differ, so their mean is more accurate than each of them.
 
     Returns:
-        The mean joints, the mean expected errors, and the spread of the runs, m.
+        The mean joints and the mean expected errors, m.
     """
     joints, errors = [], []
     for order, x_sign in [(range(_N_JOINTS), 1), (MIRROR, -1)]:
@@ -219,19 +208,7 @@ def _run_augmented(
             run_joints, run_errors = _run_network(features, network)
             joints.append(run_joints[:, order] * [x_sign, 1, 1])
             errors.append(run_errors[:, order])
-    spread = np.sqrt(np.var(joints, axis=0).sum(-1).mean(-1))
-    return np.mean(joints, axis=0), np.mean(errors, axis=0), spread
-
-
-def _compute_familiarity(spread: Values, time: Times) -> Values:
-    """Estimate the probability that the network knows poses like that of each frame.
-
-    In a cartwheel, it pulls the pose toward an ordinary one, and expects too small an error. But
-    its runs disagree there. A short disagreement is more often a fault of the other estimator, so
-    the spread is averaged over the network's window.
-    """
-    variance = np.interp(time[:, None] + TIME_OFFSETS_S, time, spread**2).mean(1)
-    return 1 / (1 + (np.sqrt(variance) / _UNFAMILIAR_SPREAD_M) ** _UNFAMILIAR_EXPONENT)
+    return np.mean(joints, axis=0), np.mean(errors, axis=0)
 
 
 def _sample_windows(

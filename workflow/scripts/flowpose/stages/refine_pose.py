@@ -25,7 +25,6 @@ from flowpose.guided.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.guided.world.camera_motion import estimate_camera
 from flowpose.guided.world.ground import add_world_frame
 from flowpose.lifting.feet import add_feet
-from flowpose.lifting.foreshortening import straighten_limbs
 from flowpose.settings import PoseSettings
 from flowpose.types.camera import Rotations
 from flowpose.types.flow import JointFlow
@@ -159,9 +158,6 @@ def _fit_pose(
         config=settings,
         progress=progress,
     )
-    if estimate.traits.needs_lifting:
-        seen = observations.confidence > 0
-        joints = straighten_limbs(joints + root[:, None], observations.time, seen) - root[:, None]
     pose = _replace_joints(estimate, joints, root, camera)
     errors = camera.unproject(observations.keypoints) - camera.unproject(pose.joints_2d)
     return replace(pose, residual=norm(errors) * pose.root_translation[:, 2:]), energy_history
