@@ -370,9 +370,8 @@ def _synthesize_arms(
         rising, across = _turn(horizontal, up, elevation), _turn(forward, -outward, plane)
         forearm = _turn(upper_arm, _turn(across, rising, plane + rotation), flexion)
         _place_limb(joints, arm, (upper_arm, forearm))
-        shift = np.clip(elevation / np.pi * 2 - 1, 0, 1) * (
-            max_rise_m * up - max_inward_m * outward
-        )
+        above_horizontal = np.clip(elevation / np.pi * 2 - 1, 0, 1)
+        shift = above_horizontal * (max_rise_m * up - max_inward_m * outward)
         joints[:, :, arm] += shift[:, :, None]
     return joints
 
