@@ -218,3 +218,18 @@ def test_the_refinement_keeps_its_residuals():
     pose = scene.refined(scene.estimate(), keypoints, JointFlow(scene.pixels), repair=False)
     np.testing.assert_allclose(pose.residual[8:11, wrist], 0.5, atol=0.05)
     assert np.delete(pose.residual, wrist, axis=1).max() < 0.04
+
+
+@pytest.mark.parametrize("size", [0.6, 1.2])
+def test_a_side_view_hides_the_adduction_of_a_child_and_of_a_tall_person(size):
+    joints, time = stand()
+    errors = estimate_errors(size * joints, time, is_lifted=True)
+    assert errors["adduction"][0, HIP] == pytest.approx(2 + 5.4, abs=0.2)
+
+
+@pytest.mark.parametrize(("yaw", "is_certain"), [(0, True), (90, False)])
+def test_upside_down_is_a_lean_forward_in_a_somersault_but_not_in_a_cartwheel(yaw, is_certain):
+    upright = turn(stand()[0][0], "y", yaw)
+    joints = np.array([turn(upright, "z", degrees) for degrees in range(0, 360, 10)])
+    errors = estimate_errors(joints, np.arange(36) / 30)["lean_forward"][:, NECK]
+    assert errors[0] < 10 and ((errors[16:21] < 10) == is_certain).all()

@@ -63,3 +63,9 @@ def test_the_page_has_no_peak_of_a_hidden_limb(tmp_path):
     np.testing.assert_allclose(left, [[90, 90, 90]], atol=0.5)
     assert all(peak[0] < 60 for peak in charts["Ankle dorsiflexion"][0]["peaks"])
     assert [line["peaks"] for line in charts["Elbow flexion"]] == [[], []]
+
+
+def test_a_few_wrong_frames_do_not_hide_the_true_peaks():
+    angle = 35 - 25 * np.cos(np.linspace(0, 20 * np.pi, 301))
+    angle[[0, 1]] = 125
+    assert [round(peak.angle) for peak in find_peaks(angle, angle > 100)] == [60] * 10

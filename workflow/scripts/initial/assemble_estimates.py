@@ -11,14 +11,15 @@ with job(snakemake) as provenance:
     inputs, values = snakemake.input, read_settings(snakemake.input.estimator)
     header, size = read_header(inputs.frames), values["calibrated_size"]
     sources = get_sources(inputs, values["formats"])
+    video = rotate_video(inputs.video, values["rotate"])
     # A study takes a sequence as one shot.
-    found = read_files(sources, header.with_cuts([]), inputs.video)
+    found = read_files(sources, header.with_cuts([]), video)
     estimate = assemble_estimates(
         found["keypoints"],
         found.get("pose"),
         get_video_settings(values | read_settings(inputs.height)),
         header=header,
-        video=rotate_video(inputs.video, values["rotate"]),
+        video=video,
         calibrated_size=tuple(size) if size else None,
         progress=progress(snakemake, "frame"),
     )

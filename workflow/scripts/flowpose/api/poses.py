@@ -188,7 +188,8 @@ def _refine_one(
 def _warn_of_nobody(people: People, settings: VideoSettings) -> None:
     if settings.detector == "mediapipe" and people.shots:
         advice = advise_key("detector", "facebook/detr-resnet-50")
-        _log.warning("nobody was found (for another detector, %s)", advice)
+        message = "nobody was found (for another detector, %s; if the video is upside down, %s)"
+        _log.warning(message, advice, advise_key("rotate", (settings.rotate + 180) % 360))
     else:
         _log.warning("nobody was found")
 

@@ -17,11 +17,12 @@ import numpy as np
 from jaxtyping import Float
 from scipy.ndimage import gaussian_filter1d, maximum_filter1d, uniform_filter1d
 
-from flowpose.arrays import JointMask, Points3D, Times, Weights
+from flowpose.arrays import FrameMask, JointMask, Points3D, Times, Weights
 from flowpose.geometry.frames import frame_interval
+from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.joint_angles import ANGLES, angle_differences, joint_angles
-from flowpose.geometry.skeletons import ANKLE_OF, HIPS, LIMBS, NECK, WITH_FEET
-from flowpose.geometry.vectors import normalize
+from flowpose.geometry.skeletons import ANKLE_OF, HIPS, KNEES, LIMBS, NECK, WITH_FEET
+from flowpose.geometry.vectors import norm, normalize, root_relative
 from flowpose.guided.refinement.flips import find_flipped_frames
 from flowpose.lifting.foreshortening import find_ambiguous_flexions
 
@@ -56,6 +57,10 @@ _DEPTH_ERRORS_M: tuple[Mapping[tuple[str, ...], float], ...] = (
     {("ankle", "heel", "toe"): 0.04},
     {("toe",): 0.03},
 )
+# Those errors are for somebody with thighs of this length. They grow with the body.
+_THIGH_M = 0.42
+# A trunk that turns head down with a larger sideways lean does so over the side, as in a cartwheel.
+_MAX_SIDE_LEAN_DEG = 60
 # The usual error of the vertical, both toward the camera and sideways. A steep camera
 # foreshortens the vertical, so the error is divided by the cosine of its pitch, down to this one.
 _VERTICAL_ERROR_RAD, _MIN_PITCH_COSINE = np.radians(4), 0.1
@@ -150,7 +155,22 @@ def estimate_angle_errors(
     changes = _propagate_errors(joints, up, is_lifted=is_lifted)
     # For knees and elbows, the terms above already stand for the view.
     changes["flexion"][:, LIMBS[:, 1]] = 0
+    for name in "lean_forward", "lean_right":
+        changes[name][_find_cartwheels(joints, up), NECK] = _MAX_CHANGE_DEG
     return {name: errors + change for name, change in changes.items()}
+
+
+def _find_cartwheels(joints: Points3D, up: Float[np.ndarray, "3"]) -> FrameMask:
+    """Find the frames in which the head is down, if the trunk turns there or back over its side.
+
+    An upside-down trunk has leaned by 180 degrees, either forward or to the side. One frame does
+    not tell which, and `joint_angles` says forward. In a cartwheel, that is wrong.
+    """
+    is_cartwheel = root_relative(joints)[:, NECK] @ up < 0
+    for run in find_runs(is_cartwheel):
+        lean = joint_angles(joints[run], up)["lean_right"][:, NECK]
+        is_cartwheel[run] = not np.all(np.abs(lean) < _MAX_SIDE_LEAN_DEG)
+    return is_cartwheel
 
 
 def _propagate_errors(
@@ -164,7 +184,10 @@ def _propagate_errors(
     tilts = horizontal_axes * _VERTICAL_ERROR_RAD / max(np.hypot(*up[:2]), _MIN_PITCH_COSINE)
     errors = [(np.zeros((joints.shape[1], 1)), tilt) for tilt in tilts]
     if is_lifted:
-        errors += [(_list_shifts(row)[: joints.shape[1], None], 0 * up) for row in _DEPTH_ERRORS_M]
+        thighs = norm(joints[:, KNEES] - joints[:, HIPS])
+        size = np.nanmedian(thighs) / _THIGH_M if np.isfinite(thighs).any() else 1
+        shifts = (size * _list_shifts(row)[: joints.shape[1], None] for row in _DEPTH_ERRORS_M)
+        errors += [(shift, 0 * up) for shift in shifts]
     totals = {name: np.zeros(joints.shape[:2], np.float32) for name in ANGLES}
     for start in range(0, len(joints), BLOCK_FRAMES):
         block = slice(start, start + BLOCK_FRAMES)

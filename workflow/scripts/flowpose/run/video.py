@@ -283,6 +283,9 @@ class Extraction:
         for file in POSE_WRITERS:
             writers[file.removeprefix("pose.")] = partial(_save_each, people, [file])
         header = self._select_frames("flow.h5")
+        if "pose.coco.json" in self._asked and self._settings.rotate and self._task.video.is_dir():
+            message = "pose.coco.json has the px of the rotated frames, so rotate the images in %s"
+            _log.warning(message, self._task.video)
         others: dict[str, Callable[[Path], None]] = {
             "pose.coco.json": partial(_save_coco, people, header if "rgb" in self._asked else None),
             "skeletons.npz": partial(write_skeletons, people=people, header=header),

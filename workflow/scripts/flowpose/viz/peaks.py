@@ -18,6 +18,8 @@ _MIN_PROMINENCE_DEG = 20
 # The rise and the fall also cover this fraction of the curve's range. So a knee has one peak in
 # each stride, in the swing, and its smaller bend in the stance does not lower the mean.
 _MIN_PROMINENCE_OF_RANGE = 0.5
+# These quantiles stand for the range, so that a few wrong frames do not hide all true peaks.
+_ENDS_OF_RANGE = 0.02, 0.98
 # If the peak or a minimum beside it is uncertain, the rise or the fall must reach this instead.
 _MIN_UNCERTAIN_PROMINENCE_DEG = 40
 
@@ -80,7 +82,8 @@ def find_peaks(angle: Angle, uncertain: FrameMask) -> list[Peak]:
     if not is_known.any():
         return []
     least = np.where(uncertain, _MIN_UNCERTAIN_PROMINENCE_DEG, _MIN_PROMINENCE_DEG)
-    prominence = np.maximum(least, _MIN_PROMINENCE_OF_RANGE * np.ptp(angle[is_known]))
+    spread = np.ptp(np.quantile(angle[is_known], _ENDS_OF_RANGE))
+    prominence = np.maximum(least, _MIN_PROMINENCE_OF_RANGE * spread)
     peaks = []
     for run in find_runs(is_known):
         turns = [run.start + t for t in _find_turns(angle[run].tolist(), prominence[run].tolist())]
