@@ -178,7 +178,7 @@ def _find_shortest_arc(source: Float[np.ndarray, "3"], targets: Vectors) -> Rota
     quaternions = np.column_stack([np.cross(source, targets), 1 + targets @ source])
     # For opposite directions, rotate by 180 degrees about any perpendicular axis.
     perpendicular = np.cross(source, np.eye(3)[np.abs(source).argmin()])
-    quaternions[norm(quaternions) < _MIN_QUATERNION_NORM] = np.append(perpendicular, 0)
+    quaternions[norm(quaternions) < _MIN_QUATERNION_NORM] = [*perpendicular, 0]
     return Rotation.from_quat(quaternions)
 
 

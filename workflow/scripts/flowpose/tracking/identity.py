@@ -158,7 +158,8 @@ def measure_slip(
     is_bridged = steps <= flow.shape[1]
     followed = flow[np.arange(len(steps)), np.where(is_bridged, steps - 1, 0)]
     differences = np.ma.masked_invalid((np.diff(trunk, axis=0) - followed)[..., 0])
-    return np.append(0, np.where(is_bridged, np.ma.median(differences, axis=1).filled(0), np.inf))
+    slip = np.where(is_bridged, np.ma.median(differences, axis=1).filled(0), np.inf)
+    return np.concatenate([[0], slip])
 
 
 def identify_people(tracks: list[Tracklet]) -> list[Identity]:
@@ -225,7 +226,7 @@ def _find_switches(track: Tracklet, tracks: list[Tracklet]) -> list[int]:
 def _sum_slip(track: Tracklet) -> Values:
     """Add up the slip in the time of a switch around each frame, in sizes."""
     first, stop = (np.searchsorted(track.time, track.time + lag * _SWITCH_S / 2) for lag in (-1, 1))
-    sums = np.append(0, np.nan_to_num(track.slip, posinf=0).cumsum())
+    sums = np.concatenate([[0], np.nan_to_num(track.slip, posinf=0).cumsum()])
     return np.asarray(np.abs(sums[stop] - sums[first]) / track.size)
 
 

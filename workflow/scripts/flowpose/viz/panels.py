@@ -141,7 +141,7 @@ def draw_maps(panels: Sequence[Axes], title: str, maps: Sequence[Map]) -> None:
     """Draw lengths in px for each pixel, with one colour scale. NaN is light grey."""
     values = np.array(maps)
     # The 0 keeps the array from being empty.
-    values = np.append(values[np.isfinite(values)], 0)
+    values = np.concatenate([values[np.isfinite(values)], [0]])
     limit = np.quantile(values, _MAP_QUANTILE) or values.max() or 1
     for axes, lengths in zip(panels, maps, strict=True):
         draw_image(axes, title, lengths)
