@@ -190,7 +190,7 @@ def test_2d_joints_alone_become_a_3d_pose(estimates, tmp_path, rng):
     np.testing.assert_array_equal(np.isnan(after), np.isnan(before))
     np.testing.assert_array_equal(np.isnan(refined.joints_3d[..., 0]), np.isnan(before[..., 0]))
     jitter = [np.diff(points, axis=0).std((0, 2)) for points in (before, after)]
-    assert np.nanmean(jitter[0]) > 1 and np.nanmax(jitter[1]) < 0.55
+    assert np.nanmean(jitter[0]) > 1 and np.nanmean(jitter[1]) < 0.5 and np.nanmax(jitter[1]) < 0.6
     np.testing.assert_allclose(
         camera.project(refined.joints_camera)[:, :4], after[:, :4], atol=0.01
     )

@@ -428,4 +428,5 @@ def test_the_results_show_themselves_in_a_notebook():
     assert moments.shape == (240, 3 * 320, 3) and flow.shape == (240, 320, 3)
     # The video is grey, so all colour is drawn. Person 2 is not yet in the first picture.
     is_drawn = np.ptp(moments, axis=2) > 60
-    assert [part.any() for part in np.hsplit(is_drawn, 6)] == [True, False] + [True] * 4
+    at_people = [part[:, x - 20 : x + 20] for part in np.hsplit(is_drawn, 3) for x in (86, 242)]
+    assert [part.any() for part in at_people] == [True, False] + [True] * 4
