@@ -542,7 +542,9 @@ def compare_with_fresh_runs(project, keys, table):
         differences = list_differences(select(files, name), select(fresh[row["version"]], name))
         differences = [file for file in differences if not (old_flows and "/denseflow/" in file)]
         assert not set(differences) & fresh[present].keys(), differences
-        kept = MADE_FROM.keys() & differs.replace(",", "").split() - {*old_flows.split()}
+        kept = MADE_FROM.keys() & differs.replace(",", "").split()
+        # The images of rgb are in the folder denseflow, too.
+        kept -= {"rgb"} if old_flows else set()
         assert bool(differences) == bool(kept), differences
     if set(table["version"]) == {present}:
         assert [files[name] for name in LISTS] == [fresh[present][name] for name in LISTS]
