@@ -275,14 +275,14 @@ class ClipFolder(ResultFolder):
             for out in (folder for folder in path.parents if (folder / HIDDEN).is_dir()):
                 with exclusive(out / HIDDEN / "lock", quiet=True):
                     lists, clip = ResultFolder(out), path.relative_to(out).as_posix()
-                    names = [name for name, entry in lists.entries.items() if _lists(entry, clip)]
+                    names = [n for n, entry in lists.entries.items() if _names_clip(entry, clip)]
                     lists.check_closed(names)
                     for name in names:
                         self.note(f"Withdrawn: {lists.describe(name)}.")
                         lists.delete(name)
 
 
-def _lists(entry: Entry, clip: str) -> bool:
+def _names_clip(entry: Entry, clip: str) -> bool:
     """Tell whether a result is a data set's list, such as videos.csv, that may name this clip."""
     names = map(fold_name, entry.record.get("names", [clip]))
     return entry.video == DATA_SET and fold_name(clip) in names

@@ -1,7 +1,8 @@
 """What each result of a video is made from. Snakemake plans with this, so it needs no NumPy.
 
 A result's record has the values of its inputs. If one of them changes, the result is outdated.
-This holds in the same way for one video and for a data set. The one exception is `FLOW_EXPORTS`.
+This holds in the same way for one video and for a data set. An update of flowpose alone does not
+outdate `FLOW_EXPORTS`.
 """
 
 import hashlib

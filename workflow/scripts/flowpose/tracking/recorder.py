@@ -87,8 +87,8 @@ class Track:
         time = header.time[self.frames]
         # The flow may be that of somebody in front, and keypoints jitter. So both must move.
         moves = np.minimum(motion, measure_keypoint_motion(keypoints, time, boxes)) > MIN_MOTION
-        ways = flow[:-1, 0].astype(np.float32), np.diff(keypoints, axis=0)
-        travel = np.min([measure_travel(way, time, boxes, camera) for way in ways], axis=0)
+        displacements = flow[:-1, 0].astype(np.float32), np.diff(keypoints, axis=0)
+        travel = np.min([measure_travel(d, time, boxes, camera) for d in displacements], axis=0)
         motion, moves = np.maximum(motion, travel), moves | (travel > 0)
         steps = np.diff(np.searchsorted(camera.time, time))
         return Tracklet(
