@@ -233,3 +233,12 @@ def test_upside_down_is_a_lean_forward_in_a_somersault_but_not_in_a_cartwheel(ya
     joints = np.array([turn(upright, "z", degrees) for degrees in range(0, 360, 10)])
     errors = estimate_errors(joints, np.arange(36) / 30)["lean_forward"][:, NECK]
     assert errors[0] < 10 and ((errors[16:21] < 10) == is_certain).all()
+
+
+@pytest.mark.parametrize(("roll", "is_certain"), [(35, True), (50, False), (-50, False)])
+def test_hips_that_are_nearer_to_vertical_than_to_level_do_not_show_forward(roll, is_certain):
+    """In a real side plank, their depths are off by more than the usual error."""
+    joints, time = stand()
+    errors = estimate_errors(turn(turn(joints, "y", 90), "z", roll), time)
+    assert errors["lean_right"][0, NECK] < 10 if is_certain else errors["lean_right"][0, NECK] > 45
+    assert is_certain or errors["lean_forward"][0, NECK] > 45

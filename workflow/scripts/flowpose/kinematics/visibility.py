@@ -22,7 +22,7 @@ from flowpose.geometry.frames import frame_interval
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.joint_angles import ANGLES, angle_differences, joint_angles
 from flowpose.geometry.skeletons import ANKLE_OF, HIPS, KNEES, LIMBS, NECK, WITH_FEET
-from flowpose.geometry.vectors import norm, normalize, root_relative
+from flowpose.geometry.vectors import left_to_right, norm, normalize, root_relative
 from flowpose.guided.refinement.flips import find_flipped_frames
 from flowpose.lifting.foreshortening import find_ambiguous_flexions
 
@@ -61,6 +61,9 @@ _DEPTH_ERRORS_M: tuple[Mapping[tuple[str, ...], float], ...] = (
 _THIGH_M = 0.42
 # A trunk that turns head down with a larger sideways lean does so over the side, as in a cartwheel.
 _MAX_SIDE_LEAN_DEG = 60
+# The leans take the direction "forward" from the line between the hips. If that line is nearer to
+# vertical than to level, as in a side plank, errors of the pose decide this direction.
+_MAX_HIP_TILT_RAD = np.radians(45)
 # The usual error of the vertical, both toward the camera and sideways. A steep camera
 # foreshortens the vertical, so the error is divided by the cosine of its pitch, down to this one.
 _VERTICAL_ERROR_RAD, _MIN_PITCH_COSINE = np.radians(4), 0.1
@@ -155,7 +158,9 @@ def estimate_angle_errors(
     changes = _propagate_errors(joints, up, is_lifted=is_lifted)
     # For knees and elbows, the terms above already stand for the view.
     changes["flexion"][:, LIMBS[:, 1]] = 0
+    hips_rise = np.abs(normalize(left_to_right(joints, HIPS)) @ up)
     for name in "lean_forward", "lean_right":
+        changes[name][hips_rise > np.sin(_MAX_HIP_TILT_RAD)] = _MAX_CHANGE_DEG
         changes[name][_find_cartwheels(joints, up), NECK] = _MAX_CHANGE_DEG
     return {name: errors + change for name, change in changes.items()}
 
