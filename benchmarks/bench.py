@@ -25,7 +25,7 @@ from benchmarks.measure import make_row, time_alternately, write_rows
 from benchmarks.reference_pose import refine_frame_by_frame
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
-from flowpose.paper.refine import refine_joints_3d
+from flowpose.paper.optimisation import refine_joints_3d
 from flowpose.settings import PaperSettings
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
 from jobs import keep_freed_memory

@@ -19,10 +19,10 @@ from flowpose._utils.devices import resolve_precision
 from flowpose._utils.streams import LazyStream
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.network import open_network
+from flowpose.paper.estimate_finetuned_flow import estimate_finetuned_flow
+from flowpose.paper.finetune import finetune
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
-from flowpose.stages.finetune import finetune
 
 # The shape of the demo's frames, and that of Human3.6M, px.
 SHAPE, PAPER_SHAPE = (320, 320), (1002, 1000)

@@ -13,12 +13,12 @@ from torchvision.models.optical_flow import RAFT, raft_large
 from benchmarks.measure import make_row, time_alternately
 from benchmarks.reference_flow import ITERATIONS, estimate_pair_by_pair, finetune_step_by_step
 from flowpose._utils.devices import configure_torch, resolve_precision
+from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.networks.int8.compilation import compile_raft
 from flowpose.flow.networks.int8.estimator import OpenVinoEstimator
 from flowpose.flow.networks.network import move_model
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
-from flowpose.stages.estimate_flow import estimate_flow
 
 N_PAIRS = 4
 

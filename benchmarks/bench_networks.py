@@ -9,9 +9,9 @@ import torch
 from guided_scene import make_scene
 
 from benchmarks.measure import make_row, time_alternately
+from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.networks.network import open_network
 from flowpose.settings import FlowSettings
-from flowpose.stages.estimate_flow import estimate_flow
 
 MODELS = ("sea_raft_s", "neuflow2", "rpknet")
 SHAPE, N_PAIRS = (512, 288), 3

@@ -24,10 +24,10 @@ from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import HEAD, HIPS, LIMBS, NECK
 from flowpose.geometry.vectors import norm, root_relative
+from flowpose.guided.refine_pose import refine_pose
 from flowpose.guided.refinement.initialisation import compute_height_scale
 from flowpose.people.person import Person
 from flowpose.settings import PoseSettings
-from flowpose.stages.refine_pose import refine_pose
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import EstimateTraits, Keypoints, PaperVariables, Pose

@@ -26,9 +26,9 @@ from benchmarks.h36m_cost import read_experiment
 from flowpose._utils.devices import configure_torch
 from flowpose.flow.networks.network import open_network
 from flowpose.flow.networks.raft.network import RaftNetwork
+from flowpose.paper.finetune import configure_for_training, finetune
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.finetune import configure_for_training, finetune
 from tools import ROOT
 
 REPORT = ROOT / "results" / "gpu-check.md"

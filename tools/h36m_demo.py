@@ -34,8 +34,8 @@ from flowpose.io.datasets.h36m_intrinsics import INTRINSICS
 from flowpose.io.datasets.h36m_labels import H36M_32
 from flowpose.io.datasets.joint_labels import read_multiview
 from flowpose.io.video.encoding import create_video
-from flowpose.paper.refine import fit_weak_perspective
-from flowpose.people.sources.paper import DCPOSE_17
+from flowpose.paper.optimisation import fit_weak_perspective
+from flowpose.people.sources.metro_dcpose import DCPOSE_17
 from flowpose.settings.downloads import DEMO_VIDEO
 from planning.human36m import PAPER_ESTIMATES
 from tools import ROOT

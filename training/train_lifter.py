@@ -1,4 +1,4 @@
-"""Train the network of flowpose.lifting.network on motion capture: see docs/lifter.md.
+"""Train the network of flowpose.guided.lifting.network on motion capture: see docs/lifter.md.
 
 `python -m training.train_lifter` writes the weights where the workflow reads them.
 
@@ -28,8 +28,7 @@ from torch import Tensor, nn
 
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, SHOULDERS, convert_joints
-from flowpose.io.datasets.h36m_labels import H36M_32, read_motions
-from flowpose.lifting.network import (
+from flowpose.guided.lifting.network import (
     AVERAGE_SIZE_M,
     MIRROR,
     TIME_OFFSETS_S,
@@ -38,6 +37,7 @@ from flowpose.lifting.network import (
     compute_features,
     project_to_virtual_camera,
 )
+from flowpose.io.datasets.h36m_labels import H36M_32, read_motions
 from training.soap import Soap
 
 # The clips of this CMU subject are used only for validation and in the tests.

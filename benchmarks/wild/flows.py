@@ -16,9 +16,9 @@ from benchmarks.wild.clips import RESULTS
 from flowpose.api.networks import locate_file
 from flowpose.flow.dis import search_flow
 from flowpose.flow.networks.padding import locate_image, pad
+from flowpose.geometry.crop_flow import convert_flow
 from flowpose.geometry.frames import CropTransform
 from flowpose.guided.adaptation.candidates import resize_flow
-from flowpose.guided.adaptation.crops import convert_flow
 from flowpose.settings.parts import FLOWS
 from planning.code_digest import digest_modules
 from planning.networks import digest_library_code
@@ -33,7 +33,12 @@ SMALL_VIDEO = "the default, on a video 240 px high"
 _RAFT_ITERATIONS = 12
 # As in config/h36m_fast.yaml.
 _PAPER_FLOW = flowpose.settings.FlowSettings(**FLOWS["raft-int8"])
-_PAPER_STAGES = ("estimate_flow", "finetune", "estimate_finetuned_flow", "refine_pose_paper")
+_PAPER_STAGES = (
+    "flow.estimate_flow",
+    "paper.finetune",
+    "paper.estimate_finetuned_flow",
+    "paper.refine_pose_paper",
+)
 
 Video = UInt8[np.ndarray, "T H W 3"]
 
@@ -171,7 +176,7 @@ def _run_paper(clip: flowpose.Clip) -> TimedFlows:
         flowpose.settings.FinetuningSettings(),
         flowpose.settings.PaperSettings(),
     ]
-    code = digest_modules(*(f"flowpose.stages.{name}" for name in _PAPER_STAGES))
+    code = digest_modules(*(f"flowpose.{name}" for name in _PAPER_STAGES))
     return _time_or_load(
         lambda: flowpose.bootstrap(clip, flow=_PAPER_FLOW, device="cpu").flows[-1],
         [*arrays, *settings, code, digest_library_code(_PAPER_FLOW, uses_conda=False)],

@@ -28,7 +28,12 @@ from filelock import FileLock, Timeout
 from forked_snakemake import FORKS, LONGEST_S, become_snakemake, execute_in_fork, run_script
 
 # Each job imports these anew: the first for its starting time, and the others as tests edit them.
-_FRESH_MODULES = ("jobs", "flowpose.stages.finetune", "flowpose.stages.filter_pose", "factor")
+_FRESH_MODULES = (
+    "jobs",
+    "flowpose.paper.finetune",
+    "flowpose.evaluation.baselines.filter_pose",
+    "factor",
+)
 # A job waits no longer for survivors, because they may be waiting for its own lock.
 _LONGEST_JOB_S = 5
 

@@ -6,8 +6,8 @@ from scipy.spatial.transform import Rotation
 
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import HIPS, METRO_14
+from flowpose.guided.refine_pose import refine_pose
 from flowpose.settings import PoseSettings
-from flowpose.stages.refine_pose import refine_pose
 from flowpose.types.flow import BackgroundFlow, JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, Pose

@@ -53,7 +53,7 @@ from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.paper.energy import PaperEnergy, _compute_bone_lengths
 from flowpose.paper.sampling import FlowSampler
 from flowpose.paper.targets import _sample_bones
-from flowpose.people.sources.paper import DCPOSE_17
+from flowpose.people.sources.metro_dcpose import DCPOSE_17
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
 from jobs import keep_freed_memory

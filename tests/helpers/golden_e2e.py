@@ -34,7 +34,7 @@ from flowpose.flow.networks.raft.weights import load_raft
 from flowpose.io.npz import read_pickled
 from flowpose.io.video.frame_extraction import jpeg_round_trip
 from flowpose.people.initial_estimate import assemble_pose
-from flowpose.people.sources.paper import read_dcpose, read_metro
+from flowpose.people.sources.metro_dcpose import read_dcpose, read_metro
 from flowpose.people.sources.timeline import Timeline
 from flowpose.types.pose import Pose
 

@@ -56,10 +56,18 @@ use rule * from flowpose as flowpose_*
 """
 # The switches that edit flowpose: the stage, its old text, and the new one.
 EDITS = {
-    "training code": ("finetune", "return draw_target(", "return 2 * draw_target("),
-    "training message": ("finetune", 'problem = "', 'problem = "reworded: '),
-    "harmless training code": ("finetune", "range(len(frames) - 1)", "range(0, len(frames) - 1)"),
-    "filter code": ("filter_pose", "initial.header.time", "3 * initial.header.time"),
+    "training code": ("paper/finetune", "return draw_target(", "return 2 * draw_target("),
+    "training message": ("paper/finetune", 'problem = "', 'problem = "reworded: '),
+    "harmless training code": (
+        "paper/finetune",
+        "range(len(frames) - 1)",
+        "range(0, len(frames) - 1)",
+    ),
+    "filter code": (
+        "evaluation/baselines/filter_pose",
+        "initial.header.time",
+        "3 * initial.header.time",
+    ),
 }
 INITIAL_FLOW = "results/a/right/flows/own/flow_0.h5"
 WEIGHTS = "results/a/right/paper/toy.own.fast/weights_1.pt"
@@ -142,7 +150,7 @@ class Installation:
     def edit(self, switches: frozenset[str]) -> None:
         """Make the edits of the code whose switches are on, and undo the others."""
         for name, (stage, old, new) in EDITS.items():
-            path = self.home / f"workflow/scripts/flowpose/stages/{stage}.py"
+            path = self.home / f"workflow/scripts/flowpose/{stage}.py"
             if (new in (text := path.read_text())) != (name in switches):
                 path.write_text(text.replace(new, old) if new in text else text.replace(old, new))
 

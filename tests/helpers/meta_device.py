@@ -11,9 +11,9 @@ from torch.utils._pytree import tree_leaves
 from torchvision.models.optical_flow import raft_large
 
 from flowpose.flow.networks.raft.network import RaftNetwork
+from flowpose.paper.finetune import finetune
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings
-from flowpose.stages.finetune import finetune
 
 
 class Audit(TorchDispatchMode):

@@ -4,13 +4,13 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from flowpose.evaluation.baselines.filter_pose import filter_pose
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.guided import refine_pose as stage
 from flowpose.guided.refinement.repair import detect_swaps
 from flowpose.paper.sampling import VideoPixels
 from flowpose.settings import FilterSettings, PaperSettings, PoseSettings
-from flowpose.stages import refine_pose as stage
-from flowpose.stages.filter_pose import filter_pose
 from flowpose.types.flow import JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Repairs
@@ -60,7 +60,7 @@ def detect_repairs(joints, keypoints, tracks, camera, time):
 
 def refine_as_authors(pose, keypoints, flow, camera, time, **settings):
     """The paper's refinement."""
-    from flowpose.stages.refine_pose_paper import refine_pose_paper
+    from flowpose.paper.refine_pose_paper import refine_pose_paper
 
     intrinsics = tuple(np.concatenate([values[0] for values in vars(camera).values()]).tolist())
     video = VideoInfo((1000, 1000), 10.0, len(time), intrinsics=intrinsics)

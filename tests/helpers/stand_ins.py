@@ -30,9 +30,9 @@ def prepare(scripts: Path) -> None:
     _cache_by_content("flowpose.io.storage.pose_file", "read_initial_estimate")
     _cache_by_content("flowpose.io.storage.pose_file", "read_pose")
     _prepare_planning(scripts)
-    import_module("flowpose.stages.refine_pose").refine_pose = _refine_pose
-    import_module("flowpose.stages.refine_pose_paper").refine_pose_paper = _refine_pose_paper
-    import_module("flowpose.stages.adapt_flow").GuidedFlow = _GuidedFlow
+    import_module("flowpose.guided.refine_pose").refine_pose = _refine_pose
+    import_module("flowpose.paper.refine_pose_paper").refine_pose_paper = _refine_pose_paper
+    import_module("flowpose.guided.adapt_flow").GuidedFlow = _GuidedFlow
     import_module("flowpose.viz.differences").draw_differences = _draw_differences
     provenance = import_module("flowpose.io.storage.provenance")
     provenance.get_software_versions = cache(provenance.get_software_versions)

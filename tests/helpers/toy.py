@@ -16,7 +16,7 @@ import yaml
 from forked_snakemake import run_snakemake
 
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
-from flowpose.people.sources.paper import DCPOSE_17
+from flowpose.people.sources.metro_dcpose import DCPOSE_17
 
 TABLE, SEQUENCES = "results/table.csv", "results/sequences.csv"
 ROOT = Path(__file__).parents[2]

@@ -46,7 +46,7 @@ CHANGES = [
     (f"{LIBRARY}/guided/adaptation/fusion.onnx", None, 2 * FROM_GUIDED_FLOW),
     (f"{LIBRARY}/paper/targets.py", None, 2 * FROM_WEIGHTS),
     # Only one sequence has this reader.
-    (f"{LIBRARY}/people/sources/paper.py", None, FROM_ESTIMATE),
+    (f"{LIBRARY}/people/sources/metro_dcpose.py", None, FROM_ESTIMATE),
 ]
 
 
@@ -234,7 +234,7 @@ def test_dates_in_the_future_hide_no_change(project):
 @pytest.mark.parametrize(
     ("file", "rule"),
     [
-        (f"{LIBRARY}/stages/assemble_truth.py", "extract_frames"),
+        (f"{LIBRARY}/evaluation/assemble_truth.py", "extract_frames"),
         ("inputs/truth.npz", "assemble_truth"),
         ("results/toy/.settings/sequences/right/truth.json", "assemble_truth"),
     ],

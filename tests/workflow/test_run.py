@@ -25,8 +25,8 @@ from flowpose.io.storage.frames_file import open_frames
 from flowpose.io.storage.hdf5 import read_text_attribute
 from flowpose.io.storage.pose_file import read_initial_estimate, read_pose
 from flowpose.io.storage.truth_file import read_truth
+from flowpose.paper.estimate_finetuned_flow import estimate_finetuned_flow
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 
 PAPER = "paper/toy.small.fast"
 STAGES = [

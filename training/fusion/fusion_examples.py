@@ -16,11 +16,11 @@ from flowpose.api.networks import load_estimator
 from flowpose.arrays import Flow, Frame, Mask
 from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.estimator import Estimator
+from flowpose.geometry.crop_flow import compute_still_flow, convert_flow
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.vectors import norm
 from flowpose.geometry.warping import warp
 from flowpose.guided.adaptation.candidates import resize_flow
-from flowpose.guided.adaptation.crops import compute_still_flow, convert_flow
 from flowpose.guided.adaptation.fusion import Chooser
 from flowpose.guided.adaptation.image_fusion import fuse_image
 from flowpose.guided.adaptation.limbs import Body, RenderedLimbs

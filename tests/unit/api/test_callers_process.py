@@ -11,9 +11,9 @@ import torch
 from guided_scene import make_scene
 from torchvision.models.optical_flow import raft_small
 
+from flowpose.flow import estimate_flow as stage
 from flowpose.flow.networks.network import open_network
 from flowpose.settings import FlowSettings
-from flowpose.stages import estimate_flow as stage
 
 ROOT = Path(__file__).parents[3]
 NETWORK = """

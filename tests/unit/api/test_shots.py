@@ -19,8 +19,8 @@ from flowpose._utils import resources
 from flowpose._utils.messages import sum_up_warnings
 from flowpose.api.video_flow import _count_jobs
 from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.guided import adapt_flow
 from flowpose.people.sources import tracker
-from flowpose.stages import adapt_flow
 from flowpose.steps import extract_video
 
 

@@ -8,9 +8,9 @@ from textured_man import FOCAL_PX, JOINTS, SIZE, draw_frames, project
 
 import flowpose
 from flowpose.errors import DOES_NOT_FIT
+from flowpose.evaluation.assemble_truth import assemble_truth
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, MIRRORED
-from flowpose.stages.assemble_truth import assemble_truth
 from flowpose.types.ground_truth import Labels
 
 T = 50

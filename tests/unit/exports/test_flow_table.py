@@ -9,8 +9,8 @@ import pytest
 from guided_scene import make_scene
 
 from flowpose.exports.flow_formats import export_flow
+from flowpose.geometry.crop_flow import convert_flow
 from flowpose.geometry.frames import CropTransform, TrackingCrop
-from flowpose.guided.adaptation.crops import convert_flow
 
 PAN_PX = np.float32([4, -2])
 # The crop moves and zooms out. The frames have about half the resolution of the video.

@@ -2,7 +2,7 @@ import cv2
 import numpy as np
 
 from flowpose.flow.dis import DenseInverseSearch
-from flowpose.stages.estimate_flow import estimate_flow
+from flowpose.flow.estimate_flow import estimate_flow
 
 HEIGHT, WIDTH = 120, 160
 MOTION = 4, -3

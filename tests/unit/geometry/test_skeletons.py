@@ -14,7 +14,7 @@ from flowpose.geometry.skeletons import (
     find_sources,
 )
 from flowpose.io.datasets.h36m_labels import H36M_32
-from flowpose.people.sources.paper import DCPOSE_17
+from flowpose.people.sources.metro_dcpose import DCPOSE_17
 
 
 @pytest.mark.parametrize(

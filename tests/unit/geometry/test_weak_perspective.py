@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
-from flowpose.paper.refine import fit_weak_perspective
+from flowpose.paper.optimisation import fit_weak_perspective
 
 positive = st.floats(0.1, 10)
 anywhere = st.floats(-5, 5)

@@ -17,7 +17,7 @@ from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.paper.energy import PaperEnergy2D
 from flowpose.paper.targets import _draw_keypoint_target
 from flowpose.people.initial_estimate import assemble_pose
-from flowpose.people.sources.paper import DCPOSE_17
+from flowpose.people.sources.metro_dcpose import DCPOSE_17
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
 

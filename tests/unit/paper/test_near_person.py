@@ -7,7 +7,7 @@ from video_files import all_frames
 from flowpose.evaluation.metrics.flow import score_flow
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.paper.near_person import round_far_from_person
-from flowpose.paper.refine import refine_joints_3d
+from flowpose.paper.optimisation import refine_joints_3d
 from flowpose.settings import PaperSettings
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.initial_estimate import InitialEstimate

@@ -15,7 +15,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import LENGTH_BONES
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.paper.energy import PaperEnergy
-from flowpose.paper.refine import _minimize
+from flowpose.paper.optimisation import _minimize
 from flowpose.settings import PaperSettings, PaperWeights
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
 

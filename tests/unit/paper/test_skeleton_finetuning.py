@@ -14,10 +14,10 @@ from flowpose.flow.networks.custom_network import CustomNetwork
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.tensors import as_images
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14
+from flowpose.paper.finetune import finetune
 from flowpose.paper.targets import draw_skeleton_target, draw_target
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings
-from flowpose.stages.finetune import finetune
 from flowpose.types.pose import Pose
 
 HEIGHT, WIDTH, SIDE = 40, 50, 128

@@ -22,8 +22,15 @@ NEEDED = {
     "estimate_finetuned_flow": {"paper.near_person", "flow.consistency", "io.storage.flow_file"},
 }
 # No stage with a network needs these packages.
-UNRELATED = ("api.", "run.", "viz.", "exports.", "evaluation.", "people.", "tracking.", "lifting.")
-UNRELATED += ("kinematics.", "guided.refinement.", "guided.world.", "io.datasets.", "paper.energy")
+UNRELATED = ("api.", "run.", "viz.", "exports.", "evaluation.", "people.", "tracking.")
+UNRELATED += (
+    "guided.lifting.",
+    "guided.expected_errors.",
+    "guided.refinement.",
+    "guided.world.",
+    "io.datasets.",
+    "paper.energy",
+)
 
 
 def name_modules(code):
@@ -43,7 +50,7 @@ def list_modules_of_flow(**keys):
 @pytest.mark.parametrize("script", NEEDED)
 def test_a_stage_with_a_network_depends_on_its_own_code_and_on_no_unrelated_package(script):
     modules = list_modules(script)
-    assert modules >= {f"stages.{script}", *NEEDED[script]}
+    assert modules >= NEEDED[script] and any(name.endswith(f".{script}") for name in modules)
     other_methods = {"estimate_flow": ("paper.", "guided."), "adapt_flow": ("paper.",)}
     forbidden = UNRELATED + other_methods.get(script, ("guided.",))
     assert not [name for name in modules if name.startswith(forbidden)]
@@ -51,7 +58,7 @@ def test_a_stage_with_a_network_depends_on_its_own_code_and_on_no_unrelated_pack
 
 def test_the_modules_that_repeat_no_training():
     network = digest_library_code(FlowSettings(), uses_conda=True)
-    code = digest_modules("flowpose.stages.finetune") | network
+    code = digest_modules("flowpose.paper.finetune") | network
     hardware = "_utils.devices _utils.memory flow.networks.disk_cache"
     files = "paper.training.checkpoints paper.training.loss_log"
     ignored = name_modules(code) - name_modules(digest_training(network))
@@ -96,7 +103,9 @@ def test_pictures_and_exports_do_not_reach_a_network_through_the_pose():
     modules = list_modules("extract_frames", "assemble_estimates")
     modules |= list_modules("refine_pose", "refine_pose_paper")
     late = ("viz.", "exports.", "api.", "io.video.encoding")
-    assert "lifting.network" in modules and not [name for name in modules if name.startswith(late)]
+    assert "guided.lifting.network" in modules and not [
+        name for name in modules if name.startswith(late)
+    ]
 
 
 def test_the_code_of_an_export_has_all_writers():
@@ -111,7 +120,7 @@ def test_code_that_is_imported_on_demand_counts():
 
 def test_a_flow_without_a_network_does_not_import_pytorch():
     modules = (
-        "flowpose.flow.networks.opening, flowpose.stages.estimate_flow, flowpose.stages.adapt_flow"
+        "flowpose.flow.networks.opening, flowpose.flow.estimate_flow, flowpose.guided.adapt_flow"
     )
     code = f"import sys, {modules}; assert 'torch' not in sys.modules"
     subprocess.run([sys.executable, "-c", code], cwd=SCRIPTS, check=True)

@@ -44,8 +44,8 @@ def trains_again(tmp_path, monkeypatch):
         # The fingerprint has what these modules compute or read.
         ("paper/energy", "joints.diff(dim=0)", "2 * joints.diff(dim=0)"),
         ("io/storage/flow_file", "np.float32(self._units_px[n])", "self._units_px[n]"),
-        ("stages/finetune", 'problem = "', 'problem = f"{pose}: '),
-        ("stages/finetune", ', problem, "', ', problem, "please '),
+        ("paper/finetune", 'problem = "', 'problem = f"{pose}: '),
+        ("paper/finetune", ', problem, "', ', problem, "please '),
         ("flow/networks/raft/recomputation", '_log.info("', '_log.info("note: '),
         ("flow/networks/raft/weights", "{problem} ({remedy})", "{problem}: {remedy}"),
     ],
@@ -57,8 +57,8 @@ def test_messages_and_other_modules_cost_no_training(trains_again, edit):
 @pytest.mark.parametrize(
     "edit",
     [
-        ("stages/finetune", 'batch_norm == "train"', 'batch_norm == "frozen"'),
-        ("stages/finetune", "check(has_person", "check(not has_person"),
+        ("paper/finetune", 'batch_norm == "train"', 'batch_norm == "frozen"'),
+        ("paper/finetune", "check(has_person", "check(not has_person"),
         ("paper/training/finetuning", '"l1": l1_loss', '"l1": mse_loss'),
         ("../paper/finetune", "options, flows, header)", "options, None, header)"),
         ("geometry/camera", "import numpy as np", "import numpy as np, os"),

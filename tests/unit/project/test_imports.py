@@ -28,10 +28,10 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         ),
         *(f"flowpose.people.sources.{name}" for name in ("keypoints", "paper", "files", "poses")),
         *("flowpose.io.datasets.joint_labels", "flowpose.io.datasets.flow_files"),
-        "flowpose.stages.refine_pose",
+        "flowpose.guided.refine_pose",
         # Who needs only poses can do without PyTorch: `make pose`.
         *("flowpose.people.sources.tracker", "flowpose.people.join"),
-        *("flowpose.stages.estimate_flow", "flowpose.stages.adapt_flow", "flowpose.flow.dis"),
+        *("flowpose.flow.estimate_flow", "flowpose.guided.adapt_flow", "flowpose.flow.dis"),
         *(
             "flowpose.flow.networks.opening",
             "flowpose.api.video_flow",

@@ -20,10 +20,8 @@ SCRIPTS = {
 }
 
 
-def test_each_script_has_a_rule_and_each_stage_a_script():
+def test_each_script_has_a_rule():
     assert RULES.keys() == {*SCRIPTS, "fetch_metro", "fetch_dcpose"}
-    stages = WORKFLOW.glob("scripts/flowpose/stages/[!_]*.py")
-    assert {path.stem for path in stages} < SCRIPTS.keys()
 
 
 def test_a_rule_names_its_own_script():

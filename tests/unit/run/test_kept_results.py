@@ -28,9 +28,9 @@ from spot_clips import pretend_version, write_clip
 
 import flowpose
 from flowpose._utils.loading import keep_networks
+from flowpose.guided.lifting.network import WEIGHTS_FILE
 from flowpose.io.video.decoding import open_video
 from flowpose.io.video.source import VideoFrames
-from flowpose.lifting.network import WEIGHTS_FILE
 from flowpose.run.inputs import MADE_FROM, Key
 from flowpose.settings import ExtractionSettings
 from flowpose.steps import extract_video, extract_videos, list_videos

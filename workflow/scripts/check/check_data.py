@@ -1,8 +1,8 @@
 """Score the initial estimates of all sequences. Compare METRO's with its published result."""
 
+from flowpose.evaluation.check_data import SequenceFiles, check_data
 from flowpose.evaluation.tables.check_table import write_check
 from flowpose.settings import VideoSettings
-from flowpose.stages.check_data import SequenceFiles, check_data
 from jobs import job, progress
 
 with job(snakemake):

@@ -1,8 +1,8 @@
 """Draw the motion of the refined pose over the initial flow."""
 
+from flowpose.evaluation.baselines.draw_pose_flow import draw_pose_flow
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.pose_file import read_pose
-from flowpose.stages.draw_pose_flow import draw_pose_flow
 from jobs import job, timed
 
 with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows, timed():

@@ -1,8 +1,8 @@
 """Smooth the initial estimate over time."""
 
+from flowpose.evaluation.baselines.filter_pose import filter_pose
 from flowpose.io.storage.pose_file import read_initial_estimate, write_pose
 from flowpose.settings import FilterSettings
-from flowpose.stages.filter_pose import filter_pose
 from jobs import job, read_settings, timed
 
 with job(snakemake) as provenance, timed():

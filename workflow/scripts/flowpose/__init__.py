@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from flowpose.api.guided import refine_pose as refine_pose
     from flowpose.api.paper import Cycles as Cycles
     from flowpose.api.paper import bootstrap as bootstrap
-    from flowpose.api.people import VideoPoses as VideoPoses
+    from flowpose.api.pose_result import VideoPoses as VideoPoses
     from flowpose.api.video_flow import video_flow as video_flow
     from flowpose.api.video_poses import video_poses as video_poses
     from flowpose.errors import InputError as InputError
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 # Names are imported on first use, because Snakemake plans without NumPy.
 _MODULES = {
     "video_poses": "api.video_poses",
-    "VideoPoses": "api.people",
+    "VideoPoses": "api.pose_result",
     "Person": "people.person",
     "video_flow": "api.video_flow",
     "OpticalFlow": "api.flows",

@@ -67,7 +67,7 @@ _TRACKS = {
 FORMATS: dict[str, dict[str, Format]] = {
     "pose": {
         "mediapipe": _tool("poses:read_mediapipe", required="file camera"),
-        "metro": _tool("paper:read_metro", needs_torch=True),
+        "metro": _tool("metro_dcpose:read_metro", needs_torch=True),
         "model": Format("people.sources.files:read_model_poses", optional=("axes",)),
         "none": Format("people.sources.poses:read_no_pose", ()),
         "npz": _tool("poses:read_npz", "axes"),
@@ -78,7 +78,7 @@ FORMATS: dict[str, dict[str, Format]] = {
     },
     "keypoints": {
         "coco": _tool("keypoints:read_coco"),
-        "dcpose": _tool("paper:read_dcpose"),
+        "dcpose": _tool("metro_dcpose:read_dcpose"),
         "mediapipe": _tool("poses:read_mediapipe", required="file camera", is_single=True),
         "mmpose": _tool("keypoints:read_mmpose"),
         "model": Format("people.sources.files:read_model_keypoints"),

@@ -5,8 +5,8 @@ from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.frame_extraction import write_frames
 from flowpose.io.video.frame_selection import select_used
 from flowpose.io.video.rotation import rotate_video
+from flowpose.people.extract_frames import extract_frames
 from flowpose.people.sources.files import read_files
-from flowpose.stages.extract_frames import extract_frames
 from jobs import get_sources, get_video_settings, job, progress, read_settings
 
 with job(snakemake) as provenance:

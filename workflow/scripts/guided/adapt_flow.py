@@ -1,12 +1,12 @@
 """Estimate the flow again on the crops, with the pose as a guide."""
 
 from flowpose.flow.networks.opening import open_estimator
+from flowpose.guided.adapt_flow import GuidedFlow
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import read_pose
 from flowpose.io.video.rotation import rotate_video
 from flowpose.settings import FlowSettings
-from flowpose.stages.adapt_flow import GuidedFlow
 from jobs import get_cache, get_device, job, keep_freed_memory, progress, read_settings, timed
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads

@@ -2,10 +2,10 @@
 
 from contextlib import nullcontext
 
+from flowpose.guided.refine_pose import refine_pose
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.pose_file import read_initial_estimate, write_pose
 from flowpose.settings import PoseSettings
-from flowpose.stages.refine_pose import refine_pose
 from jobs import job, log_terms, progress, read_settings, timed
 
 inputs = snakemake.input

@@ -2,11 +2,11 @@
 
 from contextlib import ExitStack
 
+from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.networks.opening import open_estimator
 from flowpose.io.storage.flow_file import write_flows
 from flowpose.io.storage.frames_file import open_frames
 from flowpose.settings import FlowSettings
-from flowpose.stages.estimate_flow import estimate_flow
 from jobs import get_cache, get_device, job, keep_freed_memory, progress, read_settings, timed
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads

@@ -1,8 +1,8 @@
 """Take the initial flow from a folder of files."""
 
+from flowpose.flow.import_flow import import_flow
 from flowpose.io.storage.flow_file import write_flows
 from flowpose.io.storage.frames_file import open_frames, read_header
-from flowpose.stages.import_flow import import_flow
 from jobs import job, progress
 
 with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames:

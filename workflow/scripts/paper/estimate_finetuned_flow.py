@@ -4,8 +4,8 @@ from flowpose.flow.networks.network import open_network
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.frames_file import open_frames
 from flowpose.io.storage.pose_file import read_initial_estimate
+from flowpose.paper.estimate_finetuned_flow import estimate_finetuned_flow
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
 from jobs import get_cache, get_device, job, keep_freed_memory, progress, read_settings, timed
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads

@@ -7,10 +7,10 @@ from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.frames_file import open_frames, read_header
 from flowpose.io.storage.loss_file import write_loss
 from flowpose.io.storage.pose_file import read_pose
+from flowpose.paper.finetune import configure_for_training, finetune
 from flowpose.paper.training.checkpoints import CheckpointFile, resumable_training
 from flowpose.paper.training.fingerprint import compute_fingerprint
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.finetune import configure_for_training, finetune
 from jobs import (
     digest_training_code,
     get_cache,

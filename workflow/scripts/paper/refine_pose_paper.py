@@ -2,8 +2,8 @@
 
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.pose_file import read_initial_estimate, write_pose
+from flowpose.paper.refine_pose_paper import refine_pose_paper
 from flowpose.settings import PaperSettings
-from flowpose.stages.refine_pose_paper import refine_pose_paper
 from jobs import job, log_terms, progress, read_settings, timed
 
 with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows, timed():

@@ -88,7 +88,7 @@ def digest_training(network_code: Mapping[str, str]) -> dict[str, str]:
         The digests, by the paths of the files.
     """
     script = digest_files([SCRIPTS / "paper/finetune.py"])
-    code = {**script, **digest_modules("flowpose.stages.finetune"), **network_code}
+    code = {**script, **digest_modules("flowpose.paper.finetune"), **network_code}
     return {
         name: _digest_without_messages(SCRIPTS / name) if name.endswith(".py") else digest
         for name, digest in code.items()

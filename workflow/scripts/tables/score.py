@@ -4,12 +4,12 @@ from contextlib import nullcontext
 from dataclasses import replace
 
 from flowpose.evaluation.metrics.sequence import write_scores
+from flowpose.evaluation.score import score
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.frames_file import open_frames
 from flowpose.io.storage.pose_file import read_initial_estimate, read_pose
 from flowpose.io.storage.true_flow_file import open_true_flow
 from flowpose.io.storage.truth_file import read_truth
-from flowpose.stages.score import score
 from jobs import job
 
 inputs, wildcards = snakemake.input, snakemake.wildcards

@@ -4,11 +4,11 @@ from dataclasses import replace
 
 from flowpose.evaluation.metrics.flow import FLOW_METRICS
 from flowpose.evaluation.metrics.sequence import write_scores
+from flowpose.evaluation.score import score
 from flowpose.io.storage.frames_file import open_frames
 from flowpose.io.storage.pose_file import read_initial_estimate
 from flowpose.io.storage.true_flow_file import open_true_flow
 from flowpose.io.storage.truth_file import read_truth
-from flowpose.stages.score import score
 from flowpose.types.ground_truth import without_masks
 from jobs import job
 

@@ -1,9 +1,9 @@
 """Read the true flow of a dataset for the frames that are used, and compare it with them."""
 
+from flowpose.evaluation.assemble_true_flow import assemble_true_flow, check_true_flows
 from flowpose.formats import read_source
 from flowpose.io.storage.frames_file import open_frames, read_header
 from flowpose.io.storage.true_flow_file import open_true_flow, write_true_flow
-from flowpose.stages.assemble_true_flow import assemble_true_flow, check_true_flows
 from flowpose.types.ground_truth import without_masks
 from jobs import get_sources, job, read_settings
 

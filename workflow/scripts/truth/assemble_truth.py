@@ -2,10 +2,10 @@
 
 from dataclasses import replace
 
+from flowpose.evaluation.assemble_truth import assemble_truth
 from flowpose.formats import read_source
 from flowpose.io.storage.frames_file import open_frames, read_header
 from flowpose.io.storage.truth_file import write_truth
-from flowpose.stages.assemble_truth import assemble_truth
 from jobs import get_sources, job, read_settings
 
 with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames:

@@ -9,9 +9,9 @@ from torch import nn
 from flowpose.errors import InputError
 from flowpose.flow.networks.custom_network import CustomNetwork
 from flowpose.flow.networks.network import open_network
+from flowpose.paper.finetune import finetune
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.finetune import finetune
 
 SCENE = make_scene(shape=(100, 150))
 EXACT = FinetuningSettings(mode="exact", epochs=3, learning_rate=1e-2)

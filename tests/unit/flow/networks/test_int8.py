@@ -18,6 +18,7 @@ from guided_scene import make_scene
 from torchvision.models.optical_flow import raft_small
 
 from flowpose.errors import FlowposeError
+from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.networks import opening
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.int8 import cache as int8_cache
@@ -29,11 +30,10 @@ from flowpose.flow.networks.opening import open_estimator
 from flowpose.flow.networks.raft.encoders import Encoders
 from flowpose.flow.networks.raft.estimator import RaftEstimator
 from flowpose.flow.networks.raft.weights import load_raft
+from flowpose.paper.estimate_finetuned_flow import estimate_finetuned_flow
+from flowpose.paper.finetune import finetune
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
-from flowpose.stages.estimate_flow import estimate_flow
-from flowpose.stages.finetune import finetune
 
 SCRIPTS = Path(__file__).parents[4] / "workflow" / "scripts"
 SMALL = FlowSettings(model="raft_small", iterations=3, precision="int8")

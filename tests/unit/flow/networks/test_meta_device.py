@@ -14,17 +14,17 @@ from meta_device import Audit, audit_finetuning
 from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose._utils.memory import estimate_inference_mb, estimate_training_mb
+from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.recomputation import should_recompute
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.training import predict_flow
 from flowpose.flow.networks.tensors import upload
+from flowpose.paper.finetune import finetune
 from flowpose.paper.training import finetuning
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings
-from flowpose.stages.estimate_flow import estimate_flow
-from flowpose.stages.finetune import finetune
 
 # These use the large RAFT.
 pytestmark = pytest.mark.slow

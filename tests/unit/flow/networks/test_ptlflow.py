@@ -14,9 +14,9 @@ from flowpose.errors import InputError
 from flowpose.evaluation.metrics.flow import end_point_errors
 from flowpose.flow.networks.network import open_network
 from flowpose.io.datasets.joint_labels import read_multiview
+from flowpose.paper.finetune import finetune
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.finetune import finetune
 
 pytestmark = pytest.mark.release
 # SEA-RAFT, WAFT, GMFlow, NeuFlow v2, RPKNet and PWC-Net.
@@ -64,7 +64,7 @@ def test_a_network_runs_in_both_methods_and_learns_and_ptlflow_loads_the_result(
     )
     # Random weights react more strongly to a step than trained ones.
     finetuning = {"mode": "exact", "epochs": 3, "learning_rate": 1e-8}
-    module, losses = importlib.import_module("flowpose.stages.finetune"), []
+    module, losses = importlib.import_module("flowpose.paper.finetune"), []
 
     def record(*arguments, train=module.train):
         losses.append(train(*arguments))

@@ -15,9 +15,9 @@ from flowpose.errors import InputError
 from flowpose.flow.networks.network import open_network
 from flowpose.flow.networks.ptlflow_models import build_model
 from flowpose.flow.networks.weight_files import copy_module
+from flowpose.paper.finetune import finetune
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.finetune import finetune
 
 IS_REQUESTED = "FLOWPOSE_ARCHITECTURES" in os.environ
 pytestmark = pytest.mark.skipif(not IS_REQUESTED, reason="left out: make test-architectures")

@@ -4,10 +4,10 @@ import cv2
 import numpy as np
 import pytest
 
+from flowpose.geometry.crop_flow import compute_still_flow
 from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.warping import pixel_grid
 from flowpose.guided.adaptation import candidates
-from flowpose.guided.adaptation.crops import compute_still_flow
 from flowpose.guided.adaptation.features import ImagePair, classify_colours, stretch_contrast
 
 SHAPE = 64, 80

@@ -6,9 +6,10 @@ import numpy as np
 import pytest
 from guided_scene import make_pose
 
+from flowpose.geometry.crop_flow import convert_flow
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.warping import forward_backward_error, photometric_error
-from flowpose.guided.adaptation.crops import convert_flow, follow_person
+from flowpose.guided.adaptation.crops import follow_person
 
 T = 9
 

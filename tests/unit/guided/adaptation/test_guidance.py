@@ -13,6 +13,7 @@ from scipy.ndimage import maximum_filter
 
 from flowpose.errors import InputError
 from flowpose.flow.dis import DenseInverseSearch, search_flow
+from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.weights import load_raft
@@ -20,7 +21,6 @@ from flowpose.geometry.warping import pixel_grid
 from flowpose.guided.adaptation.crops import follow_person
 from flowpose.people.initial_estimate import make_empty_estimates
 from flowpose.settings import FlowSettings
-from flowpose.stages.estimate_flow import estimate_flow
 
 DIS = DenseInverseSearch()
 BONES = [*pairwise(range(6)), *pairwise(range(6, 12)), (2, 8), (3, 9), (12, 13)]
@@ -54,7 +54,7 @@ def test_the_pose_finds_limbs_that_the_estimator_has_lost(scene):
 def test_the_control_does_not_use_the_motion_of_the_pose(scene, monkeypatch):
     """The pose of its first frame says where the person is. The later ones only place crops."""
     crops = follow_person(scene.pose, scene.header)
-    monkeypatch.setattr("flowpose.stages.adapt_flow.follow_person", lambda *_: crops)
+    monkeypatch.setattr("flowpose.guided.adapt_flow.follow_person", lambda *_: crops)
     initial = np.stack([search_flow(*pair) for pair in pairwise(scene.frames)])
     guides = [scene.make_guide(initial, pose) for pose in (None, make_pose(3, SHAPE, (-9, 4)))]
     right, wrong = (next(guide(DIS, False)).flow for guide in guides)

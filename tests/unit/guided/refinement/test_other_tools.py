@@ -10,8 +10,8 @@ from walker import captured, film_joints
 
 from flowpose.geometry.skeletons import HEAD, HIPS, METRO_14, NECK
 from flowpose.geometry.vectors import norm, root_relative
+from flowpose.guided.lifting.network import WEIGHTS_FILE
 from flowpose.guided.refinement.initialisation import _compute_correction
-from flowpose.lifting.network import WEIGHTS_FILE
 from flowpose.types.pose import EstimateTraits, Keypoints
 
 T = 60

@@ -10,7 +10,7 @@ from scipy.spatial.transform import Rotation
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES
 from flowpose.geometry.vectors import norm, normalize, root_relative
-from flowpose.lifting.network import lift_pose
+from flowpose.guided.lifting.network import lift_pose
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 from flowpose.types.pose import Keypoints, Pose
 

@@ -28,7 +28,7 @@ FEET, KNEES = ([METRO_14.index[f"{side}_{joint}"] for side in "rl"] for joint in
 @pytest.fixture
 def unrounded(monkeypatch):
     """The stage rounds its inputs. That moves the result by 0.3 mm, and hides smaller errors."""
-    monkeypatch.setattr("flowpose.stages.refine_pose._round", lambda initial: initial)
+    monkeypatch.setattr("flowpose.guided.refine_pose._round", lambda initial: initial)
     # It rounds its result, too, so two almost equal values could differ by a whole step.
     monkeypatch.setattr("flowpose.Pose.round", lambda pose: pose)
 
@@ -542,11 +542,11 @@ def test_the_lifting_network_can_be_left_out(walk, monkeypatch):
     unlifted = walk.estimate(needs_lifting=True)
     # The equalised joints must not count as those of another tool.
     monkeypatch.setattr(
-        "flowpose.stages.refine_pose.remove_keypoint_offsets",
+        "flowpose.guided.refine_pose.remove_keypoint_offsets",
         lambda x, *_: (x, Rotation.identity()),
     )
-    monkeypatch.setattr("flowpose.stages.refine_pose.weigh_pose_and_keypoints", lambda *x: x[:2])
-    monkeypatch.setattr("flowpose.stages.refine_pose._scale_sigmas", lambda x, *_: x)
+    monkeypatch.setattr("flowpose.guided.refine_pose.weigh_pose_and_keypoints", lambda *x: x[:2])
+    monkeypatch.setattr("flowpose.guided.refine_pose._scale_sigmas", lambda x, *_: x)
     equalised = walk.refined(
         walk.estimate(lambda joints: equalise_bone_lengths(joints, np.ones(T, bool))),
         network=False,

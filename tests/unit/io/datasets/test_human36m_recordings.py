@@ -10,13 +10,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from flowpose.errors import InputError
+from flowpose.evaluation.assemble_truth import assemble_truth
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import HUMAN36M_17, METRO_14
 from flowpose.io.datasets.h36m_cameras import H36mCamera
 from flowpose.io.datasets.h36m_labels import H36M_32, read_labels
 from flowpose.io.datasets.h36m_names import CAMERAS
 from flowpose.io.datasets.h36m_raw import write_labels
-from flowpose.stages.assemble_truth import assemble_truth
 
 F = 9
 SIZE = (1000, 1002)

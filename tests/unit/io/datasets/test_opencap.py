@@ -6,10 +6,10 @@ import numpy as np
 import pytest
 
 from flowpose.errors import InputError
+from flowpose.evaluation.assemble_truth import assemble_truth
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.datasets.joint_labels import read_opencap
-from flowpose.stages.assemble_truth import assemble_truth
 
 # The video starts 0.1 s after the markers.
 START_S = 0.1

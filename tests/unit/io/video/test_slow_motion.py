@@ -7,7 +7,7 @@ import pytest
 from video_files import write_video
 
 from flowpose.api.settings import parse_video
-from flowpose.stages.extract_frames import extract_frames
+from flowpose.people.extract_frames import extract_frames
 
 ANDROID = "com.android.capture.fps"
 AT_30_HZ = np.arange(12) * 100 // 3

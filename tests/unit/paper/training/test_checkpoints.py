@@ -17,6 +17,7 @@ from torchvision.models.optical_flow import raft_large, raft_small
 from flowpose.errors import FlowposeError
 from flowpose.flow.networks.custom_network import CustomNetwork
 from flowpose.flow.networks.raft.network import RaftNetwork
+from flowpose.paper.finetune import finetune
 from flowpose.paper.training import checkpoints
 from flowpose.paper.training.checkpoints import (
     Checkpoint,
@@ -26,7 +27,6 @@ from flowpose.paper.training.checkpoints import (
     resumable_training,
 )
 from flowpose.settings import FinetuningSettings
-from flowpose.stages.finetune import finetune
 
 N_PAIRS = 2
 SCENE = make_scene(N_PAIRS + 1)

@@ -18,19 +18,19 @@ from tqdm import tqdm
 
 from flowpose._utils.devices import configure_torch
 from flowpose.errors import InputError
+from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.network import request_precision
 from flowpose.flow.networks.raft import training
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.weights import load_raft
+from flowpose.paper.finetune import configure_for_training, finetune
 from flowpose.paper.targets import draw_target
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.paper.training.finetuning import plan_steps
 from flowpose.people.initial_estimate import make_empty_estimates
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.estimate_flow import estimate_flow
-from flowpose.stages.finetune import configure_for_training, finetune
 
 SCENE = make_scene()
 

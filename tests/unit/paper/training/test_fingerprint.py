@@ -13,10 +13,10 @@ from torchvision.models.optical_flow import raft_small
 
 from flowpose.flow.networks.network import open_network
 from flowpose.geometry.frames import CropTransform
+from flowpose.paper.finetune import configure_for_training, finetune
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.paper.training.fingerprint import compute_fingerprint
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.finetune import configure_for_training, finetune
 from flowpose.types.pose import PaperVariables, Pose
 from planning.code_digest import SCRIPTS, digest_modules
 
@@ -108,9 +108,7 @@ def test_the_stage_and_the_network_import_all_code_that_a_training_runs(tmp_path
     finally:
         sys.setprofile(None)
     ran = {name.removeprefix(f"{SCRIPTS}/") for name in called if name.startswith(str(SCRIPTS))}
-    hashed = digest_modules(
-        "flowpose.stages.finetune", "flowpose.flow.networks.raft.network"
-    ).keys()
+    hashed = digest_modules("flowpose.paper.finetune", "flowpose.flow.networks.raft.network").keys()
     assert ran - hashed == {"flowpose/errors.py"}
     assert {
         "flowpose/paper/training/schedule.py",

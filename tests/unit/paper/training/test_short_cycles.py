@@ -8,16 +8,16 @@ import torch
 from guided_scene import make_scene
 from torchvision.models.optical_flow import raft_large, raft_small
 
+from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.networks import disk_cache
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.raft.estimator import RaftEncoding, RaftEstimator, RaftParts
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.training import FastPass
+from flowpose.paper.estimate_finetuned_flow import estimate_finetuned_flow
+from flowpose.paper.finetune import finetune
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow
-from flowpose.stages.estimate_flow import estimate_flow
-from flowpose.stages.finetune import finetune
 
 SCENE = make_scene(4)
 SHAPE = 160, 160  # 400 cells

@@ -5,7 +5,7 @@ import pytest
 from given_people import read, video
 
 from flowpose.errors import InputError
-from flowpose.people.sources.paper import DCPOSE_17
+from flowpose.people.sources.metro_dcpose import DCPOSE_17
 
 
 def person(x=0.0):

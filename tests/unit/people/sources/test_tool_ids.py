@@ -15,8 +15,8 @@ from flowpose.io.video.image_array import ImageArray
 from flowpose.people.join import assemble_estimates
 from flowpose.people.sources.files import select_output
 from flowpose.people.sources.keypoints import COCO_INFO
+from flowpose.people.sources.metro_dcpose import DCPOSE_17
 from flowpose.people.sources.model import run_pose_model
-from flowpose.people.sources.paper import DCPOSE_17
 from flowpose.settings import VideoSettings
 
 N, SIZE = 40, (1600, 900)

@@ -31,15 +31,15 @@ from flowpose.formats import PoseAxes
 from flowpose.io.video.frame_selection import select_used
 from flowpose.io.video.image_array import VideoInput
 from flowpose.io.video.snapshot import Snapshot
-from flowpose.kinematics.retargeting import retarget_pose
+from flowpose.people.extract_frames import extract_frames
 from flowpose.people.join import assemble_estimates
 from flowpose.people.matching import match_poses
+from flowpose.people.retargeting import retarget_pose
 from flowpose.people.sources.estimator import open_sources
 from flowpose.people.sources.poses import convert_arrays
 from flowpose.people.sources.timeline import Timeline
 from flowpose.people.sources.tracker import find_people
 from flowpose.settings import DETECTOR, LANDMARKS, EstimateSettings, FrameSettings, VideoSettings
-from flowpose.stages.extract_frames import extract_frames
 from flowpose.tracking.detectors import Detector
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.types.initial_estimate import InitialEstimate

@@ -16,6 +16,7 @@ from flowpose.arrays import File, Flow, Indices, Mask
 from flowpose.errors import check
 from flowpose.exports.flow_formats import export_flow
 from flowpose.flow.consistency import find_occlusions
+from flowpose.flow.import_flow import check_flow_size, convert_given_flows
 from flowpose.geometry.frames import FramesHeader
 from flowpose.guided.adaptation.candidates import resize_flow
 from flowpose.io.storage import hdf5
@@ -24,7 +25,6 @@ from flowpose.io.storage.provenance import Provenance, get_software_versions
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.settings.extraction import ExtractionSettings, FlowExport
 from flowpose.settings.parts import DENSEFLOW_BOUND_PX
-from flowpose.stages.import_flow import check_flow_size, convert_given_flows
 from flowpose.types.flow import FlowResult
 from flowpose.viz.flow_panels import draw_flow, write_flow_video
 

@@ -8,14 +8,14 @@ from flowpose.api.networks import load_estimator, load_network
 from flowpose.api.settings import FlowPart, Keys, parse_flow, parse_part
 from flowpose.arrays import Frames
 from flowpose.errors import check
+from flowpose.evaluation.baselines.filter_pose import filter_pose as filter_pose_stage
+from flowpose.flow.estimate_flow import estimate_flow as estimate_flow_stage
+from flowpose.flow.import_flow import import_flow
 from flowpose.flow.networks.opening import Device, Module
+from flowpose.guided.adapt_flow import GuidedFlow
+from flowpose.guided.refine_pose import refine_pose as refine_pose_stage
 from flowpose.settings import FilterSettings, FlowSettings, PoseSettings
 from flowpose.settings.parts import OWN_VIDEO_METHOD
-from flowpose.stages.adapt_flow import GuidedFlow
-from flowpose.stages.estimate_flow import estimate_flow as estimate_flow_stage
-from flowpose.stages.filter_pose import filter_pose as filter_pose_stage
-from flowpose.stages.import_flow import import_flow
-from flowpose.stages.refine_pose import refine_pose as refine_pose_stage
 from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose
 

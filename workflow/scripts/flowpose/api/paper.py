@@ -136,9 +136,9 @@ def finetune(
     settings = parse_part("finetuning", finetuning, FinetuningSettings)
     flow = _parse_network(flow, network)
     clip.check_owns(pose)
+    from flowpose.paper.finetune import configure_for_training
+    from flowpose.paper.finetune import finetune as finetune_stage
     from flowpose.paper.training.checkpoints import TrainingOptions
-    from flowpose.stages.finetune import configure_for_training
-    from flowpose.stages.finetune import finetune as finetune_stage
 
     if flows is None and settings.batch_norm == "frozen":
         flows = run_flow(clip, flow, network, device, clip.frames)
@@ -181,7 +181,7 @@ def estimate_finetuned_flow(
     settings = parse_part("finetuning", finetuning, FinetuningSettings)
     flow, parsed = _parse_network(flow, network), parse_flows(clip, flows)
     earlier = [result.flow for result in parsed]
-    from flowpose.stages.estimate_finetuned_flow import estimate_finetuned_flow as stage
+    from flowpose.paper.estimate_finetuned_flow import estimate_finetuned_flow as stage
 
     with load_network(flow, network, device, clip.frames) as loaded:
         pairs = stage(clip.frames, earlier, clip, loaded, flow, settings, threads=count_threads())
@@ -212,7 +212,7 @@ def refine_pose_paper(
         (5, 14, 3)
     """
     settings = parse_part("refinement", refinement, PaperSettings)
-    from flowpose.stages.refine_pose_paper import refine_pose_paper as stage
+    from flowpose.paper.refine_pose_paper import refine_pose_paper as stage
 
     return stage(clip, parse_fields(clip, flows), settings)
 

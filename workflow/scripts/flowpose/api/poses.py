@@ -11,11 +11,12 @@ from typing import Any, NamedTuple
 from flowpose._utils.messages import collect_warnings, sum_up_warnings
 from flowpose.api.clip import find_tracks, make_progress_bar
 from flowpose.api.networks import count_threads
-from flowpose.api.people import Person, VideoPoses
+from flowpose.api.pose_result import Person, VideoPoses
 from flowpose.api.settings import parse_part, parse_selection, parse_video
 from flowpose.errors import DecodingError, InputError, ModelError, advise_key, check
 from flowpose.flow.shots import find_cuts
 from flowpose.geometry.frames import CropTransform
+from flowpose.guided.refine_pose import refine_pose
 from flowpose.io.video.frame_extraction import FrameExtraction
 from flowpose.io.video.frame_selection import (
     check_crop,
@@ -31,7 +32,6 @@ from flowpose.people.scene import place_people
 from flowpose.people.sources.estimator import open_sources
 from flowpose.settings import EstimateSettings, PoseSettings, VideoSettings
 from flowpose.settings.extraction import PeopleSettings
-from flowpose.stages.refine_pose import refine_pose
 from flowpose.types.people import People
 
 _log = logging.getLogger(__name__)

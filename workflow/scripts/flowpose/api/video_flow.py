@@ -15,7 +15,7 @@ from flowpose.api.arrays import parse_source
 from flowpose.api.clip import make_progress_bar
 from flowpose.api.flows import FlowSource, OpticalFlow
 from flowpose.api.networks import check_device, count_threads, list_network_files, load_estimator
-from flowpose.api.people import VideoPoses
+from flowpose.api.pose_result import VideoPoses
 from flowpose.api.poses import estimate_poses, find_shots, plan_poses
 from flowpose.api.settings import (
     FlowPart,
@@ -30,13 +30,13 @@ from flowpose.errors import check
 from flowpose.flow.networks.opening import Device, Module
 from flowpose.flow.shots import find_cuts
 from flowpose.geometry.frames import CropTransform, FramesHeader
+from flowpose.guided.adapt_flow import GuidedFlow
 from flowpose.io.storage.atomic import hash_file
 from flowpose.io.video.frame_selection import MIN_FRAMES, check_crop, select_indices
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.settings import ExtractionSettings, FlowSettings, FrameSettings, VideoSettings
 from flowpose.settings.extraction import PeopleSettings, only_guides
 from flowpose.settings.parts import WORKING_SIDE_PX
-from flowpose.stages.adapt_flow import GuidedFlow
 from flowpose.types.flow import FlowResult
 
 # The memory of a pair while it is computed: for the crops, and for each px of a frame. The pairs

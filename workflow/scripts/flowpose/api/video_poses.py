@@ -7,7 +7,7 @@ from numpy.typing import ArrayLike
 
 from flowpose.api.arrays import parse_source
 from flowpose.api.networks import check_device
-from flowpose.api.people import VideoPoses
+from flowpose.api.pose_result import VideoPoses
 from flowpose.api.poses import estimate_poses, find_shots, plan_poses
 from flowpose.api.settings import EstimatorPart, Keys
 from flowpose.arrays import File

@@ -8,7 +8,7 @@ from jaxtyping import Bool, Float
 from flowpose.geometry.frames import is_in_image
 from flowpose.geometry.skeletons import COCO_17, FACE, HIPS, METRO_14, NECK, SHOULDERS
 from flowpose.geometry.vectors import left_to_right, mask_points, normalize
-from flowpose.kinematics.visibility import MIN_CONFIDENCE
+from flowpose.guided.expected_errors.visibility import MIN_CONFIDENCE
 from flowpose.people.person import Person
 
 _BODY = [METRO_14.index[joint] for joint in COCO_17.joints[len(FACE) :]]

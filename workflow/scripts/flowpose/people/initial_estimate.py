@@ -15,8 +15,8 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import fill_gaps
 from flowpose.geometry.skeletons import HIPS, METRO_14, METRO_AND_NOSE
 from flowpose.geometry.vectors import is_finite, mask_points
-from flowpose.lifting.feet import add_feet
-from flowpose.lifting.network import lift_pose
+from flowpose.guided.lifting.feet import add_feet
+from flowpose.guided.lifting.network import lift_pose
 from flowpose.people.agreement import (
     check_pose_fits_keypoints,
     check_pose_moves_with_keypoints,

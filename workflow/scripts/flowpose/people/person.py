@@ -17,16 +17,16 @@ from flowpose.geometry.frames import FramesHeader, is_in_image
 from flowpose.geometry.joint_angles import ANGLES, joint_angles, name_angles, unwrap_degrees
 from flowpose.geometry.skeletons import ANKLE_OF, HIPS, LIMBS, METRO_14, NECK, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import mask_points, transform_points
-from flowpose.guided.world.ground import add_world_frame
-from flowpose.io.storage.atomic import check_no_files
-from flowpose.io.storage.frames_file import read_header
-from flowpose.io.storage.pose_file import read_keypoints, read_pose, read_track
-from flowpose.kinematics.visibility import (
+from flowpose.guided.expected_errors.visibility import (
     BLOCK_FRAMES,
     MAX_CERTAIN_ERROR_DEG,
     estimate_angle_errors,
     find_visible_joints,
 )
+from flowpose.guided.world.ground import add_world_frame
+from flowpose.io.storage.atomic import check_no_files
+from flowpose.io.storage.frames_file import read_header
+from flowpose.io.storage.pose_file import read_keypoints, read_pose, read_track
 from flowpose.people.writers import POSE_WRITERS
 from flowpose.tracking.scores import find_cut_off_trunks
 from flowpose.types.initial_estimate import InitialEstimate

@@ -17,7 +17,7 @@ from flowpose._utils.streams import LazyStream
 from flowpose.api.clip import find_tracks, make_progress_bar
 from flowpose.api.flows import OpticalFlow
 from flowpose.api.networks import count_threads, load_estimator
-from flowpose.api.people import VideoPoses
+from flowpose.api.pose_result import VideoPoses
 from flowpose.api.poses import check_span, estimate_poses, find_shots
 from flowpose.api.settings import Keys
 from flowpose.api.video_flow import make_lazy_flow, select_flow_frames

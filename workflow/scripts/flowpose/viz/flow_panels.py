@@ -7,10 +7,10 @@ import cv2
 import numpy as np
 
 from flowpose.arrays import Box, File, Flow, Flows, RgbImage, Size
+from flowpose.geometry.crop_flow import affine_map
 from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.geometry.warping import estimate_camera_flow, pixel_grid
 from flowpose.guided.adaptation.candidates import take_pixels
-from flowpose.guided.adaptation.crops import affine_map
 from flowpose.io.video.encoding import create_video
 from flowpose.viz.palette import encode_png, estimate_max_magnitude, flow_to_rgb
 

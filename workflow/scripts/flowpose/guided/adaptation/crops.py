@@ -1,4 +1,4 @@
-"""Zoomed crops that follow the person, and the conversion of flows between crops and frames.
+"""Zoomed crops that follow the person.
 
 There are three kinds of pixels. The *video* is the original. *Frames* are its cropped and scaled
 images, on which flows and poses are computed. *Crops* are cut from the video, too, but closely
@@ -6,15 +6,11 @@ around the person. A `CropTransform` or a `TrackingCrop` converts between px of 
 its own images. Its method `to_frame` leads to these images, also if they are crops.
 """
 
-import cv2
 import numpy as np
-from jaxtyping import Float
 from scipy.ndimage import median_filter
 
-from flowpose.arrays import Flow
-from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, warp_affine
+from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
 from flowpose.geometry.interpolation import fill_gaps
-from flowpose.geometry.warping import pixel_grid
 from flowpose.types.pose import Pose
 
 # Around the joints. Hands, feet and hair reach beyond them, and the estimator needs context.
@@ -31,8 +27,6 @@ _MAX_ZOOM = 3.0
 _SIDE_STEP_PX = 8
 # The fusion works at a quarter of the size, and needs some pixels there.
 _MIN_SIDE_PX = 64
-
-TransformPair = tuple[CropTransform, CropTransform]
 
 
 def follow_person(pose: Pose, header: FramesHeader, area_px: int | None = None) -> TrackingCrop:
@@ -74,28 +68,3 @@ def _choose_area(header: FramesHeader) -> float:
     if isinstance(header.crop, CropTransform) and header.crop.box[2:] == header.video.size:
         area *= _MAX_DEFAULT_AREA_PX / _AREA_OF_480P_PX
     return min(area, _MAX_DEFAULT_AREA_PX)
-
-
-def convert_flow(
-    flow: Float[np.ndarray, "h w 2"], source: TransformPair, target: TransformPair
-) -> Flow:
-    """Convert a flow from px of the source to px of the target, two crops of the same frames.
-
-    Each pair has the crop of the first frame, and that of the second.
-    """
-    starts = pixel_grid(target[0].size[::-1])
-    ends = cv2.transform(starts, affine_map(target[0], source[0]))
-    ends += warp_affine(flow, affine_map(target[0], source[0]), target[0].size)
-    return cv2.transform(ends, affine_map(source[1], target[1])) - starts
-
-
-def compute_still_flow(crops: TransformPair) -> Flow:
-    """Compute the flow between two crops if nothing moves in the video, in their px."""
-    grid = pixel_grid(crops[0].size[::-1])
-    return cv2.transform(grid, affine_map(*crops) - np.eye(2, 3))
-
-
-def affine_map(source: CropTransform, target: CropTransform) -> Float[np.ndarray, "2 3"]:
-    """Compute the matrix that takes px of one crop to px of another one."""
-    origin, unit = target.to_frame(source.to_video(np.array([[0.0, 0.0], [1.0, 1.0]])))
-    return np.column_stack([np.diag(unit - origin), origin])

@@ -13,14 +13,9 @@ from jaxtyping import Float
 from flowpose._utils.loading import load_once
 from flowpose.arrays import FbErrorMap, Flow, Frame
 from flowpose.flow.estimator import Encoded, Estimator
+from flowpose.geometry.crop_flow import TransformPair, affine_map, compute_still_flow, convert_flow
 from flowpose.geometry.frames import warp_affine
 from flowpose.geometry.warping import pixel_grid
-from flowpose.guided.adaptation.crops import (
-    TransformPair,
-    affine_map,
-    compute_still_flow,
-    convert_flow,
-)
 from flowpose.guided.adaptation.edges import EDGE_WEIGHTS, sharpen_edges
 from flowpose.guided.adaptation.fusion import FusionNetwork
 from flowpose.guided.adaptation.image_fusion import fuse_image, preview_image

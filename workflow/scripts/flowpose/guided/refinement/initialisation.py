@@ -17,8 +17,8 @@ from flowpose.geometry.camera import (
 )
 from flowpose.geometry.skeletons import HEAD, LIMBS, NECK, SHOULDERS
 from flowpose.geometry.vectors import fit_similarity, norm, normalize, root_relative, subtract_mean
+from flowpose.guided.lifting.network import WEIGHTS_FILE, lift_pose
 from flowpose.guided.refinement.energy import Observations
-from flowpose.lifting.network import WEIGHTS_FILE, lift_pose
 from flowpose.types.pose import Pose
 
 # Thigh, shin and trunk (from the middle of the hips to the neck) as a fraction of the body height.

@@ -26,7 +26,7 @@ from flowpose.io.video.image_array import VideoInput
 from flowpose.settings import VideoSettings
 from flowpose.tracking.detectors import Detector, open_detector
 from flowpose.tracking.mediapipe_pose import MediaPipe
-from flowpose.tracking.people import join_shots, track_shot
+from flowpose.tracking.shot_tracking import join_shots, track_shot
 from flowpose.types.people import People
 
 # With `frames.count`, this many further frames are searched. A very short track would be dropped.

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 import torch
 
-from flowpose.lifting import network as lifting
-from flowpose.lifting.network import (
+from flowpose.guided.lifting import network as lifting
+from flowpose.guided.lifting.network import (
     AVERAGE_SIZE_M,
     MIRROR,
     _lift_rays,
@@ -16,7 +16,7 @@ from flowpose.lifting.network import (
 )
 from training.train_lifter import HELD_OUT_SUBJECT, Network, load_cmu_clips, make_examples
 
-MOCAP = Path(__file__).parents[3] / "resources" / "mocap" / "cmu.npz"
+MOCAP = Path(__file__).parents[4] / "resources" / "mocap" / "cmu.npz"
 RATE = 30
 L_WRIST = 11
 

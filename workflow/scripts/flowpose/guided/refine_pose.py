@@ -11,6 +11,7 @@ from flowpose.arrays import FbErrorMap, Flows, Joints3D, Progress, Vectors, Weig
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.vectors import norm
+from flowpose.guided.lifting.feet import add_feet
 from flowpose.guided.refinement.energy import Observations
 from flowpose.guided.refinement.flow_weights import add_foot_contact, sample_joint_flow
 from flowpose.guided.refinement.initialisation import initialise_pose
@@ -24,7 +25,6 @@ from flowpose.guided.refinement.solver import EnergyHistory
 from flowpose.guided.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.guided.world.camera_motion import estimate_camera
 from flowpose.guided.world.ground import add_world_frame
-from flowpose.lifting.feet import add_feet
 from flowpose.settings import PoseSettings
 from flowpose.types.camera import Rotations
 from flowpose.types.flow import JointFlow

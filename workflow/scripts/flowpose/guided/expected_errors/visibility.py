@@ -23,8 +23,8 @@ from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.joint_angles import ANGLES, angle_differences, joint_angles
 from flowpose.geometry.skeletons import ANKLE_OF, HIPS, KNEES, LIMBS, NECK, WITH_FEET
 from flowpose.geometry.vectors import left_to_right, norm, normalize, root_relative
+from flowpose.guided.expected_errors.foreshortening import find_ambiguous_flexions
 from flowpose.guided.refinement.flips import find_flipped_frames
-from flowpose.lifting.foreshortening import find_ambiguous_flexions
 
 # An angle is uncertain if its expected error is larger. A hip's adduction spans only about 15
 # degrees in walking and running, so it has a lower limit.

@@ -5,17 +5,17 @@ from dataclasses import dataclass
 
 from flowpose.arrays import File, Progress, Size
 from flowpose.errors import FlowposeError
+from flowpose.evaluation.assemble_truth import assemble_truth
 from flowpose.evaluation.metrics.metric import Scores
 from flowpose.evaluation.metrics.pose import score_pose
 from flowpose.formats import Source, read_source
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.frame_selection import select_used
 from flowpose.io.video.rotation import rotate_video
+from flowpose.people.extract_frames import extract_frames
 from flowpose.people.join import assemble_estimates
 from flowpose.people.sources.files import read_files
 from flowpose.settings import VideoSettings
-from flowpose.stages.assemble_truth import assemble_truth
-from flowpose.stages.extract_frames import extract_frames
 
 
 @dataclass(frozen=True)

@@ -8,10 +8,10 @@ from scipy.spatial.transform import Rotation
 from benchmarks.check_limbs import film, move_doll
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import KNEES, LIMBS, NECK
-from flowpose.lifting.foreshortening import find_ambiguous_flexions
+from flowpose.guided.expected_errors.foreshortening import find_ambiguous_flexions
+from flowpose.guided.refine_pose import refine_pose
 from flowpose.people.person import Person
 from flowpose.settings import PoseSettings
-from flowpose.stages.refine_pose import refine_pose
 
 TIME = np.arange(90) / 30
 ALL_SEEN = np.ones((len(TIME), 14), bool)

@@ -4,10 +4,10 @@ import numpy as np
 import pytest
 
 from flowpose.errors import InputError
+from flowpose.evaluation.assemble_truth import assemble_truth
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, Skeleton
 from flowpose.io.datasets.joint_labels import read_no_labels
-from flowpose.stages.assemble_truth import assemble_truth
 from flowpose.types.ground_truth import Labels
 
 F = 6

@@ -8,7 +8,7 @@ from scipy.spatial.transform import Rotation
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import HEAD, LIMBS, NECK, SHOULDERS
-from flowpose.lifting.network import _run_network, lift_pose
+from flowpose.guided.lifting.network import _run_network, lift_pose
 from training import train_lifter
 from training.soap import Soap
 

@@ -14,10 +14,10 @@ from video_files import write_video
 from flowpose.errors import InputError
 from flowpose.io.storage.people_file import write_people
 from flowpose.io.video.decoding import probe_video
+from flowpose.people.extract_frames import extract_frames
 from flowpose.people.sources.files import read_files
 from flowpose.people.sources.tracker import find_people
 from flowpose.settings import VideoSettings
-from flowpose.stages.extract_frames import extract_frames
 
 
 def settings(**values):

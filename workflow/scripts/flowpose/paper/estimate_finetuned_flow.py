@@ -4,11 +4,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from flowpose.arrays import Flows, Frames
+from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.estimator import Encoded
 from flowpose.flow.networks.network import Network
 from flowpose.paper.near_person import mask_near_person, round_far_from_person
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.types.flow import FlowResult
 from flowpose.types.initial_estimate import InitialEstimate
 

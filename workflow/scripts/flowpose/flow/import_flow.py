@@ -9,8 +9,8 @@ from flowpose._utils.streams import LazyStream
 from flowpose.arrays import Flow, Flows, Folder, Frames
 from flowpose.errors import check
 from flowpose.flow.photometric_check import check_flows
+from flowpose.geometry.crop_flow import convert_flow
 from flowpose.geometry.frames import CropTransform, FramesHeader
-from flowpose.guided.adaptation.crops import convert_flow
 from flowpose.io.datasets.flow_files import list_flows, read_flow, select_pair_files
 
 

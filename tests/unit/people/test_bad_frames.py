@@ -7,11 +7,11 @@ import pytest
 from given_people import from_arrays, video
 from walker import FOCAL_PX, SIZE, JointFlow, walker
 
+from flowpose.guided.refine_pose import refine_pose
 from flowpose.io.storage.pose_file import read_initial_estimate, write_initial_estimate
+from flowpose.paper.refine_pose_paper import refine_pose_paper
 from flowpose.people.join import assemble_estimates
 from flowpose.settings import PaperSettings, PoseSettings, VideoSettings
-from flowpose.stages.refine_pose import refine_pose
-from flowpose.stages.refine_pose_paper import refine_pose_paper
 
 SCENE, T, BAD = walker(), 20, 1
 FLOWS = JointFlow(SCENE.pixels)

@@ -14,9 +14,9 @@ from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.exports.pose_formats import write_coco, write_openpose
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import COCO_17, LIMBS, NECK, WITH_FEET
+from flowpose.guided.expected_errors.visibility import estimate_angle_errors
 from flowpose.guided.world.ground import estimate_camera_to_world
 from flowpose.io.storage.pose_file import write_keypoints, write_pose
-from flowpose.kinematics.visibility import estimate_angle_errors
 from flowpose.people.join import _warn_of_unsure_poses
 from flowpose.people.person import read_person
 from flowpose.people.sources.keypoints import BODY_25

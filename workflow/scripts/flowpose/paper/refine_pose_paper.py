@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from flowpose._utils.devices import default_torch_settings
 from flowpose.arrays import Flows, Progress
-from flowpose.paper.refine import refine_joints_2d, refine_joints_3d
+from flowpose.paper.optimisation import refine_joints_2d, refine_joints_3d
 from flowpose.settings import PaperSettings
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose

@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 
 from flowpose.errors import InputError
+from flowpose.flow.import_flow import import_flow
 from flowpose.geometry.frames import FramesHeader, TrackingCrop, VideoInfo
-from flowpose.stages.import_flow import import_flow
 
 # Three frames of 40 x 30 px. The crop moves 2 px to the right in each, and is enlarged twice.
 HEADER = replace(

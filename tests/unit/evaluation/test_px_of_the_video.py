@@ -12,11 +12,11 @@ from flowpose.evaluation.metrics.pose import score_pose
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.warping import pixel_grid
+from flowpose.paper.finetune import finetune
+from flowpose.paper.refine_pose_paper import refine_pose_paper
 from flowpose.paper.targets import draw_target
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, PaperSettings
-from flowpose.stages.finetune import finetune
-from flowpose.stages.refine_pose_paper import refine_pose_paper
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, PaperVariables

@@ -1,0 +1,1 @@
+"""The baselines against which the tables compare the methods."""
