@@ -24,7 +24,7 @@ from benchmarks.bench_networks import network_rows
 from benchmarks.measure import make_row, time_alternately, write_rows
 from benchmarks.reference_pose import refine_frame_by_frame
 from flowpose.geometry.frames import FramesHeader, VideoInfo
-from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
+from flowpose.geometry.weak_perspective import CROP_SIZE, SquareCrop, WeakCamera
 from flowpose.paper.optimisation import refine_joints_3d
 from flowpose.settings import PaperSettings
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
@@ -46,7 +46,7 @@ def make_moving_person(n_frames: int) -> tuple[Pose, Keypoints, np.ndarray]:
     t = np.arange(n_frames)[:, None, None]
     speed, phase = rng.uniform(0.05, 0.3, (14, 3)), rng.uniform(0, 2 * np.pi, (14, 3))
     true = rng.uniform(-0.5, 0.5, (14, 3)) + 0.08 * np.sin(speed * t + phase)
-    crop = Crop(np.full(n_frames, CROP_SIZE / SIDE_PX), np.full((n_frames, 2), CROP_SIZE / 2))
+    crop = SquareCrop(np.full(n_frames, CROP_SIZE / SIDE_PX), np.full((n_frames, 2), CROP_SIZE / 2))
     camera = WeakCamera(np.tile([0.8, 0, 0], (n_frames, 1)), crop)
     pixels = camera.project(true)
     flow = np.stack([make_flow(*pair, rng) for pair in itertools.pairwise(pixels)])

@@ -3,7 +3,7 @@
 import numpy as np
 
 from flowpose.geometry.frames import CropTransform
-from flowpose.geometry.weak_perspective import CROP_SIZE, Crop
+from flowpose.geometry.weak_perspective import CROP_SIZE, SquareCrop
 from flowpose.types.pose import Pose
 
 # Frames that have the pixels of their video.
@@ -14,7 +14,7 @@ def whole_image(n_frames, width, height):
     """The crop whose longer side is the image's, the same for all frames."""
     scale = CROP_SIZE / max(width, height)
     middle = np.array([width / 2, height / 2]) * scale
-    return Crop(np.full(n_frames, scale), np.tile(middle, (n_frames, 1)))
+    return SquareCrop(np.full(n_frames, scale), np.tile(middle, (n_frames, 1)))
 
 
 def far_pose(joints, px_per_m, middle, missing=()):

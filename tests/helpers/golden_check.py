@@ -49,7 +49,7 @@ from flowpose._utils.devices import configure_torch
 from flowpose.errors import FlowposeError
 from flowpose.flow.networks.raft.weights import _convert_key, load_raft
 from flowpose.geometry.skeletons import METRO_14, convert_joints
-from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.geometry.weak_perspective import SquareCrop, WeakCamera
 from flowpose.paper.energy import PaperEnergy, _compute_bone_lengths
 from flowpose.paper.sampling import FlowSampler
 from flowpose.paper.targets import _sample_bones
@@ -80,7 +80,7 @@ class Case(Mapping):
 
     @property
     def pose(self) -> Pose:
-        crop = Crop(self["scale"], self["start_pt"].astype(np.float64), int(self["img_size"]))
+        crop = SquareCrop(self["scale"], self["start_pt"].astype(np.float64), int(self["img_size"]))
         camera = WeakCamera(self["cam"], crop)
         root_translation = np.zeros((len(self["X"]), 3))
         return Pose(

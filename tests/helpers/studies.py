@@ -7,7 +7,7 @@ import numpy as np
 from flowpose.evaluation.metrics.metric import MetricValues, Scores
 from flowpose.evaluation.metrics.pose import FRAME_FLAGS
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
-from flowpose.evaluation.tables.study import Row
+from flowpose.evaluation.tables.study import MethodRow
 
 INITIAL = "initial estimate"
 SIGMAS = {"usual": 0.03, "close": 0.01, "loose": 0.1}
@@ -28,7 +28,7 @@ def make_row(name, compared_with=INITIAL, settings=None, **parts):
     label = name.partition(",")[0]
     algorithm = {INITIAL: "initial", "true flow": "truth"}.get(label, label)
     baseline = compared_with if algorithm == label else None
-    return Row(f"id of {name}", name, label, algorithm, parts, baseline, settings or {})
+    return MethodRow(f"id of {name}", name, label, algorithm, parts, baseline, settings or {})
 
 
 def make_two_factors():

@@ -13,7 +13,7 @@ from video_files import decode
 from benchmarks.mocap import read_recordings
 from flowpose.exports.bvh import write_bvh
 from flowpose.exports.markers import write_trc
-from flowpose.exports.pose_formats import write_csv, write_npz
+from flowpose.exports.pose_formats import write_npz, write_pose_csv
 from flowpose.exports.trajectories import make_markers
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import HIPS, WITH_FEET
@@ -41,7 +41,7 @@ def test_feet_follow_their_detections_and_stay_on_the_ground_in_a_squat(tmp_path
 def test_legs_below_the_image_have_no_angles_and_no_markers(tmp_path):
     joints, time = squats(2)
     pose = filmed(joints - joints[:, 2:4].mean(1, keepdims=True) + [0, 1.1, 0], time)
-    for name, write in (("csv", write_csv), ("trc", write_trc), ("bvh", write_bvh)):
+    for name, write in (("csv", write_pose_csv), ("trc", write_trc), ("bvh", write_bvh)):
         write(tmp_path / name, pose)
     table = pd.read_csv(tmp_path / "csv").groupby("joint").mean()
     assert table["flexion_deg_after"].dropna().index.tolist() == ["l_elbow", "r_elbow"]
@@ -110,7 +110,7 @@ def test_a_hidden_leg_has_uncertain_angles_and_no_markers(tmp_path):
     hip = INDEX["r_hip"]
     assert uncertain[60:120, hip].all() and np.isfinite(flexion[:, hip]).all()
     assert np.ptp(flexion[~uncertain[:, hip], hip]) < 66
-    write_csv(tmp_path / "pose.csv", pose)
+    write_pose_csv(tmp_path / "pose.csv", pose)
     column = pd.read_csv(tmp_path / "pose.csv")["flexion_uncertain"]
     np.testing.assert_array_equal(column, uncertain.ravel())
     assert np.isnan(make_markers(pose, "a.trc")[60:120, INDEX["r_knee"]]).all()

@@ -11,8 +11,8 @@ import pytest
 from pose_files import INDEX, ROOT_TRANSLATION, VIEW, project, write_pose_files
 
 from flowpose.exports.pose_formats import (
-    write_csv,
     write_npz,
+    write_pose_csv,
 )
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import METRO_14
@@ -95,7 +95,7 @@ def test_the_example_of_the_documents_prints_the_angle_of_the_knee(tmp_path, wal
 
 
 def test_the_csv_and_the_npz_have_the_same_names(tmp_path, exported):
-    write_csv(tmp_path / "pose.csv", exported)
+    write_pose_csv(tmp_path / "pose.csv", exported)
     write_npz(tmp_path / "pose.npz", exported)
     table, arrays = pd.read_csv(tmp_path / "pose.csv"), np.load(tmp_path / "pose.npz")
     names = {re.sub("_[xyz]$", "", column) for column in table}
@@ -105,7 +105,7 @@ def test_the_csv_and_the_npz_have_the_same_names(tmp_path, exported):
 
 
 def test_csv_has_one_row_per_frame_and_joint(tmp_path, exported, walk):
-    write_csv(tmp_path / "pose.csv", exported)
+    write_pose_csv(tmp_path / "pose.csv", exported)
     table = pd.read_csv(tmp_path / "pose.csv")
     assert len(table) == 6 * 14
     assert table["joint"].tolist() == [*METRO_14.joints] * 6

@@ -8,7 +8,7 @@ from given_people import from_arrays
 
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.interpolation import fill_gaps
-from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.geometry.weak_perspective import SquareCrop, WeakCamera
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.people.initial_estimate import assemble_pose
@@ -45,7 +45,7 @@ def estimates(world):
         estimated, detected = np.delete(header.index, pose), np.delete(header.index, keypoints)
         camera, n = None, len(estimated)
         if estimator == "metro":
-            crop = Crop(np.ones(n), np.tile(ROOT_PX, (n, 1)))
+            crop = SquareCrop(np.ones(n), np.tile(ROOT_PX, (n, 1)))
             camera = WeakCamera(np.tile([PX_PER_M / 112, 0, 0], (n, 1)), crop)
         joints = world[detected] + ROOT_TRANSLATION
         pixels = FOCAL * joints[..., :2] / joints[..., 2:] + [319.5, 239.5]

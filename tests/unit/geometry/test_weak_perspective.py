@@ -4,7 +4,7 @@ from far_poses import whole_image
 from hypothesis import given
 from hypothesis import strategies as st
 
-from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
+from flowpose.geometry.weak_perspective import CROP_SIZE, SquareCrop, WeakCamera
 from flowpose.paper.optimisation import fit_weak_perspective
 
 positive = st.floats(0.1, 10)
@@ -18,7 +18,7 @@ def project(joints, camera, crop):
 
 @pytest.mark.parametrize("size", [224, 225])
 def test_projection_follows_the_formula(size, walk, rng):
-    crop = Crop(rng.uniform(0.3, 2, 6), rng.uniform(0, 500, (6, 2)), size)
+    crop = SquareCrop(rng.uniform(0.3, 2, 6), rng.uniform(0, 500, (6, 2)), size)
     camera = rng.uniform(0.5, 1.5, (6, 3))
     s, t = camera[:, None, :1], camera[:, None, 1:]
     in_crop = (s * (walk[..., :2] + t) + 1) / 2 * 224

@@ -13,7 +13,7 @@ from torch.nn.functional import smooth_l1_loss
 from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import LENGTH_BONES
-from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.geometry.weak_perspective import SquareCrop, WeakCamera
 from flowpose.paper.energy import PaperEnergy
 from flowpose.paper.optimisation import _minimize
 from flowpose.settings import PaperSettings, PaperWeights
@@ -94,7 +94,7 @@ class NaiveEnergy:
 @pytest.fixture
 def problem(walk, rng):
     """A pose partly outside the image, its camera, detections with gaps, weights, and flow."""
-    crop = Crop(rng.uniform(4.5, 5.5, T), rng.uniform(100, 140, (T, 2)), 224)
+    crop = SquareCrop(rng.uniform(4.5, 5.5, T), rng.uniform(100, 140, (T, 2)), 224)
     camera = rng.uniform([0.7, -0.2, -0.2], [0.9, 0.2, 0.2], (T, 3)).astype(np.float32)
     joints, camera = walk[:T].astype(np.float32), WeakCamera(camera, crop)
     keypoints = camera.project(joints).astype(np.float64) + rng.normal(0, 3, (T, 14, 2))

@@ -10,7 +10,7 @@ from given_people import from_arrays
 from flowpose.errors import InputError
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import HIPS, MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
-from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.geometry.weak_perspective import SquareCrop, WeakCamera
 from flowpose.people.initial_estimate import assemble_pose
 from flowpose.types.people import People
 
@@ -72,7 +72,7 @@ def joints(world):
 def metro_joints(joints):
     """The person as METRO sees it: in crops of 224 px, scaled by 2."""
     camera = np.tile([2 * PX_PER_M / 112, 0, 0], (F, 1))
-    crop = Crop(np.full(F, 2.0), np.tile(2.0 * CENTRE, (F, 1)))
+    crop = SquareCrop(np.full(F, 2.0), np.tile(2.0 * CENTRE, (F, 1)))
     return replace(joints, weak_camera=WeakCamera(camera, crop))
 
 

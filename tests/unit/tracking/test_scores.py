@@ -15,7 +15,7 @@ from flowpose.io.storage.people_file import read_people, write_people
 from flowpose.io.video.image_array import ImageArray
 from flowpose.people.sources.tracker import find_people
 from flowpose.settings import VideoSettings
-from flowpose.tracking.scores import score_pose, weigh_tilt
+from flowpose.tracking.scores import compute_pose_confidence, weigh_tilt
 from flowpose.tracking.tracker import Tracker
 
 SURE, UNSURE, FALSE = 0.7, 0.5, 0.38
@@ -45,8 +45,12 @@ def track(*spots, **keys):
 def test_hidden_legs_do_not_lower_the_score_but_flat_heatmaps_and_a_tilt_do():
     peaks = np.full(35, 0.7)
     peaks[23:33] = 0
-    assert score_pose(1.0, peaks) == pytest.approx(0.7)
-    assert score_pose(1.0, peaks / 2) == score_pose(0.5, peaks) == pytest.approx(0.35)
+    assert compute_pose_confidence(1.0, peaks) == pytest.approx(0.7)
+    assert (
+        compute_pose_confidence(1.0, peaks / 2)
+        == compute_pose_confidence(0.5, peaks)
+        == pytest.approx(0.35)
+    )
     assert list(map(weigh_tilt, np.array([[1.0, -9], [9, 0], [0, 9]]))) == [1, 0.9, 0.9]
 
 

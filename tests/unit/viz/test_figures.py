@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 from matplotlib.figure import Figure
 
-from flowpose.evaluation.tables.study import INITIAL, Row, StudyDescription
+from flowpose.evaluation.tables.study import INITIAL, MethodRow, StudyDescription
 from flowpose.viz.cycles_figure import draw_cycles
 from flowpose.viz.methods_figure import Estimate, Example, draw_methods
 from flowpose.viz.palette import COLOURS
@@ -32,11 +32,11 @@ def test_the_curves_of_the_cycles_begin_at_their_own_initial_flow(walk, monkeypa
     def paper(label, cycles, finetuning):
         parts = {"flow": "raft", "finetuning": finetuning, "cycles": cycles}
         settings = {"finetuning.max_steps": 0 if finetuning == "no-steps" else 9}
-        return Row("", f"{label}, {cycles} cycles", label, "paper", parts, None, settings)
+        return MethodRow("", f"{label}, {cycles} cycles", label, "paper", parts, None, settings)
 
     errors = [
-        (Row("", "dis", "", INITIAL, {"flow": "dis"}), 9),
-        (Row("", "raft", "", INITIAL, {"flow": "raft"}), 5),
+        (MethodRow("", "dis", "", INITIAL, {"flow": "dis"}), 9),
+        (MethodRow("", "raft", "", INITIAL, {"flow": "raft"}), 5),
         (paper("fast", 3, "fast"), 3),
         (paper("fast", 2, "fast"), 4),
         (paper("control", 2, "no-steps"), 6),
@@ -87,9 +87,9 @@ def test_each_method_has_its_panels_and_controls_have_their_bars(
         return Estimate(10 + 5 * walk[0, :, :2], walk[0], field)
 
     rows = [
-        Row("a", "initial", "", INITIAL),
-        Row("b", "guided", "", "guided", compared_with="initial"),
-        Row("c", "control", "", "guided", compared_with="guided"),
+        MethodRow("a", "initial", "", INITIAL),
+        MethodRow("b", "guided", "", "guided", compared_with="initial"),
+        MethodRow("c", "control", "", "guided", compared_with="guided"),
     ]
     study, figures = StudyDescription("mine", {row.name: row for row in rows}, ["walk"]), []
     index = pd.MultiIndex.from_product([study.methods, ["walk"]], names=["method", "sequence"])

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from flowpose.errors import check
 from flowpose.io.storage.result_folder import status
-from flowpose.run.data_set import DataSet
+from flowpose.run.clip_collection import ClipCollection
 from flowpose.run.lists import gather
 from flowpose.settings.extraction import ShardSettings
 from jobs import logged
@@ -18,7 +18,7 @@ with logged(snakemake):
     keys, errors = ShardSettings.parse(snakemake.config["extract"]), {}
     for file in snakemake.input:
         errors |= json.loads(Path(file).read_bytes())
-    table = gather(DataSet.from_section(keys), errors)
+    table = gather(ClipCollection.from_section(keys), errors)
     if failed := list(filter(None, table["error"])):
         problem = f"{len(failed)} of {len(table)} videos have failed, such as {failed[0]}"
         check(False, Path(keys.out, "videos.csv"), problem)

@@ -5,7 +5,7 @@ import os
 
 from flowpose.errors import FlowposeError
 from flowpose.io.storage.atomic import write_text
-from flowpose.run.data_set import DataSet
+from flowpose.run.clip_collection import ClipCollection
 from flowpose.run.videos import extract_clips
 from flowpose.settings.extraction import ShardSettings
 from jobs import logged
@@ -17,7 +17,7 @@ if __name__ == "__main__":
         # A node may show GPUs that are reserved for other jobs.
         device = {} if snakemake.resources.gpu else {"device": "cpu"}
         keys = ShardSettings.parse(snakemake.config["extract"] | device)
-        data = DataSet.from_section(keys)
+        data = ClipCollection.from_section(keys)
         data.check_folder()
         names = data.select_shard(int(snakemake.wildcards.shard), keys.shards)
         outcomes = extract_clips(data, names, snakemake.threads)

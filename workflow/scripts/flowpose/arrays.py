@@ -37,7 +37,7 @@ Indices = Int[np.ndarray, "n"]
 
 File = Path | str  # the path of a file or folder
 Folder = Path | str
-Person = int | str  # a number in people.png, or "largest"
+PersonChoice = int | str  # a number in people.png, or "largest"
 Size = tuple[int, int]  # width and height, px
 Box = tuple[int, int, int, int]  # x, y, width and height, px of the video
 RgbImage = UInt8[np.ndarray, "h w 3"]  # of any size

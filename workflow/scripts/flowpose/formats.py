@@ -14,7 +14,7 @@ PoseAxes = Literal["camera", "crop", "world"]
 # The names of `geometry.skeletons.SKELETONS`.
 SkeletonName = Literal["coco17", "h36m17", "smpl24", "metro14", "mediapipe33"]
 # A `format`, and the arguments of its reader, as in the config.
-Source = Mapping[str, Any]
+SourceKeys = Mapping[str, Any]
 
 # The keys that name files and folders. Those are inputs of the jobs.
 FILE_KEYS = ("file", "file_2d", "calibration", "labels")
@@ -70,11 +70,11 @@ FORMATS: dict[str, dict[str, Format]] = {
         "metro": _tool("metro_dcpose:read_metro", needs_torch=True),
         "model": Format("people.sources.files:read_model_poses", optional=("axes",)),
         "none": Format("people.sources.poses:read_no_pose", ()),
-        "npz": _tool("poses:read_npz", "axes"),
+        "npz": _tool("poses:read_npz_estimates", "axes"),
         **_TRACKS,
         "phalp": _tool("poses:read_phalp", "axes", needs_torch=True),
         "trc": _tool("poses:read_trc", "axes"),
-        "videopose3d": _tool("videopose3d:read_poses", "axes"),
+        "videopose3d": _tool("videopose3d:read_videopose3d_poses", "axes"),
     },
     "keypoints": {
         "coco": _tool("keypoints:read_coco"),
@@ -83,17 +83,17 @@ FORMATS: dict[str, dict[str, Format]] = {
         "mmpose": _tool("keypoints:read_mmpose"),
         "model": Format("people.sources.files:read_model_keypoints"),
         "movement": _tool("keypoints:read_movement"),
-        "npz": _tool("poses:read_npz", is_single=True),
+        "npz": _tool("poses:read_npz_estimates", is_single=True),
         "openpose": _tool("keypoints:read_openpose", required="folder"),
         **_TRACKS,
         "phalp": _tool("poses:read_phalp", needs_torch=True),
         "ultralytics": _tool("keypoints:read_ultralytics", required="folder"),
-        "videopose3d": _tool("videopose3d:read_keypoints", "video", is_single=True),
+        "videopose3d": _tool("videopose3d:read_videopose3d_keypoints", "video", is_single=True),
     },
     "truth": {
-        "3dpw": Format("io.datasets.threedpw:read_labels", ("file", "person_id")),
+        "3dpw": Format("io.datasets.threedpw:read_3dpw_labels", ("file", "person_id")),
         "human36m": Format(
-            "io.datasets.h36m_labels:read_labels",
+            "io.datasets.h36m_labels:read_h36m_labels",
             ("file", "file_2d", "subject", "action", "camera"),
             needs_torch=True,
         ),
@@ -112,7 +112,7 @@ FORMATS: dict[str, dict[str, Format]] = {
 }
 
 
-def read_source(kind: Literal["truth", "true_flow"], source: Source) -> Any:
+def read_source(kind: Literal["truth", "true_flow"], source: SourceKeys) -> Any:
     """Read a ground truth with the reader of its format.
 
     Args:

@@ -1,10 +1,10 @@
 """Make the labels of Human3.6M from its original files."""
 
-from flowpose.io.datasets.h36m_raw import make_labels
+from flowpose.io.datasets.h36m_raw import write_label_files
 from jobs import job, read_settings
 
 with job(snakemake):
     inputs, output = snakemake.input, snakemake.output
     raw = {name: path for name, path in inputs.items() if name not in ("code", "settings")}
     joints_2d = read_settings(inputs.settings)["joints_2d"]
-    make_labels(raw, output.labels_3d, output.labels_2d, joints_2d)
+    write_label_files(raw, output.labels_3d, output.labels_2d, joints_2d)

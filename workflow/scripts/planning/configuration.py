@@ -18,10 +18,10 @@ from flowpose.settings import (
     DEFAULT_DOWNLOADS,
     Count,
     EstimateSettings,
-    File,
+    FilePath,
     FinetuningSettings,
     FlowSettings,
-    Folder,
+    FolderPath,
     SourceOf,
     Text,
     VideoSettings,
@@ -90,7 +90,7 @@ Action = _matching(
     f"one of {', '.join(ACTIVITIES)}, with or without a number",
 )
 Camera = Literal["54138969", "55011271", "58860488", "60457274"]
-Export = Literal[
+ExportedFile = Literal[
     "table.csv",
     "page.html",
     "overlay.mp4",
@@ -110,7 +110,7 @@ class Download(Model):
     url: _matching(r"^https?://[^/]+/.*[^/]$", "the http or https URL of a file") | None = None
     requirement: _matching(r"^[\w.-]+==[\w.+-]+$", "a package as name==version") | None = None
     gdrive: _matching(r"^[\w-]{25,}$", "the last part of a Drive folder's URL") | None = None
-    folder: Folder | None = None
+    folder: FolderPath | None = None
     sha256: _matching(r"^[0-9a-f]{64}$", "64 hexadecimal digits") | None = None
 
     @model_validator(mode="after")
@@ -130,10 +130,10 @@ class Download(Model):
 class Human36m(Model):
     """Where the files of Human3.6M are, and which part is used."""
 
-    folder: File = key("data/h36m", "the videos of [Human3.6M](../docs/reproduce.md)")
-    labels_3d: File = key("data/h36m/data_3d_h36m.npz", "VideoPose3D's 3D labels")
-    labels_2d: File = key("data/h36m/data_2d_h36m_gt.npz", "its 2D labels")
-    raw: dict[str, File] = key(
+    folder: FilePath = key("data/h36m", "the videos of [Human3.6M](../docs/reproduce.md)")
+    labels_3d: FilePath = key("data/h36m/data_3d_h36m.npz", "VideoPose3D's 3D labels")
+    labels_2d: FilePath = key("data/h36m/data_2d_h36m_gt.npz", "its 2D labels")
+    raw: dict[str, FilePath] = key(
         {},
         "the folder or `.tgz` of each subject's `D3_Positions`, from which both label files "
         "are made",
@@ -156,7 +156,7 @@ class Human36m(Model):
 class ThreeDpw(Model):
     """Where the files of 3DPW are, and which part is used."""
 
-    folder: Folder = key(
+    folder: FolderPath = key(
         "data/3dpw",
         "the folder with `imageFiles` and `sequenceFiles` of [3DPW](../docs/benchmarks.md#3dpw)",
     )
@@ -183,7 +183,7 @@ class SequenceSettings(VideoSettings):
 class SequenceEntry(SequenceSettings):
     """A video with its ground truth. The settings that it has replace those of the config."""
 
-    video: File = key(..., "a video, or a folder of numbered images")
+    video: FilePath = key(..., "a video, or a folder of numbered images")
     truth: Annotated[dict[str, Any], SourceOf("truth", "multiview")] | None = key(
         None,
         "ground-truth joints, in one of [these formats](../docs/own-estimates.md#formats)",
@@ -242,7 +242,7 @@ class Config(SequenceSettings):
     """A config of flowpose. config/README.md explains its keys."""
 
     dataset: DatasetName = key(..., "name of the dataset; results are in `results/<dataset>/`")
-    videos: File | None = key(None, "a folder of videos, one video, or a folder of images")
+    videos: FilePath | None = key(None, "a folder of videos, one video, or a folder of images")
     # By now, a table has been replaced by its sequences.
     sequences: dict[SequenceName, SequenceEntry] = key(
         {},
@@ -278,10 +278,10 @@ class Config(SequenceSettings):
         "auto", "`cpu`, `cuda`, or `auto` for a GPU if there is one"
     )
     # Snakemake also removes the ./ of targets such as ./results/table.csv.
-    results: Annotated[Folder, AfterValidator(os.path.normpath)] = key(
+    results: Annotated[FolderPath, AfterValidator(os.path.normpath)] = key(
         "results", "folder for all results"
     )
-    exports: list[Export] = key(
+    exports: list[ExportedFile] = key(
         ["table.csv"],
         "the [files](../docs/exports.md) that a run without a target makes",
     )

@@ -14,7 +14,7 @@ from flowpose.settings.fields import is_function
 from flowpose.settings.merging import flatten
 from planning.configuration import SOURCES, TRUTH_KEYS, Config
 from planning.human36m import find_missing_videos, find_unknown_actions, human36m_sequences
-from planning.labels import find_labels
+from planning.labels import match_truth_files
 from planning.methods import TRUE_FLOW_ROW, Study
 from planning.networks import CHECKPOINTS, locate_weights
 from planning.placeholders import is_named_by
@@ -230,7 +230,7 @@ class Dataset:
         }
         for kind in TRUTH_KEYS:
             if pattern := getattr(self.config, kind):
-                for name, source in find_labels(kind, pattern, entries).items():
+                for name, source in match_truth_files(kind, pattern, entries).items():
                     entries[name][kind] = source
         return entries
 

@@ -6,15 +6,15 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.errors import check
-from flowpose.formats import FILE_KEYS, FOLDER_KEYS, Source
+from flowpose.formats import FILE_KEYS, FOLDER_KEYS, SourceKeys
 from flowpose.io.storage.user_files import suggest_path
 from flowpose.settings import DOWNLOADS
 from planning.placeholders import fill_placeholders
 
 
-def find_labels(
-    kind: str, pattern: Source, entries: Mapping[str, Mapping[str, Any]]
-) -> dict[str, Source]:
+def match_truth_files(
+    kind: str, pattern: SourceKeys, entries: Mapping[str, Mapping[str, Any]]
+) -> dict[str, SourceKeys]:
     """Fill in the placeholders of a ground truth for each sequence whose files exist.
 
     Args:

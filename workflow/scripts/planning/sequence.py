@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.errors import check
-from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS, Format, Source
+from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS, Format, SourceKeys
 from flowpose.io.storage.manifest import FOLDER_MANIFEST
 from flowpose.settings import DOWNLOADS, ESTIMATE_KINDS, EstimateSettings, FlowSettings
 from planning.configuration import SequenceSettings
@@ -15,7 +15,7 @@ from planning.placeholders import fill_placeholders
 from planning.pose_models import ModelRun, list_runs, name_run
 
 
-class SourceFiles(dict[str, Source]):
+class SourceFiles(dict[str, SourceKeys]):
     """The format and the files of some of "pose", "keypoints", "truth" and "true_flow"."""
 
     @cached_property
@@ -136,7 +136,7 @@ class VideoSequence:
         return list(filter(None, paths))
 
     @property
-    def _tracks(self) -> Source:
+    def _tracks(self) -> SourceKeys:
         return self.entry.get("tracks", {"format": "people", "file": f"{self.folder}/people.h5"})
 
     def locate_flows(self, name: str, flow: FlowSettings) -> str:

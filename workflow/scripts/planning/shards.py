@@ -4,7 +4,7 @@ from datetime import datetime
 from functools import cached_property
 
 from flowpose.errors import check
-from flowpose.run.data_set import DataSet
+from flowpose.run.clip_collection import ClipCollection
 from flowpose.settings.extraction import ShardSettings
 from planning.configuration import Config
 from planning.given_files import exit_on_input_error
@@ -29,9 +29,9 @@ class Shards:
         return ShardSettings.parse(self._section, "extract.")
 
     @cached_property
-    def data(self) -> DataSet:
+    def data(self) -> ClipCollection:
         """The clips and their labels."""
-        return DataSet.from_section(self.keys)
+        return ClipCollection.from_section(self.keys)
 
     @cached_property
     def unfinished(self) -> list[int]:

@@ -10,7 +10,7 @@ from puppet import puppet
 
 import flowpose
 from flowpose.flow.sparse.joint_tracker import JointTracker
-from flowpose.flow.sparse.lucas_kanade import build_pyramid, drop_fine_levels, track_points
+from flowpose.flow.sparse.lucas_kanade import build_image_pyramid, drop_fine_levels, track_points
 from flowpose.geometry.skeletons import LIMBS
 from flowpose.guided.refinement.energy import Observations
 from flowpose.guided.refinement.lost_limbs import carry_lost_limbs
@@ -120,9 +120,9 @@ def vote(confidence, gap=()):
     for t, image in enumerate(images):
         if t not in gap:
             rows.append(tracker.n_frames)
-            tracker.update(build_pyramid(image), pixels[t], confidence[t])
+            tracker.update(build_image_pyramid(image), pixels[t], confidence[t])
         elif tracker.is_active:
-            tracker.update(build_pyramid(image), np.full((14, 2), np.nan), np.zeros(14))
+            tracker.update(build_image_pyramid(image), np.full((14, 2), np.nan), np.zeros(14))
     return tracker.result(rows)["votes"]
 
 
@@ -161,7 +161,9 @@ def test_votes_follow_a_swap_but_do_not_count_near_its_ends():
 
 def test_a_large_person_is_tracked_in_the_same_way_without_the_fine_levels():
     images, pixels = film(90)
-    first, second = (build_pyramid(cv2.resize(image, None, fx=3, fy=3)) for image in images[:2])
+    first, second = (
+        build_image_pyramid(cv2.resize(image, None, fx=3, fy=3)) for image in images[:2]
+    )
     small, points = drop_fine_levels(first, 700), 3 * pixels[0]
     assert sum(level.size for level in small) < first[0].size / 10
     expected = track_points(first, second, points, 700)

@@ -3,7 +3,7 @@
 import pytest
 
 from flowpose import InputError
-from flowpose.io.datasets.class_labels import find_labels, read_labels
+from flowpose.io.datasets.class_labels import infer_class_labels, read_class_labels
 
 
 @pytest.mark.parametrize(
@@ -18,7 +18,7 @@ from flowpose.io.datasets.class_labels import find_labels, read_labels
     ],
 )
 def test_a_folder_is_a_class_below_its_split(names, labels, splits):
-    found = find_labels(names := names.split())
+    found = infer_class_labels(names := names.split())
     assert list(found.labels.values()) == labels
     assert found.splits == {split: [names[n] for n in own] for split, own in splits.items()}
 
@@ -39,14 +39,14 @@ def test_a_folder_is_a_class_below_its_split(names, labels, splits):
 )
 def test_a_tree_that_can_be_read_in_two_ways_is_refused(names, message):
     with pytest.raises(InputError, match=f"{message}.*--labels"):
-        find_labels(names.split())
+        infer_class_labels(names.split())
 
 
 @pytest.fixture
 def read(tmp_path):
     def read(text):
         (tmp_path / "labels.csv").write_text(text.replace("|", "\r\n"), "utf-8-sig")
-        return read_labels(tmp_path / "labels.csv", ["a", "x/b.1", "c"])
+        return read_class_labels(tmp_path / "labels.csv", ["a", "x/b.1", "c"])
 
     return read
 
@@ -64,9 +64,9 @@ def test_a_name_may_be_spelt_as_on_another_system(tmp_path, caplog):
     names = ["e\u0301pe\u0301e/a", "golf/b", "golf/\xe9"]
     rows = "name,class\n\xe9p\xe9e/a.avi,\xe9p\xe9e\nGolf\\b.AVI,golf\ngolf/e\u0301,e\u0301p\xe9e"
     (tmp_path / "labels.csv").write_text(rows, "utf-8")
-    classes, labels, _ = read_labels(tmp_path / "labels.csv", names)
+    classes, labels, _ = read_class_labels(tmp_path / "labels.csv", names)
     assert list(labels.values()) == [1, 0, 1] and not caplog.text
-    assert find_labels(names).classes == classes == ["golf", "\xe9p\xe9e"]
+    assert infer_class_labels(names).classes == classes == ["golf", "\xe9p\xe9e"]
 
 
 def test_numbers_are_their_own_labels(read):

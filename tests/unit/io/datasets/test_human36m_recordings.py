@@ -14,7 +14,7 @@ from flowpose.evaluation.assemble_truth import assemble_truth
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import HUMAN36M_17, METRO_14
 from flowpose.io.datasets.h36m_cameras import H36mCamera
-from flowpose.io.datasets.h36m_labels import H36M_32, read_labels
+from flowpose.io.datasets.h36m_labels import H36M_32, read_h36m_labels
 from flowpose.io.datasets.h36m_names import CAMERAS
 from flowpose.io.datasets.h36m_raw import write_labels
 
@@ -35,7 +35,7 @@ def files(tmp_path):
 
 
 def read(files, subject="S9", action="Walking", camera=CAMERAS[3]):
-    return read_labels(*files, subject=subject, action=action, camera=camera)
+    return read_h36m_labels(*files, subject=subject, action=action, camera=camera)
 
 
 def header(*index, size=SIZE, width=None, crop=None):

@@ -13,7 +13,7 @@ from scipy.spatial.transform import Rotation
 from flowpose.errors import InputError
 from flowpose.evaluation.metrics.pose import score_pose
 from flowpose.geometry.skeletons import METRO_14, MIRRORED
-from flowpose.io.datasets.threedpw import read_labels, read_recording
+from flowpose.io.datasets.threedpw import read_3dpw_labels, read_recording
 from flowpose.io.storage.truth_file import read_truth, write_truth
 from flowpose.people.sources.conversion import make_rows
 from flowpose.people.sources.threedpw import select_labelled_rows
@@ -44,7 +44,7 @@ def write(tmp_path):
 
 @pytest.mark.parametrize("person_id", [0, 1])
 def test_joints_are_in_the_camera_of_their_frame_where_that_is_valid(write, person_id):
-    labels = read_labels(write(), person_id)
+    labels = read_3dpw_labels(write(), person_id)
     np.testing.assert_allclose(labels.joints_3d[VALID], PEOPLE[person_id][VALID], atol=1e-9)
     np.testing.assert_allclose(labels.joints_2d[VALID], project(PEOPLE[person_id])[VALID])
     assert np.isnan(labels.joints_3d[~VALID]).all() and np.isnan(labels.joints_2d[~VALID]).all()
@@ -74,7 +74,7 @@ def test_errors_name_the_file_and_the_key(write, changes, message):
 
 def test_a_person_who_is_not_labelled_is_named(write):
     with pytest.raises(InputError, match=r"walk.pkl: .*person_id 2\b.*\b2\b"):
-        read_labels(write(), 2)
+        read_3dpw_labels(write(), 2)
 
 
 def select(file, person_id, *tracks):

@@ -12,7 +12,7 @@ from flowpose._utils.rounding import round_joints
 from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.geometry.weak_perspective import SquareCrop, WeakCamera
 from flowpose.io.storage.hdf5 import (
     add_joints,
     append,
@@ -41,7 +41,7 @@ from flowpose.types.pose import (
 @pytest.fixture
 def refined(walk, rng):
     """A pose with everything that a file can have."""
-    crop = Crop(rng.uniform(1, 2, 6), rng.uniform(0, 500, (6, 2)), 256)
+    crop = SquareCrop(rng.uniform(1, 2, 6), rng.uniform(0, 500, (6, 2)), 256)
     pose = Pose(
         walk,
         rng.uniform(1, 5, (6, 3)),

@@ -8,7 +8,7 @@ from flowpose.errors import FlowposeError
 from flowpose.evaluation.assemble_truth import assemble_truth
 from flowpose.evaluation.metrics.metric import Scores
 from flowpose.evaluation.metrics.pose import score_pose
-from flowpose.formats import Source, read_source
+from flowpose.formats import SourceKeys, read_source
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.frame_selection import select_used
 from flowpose.io.video.rotation import rotate_video
@@ -28,9 +28,9 @@ class SequenceFiles:
     """
 
     video: File
-    pose: Source
-    keypoints: Source
-    truth: Source
+    pose: SourceKeys
+    keypoints: SourceKeys
+    truth: SourceKeys
     settings: VideoSettings
     calibrated_size: Size | None = None
     only_with_person: bool = False

@@ -80,7 +80,7 @@ def write_npz(path: File, person: Person) -> None:
         np.savez_compressed(stream, allow_pickle=False, **arrays)
 
 
-def write_csv(path: File, person: Person) -> None:
+def write_pose_csv(path: File, person: Person) -> None:
     """Write the arrays of pose.npz as a table, with a row for each frame and joint.
 
     A position has a column for each axis, such as `joints_world_x`. NaN is an empty cell.

@@ -17,7 +17,7 @@ CROP_SIZE = 224
 
 
 @dataclass(frozen=True)
-class Crop:
+class SquareCrop:
     """The square crop around the person in each frame.
 
     Attributes:
@@ -45,7 +45,7 @@ class WeakCamera:
     """
 
     parameters: Float[np.ndarray, "T 3"]
-    crop: Crop
+    crop: SquareCrop
 
     def project(self, joints: Points3D) -> Points2D:
         """Project joints in m (T, J, 3) to px of the image (T, J, 2), in float32.
@@ -59,5 +59,5 @@ class WeakCamera:
 
     def apply(self, function: Callable[[np.ndarray], np.ndarray]) -> "WeakCamera":
         """Select or resample the frames, with a function that gets each array."""
-        crop = Crop(function(self.crop.scale), function(self.crop.start), self.crop.size)
+        crop = SquareCrop(function(self.crop.scale), function(self.crop.start), self.crop.size)
         return WeakCamera(function(self.parameters), crop)

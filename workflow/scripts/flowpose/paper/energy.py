@@ -13,7 +13,7 @@ from torch.nn.functional import pairwise_distance, smooth_l1_loss
 
 from flowpose.arrays import Flows, Joints3D, Points2D
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
-from flowpose.geometry.weak_perspective import CROP_SIZE, Crop
+from flowpose.geometry.weak_perspective import CROP_SIZE, SquareCrop
 from flowpose.paper.sampling import FlowSampler, VideoPixels
 from flowpose.paper.user_terms import UserTerm
 from flowpose.settings import PaperWeights
@@ -43,7 +43,7 @@ class PaperEnergy:
     def __init__(
         self,
         initial_joints: Joints3D,
-        crop: Crop,
+        crop: SquareCrop,
         keypoints: Keypoints,
         flows: Flows,
         pixels: VideoPixels,

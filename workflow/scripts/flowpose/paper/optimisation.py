@@ -15,7 +15,7 @@ from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera, solve_translation
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
+from flowpose.geometry.weak_perspective import CROP_SIZE, SquareCrop, WeakCamera
 from flowpose.paper.energy import PaperEnergy, PaperEnergy2D, sum_terms
 from flowpose.paper.sampling import VideoPixels
 from flowpose.paper.user_terms import load_user_term
@@ -93,7 +93,7 @@ def fit_weak_perspective(joints_3d: Points3D, joints_2d: Points2D) -> WeakCamera
     normalized_centered = normalized - normalized.mean(1, keepdims=True)
     scale = (xy_centered * normalized_centered).sum((1, 2)) / (xy_centered**2).sum((1, 2))
     shift = normalized.mean(1) / scale[:, None] - xy.mean(1)
-    crop = Crop(np.ones(len(scale)), np.zeros((len(scale), 2)))
+    crop = SquareCrop(np.ones(len(scale)), np.zeros((len(scale), 2)))
     return WeakCamera(np.column_stack([scale, shift]).astype(np.float32), crop)
 
 

@@ -5,7 +5,7 @@
 POSE_WRITERS = {
     "angles.csv": "flowpose.exports.pose_formats:write_angles",
     "pose.npz": "flowpose.exports.pose_formats:write_npz",
-    "pose.csv": "flowpose.exports.pose_formats:write_csv",
+    "pose.csv": "flowpose.exports.pose_formats:write_pose_csv",
     "pose.trc": "flowpose.exports.markers:write_trc",
     "pose.c3d": "flowpose.exports.markers:write_c3d",
     "pose.bvh": "flowpose.exports.bvh:write_bvh",

@@ -35,7 +35,7 @@ OVERWRITE = f"{HIDDEN}/overwrite"
 _SUMMARY = f"{HIDDEN}/summary"
 
 # What is known of a clip, by the columns of videos.csv.
-Row = dict[str, Any]
+ClipRow = dict[str, Any]
 
 _log = logging.getLogger(__name__)
 
@@ -52,7 +52,7 @@ class Summary(NamedTuple):
     video: list[str]
     states: dict[str, str]
     digests: dict[Digest, str]
-    row: Row
+    row: ClipRow
 
 
 def read_summary(folder: Path) -> Summary | None:
@@ -210,7 +210,7 @@ class ClipFolder(ResultFolder):
         self._delete_outdated()
         write_text(self.path / _SUMMARY, json.dumps(summary._asdict()))
 
-    def sum_up(self) -> Row:
+    def sum_up(self) -> ClipRow:
         """Give the columns of videos.csv that follow from the entries, and a digest of these."""
         files = [item for entry in self.entries.values() for item in entry.files.values()]
         return {

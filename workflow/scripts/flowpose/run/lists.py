@@ -16,8 +16,8 @@ from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, status
 from flowpose.io.video.file_names import fold_name
-from flowpose.run.clip_folder import DATA_SET, Row
-from flowpose.run.data_set import DataSet
+from flowpose.run.clip_collection import ClipCollection
+from flowpose.run.clip_folder import DATA_SET, ClipRow
 from flowpose.run.inputs import digest_value
 from flowpose.run.plan import VERSION
 
@@ -32,7 +32,7 @@ _CHANGED = "the video, a model or a result has changed during the run (run it ag
 _log = logging.getLogger(__name__)
 
 
-def gather(data: DataSet, errors: Mapping[str, str]) -> pd.DataFrame:
+def gather(data: ClipCollection, errors: Mapping[str, str]) -> pd.DataFrame:
     """Write videos.csv and the files for MMAction2, and say how the run has ended.
 
     Args:
@@ -75,7 +75,9 @@ def gather(data: DataSet, errors: Mapping[str, str]) -> pd.DataFrame:
     return table
 
 
-def _tabulate(data: DataSet, rows: Mapping[str, Row], errors: Mapping[str, str]) -> pd.DataFrame:
+def _tabulate(
+    data: ClipCollection, rows: Mapping[str, ClipRow], errors: Mapping[str, str]
+) -> pd.DataFrame:
     cells = []
     for name, task in data.tasks.items():
         row = {"name": name, "video": str(task.video), "differs": "", "warnings": "", "error": ""}
@@ -92,7 +94,9 @@ def _tabulate(data: DataSet, rows: Mapping[str, Row], errors: Mapping[str, str])
     return pd.DataFrame(cells, columns=list(_COLUMNS), dtype=object).astype(_COLUMNS)
 
 
-def _write_lists(path: Path, data: DataSet, labels: ClassLabels, rows: Mapping[str, Row]) -> None:
+def _write_lists(
+    path: Path, data: ClipCollection, labels: ClassLabels, rows: Mapping[str, ClipRow]
+) -> None:
     """Write the classes, the skeletons, and the lists of a `RawframeDataset` beside a path."""
     write_text(path.with_name("classes.txt"), "".join(f"{name}\n" for name in labels.classes))
     skeletons = {name: data.out / name / "skeletons.npz" for name in rows}
@@ -106,7 +110,7 @@ def _write_lists(path: Path, data: DataSet, labels: ClassLabels, rows: Mapping[s
         write_text(path.with_name(file), "".join(lines))
 
 
-def _warn_of_differences(data: DataSet, table: pd.DataFrame) -> None:
+def _warn_of_differences(data: ClipCollection, table: pd.DataFrame) -> None:
     """Say in what the folder differs from that of a fresh run."""
     for difference, names in table[table["differs"] != ""].groupby("differs")["name"]:
         message = "unlike in a fresh run, each of these clips %s: %s (%s)"
@@ -117,7 +121,7 @@ def _warn_of_differences(data: DataSet, table: pd.DataFrame) -> None:
         _log.warning(message, data.out, name_some(names))
 
 
-def _find_other_clips(data: DataSet) -> Iterator[str]:
+def _find_other_clips(data: ClipCollection) -> Iterator[str]:
     own = set(map(fold_name, data.tasks))
     for folder, subfolders, _ in os.walk(data.out):
         name = Path(folder).relative_to(data.out).as_posix()
@@ -127,7 +131,7 @@ def _find_other_clips(data: DataSet) -> Iterator[str]:
                 yield name
 
 
-def _sum_up(data: DataSet, finished: pd.DataFrame, n_videos: int) -> None:
+def _sum_up(data: ClipCollection, finished: pd.DataFrame, n_videos: int) -> None:
     n_empty, n_warned = (finished["people"] == 0).sum(), (finished["warnings"] != "").sum()
     message = (
         "Videos: %d finished, %d failed, %d without people, %d with warnings (see videos.csv)."

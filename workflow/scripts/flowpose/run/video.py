@@ -40,16 +40,16 @@ from flowpose.io.video.snapshot import Snapshot
 from flowpose.io.video.source import VideoFrames
 from flowpose.people.sources.estimator import Found
 from flowpose.people.writers import POSE_WRITERS
+from flowpose.run.clip_collection import warn_of_missing_locks
 from flowpose.run.clip_folder import (
     ClipFolder,
-    Row,
+    ClipRow,
     Summary,
     hash_user_files,
     read_summary,
     read_user_state,
     read_video_state,
 )
-from flowpose.run.data_set import warn_of_missing_locks
 from flowpose.run.inputs import MADE_FROM, Digest, Task, list_results
 from flowpose.run.plan import VERSION, Plan, read_version
 from flowpose.settings import ExtractionSettings
@@ -178,7 +178,7 @@ class Extraction:
             _log.warning(message, folder, ", ".join(old), advise_key("overwrite", True))
         return people
 
-    def _summarise(self, digests: dict[Digest, str], row: Row) -> Summary:
+    def _summarise(self, digests: dict[Digest, str], row: ClipRow) -> Summary:
         """Make the summary of a finished clip, with the present states of its input files."""
         video_state = read_video_state(self._task.video)
         # The check comes second, so that no edit can hide behind the new state.
@@ -218,7 +218,7 @@ class Extraction:
         )
         return len(preview.index) * (_FRAME_BYTES + for_page) + len(flow.index) * for_flow
 
-    def _make_row(self, people: VideoPoses, warnings: list[str]) -> Row:
+    def _make_row(self, people: VideoPoses, warnings: list[str]) -> ClipRow:
         """Describe the whole folder, as a later run may ask for a result that is only kept now."""
         entries = self._results.entries
         kept = [message for name in self._results.list_kept() for message in entries[name].warnings]

@@ -20,8 +20,8 @@ from flowpose.arrays import File
 from flowpose.errors import ModelError, describe_error
 from flowpose.io.storage.atomic import format_size, write_text
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, status
+from flowpose.run.clip_collection import ClipCollection
 from flowpose.run.clip_folder import OVERWRITE, read_summary
-from flowpose.run.data_set import DataSet
 from flowpose.run.inputs import Task
 from flowpose.run.lists import gather
 from flowpose.run.plan import VERSION, Plan
@@ -80,7 +80,7 @@ def extract_videos(
     keys = ExtractionSettings.parse(settings or {})
     # This checks the settings, and downloads RAFT before the workers start.
     Plan(keys.for_clips()).locate_flow_weights()
-    data = DataSet(videos, Path(out), keys)
+    data = ClipCollection(videos, Path(out), keys)
     data.check_folder()
     for task in data.tasks.values():
         if overwrite and (task.folder / HIDDEN).is_dir():
@@ -89,7 +89,7 @@ def extract_videos(
     return gather(data, {name: outcome.error for name, outcome in outcomes.items()})
 
 
-def extract_clips(data: DataSet, names: list[str], cores: int) -> dict[str, Outcome]:
+def extract_clips(data: ClipCollection, names: list[str], cores: int) -> dict[str, Outcome]:
     """Extract those of some clips that are not finished, and say how each of these has ended."""
     # After an update, a data set keeps its finished clips, because they may have taken days.
     rows = data.read_finished(names)

@@ -19,9 +19,9 @@ from flowpose._utils.validation import Model, expects, make_error
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS, PoseAxes, SkeletonName
 from flowpose.settings.fields import (
     Count,
-    File,
+    FilePath,
     FilePattern,
-    Folder,
+    FolderPath,
     FolderPattern,
     Index,
     PoseError,
@@ -65,9 +65,13 @@ class PoseModelSettings(Model):
         False, "`true` gives it only the frames that the config's key `frames` selects"
     )
     gpu: bool = key(True, "`false` runs it on the CPU, and leaves the GPU to other jobs")
-    weights: File | None = key(None, "a file or a folder. It is passed as `build(device, weights)`")
-    files: list[File] = key([], "further files or folders that the model reads")
-    conda: File | None = key(None, "the file of [its own environment](#an-environment-of-its-own)")
+    weights: FilePath | None = key(
+        None, "a file or a folder. It is passed as `build(device, weights)`"
+    )
+    files: list[FilePath] = key([], "further files or folders that the model reads")
+    conda: FilePath | None = key(
+        None, "the file of [its own environment](#an-environment-of-its-own)"
+    )
 
     @property
     def call(self) -> tuple[object, ...]:
@@ -117,8 +121,8 @@ def _build_source(source: SourceOf, name: str) -> type[Model]:
     reader = FORMATS[source.kind][name]
     has_placeholders = source.is_for_all or source.kind in ESTIMATE_KINDS
     types: dict[str, Any] = {
-        **dict.fromkeys(FILE_KEYS, FilePattern if has_placeholders else File),
-        **dict.fromkeys(FOLDER_KEYS, FolderPattern if has_placeholders else Folder),
+        **dict.fromkeys(FILE_KEYS, FilePattern if has_placeholders else FilePath),
+        **dict.fromkeys(FOLDER_KEYS, FolderPattern if has_placeholders else FolderPath),
         **_OTHER_TYPES,
     }
     fields: dict[str, Any] = {"format": (Literal[name], name if name == source.default else ...)}

@@ -17,8 +17,8 @@ Positive = Annotated[float, Field(gt=0), expects("a number above 0")]
 NonNegative = Annotated[float, Field(ge=0), expects("a number from 0")]
 Text = Annotated[str, Field(min_length=1), expects("a text")]
 # Snakemake would read braces as wildcards.
-File = Annotated[str, Field(pattern=r"^[^{}]+$"), expects("a path without braces")]
-Folder = Annotated[
+FilePath = Annotated[str, Field(pattern=r"^[^{}]+$"), expects("a path without braces")]
+FolderPath = Annotated[
     str, Field(pattern=r"^[^{}]*[^{}/]$"), expects("a folder without braces or a trailing slash")
 ]
 # The workflow fills in their placeholders, such as {sequence}.
@@ -32,7 +32,7 @@ FolderPattern = Annotated[
     Field(pattern=r"^([^{}]|\{\w+\})*([^{}/]|\{\w+\})$"),
     expects("a folder without a trailing slash, and with braces only around placeholders"),
 ]
-Person = Annotated[Count | Literal["largest"], expects("largest, or a number of at least 1")]
+PersonField = Annotated[Count | Literal["largest"], expects("largest, or a number of at least 1")]
 Side = Annotated[int, Field(ge=16), expects("an integer of at least 16")]
 Height = Annotated[float, Field(ge=0.4, le=2.6), expects("a height in m, from 0.4 to 2.6")]
 PoseError = Annotated[float, Field(ge=1, le=500), expects("an error in mm, from 1 to 500")]
@@ -50,7 +50,7 @@ Width = Annotated[
 Intrinsics = Annotated[
     tuple[Positive, Positive, Positive, Positive], Strict(False), expects("[fx, fy, cx, cy] in px")
 ]
-Crop = Annotated[
+CropField = Annotated[
     Annotated[tuple[Index, Index, Count, Count], Strict(False)] | Literal["person"],
     expects("[x, y, width, height] in whole px, or person"),
 ]
@@ -60,7 +60,7 @@ Rotation = Annotated[
 Cuts = Annotated[
     list[Index] | Literal["auto"], expects("auto, or a list of frame numbers, which may be empty")
 ]
-Detector = Annotated[
+DetectorField = Annotated[
     Annotated[str, Field(pattern=r"^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$")]
     | SkipJsonSchema[Callable[..., Any]],
     expects("mediapipe, FILE.py:FUNCTION, or a name such as facebook/detr-resnet-50"),

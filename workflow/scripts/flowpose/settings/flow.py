@@ -7,7 +7,7 @@ from pydantic import Field, model_validator
 from flowpose._utils.validation import Model, expects
 from flowpose.errors import check
 from flowpose.settings.downloads import DOWNLOADS
-from flowpose.settings.fields import Count, File, Index, Positive, Width, key
+from flowpose.settings.fields import Count, FilePath, Index, Positive, Width, key
 from flowpose.settings.flow_kinds import (
     CUSTOM,
     FLOW_FORMS,
@@ -37,12 +37,12 @@ class FlowSettings(Model):
         "nearly as good for the pose. Or [any other](../docs/own-network.md): `ptlflow:MODEL`, "
         "`FILE.py:FUNCTION`, or `folder:PATH`",
     )
-    weights: File | None = key(
+    weights: FilePath | None = key(
         f"{DOWNLOADS}/raft-sintel/raft-sintel.pth",
         "a checkpoint of the network, such as a finetuned one. Only `raft_large` has a default. "
         "A ptlflow model also accepts a checkpoint name, such as `things`",
     )
-    files: list[File] = key(
+    files: list[FilePath] = key(
         [],
         "further files or folders that your own network reads, such as its config. Its flows and "
         "finetunings are repeated if one of them changes",

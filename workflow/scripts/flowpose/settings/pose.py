@@ -5,7 +5,7 @@ from typing import Annotated, Literal, Self
 from pydantic import Field, model_validator
 
 from flowpose._utils.validation import Model, expects, make_error
-from flowpose.settings.fields import Count, File, NonNegative, Positive, key
+from flowpose.settings.fields import Count, FilePath, NonNegative, Positive, key
 
 
 class EnergySettings(Model):
@@ -61,7 +61,7 @@ class PoseSettings(EnergySettings):
         "the flow against which the first cycle refines the pose. `sparse` is the flow at the "
         "joints alone: then the pose needs no dense flow",
     )
-    network: Annotated[bool | File, expects("true, false, or the path of weights")] = key(
+    network: Annotated[bool | FilePath, expects("true, false, or the path of weights")] = key(
         True,
         "whether [our network](../docs/lifter.md) corrects the pose's depth, or a file with other "
         "weights",
@@ -98,7 +98,7 @@ class TermSettings(Model):
         ..., "the function that computes the residual, such as `my_terms.py:acceleration`"
     )
     weight: NonNegative = key(..., "the weight of the term. With 0, the term changes nothing")
-    files: list[File] = key(
+    files: list[FilePath] = key(
         [],
         "further files or folders that it reads. If one changes, the pose is refined again",
     )

@@ -10,16 +10,16 @@ from pydantic import (
 from flowpose._utils.validation import Model, expects, make_error
 from flowpose.settings.fields import (
     Count,
-    Crop,
+    CropField,
     Cuts,
-    Detector,
-    File,
+    DetectorField,
+    FilePath,
     FocalLength,
     Height,
     Index,
     Intrinsics,
     NonNegative,
-    Person,
+    PersonField,
     Positive,
     Rotation,
     Side,
@@ -89,22 +89,22 @@ class VideoSettings(Model):
         None,
         "the person's height in m, to which the guided method scales the joints and the trajectory",
     )
-    crop: Crop | None = key(
+    crop: CropField | None = key(
         None,
         "`[x, y, width, height]` in px of the video; `person` follows the person; `null` is the "
         "whole image",
     )
-    person: Person = key(
+    person: PersonField = key(
         "largest",
         "`largest` is the person who is largest, most central and moves most. Or a number in "
         "`people.png`. Another tool's keypoints number their people by the same rule",
     )
-    detector: Detector = key(
+    detector: DetectorField = key(
         "mediapipe",
         "[what finds the people](../docs/detectors.md) for flowpose's tracker: `mediapipe`, "
         "`my.py:build`, or the name of a detector on Hugging Face",
     )
-    landmarks: File | None = key(
+    landmarks: FilePath | None = key(
         None,
         "the file of [another landmark network](../docs/detectors.md#the-landmark-network) of "
         "MediaPipe, such as `pose_landmark_heavy.tflite`",

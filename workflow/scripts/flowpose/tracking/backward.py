@@ -10,7 +10,7 @@ from itertools import chain, islice
 
 import numpy as np
 
-from flowpose.flow.sparse.lucas_kanade import build_pyramid
+from flowpose.flow.sparse.lucas_kanade import build_image_pyramid
 from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.io.video.decoding import open_video
 from flowpose.io.video.image_array import VideoInput
@@ -133,4 +133,4 @@ class BackwardTracker:
         with open_video(self.video, fps=self.fps) as source:
             source.skip_to(numbers.start)
             for number, image in islice(source.read_images(numbers), len(numbers)):
-                yield VideoFrame(number, image, build_pyramid(image))
+                yield VideoFrame(number, image, build_image_pyramid(image))

@@ -24,7 +24,7 @@ from flowpose.arrays import File, Pixels
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
 from flowpose.geometry.vectors import bone_lengths, norm
-from flowpose.tracking.scores import score_pose
+from flowpose.tracking.scores import compute_pose_confidence
 
 # The sides of the networks' square inputs.
 DETECTOR_INPUT_PX = 224
@@ -63,7 +63,7 @@ class Landmarks(NamedTuple):
         values: A row for each of MEDIAPIPE_33, with `joints_2d`, `joints_3d`, `visibility` and
             `peaks`.
         roi: The region of interest around the person, px of the network's input.
-        score: The result of `score_pose`.
+        score: The result of `compute_pose_confidence`.
     """
 
     values: Float[np.ndarray, "33 7"]
@@ -134,7 +134,7 @@ class MediaPipe:
         points_2d, peaks = _refine_with_heatmaps(points[:35, :2], heatmaps[..., :35])
         visibility = _sigmoid(points[:33, 3])
         columns = [points_2d[:33], points_3d.reshape(39, 3)[:33], visibility, peaks[:33]]
-        score = score_pose(float(presence[0]), peaks)
+        score = compute_pose_confidence(float(presence[0]), peaks)
         return Landmarks(np.column_stack(columns), roi=points_2d[33:], score=score)
 
     def infer_with_flip_test(

@@ -38,7 +38,7 @@ BEST_FRACTION = 0.25
 _TRUNK_PER_LEG = 0.7
 
 
-def score_pose(presence: float, peaks: Float[np.ndarray, "35"]) -> float:
+def compute_pose_confidence(presence: float, peaks: Float[np.ndarray, "35"]) -> float:
     """Compute the score of a pose, from 0 to 1.
 
     Args:

@@ -10,7 +10,7 @@ import numpy as np
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import RgbImage, VideoTimes
 from flowpose.flow.sparse.background import BackgroundTracker
-from flowpose.flow.sparse.lucas_kanade import build_pyramid
+from flowpose.flow.sparse.lucas_kanade import build_image_pyramid
 from flowpose.flow.sparse.measurement import update_background
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, frame_rate
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
@@ -152,7 +152,7 @@ def _track(
     images: Iterable[tuple[int, RgbImage]], tracker: KeyframeTracker
 ) -> Iterator[TrackedFrame]:
     """Yield each frame with its people. The networks run in a thread of their own."""
-    frames = (VideoFrame(n, image, build_pyramid(image)) for n, image in images)
+    frames = (VideoFrame(n, image, build_image_pyramid(image)) for n, image in images)
     yield from chain.from_iterable(prefetch_map(tracker.add, frames, 1, _PREFETCH_FRAMES))
     yield from tracker.flush()
 

@@ -22,7 +22,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import RgbImage
-from flowpose.flow.sparse.lucas_kanade import Pyramid, build_pyramid, track_points
+from flowpose.flow.sparse.lucas_kanade import Pyramid, build_image_pyramid, track_points
 from flowpose.geometry.vectors import mask_points, norm
 from flowpose.tracking.association import MAX_LOST_S, match_boxes
 from flowpose.tracking.boxes import BoundingBox, box_iou, box_size
@@ -99,7 +99,7 @@ class Tracker:
         Args:
             image: The frame, RGB, with square pixels.
             elapsed_frames: 1, or more if frames were skipped since the previous call.
-            pyramid: The result of `build_pyramid` for this image, if the caller has it.
+            pyramid: The result of `build_image_pyramid` for this image, if the caller has it.
 
         Returns:
             The people who have a pose in this frame, by track ID. IDs count from 0 and are never
@@ -110,7 +110,7 @@ class Tracker:
         """
         self._frame += elapsed_frames
         self._search = FrameSearch(self._networks, image)
-        self._move_tracks(pyramid or build_pyramid(image), elapsed_frames / self._rate)
+        self._move_tracks(pyramid or build_image_pyramid(image), elapsed_frames / self._rate)
         new_boxes = self._correct_by_detector(elapsed_frames)
         may_retry = self._is_due(_RETRY_INTERVAL_S, elapsed_frames)
         sought = {i: t for i, t in self._tracks.items() if may_retry or not t.is_hidden}

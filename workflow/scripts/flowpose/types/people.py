@@ -6,7 +6,7 @@ from typing import NamedTuple
 import numpy as np
 from jaxtyping import Float, Shaped
 
-from flowpose.arrays import Indices, Joints2D, Person, Size
+from flowpose.arrays import Indices, Joints2D, PersonChoice, Size
 from flowpose.errors import check
 from flowpose.formats import PoseAxes
 from flowpose.geometry.frames import FramesHeader
@@ -119,7 +119,7 @@ class People:
         """Get the ID that another tool has given to the person with this number, if any."""
         return "" if self.tool_ids is None else str(max(self.tool_ids[self.numbers == number]))
 
-    def select_person(self, person: Person) -> "People":
+    def select_person(self, person: PersonChoice) -> "People":
         """Copy the rows of one person. `searched`, `background` and the bars are their shot's.
 
         Args:

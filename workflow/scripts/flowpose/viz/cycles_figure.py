@@ -10,7 +10,7 @@ from matplotlib.ticker import MaxNLocator
 from flowpose.arrays import File
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
 from flowpose.evaluation.tables.columns import count_sequences
-from flowpose.evaluation.tables.study import INITIAL, Row, StudyDescription, average_sequences
+from flowpose.evaluation.tables.study import INITIAL, MethodRow, StudyDescription, average_sequences
 from flowpose.geometry.vectors import norm
 from flowpose.settings.parts import NONE
 from flowpose.viz.methods_figure import Example
@@ -57,7 +57,7 @@ def _draw_errors(axes: Axes, study: StudyDescription, means: pd.DataFrame) -> No
     """Draw one curve for the rows that differ only in their cycles. Cycle 0 is the initial flow."""
     metric = METRICS_BY_NAME[next(name for name in _METRICS if name in means)]
     errors = average_sequences(means, metric.name)
-    curves: dict[tuple[str | int, ...], list[Row]] = defaultdict(list)
+    curves: dict[tuple[str | int, ...], list[MethodRow]] = defaultdict(list)
     for row in study.methods.values():
         if row.algorithm == "paper" and row.parts["finetuning"] != NONE:
             curves[tuple(name for part, name in row.parts.items() if part != "cycles")].append(row)
@@ -73,7 +73,7 @@ def _draw_errors(axes: Axes, study: StudyDescription, means: pd.DataFrame) -> No
     axes.xaxis.set_major_locator(MaxNLocator(integer=True))
 
 
-def _find_initial_estimate(study: StudyDescription, method: Row) -> Row:
+def _find_initial_estimate(study: StudyDescription, method: MethodRow) -> MethodRow:
     return next(
         row
         for row in study.methods.values()

@@ -20,7 +20,7 @@ from flowpose.evaluation.metrics.sequence import select_main_metrics
 from flowpose.evaluation.tables.columns import PARTIAL, count_sequences, mark_mean
 from flowpose.evaluation.tables.study import (
     MIN_SEQUENCES,
-    Row,
+    MethodRow,
     StudyDescription,
     average_sequences,
     find_varied,
@@ -51,7 +51,7 @@ class _Line:
     """
 
     metric: Metric
-    groups: Sequence[Sequence[Row]]
+    groups: Sequence[Sequence[MethodRow]]
     key: str
     errors: pd.DataFrame
     differences: pd.DataFrame
@@ -220,7 +220,7 @@ def _label_curves(panels: Sequence[Axes], line: _Line) -> None:
             axes.axhline(0, color="0.5", linewidth=1)
 
 
-def _name_curves(study: StudyDescription, key: str, rows: Sequence[Row]) -> list[str]:
+def _name_curves(study: StudyDescription, key: str, rows: Sequence[MethodRow]) -> list[str]:
     """Name curves by what tells them apart. `rows` has one row of each."""
     part = key.partition(".")[0]
     varied = [name for name in find_varied(row.choices for row in rows) if name not in (key, part)]

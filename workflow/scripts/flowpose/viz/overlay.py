@@ -67,7 +67,7 @@ def list_bones(person: Person) -> list[tuple[int, int, str]]:
     return [(a, b, SIDE_COLOURS[sides[a] if sides[a] == sides[b] else ""]) for a, b in bones]
 
 
-def choose_frames(header: FramesHeader) -> range:
+def choose_overlay_frames(header: FramesHeader) -> range:
     """Choose the frames of the video that are shown. There may be more than have a pose."""
     fps = header.video.fps
     step = max(1, int(fps / compute_slowdown(fps) / _MIN_PLAYBACK_HZ))
@@ -109,7 +109,7 @@ def write_overlay(
     """
     info = header.video
     slowdown = compute_slowdown(info.fps)
-    frames = choose_frames(header)
+    frames = choose_overlay_frames(header)
     time = np.interp(frames, header.index, header.time)
     # When each frame begins, and when the last one ends.
     playback_time = slowdown * (np.append(time, time[-1] + frames.step / info.fps) - time[0])

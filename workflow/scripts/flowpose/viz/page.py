@@ -22,7 +22,13 @@ from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.video.encoding import compute_slowdown
 from flowpose.io.video.source import VideoSource
 from flowpose.people.person import Person
-from flowpose.viz.overlay import Skeletons, choose_frames, format_label, list_bones, write_overlay
+from flowpose.viz.overlay import (
+    Skeletons,
+    choose_overlay_frames,
+    format_label,
+    list_bones,
+    write_overlay,
+)
 from flowpose.viz.palette import (
     COLOURS,
     SIDE_COLOURS,
@@ -82,7 +88,7 @@ def draw_page(
         evaluation=evaluation,
         is_plain=True,
     )
-    frames = choose_frames(header)
+    frames = choose_overlay_frames(header)
     data = {
         "time": header.time.round(4).tolist(),
         "slowdown": compute_slowdown(header.video.fps),

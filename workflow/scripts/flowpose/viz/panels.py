@@ -22,7 +22,7 @@ from flowpose.viz.palette import COLOURS, LOSS_COLOUR
 
 # A METRO_14 pose in one frame, and a value for each pixel of one frame.
 Joints = Float[np.ndarray, "14 3"]
-Map = Float[np.ndarray, "H W"]
+ScalarImage = Float[np.ndarray, "H W"]
 
 # The candidates for the panels of the flow, the pose and its motion. Each panel shows the first
 # metric that has values.
@@ -137,7 +137,7 @@ def draw_flows(panels: Sequence[Axes], flows: Sequence[Flow]) -> None:
     panels[0].set_xlabel(f"rim of the wheel: {max_magnitude:.1f} px", loc="right")
 
 
-def draw_maps(panels: Sequence[Axes], title: str, maps: Sequence[Map]) -> None:
+def draw_maps(panels: Sequence[Axes], title: str, maps: Sequence[ScalarImage]) -> None:
     """Draw lengths in px for each pixel, with one colour scale. NaN is light grey."""
     values = np.array(maps)
     # The 0 keeps the array from being empty.

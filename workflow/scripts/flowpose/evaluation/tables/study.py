@@ -26,7 +26,7 @@ _MIN_SWEEP_VALUES = 3
 
 
 @dataclass(frozen=True)
-class Row:
+class MethodRow:
     """A method, as tables and figures know it.
 
     Attributes:
@@ -83,7 +83,7 @@ class StudyDescription:
     """
 
     dataset: str
-    methods: Mapping[str, Row]
+    methods: Mapping[str, MethodRow]
     sequences: Sequence[str]
     missing: Mapping[str, str] = field(default_factory=dict)
     left_out: Mapping[str, str] = field(default_factory=dict)
@@ -94,17 +94,17 @@ class StudyDescription:
 
     @classmethod
     def from_dict(cls, contents: Mapping[str, Any]) -> "StudyDescription":
-        """Convert plain values, in which `methods` is a list with the fields of each `Row`."""
+        """Convert plain values, in which `methods` is a list with the fields of each row."""
         fields = dict(contents)
-        fields["methods"] = {row["name"]: Row(**row) for row in contents["methods"]}
+        fields["methods"] = {row["name"]: MethodRow(**row) for row in contents["methods"]}
         return cls(**fields)
 
     @property
-    def compared(self) -> list[Row]:
+    def compared(self) -> list[MethodRow]:
         """The rows that are compared with another one."""
         return [row for row in self.methods.values() if row.compared_with]
 
-    def name_baseline(self, row: Row) -> str:
+    def name_baseline(self, row: MethodRow) -> str:
         """Say what a row is compared with.
 
         Its own initial estimate needs no parts in its name. Another estimator is always named.
@@ -123,7 +123,7 @@ class StudyDescription:
             by_algorithm[row.algorithm].append(row.settings)
         return [*dict.fromkeys(key for rows in by_algorithm.values() for key in find_varied(rows))]
 
-    def find_sweeps(self) -> dict[str, list[list[Row]]]:
+    def find_sweeps(self) -> dict[str, list[list[MethodRow]]]:
         """Find the numbers that a grid varies, and for each the groups that differ only in it."""
         sweeps = defaultdict(list)
         for key in find_varied(row.choices for row in self.compared):
@@ -132,7 +132,7 @@ class StudyDescription:
                     sweeps[key].append(sorted(rows, key=lambda row: row.choices[key]))
         return dict(sweeps)
 
-    def _group_apart_from(self, key: str) -> list[list[Row]]:
+    def _group_apart_from(self, key: str) -> list[list[MethodRow]]:
         """Group the rows that are alike, apart from one number and the name of its part."""
         ignored, groups = (key, key.partition(".")[0]), defaultdict(list)
         for row in self.compared:

@@ -28,7 +28,7 @@ from flowpose.evaluation.tables.latex import format_latex_table
 from flowpose.evaluation.tables.study import (
     MIN_SEQUENCES,
     TRUTH,
-    Row,
+    MethodRow,
     StudyDescription,
     find_varied,
 )
@@ -176,7 +176,7 @@ def _write_markdown(study: StudyDescription, sections: list[str], path: File) ->
     write_text(path, "\n\n".join(sections) + "\n")
 
 
-def _name_rows(study: StudyDescription, rows: Sequence[Row]) -> pd.DataFrame:
+def _name_rows(study: StudyDescription, rows: Sequence[MethodRow]) -> pd.DataFrame:
     """Make the columns that name each row.
 
     They show its label, the parts that differ between rows with the same label, and the settings

@@ -26,7 +26,7 @@ from flowpose.flow.networks.weight_files import read_checkpoint, set_weights
 from flowpose.settings import FlowSettings
 
 Images = Float[Tensor, "1 3 h w"]  # RGB from 0 to 1
-Flows = Float[Tensor, "1 2 h w"]  # x and y, px
+FlowTensor = Float[Tensor, "1 2 h w"]  # x and y, px
 
 # Enough for a network that halves the resolution six times.
 _DEFAULT_STRIDE_PX = 64
@@ -36,7 +36,7 @@ _DEFAULT_STRIDE_PX = 64
 class CustomNetwork(Network):
     """The module that a user's function returns.
 
-    Its `forward` takes two `Images`, and returns `Flows`. It may also have the parameters
+    Its `forward` takes two `Images`, and returns `FlowTensor`. It may also have the parameters
     `iterations` and `initial_flow`, and the module may have the attribute `stride`.
     """
 

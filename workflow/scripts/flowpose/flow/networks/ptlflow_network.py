@@ -7,7 +7,7 @@ from torch import nn
 from torch.nn.functional import avg_pool2d
 
 from flowpose.arrays import File
-from flowpose.flow.networks.custom_network import CustomNetwork, Flows, Images
+from flowpose.flow.networks.custom_network import CustomNetwork, FlowTensor, Images
 from flowpose.flow.networks.padding import CELL_PX
 from flowpose.flow.networks.ptlflow_models import build_model, download_checkpoint, run_model
 from flowpose.flow.networks.weight_files import read_checkpoint, set_weights
@@ -84,7 +84,7 @@ class PtlflowNetwork(CustomNetwork):
             if "weight" in attributes and hasattr(layer, "weight_h"):  # RAPIDFlow and others
                 attributes["weight"] = None
 
-    def _locate_start(self, images: Images, initial_flow: Flows) -> tuple[Any, Any]:
+    def _locate_start(self, images: Images, initial_flow: FlowTensor) -> tuple[Any, Any]:
         """The positions of RAFT's cells in both images before its first iteration, in cells."""
         grid, _ = self.model.initialize_flow(images)  # type: ignore[operator]
         return grid, grid + avg_pool2d(initial_flow, CELL_PX) / CELL_PX

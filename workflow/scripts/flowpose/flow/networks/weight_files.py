@@ -108,7 +108,7 @@ def set_weights(model: nn.Module, state: dict[str, Tensor], path: File, name: st
         check(False, path, problem, "change flow.weights or flow.model")
     model.load_state_dict(state)
     remedy = "the file is damaged or from a training run that diverged"
-    check(is_finite(model), path, "weights that are not finite", remedy)
+    check(has_finite_weights(model), path, "weights that are not finite", remedy)
 
 
 def copy_module(model: nn.Module) -> nn.Module:
@@ -130,7 +130,7 @@ class _DetachingCopies(TorchFunctionMode):
         return function(*args, **kwargs or {})
 
 
-def is_finite(model: nn.Module) -> bool:
+def has_finite_weights(model: nn.Module) -> bool:
     """Say whether all weights are finite, and no buffer has NaN. A mask may have infinity."""
     flags = [~weights.isfinite().all() for weights in model.parameters()]
     flags += [buffer.isnan().any() for buffer in model.buffers()]

@@ -25,7 +25,7 @@ _CRITERIA = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 10, 0.03)
 Pyramid = list[UInt8[np.ndarray, "_ _"]]
 
 
-def build_pyramid(image: RgbImage) -> Pyramid:
+def build_image_pyramid(image: RgbImage) -> Pyramid:
     """Convert an RGB image to grey, and halve it until no person is too large for tracking.
 
     The image has the shape (h, w, 3). The first level has its full size.

@@ -12,7 +12,7 @@ from jaxtyping import Float
 from flowpose.arrays import Indices, Progress
 from flowpose.flow.sparse.background import BACKGROUND_SIDE_PX, BackgroundTracker
 from flowpose.flow.sparse.joint_tracker import JointTracker
-from flowpose.flow.sparse.lucas_kanade import Pyramid, build_pyramid
+from flowpose.flow.sparse.lucas_kanade import Pyramid, build_image_pyramid
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite
 from flowpose.io.video.image_array import VideoInput
@@ -49,7 +49,7 @@ def track_sparse_flow(
     points = keypoints.detected_joints()
     rows = zip(images, header.crop.to_video(points), keypoints.confidence, strict=True)
     for image, joints, confidence in rows:
-        pyramid = build_pyramid(image)
+        pyramid = build_image_pyramid(image)
         joint_tracker.update(pyramid, joints, confidence)
         update_background(background, pyramid, [joints])
     flow = JointFlow.from_video_px(points, header, **joint_tracker.result(range(len(points))))
@@ -72,7 +72,7 @@ def track_background(
     info, tracker = header.video, BackgroundTracker(header.video.size)
     images = VideoSource(video, fps=info.fps).read_images(info, header.frame_range, info.size)
     for frame, image in zip(header.index, images, strict=True):
-        update_background(tracker, build_pyramid(image), list(keypoints[frames == frame]))
+        update_background(tracker, build_image_pyramid(image), list(keypoints[frames == frame]))
     return tracker.result()
 
 

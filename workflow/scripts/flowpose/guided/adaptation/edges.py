@@ -11,7 +11,7 @@ import numpy as np
 from jaxtyping import Int
 
 from flowpose.arrays import Flow, Frame
-from flowpose.guided.adaptation.features import compare_colours, sample, stretch_contrast
+from flowpose.guided.adaptation.features import compute_colour_residual, sample, stretch_contrast
 from flowpose.guided.adaptation.fusion import WEIGHTS, Candidates, Chooser, Features
 
 EDGE_WEIGHTS = WEIGHTS.with_name("edges.onnx")
@@ -58,9 +58,9 @@ def describe_edges(
         candidates = np.array(cv2.split(flows))
         u, v = candidates - candidates[:, :1]
         features = [
-            compare_colours(own_colours, colours),
-            compare_colours(own_colours, sample(second, here + flows)),
-            compare_colours(colours, sample(second, there + flows)),
+            compute_colour_residual(own_colours, colours),
+            compute_colour_residual(own_colours, sample(second, here + flows)),
+            compute_colour_residual(colours, sample(second, there + flows)),
             np.log(1 + u * u + v * v) / 2,
             # Where the two move toward each other, one of them gets hidden.
             np.tanh((u * OFFSETS[:, :1] + v * OFFSETS[:, 1:]) / 10),

@@ -54,7 +54,7 @@ class ImagePair:
         """Write the `N_CUES` maps of a candidate to `out`. Both flows are in px of this level."""
         colour_error, texture_error, distance = out
         ends = pixel_grid(self.shape) + candidate
-        colour_error[:] = compare_colours(self._padded[0], sample(self._padded[1], ends))
+        colour_error[:] = compute_colour_residual(self._padded[0], sample(self._padded[1], ends))
         a, b, c, d = cv2.split(cv2.absdiff(self._blocks, sample(self._next_blocks, 2 * ends)))
         cv2.LUT(cv2.addWeighted(a + b, 0.25, c + d, 0.25, 0), _LOG_OF_DIFFERENCE, texture_error)
         x, y = cv2.split(np.square(candidate - present))
@@ -65,7 +65,7 @@ class ImagePair:
         image = self.colour[0]
         contrast = cv2.subtract(image, cv2.blur(image, (15, 15)), dtype=cv2.CV_32F) / 40
         return [
-            *(compare_colours(image, other) for other in list_neighbours(image)),
+            *(compute_colour_residual(image, other) for other in list_neighbours(image)),
             *cv2.split(contrast),
         ]
 
@@ -112,7 +112,7 @@ def _gather_blocks(image: UInt8[np.ndarray, "H W"]) -> UInt8[np.ndarray, "H W 4"
     return cv2.merge([padded[:-1, :-1], padded[:-1, 1:], padded[1:, :-1], padded[1:, 1:]])
 
 
-def compare_colours(image: _Colours, other: _Colours) -> Map:
+def compute_colour_residual(image: _Colours, other: _Colours) -> Map:
     """Compute the logarithm of the difference between two RGB images."""
     return cv2.LUT(_to_grey(cv2.absdiff(image, other)), _LOG_OF_DIFFERENCE)
 

@@ -52,7 +52,7 @@ class FusionNetwork(threading.local):
         return cv2.merge(list(self._network.forward("flow")[0]))
 
 
-class Source(Enum):
+class FlowOrigin(Enum):
     """Where the estimate of a round comes from. The network has learned how far to trust each."""
 
     POSE = auto()
@@ -84,7 +84,7 @@ def run_round(
     present: SmallFlow,
     estimates: list[SmallFlow],
     proposals: Proposals,
-    source: Source,
+    source: FlowOrigin,
     is_coarse: bool,
     choose: Chooser,
 ) -> SmallFlow:
@@ -114,7 +114,7 @@ def run_round(
         proposals.doubt,
         2 * cues[0].mean(),  # The present flow's mean error shows how noisy the images are.
         is_coarse,
-        *(source is other for other in (Source.POSE, Source.NETWORK, Source.IMAGE)),
+        *(source is other for other in (FlowOrigin.POSE, FlowOrigin.NETWORK, FlowOrigin.IMAGE)),
     ]
     for channel, values in zip(context, maps_and_numbers, strict=True):
         channel[:] = values

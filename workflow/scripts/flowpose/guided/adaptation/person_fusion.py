@@ -23,7 +23,7 @@ from flowpose.guided.adaptation.features import (
     classify_colours,
     stretch_contrast,
 )
-from flowpose.guided.adaptation.fusion import Chooser, Proposals, SmallFlow, Source, run_round
+from flowpose.guided.adaptation.fusion import Chooser, FlowOrigin, Proposals, SmallFlow, run_round
 from flowpose.guided.adaptation.limbs import RenderedLimbs
 
 # The real body, with hair and clothes, reaches at most this far beyond the drawn limbs.
@@ -94,9 +94,9 @@ class PersonFusion:
         self._proposals = Proposals(flows, maps, float(doubt), box)
         # The estimator has not run yet, so the old flow or the pose takes its place.
         if is_network:
-            estimates, source = self._add_fine_search(old_flow), Source.NETWORK
+            estimates, source = self._add_fine_search(old_flow), FlowOrigin.NETWORK
         else:
-            estimates, source = [pose_flow, near_pose], Source.POSE
+            estimates, source = [pose_flow, near_pose], FlowOrigin.POSE
         self._first_result = self._run_round(quarter, old, estimates, source)
         self.start = resize_flow(self._first_result, old_flow.shape[:2])
 
@@ -109,12 +109,12 @@ class PersonFusion:
         _check_finite(estimated, "crop_flow")
         estimates = self._add_fine_search(estimated)
         if self._is_network:
-            flow = self._run_round(self._half, estimated, estimates, Source.NETWORK)
+            flow = self._run_round(self._half, estimated, estimates, FlowOrigin.NETWORK)
         else:
             flow = self._first_result
             if not is_preview:
-                flow = self._run_round(self._quarter, flow, estimates, Source.DIS)
-            flow = self._run_round(self._half, flow, estimates, Source.DIS)
+                flow = self._run_round(self._quarter, flow, estimates, FlowOrigin.DIS)
+            flow = self._run_round(self._half, flow, estimates, FlowOrigin.DIS)
         return resize_flow(flow, estimated.shape[:2])
 
     def compute_fb_error(self, flow: Flow) -> Float[np.ndarray, "h w"]:
@@ -129,7 +129,7 @@ class PersonFusion:
         return [resize_flow(item, self._half.shape) for item in (flow, refined)]
 
     def _run_round(
-        self, images: ImagePair, present: SmallFlow, estimates: list[SmallFlow], source: Source
+        self, images: ImagePair, present: SmallFlow, estimates: list[SmallFlow], source: FlowOrigin
     ) -> SmallFlow:
         is_coarse = images is self._quarter
         return run_round(

@@ -128,7 +128,7 @@ _LEVEL_RANGE_M = 0.12
 
 Direction = Float[np.ndarray, "3"]
 Directions = Float[np.ndarray, "K 3"]  # candidates for the vertical, as unit vectors
-Scores = Float[np.ndarray, "K"]  # one number for each candidate
+CandidateScores = Float[np.ndarray, "K"]  # one number for each candidate
 FrameScores = Float[np.ndarray, "T K"]
 
 
@@ -292,7 +292,7 @@ def _trust(stands: FrameMask) -> float:
     return min(float(stands.mean()) / _ENOUGH_STANDING_FRACTION, 1)
 
 
-def _log_posterior(ups: Directions, body: _Body, is_clear: FrameMask) -> Scores:
+def _log_posterior(ups: Directions, body: _Body, is_clear: FrameMask) -> CandidateScores:
     """Return the log probability that each direction is up, apart from a constant.
 
     Outside the frames `is_clear`, something unseen may carry the person.
@@ -319,7 +319,7 @@ def _log_posterior(ups: Directions, body: _Body, is_clear: FrameMask) -> Scores:
     return np.asarray(score + _log_camera_prior(ups, camera_height=-lowest.min(0)))
 
 
-def _log_camera_prior(ups: Directions, camera_height: Scores) -> Scores:
+def _log_camera_prior(ups: Directions, camera_height: CandidateScores) -> CandidateScores:
     """Return the log probability that a camera is held like this, at this height in m."""
     pitch, roll = np.arcsin([-ups[:, 2], ups[:, 0]])
     tilt = np.hypot(pitch - _MEAN_PITCH_RAD, roll) / _TILT_SIGMA_RAD
@@ -347,7 +347,7 @@ def _squared_angles(vectors: Vectors, ups: Directions) -> FrameScores:
     return np.arccos((normalize(vectors) @ ups.T).clip(-1, 1)) ** 2
 
 
-def _maximise_over_directions(score: Callable[[Directions], Scores]) -> Direction:
+def _maximise_over_directions(score: Callable[[Directions], CandidateScores]) -> Direction:
     """Find the best direction on finer and finer grids, for a camera that is not upside down."""
     step = _GRID_STEP_RAD
     radius = round(np.pi / 2 / step)

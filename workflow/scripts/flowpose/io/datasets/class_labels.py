@@ -41,7 +41,7 @@ class ClassLabels(NamedTuple):
     splits: dict[str, list[str]]
 
 
-def find_labels(names: list[str]) -> ClassLabels:
+def infer_class_labels(names: list[str]) -> ClassLabels:
     """Read names such as `train/golf/a`: the folder of a clip is its class, below its split.
 
     Raises:
@@ -73,7 +73,7 @@ def find_labels(names: list[str]) -> ClassLabels:
     return _collect(names, classes, {name: path.name for name, path in folders.items()}, splits)
 
 
-def read_labels(path: Path | str, names: list[str]) -> ClassLabels:
+def read_class_labels(path: Path | str, names: list[str]) -> ClassLabels:
     """Read a CSV file with the columns `name`, `class` and perhaps `split`.
 
     A clip has a row for each of its splits. The classes are sorted, unless they are all numbers,

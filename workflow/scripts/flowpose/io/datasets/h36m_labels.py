@@ -34,7 +34,7 @@ H36M_32 = Skeleton.from_names(
     "neck** r_shoulder r_elbow r_wrist r_wrist* r_thumb r_hand r_hand*"
 )
 # The label files do not name their joints, so the number of joints identifies the skeleton.
-SKELETONS = {len(skeleton): skeleton for skeleton in (HUMAN36M_17, H36M_32)}
+SKELETONS_BY_SIZE = {len(skeleton): skeleton for skeleton in (HUMAN36M_17, H36M_32)}
 
 _PELVIS = H36M_32.index["pelvis"]
 # In world coordinates, the pelvis is within this horizontal distance of the room's centre,
@@ -56,11 +56,13 @@ _MAX_REPROJECTION_ERROR_PX = 3.0
 # About this many frames are enough to identify the camera.
 _N_FRAMES_COMPARED = 100
 
-Positions = Float[np.ndarray, "F 32 3"]  # m
+RawJoints = Float[np.ndarray, "F 32 3"]  # m
 CoordinateFrame = Literal["world", "camera"]
 
 
-def read_labels(file: File, file_2d: File, *, subject: str, action: str, camera: str) -> Labels:
+def read_h36m_labels(
+    file: File, file_2d: File, *, subject: str, action: str, camera: str
+) -> Labels:
     """Read a recording of Human3.6M from VideoPose3D's two label files.
 
     This also verifies that the 2D labels are those of the camera.
@@ -107,7 +109,7 @@ def read_labels(file: File, file_2d: File, *, subject: str, action: str, camera:
         joints_3d=joints_camera,
         skeleton_3d=H36M_32,
         joints_2d=joints_2d,
-        skeleton_2d=SKELETONS[joints_2d.shape[1]],
+        skeleton_2d=SKELETONS_BY_SIZE[joints_2d.shape[1]],
         video_size=None if matching_camera is None else matching_camera.size,
         # Most videos are some frames longer; that of S9's "Waiting 1" is more than twice as long.
         may_end_early=True,
@@ -149,7 +151,7 @@ def read_motions(path: File, subject: str) -> list[Float[np.ndarray, "_ 32 3"]]:
     return motions
 
 
-def infer_coordinate_frame(joints: Positions, where: object) -> CoordinateFrame:
+def infer_coordinate_frame(joints: RawJoints, where: object) -> CoordinateFrame:
     """Tell world from camera coordinates: the pelvis's z is either a height or a depth.
 
     Args:
@@ -190,7 +192,7 @@ def infer_coordinate_frame(joints: Positions, where: object) -> CoordinateFrame:
 
 def _read_labels_3d(
     path: File, subject: str, action: str, camera: str
-) -> tuple[Positions, CoordinateFrame]:
+) -> tuple[RawJoints, CoordinateFrame]:
     """Read the joints of an action as they are stored, m, and tell their coordinate system."""
     actions = _read_subject(path, "positions_3d", subject)
     expected: CoordinateFrame = "camera" if any("." in key for key in actions) else "world"
@@ -216,7 +218,7 @@ def _read_labels_2d(path: File, subject: str, action: str) -> dict[str, Points2D
     problem = f"expected labels of {len(CAMERAS)} cameras, {', '.join(CAMERAS)}, found {len(views)}"
     check(len(views) == len(CAMERAS), where, problem)
     n_joints = views[0].shape[1] if isinstance(views[0], np.ndarray) and views[0].ndim == 3 else 0
-    check(n_joints in SKELETONS, where, f"expected 17 or 32 joints, found {n_joints}")
+    check(n_joints in SKELETONS_BY_SIZE, where, f"expected 17 or 32 joints, found {n_joints}")
     return {
         camera: _validate_joints(view, (n_joints, 2), f"{where}, camera {camera}")
         for camera, view in zip(CAMERAS, views, strict=True)
@@ -224,11 +226,11 @@ def _read_labels_2d(path: File, subject: str, action: str) -> dict[str, Points2D
 
 
 def _identify_camera(
-    joints_world: Positions, joints_2d: Points2D, subject: str, expected: str
+    joints_world: RawJoints, joints_2d: Points2D, subject: str, expected: str
 ) -> H36mCamera | None:
     """Find the camera that projects the 3D joints to the 2D joints, trying `expected` first."""
     step = max(1, len(joints_world) // _N_FRAMES_COMPARED)
-    joints = convert_joints(joints_world[::step], H36M_32, SKELETONS[joints_2d.shape[1]])
+    joints = convert_joints(joints_world[::step], H36M_32, SKELETONS_BY_SIZE[joints_2d.shape[1]])
     for name in (expected, *(other for other in CAMERAS if other != expected)):
         camera = H36mCamera(subject, name)
         errors = norm(camera.project(camera.from_world(joints)) - joints_2d[::step])

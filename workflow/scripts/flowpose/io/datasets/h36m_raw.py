@@ -22,7 +22,12 @@ from flowpose.arrays import File
 from flowpose.errors import InputError, check, wrap_parse_errors
 from flowpose.geometry.skeletons import Skeleton
 from flowpose.io.datasets.h36m_cameras import H36mCamera
-from flowpose.io.datasets.h36m_labels import H36M_32, SKELETONS, Positions, infer_coordinate_frame
+from flowpose.io.datasets.h36m_labels import (
+    H36M_32,
+    SKELETONS_BY_SIZE,
+    RawJoints,
+    infer_coordinate_frame,
+)
 from flowpose.io.datasets.h36m_names import (
     CAMERAS,
     RAW_FOLDERS,
@@ -45,7 +50,7 @@ _DAMAGED_REMEDY = "truncated or damaged? download it again"
 _WRONG_FEATURE_REMEDY = "D3_Positions are needed, not D2_Positions, D3_Positions_mono or angles"
 
 # By the canonical name of the action: joints in world coordinates, m.
-Actions = dict[str, Positions]
+Actions = dict[str, RawJoints]
 
 _log = logging.getLogger(__name__)
 
@@ -58,7 +63,7 @@ class _RawFile(NamedTuple):
     where: str  # names the file in error messages
 
 
-def make_labels(raw: Mapping[str, File], path_3d: File, path_2d: File, n_joints: int) -> None:
+def write_label_files(raw: Mapping[str, File], path_3d: File, path_2d: File, n_joints: int) -> None:
     """Make both label files from the original files. An action with a bad file is left out.
 
     Args:
@@ -74,7 +79,7 @@ def make_labels(raw: Mapping[str, File], path_3d: File, path_2d: File, n_joints:
     for name, actions in subjects.items():
         names = ", ".join(sorted(actions))
         _log.info("%s: %d of %d actions: %s", name, len(actions), ACTIONS_PER_SUBJECT, names)
-    write_labels(path_3d, path_2d, subjects, SKELETONS[n_joints])
+    write_labels(path_3d, path_2d, subjects, SKELETONS_BY_SIZE[n_joints])
 
 
 def read_raw(path: File, subject: str, on_bad_file: Callable | None = None) -> Actions:

@@ -73,7 +73,7 @@ def read_recording(file: File) -> Recording:
     return Recording(joints_3d, joints_2d, keypoints, tuple(intrinsics.tolist()))
 
 
-def read_labels(file: File, person_id: int) -> Labels:
+def read_3dpw_labels(file: File, person_id: int) -> Labels:
     """Read SMPL's joints of one person from a `.pkl` of 3DPW.
 
     Args:

@@ -6,7 +6,7 @@ import numpy as np
 from flowpose.arrays import File, FrameMask
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import FACE, FEET, LIMB_GROUPS, METRO_14, METRO_AND_NOSE, WITH_FEET
-from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.geometry.weak_perspective import SquareCrop, WeakCamera
 from flowpose.io.storage.background_flow import add_background_flow, read_background_flow
 from flowpose.io.storage.frames_file import add_header, read_header
 from flowpose.io.storage.hdf5 import (
@@ -240,5 +240,5 @@ def _read_paper_variables(h5: h5py.Group) -> PaperVariables:
     camera, name = None, "keypoints_with_confidence"
     if "camera" in h5:
         crops, size = read(h5, "crop"), int(h5["crop"].attrs["size_px"])
-        camera = WeakCamera(read(h5, "camera"), Crop(crops[:, 0], crops[:, 1:], size))
+        camera = WeakCamera(read(h5, "camera"), SquareCrop(crops[:, 0], crops[:, 1:], size))
     return PaperVariables(camera, read(h5, name) if name in h5 else None)

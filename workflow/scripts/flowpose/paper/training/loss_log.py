@@ -9,7 +9,7 @@ import torch
 from torch import Tensor, nn
 
 from flowpose.errors import check
-from flowpose.flow.networks.weight_files import is_finite
+from flowpose.flow.networks.weight_files import has_finite_weights
 from flowpose.io.storage.atomic import wrap_disk_full
 from flowpose.paper.training.checkpoints import DivergenceError, TrainingOptions
 
@@ -75,7 +75,7 @@ class LossLog:
         Raises:
             DivergenceError: A weight is not finite.
         """
-        if not is_finite(model):
+        if not has_finite_weights(model):
             problem = f"weights are not finite after step {len(self.losses)}"
             raise DivergenceError(f"the training has diverged: {problem} ({_REMEDY})")
 

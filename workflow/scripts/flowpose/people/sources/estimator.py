@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TypeVar
 
-from flowpose.arrays import Person, Progress
+from flowpose.arrays import PersonChoice, Progress
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.video.image_array import VideoInput
 from flowpose.people.sources.conversion import renumber_with_video
@@ -15,7 +15,7 @@ from flowpose.types.people import People
 
 # The "keypoints", the "pose", or both.
 Found = dict[str, People]
-_Person = TypeVar("_Person", bound=Person)
+_Person = TypeVar("_Person", bound=PersonChoice)
 
 
 def open_sources(
@@ -70,7 +70,7 @@ def _run_models(
     device: str,
     progress: Progress,
     tracks: People | None,
-    chosen: Sequence[Person],
+    chosen: Sequence[PersonChoice],
 ) -> Found:
     """A model that gives both the pose and the keypoints runs once."""
     found: Found = {}

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from flowpose.arrays import File
 from flowpose.errors import check
-from flowpose.formats import FORMATS, PoseAxes, Source
+from flowpose.formats import FORMATS, PoseAxes, SourceKeys
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite
 from flowpose.io.conventions import check_row_count
@@ -17,7 +17,7 @@ from flowpose.types.people import People
 
 
 def read_files(
-    sources: Mapping[str, Source], header: FramesHeader, video: VideoInput | None = None
+    sources: Mapping[str, SourceKeys], header: FramesHeader, video: VideoInput | None = None
 ) -> dict[str, People]:
     """Read the "keypoints", the "pose" or both. A file that has both is read once.
 

@@ -16,7 +16,7 @@ import numpy as np
 from flowpose.arrays import File
 from flowpose.errors import InputError, check, wrap_parse_errors
 from flowpose.geometry.skeletons import METRO_14, Skeleton
-from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.geometry.weak_perspective import SquareCrop, WeakCamera
 from flowpose.io.conventions import PEAKS_OR_FLAGS, clip_confidence
 from flowpose.io.npz import read_pickled
 from flowpose.people.sources.conversion import make_people
@@ -114,7 +114,7 @@ def read_metro(file: File, timeline: Timeline) -> People:
             f"crops of {crop_size}, {record.crop_size} px",
         )
 
-    crop = Crop(
+    crop = SquareCrop(
         np.array([record.crop_scale for record in records]),
         np.array([record.crop_start for record in records]),
         crop_size,

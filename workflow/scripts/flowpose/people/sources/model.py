@@ -12,7 +12,7 @@ from jaxtyping import Float
 
 from flowpose._utils.user_code import explain_errors
 from flowpose._utils.user_models import name_model, open_model
-from flowpose.arrays import Person, Progress
+from flowpose.arrays import PersonChoice, Progress
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import Skeleton, find_skeleton
@@ -53,7 +53,7 @@ def run_pose_model(
     *,
     weights: str | None = None,
     tracks: People | None = None,
-    chosen: Sequence[Person] = (),
+    chosen: Sequence[PersonChoice] = (),
     frames: FrameSettings | None = None,
     fps: float | None = None,
     device: str = "cpu",

@@ -39,7 +39,7 @@ def read_no_pose(timeline: Timeline) -> None:
     """Read no pose, so that our network lifts it from the keypoints."""
 
 
-def read_npz(file: File, timeline: Timeline, axes: PoseAxes | None = None) -> People:
+def read_npz_estimates(file: File, timeline: Timeline, axes: PoseAxes | None = None) -> People:
     """Read the keypoints, the 3D joints or both of any tool from an npz file.
 
     Args:

@@ -28,7 +28,7 @@ _MIN_STEP_COSINE = 0.9
 _log = logging.getLogger(__name__)
 
 
-def read_poses(file: File, timeline: Timeline, axes: PoseAxes = "camera") -> People:
+def read_videopose3d_poses(file: File, timeline: Timeline, axes: PoseAxes = "camera") -> People:
     """Read the `.npy` that VideoPose3D's `run.py` writes with `--viz-export`.
 
     Args:
@@ -43,7 +43,7 @@ def read_poses(file: File, timeline: Timeline, axes: PoseAxes = "camera") -> Peo
     return convert_arrays(file, timeline, HUMAN36M_17, {"joints_3d": points}, axes)
 
 
-def read_keypoints(file: File, timeline: Timeline, video: str | None = None) -> People:
+def read_videopose3d_keypoints(file: File, timeline: Timeline, video: str | None = None) -> People:
     """Read VideoPose3D's `data_2d_custom_<name>.npz`.
 
     Its script `prepare_data_2d_custom.py` keeps the most confident person of each frame. It fills

@@ -9,7 +9,7 @@ from flowpose.flow.networks.int8.cache import get_int8_raft
 from flowpose.flow.networks.int8.estimator import OpenVinoEstimator
 from flowpose.flow.networks.raft.encoders import (
     Encoders,
-    Features,
+    FeatureMap,
     PaddedFrame,
     hash_encoders,
     keeps_encodings,
@@ -49,6 +49,6 @@ class _Int8Encoders(Encoders):
         super().__init__(raft)
         self._estimator = estimator
 
-    def encode(self, kind: str, frame: PaddedFrame) -> Features:
+    def encode(self, kind: str, frame: PaddedFrame) -> FeatureMap:
         (encoded,) = self._estimator.encode_once(kind, frame.numpy())
         return self._convert(torch.from_numpy(encoded))

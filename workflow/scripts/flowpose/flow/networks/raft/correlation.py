@@ -13,7 +13,7 @@ from torch.nn.functional import avg_pool2d, grid_sample
 N_LEVELS = 4
 
 
-def build_pyramid(
+def build_correlation_pyramid(
     features: Float[Tensor, "b c rows columns"], next_features: Float[Tensor, "b c _ _"]
 ) -> list[Tensor]:
     """Correlate each cell of an image with all cells of the next one, at four resolutions.

@@ -10,7 +10,7 @@ from flowpose.flow.networks.tensors import as_images
 
 PaddedFrame = UInt8[Tensor, "1 h w 3"]
 # These have a row and a column for each cell of 8 x 8 px.
-Features = Float[Tensor, "1 _ rows columns"]
+FeatureMap = Float[Tensor, "1 _ rows columns"]
 
 
 class Encoders:
@@ -31,7 +31,7 @@ class Encoders:
             name = f"{hash_encoders(model)} {torch.__version__} {raft.precision}"
             self._folder = raft.cache.open_encodings(name)
 
-    def encode(self, kind: str, frame: PaddedFrame) -> Features:
+    def encode(self, kind: str, frame: PaddedFrame) -> FeatureMap:
         """Read the result of an encoder from the folder, or compute it.
 
         Args:
@@ -45,7 +45,7 @@ class Encoders:
         array = self._folder.get(key, lambda: self._run(encoder, frame).float().numpy())
         return self._convert(torch.from_numpy(array).permute(0, 3, 1, 2))
 
-    def _convert(self, encoded: Features) -> Features:
+    def _convert(self, encoded: FeatureMap) -> FeatureMap:
         """Give a stored result the type and the memory layout of a computed one."""
         dtype = torch.bfloat16 if self._raft.precision == "bfloat16" else torch.float32
         return encoded.to(dtype, memory_format=torch.channels_last)

@@ -10,7 +10,7 @@ from torchvision.models.optical_flow import RAFT
 from torchvision.models.optical_flow._utils import upsample_flow
 from torchvision.models.optical_flow.raft import ConvGRU
 
-from flowpose.flow.networks.raft.correlation import N_LEVELS, build_pyramid, look_up
+from flowpose.flow.networks.raft.correlation import N_LEVELS, build_correlation_pyramid, look_up
 from flowpose.flow.networks.raft.estimator import RaftParts
 from flowpose.flow.networks.tensors import as_images
 
@@ -74,7 +74,7 @@ class _Correlate(nn.Module):
     """From the features of two images to their correlation pyramid."""
 
     def forward(self, features: Tensor, next_features: Tensor) -> tuple[Tensor, ...]:
-        return tuple(build_pyramid(features, next_features))
+        return tuple(build_correlation_pyramid(features, next_features))
 
 
 class _Update(nn.Module):

@@ -18,8 +18,8 @@ from flowpose.arrays import Flow, Flows, Frames
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.padding import CELL_PX, Window, find_window, in_px, pad
-from flowpose.flow.networks.raft.correlation import build_pyramid, look_up
-from flowpose.flow.networks.raft.encoders import Encoders, Features, PaddedFrame
+from flowpose.flow.networks.raft.correlation import build_correlation_pyramid, look_up
+from flowpose.flow.networks.raft.encoders import Encoders, FeatureMap, PaddedFrame
 from flowpose.flow.networks.raft.estimator import CONTINUED_ITERATIONS
 from flowpose.flow.networks.raft.recomputation import call, should_recompute
 from flowpose.flow.networks.tensors import as_images, pad_image, unpad, upload
@@ -129,7 +129,7 @@ class FastPass(ForwardPass):
             whole[..., rows, columns].float() for whole in (features, encoded, flow, grid)
         )
         # The cells of the window may move to any place in the next frame.
-        pyramid = build_pyramid(features, next_features.float())
+        pyramid = build_correlation_pyramid(features, next_features.float())
         hidden_state, context = _split_context(model, encoded)
         with self._raft.autocast():
             for remaining in range(self._iterations, 0, -1):
@@ -145,7 +145,7 @@ class FastPass(ForwardPass):
             flow = _upsample(model, flow, hidden_state)
         return flow if inputs.window else unpad(flow, self._shape)
 
-    def _encode(self, inputs: FastInputs) -> tuple[Features, Features, Features]:
+    def _encode(self, inputs: FastInputs) -> tuple[FeatureMap, FeatureMap, FeatureMap]:
         """Get the features and the context of the frame, and the features of the next one."""
         threads, encoders = torch.get_num_threads(), self._encoders
         # The estimator gives small frames one thread each, which rounds differently. So does this,
@@ -202,7 +202,7 @@ def predict_flow(
     return _upsample(model, positions - grid, hidden_state)
 
 
-def _upsample(model: RAFT, flow: Features, hidden_state: Features) -> Float[Tensor, "1 2 h w"]:
+def _upsample(model: RAFT, flow: FeatureMap, hidden_state: FeatureMap) -> Float[Tensor, "1 2 h w"]:
     """Turn the flow of each cell, in cells, into that of each pixel, in px."""
     mask = None
     if model.mask_predictor is not None:
@@ -210,13 +210,13 @@ def _upsample(model: RAFT, flow: Features, hidden_state: Features) -> Float[Tens
     return upsample_flow(flow, up_mask=mask)
 
 
-def _split_context(model: RAFT, encoded: Features) -> tuple[Features, Features]:
+def _split_context(model: RAFT, encoded: FeatureMap) -> tuple[FeatureMap, FeatureMap]:
     """Divide the result of the context encoder into the first hidden state and the context."""
     hidden_size = model.update_block.hidden_state_size
     return encoded[:, :hidden_size].tanh(), encoded[:, hidden_size:].relu()
 
 
-def _look_up_exactly(pyramid: Sequence[Tensor], positions: Positions, radius: int) -> Features:
+def _look_up_exactly(pyramid: Sequence[Tensor], positions: Positions, radius: int) -> FeatureMap:
     """Do what `look_up` does, with the rounding of torchvision's `index_pyramid`."""
     # That function would copy its offsets from the CPU, and so wait for a GPU in every iteration.
     _, _, rows, columns = positions.shape

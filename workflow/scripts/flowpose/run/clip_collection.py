@@ -8,14 +8,14 @@ from pathlib import Path
 
 from flowpose._utils.messages import name_some
 from flowpose.errors import FlowposeError, check
-from flowpose.io.datasets.class_labels import ClassLabels, find_labels, read_labels
+from flowpose.io.datasets.class_labels import ClassLabels, infer_class_labels, read_class_labels
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder
 from flowpose.io.video.file_names import hash_video
 from flowpose.io.video.search import list_videos
 from flowpose.run.clip_folder import (
     ClipFolder,
-    Row,
+    ClipRow,
     read_summary,
     read_user_state,
     read_video_state,
@@ -27,7 +27,7 @@ from flowpose.settings.extraction import ShardSettings
 _log = logging.getLogger(__name__)
 
 
-class DataSet:
+class ClipCollection:
     """Videos by their names, whose results go into the subfolders of `out` with these names.
 
     Attributes:
@@ -54,13 +54,15 @@ class DataSet:
         self.flow_lists: dict[str, list[str]] = {}
         if "mmaction" in keys.exports:
             names = list(videos)
-            self.labels = read_labels(keys.labels, names) if keys.labels else find_labels(names)
+            self.labels = (
+                read_class_labels(keys.labels, names) if keys.labels else infer_class_labels(names)
+            )
             if "denseflow" in keys.exports and not any(map(_has_space, names)):
                 self.flow_lists = {"flows.txt": names}
                 self.flow_lists |= {f"flows_{n}.txt": own for n, own in self.labels.splits.items()}
 
     @classmethod
-    def from_section(cls, keys: ShardSettings) -> "DataSet":
+    def from_section(cls, keys: ShardSettings) -> "ClipCollection":
         """Find the clips of the config's section `extract`."""
         check(Path(keys.videos).exists(), f"extract.videos: {keys.videos}", "no such folder")
         return cls(list_videos(keys.videos, fps=keys.fps), Path(keys.out), keys)
@@ -69,7 +71,7 @@ class DataSet:
         """Name every n-th clip, so that the shards, which count from 0, take about equally long."""
         return list(self.tasks)[shard::n_shards]
 
-    def read_finished(self, names: Iterable[str], *, may_hash: bool = False) -> dict[str, Row]:
+    def read_finished(self, names: Iterable[str], *, may_hash: bool = False) -> dict[str, ClipRow]:
         """Read the rows of videos.csv for those of some clips that are finished.
 
         Args:
