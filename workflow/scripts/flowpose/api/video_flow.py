@@ -16,7 +16,7 @@ from flowpose.api.clip import make_progress_bar
 from flowpose.api.flows import FlowSource, OpticalFlow
 from flowpose.api.networks import check_device, count_threads, list_network_files, load_estimator
 from flowpose.api.pose_result import VideoPoses
-from flowpose.api.poses import estimate_poses, find_shots, plan_poses
+from flowpose.api.poses import estimate_poses, plan_poses
 from flowpose.api.settings import (
     FlowPart,
     Keys,
@@ -118,7 +118,7 @@ def video_flow(
             given = PeopleSettings(people=people, frames=frames, cuts=cuts, fps=fps, rotate=rotate)
             plan = plan_poses(given)
             if len(select_indices(plan.video.frames, snapshot.header.time)) >= MIN_FRAMES:
-                poses = estimate_poses(snapshot, plan, find_shots(snapshot, plan.video))
+                poses = estimate_poses(snapshot, plan)
     header = select_flow_frames(snapshot, frames, max_side)
     header = header.with_cuts(_get_cuts(snapshot, header.frame_range, poses, video_settings))
     flows = OpticalFlow(
@@ -191,12 +191,10 @@ def make_lazy_flow(
     device: Device,
     jobs: int | None,
     network: Module | None = None,
-    *,
-    is_preview: bool = False,
 ) -> FlowSource:
     """Prepare the guided flow of these frames. Each loop over it loads its own estimator."""
     poses = [(person.header, person.pose) for person in people.values()] if people else []
-    stage = GuidedFlow(video.listed, header, poses, settings, fps=video.fps, is_preview=is_preview)
+    stage = GuidedFlow(video.listed, header, poses, settings, fps=video.fps)
     hashes = {}
     if network is None:
         hashes = {file: hash_file(file) for file in list_network_files(settings)}

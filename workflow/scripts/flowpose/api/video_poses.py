@@ -8,7 +8,7 @@ from numpy.typing import ArrayLike
 from flowpose.api.arrays import parse_source
 from flowpose.api.networks import check_device
 from flowpose.api.pose_result import VideoPoses
-from flowpose.api.poses import estimate_poses, find_shots, plan_poses
+from flowpose.api.poses import estimate_poses, plan_poses
 from flowpose.api.settings import EstimatorPart, Keys
 from flowpose.arrays import File
 from flowpose.flow.networks.opening import Device
@@ -77,5 +77,4 @@ def video_poses(
     keywords = {name: value for name, value in locals().items() if name != "video"}
     plan = plan_poses(PeopleSettings.parse(keywords))
     check_device(device, is_used=plan.uses_device)
-    snapshot = parse_source(video, plan.video.fps, plan.video.rotate)
-    return estimate_poses(snapshot, plan, find_shots(snapshot, plan.video))
+    return estimate_poses(parse_source(video, plan.video.fps, plan.video.rotate), plan)

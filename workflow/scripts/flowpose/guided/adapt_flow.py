@@ -45,14 +45,13 @@ class GuidedFlow:
     Args:
         header: Where the T frames are in the video.
         poses: Each person's own frames, and their pose in px of these. It is interpolated.
-        settings: Its keys `crop_area_px` and `use_pose_motion` apply.
+        settings: Its keys `crop_area_px`, `use_pose_motion` and `fusion` apply.
         fps: A frame rate, Hz, that replaces that of the video.
         initial: The T-1 flows to improve, in px of the frames. Their forward-backward errors are
             updated, too. With None, the estimator of the crops also gives the initial flows,
             and a pair across a cut has a flow of zero.
         is_dis: Whether `initial` is from dense inverse search. The fusion then replaces it in the
             whole frames, unless nobody has a pose.
-        is_preview: See `FlowGuide`.
 
     Attributes:
         has_pose: For each pair, whether anybody has a pose in both frames.
@@ -68,10 +67,9 @@ class GuidedFlow:
         fps: float | None = None,
         initial: Stream[FlowResult] | None = None,
         is_dis: bool = False,
-        is_preview: bool = False,
     ) -> None:
         self._video, self._header, self._settings, self._fps = video, header, settings, fps
-        self._initial, self._is_cut, self._is_preview = initial, header.is_cut, is_preview
+        self._initial, self._is_cut = initial, header.is_cut
         self._people: list[_Person] = []
         self._present: list[list[int]] = [[] for _ in header.index]
         self.has_pose: Bool[np.ndarray, "pairs"] = np.zeros(len(header.index) - 1, bool)
@@ -100,7 +98,7 @@ class GuidedFlow:
             InputError: The video is damaged.
         """
         pairs = range(len(self.has_pose)) if pairs is None else pairs
-        guide = FlowGuide(estimator, self._settings.use_pose_motion, is_preview=self._is_preview)
+        guide = FlowGuide(estimator, self._settings)
 
         def start(_: int, *pair: _Images) -> list[_LastStep]:
             if pair[0].t not in pairs:

@@ -369,14 +369,18 @@ class Extraction:
             yield OpticalFlow(replace(source, results=results), pairs)
 
     def _make_flow(self, name: str, people: VideoPoses) -> OpticalFlow:
-        flow, keys, is_preview = self._plan.flow, self._keys, name == "preview.h5"
+        settings, step = self._plan.flow, 1
         header = self._select_frames(name).with_cuts(people.header.video.cuts)
-        if is_preview and not flow.crop_area_px:
-            flow = flow.model_copy(update={"crop_area_px": _PREVIEW_CROP_AREA_PX})
-        source = make_lazy_flow(
-            self._video, header, people, flow, keys.device, keys.jobs, is_preview=is_preview
-        )
-        return OpticalFlow(source)[:: _choose_preview_step(header) if is_preview else 1]
+        if name == "preview.h5":
+            area_px, step = (
+                settings.crop_area_px or _PREVIEW_CROP_AREA_PX,
+                _choose_preview_step(header),
+            )
+            settings = settings.model_copy(update={"crop_area_px": area_px, "fusion": "preview"})
+        device, jobs = self._keys.device, self._keys.jobs
+        return OpticalFlow(make_lazy_flow(self._video, header, people, settings, device, jobs))[
+            ::step
+        ]
 
     def _select_frames(self, name: str) -> FramesHeader:
         """Select the frames of flow.h5, or of preview.h5, which has those of the poses."""

@@ -16,7 +16,7 @@ Export = Literal["bvh", "trc", "c3d", "openpose", "coco", "mmaction", "overlay",
 def only_guides(flow: Any) -> bool:
     """Tell whether the keys of a flow only say how the poses guide it. A video then keeps DIS."""
     names = flow.keys() if isinstance(flow, dict) else set()
-    return bool(names) and names <= {"crop_area_px", "use_pose_motion"}
+    return bool(names) and names <= {"crop_area_px", "use_pose_motion", "fusion"}
 
 
 class PeopleSettings(Model):

@@ -77,6 +77,11 @@ class FlowSettings(Model):
         "if this is the `crop_flow`: `false` gives a control. The pose then only says where the "
         "person is, and not how they move",
     )
+    fusion: Literal["full", "preview"] = key(
+        "full",
+        "if this is the `crop_flow`: `preview` is faster, because it leaves out the rounds of "
+        "[the fusion](../docs/fusion.md) whose gain can hardly be seen in a picture",
+    )
 
     @model_validator(mode="before")
     @classmethod

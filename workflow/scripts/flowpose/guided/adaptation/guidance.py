@@ -21,6 +21,7 @@ from flowpose.guided.adaptation.fusion import FusionNetwork
 from flowpose.guided.adaptation.image_fusion import fuse_image, preview_image
 from flowpose.guided.adaptation.limbs import RenderedLimbs
 from flowpose.guided.adaptation.person_fusion import BODY_REACH_M, PersonFusion
+from flowpose.settings import FlowSettings
 from flowpose.types.flow import FlowResult
 
 # The new flow fades into the old one over this distance at the person.
@@ -51,16 +52,12 @@ class FlowGuide:
 
     Args:
         estimator: That of the crops.
-        use_pose_motion: Without it, a pose only says where its person is. That is a control.
-        is_preview: Whether to leave out the rounds whose gain can hardly be seen in a picture.
+        settings: Its keys `use_pose_motion` and `fusion` apply.
     """
 
-    def __init__(
-        self, estimator: Estimator, use_pose_motion: bool = True, *, is_preview: bool = False
-    ) -> None:
-        self._estimator, self._use_pose_motion = estimator, use_pose_motion
+    def __init__(self, estimator: Estimator, settings: FlowSettings) -> None:
+        self._estimator, self._settings = estimator, settings
         self._network = load_once(FusionNetwork)
-        self._is_preview = is_preview
         self._edge_network = load_once(FusionNetwork, EDGE_WEIGHTS)
 
     def start(
@@ -82,7 +79,7 @@ class FlowGuide:
         Returns:
             A function that finishes the flow, in px of the frames.
         """
-        search = preview_image if self._is_preview else fuse_image
+        search = fuse_image if self._settings.fusion == "full" else preview_image
         old = search(initial, self._network) if isinstance(initial, tuple) else initial
         started = []
         for crops, encoded, limbs in (person for person in people if person.limbs.mask.any()):
@@ -93,7 +90,7 @@ class FlowGuide:
                 compute_still_flow(crops.transforms),
                 self._network,
                 is_network=bool(self._estimator.precision),
-                use_pose_motion=self._use_pose_motion,
+                use_pose_motion=self._settings.use_pose_motion,
             )
             started.append(
                 (crops, fusion, self._estimator.estimate_forward(*encoded, fusion.start))
@@ -102,7 +99,7 @@ class FlowGuide:
         def finish() -> FlowResult:
             canvas = _Canvas(frames, old, fb_error)
             for crops, fusion, estimated in started:
-                fused = fusion.fuse(estimated, is_preview=self._is_preview)
+                fused = fusion.fuse(estimated, coarse_rounds=int(self._settings.fusion == "full"))
                 canvas.paste(crops.transforms, fusion, fused)
             if isinstance(initial, tuple):
                 # This step knows no pose, and would erode thin limbs.

@@ -100,11 +100,11 @@ class PersonFusion:
         self._first_result = self._run_round(quarter, old, estimates, source)
         self.start = resize_flow(self._first_result, old_flow.shape[:2])
 
-    def fuse(self, estimated: Flow, *, is_preview: bool = False) -> Flow:
+    def fuse(self, estimated: Flow, *, coarse_rounds: int = 1) -> Flow:
         """Choose again, with the estimator's flow as a candidate. Flows are in px of the crops.
 
         Args:
-            is_preview: Whether to leave out a round whose gain cannot be seen in a picture.
+            coarse_rounds: How many rounds run at a quarter of the size before the last round.
         """
         _check_finite(estimated, "crop_flow")
         estimates = self._add_fine_search(estimated)
@@ -112,7 +112,7 @@ class PersonFusion:
             flow = self._run_round(self._half, estimated, estimates, FlowOrigin.NETWORK)
         else:
             flow = self._first_result
-            if not is_preview:
+            for _ in range(coarse_rounds):
                 flow = self._run_round(self._quarter, flow, estimates, FlowOrigin.DIS)
             flow = self._run_round(self._half, flow, estimates, FlowOrigin.DIS)
         return resize_flow(flow, estimated.shape[:2])
