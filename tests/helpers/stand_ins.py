@@ -92,7 +92,7 @@ class _GuidedFlow:
         from flowpose.io.video.source import VideoFrames
 
         self.images, self.initial = list(VideoFrames(video, header.frame_range, fps)), initial
-        keys = settings.use_pose_motion, settings.crop_area_px, is_dis
+        keys = settings.use_pose_motion, settings.crop_area_px, settings.fusion, is_dis
         self.seed = _hash(poses[0][1].joints_3d, header.time, keys, *self.images)
 
     def run(self, estimator):

@@ -944,6 +944,14 @@ $defs:
         description: 'if this is the `crop_flow`: `false` gives a control. The pose then only says where
           the person is, and not how they move'
         type: boolean
+      fusion:
+        default: full
+        description: 'if this is the `crop_flow`: `preview` is faster, because it leaves out the rounds
+          of [the fusion](../docs/fusion.md) whose gain can hardly be seen in a picture'
+        enum:
+        - full
+        - preview
+        type: string
     type: object
   FrameSettings:
     additionalProperties: false

@@ -26,7 +26,10 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
             "flowpose.people",
             "flowpose.io.storage.truth_file",
         ),
-        *(f"flowpose.people.sources.{name}" for name in ("keypoints", "paper", "files", "poses")),
+        *(
+            f"flowpose.people.sources.{name}"
+            for name in ("keypoints", "metro_dcpose", "files", "poses")
+        ),
         *("flowpose.io.datasets.joint_labels", "flowpose.io.datasets.flow_files"),
         "flowpose.guided.refine_pose",
         # Who needs only poses can do without PyTorch: `make pose`.

@@ -35,11 +35,18 @@ from flowpose.people.extract_frames import extract_frames
 from flowpose.people.join import assemble_estimates
 from flowpose.people.matching import match_poses
 from flowpose.people.retargeting import retarget_pose
-from flowpose.people.sources.estimator import open_sources
+from flowpose.people.sources.estimator import complete_estimates, read_estimates, run_models
 from flowpose.people.sources.poses import convert_arrays
 from flowpose.people.sources.timeline import Timeline
 from flowpose.people.sources.tracker import find_people
-from flowpose.settings import DETECTOR, LANDMARKS, EstimateSettings, FrameSettings, VideoSettings
+from flowpose.settings import (
+    DETECTOR,
+    ESTIMATE_KINDS,
+    LANDMARKS,
+    EstimateSettings,
+    FrameSettings,
+    VideoSettings,
+)
 from flowpose.tracking.detectors import Detector
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.types.initial_estimate import InitialEstimate
@@ -256,18 +263,24 @@ def _make_clip(
 ) -> Clip:
     """Make the initial estimate from arrays, or else with an estimator, or else with MediaPipe."""
     check_device(device)
-    video = snapshot.source
-    keypoints, poses, _ = open_sources(
+    video, tracks = snapshot.source, None
+    header = select_used(video, snapshot.header, settings.frames)
+    missing = [kind for kind in ESTIMATE_KINDS if kind not in given]
+    files = read_estimates(video, header, estimator, missing)
+    if estimator.has_boxes or not all(getattr(estimator, kind) for kind in missing):
+        tracks = find_tracks(video, settings, device)
+    bar, chosen = make_progress_bar("Running the pose model"), [settings.person]
+    outputs = run_models(
         video,
-        select_used(video, snapshot.header, settings.frames),
+        header,
         estimator,
         settings,
-        track=partial(find_tracks, video, settings, device),
-        choose=lambda _: [settings.person],
-        given=given,
+        tracks=tracks,
+        chosen=chosen,
         device=device,
-        progress=make_progress_bar("Running the pose model"),
+        progress=bar,
     )
+    keypoints, poses = complete_estimates(outputs | files | given, estimator, tracks)
     are_tracked = estimator.are_tracked and not given
     frames = extract_frames(video, keypoints, settings, only_with_person=are_tracked)
     # Only decoding shows how many frames there are. They are not kept, as the pose needs none.
@@ -309,11 +322,13 @@ def load_mediapipe(landmarks: str | None) -> MediaPipe:
 
 
 def find_tracks(
-    video: VideoInput, settings: VideoSettings, device: Device, **options: Any
+    video: VideoInput, settings: VideoSettings, device: Device, *, allow_nobody: bool = False
 ) -> People:
     """Run `find_people` with its options. The first call downloads MediaPipe."""
     networks, bar = load_mediapipe(settings.landmarks), make_progress_bar("Tracking")
-    return find_people(video, networks, settings, device=device, progress=bar, **options)
+    return find_people(
+        video, networks, settings, allow_nobody=allow_nobody, device=device, progress=bar
+    )
 
 
 def make_progress_bar(stage: str) -> Callable[..., Any]:

@@ -2,11 +2,11 @@
 
 import logging
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from flowpose._utils.messages import collect_warnings, sum_up_warnings
 from flowpose.api.clip import find_tracks, make_progress_bar
@@ -15,7 +15,7 @@ from flowpose.api.pose_result import Person, VideoPoses
 from flowpose.api.settings import parse_part, parse_selection, parse_video
 from flowpose.errors import DecodingError, InputError, ModelError, advise_key, check
 from flowpose.flow.shots import find_cuts
-from flowpose.geometry.frames import CropTransform
+from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.guided.refine_pose import refine_pose
 from flowpose.io.video.frame_extraction import FrameExtraction
 from flowpose.io.video.frame_selection import (
@@ -29,7 +29,12 @@ from flowpose.people.choice import choose_main_people, choose_people
 from flowpose.people.frame_choice import choose_frames
 from flowpose.people.join import assemble_estimates
 from flowpose.people.scene import place_people
-from flowpose.people.sources.estimator import open_sources
+from flowpose.people.sources.estimator import (
+    Estimates,
+    complete_estimates,
+    read_estimates,
+    run_models,
+)
 from flowpose.settings import EstimateSettings, PoseSettings, VideoSettings
 from flowpose.settings.extraction import PeopleSettings
 from flowpose.types.people import People
@@ -113,59 +118,94 @@ def find_shots(video: Snapshot, settings: VideoSettings) -> list[int]:
     return find_cuts(video.source, span, settings, threads=count_threads(), progress=bar)
 
 
-def estimate_poses(
-    video: Snapshot,
-    plan: PosePlan,
-    cuts: list[int],
-    *,
-    track: Callable[..., People] = find_tracks,
-    show: Callable[[People], object] = lambda _: None,
-    **options: Any,
-) -> VideoPoses:
-    """Find the people, refine their poses, and place these in the world of their shot.
+def estimate_poses(video: Snapshot, plan: PosePlan) -> VideoPoses:
+    """Estimate the 3D pose of everybody in a video, without writing any file.
+
+    The steps are: shots, tracks, choice of people, the user's models, and poses. The command
+    `flowpose` takes the same steps in `run/video.py`, where it saves the result of each step.
 
     Args:
-        cuts: The result of `find_shots`.
-        track: Takes the place of `find_tracks`.
-        show: Gets everybody before anybody is chosen.
-        **options: Those of `open_sources`.
+        video: The video.
+        plan: The validated keywords of `video_poses`.
+
+    Returns:
+        The people by their numbers. A person whose pose fails is left out, with a warning.
 
     Raises:
-        InputError: A source fails, or there is no such person. A pose that fails is a warning.
+        InputError: A file or a model of the estimator fails, or the chosen person does not exist.
     """
-    keys, settings = plan.keys, plan.video.model_copy(update={"cuts": cuts})
-    header = select_used(video.source, video.header, settings.frames).with_cuts(cuts)
-
-    def choose(everybody: People) -> list[int]:
-        show(everybody)
-        return choose_people(everybody, header, keys.people, keys.person)
-
+    keys, estimator, cuts = plan.keys, plan.estimator, find_shots(video, plan.video)
+    header = select_used(video.source, video.header, plan.video.frames).with_cuts(cuts)
     with collect_warnings() as warnings:
         warn_of_slow_motion(video.source, video.header)
-        keypoints, poses, numbers = open_sources(
-            video.source,
-            header,
-            plan.estimator,
-            settings,
-            track=partial(track, video.source, settings, keys.device, allow_nobody=True),
-            choose=choose,
-            device=keys.device,
-            progress=make_progress_bar("Running the pose model"),
-            **options,
-        )
-        if poses and not poses.has_boxes:
-            numbers = choose_main_people(keypoints, numbers)
-        if not numbers:
-            _warn_of_nobody(keypoints, settings)
-        people = {}
-        with sum_up_warnings():
-            for number in make_progress_bar("Refining the poses")(numbers):
-                with _warn_of_failure(number):
-                    people[number] = _refine_one(video, plan, keypoints, poses, number)
-        for number in sorted(plan.heights.keys() - people.keys()):
-            _log.warning("the height of person %d is not used, as they have no pose", number)
-    video.check_unchanged()
+        files, tracks, chosen = read_estimates(video.source, header, estimator), None, []
+        if estimator.needs_tracks:
+            settings = plan.video.model_copy(update={"cuts": cuts})
+            tracks = find_tracks(video.source, settings, keys.device, allow_nobody=True)
+        if tracks and estimator.has_boxes:
+            chosen = choose_people(tracks, header, keys.people, keys.person)
+        outputs = run_pose_models(video, header, plan, tracks, chosen)
+        keypoints, poses = complete_estimates(outputs | files, estimator, tracks)
+        if not estimator.has_boxes:
+            chosen = choose_people(keypoints, header, keys.people, keys.person)
+        people = refine_poses(video, plan, keypoints, poses, chosen)
     return VideoPoses(place_people(people, plan.heights), video, header, plan.video, warnings)
+
+
+def run_pose_models(
+    video: Snapshot, header: FramesHeader, plan: PosePlan, tracks: People | None, chosen: list[int]
+) -> Estimates:
+    """Run the user's pose models on a video, with a progress bar.
+
+    Args:
+        video: The video.
+        header: The frames that are used, and the cuts between the shots.
+        plan: The validated keywords of `video_poses`, which name the models.
+        tracks: The people whom the tracker has found, or None if the tracker was not needed.
+        chosen: The numbers of the people whose boxes a model with the key `boxes` gets.
+
+    Returns:
+        The output of the models, under "keypoints" and "pose". Without models, it is empty.
+
+    Raises:
+        InputError: A model cannot be loaded, or its output is not valid.
+    """
+    run = partial(run_models, video.source, header, plan.estimator, plan.video)
+    bar = make_progress_bar("Running the pose model")
+    return run(tracks=tracks, chosen=chosen, device=plan.keys.device, progress=bar)
+
+
+def refine_poses(
+    video: Snapshot, plan: PosePlan, keypoints: People, poses: People | None, chosen: list[int]
+) -> dict[int, Person]:
+    """Refine the 3D pose of each chosen person with the guided method.
+
+    Args:
+        video: The video.
+        plan: The validated keywords of `video_poses`.
+        keypoints: Everybody's 2D keypoints.
+        poses: Everybody's initial 3D poses. If None, the poses are lifted from the keypoints.
+        chosen: The numbers of the people to refine.
+
+    Returns:
+        The people by their numbers. A person whose pose fails is left out, with a warning.
+
+    Raises:
+        InputError: The video is damaged, or has changed since it was opened.
+    """
+    if poses and not poses.has_boxes:
+        chosen = choose_main_people(keypoints, chosen)
+    if not chosen:
+        _warn_of_nobody(keypoints, plan.video)
+    people = {}
+    with sum_up_warnings():
+        for number in make_progress_bar("Refining the poses")(chosen):
+            with _warn_of_failure(number):
+                people[number] = _refine_one(video, plan, keypoints, poses, number)
+    for number in sorted(plan.heights.keys() - people.keys()):
+        _log.warning("the height of person %d is not used, as they have no pose", number)
+    video.check_unchanged()
+    return people
 
 
 def _refine_one(

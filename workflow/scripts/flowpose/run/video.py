@@ -9,16 +9,15 @@ from dataclasses import replace
 from functools import partial
 from itertools import dropwhile, islice, product
 from pathlib import Path
-from typing import Any
 
-from flowpose._utils.messages import collect_warnings
+from flowpose._utils.messages import collect_warnings, sum_up_warnings
 from flowpose._utils.resources import return_freed_memory
 from flowpose._utils.streams import LazyStream
-from flowpose.api.clip import find_tracks, make_progress_bar
+from flowpose.api.clip import load_mediapipe, make_progress_bar
 from flowpose.api.flows import OpticalFlow
 from flowpose.api.networks import count_threads, load_estimator
 from flowpose.api.pose_result import VideoPoses
-from flowpose.api.poses import check_span, estimate_poses, find_shots
+from flowpose.api.poses import check_span, find_shots, refine_poses, run_pose_models
 from flowpose.api.settings import Keys
 from flowpose.api.video_flow import make_lazy_flow, select_flow_frames
 from flowpose.arrays import File, Flow
@@ -36,9 +35,13 @@ from flowpose.io.storage.result_folder import HIDDEN, status
 from flowpose.io.storage.shots_file import read_first_frames, write_shots
 from flowpose.io.video.encoding import compute_slowdown
 from flowpose.io.video.file_names import name_video
+from flowpose.io.video.frame_selection import select_used, warn_of_slow_motion
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.io.video.source import VideoFrames
-from flowpose.people.sources.estimator import Found
+from flowpose.people.choice import choose_people
+from flowpose.people.scene import place_people
+from flowpose.people.sources.estimator import Estimates, complete_estimates, read_estimates
+from flowpose.people.sources.tracker import log_people, plan_tracking, track_shots
 from flowpose.people.writers import POSE_WRITERS
 from flowpose.run.clip_collection import warn_of_missing_locks
 from flowpose.run.clip_folder import (
@@ -52,7 +55,8 @@ from flowpose.run.clip_folder import (
 )
 from flowpose.run.inputs import MADE_FROM, Digest, Task, list_results
 from flowpose.run.plan import VERSION, Plan, read_version
-from flowpose.settings import ExtractionSettings
+from flowpose.settings import ExtractionSettings, VideoSettings
+from flowpose.tracking.shot_tracking import join_tracks
 from flowpose.types.people import People
 from flowpose.viz.overview import draw_people
 
@@ -159,10 +163,7 @@ class Extraction:
             results.begin()
             try:
                 with collect_warnings() as later_warnings:
-                    people = self._find_poses(self._find_cuts())
-                    return_freed_memory()
-                    self._write_poses(people)
-                    self._write_flows(people)
+                    people = self._run_steps()
                 row = self._make_row(people, warnings + later_warnings)
                 results.finish(self._summarise(self.digests, row))
             finally:
@@ -178,59 +179,37 @@ class Extraction:
             _log.warning(message, folder, ", ".join(old), advise_key("overwrite", True))
         return people
 
-    def _summarise(self, digests: dict[Digest, str], row: ClipRow) -> Summary:
-        """Make the summary of a finished clip, with the present states of its input files."""
-        video_state = read_video_state(self._task.video)
-        # The check comes second, so that no edit can hide behind the new state.
-        self._video.check_unchanged()
-        self._check_unchanged()
-        return Summary(video_state, self._states, digests, row)
-
-    def _update(self, name: str, write: Callable[[Path], None]) -> Path:
-        """Make a result unless it is current. It is thrown away if its inputs change meanwhile."""
-
-        def write_and_check(path: Path) -> None:
-            write(path)
-            self._video.check_unchanged()
-            self._check_unchanged()
-
-        return self._results.update(name, write_and_check)
-
-    def _check_unchanged(self) -> None:
-        """Code and weights are loaded when they are needed, so a later edit would reach them."""
-        remedy = "run the same command again"
-        check(read_version() == VERSION, "flowpose", "it has been updated during the run", remedy)
-        for path, earlier in self._hashes.items():
-            if (state := read_user_state(path)) != self._states[path]:
-                check(
-                    hash_user_files(path) == earlier, path, "it has changed during the run", remedy
-                )
-                self._states[path] = state
-
-    def _estimate_bytes(self) -> float:
-        preview, flow = map(self._select_frames, ("preview.h5", "flow.h5"))
-        for_page = _BYTES_AT_FLOW_SIZE["flow.h5"] * math.prod(preview.crop.size)
-        for_page *= ("preview.h5" in self._asked) / _choose_preview_step(preview)
-        for_flow = sum(
-            _BYTES_AT_FULL_SIZE.get(name, 0) * math.prod(flow.video.size)
-            + _BYTES_AT_FLOW_SIZE.get(name, 0) * math.prod(flow.crop.size)
-            for name in self._asked
+    def _run_steps(self) -> VideoPoses:
+        """Compute all results in their order. Each step reuses its file if that is up to date."""
+        video, plan, estimator = self._video, self._plan.poses, self._plan.poses.estimator
+        # 1. Shots
+        cuts = self._find_cuts()
+        header = select_used(video.source, video.header, plan.video.frames).with_cuts(cuts)
+        with collect_warnings() as warnings:
+            warn_of_slow_motion(video.source, video.header)
+            # 2. Tracks, from the files of other tools or from flowpose's tracker
+            files = read_estimates(video.source, header, estimator)
+            tracks = self._find_tracks(cuts) if estimator.needs_tracks else None
+            # 3. Choice of people, whose boxes the user's models get
+            chosen = self._choose_people(tracks, header) if tracks and estimator.has_boxes else []
+            # 4. The user's models
+            outputs = self._run_models(header, tracks, chosen) if estimator.models else {}
+            keypoints, poses = complete_estimates(outputs | files, estimator, tracks)
+            # A model without boxes finds the people itself, so the choice has to wait for it.
+            if not estimator.has_boxes:
+                chosen = self._choose_people(keypoints, header)
+            # 5. Poses
+            refined = refine_poses(video, plan, keypoints, poses, chosen)
+        people = VideoPoses(
+            place_people(refined, plan.heights), video, header, plan.video, warnings
         )
-        return len(preview.index) * (_FRAME_BYTES + for_page) + len(flow.index) * for_flow
-
-    def _make_row(self, people: VideoPoses, warnings: list[str]) -> ClipRow:
-        """Describe the whole folder, as a later run may ask for a result that is only kept now."""
-        entries = self._results.entries
-        kept = [message for name in self._results.list_kept() for message in entries[name].warnings]
-        row = {
-            "frames": len(self._select_frames("flow.h5").index),
-            "shots": len(people.shots),
-            "people": len(people),
-            "warnings": "; ".join(dict.fromkeys(warnings + kept)),
-        }
-        if "denseflow" in entries and self._results.has("denseflow", entries["denseflow"].record):
-            row["clipped_percent"] = round(read_clipped_percent(self._task.folder / "denseflow"), 4)
-        return row
+        # The arrays of all tracks would otherwise stay in memory while the flow is computed.
+        del files, tracks, outputs, keypoints, poses
+        return_freed_memory()
+        self._write_poses(people)
+        # 6. Flow
+        self._write_flows(people)
+        return people
 
     def _find_cuts(self) -> list[int]:
         """Write shots.csv, and return the first frame of each shot but the first."""
@@ -243,39 +222,51 @@ class Extraction:
         status.info("The video has %s.", f"{len(cuts) + 1} shots" if cuts else "1 shot")
         return cuts
 
-    def _find_poses(self, cuts: list[int]) -> VideoPoses:
-        """Do what `video_poses` does, and keep the people of the tracker and of the models."""
+    def _find_tracks(self, cuts: list[int]) -> People:
+        """Track everybody in the video, and save the tracks as tracks.h5."""
+        settings = self._settings.model_copy(update={"cuts": cuts})
 
-        def track(*arguments: Any, **options: Any) -> People:
-            def run() -> Found:
-                cache = partial(self._keep_shot, self._results.open_parts("tracks.h5"))
-                return {"tracks": find_tracks(*arguments, cache=cache, **options)}
+        def write(path: Path) -> None:
+            with blame_model(), sum_up_warnings():
+                tracks = self._track_missing_shots(settings)
+                log_people(tracks)
+            write_people(path, {"tracks": tracks}, self._describe("tracks.h5"))
 
-            return self._keep_people("tracks.h5", run)["tracks"]
+        return read_people(self._update("tracks.h5", write))
 
-        def show(people: People) -> None:
-            draw = partial(draw_people, people=people, video=video.source, fps=video.fps)
-            self._update("people.png", draw)
+    def _track_missing_shots(self, settings: VideoSettings) -> People:
+        """Track the shots that no interrupted run has saved, and join the tracks of all shots."""
+        video, folder = self._video.source, self._results.open_parts("tracks.h5")
+        networks, plan = load_mediapipe(settings.landmarks), plan_tracking(video, settings)
+        files = {shot: folder / f"{shot.start}.h5" for shot in plan.shots}
+        missing = plan._replace(shots=[shot for shot in files if not files[shot].exists()])
+        device, bar = self._keys.device, make_progress_bar("Tracking")
+        tracked = track_shots(video, networks, missing, settings, device=device, progress=bar)
+        with closing(tracked):
+            for people in tracked:
+                self._video.check_unchanged(people.searched)
+                self._check_unchanged()
+                write_people(files[people.searched], {"tracks": people}, _NO_PROVENANCE)
+        shots = [read_people(file) for file in files.values()]
+        return join_tracks(shots, plan.header, plan.used, networks.name, str(video))
 
-        video, cache = self._video, partial(self._keep_people, "model.h5")
-        return estimate_poses(video, self._plan.poses, cuts, track=track, show=show, cache=cache)
+    def _choose_people(self, people: People, header: FramesHeader) -> list[int]:
+        """Draw everybody with their number into people.png, and choose who gets a pose."""
+        video, fps = self._video.source, self._video.fps
+        self._update("people.png", partial(draw_people, people=people, video=video, fps=fps))
+        return choose_people(people, header, self._keys.people, self._keys.person)
 
-    def _keep_people(self, name: str, run: Callable[[], Found]) -> Found:
+    def _run_models(
+        self, header: FramesHeader, tracks: People | None, chosen: list[int]
+    ) -> Estimates:
+        """Run the user's pose models, and save their output as model.h5."""
+
         def write(path: Path) -> None:
             with blame_model():
-                found = run()
-            write_people(path, found, self._describe(name))
+                outputs = run_pose_models(self._video, header, self._plan.poses, tracks, chosen)
+            write_people(path, outputs, self._describe("model.h5"))
 
-        return read_groups(self._update(name, write))
-
-    def _keep_shot(self, folder: Path, first: int, track: Callable[[], People]) -> People:
-        """Track the shot with this first frame, unless an interrupted run has finished it."""
-        if not (file := folder / f"{first}.h5").exists():
-            people = track()
-            self._video.check_unchanged(people.searched)
-            self._check_unchanged()
-            write_people(file, {"tracks": people}, _NO_PROVENANCE)
-        return read_people(file)
+        return read_groups(self._update("model.h5", write))
 
     def _write_poses(self, people: VideoPoses) -> None:
         """Write the results that need no dense flow."""
@@ -381,6 +372,60 @@ class Extraction:
         return OpticalFlow(make_lazy_flow(self._video, header, people, settings, device, jobs))[
             ::step
         ]
+
+    def _summarise(self, digests: dict[Digest, str], row: ClipRow) -> Summary:
+        """Make the summary of a finished clip, with the present states of its input files."""
+        video_state = read_video_state(self._task.video)
+        # The check comes second, so that no edit can hide behind the new state.
+        self._video.check_unchanged()
+        self._check_unchanged()
+        return Summary(video_state, self._states, digests, row)
+
+    def _update(self, name: str, write: Callable[[Path], None]) -> Path:
+        """Make a result unless it is current. It is thrown away if its inputs change meanwhile."""
+
+        def write_and_check(path: Path) -> None:
+            write(path)
+            self._video.check_unchanged()
+            self._check_unchanged()
+
+        return self._results.update(name, write_and_check)
+
+    def _check_unchanged(self) -> None:
+        """Code and weights are loaded when they are needed, so a later edit would reach them."""
+        remedy = "run the same command again"
+        check(read_version() == VERSION, "flowpose", "it has been updated during the run", remedy)
+        for path, earlier in self._hashes.items():
+            if (state := read_user_state(path)) != self._states[path]:
+                check(
+                    hash_user_files(path) == earlier, path, "it has changed during the run", remedy
+                )
+                self._states[path] = state
+
+    def _estimate_bytes(self) -> float:
+        preview, flow = map(self._select_frames, ("preview.h5", "flow.h5"))
+        for_page = _BYTES_AT_FLOW_SIZE["flow.h5"] * math.prod(preview.crop.size)
+        for_page *= ("preview.h5" in self._asked) / _choose_preview_step(preview)
+        for_flow = sum(
+            _BYTES_AT_FULL_SIZE.get(name, 0) * math.prod(flow.video.size)
+            + _BYTES_AT_FLOW_SIZE.get(name, 0) * math.prod(flow.crop.size)
+            for name in self._asked
+        )
+        return len(preview.index) * (_FRAME_BYTES + for_page) + len(flow.index) * for_flow
+
+    def _make_row(self, people: VideoPoses, warnings: list[str]) -> ClipRow:
+        """Describe the whole folder, as a later run may ask for a result that is only kept now."""
+        entries = self._results.entries
+        kept = [message for name in self._results.list_kept() for message in entries[name].warnings]
+        row = {
+            "frames": len(self._select_frames("flow.h5").index),
+            "shots": len(people.shots),
+            "people": len(people),
+            "warnings": "; ".join(dict.fromkeys(warnings + kept)),
+        }
+        if "denseflow" in entries and self._results.has("denseflow", entries["denseflow"].record):
+            row["clipped_percent"] = round(read_clipped_percent(self._task.folder / "denseflow"), 4)
+        return row
 
     def _select_frames(self, name: str) -> FramesHeader:
         """Select the frames of flow.h5, or of preview.h5, which has those of the poses."""

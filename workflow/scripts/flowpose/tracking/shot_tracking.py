@@ -7,6 +7,7 @@ from typing import Any
 
 import numpy as np
 
+from flowpose._utils.rounding import round_joints
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import RgbImage, VideoTimes
 from flowpose.flow.sparse.background import BackgroundTracker
@@ -70,7 +71,7 @@ def track_shot(
         ticks: A progress bar. One item is taken for each used frame.
 
     Returns:
-        A part for `join_shots`, whose header has only the used frames. The main person is number 1.
+        The people of the shot, for `join_tracks`. The main person is number 1.
 
     Raises:
         InputError: The video is damaged.
@@ -107,7 +108,7 @@ def track_shot(
     )
 
 
-def join_shots(
+def join_tracks(
     parts: list[People], header: FramesHeader, used: range, estimator: str, source: str
 ) -> People:
     """Join the results of `track_shot`, and number all people as `rank_people` does in a shot.
@@ -125,8 +126,12 @@ def join_shots(
     if len(parts) == 1:
         header = replace(header, video=replace(header.video, bars=parts[0].header.video.bars))
     no_background = vars(BackgroundTracker(header.video.size).result())
+    columns = join(_EMPTY_COLUMNS | {"frames": np.empty(0, int)}, parts)
+    # The confidences are not rounded, because a confidence of 0 would mean that there is no joint.
+    columns["joints_2d"] = round_joints(columns["joints_2d"], "px")
+    columns["joints_3d"] = round_joints(columns["joints_3d"], "m")
     return People(
-        **join(_EMPTY_COLUMNS | {"frames": np.empty(0, int)}, parts),
+        **columns,
         **number_across_shots(parts),
         source=source,
         skeleton=MEDIAPIPE_33,

@@ -2,18 +2,16 @@
 
 import logging
 from collections import deque
-from collections.abc import Callable
-from dataclasses import replace
-from functools import partial
+from collections.abc import Generator
 from itertools import islice, pairwise
 from pathlib import Path
+from typing import NamedTuple
 
 from flowpose._utils.messages import sum_up_warnings
-from flowpose._utils.rounding import round_joints
 from flowpose.arrays import Progress
 from flowpose.errors import check
 from flowpose.flow.shots import find_cuts
-from flowpose.geometry.frames import CropTransform
+from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.frame_selection import (
     MIN_FRAMES,
@@ -24,9 +22,9 @@ from flowpose.io.video.frame_selection import (
 )
 from flowpose.io.video.image_array import VideoInput
 from flowpose.settings import VideoSettings
-from flowpose.tracking.detectors import Detector, open_detector
+from flowpose.tracking.detectors import open_detector
 from flowpose.tracking.mediapipe_pose import MediaPipe
-from flowpose.tracking.shot_tracking import join_shots, track_shot
+from flowpose.tracking.shot_tracking import join_tracks, track_shot
 from flowpose.types.people import People
 
 # With `frames.count`, this many further frames are searched. A very short track would be dropped.
@@ -36,10 +34,23 @@ _REMEDY_FOR_NOBODY = (
     "key detector with facebook/detr-resnet-50 (docs/detectors.md), or set crop"
 )
 
-# Gets a shot's first frame, and a function that tracks it. It may return an earlier result instead.
-ShotCache = Callable[[int, Callable[[], People]], People]
-
 _log = logging.getLogger(__name__)
+
+
+class TrackingPlan(NamedTuple):
+    """The frames and the image region in which the tracker looks for people.
+
+    Attributes:
+        header: The numbers and the times of all frames of the video, and the cuts between shots.
+        used: The numbers of the frames that the key `frames` selects.
+        shots: The numbers of the used frames in each shot that is long enough for a pose.
+        region: The part of each image that is searched.
+    """
+
+    header: FramesHeader
+    used: range
+    shots: list[range]
+    region: CropTransform
 
 
 def find_people(
@@ -48,22 +59,26 @@ def find_people(
     settings: VideoSettings,
     *,
     allow_nobody: bool = False,
-    cache: ShotCache | None = None,
     device: str = "cpu",
     progress: Progress = iter,
 ) -> People:
-    """Track everybody in each shot, and estimate their joints and the optical flow at these.
+    """Track everybody in a video, and estimate their joints and the optical flow at the joints.
+
+    This function calls `plan_tracking`, `track_shots` and `join_tracks`. The command `flowpose`
+    calls the three functions itself, so that it can save the tracks after each shot.
 
     Args:
         video: A video file, or a folder of images.
-        settings: Its keys `fps`, `crop`, `frames`, `cuts`, `person` and `detector` are used. With
-            `frames.count`, only the start is searched, if the main person there is sure and
-            has enough frames.
+        networks: MediaPipe's person detector and landmark network.
+        settings: The keys `fps`, `crop`, `frames`, `cuts`, `person` and `detector` are used. If
+            `frames.count` is set, only the start of the video is searched, provided that the main
+            person is detected there with high confidence and in enough frames.
         allow_nobody: Whether a video without people gives an empty result instead of an error.
         device: Where the detector runs, unless it is MediaPipe's: "cpu", "cuda" or "auto".
+        progress: Shows the progress of the loops over the frames.
 
     Returns:
-        A row for each person in each frame. People are numbered from 1, the main one first.
+        A row for each person in each frame. People are numbered from 1, the main person first.
 
     Raises:
         InputError: The video is damaged or shows nobody, or `crop` or `frames` lie outside it.
@@ -71,64 +86,100 @@ def find_people(
     # A detector may change the working directory.
     if settings.detector != "mediapipe" and isinstance(video, str | Path):
         video = Path(video).absolute()
-    frames, whole = settings.frames, probe_video(video, fps=settings.fps, check_end=True)
-    info = whole.video
-    check_frame_count(video, info.n_frames, select_indices(frames, whole.time))
-    # The crop around the person is computed from the result.
-    crop = None if settings.crop == "person" else settings.crop
-    transform = CropTransform.from_video_size(info.size, crop, None, aspect=info.aspect)
-    check_crop(video, info.size, transform)
-    _log.info(networks.name)
 
-    def search(detector: Detector | None, count: int | None) -> People:
-        selection = frames.model_copy(update={"count": count})
-        used, span = select_indices(selection, whole.time), select_span(selection, whole.time)
-        cuts = find_cuts(video, span, settings, progress=progress)
-        shots = _split_frames([span.start, *cuts, span.stop], used.step)
-        if n_short := len(cuts) + 1 - len(shots):
-            message = "%d of %d shots are too short for a pose, which needs %d used frames"
-            _log.warning(message, n_short, len(cuts) + 1, MIN_FRAMES)
-        bar, parts = iter(progress(range(sum(map(len, shots))))), []
-        for shot in shots:
-            ticks = islice(bar, len(shot))
-            track = partial(
-                track_shot,
-                video,
-                networks,
-                shot,
-                transform,
-                detector=detector,
-                fps=settings.fps,
-                ticks=ticks,
-            )
-            parts.append(cache(shot.start, track) if cache else track())
-            deque(ticks, maxlen=0)
-        deque(bar, maxlen=0)
-        return join_shots(parts, whole.with_cuts(cuts), used, networks.name, str(video))
+    def search(max_frames: int | None) -> People:
+        plan = plan_tracking(video, settings, max_frames=max_frames, progress=progress)
+        shots = list(track_shots(video, networks, plan, settings, device=device, progress=progress))
+        return join_tracks(shots, plan.header, plan.used, networks.name, str(video))
 
-    with open_detector(settings.detector, device) as detector, sum_up_warnings():
-        people = None
-        if frames.count and settings.person == "largest":
-            people = search(detector, frames.count + _MARGIN_FRAMES)
+    with sum_up_warnings():
+        people, count = None, settings.frames.count or 0
+        if count and settings.person == "largest":
+            people = search(count + _MARGIN_FRAMES)
         # Frames are counted from where the main person enters, which may be later.
-        if (
-            people is None
-            or 1 in people.doubts
-            or (people.numbers == 1).sum() < (frames.count or 0)
-        ):
-            people = search(detector, None)
-        _log_people(people)
-    remedy = (
-        "try another value of the key detector, or set crop" if detector else _REMEDY_FOR_NOBODY
-    )
+        if people is None or 1 in people.doubts or (people.numbers == 1).sum() < count:
+            people = search(None)
+        log_people(people)
+    remedy = "try another value of the key detector, or set crop"
+    remedy = _REMEDY_FOR_NOBODY if settings.detector == "mediapipe" else remedy
     problem = f"nobody was found in {len(people.searched)} frames"
     check(people.count or allow_nobody, video, problem, remedy)
-    # A small confidence must not be rounded to 0, which means that there is no joint.
-    return replace(
-        people,
-        joints_2d=round_joints(people.joints_2d, "px"),
-        joints_3d=round_joints(people.joints_3d, "m"),
-    )
+    return people
+
+
+def plan_tracking(
+    video: VideoInput,
+    settings: VideoSettings,
+    *,
+    max_frames: int | None = None,
+    progress: Progress = iter,
+) -> TrackingPlan:
+    """Choose the frames and the image region to search, and split the frames into shots.
+
+    Args:
+        video: A video file, or a folder of images.
+        settings: The keys `fps`, `crop`, `frames` and `cuts` are used.
+        max_frames: Search at most this many frames. This number replaces `frames.count`.
+        progress: Shows the progress of the search for cuts, if `cuts` is "auto".
+
+    Returns:
+        The plan for `track_shots`. A warning says how many shots are too short for a pose.
+
+    Raises:
+        InputError: The video is damaged, or `crop` or `frames` lie outside it.
+    """
+    whole = probe_video(video, fps=settings.fps, check_end=True)
+    info = whole.video
+    check_frame_count(video, info.n_frames, select_indices(settings.frames, whole.time))
+    # The crop around the person is computed later, from the tracks.
+    crop = None if settings.crop == "person" else settings.crop
+    region = CropTransform.from_video_size(info.size, crop, None, aspect=info.aspect)
+    check_crop(video, info.size, region)
+    selection = settings.frames.model_copy(update={"count": max_frames})
+    used, span = select_indices(selection, whole.time), select_span(selection, whole.time)
+    cuts = find_cuts(video, span, settings, progress=progress)
+    shots = _split_frames([span.start, *cuts, span.stop], used.step)
+    if n_short := len(cuts) + 1 - len(shots):
+        message = "%d of %d shots are too short for a pose, which needs %d used frames"
+        _log.warning(message, n_short, len(cuts) + 1, MIN_FRAMES)
+    return TrackingPlan(whole.with_cuts(cuts), used, shots, region)
+
+
+def track_shots(
+    video: VideoInput,
+    networks: MediaPipe,
+    plan: TrackingPlan,
+    settings: VideoSettings,
+    *,
+    device: str = "cpu",
+    progress: Progress = iter,
+) -> Generator[People, None, None]:
+    """Track the people in each shot of a plan, one shot after the other.
+
+    Args:
+        video: A video file, or a folder of images.
+        networks: MediaPipe's person detector and landmark network.
+        plan: The shots and the image region to search.
+        settings: The keys `fps` and `detector` are used.
+        device: Where the detector runs, unless it is MediaPipe's: "cpu", "cuda" or "auto".
+        progress: Shows one progress bar for the frames of all shots.
+
+    Yields:
+        The people of one shot. `join_tracks` combines the people of all shots.
+
+    Raises:
+        InputError: The video is damaged, or the detector cannot be loaded.
+    """
+    _log.info(networks.name)
+    with open_detector(settings.detector, device) as detector:
+        bar = iter(progress(range(sum(map(len, plan.shots)))))
+        for shot in plan.shots:
+            ticks = islice(bar, len(shot))
+            yield track_shot(
+                video, networks, shot, plan.region, detector=detector, fps=settings.fps, ticks=ticks
+            )
+        # The bar closes only when its iterator is exhausted.
+        deque(bar, maxlen=0)
 
 
 def _split_frames(bounds: list[int], step: int) -> list[range]:
@@ -137,7 +188,7 @@ def _split_frames(bounds: list[int], step: int) -> list[range]:
     return [shot for shot in shots if len(shot) >= MIN_FRAMES]
 
 
-def _log_people(people: People) -> None:
+def log_people(people: People) -> None:
     """Say when each person is seen, why they are lost, and who may be a picture."""
     for number in range(1, people.count + 1):
         frames = people.frames[people.numbers == number]
