@@ -36,6 +36,21 @@ def check(condition: object, where: object, problem: str, remedy: str = "") -> N
         raise InputError(f"{where}: {problem}" + (f" ({remedy})" if remedy else ""))
 
 
+def format_count(number: int, noun: str, plural: str = "") -> str:
+    """Write a number with its noun in the singular or the plural, for a message.
+
+    Args:
+        number: How many things there are.
+        noun: The singular, such as "frame".
+        plural: The plural, if it is not the singular with an "s".
+
+    Examples:
+        >>> format_count(1, "frame"), format_count(2, "frame"), format_count(2, "person", "people")
+        ('1 frame', '2 frames', '2 people')
+    """
+    return f"{number} {noun if number == 1 else plural or noun + 's'}"
+
+
 def advise_key(key: str, value: object) -> str:
     """Say how to set a key in what the user has called: a command or a function."""
     match os.environ.get("FLOWPOSE_COMMAND"):
