@@ -95,14 +95,12 @@ class BackwardTracker:
 
     def _track_backward(self, track: Track) -> Iterator[TrackedFrame]:
         """Yield the frames before a track's start, the latest first, with its person if found."""
-        rate = self.rate
-        tracker = KeyframeTracker(
-            Tracker(self.networks, rate, only=track.first), rate, self.transform, self.used
-        )
+        person_tracker = Tracker(self.networks, self.rate, only=track.first)
+        tracker = KeyframeTracker(person_tracker, self.rate, self.transform, self.used)
         backward = self.tracked[self.tracked.index(track.start) :: -1]
-        backward = backward[: round(_MAX_BACKWARD_S * rate)]
+        backward = backward[: round(_MAX_BACKWARD_S * self.rate)]
         image_bytes = 3 * np.prod(self.header.video.size)
-        n = max(2, int(min(_MAX_PART_BYTES / image_bytes, _MAX_PART_S * rate)))
+        n = max(2, int(min(_MAX_PART_BYTES / image_bytes, _MAX_PART_S * self.rate)))
         parts = (backward[start : start + n] for start in range(0, len(backward), n))
         frames = chain.from_iterable(reversed(list(self._read(part[::-1]))) for part in parts)
         # The track's own first frame comes first. The flow leads from there to the one before.
@@ -113,10 +111,8 @@ class BackwardTracker:
 
     def _has_person(self, track: Track, frame: int, person: Observation) -> bool:
         """Tell whether a track is of this person in the frame with this number."""
-        keypoints = track.select_keypoints(frame)
-        return keypoints is not None and is_on_body(
-            person.main_joints, self.transform.to_frame(keypoints)
-        )
+        poses = track.select_rows(track.frames == frame).keypoints
+        return any(is_on_body(person.main_joints, self.transform.to_frame(pose)) for pose in poses)
 
     def _record(self, observations: dict[int, Observation]) -> Track:
         """Make a track of observations, which are given by their frame numbers."""

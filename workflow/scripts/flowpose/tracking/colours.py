@@ -71,6 +71,5 @@ def measure_colour_change(
     looks = summarise_colours(before), summarise_colours(after)
     if (change := compare_colours(*looks)) == np.inf:
         return 0.0
-    return change - float(
-        np.nanmedian(norm(before - looks[0])) + np.nanmedian(norm(after - looks[1]))
-    )
+    scatter = np.nanmedian(norm(before - looks[0])) + np.nanmedian(norm(after - looks[1]))
+    return change - float(scatter)

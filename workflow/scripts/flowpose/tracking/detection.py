@@ -10,11 +10,7 @@ from jaxtyping import Float
 from flowpose.arrays import RgbImage
 from flowpose.geometry.vectors import norm
 from flowpose.tracking.masks import draw_person, paint_over
-from flowpose.tracking.mediapipe_pose import (
-    DETECTOR_INPUT_PX,
-    MediaPipe,
-    Roi,
-)
+from flowpose.tracking.mediapipe_pose import DETECTOR_INPUT_PX, MediaPipe, Roi
 from flowpose.tracking.observation import Observation
 
 # Detection takes longer than tracking a person, so it does not run in every frame.
@@ -87,13 +83,7 @@ class TiledDetector:
         if frame < self._next_frame:
             return []
         self._next_frame = frame + round(_DETECTION_INTERVAL_S * self._rate)
-        rois = self._search_tiles(image, frame, tracked, everywhere=is_urgent or not tracked)
-        return sorted(rois, key=lambda roi: -norm(roi[1] - roi[0]))
 
-    def _search_tiles(
-        self, image: RgbImage, frame: int, tracked: list[Observation], *, everywhere: bool
-    ) -> list[Roi]:
-        """Run the detector on all tiles, or on those that need it most."""
         height, width = image.shape[:2]
         scale = 2 * DETECTOR_INPUT_PX / max(height, width)
         size = (max(1, round(width * scale)), max(1, round(height * scale)))
@@ -111,7 +101,7 @@ class TiledDetector:
         paint_over(downscaled, mask)
 
         tiles = _make_tiles(*size)
-        if self._last_search and not everywhere:
+        if self._last_search and tracked and not is_urgent:
             changes = {tile: self._measure_change(tile, background, frame) for tile in tiles}
             tiles = [
                 tile for tile in tiles if changes[tile] > _CHANGED_TILE_FRACTION * tile.side**2
@@ -119,7 +109,8 @@ class TiledDetector:
             tiles = sorted(tiles, key=lambda tile: -changes[tile])[:_MAX_TILES]
         self._last_search |= dict.fromkeys(tiles, _Search(frame, background))
         rois_by_tile = self._networks.map(lambda tile: self._search(downscaled, tile), tiles)
-        return [roi / scale for rois in rois_by_tile for roi in rois]
+        rois = [roi / scale for tile_rois in rois_by_tile for roi in tile_rois]
+        return sorted(rois, key=lambda roi: -norm(roi[1] - roi[0]))
 
     def _measure_change(
         self, tile: _Tile, background: Float[np.ndarray, "h w"], frame: int

@@ -1,7 +1,7 @@
 """The key `detector`: a user's function, or a model of Hugging Face, that finds people's boxes."""
 
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from typing import Any
 
 import cv2
@@ -28,8 +28,7 @@ _MAX_FRACTION = 2
 _REMEDY = "return a row for each person: left, top, right and bottom in px, and a score from 0 to 1"
 
 
-@contextmanager
-def open_detector(detector: str | Detector, device: str) -> Iterator[Detector | None]:
+def open_detector(detector: str | Detector, device: str) -> AbstractContextManager[Detector | None]:
     """Build a detector, which can be used within a `with`. "mediapipe" gives None.
 
     Args:
@@ -39,13 +38,11 @@ def open_detector(detector: str | Detector, device: str) -> Iterator[Detector | 
     Raises:
         InputError: It cannot be found or built.
     """
-    with ExitStack() as stack:
-        if detector == "mediapipe":
-            yield None
-        elif callable(detector) or is_function(detector):
-            yield stack.enter_context(open_model(detector, None, device))
-        else:
-            yield stack.enter_context(open_once(detector, _open_hugging_face(detector, device)))
+    if detector == "mediapipe":
+        return nullcontext()
+    if callable(detector) or is_function(detector):
+        return open_model(detector, None, device)
+    return open_once(detector, _open_hugging_face(detector, device))
 
 
 @contextmanager

@@ -56,10 +56,9 @@ class FrameSearch:
 
     def list_occluders(self, box: BoundingBox) -> list[Observation]:
         """List the people who may be in front of a box. Smaller ones are probably behind it."""
-        near = [
-            pose for pose in self.people.values() if pose.is_confident and box_iou(pose.box, box)
-        ]
-        return [pose for pose in near if box_size(pose.box) > SMALL * box_size(box)]
+        min_size = SMALL * box_size(box)
+        large = [pose for pose in self.people.values() if box_size(pose.box) > min_size]
+        return [pose for pose in large if pose.is_confident and box_iou(pose.box, box)]
 
     def observe_box(self, box: BoundingBox, rois: list[Roi]) -> Iterator[Observation]:
         """Yield the poses in ROIs of a box until one is good. Only the first may be doubtful."""

@@ -23,9 +23,10 @@ from flowpose.tracking.identity import SAME_PLACE, Identity, Tracklet
 from flowpose.tracking.prominence import (
     MIN_MOTION,
     CameraMotion,
-    measure_keypoint_motion,
+    measure_motion,
     measure_prominence,
     measure_travel,
+    measure_velocity,
 )
 from flowpose.tracking.selection import (
     describe_people,
@@ -167,7 +168,7 @@ def _make_tracklet(track_id: int, track: People, camera: CameraMotion | None = N
     time = track.frames / video.fps
     # The tracker measures these joints, too. The many points of a face would dilute the motion.
     keypoints = convert_joints(track.keypoints, track.skeleton, METRO_14)
-    motion = measure_keypoint_motion(keypoints, time, boxes)
+    motion = measure_motion(measure_velocity(keypoints, time), boxes)
     if camera and n > 1:
         motion = np.maximum(motion, measure_travel(np.diff(keypoints, axis=0), time, boxes, camera))
     tool_id = track.get_tool_id(int(track.numbers[0]))

@@ -2,7 +2,6 @@
 
 import logging
 from importlib.util import find_spec
-from typing import Any
 
 import numpy as np
 from jaxtyping import Float
@@ -33,14 +32,21 @@ class HuggingFaceDetector:
         for package in ("transformers", "timm"):
             check(find_spec(package), where, f"it needs the package {package}", remedy)
         try:
-            self._processor, model = _load(name)
+            import torch
+            from transformers import AutoImageProcessor, AutoModelForObjectDetection
+
+            # Otherwise, transformers would accept pickled weights, and fetch compiled kernels.
+            model = AutoModelForObjectDetection.from_pretrained(
+                name, trust_remote_code=False, use_safetensors=True, use_kernels=False
+            )
+            self._processor = AutoImageProcessor.from_pretrained(name, trust_remote_code=False)
         except (OSError, ValueError, ImportError) as error:
             _log.info("%s cannot be loaded", name, exc_info=error)
             reason = str(error).strip().splitlines()[0].split(". ")[0]
             remedy = "check the name and your connection; facebook/detr-resnet-50 is tested"
             raise InputError(f"{where}: it cannot be loaded: {reason} ({remedy})") from error
         _log.info("%s, revision %s", name, getattr(model.config, "_commit_hash", "unknown"))
-        self._model = model.to(device)
+        self._model = model.eval().to(device, memory_format=torch.channels_last)
         classes = model.config.id2label.items()
         self._labels = [label for label, text in classes if text.lower() == "person"]
         check(self._labels, where, 'it has no class "person"', "use one that was trained on COCO")
@@ -60,16 +66,3 @@ class HuggingFaceDetector:
         )
         rows = torch.column_stack([found["boxes"], found["scores"]]).float().cpu().numpy()
         return rows[np.isin(found["labels"].cpu().numpy(), self._labels)]
-
-
-def _load(name: str) -> tuple[Any, Any]:
-    """Load the image processor and the model."""
-    import torch
-    import transformers
-
-    # Otherwise, transformers would accept pickled weights, and fetch compiled kernels.
-    model = transformers.AutoModelForObjectDetection.from_pretrained(
-        name, trust_remote_code=False, use_safetensors=True, use_kernels=False
-    )
-    processor = transformers.AutoImageProcessor.from_pretrained(name, trust_remote_code=False)
-    return processor, model.eval().to(memory_format=torch.channels_last)

@@ -210,13 +210,11 @@ def _find_switches(track: Tracklet, tracks: list[Tracklet]) -> list[int]:
     is_inner = np.minimum(time - time[0], time[-1] - time) >= _SWITCH_S
     slip, change = _sum_slip(track) * is_inner, np.zeros(len(time))
     is_after_gap = np.isinf(track.slip)
-    for t in np.flatnonzero(
-        is_inner & ((slip > _MAX_SLIP) | is_after_gap | _is_crowded(track, tracks))
-    ):
+    is_suspect = (slip > _MAX_SLIP) | is_after_gap | _is_crowded(track, tracks)
+    for t in np.flatnonzero(is_inner & is_suspect):
         start, stop = np.searchsorted(time, time[t] + np.array([-2, 2]) * _SWITCH_S)
-        change[t] = measure_colour_change(
-            track.colours[min(start, t - 1) : t], track.colours[t:stop]
-        )
+        before = track.colours[min(start, t - 1) : t]
+        change[t] = measure_colour_change(before, track.colours[t:stop])
     others = [other for other in tracks if _coexist(track, other)]
     twins = [o for o in others if compare_colours(o.look, track.look) < MAX_COLOUR_DIFFERENCE]
     is_switch = (change > MAX_COLOUR_DIFFERENCE) | ((slip > _MAX_SLIP) & _is_crowded(track, twins))

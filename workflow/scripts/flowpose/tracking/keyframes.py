@@ -6,7 +6,6 @@ sees them, the flow was right, and gives the joints in the frames between. If no
 on these frames, too.
 """
 
-from collections.abc import Container
 from dataclasses import replace
 from itertools import pairwise
 from typing import NamedTuple
@@ -57,11 +56,7 @@ class KeyframeTracker:
     """
 
     def __init__(
-        self,
-        tracker: Tracker,
-        rate: float,
-        transform: CropTransform,
-        used: Container[int],
+        self, tracker: Tracker, rate: float, transform: CropTransform, used: range
     ) -> None:
         self._tracker = tracker
         self._transform = transform
@@ -90,9 +85,8 @@ class KeyframeTracker:
         if between and self._keyframe:
             previous_frame, previous_people = self._keyframe
             for track_id in people.keys() & previous_people.keys():
-                observations = self._fill(
-                    [previous_frame, *frames], previous_people[track_id], people[track_id]
-                )
+                first, last = previous_people[track_id], people[track_id]
+                observations = self._fill([previous_frame, *frames], first, last)
                 for (_, people_between), observation in zip(between, observations, strict=True):
                     people_between[track_id] = observation
         self._keyframe = frames[-1], people

@@ -8,15 +8,8 @@ import numpy as np
 from jaxtyping import Bool, Float, UInt8
 
 from flowpose.arrays import RgbImage
-from flowpose.geometry.skeletons import (
-    FLOW_BONES,
-    HEAD,
-    HIPS,
-    SHOULDERS,
-)
-from flowpose.tracking.mediapipe_pose import (
-    LANDMARK_INPUT_PX,
-)
+from flowpose.geometry.skeletons import FLOW_BONES, HEAD, HIPS, SHOULDERS
+from flowpose.tracking.mediapipe_pose import LANDMARK_INPUT_PX
 
 # The sizes of its parts, in radii of the person's ROI.
 _MASK_LIMB_WIDTH_RADII = 0.14

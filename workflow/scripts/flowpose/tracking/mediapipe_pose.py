@@ -151,12 +151,8 @@ class MediaPipe:
             expected: The predicted landmarks, px, shape (33, 2). Of two results that disagree but
                 have similar scores, the one nearer to these is used. If None, the score decides.
         """
-        original, flipped = self.map(self._infer_flipped, [image, image], [False, True])
-        return _combine(original, flipped, expected)
-
-    def _infer_flipped(self, image: UInt8[np.ndarray, "256 256 3"], flip: bool) -> Landmarks:
-        """Run the network on an image or on its mirror image. The result is for the image."""
-        return _flip_back(self.infer(cv2.flip(image, 1))) if flip else self.infer(image)
+        original, flipped = self.map(self.infer, [image, cv2.flip(image, 1)])
+        return _combine(original, _flip_back(flipped), expected)
 
 
 class _Network:

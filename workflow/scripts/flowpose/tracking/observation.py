@@ -96,9 +96,8 @@ def is_on_body(
         return False
     # The network may also see one person in two orientations.
     has_same_hips = norm((pose - joints)[HIPS].mean(0)) < _BODY_RADIUS * size
-    if has_same_hips or any(
-        is_duplicate(pose, other, size) for other in (joints, joints[MIRRORED])
-    ):
+    has_same_joints = any(is_duplicate(pose, other, size) for other in (joints, joints[MIRRORED]))
+    if has_same_hips or has_same_joints:
         return True
     if MAX_COLOUR_DIFFERENCE < colour_difference < np.inf:
         return False

@@ -103,9 +103,8 @@ class PersonTrack(BoxTrack):
         if is_finite(flow).sum() >= _MIN_FLOW_JOINTS:
             shift = np.median(flow[is_finite(flow)], axis=0)
             weight = min(1, elapsed_s / min(self.age_s, _MEMORY_S))
-            self.motion += weight * (
-                float(measure_motion(flow / elapsed_s, self.box)) - self.motion
-            )
+            measured = float(measure_motion(flow / elapsed_s, self.box))
+            self.motion += weight * (measured - self.motion)
         self.predict(elapsed_s, shift)
         self.box, self.pose = clip_boxes(self.box, size), self.pose.shift(shift)
         decay = float(np.exp(-elapsed_s / _SHRINKING_S))

@@ -61,13 +61,6 @@ def measure_motion(
     return np.asarray(np.nanmean(speeds, axis=-1))
 
 
-def measure_keypoint_motion(
-    keypoints: Float[np.ndarray, "n K 2"], time: Values, boxes: Boxes
-) -> Values:
-    """Do what `measure_motion` does, for the keypoints (px) of one track at these times (s)."""
-    return measure_motion(_measure_velocity(keypoints, time), boxes)
-
-
 def measure_travel(
     steps: Float[np.ndarray, "steps K 2"], time: Values, boxes: Boxes, camera: CameraMotion
 ) -> Values:
@@ -93,11 +86,11 @@ def measure_travel(
     # The background's velocity at the start of a long gap does not hold for all of it.
     is_gap = elapsed_s > _MOTION_S + np.diff(camera.time).max()
     path = np.vstack([[0, 0], np.nan_to_num(own - background) * ~is_gap]).cumsum(0)
-    speed = norm(_measure_velocity(path[:, None], time))[:, 0] / box_size(boxes)
+    speed = norm(measure_velocity(path[:, None], time))[:, 0] / box_size(boxes)
     return np.where(speed > _MIN_TRAVEL, speed * MIN_MOTION / _MIN_TRAVEL, 0)
 
 
-def _measure_velocity(
+def measure_velocity(
     points: Float[np.ndarray, "n K 2"], time: Values
 ) -> Float[np.ndarray, "n K 2"]:
     """Measure the mean velocity of points (px) in the `_MOTION_S` after each time (s), px/s."""

@@ -25,10 +25,10 @@ from flowpose.tracking.prominence import (
     MAX_FB_ERROR,
     MIN_MOTION,
     CameraMotion,
-    measure_keypoint_motion,
     measure_motion,
     measure_prominence,
     measure_travel,
+    measure_velocity,
 )
 
 
@@ -53,11 +53,6 @@ class Track:
     def keypoints(self) -> Float[np.ndarray, "n 14 2"]:
         """The METRO_14 joints, px of the video."""
         return convert_joints(self.columns["joints_2d"], MEDIAPIPE_33, METRO_14)
-
-    def select_keypoints(self, frame: int) -> Float[np.ndarray, "14 2"] | None:
-        """Select the `keypoints` in the frame with this number. None if it does not have it."""
-        rows = self.columns["joints_2d"][self.frames == frame]
-        return convert_joints(rows[0], MEDIAPIPE_33, METRO_14) if len(rows) else None
 
     def overlaps(self, other: "Track") -> bool:
         """Tell whether two tracks can have a frame in common."""
@@ -86,7 +81,8 @@ class Track:
         motion = measure_motion(velocities, boxes)
         time = header.time[self.frames]
         # The flow may be that of somebody in front, and keypoints jitter. So both must move.
-        moves = np.minimum(motion, measure_keypoint_motion(keypoints, time, boxes)) > MIN_MOTION
+        keypoint_motion = measure_motion(measure_velocity(keypoints, time), boxes)
+        moves = np.minimum(motion, keypoint_motion) > MIN_MOTION
         displacements = flow[:-1, 0].astype(np.float32), np.diff(keypoints, axis=0)
         travel = np.min([measure_travel(d, time, boxes, camera) for d in displacements], axis=0)
         motion, moves = np.maximum(motion, travel), moves | (travel > 0)
@@ -113,13 +109,8 @@ class Track:
             name: np.concatenate([earlier.columns[name], rows])
             for name, rows in self.columns.items()
         }
-        return replace(
-            self,
-            start=earlier.start,
-            first=earlier.first,
-            frames=np.concatenate([earlier.frames, self.frames]),
-            columns=columns,
-        )
+        frames = np.concatenate([earlier.frames, self.frames])
+        return Track(earlier.start, earlier.first, frames, columns)
 
 
 def drop_doubles(tracks: dict[int, Track]) -> dict[int, Track]:
@@ -132,9 +123,8 @@ def drop_doubles(tracks: dict[int, Track]) -> dict[int, Track]:
             if len(rows):
                 colours = track.columns["colours"][rows], other.columns["colours"][other_rows]
                 keypoints = track.keypoints[rows], other.keypoints[other_rows]
-                is_own[rows] &= ~np.array(
-                    [*map(is_on_body, *keypoints, map(compare_colours, *colours))]
-                )
+                is_duplicate = list(map(is_on_body, *keypoints, map(compare_colours, *colours)))
+                is_own[rows[is_duplicate]] = False
         kept[track_id] = track if is_own.all() else track.select_rows(is_own)
     return kept
 
@@ -152,8 +142,17 @@ class _Recording:
         self._columns: dict[str, bytearray] = defaultdict(bytearray)
         self._shapes: dict[str, tuple[int, ...]] = {}
 
-    def append(self, frame: VideoFrame, **rows: np.ndarray) -> None:
+    def append(self, frame: VideoFrame, person: Observation, transform: CropTransform) -> None:
         """Add a row to each of these columns, and measure the flow at the keypoints."""
+        rows = {
+            "joints_2d": transform.to_video(person.joints_2d),
+            "boxes": transform.to_video(person.box.reshape(2, 2)).ravel(),
+            "joints_3d": person.joints_3d,
+            "confidence": person.confidence,
+            "colours": person.colours,
+            "scores": np.array(person.score),
+            "is_detected": np.array(person.is_detected),
+        }
         self.frames.append(frame.number)
         for name, row in rows.items():
             self._columns[name] += row.astype(np.float32).tobytes()
@@ -204,7 +203,7 @@ class Recorder:
         for track_id in list(self._followed_ids):
             recording = self._recordings[track_id]
             if track_id in people:
-                self._add_person(frame, recording, people[track_id])
+                recording.append(frame, people[track_id], self._transform)
             elif recording.joint_tracker.is_active:
                 # The flow bridges short gaps.
                 keypoints, confidence = np.full((len(METRO_14), 2), np.nan), np.zeros(len(METRO_14))
@@ -219,17 +218,6 @@ class Recorder:
             for i, recording in self._recordings.items()
             if recording.frames
         }
+        # Free the buffers and the images of the recordings.
+        self._recordings.clear()
         return {i: track for i, track in tracks.items() if len(track.frames)}
-
-    def _add_person(self, frame: VideoFrame, recording: _Recording, person: Observation) -> None:
-        """Record a person in a used frame."""
-        recording.append(
-            frame,
-            joints_2d=self._transform.to_video(person.joints_2d),
-            boxes=self._transform.to_video(person.box.reshape(2, 2)).ravel(),
-            joints_3d=person.joints_3d,
-            confidence=person.confidence,
-            colours=person.colours,
-            scores=np.array(person.score),
-            is_detected=np.array(person.is_detected),
-        )

@@ -8,11 +8,7 @@ from jaxtyping import Float, UInt8
 
 from flowpose.arrays import RgbImage
 from flowpose.geometry.frames import warp_affine
-from flowpose.geometry.skeletons import (
-    MEDIAPIPE_33,
-    METRO_14,
-    convert_joints,
-)
+from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
 from flowpose.tracking.boxes import BoundingBox, box_centre, box_size, enclose
 from flowpose.tracking.colours import sample_colours
 from flowpose.tracking.masks import draw_person, is_unmasked, paint_over

@@ -13,7 +13,7 @@ from flowpose.arrays import RgbImage, VideoTimes
 from flowpose.flow.sparse.background import BackgroundTracker
 from flowpose.flow.sparse.lucas_kanade import build_image_pyramid
 from flowpose.flow.sparse.measurement import update_background
-from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, frame_rate
+from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
 from flowpose.io.video.black_bars import BlackBarDetector
 from flowpose.io.video.decoding import open_video
@@ -84,23 +84,32 @@ def track_shot(
         rate = float(f"{frame_rate(header.time[tracked]):.3g}")
         source.skip_to(used.start)
         tracker = KeyframeTracker(Tracker(networks, rate, detector), rate, transform, used)
-        with_people = _track(source.read_images(tracked), tracker)
-        tracks, background, bars = _record(with_people, header.video, transform, used, iter(ticks))
+        recorder = Recorder(transform, used)
+        background_tracker = BackgroundTracker(header.video.size)
+        bars = BlackBarDetector(header.video.size)
+        progress_bar = iter(ticks)
+        for frame, poses in _track(source.read_images(tracked), tracker):
+            recorder.add(frame, poses)
+            if frame.number in used:
+                next(progress_bar, None)
+                bars.add(frame.image)
+                joints = [transform.to_video(pose.main_joints) for pose in poses.values()]
+                update_background(background_tracker, frame.pyramid, joints)
 
+    background = background_tracker.result()
     camera = CameraMotion(header.time[used], background.homography)
     backward = BackwardTracker(video, fps, networks, header, transform, tracked, rate, used, camera)
-    tracks = backward.extend_tracks(tracks)
+    tracks = backward.extend_tracks(recorder.finish())
     # A pose needs two frames.
     tracklets = [t.to_tracklet(i, header, camera) for i, t in tracks.items() if len(t.frames) > 1]
     searched_s = float(np.ptp(header.time[used]))
     people = select_people(tracklets, searched_s)
+    video_info = replace(bars.describe(header.video), filenames=())
     return People(
         **_join_rows(people, tracks),
         source=str(video),
         skeleton=MEDIAPIPE_33,
-        header=replace(
-            header.select(used), video=replace(bars.describe(header.video), filenames=())
-        ),
+        header=replace(header.select(used), video=video_info),
         searched=used,
         background=background,
         estimator=networks.name,
@@ -160,26 +169,6 @@ def _track(
     frames = (VideoFrame(n, image, build_image_pyramid(image)) for n, image in images)
     yield from chain.from_iterable(prefetch_map(tracker.add, frames, 1, _PREFETCH_FRAMES))
     yield from tracker.flush()
-
-
-def _record(
-    frames: Iterable[TrackedFrame],
-    video: VideoInfo,
-    transform: CropTransform,
-    used: range,
-    ticks: Iterator[object],
-) -> tuple[dict[int, Track], BackgroundFlow, BlackBarDetector]:
-    """Collect the tracks, the background's flow, and the black bars."""
-    recorder, background = Recorder(transform, used), BackgroundTracker(video.size)
-    bars = BlackBarDetector(video.size)
-    for frame, people in frames:
-        recorder.add(frame, people)
-        if frame.number in used:
-            next(ticks, None)
-            bars.add(frame.image)
-            joints = [transform.to_video(person.main_joints) for person in people.values()]
-            update_background(background, frame.pyramid, joints)
-    return recorder.finish(), background.result(), bars
 
 
 def _join_rows(people: list[Identity], tracks: dict[int, Track]) -> dict[str, Any]:

@@ -224,11 +224,8 @@ class Tracker:
         pairs = product(tracks, filter(None, map(self._observe_expected, tracks.values())))
         rated = [(tracks[i].rate(pose), i, pose) for i, pose in pairs]
         for rating, i, pose in sorted(rated, key=lambda item: -item[0]):
-            if (
-                rating > -np.inf
-                and i not in self._search.people
-                and not self._search.is_taken(pose, tracks[i])
-            ):
+            is_candidate = rating > -np.inf and i not in self._search.people
+            if is_candidate and not self._search.is_taken(pose, tracks[i]):
                 self._search.people[i] = pose
         for i, track in tracks.items():
             if best := self._try_again(track, self._search.people.pop(i, None)):
