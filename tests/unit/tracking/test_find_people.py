@@ -87,7 +87,7 @@ class NeedsAFace(FakeMediaPipe):
 def test_somebody_who_is_found_late_is_tracked_backward(video, monkeypatch, rate, codec):
     """They enter in frame 45, and show their face from frame 100 on."""
     monkeypatch.setattr(frame_search, "_CENTRAL_ROI", (9, 10))
-    monkeypatch.setattr(backward, "_MAX_PART_S", 0.5)
+    monkeypatch.setattr(backward, "_MAX_CHUNK_S", 0.5)
     walk = [None] * 45 + [(n, 110, 255 if n >= 100 else 235) for n in range(45, 130)]
     options = {"options": {"qp": "1", "g": "12"}} if codec == "libx264" else {}
     path = video(walk, codec=codec, fps=30, **options)

@@ -20,7 +20,7 @@ from flowpose.tracking.keyframes import KeyframeTracker, TrackedFrame, VideoFram
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.tracking.observation import Observation, is_on_body
 from flowpose.tracking.prominence import CameraMotion
-from flowpose.tracking.recorder import Recorder, Track, drop_doubles
+from flowpose.tracking.recorder import Recorder, Track, drop_duplicates
 from flowpose.tracking.selection import find_doubt, is_brief, is_spectator, rank_people
 from flowpose.tracking.tracker import Tracker
 from flowpose.types.flow import TRACK_STEPS
@@ -30,7 +30,7 @@ _MAX_TRACKS = 16
 # and by no more than this time.
 _MAX_BACKWARD_S = 10
 # A video can be decoded only forward. So it is read in parts of at most this size and duration.
-_MAX_PART_BYTES, _MAX_PART_S = 150e6, 2
+_MAX_CHUNK_BYTES, _MAX_CHUNK_S = 150e6, 2
 
 
 @dataclass(frozen=True)
@@ -64,10 +64,10 @@ class BackwardTracker:
         ranked = rank_people([Identity([tracklet]) for tracklet in tracklets], searched_s)
         people = {person.tracklets[0].track_id: person for person in ranked}
         sure = [i for i, person in people.items() if not find_doubt(person, searched_s)]
-        performers = [i for i, person in people.items() if not is_spectator(person, ranked[0])]
-        for i in performers[:_MAX_TRACKS]:
+        subjects = [i for i, person in people.items() if not is_spectator(person, ranked[0])]
+        for i in subjects[:_MAX_TRACKS]:
             has_ended = tracks[i].frames[-1] < self.used[-1]
-            if has_ended and is_brief(people[i], searched_s) and i != performers[0]:
+            if has_ended and is_brief(people[i], searched_s) and i != subjects[0]:
                 continue
             # An unsure track must not stop a sure one.
             others = [tracks[k] for k in (sure if i in sure else people)]
@@ -75,7 +75,7 @@ class BackwardTracker:
             if any(number in self.used for number in observations):
                 tracks[i] = tracks[i].prepend(self._record(observations))
         # Each was extended without regard to the smaller people.
-        return drop_doubles({i: tracks[i] for i in people})
+        return drop_duplicates({i: tracks[i] for i in people})
 
     def _observe_earlier(self, track: Track, others: list[Track]) -> dict[int, Observation]:
         """Find a track's person in earlier frames, until they are lost or in another track."""
@@ -100,9 +100,9 @@ class BackwardTracker:
         backward = self.tracked[self.tracked.index(track.start) :: -1]
         backward = backward[: round(_MAX_BACKWARD_S * self.rate)]
         image_bytes = 3 * np.prod(self.header.video.size)
-        n = max(2, int(min(_MAX_PART_BYTES / image_bytes, _MAX_PART_S * self.rate)))
-        parts = (backward[start : start + n] for start in range(0, len(backward), n))
-        frames = chain.from_iterable(reversed(list(self._read(part[::-1]))) for part in parts)
+        n = max(2, int(min(_MAX_CHUNK_BYTES / image_bytes, _MAX_CHUNK_S * self.rate)))
+        chunks = (backward[start : start + n] for start in range(0, len(backward), n))
+        frames = chain.from_iterable(reversed(list(self._read(chunk[::-1]))) for chunk in chunks)
         # The track's own first frame comes first. The flow leads from there to the one before.
         tracker.add(next(frames))
         for frame in frames:

@@ -48,11 +48,11 @@ def sample_colours(image: RgbImage, joints: Float[np.ndarray, "14 2"]) -> Colour
 
 def summarise_colours(colours: Float[np.ndarray, "n 4 3"]) -> Colours:
     """Return the median colour of each part that was often in the image."""
-    look = np.full(colours.shape[1:], np.nan)
+    appearance = np.full(colours.shape[1:], np.nan)
     for part, is_seen in enumerate(np.isfinite(colours[..., 0]).T):
         if is_seen.mean() >= _MIN_SEEN_FRACTION:
-            look[part] = np.median(colours[is_seen, part], axis=0)
-    return look
+            appearance[part] = np.median(colours[is_seen, part], axis=0)
+    return appearance
 
 
 def compare_colours(first: Colours, second: Colours) -> float:
@@ -68,8 +68,8 @@ def measure_colour_change(
 
     Those of a dancer scatter widely, as she turns and her pose misses thin limbs.
     """
-    looks = summarise_colours(before), summarise_colours(after)
-    if (change := compare_colours(*looks)) == np.inf:
+    first, second = summarise_colours(before), summarise_colours(after)
+    if (change := compare_colours(first, second)) == np.inf:
         return 0.0
-    scatter = np.nanmedian(norm(before - looks[0])) + np.nanmedian(norm(after - looks[1]))
+    scatter = np.nanmedian(norm(before - first)) + np.nanmedian(norm(after - second))
     return change - float(scatter)

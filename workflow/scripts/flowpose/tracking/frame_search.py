@@ -41,13 +41,13 @@ class FrameSearch:
         """Make a search that knows only the sure poses, so that the others can hide nobody."""
         return replace(self, people={i: pose for i, pose in self.people.items() if pose.is_sure})
 
-    def is_taken(self, pose: Observation, track: PersonTrack | None = None) -> bool:
+    def is_known(self, pose: Observation, track: PersonTrack | None = None) -> bool:
         """Tell whether a pose lies on somebody who has been found.
 
         Args:
             track: If the pose fits it well, its person may be in front.
         """
-        fits = track is not None and track.rate(pose) >= GOOD_FIT
+        fits = track is not None and track.rate_pose(pose) >= GOOD_FIT
         for other in self.people.values():
             difference = compare_colours(pose.colours, other.colours) if fits else 0.0
             if is_on_body(pose.main_joints, other.main_joints, difference):
@@ -74,15 +74,15 @@ class FrameSearch:
         """Find the pose of one of MediaPipe's detections; None if it is false or a known person."""
         if any(other.has_roi(roi) for other in self.people.values()):
             return None
-        for least in _SCORE_STEPS:
+        for min_score in _SCORE_STEPS:
             occluders = self.list_occluders(enclose_roi(roi))
-            pose = self._observe(roi, occluders, flip_test=least == _SCORE_STEPS[-1])
-            if pose is None or pose.score < least:
+            pose = self._observe(roi, occluders, flip_test=min_score == _SCORE_STEPS[-1])
+            if pose is None or pose.score < min_score:
                 return None
             roi = pose.roi
         return pose
 
-    def guess_middle(self) -> Observation | None:
+    def search_centre(self) -> Observation | None:
         """Look for somebody who fills the image, unless anybody has been found.
 
         The network would also stretch a smaller person until they fill it.
@@ -102,11 +102,11 @@ class FrameSearch:
         if best is None or best.score < _SCORE_STEPS[1]:
             return None
         pose = self._observe(best.roi, [], flip_test=True)
-        is_found = pose and pose.score >= TRACK_SCORE and fit(pose) > _EXPLAINING_FIT
-        return pose if is_found else None
+        is_verified = pose and pose.score >= TRACK_SCORE and fit(pose) > _EXPLAINING_FIT
+        return pose if is_verified else None
 
     def _observe(
         self, roi: Roi, occluders: list[Observation], *, flip_test: bool = False
     ) -> Observation | None:
         pose = observe_person(self.networks, self.image, roi, occluders, flip_test=flip_test)
-        return pose if pose and not self.is_taken(pose) else None
+        return pose if pose and not self.is_known(pose) else None

@@ -97,7 +97,7 @@ def rank_tracks(people: People, header: FramesHeader, camera: CameraMotion | Non
         camera: The motion of the background in these frames. Without it, only the motion of the
             limbs counts.
     """
-    parts = []
+    ranked_shots = []
     for rows, searched_s in split_shots(people, header):
         shot = people.select_rows(rows)
         tracks = {int(n): shot.select_rows(shot.numbers == n) for n in np.unique(shot.numbers)}
@@ -105,8 +105,8 @@ def rank_tracks(people: People, header: FramesHeader, camera: CameraMotion | Non
         ranked = rank_people(found, searched_s)
         places = {person.tracklets[0].track_id: n for n, person in enumerate(ranked, 1)}
         numbers = np.array([places[label] for label in shot.numbers.tolist()])
-        parts.append(replace(shot, numbers=numbers, **describe_people(ranked, searched_s)))
-    return replace(people, **number_across_shots(parts))
+        ranked_shots.append(replace(shot, numbers=numbers, **describe_people(ranked, searched_s)))
+    return replace(people, **number_across_shots(ranked_shots))
 
 
 def _associate(shot: People, ids: list[str]) -> list[Indices]:

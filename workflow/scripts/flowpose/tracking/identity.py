@@ -104,7 +104,7 @@ class Tracklet:
         return float(np.minimum(np.diff(self.time), self.max_interval_s).sum())
 
     @cached_property
-    def look(self) -> Colours:
+    def appearance(self) -> Colours:
         """The usual colours."""
         return summarise_colours(self.colours)
 
@@ -171,7 +171,7 @@ def identify_people(tracks: list[Tracklet]) -> list[Identity]:
     Returns:
         The people in the order of their first frames. The frames around a change belong to nobody.
     """
-    tracks = [_hand_over(track, tracks) for track in tracks]
+    tracks = [_trim_overlap(track, tracks) for track in tracks]
     pieces = [
         track.select_frames(slice(start, stop))
         for track in tracks
@@ -188,23 +188,23 @@ def identify_people(tracks: list[Tracklet]) -> list[Identity]:
     return people
 
 
-def _hand_over(track: Tracklet, tracks: list[Tracklet]) -> Tracklet:
+def _trim_overlap(track: Tracklet, tracks: list[Tracklet]) -> Tracklet:
     """Drop the last frames of a track, if its person has already got a new one.
 
     That happens where somebody comes out from behind a thing, to which the old track still clings.
     """
     start, end = track.time[[0, -1]]
-    for other in tracks if np.isfinite(track.look).any() else ():
+    for other in tracks if np.isfinite(track.appearance).any() else ():
         if max(start, end - _SWITCH_S) < other.time[0] <= end < other.time[-1]:
             before = track.select_frames(slice(np.searchsorted(track.time, other.time[0])))
-            if _compare([before], other) < MAX_COLOUR_DIFFERENCE and len(before.rows) > 1:
+            if _link_cost([before], other) < MAX_COLOUR_DIFFERENCE and len(before.rows) > 1:
                 return before
     return track
 
 
 def _find_switches(track: Tracklet, tracks: list[Tracklet]) -> list[int]:
     """Return the frames at which a track may go over to somebody else."""
-    if np.isnan(track.look).all():
+    if np.isnan(track.appearance).all():
         return []
     time = track.time
     is_inner = np.minimum(time - time[0], time[-1] - time) >= _SWITCH_S
@@ -216,8 +216,10 @@ def _find_switches(track: Tracklet, tracks: list[Tracklet]) -> list[int]:
         before = track.colours[min(start, t - 1) : t]
         change[t] = measure_colour_change(before, track.colours[t:stop])
     others = [other for other in tracks if _coexist(track, other)]
-    twins = [o for o in others if compare_colours(o.look, track.look) < MAX_COLOUR_DIFFERENCE]
-    is_switch = (change > MAX_COLOUR_DIFFERENCE) | ((slip > _MAX_SLIP) & _is_crowded(track, twins))
+    own = track.appearance
+    similar = [t for t in others if compare_colours(t.appearance, own) < MAX_COLOUR_DIFFERENCE]
+    has_slid = (slip > _MAX_SLIP) & _is_crowded(track, similar)
+    is_switch = (change > MAX_COLOUR_DIFFERENCE) | has_slid
     return [(run.start + run.stop) // 2 for run in find_runs(is_switch)]
 
 
@@ -265,8 +267,8 @@ def _link_tracklets(tracklets: list[Tracklet]) -> list[list[Tracklet]]:
         costs = {
             n: cost
             for n in recent
-            if (cost := _compare(people[n], tracklet)) < MAX_COLOUR_DIFFERENCE
-            and all(cost <= _compare(people[n], rival) for rival in rivals)
+            if (cost := _link_cost(people[n], tracklet)) < MAX_COLOUR_DIFFERENCE
+            and all(cost <= _link_cost(people[n], rival) for rival in rivals)
         }
         limit = min(costs.values(), default=0) + _COLOUR_MARGIN
         seen_s = {n: sum(t.duration for t in people[n]) for n in costs if costs[n] < limit}
@@ -282,7 +284,7 @@ def _link_tracklets(tracklets: list[Tracklet]) -> list[list[Tracklet]]:
     return people
 
 
-def _compare(person: list[Tracklet], later: Tracklet) -> float:
+def _link_cost(person: list[Tracklet], later: Tracklet) -> float:
     """Rate how badly a tracklet continues a person, as a colour difference; inf if it cannot."""
     if later.tool_id and any(piece.tool_id for piece in person):
         return np.inf
@@ -290,8 +292,9 @@ def _compare(person: list[Tracklet], later: Tracklet) -> float:
     gap_s, distance = _measure_gap(last, later)
     if gap_s <= 0 or distance > _NEAR + _MAX_SPEED_SIZES_PER_S * gap_s:
         return np.inf
-    if np.isfinite(later.look).any():
-        return min(compare_colours(piece.look, later.look) for piece in person[-_MAX_REMEMBERED:])
+    if np.isfinite(later.appearance).any():
+        recent = person[-_MAX_REMEMBERED:]
+        return min(compare_colours(piece.appearance, later.appearance) for piece in recent)
     # The frames next to a gap often show only a part of the person.
     first = np.searchsorted(last.time, last.time[-1] - _SWITCH_S, "right")
     end = last.select_frames(slice(first, None))
@@ -306,8 +309,8 @@ def _compare(person: list[Tracklet], later: Tracklet) -> float:
 
 def _measure_speed(tracklet: Tracklet) -> float:
     """Measure the mean speed in the image from the first frame to the last, in sizes/s."""
-    way = norm(tracklet.centre[-1] - tracklet.centre[0]) / tracklet.size.max()
-    return float(way / tracklet.duration) if tracklet.duration else _MAX_SPEED_SIZES_PER_S
+    distance = norm(tracklet.centre[-1] - tracklet.centre[0]) / tracklet.size.max()
+    return float(distance / tracklet.duration) if tracklet.duration else _MAX_SPEED_SIZES_PER_S
 
 
 def _ends_near(earlier: Tracklet, later: Tracklet) -> bool:

@@ -86,18 +86,18 @@ class KeyframeTracker:
             previous_frame, previous_people = self._keyframe
             for track_id in people.keys() & previous_people.keys():
                 first, last = previous_people[track_id], people[track_id]
-                observations = self._fill([previous_frame, *frames], first, last)
+                observations = self._fill_between([previous_frame, *frames], first, last)
                 for (_, people_between), observation in zip(between, observations, strict=True):
                     people_between[track_id] = observation
         self._keyframe = frames[-1], people
         return [*between, self._keyframe]
 
-    def _fill(
+    def _fill_between(
         self, frames: list[VideoFrame], first: Observation, last: Observation
     ) -> list[Observation]:
         """Find a person in the frames between the first and the last one."""
-        carried = self._carry(frames, first)
-        drift = last.joints_2d - carried[-1]
+        tracked = self._track(frames, first)
+        drift = last.joints_2d - tracked[-1]
         drift_radii = norm(drift) / last.radius
         # At a hidden joint, the flow is that of something else.
         is_visible = _IS_LIMB & (np.minimum(first.confidence, last.confidence) >= MIN_VISIBILITY)
@@ -112,7 +112,7 @@ class KeyframeTracker:
             fraction = t / (len(frames) - 1)
             observation = _interpolate(first, last, fraction)
             # The drift is spread evenly. Joints that the flow has lost move in a straight line.
-            joints_2d = np.where(follows_flow, carried[t] + fraction * drift, observation.joints_2d)
+            joints_2d = np.where(follows_flow, tracked[t] + fraction * drift, observation.joints_2d)
             main_joints = convert_joints(joints_2d, MEDIAPIPE_33, METRO_14)
             observation = replace(observation, joints_2d=joints_2d, main_joints=main_joints)
             if has_failed and frame.number in self._used:
@@ -121,7 +121,7 @@ class KeyframeTracker:
             observations.append(observation)
         return observations
 
-    def _carry(self, frames: list[VideoFrame], person: Observation) -> Float[np.ndarray, "n 33 2"]:
+    def _track(self, frames: list[VideoFrame], person: Observation) -> Float[np.ndarray, "n 33 2"]:
         """Follow a person's joints from the first frame through all, px; NaN once they are lost."""
         positions = [self._transform.to_video(person.joints_2d)]
         size = float(np.ptp(positions[0], axis=0).max())

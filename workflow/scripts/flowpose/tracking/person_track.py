@@ -112,7 +112,7 @@ class PersonTrack(BoxTrack):
         prominence = float(measure_prominence(self.box, self.motion, size))
         self.prominence = max(prominence, decay * self.prominence)
 
-    def rate(self, pose: Observation) -> float:
+    def rate_pose(self, pose: Observation) -> float:
         """Rate how likely a pose is this person's; -inf if it cannot be."""
         if self.is_hidden and not self._is_confirmed_by(pose):
             return -np.inf
@@ -120,18 +120,18 @@ class PersonTrack(BoxTrack):
         difference = np.nan_to_num(compare_colours(pose.colours, self._colours), posinf=0)
         # The network is also doubtful of a pillar behind which the person has gone.
         is_visible = not self.lost_s or (self.is_seen and difference < MAX_COLOUR_DIFFERENCE)
-        least = MIN_DETECTED_FIT if self.is_detected and is_visible else MIN_FIT
+        min_fit = MIN_DETECTED_FIT if self.is_detected and is_visible else MIN_FIT
         fit -= 0 if self.is_seen else _LOST_PENALTY
-        if fit < least or not (pose.is_confident or is_visible):
+        if fit < min_fit or not (pose.is_confident or is_visible):
             return -np.inf
         return float(fit - _COLOUR_WEIGHT * difference / MAX_COLOUR_DIFFERENCE)
 
-    def take(self, pose: Observation, *, is_occluded: bool) -> None:
+    def update_pose(self, pose: Observation, *, is_occluded: bool) -> None:
         """Take the pose of the present frame. If it is confident, it corrects the box."""
         # Hidden joints jitter, like the legs of a close-up. That is no motion.
         distances = norm(pose.joints_2d - self._estimated.joints_2d)[BODY_JOINTS]
-        way = np.average(distances, weights=pose.confidence[BODY_JOINTS] + 1e-6) / pose.radius
-        self.is_slow = pose.is_confident and bool(way < _SLOW_SPEED_RADII_PER_S * self.pose_age_s)
+        moved = np.average(distances, weights=pose.confidence[BODY_JOINTS] + 1e-6) / pose.radius
+        self.is_slow = pose.is_confident and bool(moved < _SLOW_SPEED_RADII_PER_S * self.pose_age_s)
         if pose.is_confident and (not self.is_detected or measure_fit(pose, self.box) >= MIN_FIT):
             self.correct(self._blend(self.box, pose.box, _BOX_TIME_CONSTANT_S))
         if pose.is_confident and not is_occluded:
@@ -145,22 +145,22 @@ class PersonTrack(BoxTrack):
 
     def replace_pose(self, pose: Observation) -> None:
         """Take a better pose for the present frame, and start again from its box."""
-        self.take(pose, is_occluded=False)
+        self.update_pose(pose, is_occluded=False)
         self.correct(pose.box)
 
-    def rest(self) -> None:
+    def reuse_pose(self) -> None:
         """Let the latest pose count for the present frame, too."""
         if self.pose.is_confident:
             self.correct(self.box)
         if self._is_confirmed_by(self.pose):
             self._unconfirmed_s = 0.0
 
-    def take_detection(self, box: BoundingBox) -> None:
+    def update_detection(self, box: BoundingBox) -> None:
         """Take the box of a user's detector. It shows that this is a person, whatever the score."""
         self.correct(box)
         self._unconfirmed_s = self._detection_age_s = 0.0
 
-    def report(self) -> Observation:
+    def to_observation(self) -> Observation:
         """Give the present pose, in a box that has both the pose and the track's own box."""
         boxes = np.array([self.box, self.pose.box])
         box = np.concatenate([boxes.min(0)[:2], boxes.max(0)[2:]])

@@ -113,7 +113,7 @@ class Track:
         return Track(earlier.start, earlier.first, frames, columns)
 
 
-def drop_doubles(tracks: dict[int, Track]) -> dict[int, Track]:
+def drop_duplicates(tracks: dict[int, Track]) -> dict[int, Track]:
     """Drop the frames in which a track lies on the person of one that is listed before it."""
     kept: dict[int, Track] = {}
     for track_id, track in tracks.items():

@@ -47,7 +47,7 @@ _RADIUS_PER_SIZE = 0.55
 # A joint's confidence falls in proportion if its heatmap's peak is below this.
 _CLEAR_PEAK = 0.65
 # The confidence of a doubtful pose is multiplied by this.
-_DOUBTFUL_CONFIDENCE = 0.2
+_LOW_SCORE_FACTOR = 0.2
 
 
 class _RoiCrop:
@@ -88,9 +88,9 @@ def list_rois(box: BoundingBox, *, may_lack_legs: bool = False) -> list[Roi]:
     """
     centre, radius = box_centre(box), _RADIUS_PER_SIZE * box_size(box)
     directions = np.array([(0, -1), (0, 1), (1, 0), (-1, 0)])
-    upright, *turned = (np.array([centre, centre + radius * up]) for up in directions)
+    upright, *rotated = (np.array([centre, centre + radius * up]) for up in directions)
     half_body = np.array([[centre[0], box[3]], upright[1]])
-    return [upright, half_body, *turned] if may_lack_legs else [upright, *turned]
+    return [upright, half_body, *rotated] if may_lack_legs else [upright, *rotated]
 
 
 def enclose_roi(roi: Roi) -> BoundingBox:
@@ -165,7 +165,7 @@ def _make_observation(
     return Observation(
         joints_2d=joints_2d,
         joints_3d=joints_3d,
-        confidence=confidence * (1 if score >= MIN_SCORE else _DOUBTFUL_CONFIDENCE),
+        confidence=confidence * (1 if score >= MIN_SCORE else _LOW_SCORE_FACTOR),
         roi=new_roi,
         main_joints=main_joints,
         box=enclose(main_joints, size),

@@ -59,7 +59,7 @@ def describe_people(people: list[Identity], searched_s: float) -> dict[str, Any]
     }
 
 
-def number_across_shots(parts: list[People]) -> dict[str, Any]:
+def number_across_shots(shots: list[People]) -> dict[str, Any]:
     """Number the people of all shots together: the sure ones first, and then by their prominence.
 
     Args:
@@ -70,20 +70,20 @@ def number_across_shots(parts: list[People]) -> dict[str, Any]:
         the new numbers.
     """
     ranked = sorted(
-        (n in part.doubts, -prominence, shot, n)
-        for shot, part in enumerate(parts)
-        for n, prominence in enumerate(part.prominence, 1)
+        (n in people.doubts, -prominence, shot, n)
+        for shot, people in enumerate(shots)
+        for n, prominence in enumerate(people.prominence, 1)
     )
     numbers = {(shot, n): number for number, (*_, shot, n) in enumerate(ranked, 1)}
 
     def renumber(name: str) -> tuple[int, ...]:
-        return tuple(numbers[s, n] for s, part in enumerate(parts) for n in getattr(part, name))
+        return tuple(numbers[s, n] for s, people in enumerate(shots) for n in getattr(people, name))
 
-    doubts = [doubt for part in parts for doubt in part.doubts.values()]
+    doubts = [doubt for people in shots for doubt in people.doubts.values()]
     return {
         "numbers": np.array(renumber("numbers"), int),
         "doubts": dict(zip(renumber("doubts"), doubts, strict=True)),
-        "prominence": tuple(parts[shot].prominence[n - 1] for shot, n in numbers),
+        "prominence": tuple(shots[shot].prominence[n - 1] for shot, n in numbers),
         **{name: renumber(name) for name in ("ending_at_crossing", "spectators", "motionless")},
     }
 
@@ -111,9 +111,9 @@ def rank_people(people: list[Identity], searched_s: float) -> list[Identity]:
 
 def find_doubt(person: Identity, searched_s: float) -> str:
     """Say why a track is unsure, in a clause. For a sure one, this is empty."""
-    least = TRACK_SCORE if person.is_detected else SURE_SCORE
-    if person.score < least:
-        return f"its score is below {least}"
+    min_score = TRACK_SCORE if person.is_detected else SURE_SCORE
+    if person.score < min_score:
+        return f"its score is below {min_score}"
     if is_brief(person, searched_s):
         return "it is seen only briefly"
     return ""
@@ -122,8 +122,8 @@ def find_doubt(person: Identity, searched_s: float) -> str:
 def is_brief(person: Identity, searched_s: float) -> bool:
     """Tell whether somebody is seen as briefly as most false positives."""
     seen_s = sum(track.seen_s for track in person.tracklets)
-    least_s = _MIN_TRACK_S if person.score >= SURE_SCORE else _MIN_UNSURE_TRACK_S
-    return seen_s < min(least_s, _MIN_TRACK_FRACTION * searched_s)
+    min_s = _MIN_TRACK_S if person.score >= SURE_SCORE else _MIN_UNSURE_TRACK_S
+    return seen_s < min(min_s, _MIN_TRACK_FRACTION * searched_s)
 
 
 def is_spectator(person: Identity, main: Identity) -> bool:

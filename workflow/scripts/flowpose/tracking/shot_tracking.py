@@ -118,7 +118,7 @@ def track_shot(
 
 
 def join_tracks(
-    parts: list[People], header: FramesHeader, used: range, estimator: str, source: str
+    shots: list[People], header: FramesHeader, used: range, estimator: str, source: str
 ) -> People:
     """Join the results of `track_shot`, and number all people as `rank_people` does in a shot.
 
@@ -132,25 +132,25 @@ def join_tracks(
     def join(empty: dict[str, Any], items: list[Any]) -> dict[str, Any]:
         return {k: np.concatenate([empty[k], *(getattr(x, k) for x in items)]) for k in empty}
 
-    if len(parts) == 1:
-        header = replace(header, video=replace(header.video, bars=parts[0].header.video.bars))
+    if len(shots) == 1:
+        header = replace(header, video=replace(header.video, bars=shots[0].header.video.bars))
     no_background = vars(BackgroundTracker(header.video.size).result())
-    columns = join(_EMPTY_COLUMNS | {"frames": np.empty(0, int)}, parts)
+    columns = join(_EMPTY_COLUMNS | {"frames": np.empty(0, int)}, shots)
     # The confidences are not rounded, because a confidence of 0 would mean that there is no joint.
     columns["joints_2d"] = round_joints(columns["joints_2d"], "px")
     columns["joints_3d"] = round_joints(columns["joints_3d"], "m")
     return People(
         **columns,
-        **number_across_shots(parts),
+        **number_across_shots(shots),
         source=source,
         skeleton=MEDIAPIPE_33,
         axes="crop",
         needs_checks=False,
         header=header,
         searched=used,
-        background=BackgroundFlow(**join(no_background, [part.background for part in parts])),
+        background=BackgroundFlow(**join(no_background, [shot.background for shot in shots])),
         estimator=estimator,
-        shots=tuple(Shot(part.searched, part.header.video.bars) for part in parts),
+        shots=tuple(Shot(shot.searched, shot.header.video.bars) for shot in shots),
     )
 
 

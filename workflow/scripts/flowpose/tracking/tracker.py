@@ -45,7 +45,7 @@ from flowpose.tracking.roi_crop import enclose_roi, list_rois, observe_person
 # The interval of a user's detector.
 _DETECTION_INTERVAL_S = 0.5
 # A performer whom the detector misses is sought at this interval.
-_GUESS_INTERVAL_S = 0.3
+_FALLBACK_INTERVAL_S = 0.3
 # That stops if more than this fraction of the sure people move.
 _MAX_MOVING_FRACTION = 0.45
 # Somebody who is hidden is sought at this interval.
@@ -55,9 +55,9 @@ _SAME_PERSON_IOU = 0.4
 # A detection replaces a pose if its score is higher by this much.
 _MIN_SCORE_GAIN = 0.05
 # A spectator's pose is estimated again if their joints have moved by this fraction of their size.
-_SPECTATOR_WAY = 0.03
+_SPECTATOR_DISPLACEMENT = 0.03
 # Others who hardly move keep their pose for less than this time.
-_RESTING_S = 0.095
+_REUSE_POSE_S = 0.095
 # Small people get no further tracks if there are this many sure spectators, or sure tracks.
 _MAX_SPECTATORS = 3
 _MAX_TRACKS = 16
@@ -117,28 +117,28 @@ class Tracker:
         sure = {i: track for i, track in sought.items() if track.is_sure}
         self._estimate_poses(sure)
         self._estimate_poses({i: track for i, track in sought.items() if i not in sure})
-        may_guess = not self._only and self._is_due(_GUESS_INTERVAL_S, elapsed_frames)
+        is_fallback_due = not self._only and self._is_due(_FALLBACK_INTERVAL_S, elapsed_frames)
         if self._detector:
-            for box in filter(self._is_wanted, new_boxes):
+            for box in filter(self._is_worth_tracking, new_boxes):
                 self._start_from_box(box)
         elif not self._only:
             self._search_with_mediapipe()
-            if may_guess and (pose := self._search.select_sure().guess_middle()):
+            if is_fallback_due and (pose := self._search.select_sure().search_centre()):
                 self._add_pose(pose)
         elif self._frame == 0:
             self._start_track(self._only.box, self._only)
         # If a user's detector finds nobody at all, it is believed.
-        if may_guess and (self._tracks or not self._detector):
-            self._guess_performer()
-        people = {i: self._tracks[i].report() for i in self._search.people}
+        if is_fallback_due and (self._tracks or not self._detector):
+            self._search_moving_region()
+        people = {i: self._tracks[i].to_observation() for i in self._search.people}
         self._tracks = {i: t for i, t in self._tracks.items() if not t.has_ended}
         return people
 
     @property
     def needs_next_frame(self) -> bool:
         """Whether a track could be lost if frames were skipped now."""
-        performers = (track for track in self._tracks.values() if not self._is_spectator(track))
-        return not all(track.is_hidden or (track.is_seen and track.is_slow) for track in performers)
+        subjects = (track for track in self._tracks.values() if not self._is_spectator(track))
+        return not all(track.is_hidden or (track.is_seen and track.is_slow) for track in subjects)
 
     def observe(self, image: RgbImage, expected: Observation) -> Observation | None:
         """Look for an expected pose in a skipped RGB frame; None if it is not found there."""
@@ -177,7 +177,7 @@ class Tracker:
         boxes = detect_people(self._detector, self._search.image)
         matches = match_boxes(self._tracks, boxes)
         for n, track_id in matches.items():
-            self._tracks[track_id].take_detection(boxes[n])
+            self._tracks[track_id].update_detection(boxes[n])
         for track in self._tracks.values():
             track.is_detected = not track.lost_s and not self._is_small(track.size)
         return [box for n, box in enumerate(boxes) if n not in matches]
@@ -195,41 +195,41 @@ class Tracker:
 
     def _estimate_poses(self, tracks: dict[int, PersonTrack]) -> None:
         """Give each track its pose in the present frame, if it has one."""
-        resting = {i: track for i, track in tracks.items() if self._may_rest(track)}
+        resting = {i: track for i, track in tracks.items() if self._may_reuse_pose(track)}
         active = {i: track for i, track in tracks.items() if i not in resting}
         # Small people come last, so that they can neither take nor hide a performer's pose.
         small = {i: track for i, track in active.items() if self._is_small(track.size)}
-        self._follow({i: track for i, track in active.items() if i not in small})
-        self._follow(small)
+        self._associate_poses({i: track for i, track in active.items() if i not in small})
+        self._associate_poses(small)
         for i, track in resting.items():
-            if track.is_seen and not self._search.is_taken(track.pose):
+            if track.is_seen and not self._search.is_known(track.pose):
                 self._search.people[i] = track.pose
-                track.rest()
+                track.reuse_pose()
 
-    def _may_rest(self, track: PersonTrack) -> bool:
+    def _may_reuse_pose(self, track: PersonTrack) -> bool:
         """Tell whether somebody has moved so little that their latest pose still holds."""
         if not self._is_spectator(track):
             is_still = track.is_seen and track.is_slow and track.motion < MIN_MOTION
-            return is_still and track is not self._main and track.pose_age_s < _RESTING_S
+            return is_still and track is not self._main and track.pose_age_s < _REUSE_POSE_S
         if not track.is_seen:
             # Only a detection brings a lost spectator back.
             return track.lost_s > 0
         # Without texture, the flow measures no motion at all. That does not show that they rest.
-        way = track.pose_age_s * track.motion
-        return track.pose_age_s < MAX_LOST_S and 0 < way < _SPECTATOR_WAY
+        moved = track.pose_age_s * track.motion
+        return track.pose_age_s < MAX_LOST_S and 0 < moved < _SPECTATOR_DISPLACEMENT
 
-    def _follow(self, tracks: dict[int, PersonTrack]) -> None:
+    def _associate_poses(self, tracks: dict[int, PersonTrack]) -> None:
         """Run the network for some tracks."""
         # Where people overlap, the network may find the wrong one. So any track may get any pose.
         pairs = product(tracks, filter(None, map(self._observe_expected, tracks.values())))
-        rated = [(tracks[i].rate(pose), i, pose) for i, pose in pairs]
+        rated = [(tracks[i].rate_pose(pose), i, pose) for i, pose in pairs]
         for rating, i, pose in sorted(rated, key=lambda item: -item[0]):
             is_candidate = rating > -np.inf and i not in self._search.people
-            if is_candidate and not self._search.is_taken(pose, tracks[i]):
+            if is_candidate and not self._search.is_known(pose, tracks[i]):
                 self._search.people[i] = pose
         for i, track in tracks.items():
-            if best := self._try_again(track, self._search.people.pop(i, None)):
-                track.take(best, is_occluded=bool(self._search.list_occluders(best.box)))
+            if best := self._retry_from_box(track, self._search.people.pop(i, None)):
+                track.update_pose(best, is_occluded=bool(self._search.list_occluders(best.box)))
                 self._search.people[i] = best
             track.is_seen = i in self._search.people
 
@@ -244,24 +244,25 @@ class Tracker:
         small = (t for t in self._tracks.values() if t.is_seen and self._is_small(t.size))
         in_front = [t.pose for t in small if t.pose.is_sure and pose.has_same_head(t.pose)]
         masked = observe(in_front, flip_test=flip_test, prediction=track.pose) if in_front else None
-        return max(pose, masked or pose, key=track.rate)
+        return max(pose, masked or pose, key=track.rate_pose)
 
-    def _try_again(self, track: PersonTrack, pose: Observation | None) -> Observation | None:
+    def _retry_from_box(self, track: PersonTrack, pose: Observation | None) -> Observation | None:
         """Look for a better pose from a track's box, unless this one is good. Return the best."""
-        pose = None if pose and self._search.is_taken(pose, track) else pose
+        pose = None if pose and self._search.is_known(pose, track) else pose
         if pose and measure_fit(pose, track.box) >= GOOD_FIT:
             return pose
-        poses = filter(None, [pose, *self._observe_box(track.box, may_turn=track is self._main)])
-        return max((p for p in poses if track.rate(p) > -np.inf), key=track.rate, default=None)
+        poses = filter(None, [pose, *self._observe_box(track.box, may_rotate=track is self._main)])
+        candidates = (candidate for candidate in poses if track.rate_pose(candidate) > -np.inf)
+        return max(candidates, key=track.rate_pose, default=None)
 
-    def _observe_box(self, box: BoundingBox, *, may_turn: bool) -> Iterator[Observation]:
+    def _observe_box(self, box: BoundingBox, *, may_rotate: bool) -> Iterator[Observation]:
         """Yield poses in a box. Unusual postures take time, so only some people get them."""
         rois = list_rois(box, may_lack_legs=self._detector is not None)
-        return self._search.observe_box(box, rois if may_turn else rois[:1])
+        return self._search.observe_box(box, rois if may_rotate else rois[:1])
 
     # --- New tracks ---
 
-    def _is_wanted(self, box: BoundingBox) -> bool:
+    def _is_worth_tracking(self, box: BoundingBox) -> bool:
         """Tell whether a detection is worth its time. Most of a crowd is not."""
         tracks = [track for track in self._tracks.values() if track.is_sure]
         main = self._main
@@ -273,13 +274,13 @@ class Tracker:
     def _start_from_box(self, box: BoundingBox) -> None:
         """Start a track for a user's detection. A small person's pose must fit their box."""
         is_large = not self._is_small(box_size(box))
-        poses = self._observe_box(box, may_turn=is_large)
+        poses = self._observe_box(box, may_rotate=is_large)
         pose = max(poses, key=lambda pose: measure_fit(pose, box), default=None)
         if pose is None or measure_fit(pose, box) < MIN_DETECTED_FIT:
             return
         if is_large or box_iou(pose.box, box) > _SAME_PERSON_IOU:
             track = self._start_track(box, pose)
-            track.take_detection(box)
+            track.update_detection(box)
             track.is_detected = is_large
 
     def _search_with_mediapipe(self) -> None:
@@ -287,12 +288,12 @@ class Tracker:
         is_urgent = any(t.lost_s and not self._is_small(t.size) for t in self._tracks.values())
         known = list(self._search.select_sure().people.values())
         for roi in self._tiles.detect(self._search.image, self._frame, known, is_urgent=is_urgent):
-            if not self._is_wanted(enclose_roi(roi)):
+            if not self._is_worth_tracking(enclose_roi(roi)):
                 continue
             if pose := self._search.select_sure().verify_detection(roi):
                 self._add_pose(pose)
 
-    def _guess_performer(self) -> None:
+    def _search_moving_region(self) -> None:
         """Look for somebody whom the detector has missed, in the largest region that moves."""
         # If the performer has been found, another large region is rather a horse or a car.
         # A motion of 0 has never been measured.
@@ -320,7 +321,7 @@ class Tracker:
                 return
         lost = {i: track for i, track in self._tracks.items() if track.lost_s}
         if matches := match_boxes(lost, [pose.box]):
-            lost[matches[0]].take(pose, is_occluded=True)
+            lost[matches[0]].update_pose(pose, is_occluded=True)
             self._search.people[matches[0]] = pose
             return
         if not self._is_small(box_size(pose.box)):
