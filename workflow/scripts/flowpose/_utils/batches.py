@@ -1,4 +1,4 @@
-"""Computing in batches of frames, so that temporary arrays do not grow with the video."""
+"""Run per-frame computations in batches, so that temporary arrays do not grow with the video."""
 
 from collections.abc import Callable
 from functools import wraps
@@ -13,12 +13,18 @@ _Parameters = ParamSpec("_Parameters")
 
 
 def in_batches(function: Callable[_Parameters, np.ndarray]) -> Callable[_Parameters, np.ndarray]:
-    """Decorate a function that treats each frame by itself, so that it runs on batches of frames.
+    """Decorate a per-frame array function so that it processes 1000 frames at a time.
+
+    This limits the memory of the function's temporary arrays on long videos.
 
     Args:
-        function: Its arguments are arrays with a row for each frame, objects with the method
-            `select_frames`, or other values that hold for all frames. One of the positional ones
-            is an array. It returns an array with a row for each frame.
+        function: A function that treats each frame independently, and returns an array whose first
+            axis is the frames. Arguments that are arrays, or have the method `select_frames`, are
+            split into batches of frames. All other arguments are passed on unchanged. At least one
+            positional argument must be an array.
+
+    Returns:
+        A function with the same signature and the same result.
     """
 
     @wraps(function)
@@ -43,7 +49,7 @@ def in_batches(function: Callable[_Parameters, np.ndarray]) -> Callable[_Paramet
 
 
 def _select(value: Any, frames: slice) -> Any:
-    """Select some frames of an argument, if it has any."""
+    """Slice an array or an object with `select_frames` by frames. Return other values as is."""
     if isinstance(value, np.ndarray):
         return value[frames]
     return value.select_frames(frames) if hasattr(value, "select_frames") else value

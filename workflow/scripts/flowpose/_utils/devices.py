@@ -1,4 +1,4 @@
-"""Choosing a device, and making computations on it reproducible."""
+"""Choose and reserve a PyTorch device, and set PyTorch up for reproducible computations."""
 
 import logging
 import os
@@ -17,7 +17,8 @@ from filelock import BaseFileLock, FileLock, Timeout
 from flowpose.errors import FlowposeError
 
 Device = Literal["auto", "cpu", "cuda"]
-# Those of PyTorch. tf32 is float32 with products in TF32, and bfloat16 is mixed with float32.
+# The precisions in which PyTorch runs a network. tf32 is float32 with matrix products in TF32, and
+# bfloat16 is mixed precision with float32.
 Precision = Literal["float32", "tf32", "bfloat16"]
 
 _OLDER_BUILD_REMEDY = "install PyTorch's build for CUDA 12.6, as docs/cluster.md describes"
@@ -29,27 +30,43 @@ _log = logging.getLogger(__name__)
 
 @contextmanager
 def compute_device(device: Device) -> Iterator[torch.device]:
-    """Reserve a device, and select it within a `with`; see `reserve_device`."""
+    """Reserve a PyTorch device and make it the current device within a `with` block.
+
+    Args:
+        device: "cpu", "cuda", or "auto" for a GPU if PyTorch can use one. If other flowpose
+            processes hold all GPUs, this waits for one.
+
+    Yields:
+        The reserved device.
+
+    Raises:
+        FlowposeError: "cuda" is requested but no GPU is usable, or the GPU runs out of memory
+            within the block.
+    """
     with reserve_device(device) as reserved, select_device(reserved):
         yield reserved
 
 
 @contextmanager
 def reserve_device(device: Device) -> Iterator[torch.device]:
-    """Reserve a device within a `with`.
+    """Reserve a GPU for this process within a `with` block, or choose the CPU.
 
-    Each GPU is used by one process at a time; others wait here. A process never waits for itself.
-    CUDA_VISIBLE_DEVICES, which clusters set, limits the choice.
+    Each GPU is used by one flowpose process at a time, and other processes wait here. Nested
+    reservations in one process do not wait for each other. CUDA_VISIBLE_DEVICES, which clusters
+    set, limits the choice.
 
     Args:
-        device: `auto` is a GPU if PyTorch can use it.
+        device: "cpu", "cuda", or "auto" for a GPU if PyTorch can use one.
+
+    Yields:
+        The CPU, or the reserved GPU with its index.
 
     Raises:
-        FlowposeError: PyTorch finds no GPU for `cuda`, or has no kernels for the GPU.
+        FlowposeError: "cuda" is requested, but PyTorch finds no GPU or has no kernels for it.
     """
     problem = "" if device == "cpu" else find_gpu_problem()
     if device == "cuda" and problem:
-        raise FlowposeError(f"this job needs a GPU, but {problem}; or set device to cpu")
+        raise FlowposeError(f"this job needs a GPU, but {problem}. Otherwise, set device to cpu")
     if device == "cpu" or problem:
         yield torch.device("cpu")
         return
@@ -59,7 +76,11 @@ def reserve_device(device: Device) -> Iterator[torch.device]:
 
 @contextmanager
 def select_device(device: torch.device) -> Iterator[None]:
-    """Make a GPU the current one within a `with`, and raise a FlowposeError if it is too small."""
+    """Make a GPU the current CUDA device within a `with` block. For the CPU, change nothing.
+
+    Raises:
+        FlowposeError: The GPU runs out of memory within the block.
+    """
     try:
         with torch.cuda.device(device.index) if device.type == "cuda" else nullcontext():
             yield
@@ -69,14 +90,16 @@ def select_device(device: torch.device) -> Iterator[None]:
 
 
 def find_gpu_problem() -> str:
-    """Say why PyTorch cannot start CUDA or has no kernels for the GPUs, and what to do.
+    """Check whether PyTorch can use this machine's GPUs, and describe the problem if it cannot.
 
-    The text is empty if the GPUs can be used.
+    Returns:
+        An empty string if the GPUs are usable. Otherwise, a message with the cause (no GPU, no
+        CUDA, or a driver or GPU that is too old) and a remedy.
     """
     if not torch.cuda.is_available():
         if torch.version.cuda is None:
             return "PyTorch finds no GPU: it was built without CUDA (install a build with CUDA)"
-        reason = f"there is none, or the driver is too old for CUDA {torch.version.cuda}"
+        reason = f"the machine has none, or its driver is too old for CUDA {torch.version.cuda}"
         remedy = f"check nvidia-smi, then update the driver or {_OLDER_BUILD_REMEDY}"
         return f"PyTorch finds no GPU: {reason} ({remedy})"
     # Such as sm_75, for the compute capability 7.5. AMD's architectures have other names.
@@ -92,9 +115,10 @@ def find_gpu_problem() -> str:
 
 
 def _reserve_gpu(locks: ExitStack) -> int:
-    """Return the index of a free GPU, which stays locked until `locks` closes; or wait for one.
+    """Wait for a GPU that no other flowpose process uses, lock it, and return its index.
 
-    Snakemake counts GPUs, but does not assign them. The lock of a killed process is released.
+    The lock is a file lock, which is released when `locks` closes or the process is killed. It is
+    needed because Snakemake counts GPUs, but does not assign them to jobs.
     """
     # Users cannot open each other's files. On Windows, each has a temporary folder of their own.
     user = os.getuid() if hasattr(os, "getuid") else ""
@@ -108,7 +132,7 @@ def _reserve_gpu(locks: ExitStack) -> int:
                     locks.enter_context(_get_lock(path, os.getpid()))
                 except Timeout:
                     continue
-            _log.info("on GPU %s", uuid)
+            _log.info("running on GPU %s", uuid)
             return index
         _log.info("waiting for a free GPU")
         time.sleep(_POLL_INTERVAL_S)
@@ -116,16 +140,21 @@ def _reserve_gpu(locks: ExitStack) -> int:
 
 @cache
 def _get_lock(path: Path, process_id: int) -> BaseFileLock:
-    """Get the lock that all users in a process share. It is free when the last one releases it."""
+    """Return this process's single, re-entrant lock object for a GPU's lock file.
+
+    The lock is free once every holder in the process has released it. `process_id` is only a cache
+    key, so that a forked process gets its own lock.
+    """
     return FileLock(path, timeout=0, thread_local=False, fallback_to_soft=False)
 
 
 @contextmanager
 def default_torch_settings() -> Iterator[None]:
-    """Let PyTorch compute on a CPU as in a new process, within a `with`.
+    """Restore PyTorch's default global settings within a `with` block.
 
-    Evaluation code often runs without gradients, in mixed precision, or with other defaults.
-    Afterwards, the caller has its own settings and its own random numbers again.
+    The calling code may have disabled gradients, enabled autocast, or changed the default device,
+    dtype or precision, as evaluation code often does. Within the block, PyTorch computes on a CPU
+    as in a new process. Afterwards, the caller's settings and CPU random state are restored.
     """
     backends = torch.backends
     with ExitStack() as stack:
@@ -149,14 +178,17 @@ def default_torch_settings() -> Iterator[None]:
 
 @contextmanager
 def configure_torch(threads: int, *, tf32: bool = False, gpu: bool = True) -> Iterator[None]:
-    """Set PyTorch's threads and precision within a `with`, on top of `default_torch_settings`.
+    """Set PyTorch's thread count and precision for reproducible results within a `with` block.
 
-    The same input then gives the same result on the same machine with the same number of threads.
-    The exception is the training of RAFT on a GPU, which sums some gradients in any order.
+    Gradient mode, autocast, and the default dtype and device are reset to PyTorch's defaults. The
+    same input then gives the same result on the same machine with the same number of threads. The
+    exception is the training of RAFT on a GPU, which sums some gradients in an arbitrary order.
 
     Args:
-        tf32: Allow a GPU to multiply float32 matrices as TF32, which has a 10-bit mantissa.
-        gpu: False leaves the settings for GPUs alone.
+        threads: The number of CPU threads for each operation.
+        tf32: Whether a GPU may multiply float32 matrices as TF32, which has a 10-bit mantissa.
+        gpu: Whether to make cuDNN deterministic and to apply `tf32`. If False, these GPU settings
+            are not changed.
     """
     with default_torch_settings(), ExitStack() as stack:
         stack.callback(torch.set_num_threads, torch.get_num_threads())
@@ -169,9 +201,11 @@ def configure_torch(threads: int, *, tf32: bool = False, gpu: bool = True) -> It
 
 
 def _set_tf32(stack: ExitStack, is_allowed: bool) -> None:
-    """Set TF32 until the stack closes, whether the caller uses `fp32_precision` or `allow_tf32`.
+    """Allow or forbid TF32 arithmetic on GPUs until the exit stack closes.
 
-    Setting `allow_tf32` sets both. But reading it fails if `fp32_precision` contradicts it.
+    The previous state is restored whether the calling code has set it with `fp32_precision` or with
+    `allow_tf32`. Setting `allow_tf32` sets both, but reading it fails if `fp32_precision`
+    contradicts it.
     """
     cudnn: Any = torch.backends.cudnn
     _clear_fp32_precisions(stack, cudnn, cudnn.conv, cudnn.rnn, torch.backends.cuda.matmul)
@@ -185,22 +219,31 @@ def _set_tf32(stack: ExitStack, is_allowed: bool) -> None:
 
 
 def _clear_fp32_precisions(stack: ExitStack, *backends: object) -> None:
-    """Unset `fp32_precision` until the stack closes. List a backend before those that inherit."""
+    """Reset `fp32_precision` of the given PyTorch backends until the exit stack closes.
+
+    List each backend before the backends that inherit its setting.
+    """
     for backend in backends:
         _set(stack, backend, "fp32_precision", "none")
 
 
 def _set(stack: ExitStack, backend: object, name: str, value: object) -> None:
-    """Change a setting until the stack closes."""
+    """Set an attribute of a PyTorch backend, and restore it when the exit stack closes."""
     stack.callback(setattr, backend, name, getattr(backend, name))
     setattr(backend, name, value)
 
 
 def resolve_precision(device: torch.device, requested: Precision | Literal["auto"]) -> Precision:
-    """Choose the precision in which PyTorch runs a network on a device.
+    """Choose the floating-point precision for a network, given what the device supports.
 
-    `auto`, and `bfloat16` on a CPU, give bfloat16 only if the device has instructions for it.
-    Without them, it is slower than float32. `tf32` gives float32 on a device without TF32.
+    Args:
+        device: The device on which the network runs.
+        requested: "float32", "tf32", "bfloat16" or "auto".
+
+    Returns:
+        The precision to use. "auto" gives bfloat16 if the device has instructions for it, and
+        otherwise float32, which is then faster. "bfloat16" acts like "auto" on a CPU, but is always
+        granted on a GPU. "tf32" gives float32 on a device without TF32.
     """
     if requested == "float32" or (requested == "bfloat16" and device.type == "cuda"):
         return requested

@@ -1,4 +1,7 @@
-"""Keeping the networks of a worker from one video to the next. Other processes keep none."""
+"""Cache loaded networks in a worker process, so that they are not loaded again for each video.
+
+Caching is off until `keep_networks` is called. Only the workers that process a data set call it.
+"""
 
 from collections.abc import Callable, Hashable
 from contextlib import AbstractContextManager, ExitStack, nullcontext
@@ -13,10 +16,11 @@ _version: object = None
 
 
 def keep_networks(version: object) -> None:
-    """Let this process keep each network that it loads from now on.
+    """Turn on the caching of networks that this process loads through this module.
 
     Args:
-        version: Identifies their files. If it changes, they are loaded again. None keeps nothing.
+        version: Any value that identifies the networks' files, such as their hashes. If it differs
+            from the previous value, all cached networks are released. None turns caching off.
     """
     global _version
     if version != _version:
@@ -26,20 +30,43 @@ def keep_networks(version: object) -> None:
 
 
 def load_once(load: Callable[..., _Network], *arguments: Hashable) -> _Network:
-    """Call a function, unless this process has kept its result for the same arguments."""
+    """Load a network by calling `load(*arguments)`, or return it from this process's cache.
+
+    The cache is used only after `keep_networks` has turned it on. Otherwise, every call loads the
+    network again.
+
+    Args:
+        load: The function or class that loads the network.
+        *arguments: The arguments for `load`. Together with `load`, they are the cache key.
+
+    Returns:
+        The result of `load`.
+    """
     return _get((load, *arguments), partial(load, *arguments))
 
 
 def open_once(
     key: Hashable, opening: AbstractContextManager[_Network]
 ) -> AbstractContextManager[_Network]:
-    """Do the same for a network that a `with` loads. A kept one stays open, and keeps its GPU."""
+    """Wrap a context manager that loads a network, so that the network can be cached.
+
+    If `keep_networks` has turned caching on, the network is loaded only once per key. It then stays
+    open after the `with` block, and its GPU stays reserved.
+
+    Args:
+        key: Identifies the network in the cache.
+        opening: A context manager, not yet entered, that loads the network.
+
+    Returns:
+        A context manager that gives the network. Without caching, this is `opening` itself.
+    """
     if _version is None:
         return opening
     return nullcontext(_get(key, partial(_open.enter_context, opening)))
 
 
 def _get(key: Hashable, load: Callable[[], _Network]) -> _Network:
+    """Return the cached network for a key, calling `load` if it is missing or caching is off."""
     if _version is None:
         return load()
     if key not in _kept:

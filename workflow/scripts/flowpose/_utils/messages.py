@@ -1,4 +1,4 @@
-"""Collecting flowpose's warnings, so that a page can show them, and summing them up."""
+"""Collect flowpose's logged warnings for later display, and merge repetitive warnings."""
 
 import logging
 import re
@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 
-# More warnings of one kind become one. It names at most this many further people.
+# More than _MAX_OF_A_KIND similar warnings are merged. A message lists at most _MAX_NAMED names.
 _MAX_OF_A_KIND, _MAX_NAMED = 2, 10
 
 _held: ContextVar[list[str] | None] = ContextVar("held", default=None)
@@ -15,11 +15,14 @@ _log = logging.getLogger(__name__)
 
 
 class _Collector(logging.Handler):
+    """A logging handler that stores the text of each warning or error in the list `messages`."""
+
     def __init__(self) -> None:
         super().__init__(logging.WARNING)
         self.messages: list[str] = []
 
     def emit(self, record: logging.LogRecord) -> None:
+        """Store a log message, and print it if no other kind of handler is configured."""
         self.messages.append(record.getMessage())
         # Python prints a warning by itself only if no handler at all has got it.
         handlers = logging.getLogger("flowpose").handlers
@@ -30,7 +33,11 @@ class _Collector(logging.Handler):
 
 @contextmanager
 def collect_warnings() -> Iterator[list[str]]:
-    """Fill a list with the warnings of a `with`. They are still logged."""
+    """Record the warnings that flowpose logs within a `with` block, without suppressing them.
+
+    Yields:
+        A list to which the text of each warning is appended as it is logged.
+    """
     logger, collector = logging.getLogger("flowpose"), _Collector()
     logger.addHandler(collector)
     try:
@@ -41,9 +48,14 @@ def collect_warnings() -> Iterator[list[str]]:
 
 @contextmanager
 def sum_up_warnings(prefix: str = "") -> Iterator[None]:
-    """Log the warnings of a `with` at its end, with a prefix. Many of one kind become one.
+    """Delay the warnings logged within a `with` block until its end, and merge similar ones.
 
-    Warnings are of one kind if they differ only in their numbers, and in parentheses.
+    Identical warnings are logged once. Warnings are similar if they differ only in their numbers
+    and in text within parentheses. Of three or more similar warnings, only the first is logged,
+    with a count of the others.
+
+    Args:
+        prefix: Text to put before each warning, such as "person 2: ".
     """
     # A logger does not filter the records of its children.
     for name in list(logging.root.manager.loggerDict):
@@ -64,12 +76,13 @@ def sum_up_warnings(prefix: str = "") -> Iterator[None]:
 
 
 def name_some(names: Sequence[str]) -> str:
-    """List the first few of many names for a message, and count the others."""
+    """Join up to ten names with commas, and count the rest, as in "a, b, ..., j and 5 more"."""
     more = f" and {len(names) - _MAX_NAMED} more" if names[_MAX_NAMED:] else ""
     return ", ".join(names[:_MAX_NAMED]) + more
 
 
 def _hold_back(record: logging.LogRecord) -> bool:
+    """Filter a log record: within `sum_up_warnings`, store a warning instead of emitting it."""
     held = _held.get()
     if held is None or record.levelno != logging.WARNING:
         return True
@@ -78,7 +91,8 @@ def _hold_back(record: logging.LogRecord) -> bool:
 
 
 def _sum_up(first: str, *others: str) -> str:
+    """Merge similar warnings into one: the first, the count of the others, and their people."""
     people = [match[1] for other in others if (match := re.match(r"person (\d+)", other))]
     people = list(dict.fromkeys(people))
-    about = f", about the people {name_some(people)}" if people else ""
+    about = f" (people affected: {name_some(people)})" if people else ""
     return f"{first}. There are {len(others)} more warnings of this kind{about}"

@@ -1,7 +1,8 @@
-"""Rounding results far below their errors, so that their files take less disk.
+"""Round joints and optical flow to steps far below their errors, so that files compress well.
 
-The stages round, and not the writers of files. So the Python API and the workflow compute with the
-same numbers. The paper's method rounds no pose.
+The functions that compute a result round it, and not the functions that write files. So the Python
+API, which writes no files between its steps, computes with the same numbers as the workflow. The
+poses of the paper's method are not rounded.
 """
 
 import numpy as np
@@ -14,23 +15,32 @@ _FLOW_UNIT_PX = 1 / 128
 
 
 def round_joints(values: Float[np.ndarray, "*shape"], unit: str) -> Float[np.ndarray, "*shape"]:
-    """Round positions or confidences.
+    """Round joint positions or confidences to a fine grid, so that they compress well in HDF5.
 
-    The step is a power of two. So the last bits of each number are zeros, which HDF5's filters
-    remove. Readers need nothing special.
+    The grid's step is a power of two. So the last bits of each number are zeros, which HDF5's
+    compression removes. The file can be read as usual.
 
     Args:
-        unit: "m", "px", or "" for values from 0 to 1.
+        values: The positions or confidences, of any shape.
+        unit: The unit of the values: "m", "px", or "" for values from 0 to 1.
 
     Returns:
-        The nearest multiples of 0.015 mm, 0.008 px or 0.001, in single precision.
+        The nearest multiples of about 0.015 mm, 0.008 px or 0.001, as float32.
     """
     step = _JOINT_STEPS[unit]
     return (np.round(values / step) * step).astype(np.float32)
 
 
 def choose_flow_unit(flow: Float[np.ndarray, "H W 2"]) -> float:
-    """Choose the finest unit in which a flow fits into int16: 1/128 px, or more above 255 px."""
+    """Choose the quantisation step with which an optical flow field is stored as int16.
+
+    Args:
+        flow: The flow field in px, shape (H, W, 2).
+
+    Returns:
+        The step in px. It is 1/128, and is doubled as often as needed if the flow exceeds about 256
+        px.
+    """
     unit, largest = _FLOW_UNIT_PX, float(np.abs(flow).max())
     while np.isfinite(largest) and largest > unit * np.iinfo(np.int16).max:
         unit *= 2

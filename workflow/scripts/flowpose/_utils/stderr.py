@@ -1,4 +1,4 @@
-"""Silencing libraries that write to the terminal from C."""
+"""Silence C libraries that write directly to standard error."""
 
 import os
 import threading
@@ -7,13 +7,17 @@ from contextlib import contextmanager
 from pathlib import Path
 
 _STDERR_FD = 2
-# Without it, a second thread would take the null device for the original, and restore that.
+# Without this lock, a second thread could save the null device as the original, and restore that.
 _LOCK = threading.RLock()
 
 
 @contextmanager
 def silence_stderr() -> Iterator[None]:
-    """Discard what the process writes to standard error. Exceptions pass as usual."""
+    """Discard all output to standard error within a `with` block, including that of C libraries.
+
+    The file descriptor is redirected, so other threads are silenced, too. Exceptions propagate as
+    usual.
+    """
     with _LOCK:
         original = os.dup(_STDERR_FD)
         try:

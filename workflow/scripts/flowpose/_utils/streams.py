@@ -1,4 +1,4 @@
-"""Lazy sequences and prefetching, so that a long video never has to fit into memory."""
+"""Lazy sequences and background prefetching, so that a long video never has to fit into memory."""
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
@@ -12,20 +12,26 @@ Result = TypeVar("Result")
 
 @runtime_checkable
 class Stream(Protocol[Item]):
-    """A sequence that loads each item on access. Lists and arrays also qualify."""
+    """The protocol of an indexable sequence whose items may be loaded on access, such as frames.
+
+    Anything with a length and integer indexing qualifies, including lists and arrays.
+    """
 
     def __len__(self) -> int:
-        """Return the number of items."""
+        """Return the number of items in the sequence."""
 
     def __getitem__(self, t: int, /) -> Item:
-        """Return the item with the index t."""
+        """Return the item at index `t`, loading it if necessary."""
 
 
 @dataclass(frozen=True)
 class LazyStream(Generic[Item]):
-    """A stream that calls a function on every access. It caches nothing.
+    """A read-only sequence that computes each item on access by calling a function.
+
+    No item is cached. Slicing gives another lazy sequence.
 
     Attributes:
+        load: The function that loads one item, given an integer such as a frame number.
         indices: The arguments for `load`: `stream[t]` is `load(indices[t])`.
     """
 
@@ -52,10 +58,17 @@ def prefetch_map(
 ) -> Iterator[Result]:
     """Apply a function to items in background threads, and yield the results in order, like `map`.
 
+    Only a few items are processed ahead of the consumer, so the memory stays bounded.
+
     Args:
-        function: Called once for each item. Its exceptions are raised in place of its result.
-        items: Consumed in the caller's thread.
-        ahead: Maximum number of items that wait for a free thread. This limits the memory.
+        function: The function to call once for each item. An exception from it is raised when its
+            result would be yielded.
+        items: The inputs, which are iterated in the caller's thread.
+        threads: The number of background threads.
+        ahead: The maximum number of items that wait for a free thread.
+
+    Yields:
+        The result for each item, in the order of `items`.
     """
     futures: deque[Future[Result]] = deque()
     with ThreadPoolExecutor(threads) as executor:

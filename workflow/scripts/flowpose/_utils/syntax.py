@@ -1,4 +1,7 @@
-"""Hashing Python code without its comments, and finding the files that it imports."""
+"""Hash Python code regardless of comments and formatting, and find the modules that it imports.
+
+The hashes decide whether cached results are outdated after the code has been edited.
+"""
 
 import ast
 import hashlib
@@ -7,7 +10,16 @@ from pathlib import Path
 
 
 def digest_tree(tree: ast.AST) -> tuple[str, list[str]]:
-    """Remove the docstrings of a syntax tree. Return its digest, and the names that it imports."""
+    """Hash the syntax tree of Python code, ignoring docstrings, and list what the code imports.
+
+    Args:
+        tree: The parsed code. Its docstrings are removed in place.
+
+    Returns:
+        The SHA-256 hash in hexadecimal, and the dotted names that the code imports. `from a import
+        b` gives "a.b", and relative imports retain their leading dots. A string such as
+        "flowpose.x:function" counts as an import of its module.
+    """
     imports = []
     for node in ast.walk(tree):
         if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
@@ -26,7 +38,7 @@ def digest_tree(tree: ast.AST) -> tuple[str, list[str]]:
 
 
 def _serialize(node: object) -> str:
-    """Write a syntax tree as text. Unlike `ast.dump`, it is the same in every Python version."""
+    """Convert a syntax tree to text that, unlike `ast.dump`, is the same in all Python versions."""
     if isinstance(node, ast.JoinedStr):
         # Python 3.12 adds an empty part to some f-strings.
         node.values = [part for part in node.values if getattr(part, "value", None) != ""]
@@ -43,7 +55,17 @@ def _serialize(node: object) -> str:
 
 
 def find_module(name: str, root: Path) -> list[Path]:
-    """Find a module's file and the `__init__.py` of its packages, if they are in `root`."""
+    """Find the source files under a folder that Python runs when it imports a dotted name.
+
+    Args:
+        name: The imported name, such as "flowpose.tracking.boxes". It may end in the name of a
+            function or a class.
+        root: The folder that contains the top-level packages and modules.
+
+    Returns:
+        The `__init__.py` of each enclosing package, and then the module's own file. The list is
+        empty if the name is not under `root`.
+    """
     # Most names are of installed packages.
     package = name.partition(".")[0]
     if not name or not ((root / package).exists() or (root / f"{package}.py").exists()):

@@ -1,4 +1,4 @@
-"""Converting a user's tensors without importing PyTorch."""
+"""Convert the outputs of a user's model to NumPy arrays, without importing PyTorch."""
 
 from typing import Any
 
@@ -8,7 +8,14 @@ from flowpose.errors import InputError
 
 
 def to_numpy(value: Any, name: str) -> np.ndarray:
-    """Convert an array, a tensor on any device, or a list of them. An array is not copied.
+    """Convert an array, a PyTorch tensor on any device, or a nested list of them to a NumPy array.
+
+    Args:
+        value: The value to convert. A NumPy array is not copied, and bfloat16 becomes float32.
+        name: What to call the value in an error message, such as "detector".
+
+    Returns:
+        The array. The items of a list or tuple are stacked along a new first axis.
 
     Raises:
         InputError: The items of a list have different shapes.

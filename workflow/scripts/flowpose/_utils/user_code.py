@@ -1,4 +1,7 @@
-"""Importing and calling a user's flow network, pose model, or term of the energy."""
+"""Import functions from a user's Python files, and report their exceptions concisely.
+
+A user's file can define a flow network, a pose model, a detector, or a term of the paper's energy.
+"""
 
 import importlib
 import logging
@@ -23,10 +26,17 @@ _log = logging.getLogger(__name__)
 
 
 def load_function(name: str, where: str) -> Callable[..., Any]:
-    """Import a function such as `my_model.py:build`. Call this within `allow_imports`.
+    """Import a function from a user's Python file. Call this within `allow_imports`.
+
+    Args:
+        name: The file and the function, such as `my_model.py:build`.
+        where: The config key or other text with which an error message begins.
+
+    Returns:
+        The imported function.
 
     Raises:
-        InputError: There is no such file or function. The message begins with `where`.
+        InputError: The file does not exist, or has no such function.
     """
     file, _, function_name = name.rpartition(":")
     check(Path(file).is_file(), where, "no such file")
@@ -38,10 +48,16 @@ def load_function(name: str, where: str) -> Callable[..., Any]:
 
 @contextmanager
 def explain_errors(where: str) -> Iterator[None]:
-    """Shorten an exception within a `with` to its message and the user's last line.
+    """Convert an exception from a user's code within a `with` block to a short `ModelError`.
+
+    The message has the original exception and the last line of the user's own code in the
+    traceback. The full traceback is logged. flowpose's own errors pass through unchanged.
+
+    Args:
+        where: The config key or the model's name, with which the message begins.
 
     Raises:
-        ModelError: Its message begins with `where`. The log has the whole traceback.
+        ModelError: The block has raised an exception, or has called `sys.exit`.
     """
     try:
         yield
@@ -61,7 +77,7 @@ def explain_errors(where: str) -> Iterator[None]:
 
 
 def _is_users_file(name: str) -> bool:
-    """Say whether code is in a file, and is not part of Python, a package or flowpose."""
+    """Check whether a traceback's file is the user's, and not of Python, a package or flowpose."""
     # Some installers fill site-packages with links, so these are not resolved.
     if any(map(_PACKAGE_FOLDERS.fullmatch, Path(name).parts)) or not Path(name).is_file():
         return False
@@ -71,12 +87,15 @@ def _is_users_file(name: str) -> bool:
 
 @contextmanager
 def allow_imports(file: str, modules: dict[str, ModuleType] | None = None) -> Iterator[None]:
-    """Let a user's file import those beside it within a `with`, by absolute or relative names.
+    """Let a user's Python file import the modules in its own folder, within a `with` block.
 
-    Afterwards, they are forgotten. Another model may have modules of the same names.
+    Both absolute and relative imports work. Afterwards, these modules are removed from
+    `sys.modules`, because another model may have modules of the same names.
 
     Args:
-        modules: Gets these modules at the end, so that a later `with` has them again.
+        file: The path of the user's Python file.
+        modules: A dictionary that receives the removed modules. Pass it again to a later block to
+            reuse them instead of importing them again.
     """
     modules = {} if modules is None else modules
     folder = Path(file).resolve().parent

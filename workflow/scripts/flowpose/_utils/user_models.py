@@ -1,4 +1,4 @@
-"""Building a user's pose model or detector on a device."""
+"""Build a user's pose model or person detector from a Python file, on a reserved device."""
 
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, chdir, contextmanager
@@ -13,7 +13,13 @@ from flowpose.errors import check
 
 
 class _Built(NamedTuple):
-    """A model with its own modules, and its working directory, which research code often sets."""
+    """A user's model after it has been built, with the context that is needed to call it.
+
+    Attributes:
+        model: The callable that the user's build function has returned.
+        modules: The modules that were imported from the user's folder, by name.
+        folder: The working directory after the build, which research code often changes.
+    """
 
     model: Callable[..., Any]
     modules: dict[str, ModuleType]
@@ -21,7 +27,7 @@ class _Built(NamedTuple):
 
 
 def name_model(model: str | Callable[..., Any]) -> str:
-    """Name a model for messages: as in the config, or by its function or class."""
+    """Return a model's name for messages: its config value, or its function's or class's name."""
     return model if isinstance(model, str) else getattr(model, "__name__", type(model).__name__)
 
 
@@ -29,18 +35,27 @@ def name_model(model: str | Callable[..., Any]) -> str:
 def open_model(
     model: str | Callable[..., Any], weights: str | None, device: str
 ) -> Iterator[Callable[..., Any]]:
-    """Build a model, which can be used within a `with`. A callable is the model itself.
+    """Build a user's pose model or detector, and make it available within a `with` block.
+
+    Within the block, the model's device is reserved, its own modules can be imported, and the
+    working directory is the one that its build function has left.
 
     Args:
-        model: The function that builds it, such as `my_model.py:build`.
-        weights: A path that this function gets after the device.
+        model: The function that builds the model, such as `my_model.py:build`; or a callable, which
+            is used as the model itself.
+        weights: The path of a weights file, which is passed to the build function after the device;
+            or None.
         device: "cpu", "cuda", or "auto" for a GPU if PyTorch can use one.
 
+    Yields:
+        The callable model.
+
     Raises:
-        InputError: The function is missing, fails, or returns no callable.
+        InputError: The build function is missing, fails, or returns no callable; or `weights` is
+            given for a model that is already built.
     """
     if not isinstance(model, str):
-        check(not weights, "weights", "no effect, as the model is built already")
+        check(not weights, "weights", "no effect on a model that is already built", "omit this key")
         yield model
         return
     with (
@@ -53,20 +68,36 @@ def open_model(
 
 @contextmanager
 def _build(model: str, weights: str | None, device: str) -> Iterator[_Built]:
-    """Call the user's function. Only its GPU stays reserved within the `with`."""
+    """Call a user's build function, and yield the model while its device stays reserved.
+
+    The user's modules and working directory are active only during the call, and are returned with
+    the model.
+    """
     paths = [str(Path(weights).absolute())] if weights else []
     modules: dict[str, ModuleType] = {}
     with ExitStack() as stack:
         device = choose_device(device, stack)
         with allow_imports(model.rpartition(":")[0], modules), chdir("."), explain_errors(model):
             built = _Built(load_function(model, model)(device, *paths), modules, Path.cwd())
-        problem = f"expected it to return a function of images, found {type(built.model).__name__}"
+        problem = f"this function must return a callable model, found {type(built.model).__name__}"
         check(callable(built.model), model, problem)
         yield built
 
 
 def choose_device(device: Any, stack: ExitStack) -> str:
-    """Reserve a GPU until the stack closes. Return its name, such as "cuda:3", or "cpu"."""
+    """Choose the device for a user's model, and reserve it if it is a GPU.
+
+    Args:
+        device: "cpu", "cuda", or "auto" for a GPU if PyTorch can use one. If PyTorch is not
+            installed, nothing is reserved, "cuda" gives "cuda:0", and "auto" gives the CPU.
+        stack: The exit stack whose closing releases the GPU.
+
+    Returns:
+        The device's name, such as "cuda:3" or "cpu".
+
+    Raises:
+        FlowposeError: "cuda" is requested, but PyTorch cannot use a GPU.
+    """
     if device == "cpu" or not find_spec("torch"):
         # Only PyTorch can tell us which GPU is free.
         return "cuda:0" if device == "cuda" else "cpu"

@@ -1,4 +1,4 @@
-"""The base class of all settings, and messages about settings that are wrong."""
+"""The pydantic base class of all settings, and readable error messages for invalid settings."""
 
 import json
 from collections.abc import Iterable, Mapping
@@ -22,7 +22,7 @@ from pydantic_core import ErrorDetails, InitErrorDetails, PydanticCustomError
 
 from flowpose.errors import InputError
 
-# The type of an error whose message is complete.
+# The pydantic error type of messages that are already worded for the user.
 _EXPLAINED = "explained"
 # A longer value is cut off in a message.
 _MAX_SHOWN = 100
@@ -30,7 +30,11 @@ _NUMBER_HINT = ' (in a config file, write "007" in quotes; with --config, write 
 
 
 class Model(BaseModel):
-    """A section of the settings. It is frozen, and refuses unknown keys and wrong types."""
+    """The pydantic base class for a section of flowpose's settings.
+
+    Instances are immutable. Unknown keys and values of the wrong type are rejected with a message
+    that says what was found and what is allowed.
+    """
 
     # Without `defer_build`, every job would wait for the validators of all sections.
     model_config = ConfigDict(
@@ -39,10 +43,18 @@ class Model(BaseModel):
 
     @classmethod
     def parse(cls, values: Mapping[str, Any], prefix: str = "") -> Self:
-        """Validate settings, and fill in their defaults. Messages put `prefix` before each key.
+        """Validate a mapping of settings, and create an instance with the defaults filled in.
+
+        Args:
+            values: The settings by their keys, as read from a config file or the command line.
+            prefix: Text to put before each key in error messages, such as "flow.".
+
+        Returns:
+            The validated settings.
 
         Raises:
-            InputError: Keys are unknown or missing, or values are not allowed. Each has one line.
+            InputError: Keys are unknown or missing, or values are not allowed. The message has one
+                line for each problem.
         """
         try:
             return cls.model_validate(values)
@@ -57,7 +69,10 @@ class Model(BaseModel):
     @field_validator("*", mode="wrap")
     @classmethod
     def _convert(cls, value: Any, validate: ValidatorFunctionWrapHandler) -> Any:
-        """Take a text as a number, list, true, false or null, if the key allows that."""
+        """Validate a setting, parsing a string as a number, list, boolean or null if that is valid.
+
+        This is needed because the command line and CSV tables give all values as strings.
+        """
         value = _to_plain(value)
         if (parsed := _parse_text(value)) != value:
             with suppress(ValidationError):
@@ -65,13 +80,13 @@ class Model(BaseModel):
         try:
             return validate(value)
         except ValidationError:
-            # Of "0", the user should learn that it is too small, and not that it is a text.
+            # For "0", the error should say that the number is too small, not that it is a string.
             return validate(parsed)
 
     @model_validator(mode="wrap")
     @classmethod
     def _explain(cls, values: Any, validate: ModelWrapValidatorHandler[Self]) -> Self:
-        """Replace pydantic's messages by those that say what was found and what is allowed."""
+        """Validate a section of the settings, and reword pydantic's errors for the user."""
         try:
             return validate(values)
         except ValidationError as error:
@@ -80,9 +95,13 @@ class Model(BaseModel):
 
 
 def expects(allowed: str) -> WrapValidator:
-    """Make an annotation that gives a type one plain message for all its errors.
+    """Make a pydantic validator that replaces all errors of a type by one plain message.
 
-    `allowed` describes its values, such as "a number above 0".
+    Args:
+        allowed: A description of the valid values, such as "a number above 0".
+
+    Returns:
+        A validator for use in `Annotated`. Its message reads "expected a number above 0, found -1".
     """
 
     def check(value: Any, validate: ValidatorFunctionWrapHandler) -> Any:
@@ -100,10 +119,15 @@ def expects(allowed: str) -> WrapValidator:
 
 
 def make_error(problems: Iterable[tuple[tuple[int | str, ...], str]]) -> ValidationError:
-    """Make the exception that a validator raises. pydantic completes the paths in it.
+    """Build a pydantic `ValidationError` with custom messages, for a validator to raise.
 
     Args:
-        problems: For each, the path to a key within the validated value, and what is wrong with it.
+        problems: Pairs of a path and a message. The path leads to the faulty key within the
+            validated value, and is empty for the value itself. pydantic prepends the keys of the
+            enclosing sections.
+
+    Returns:
+        The exception. Its messages are shown to the user unchanged.
     """
     details = [
         InitErrorDetails(
@@ -117,7 +141,7 @@ def make_error(problems: Iterable[tuple[tuple[int | str, ...], str]]) -> Validat
 
 
 def _describe(problem: ErrorDetails, keys: Iterable[str]) -> str:
-    """Say what is wrong with a key of a section that has these keys."""
+    """Reword one pydantic error for the user. `keys` are the valid keys, for suggestions."""
     kind, value = problem["type"], problem["input"]
     if kind == _EXPLAINED:
         return problem["msg"]
@@ -133,13 +157,16 @@ def _describe(problem: ErrorDetails, keys: Iterable[str]) -> str:
 
 
 def _show(value: Any) -> str:
-    """Write a value for a message. An array, or the list that it has become, may be huge."""
+    """Format a value for an error message: its `repr` on one line, cut after 100 characters."""
     text = " ".join(repr(value).splitlines())
     return text if len(text) <= _MAX_SHOWN else f"{text[:_MAX_SHOWN]}..."
 
 
 def _to_plain(value: Any) -> Any:
-    """Convert paths, tuples and NumPy's values to what a config has. `~/` is the home folder."""
+    """Convert paths, tuples and NumPy values to the strings, lists and numbers of a config file.
+
+    A leading `~/` in a path is expanded to the home folder.
+    """
     if isinstance(value, PathLike) or (isinstance(value, str) and value.startswith("~/")):
         return str(Path(value).expanduser())
     if isinstance(value, tuple | list):
@@ -148,7 +175,7 @@ def _to_plain(value: Any) -> Any:
 
 
 def _parse_text(value: Any) -> Any:
-    """Read a text as JSON or as a number, if it is one."""
+    """Parse a string, or each string in a list, as JSON or as a float; else return it unchanged."""
     # The command line and tables leave all values as text, and YAML 1.1 some numbers (`1e-5`).
     if isinstance(value, list):
         return [_parse_text(item) for item in value]

@@ -1,6 +1,7 @@
-"""Worker processes whose death costs only their present task.
+"""A pool of worker processes in which the death of a worker fails only its current task.
 
-In Python's own pools, it would fail all tasks or hang, and we would not learn which was the cause.
+In Python's own pools, a killed worker fails all tasks or hangs the pool, and it remains unknown
+which task was the cause. flowpose uses this pool to process the videos of a data set.
 """
 
 import multiprocessing
@@ -23,10 +24,10 @@ _MAX_WORKERS = 60 if sys.platform == "win32" else sys.maxsize
 
 
 class Death(NamedTuple):
-    """Takes the place of a task's result if the worker process has ended during the task.
+    """The placeholder for a task's result when the worker process died during the task.
 
     Attributes:
-        cause: The signal or the exit status, and what the user can do.
+        cause: The signal or the exit status of the process, and advice for the user.
     """
 
     cause: str
@@ -38,13 +39,20 @@ def map_in_workers(
     n_workers: int,
     environment: Mapping[str, str],
 ) -> Generator[tuple[Any, Any], None, None]:
-    """Call a function on each task. Closing the generator kills the workers.
+    """Call a function on each task in parallel worker processes, surviving crashes of workers.
+
+    A worker that dies is replaced, and the remaining tasks continue. Closing the generator kills
+    all workers.
 
     Args:
-        environment: Further variables of the workers.
+        function: A picklable function of one task.
+        tasks: The picklable arguments, one for each call.
+        n_workers: The maximum number of worker processes.
+        environment: Additional environment variables for the workers.
 
     Yields:
-        Each task with its result or a `Death`, in the order in which they end.
+        Pairs of a task and its result, in the order of completion. If the worker has died during
+        the task, the result is a `Death`.
     """
     waiting, busy = deque(tasks), dict[Any, _Worker]()
     try:
@@ -58,7 +66,7 @@ def map_in_workers(
                 if waiting and not isinstance(result, Death):
                     busy[pipe].send(function, waiting.popleft())
                 else:
-                    # It ends now, as another one may be waiting for its GPU.
+                    # Stop the idle worker now, because another one may be waiting for its GPU.
                     busy.pop(pipe).stop(_EXIT_TIMEOUT_S)
                 yield task, result
     finally:
@@ -67,6 +75,16 @@ def map_in_workers(
 
 
 class _Worker:
+    """A handle of one spawned worker process, which runs one task at a time.
+
+    Args:
+        environment: Additional environment variables for the process.
+
+    Attributes:
+        pipe: The connection through which tasks are sent and results are received.
+        task: The task that was sent last.
+    """
+
     def __init__(self, environment: Mapping[str, str]) -> None:
         # A forked process hangs if its parent has used OpenCV's threads.
         context = multiprocessing.get_context("spawn")
@@ -84,14 +102,19 @@ class _Worker:
         other_end.close()
 
     def send(self, function: Callable[[Any], Any], task: Any) -> None:
-        """Start a task, without waiting for its result."""
+        """Ask the worker to call a function on a task, without waiting for the result.
+
+        Args:
+            function: A picklable function of one argument.
+            task: The picklable argument for the function.
+        """
         self.task = task
         # `receive` notices a dead worker.
         with suppress(OSError):
             self.pipe.send((function, task))
 
     def receive(self) -> Any:
-        """Wait for the result of the task. It is a `Death` if the process has ended."""
+        """Wait for the result of the current task. Return a `Death` if the process has died."""
         try:
             return self.pipe.recv()
         except (EOFError, OSError):
@@ -100,11 +123,11 @@ class _Worker:
             cause = str(signal.strsignal(-code)) if code < 0 else f"exit status {code}"
             # Linux and macOS send the signal 9, SIGKILL, if the memory is exhausted.
             if code == -9:
-                return Death(f"{cause} (if the memory was too small, use fewer jobs)")
+                return Death(f"{cause} (the memory may have run out; use fewer jobs)")
             return Death(f"{cause} (run flowpose on this video alone to see the reason)")
 
     def stop(self, timeout_s: float) -> None:
-        """Let the process end, and kill it if that takes longer than the timeout."""
+        """Ask the worker process to exit, and kill it if it still runs after the timeout."""
         self.pipe.close()
         self._process.join(timeout_s)
         self._process.kill()
@@ -112,11 +135,11 @@ class _Worker:
 
 
 def _serve(pipe: Connection) -> None:
-    """Do the tasks of a worker, until its pipe is closed."""
+    """Run a worker's main loop: receive tasks and send back results until the pipe is closed."""
     # Ctrl-C reaches all processes. The parent handles it.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     Thread(target=_exit_with_parent, daemon=True).start()
-    # Its own lock would outlive a killed worker, and Python would warn of that.
+    # tqdm's own lock would outlive a killed worker, and Python would warn of that.
     tqdm.set_lock(RLock())
     # The processes of a user's model must not keep the pipe open after this one's death. On
     # Windows, they do not inherit it anyway.
@@ -130,7 +153,10 @@ def _serve(pipe: Connection) -> None:
 
 
 def _exit_with_parent() -> None:
-    """The worker of a killed run would keep the lock of its clip."""
+    """Wait until the parent process ends, and then terminate this worker process.
+
+    Otherwise, the worker of a killed run would go on holding the lock on its video's output folder.
+    """
     if parent := multiprocessing.parent_process():
         parent.join()
         os._exit(1)

@@ -1,7 +1,9 @@
-"""Tracking people backward from the frame in which they were first found.
+"""Extend tracks backward in time from the frame in which a person was first detected.
 
-A detector runs only now and then, and MediaPipe's needs a face. So it often finds
-somebody late. The landmark network can follow them from any side, and in either direction of time.
+The detector runs only a few times per second, and MediaPipe's detector needs to see a face. So a
+person is often detected long after they have appeared. The landmark network, however, can follow a
+person from any side and in either direction of time. This step runs after the forward pass over a
+shot, and reads parts of the video again.
 """
 
 from collections.abc import Iterator
@@ -25,26 +27,29 @@ from flowpose.tracking.selection import find_doubt, is_brief, is_spectator, rank
 from flowpose.tracking.tracker import Tracker
 from flowpose.types.flow import TRACK_STEPS
 
-# The video is read again for this. So only the most prominent tracks are extended,
+# Each extension decodes the video again. So only this many tracks are extended.
 _MAX_TRACKS = 16
-# and by no more than this time.
+# A track is extended by at most this time.
 _MAX_BACKWARD_S = 10
-# A video can be decoded only forward. So it is read in parts of at most this size and duration.
+# A video can be decoded only forward. So it is read in chunks of at most this size and duration,
+# and each chunk is reversed in memory.
 _MAX_CHUNK_BYTES, _MAX_CHUNK_S = 150e6, 2
 
 
 @dataclass(frozen=True)
 class BackwardTracker:
-    """Extends the tracks of a shot toward its start.
+    """Tracks people backward in time, to add the frames before their first detection.
 
     Attributes:
-        fps: A frame rate, Hz, that replaces that of the video; see `open_video`.
-        header: All frames of the video.
-        transform: The region in which people are searched.
-        tracked: The numbers of the frames that the tracker gets.
-        rate: Their rate, Hz.
-        used: Those among them that get results.
-        camera: The motion of the background in the used frames.
+        video: The video file, folder of images, or array of images, which is decoded again.
+        fps: A frame rate, Hz, that overrides the one stored in the video; or None.
+        networks: MediaPipe's person detector and landmark network.
+        header: The frame numbers and timestamps of the whole video, and its image size.
+        transform: The crop of each image in which people are searched.
+        tracked: The numbers of the frames that the tracker processes in this shot.
+        rate: The frame rate of the `tracked` frames, Hz.
+        used: The numbers of the frames for which results are wanted, a subset of `tracked`.
+        camera: The motion of the background in the `used` frames.
     """
 
     video: VideoInput
@@ -58,7 +63,19 @@ class BackwardTracker:
     camera: CameraMotion
 
     def extend_tracks(self, tracks: dict[int, Track]) -> dict[int, Track]:
-        """Drop the tracks with low scores, and extend the most prominent ones of the others."""
+        """Drop the tracks with low pose scores, and extend the most prominent ones backward.
+
+        At most 16 tracks are extended, each by at most 10 s. Spectators (small people who hardly
+        move) are not extended. Neither are brief tracks that end before the shot does, except for
+        the most prominent one.
+
+        Args:
+            tracks: The tracks from the forward pass over one shot, by their IDs.
+
+        Returns:
+            The remaining tracks by their IDs. Where two tracks cover the same person, the
+            lower-ranked track has lost these frames.
+        """
         tracks, searched_s = dict(tracks), float(np.ptp(self.header.time[self.used]))
         tracklets = [track.to_tracklet(i, self.header, self.camera) for i, track in tracks.items()]
         ranked = rank_people([Identity([tracklet]) for tracklet in tracklets], searched_s)
@@ -69,16 +86,20 @@ class BackwardTracker:
             has_ended = tracks[i].frames[-1] < self.used[-1]
             if has_ended and is_brief(people[i], searched_s) and i != subjects[0]:
                 continue
-            # An unsure track must not stop a sure one.
+            # A low-confidence track must not stop the extension of a high-confidence one.
             others = [tracks[k] for k in (sure if i in sure else people)]
             observations = self._observe_earlier(tracks[i], others)
             if any(number in self.used for number in observations):
                 tracks[i] = tracks[i].prepend(self._record(observations))
-        # Each was extended without regard to the smaller people.
+        # An extension may have run into a lower-ranked track of the same person.
         return drop_duplicates({i: tracks[i] for i in people})
 
     def _observe_earlier(self, track: Track, others: list[Track]) -> dict[int, Observation]:
-        """Find a track's person in earlier frames, until they are lost or in another track."""
+        """Estimate a person's poses in the frames before the start of their track.
+
+        The search stops when the person has been lost for a second, or when one of the tracks in
+        `others` already covers the person. Returns the poses by their frame numbers.
+        """
         time, earliest = self.header.time, track.start
         observations: dict[int, Observation] = {}
         if track.start == self.tracked.start:
@@ -94,7 +115,10 @@ class BackwardTracker:
         return observations
 
     def _track_backward(self, track: Track) -> Iterator[TrackedFrame]:
-        """Yield the frames before a track's start, the latest first, with its person if found."""
+        """Run a single-person tracker backward in time from the first frame of a track.
+
+        Yields each earlier frame, the latest first, with the person's pose if it was found there.
+        """
         person_tracker = Tracker(self.networks, self.rate, only=track.first)
         tracker = KeyframeTracker(person_tracker, self.rate, self.transform, self.used)
         backward = self.tracked[self.tracked.index(track.start) :: -1]
@@ -103,20 +127,20 @@ class BackwardTracker:
         n = max(2, int(min(_MAX_CHUNK_BYTES / image_bytes, _MAX_CHUNK_S * self.rate)))
         chunks = (backward[start : start + n] for start in range(0, len(backward), n))
         frames = chain.from_iterable(reversed(list(self._read(chunk[::-1]))) for chunk in chunks)
-        # The track's own first frame comes first. The flow leads from there to the one before.
+        # The track's own first frame only initialises the tracker, and is not yielded.
         tracker.add(next(frames))
         for frame in frames:
             yield from tracker.add(frame)
         yield from tracker.flush()
 
     def _has_person(self, track: Track, frame: int, person: Observation) -> bool:
-        """Tell whether a track is of this person in the frame with this number."""
+        """Check whether a track already covers the person with the given pose in a given frame."""
         poses = track.select_rows(track.frames == frame).keypoints
         return any(is_on_body(person.main_joints, self.transform.to_frame(pose)) for pose in poses)
 
     def _record(self, observations: dict[int, Observation]) -> Track:
-        """Make a track of observations, which are given by their frame numbers."""
-        # The flow leads from the last of them into the next frames.
+        """Build a track from poses keyed by frame number, and measure the flow at their joints."""
+        # A few more frames are read, because the flow of the last pose ends in those frames.
         stop = min(max(observations) + TRACK_STEPS * self.used.step + 1, self.tracked.stop)
         recorder = Recorder(self.transform, self.used)
         for frame in self._read(range(min(observations), stop, self.tracked.step)):
@@ -125,7 +149,7 @@ class BackwardTracker:
         return recorder.finish()[0]
 
     def _read(self, numbers: range) -> Iterator[VideoFrame]:
-        """Decode some frames of the video."""
+        """Decode the frames with the given numbers, and build an image pyramid for each."""
         with open_video(self.video, fps=self.fps) as source:
             source.skip_to(numbers.start)
             for number, image in islice(source.read_images(numbers), len(numbers)):

@@ -1,4 +1,9 @@
-"""The colours of a person's clothes, by which they are told from others."""
+"""An appearance descriptor for re-identifying people: the colours of their clothes.
+
+The descriptor has one CIELAB colour for each of four body parts: trunk, upper arms, thighs and
+shanks. The tracker uses it to associate poses with tracks, to detect identity switches, and to link
+the tracklets of one person.
+"""
 
 import cv2
 import numpy as np
@@ -20,11 +25,11 @@ BODY_PARTS = np.array(
 )
 # The colours are sampled at these fractions of each line. The ends may be beside the body.
 _SAMPLE_FRACTIONS = np.linspace(0.25, 0.75, 5)[:, None]
-# A part counts if it was in the image in at least this fraction of the frames.
+# A body part counts if it was in the image in at least this fraction of the frames.
 _MIN_SEEN_FRACTION = 0.25
 # The weights of lightness and of the two colour axes of CIELAB. Shadows change the lightness.
 _LAB_WEIGHTS = (0.5, 1, 1)
-# Two tracks may be of one person if their parts differ by less than this on average, in CIELAB.
+# Two tracks may show one person if their colours differ by less than this on average (CIELAB).
 # In 13 videos, one person differed by up to 6 over time, and by 4 to 13 between cameras on opposite
 # sides. Two people mostly differed by more than 15, but by only 4 if both wore dark clothes.
 MAX_COLOUR_DIFFERENCE = 12
@@ -33,10 +38,16 @@ Colours = Float[np.ndarray, "4 3"]  # of the BODY_PARTS in weighted CIELAB; NaN 
 
 
 def sample_colours(image: RgbImage, joints: Float[np.ndarray, "14 2"]) -> Colours:
-    """Measure the colours of a person, whose METRO_14 joints are in px of the RGB image.
+    """Sample the colours of a person's clothes in one image, as an appearance descriptor.
+
+    Args:
+        image: The RGB image, shape (H, W, 3).
+        joints: The person's 14 joints of the METRO_14 skeleton in px of the image, shape (14, 2).
 
     Returns:
-        The median colour of each of the `BODY_PARTS`; NaN if it is not wholly in the image.
+        The median CIELAB colour of the trunk, the upper arms, the thighs and the shanks, shape (4,
+        3). The lightness is halved, so that shadows matter less. A body part is NaN if any of its
+        sample points lies outside the image.
     """
     starts, ends = np.moveaxis(joints[BODY_PARTS], 2, 0)[..., None, :]
     points = (starts + _SAMPLE_FRACTIONS * (ends - starts)).reshape(len(BODY_PARTS), -1, 2).round()
@@ -47,7 +58,16 @@ def sample_colours(image: RgbImage, joints: Float[np.ndarray, "14 2"]) -> Colour
 
 
 def summarise_colours(colours: Float[np.ndarray, "n 4 3"]) -> Colours:
-    """Return the median colour of each part that was often in the image."""
+    """Combine a person's clothing colours from several frames into one appearance descriptor.
+
+    Args:
+        colours: The CIELAB colours of four body parts in n frames, shape (n, 4, 3); NaN where a
+            body part is outside the image.
+
+    Returns:
+        The median colour of each body part, shape (4, 3). A body part that was in the image in less
+        than a quarter of the frames is NaN.
+    """
     appearance = np.full(colours.shape[1:], np.nan)
     for part, is_seen in enumerate(np.isfinite(colours[..., 0]).T):
         if is_seen.mean() >= _MIN_SEEN_FRACTION:
@@ -56,7 +76,16 @@ def summarise_colours(colours: Float[np.ndarray, "n 4 3"]) -> Colours:
 
 
 def compare_colours(first: Colours, second: Colours) -> float:
-    """Return the mean difference of the parts that two looks share; infinite if there are none."""
+    """Compute the distance between two appearance descriptors (colours of clothes).
+
+    Args:
+        first: The CIELAB colours of four body parts, shape (4, 3); NaN where unknown.
+        second: The colours to compare with, in the same format.
+
+    Returns:
+        The mean Euclidean distance over the body parts that both descriptors have. The distance is
+        infinite if they share no body part.
+    """
     differences = norm(first - second)
     return float(np.nanmean(differences)) if np.isfinite(differences).any() else np.inf
 
@@ -64,9 +93,20 @@ def compare_colours(first: Colours, second: Colours) -> float:
 def measure_colour_change(
     before: Float[np.ndarray, "n 4 3"], after: Float[np.ndarray, "m 4 3"]
 ) -> float:
-    """Measure by how much the colours of two periods differ, beyond their scatter within each.
+    """Measure how much the colours of a tracked person's clothes change between two periods.
 
-    Those of a dancer scatter widely, as she turns and her pose misses thin limbs.
+    A large change is a sign of an identity switch. The scatter within each period is subtracted,
+    because the colours of one person can vary widely, for example while a dancer turns and the
+    estimated pose misses her thin limbs.
+
+    Args:
+        before: The CIELAB colours of four body parts in the frames of the first period, shape (n,
+            4, 3).
+        after: The colours in the frames of the second period, shape (m, 4, 3).
+
+    Returns:
+        The distance between the median colours of the periods, minus the median deviation within
+        each. The result can be negative, and is 0 if the periods share no visible body part.
     """
     first, second = summarise_colours(before), summarise_colours(after)
     if (change := compare_colours(first, second)) == np.inf:

@@ -1,4 +1,7 @@
-"""The default detector: MediaPipe's, in tiles of the image."""
+"""Detect new people with MediaPipe's person detector, on overlapping tiles of the image.
+
+This is the tracker's default detector. The module `detectors` offers the alternatives.
+"""
 
 import math
 from typing import NamedTuple
@@ -29,33 +32,35 @@ _MOTION_MASK_SCALE = 4
 
 
 class _Tile(NamedTuple):
-    """A square of the downscaled image: its upper left corner and its side, px."""
+    """A square region of the downscaled image, given by its upper left corner and side in px."""
 
     x: int
     y: int
     side: int
 
     def cut(self, image: np.ndarray) -> np.ndarray:
-        """Cut the tile out of an image. The result is smaller where the image ends."""
+        """Crop an image to this tile. The crop is smaller if the tile extends beyond the image."""
         return image[self.y : self.y + self.side, self.x : self.x + self.side]
 
 
 class _Search(NamedTuple):
-    """The search of a tile: its frame, and the background then."""
+    """The last detector run on a tile: the frame index, and the grey image without the people."""
 
     frame: int
     background: Float[np.ndarray, "h w"]
 
 
 class TiledDetector:
-    """Detects the people who are not tracked yet.
+    """Detects people who have no track yet, by running MediaPipe's detector on image tiles.
 
-    The detector's input is small, so it would miss distant people in the whole image. It therefore
-    also runs on overlapping tiles of half the size. To save time, it skips the tiles that have not
-    changed since they were last searched.
+    The detector's input has only 224 x 224 px, so it would miss distant people in the whole image.
+    It therefore also runs on overlapping tiles of half the image's longer side. To save time, it
+    runs only three times per second, and usually skips the tiles that have not changed since their
+    last search.
 
     Args:
-        rate: The frame rate, Hz.
+        networks: MediaPipe's networks, of which only the detector is used.
+        rate: The frame rate of the tracked frames, Hz.
     """
 
     def __init__(self, networks: MediaPipe, rate: float) -> None:
@@ -65,20 +70,26 @@ class TiledDetector:
         self._last_search: dict[_Tile, _Search] = {}
 
     def reset(self) -> None:
-        """Make the next detection search all tiles."""
+        """Forget the earlier searches, so that the detector's next run covers all tiles."""
         self._last_search = {}
 
     def detect(
         self, image: RgbImage, frame: int, tracked: list[Observation], *, is_urgent: bool
     ) -> list[Roi]:
-        """Propose further people in the frame with this number, if a search is due.
+        """Detect untracked people in a frame, unless the last detection was less than 0.33 s ago.
 
         Args:
-            tracked: The people who have been observed in it. They are masked.
-            is_urgent: Whether to search all tiles, and not only two that have changed.
+            image: The RGB frame, shape (H, W, 3).
+            frame: The index of the frame, counted at the tracker's frame rate.
+            tracked: The poses of the people who are already tracked in this frame. These people are
+                painted over, so that they are not detected again.
+            is_urgent: Whether to search all tiles, instead of at most two that have changed. All
+                tiles are also searched if `tracked` is empty.
 
         Returns:
-            ROIs in px of the image. One person may have several.
+            Regions of interest, the largest first. Each consists of the middle of the hips and a
+            point above the head, in px of the image. One person may be detected several times. The
+            list is empty if the detector did not run.
         """
         if frame < self._next_frame:
             return []
@@ -115,14 +126,18 @@ class TiledDetector:
     def _measure_change(
         self, tile: _Tile, background: Float[np.ndarray, "h w"], frame: int
     ) -> float:
-        """Count the px of a tile that have changed since its last search; inf if that is old."""
+        """Count the background pixels of a tile that have changed since the tile's last search.
+
+        The result is infinite if that search was at least 4 s ago, so that static tiles are
+        searched again from time to time.
+        """
         if frame - self._last_search[tile].frame >= _STATIC_TILE_INTERVAL_S * self._rate:
             return np.inf
         difference = np.abs(tile.cut(background) - tile.cut(self._last_search[tile].background))
         return float(np.count_nonzero(difference > _CHANGED_PIXEL_GREY_LEVELS))
 
     def _search(self, downscaled: RgbImage, tile: _Tile) -> Float[np.ndarray, "n 2 2"]:
-        """Run the detector on one tile, and return the ROIs in px of the downscaled image."""
+        """Detect people in one tile. Return their regions of interest in px of `downscaled`."""
         patch = tile.cut(downscaled)
         height, width = patch.shape[:2]
         patch = np.pad(patch, ((0, tile.side - height), (0, tile.side - width), (0, 0)))
@@ -132,7 +147,7 @@ class TiledDetector:
 
 
 def _make_tiles(width: int, height: int) -> list[_Tile]:
-    """Make one tile for the whole downscaled image, and a grid of tiles of half that side."""
+    """List the detector's tiles: one for the whole image, and a grid of half-size tiles."""
 
     def space_evenly(length: int) -> list[int]:
         """Choose where the tiles start along one axis, so that they overlap by at least half."""

@@ -1,4 +1,8 @@
-"""The key `detector`: a user's function, or a model of Hugging Face, that finds people's boxes."""
+"""Load and run a person detector other than MediaPipe's, as chosen by the config key `detector`.
+
+The detector is a function of the user, or an object detection model from Hugging Face. The tracker
+uses the detector's bounding boxes to start and to correct tracks.
+"""
 
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
@@ -17,26 +21,31 @@ from flowpose.settings.fields import is_function
 from flowpose.tracking.boxes import BoundingBox, box_size, clip_boxes
 from flowpose.tracking.hugging_face import HuggingFaceDetector
 
-# From an RGB image to a row for each person: left, top, right and bottom in px, and a score.
+# Maps an RGB image to one row per person: left, top, right and bottom in px, and a score.
 Detector = Callable[[RgbImage], Any]
 
 _MIN_SCORE = 0.5
 # Non-maximum suppression drops one of two boxes whose intersection over union is larger.
 _NMS_IOU = 0.5
-# Coordinates that are all below this are fractions of the image.
+# If all coordinates are below this, they are probably fractions of the image size, and not px.
 _MAX_FRACTION = 2
 _REMEDY = "return a row for each person: left, top, right and bottom in px, and a score from 0 to 1"
 
 
 def open_detector(detector: str | Detector, device: str) -> AbstractContextManager[Detector | None]:
-    """Build a detector, which can be used within a `with`. "mediapipe" gives None.
+    """Load the person detector that the config key `detector` names, as a context manager.
 
     Args:
-        detector: A value of the key `detector`, or the built function.
+        detector: "mediapipe", the name of a model on Hugging Face, a function that builds a
+            detector (such as `my_detector.py:build`), or a callable that is the detector itself.
         device: "cpu", "cuda", or "auto" for a GPU if PyTorch can use one.
 
+    Returns:
+        A context manager that gives a function from an RGB image to boxes with scores. For
+        "mediapipe" it gives None, because that detector is built into the tracker.
+
     Raises:
-        InputError: It cannot be found or built.
+        InputError: On entering the context, if the detector cannot be found or built.
     """
     if detector == "mediapipe":
         return nullcontext()
@@ -47,18 +56,25 @@ def open_detector(detector: str | Detector, device: str) -> AbstractContextManag
 
 @contextmanager
 def _open_hugging_face(name: str, device: str) -> Iterator[Detector]:
+    """Load a detector from Hugging Face, and keep its device reserved within the `with` block."""
     with ExitStack() as stack:
         yield HuggingFaceDetector(name, choose_device(device, stack))
 
 
 def detect_people(detector: Detector, image: RgbImage) -> list[BoundingBox]:
-    """Run a detector on an RGB image.
+    """Run a user's person detector on an image, and validate and filter its boxes.
+
+    Args:
+        detector: A function that returns one row per person: left, top, right and bottom in px, and
+            a score from 0 to 1.
+        image: The RGB image, shape (H, W, 3).
 
     Returns:
-        The boxes of which it is sure in px, without duplicates, the largest first.
+        The boxes with a score above 0.5 that remain after non-maximum suppression, clipped to the
+        image, the largest first.
 
     Raises:
-        InputError: It fails, or its result has a wrong shape or unit.
+        InputError: The detector raises an exception, or its result has a wrong shape or unit.
     """
     with explain_errors("detector"):
         # A copy, because the detector may draw on it.
@@ -73,10 +89,10 @@ def detect_people(detector: Detector, image: RgbImage) -> list[BoundingBox]:
     check(is_numeric and rows.shape[1:] == (5,), "detector", problem, _REMEDY)
     boxes, scores = rows[:, :4].astype(float), rows[:, 4].astype(float)
     for is_right, problem in (
-        (np.isfinite(rows).all(), "a value is not finite"),
+        (np.isfinite(rows).all(), "the result contains NaN or infinite values"),
         (((scores >= 0) & (scores <= 1)).all(), "a score is not between 0 and 1"),
-        ((boxes[:, 2:] >= boxes[:, :2]).all(), "a box ends before it begins"),
-        (not 0 < boxes.max() < _MAX_FRACTION, "the boxes are fractions of the image"),
+        ((boxes[:, 2:] >= boxes[:, :2]).all(), "a box has a negative width or height"),
+        (not 0 < boxes.max() < _MAX_FRACTION, "the boxes are in fractions of the image, not in px"),
     ):
         check(is_right, "detector", problem, _REMEDY)
     boxes = clip_boxes(boxes, (image.shape[1], image.shape[0]))

@@ -1,4 +1,8 @@
-"""Looking for people in one frame, so that nobody is found twice."""
+"""Estimate poses at candidate locations in one frame, without finding any person twice.
+
+The tracker creates one `FrameSearch` per keyframe. The search remembers the poses found so far,
+masks them as occluders, and rejects new poses that duplicate them.
+"""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
@@ -16,21 +20,25 @@ from flowpose.tracking.prominence import SMALL
 from flowpose.tracking.roi_crop import enclose_roi, list_rois, observe_person
 from flowpose.tracking.scores import TRACK_SCORE
 
-# MediaPipe's detections are coarse. The landmark network refines one in these steps, after each of
-# which it must have at least this score.
+# MediaPipe's detections are coarse, so the landmark network refines each one three times. These are
+# the minimum pose scores after the three runs.
 _SCORE_STEPS = 0.005, 0.2, TRACK_SCORE
-# A pose with this fit explains why a region moves.
+# A pose accounts for a moving region if its `measure_fit` with the region's box exceeds this.
 _EXPLAINING_FIT = 0.7
-# The ROI of somebody who fills the image: the heights of its points, as fractions of the image.
+# The region of interest of a person who fills the image: the y of the hips and of the point above
+# the head, as fractions of the image's height.
 _CENTRAL_ROI = 0.55, 0.05
 
 
 @dataclass
 class FrameSearch:
-    """The landmark network on an RGB frame.
+    """Runs the landmark (pose) network at candidate locations in one frame, rejecting duplicates.
 
     Attributes:
-        people: Those who have been found so far, by their track IDs. The caller adds them.
+        networks: MediaPipe's networks, of which only the landmark network is used.
+        image: The RGB frame, shape (H, W, 3).
+        people: The poses found in this frame so far, by track ID. The caller adds the poses that it
+            accepts.
     """
 
     networks: MediaPipe
@@ -38,14 +46,23 @@ class FrameSearch:
     people: dict[int, Observation] = field(default_factory=dict)
 
     def select_sure(self) -> "FrameSearch":
-        """Make a search that knows only the sure poses, so that the others can hide nobody."""
+        """Copy this search, retaining only the found poses that have a high score.
+
+        A pose with a low score may be a false positive. In the copy, such a pose cannot mask a real
+        person or make that person's pose count as a duplicate.
+        """
         return replace(self, people={i: pose for i, pose in self.people.items() if pose.is_sure})
 
     def is_known(self, pose: Observation, track: PersonTrack | None = None) -> bool:
-        """Tell whether a pose lies on somebody who has been found.
+        """Check whether a pose lies on a person who has already been found in this frame.
 
         Args:
-            track: If the pose fits it well, its person may be in front.
+            pose: The candidate pose.
+            track: The track that the pose is meant for. If the pose fits this track well, it may
+                overlap a person with other colours, because its person may be standing in front.
+
+        Returns:
+            True if the pose should be rejected as a duplicate.
         """
         fits = track is not None and track.rate_pose(pose) >= GOOD_FIT
         for other in self.people.values():
@@ -55,15 +72,29 @@ class FrameSearch:
         return False
 
     def list_occluders(self, box: BoundingBox) -> list[Observation]:
-        """List the people who may be in front of a box. Smaller ones are probably behind it."""
+        """List the people found so far who may occlude the person in a bounding box (px).
+
+        An occluder has a confident pose and overlaps the box. People who are clearly smaller than
+        the box are left out, because they are probably further from the camera.
+        """
         min_size = SMALL * box_size(box)
         large = [pose for pose in self.people.values() if box_size(pose.box) > min_size]
         return [pose for pose in large if pose.is_confident and box_iou(pose.box, box)]
 
     def observe_box(self, box: BoundingBox, rois: list[Roi]) -> Iterator[Observation]:
-        """Yield the poses in ROIs of a box until one is good. Only the first may be doubtful."""
+        """Estimate poses for a bounding box, trying regions of interest until a pose fits well.
+
+        Args:
+            box: Left, top, right and bottom of the person, px.
+            rois: The regions of interest to try in order, such as upright and upside down.
+                Occluders are masked only in the first.
+
+        Yields:
+            The poses that duplicate no person found so far. Only the pose from the first region may
+            have a low score.
+        """
         for n, roi in enumerate(rois):
-            # Only performers get further ROIs, and the people around them may well be behind.
+            # Only large people get further regions, and the people around them are probably behind.
             pose = self._observe(roi, [] if n else self.list_occluders(box))
             if pose and (n == 0 or pose.is_confident):
                 yield pose
@@ -71,7 +102,19 @@ class FrameSearch:
                     return
 
     def verify_detection(self, roi: Roi) -> Observation | None:
-        """Find the pose of one of MediaPipe's detections; None if it is false or a known person."""
+        """Confirm a coarse person detection by estimating a pose in it.
+
+        The landmark network runs three times, each time on the region that the previous run has
+        returned, and must reach a higher score each time.
+
+        Args:
+            roi: The detected region of interest: the middle of the hips and a point above the head,
+                px.
+
+        Returns:
+            The pose, or None if the detection is a false positive or shows a person who has already
+            been found.
+        """
         if any(other.has_roi(roi) for other in self.people.values()):
             return None
         for min_score in _SCORE_STEPS:
@@ -83,9 +126,13 @@ class FrameSearch:
         return pose
 
     def search_centre(self) -> Observation | None:
-        """Look for somebody who fills the image, unless anybody has been found.
+        """Look for the pose of a person who fills the image, in case the detector missed them.
 
-        The network would also stretch a smaller person until they fill it.
+        This is tried only if no person has been found in the frame, because the network would also
+        stretch the pose of a smaller person until it fills the image.
+
+        Returns:
+            The pose, or None if there is no such person or the search was skipped.
         """
         if self.people:
             return None
@@ -93,7 +140,18 @@ class FrameSearch:
         return self.verify_detection(np.array([[width / 2, height * y] for y in _CENTRAL_ROI]))
 
     def verify_region(self, box: BoundingBox) -> Observation | None:
-        """Find a new person who fills a moving region. Nobody is masked, as they are in front."""
+        """Check whether a moving image region is an untracked person, and estimate their pose.
+
+        The landmark network is tried in four orientations. No other person is masked, because the
+        moving person is assumed to be in front.
+
+        Args:
+            box: Left, top, right and bottom of the moving region, px.
+
+        Returns:
+            The pose. None if no pose with a high enough score fills the region, or if a person who
+            has already been found explains the motion.
+        """
         fit = partial(measure_fit, box=box)
         if any(fit(pose) > _EXPLAINING_FIT for pose in self.people.values()):
             return None
@@ -108,5 +166,6 @@ class FrameSearch:
     def _observe(
         self, roi: Roi, occluders: list[Observation], *, flip_test: bool = False
     ) -> Observation | None:
+        """Estimate the pose in a region of interest. Return None if it shows no new person."""
         pose = observe_person(self.networks, self.image, roi, occluders, flip_test=flip_test)
         return pose if pose and not self.is_known(pose) else None

@@ -1,7 +1,8 @@
-"""Tracking and numbering the people in another tool's keypoints.
+"""Track and number the people in 2D keypoints that another tool has estimated.
 
-Each row is one detection with its pose. Rows that have the same ID of the tool are of one person.
-Only the rows without an ID are tracked here, by their boxes.
+Each row of the input is one detection: one person's pose in one frame. Rows to which the tool has
+given the same ID belong to one person. Rows without an ID are associated here, by their bounding
+boxes. The people are then numbered by the same rules as in flowpose's own tracker.
 """
 
 from collections import defaultdict
@@ -36,14 +37,23 @@ from flowpose.tracking.selection import (
 )
 from flowpose.types.people import People
 
-# Without colours, a lost track could take anybody. So longer gaps are closed only at the end.
+# Without an appearance descriptor, a lost track could match any person. So a track is deleted after
+# this short time, and longer gaps are closed later, when the tracklets are linked.
 _MAX_LOST_S = 0.25
 
 _Keypoints = Float[np.ndarray, "n K 2"]  # px; NaN if they were not detected
 
 
 def split_shots(people: People, header: FramesHeader) -> list[tuple[Indices, float]]:
-    """List the indices of the rows and the duration in s of each shot that has any rows."""
+    """Split the detections of a video by shot, that is, at the cuts of the video.
+
+    Args:
+        people: The detections, with one row per person and frame, sorted by frame.
+        header: The numbers and timestamps of the frames selected for processing, and the cuts.
+
+    Returns:
+        For each shot that has detections, the indices of its rows and its duration in s.
+    """
     shots = []
     for shot in header.split_at_cuts():
         first, last = header.index[[shot[0], shot[-1]]]
@@ -53,14 +63,21 @@ def split_shots(people: People, header: FramesHeader) -> list[tuple[Indices, flo
 
 
 def track_keypoints(shot: People, searched_s: float) -> Indices:
-    """Group the rows of one shot by person.
+    """Assign another tool's pose detections in one shot to people.
+
+    Detections with the same ID of the tool belong to one person. The other detections are
+    associated by their bounding boxes. Tracks are then linked across gaps, and brief tracks are
+    dropped as false positives.
 
     Args:
-        shot: The rows of the shot. Their `tool_ids` are believed.
+        shot: The detections of one shot (the video between two cuts), with one row per person and
+            frame.
         searched_s: The duration of the shot, s.
 
     Returns:
-        A label from 1 for the person of each row, shape (n,). False detections have the label 0.
+        The label of each row's person, from 1, shape (n,). False and duplicate detections get the
+        label 0. If no frame has two detections, and all seem to show one person, all rows get the
+        label 1.
     """
     labels, is_alone = np.zeros(len(shot.frames), int), np.diff(shot.frames).all()
     if is_alone and (shot.tool_ids is None or not shot.confidence.any()):
@@ -73,15 +90,17 @@ def track_keypoints(shot: People, searched_s: float) -> Indices:
     for label, person in enumerate(select_people(tracklets, searched_s), 1):
         for tracklet in person.tracklets:
             labels[tracks[tracklet.track_id][tracklet.rows]] = label
-    # A lone person keeps the frames in which the detector has erred. The join marks these frames.
+    # A lone person retains the frames in which the detector has erred. These frames are marked
+    # later, when the keypoints are combined with the 3D poses.
     is_one_person = is_alone and len(set(ids) - {""}) < 2 and not _changes_place(shot, labels)
     return np.ones_like(labels) if is_one_person else labels
 
 
 def _changes_place(shot: People, labels: Indices) -> bool:
-    """Tell whether one track ends, and the next one begins somewhere else.
+    """Check whether the box jumps to another place where the rows' person label changes.
 
-    A track also ends if a table hides half of its person, as the box then shrinks on the spot.
+    Such a jump shows that the labels are really of different people. Without a jump, the track may
+    have ended only because its box shrank, for example when a table hides half of the person.
     """
     boxes, is_change = shot.boxes[labels > 0], np.diff(labels[labels > 0]) != 0
     sizes = np.maximum(box_size(boxes[:-1]), box_size(boxes[1:]))
@@ -89,13 +108,20 @@ def _changes_place(shot: People, labels: Indices) -> bool:
 
 
 def rank_tracks(people: People, header: FramesHeader, camera: CameraMotion | None = None) -> People:
-    """Number tracked people by the rules of flowpose's own tracker, and find the spectators.
+    """Renumber another tool's tracked people by prominence, as flowpose's own tracker does.
+
+    Large, central and moving people get the lowest numbers, and low-confidence tracks come last.
 
     Args:
-        people: Rows within the shots of the header, with any labels of their people as `numbers`.
-        header: The frames that are used.
-        camera: The motion of the background in these frames. Without it, only the motion of the
-            limbs counts.
+        people: One row per person and frame, all within the shots of `header`. The field `numbers`
+            may have any labels that distinguish the people of a shot.
+        header: The numbers and timestamps of the frames selected for processing, and the cuts.
+        camera: The motion of the background in these frames. If None, only the motion of the limbs
+            counts, and not the motion of the whole person past the background.
+
+    Returns:
+        A copy of `people` with the new numbers, and with the fields that say who is a spectator,
+        who is motionless, and whose track has low confidence.
     """
     ranked_shots = []
     for rows, searched_s in split_shots(people, header):
@@ -110,10 +136,11 @@ def rank_tracks(people: People, header: FramesHeader, camera: CameraMotion | Non
 
 
 def _associate(shot: People, ids: list[str]) -> list[Indices]:
-    """Link the rows of a shot from frame to frame, and return the rows of each track.
+    """Associate the detections of a shot into tracks, and return the row indices of each track.
 
-    A row with an ID joins the track of that ID. A row without one joins the nearest track that has
-    no row in its frame. So it fills a gap in which the tool has lost the ID.
+    `ids` has the other tool's ID for each row, or "" if there is none. A row with an ID joins the
+    track of that ID. A row without an ID joins the nearest track that has no detection in this
+    frame, or else starts a new track. So it can fill a gap in which the tool has lost the ID.
     """
     keypoints, boxes, sizes = shot.keypoints, shot.boxes, box_size(shot.boxes)
     detected = np.flatnonzero(is_finite(keypoints).any(1))
@@ -149,7 +176,11 @@ def _associate(shot: People, ids: list[str]) -> list[Indices]:
 def _drop_duplicates(
     rows: np.ndarray, keypoints: _Keypoints, sizes: Values, ids: list[str]
 ) -> list[int]:
-    """Of several rows that show one person, keep the most complete one. Different IDs all stay."""
+    """Remove duplicate detections in one frame, and return the indices of the remaining rows.
+
+    Among duplicates, a row with an ID of the other tool is preferred, and then the row with the
+    most keypoints. Rows with different IDs are never duplicates.
+    """
     kept: list[int] = []
     for row in sorted(rows.tolist(), key=lambda n: (not ids[n], -is_finite(keypoints[n]).sum())):
         if ids[row]:
@@ -162,11 +193,15 @@ def _drop_duplicates(
 
 
 def _make_tracklet(track_id: int, track: People, camera: CameraMotion | None = None) -> Tracklet:
-    """Measure the size, the motion and the prominence of the person in the rows of one track."""
+    """Build a tracklet from another tool's keypoints of one person, for linking and ranking.
+
+    Position, size, motion and prominence are measured from the keypoints. There are no images, so
+    the colours are NaN, and every pose gets the score 1.
+    """
     # A pose without keypoints has no box. Its prominence then only counts its frames.
     boxes, n, video = np.nan_to_num(track.boxes), len(track.frames), track.header.video
     time = track.frames / video.fps
-    # The tracker measures these joints, too. The many points of a face would dilute the motion.
+    # Use the same joints as flowpose's tracker. Many face keypoints would dilute the motion.
     keypoints = convert_joints(track.keypoints, track.skeleton, METRO_14)
     motion = measure_motion(measure_velocity(keypoints, time), boxes)
     if camera and n > 1:

@@ -1,4 +1,4 @@
-"""A detector of objects from Hugging Face as a detector of people. It runs through transformers."""
+"""Use an object detection model from Hugging Face as a person detector, through `transformers`."""
 
 import logging
 from importlib.util import find_spec
@@ -9,28 +9,31 @@ from jaxtyping import Float
 from flowpose.arrays import RgbImage
 from flowpose.errors import InputError, check
 
-# DETR would enlarge every image to 800 px, which takes three times as long as this.
+# Small images are enlarged only to this shorter side. DETR's own 800 px take three times as long.
 _MIN_SIDE_PX = 480
 
 _log = logging.getLogger(__name__)
 
 
 class HuggingFaceDetector:
-    """Finds people with a model that has the class "person". No code is downloaded.
+    """Detects people with a Hugging Face object detection model that has the class "person".
+
+    Only weights in the safetensors format and configuration files are downloaded, and no code.
 
     Args:
-        name: Its name on Hugging Face, such as "facebook/detr-resnet-50".
-        device: A device of PyTorch, such as "cuda:1".
+        name: The model's name on Hugging Face, such as "facebook/detr-resnet-50".
+        device: The PyTorch device on which the model runs, such as "cuda:1".
 
     Raises:
-        InputError: transformers is missing, or there is no such detector of people.
+        InputError: The package transformers or timm is not installed, the model cannot be loaded,
+            or it has no class "person".
     """
 
     def __init__(self, name: str, device: str) -> None:
         where = f"detector: {name}"
         remedy = 'run `make detectors`, or `pip install ".[detectors]"`'
         for package in ("transformers", "timm"):
-            check(find_spec(package), where, f"it needs the package {package}", remedy)
+            check(find_spec(package), where, f"the package {package} is not installed", remedy)
         try:
             import torch
             from transformers import AutoImageProcessor, AutoModelForObjectDetection
@@ -44,15 +47,20 @@ class HuggingFaceDetector:
             _log.info("%s cannot be loaded", name, exc_info=error)
             reason = str(error).strip().splitlines()[0].split(". ")[0]
             remedy = "check the name and your connection; facebook/detr-resnet-50 is tested"
-            raise InputError(f"{where}: it cannot be loaded: {reason} ({remedy})") from error
+            raise InputError(f"{where}: cannot load the model: {reason} ({remedy})") from error
         _log.info("%s, revision %s", name, getattr(model.config, "_commit_hash", "unknown"))
         self._model = model.eval().to(device, memory_format=torch.channels_last)
         classes = model.config.id2label.items()
         self._labels = [label for label, text in classes if text.lower() == "person"]
-        check(self._labels, where, 'it has no class "person"', "use one that was trained on COCO")
+        check(self._labels, where, 'the model has no class "person"', "use a model trained on COCO")
 
     def __call__(self, image: RgbImage) -> Float[np.ndarray, "n 5"]:
-        """Return the left, top, right and bottom of each person in px, and a score from 0 to 1."""
+        """Detect the people in an RGB image of shape (H, W, 3).
+
+        Returns:
+            One row per detection, however low its score: left, top, right and bottom in px, and the
+            score from 0 to 1.
+        """
         import torch
 
         size = dict(self._processor.size)

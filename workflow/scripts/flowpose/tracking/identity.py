@@ -1,13 +1,13 @@
-"""Who is who: cutting tracks that have gone over to somebody else, and linking the pieces.
+"""Cut tracks at identity switches, and link the resulting tracklets by re-identification.
 
-Where two people overlap, the landmark network may slide from one to the other. There are three
-signs of that: the joints do not move with the flow of their pixels, the colours change for good,
-and somebody of a similar size is near. Each also happens alone, so a track is cut where two of them
-come together.
+Where two people overlap, the landmark network may slide from one to the other. A track is examined
+where its joints do not move with the optical flow of their pixels, after a gap, and where another
+person of a similar size is near. It is cut there if the colours of the clothes change lastingly. It
+is also cut where the joints leave the flow while a person with similar colours is near.
 
-The pieces are then linked, like the tracks of somebody who leaves and comes back. Another tool's
-keypoints come without colours and flow. Their tracks are never cut, and are linked by their places,
-unless the tool has given them different IDs.
+The resulting tracklets are then linked into people, as are the tracks of a person who leaves and
+comes back. Another tool's keypoints come without colours and flow. Their tracks are never cut, and
+are linked by position, unless the tool has given them different IDs.
 """
 
 from dataclasses import dataclass, fields, replace
@@ -31,25 +31,26 @@ from flowpose.tracking.colours import (
 )
 from flowpose.tracking.scores import BEST_FRACTION
 
-# Of two people who look like a track, one is chosen only if the other differs by this much more.
+# If two people resemble a tracklet, the better match is chosen only if the other person's colour
+# distance is larger by this margin.
 _COLOUR_MARGIN = 5
-# A look-alike who was seen for a smaller fraction of another one's time, and elsewhere, is no
-# rival. It may be a passer-by, or a reflection.
+# A similar-looking person is ignored if they were elsewhere, and were visible for less than this
+# fraction of another candidate's time. Such a person may be a passer-by, or a reflection.
 _MIN_RIVAL_FRACTION = 0.5
-# A track can continue only the people who were seen last, and is compared with their last pieces.
-# Otherwise, the time would grow with the square of a shot's length.
+# A tracklet is compared with only this many recent people, and this many tracklets of each.
+# Otherwise, the run time would grow with the square of a shot's length.
 _MAX_REMEMBERED = 40
-# Nobody moves faster than this while they are not seen. It is about 5 m/s.
+# The highest plausible speed of a person during a gap, in box sizes/s. It is about 5 m/s.
 _MAX_SPEED_SIZES_PER_S = 3
 
 # It takes the network about this long to slide from one person to another.
 _SWITCH_S = 0.5
-# In this time, the trunk of a lone person strays from its flow by up to 0.06 of their size. A track
-# that changes its person strays by 0.14 and more.
+# In this time, the trunk of a lone person drifts from its flow by up to 0.06 box sizes. A track
+# with an identity switch drifts by 0.14 and more.
 _MAX_SLIP = 0.1
-# Somebody is near within this distance, in sizes.
+# Another person counts as near within this distance, in box sizes.
 _NEAR = 0.4
-# Two people who have crossed come out again within this time and this distance, in sizes.
+# Two people who have crossed reappear within this time and this distance, in box sizes.
 _CROSSING_S, SAME_PLACE = 4.0, 0.8
 
 _Mask = Bool[np.ndarray, "n"]  # of the frames of a tracklet
@@ -57,24 +58,28 @@ _Mask = Bool[np.ndarray, "n"]  # of the frames of a tracklet
 
 @dataclass(frozen=True)
 class Tracklet:
-    """What is needed to tell whose track it is, in n frames.
+    """A track, or a piece of a track, with the per-frame features for linking and ranking people.
+
+    A box size is the longer side of the person's bounding box.
 
     Attributes:
-        track_id: The track that it belongs to.
-        rows: Which of that track's frames it has.
-        time: The time of each frame, s, shape (n,).
-        centre: The middle of the person's box, px, shape (n, 2).
-        size: Its longer side, px, shape (n,).
-        motion: The larger of `measure_motion` and `measure_travel`, shape (n,).
-        moves: Whether the person really moves, shape (n,).
-        prominence: The result of `measure_prominence`, shape (n,).
-        colours: The result of `sample_colours`, shape (n, 4, 3).
-        slip: The result of `measure_slip`, px, shape (n,).
-        scores: How sure each pose is, shape (n,); see scores.py.
-        is_detected: Whether a user's detector, or the tracker of another tool, vouches for this
-            person.
-        max_interval_s: A longer time between two of its frames is a gap.
-        tool_id: The ID that another tool has given to this track, if any. Two tracks that both
+        track_id: The ID of the track that the tracklet belongs to.
+        rows: The indices of the tracklet's n frames within that track.
+        time: The timestamp of each frame, s, shape (n,).
+        centre: The centre of the person's bounding box, px, shape (n, 2).
+        size: The longer side of the bounding box, px, shape (n,).
+        motion: The speed of the limbs or of the whole body, whichever counts more, in box sizes per
+            second, shape (n,).
+        moves: Whether the person clearly moves in each frame, shape (n,).
+        prominence: The box size in px, reduced if the person stands still or is near the image's
+            edge, shape (n,).
+        colours: The CIELAB colours of four body parts, shape (n, 4, 3); NaN where unknown.
+        slip: How far the trunk has moved horizontally relative to the optical flow since the
+            previous frame, px, shape (n,).
+        scores: The confidence score of each pose, from 0 to 1, shape (n,).
+        is_detected: Whether a user's detector or another tool's tracker has confirmed this person.
+        max_interval_s: The longest time between consecutive frames that does not count as a gap, s.
+        tool_id: The ID that another tool has given to this track, or "". Two tracklets that both
             have an ID are never linked.
     """
 
@@ -95,32 +100,33 @@ class Tracklet:
 
     @property
     def duration(self) -> float:
-        """The time from its first frame to its last, s."""
+        """The time from the tracklet's first frame to its last, including gaps, in s."""
         return float(self.time[-1] - self.time[0])
 
     @property
     def seen_s(self) -> float:
-        """The duration without the gaps, s."""
+        """The time in s for which the person is visible: the duration without the gaps."""
         return float(np.minimum(np.diff(self.time), self.max_interval_s).sum())
 
     @cached_property
     def appearance(self) -> Colours:
-        """The usual colours."""
+        """The appearance descriptor: the median CIELAB colour of four body parts, shape (4, 3)."""
         return summarise_colours(self.colours)
 
     def select_frames(self, frames: slice) -> "Tracklet":
-        """Cut out the piece with these frames."""
+        """Return a shorter tracklet that has only the given slice of this tracklet's frames."""
         values = {field.name: getattr(self, field.name) for field in fields(self)}
         arrays = {name: x[frames] for name, x in values.items() if not np.isscalar(x)}
         return replace(self, **arrays)
 
 
 class Identity(NamedTuple):
-    """One person.
+    """One person in a shot, as the list of tracklets that have been linked to that person.
 
     Attributes:
-        tracklets: Their pieces of tracks, in the order of time.
-        ends_at_crossing: Whether they go on after the last one, but cannot be told from another.
+        tracklets: The person's tracklets in chronological order.
+        ends_at_crossing: Whether the last tracklet ends because the person crossed another person,
+            and could not be re-identified afterwards.
     """
 
     tracklets: list[Tracklet]
@@ -128,32 +134,38 @@ class Identity(NamedTuple):
 
     @property
     def score(self) -> float:
-        """The score of their track: the upper quartile of those of its poses."""
+        """The confidence of the person's track: the upper quartile of its pose scores, 0 to 1."""
         return float(np.quantile(self.join("scores"), 1 - BEST_FRACTION))
 
     @property
     def is_detected(self) -> bool:
-        """Whether a user's detector has found them."""
+        """Whether a user's detector or another tool's tracker has confirmed this person."""
         return any(tracklet.is_detected for tracklet in self.tracklets)
 
     def join(self, name: str) -> np.ndarray:
-        """Join one array of all tracklets, such as "size"."""
+        """Concatenate a per-frame attribute, such as "size", over all the person's tracklets."""
         return np.concatenate([getattr(tracklet, name) for tracklet in self.tracklets])
 
 
 def measure_slip(
     trunk: Float[np.ndarray, "n 6 2"], flow: Float[np.ndarray, "n steps 6 2"], steps: np.ndarray
 ) -> Values:
-    """Measure how far a trunk moves sideways against the flow of its pixels.
+    """Measure how far a tracked trunk moves horizontally relative to the optical flow.
+
+    The joints of a correctly tracked person move with the flow of their pixels. A large difference
+    (slip) suggests that the track is sliding onto another person.
 
     Args:
-        trunk: The `TRUNK` joints in the frames of a track, px.
-        flow: How far the flow has moved them after 1, 2, ... frames, px; NaN where unknown.
-        steps: How many frames each of the track's frames is after the one before, shape (n-1,).
+        trunk: The hips, shoulders, neck and head in the n frames of a track, px, shape (n, 6, 2).
+        flow: The displacement of these joints by the optical flow after 1, 2, ... frames, px, shape
+            (n, steps, 6, 2); NaN where unknown.
+        steps: The frame offset from each frame of the track to the next, shape (n-1,). It is 1
+            unless the track has a gap.
 
     Returns:
-        The median difference on the way into each frame, px. It is 0 where the flow is unknown,
-        and infinite after a gap that is too long for the flow.
+        For each frame, the joints' displacement in x since the previous frame minus their flow in
+        x, as the median over the joints, px, shape (n,). The value is 0 in the first frame and
+        where the flow is unknown, and infinite after a gap that is longer than the flow reaches.
     """
     is_bridged = steps <= flow.shape[1]
     followed = flow[np.arange(len(steps)), np.where(is_bridged, steps - 1, 0)]
@@ -163,13 +175,14 @@ def measure_slip(
 
 
 def identify_people(tracks: list[Tracklet]) -> list[Identity]:
-    """Cut the tracks where they change their person, and group the pieces by person.
+    """Cut tracks at identity switches, and group the resulting tracklets by person.
 
     Args:
-        tracks: All tracks of a shot, without the false positives.
+        tracks: All tracks of one shot (the video between two cuts), without the false positives.
 
     Returns:
-        The people in the order of their first frames. The frames around a change belong to nobody.
+        The people in the order of their first appearance. The frames around an identity switch are
+        dropped, because they could show either person.
     """
     tracks = [_trim_overlap(track, tracks) for track in tracks]
     pieces = [
@@ -181,7 +194,7 @@ def identify_people(tracks: list[Tracklet]) -> list[Identity]:
     for person in _link_tracklets(pieces):
         last = person[-1]
         is_cut = last.rows.stop < len(by_id[last.track_id].rows)
-        # A track also ends if the person stays hidden behind somebody who is still seen.
+        # A track also ends if the person stays occluded by a person who is still tracked.
         later = [track for track in tracks if track.time[-1] > last.time[-1] + _SWITCH_S]
         is_hidden = _is_crowded(last, later)[-1]
         people.append(Identity(_trim_cuts(person, by_id), bool(is_cut or is_hidden)))
@@ -189,9 +202,10 @@ def identify_people(tracks: list[Tracklet]) -> list[Identity]:
 
 
 def _trim_overlap(track: Tracklet, tracks: list[Tracklet]) -> Tracklet:
-    """Drop the last frames of a track, if its person has already got a new one.
+    """Drop the last frames of a track if a newer track of the same person overlaps them.
 
-    That happens where somebody comes out from behind a thing, to which the old track still clings.
+    This happens when a person comes out from behind an object, while the old track still sticks to
+    the object. Without the overlap, the two tracks can be linked.
     """
     start, end = track.time[[0, -1]]
     for other in tracks if np.isfinite(track.appearance).any() else ():
@@ -203,7 +217,11 @@ def _trim_overlap(track: Tracklet, tracks: list[Tracklet]) -> Tracklet:
 
 
 def _find_switches(track: Tracklet, tracks: list[Tracklet]) -> list[int]:
-    """Return the frames at which a track may go over to somebody else."""
+    """Find the indices of the frames at which a track probably switches to another person.
+
+    A switch is a lasting change in the colours of the clothes, or a drift of the joints against the
+    optical flow while a similarly dressed person is near. `tracks` has all tracks of the shot.
+    """
     if np.isnan(track.appearance).all():
         return []
     time = track.time
@@ -224,17 +242,24 @@ def _find_switches(track: Tracklet, tracks: list[Tracklet]) -> list[int]:
 
 
 def _sum_slip(track: Tracklet) -> Values:
-    """Add up the slip in the time of a switch around each frame, in sizes."""
+    """Sum the trunk's drift against the optical flow over 0.5 s around each frame of a track.
+
+    Returns the absolute value of the sum, in units of the longer side of the person's box.
+    """
     first, stop = (np.searchsorted(track.time, track.time + lag * _SWITCH_S / 2) for lag in (-1, 1))
     sums = np.concatenate([[0], np.nan_to_num(track.slip, posinf=0).cumsum()])
     return np.asarray(np.abs(sums[stop] - sums[first]) / track.size)
 
 
 def _is_crowded(track: Tracklet, tracks: list[Tracklet]) -> _Mask:
-    """Return in which frames of a track another person is near it, or may be hidden there."""
+    """Mark the frames of a track in which a person of one of the other `tracks` is close by.
+
+    Much smaller people are ignored. Another track also counts for a second before its start and
+    after its end, because its person may be occluded then.
+    """
     is_near = np.zeros(len(track.time), bool)
     for other in tracks:
-        # A track that only follows this one may be of the same person.
+        # A track that does not overlap this one in time may show the same person.
         if other.track_id != track.track_id and _coexist(track, other):
             reach = other.time[[0, -1]] + [-MAX_LOST_S, MAX_LOST_S]
             frames = slice(*np.searchsorted(track.time, reach))
@@ -248,14 +273,15 @@ def _is_crowded(track: Tracklet, tracks: list[Tracklet]) -> _Mask:
 
 
 def _coexist(first: Tracklet, second: Tracklet) -> bool:
+    """Check whether the time spans of two tracklets overlap."""
     return bool(first.time[0] <= second.time[-1] and second.time[0] <= first.time[-1])
 
 
 def _link_tracklets(tracklets: list[Tracklet]) -> list[list[Tracklet]]:
-    """Group the tracklets of each person.
+    """Group tracklets by person, linking each to the earlier person whom it continues best.
 
-    If a tracklet could continue several people, it is of a new one: a second number does less harm
-    than an identity switch.
+    If a tracklet matches several people about equally well, it starts a new person. Giving one
+    person two numbers does less harm than an identity switch.
     """
     people: list[list[Tracklet]] = []
     recent: list[int] = []
@@ -285,7 +311,12 @@ def _link_tracklets(tracklets: list[Tracklet]) -> list[list[Tracklet]]:
 
 
 def _link_cost(person: list[Tracklet], later: Tracklet) -> float:
-    """Rate how badly a tracklet continues a person, as a colour difference; inf if it cannot."""
+    """Compute the re-identification cost of appending a later tracklet to a person's tracklets.
+
+    The cost is the smallest colour distance (CIELAB) to any of the person's recent tracklets.
+    Without colours, the spatial distance is mapped to the same scale. The cost is infinite if the
+    link is impossible, for example because the tracklets overlap in time or are too far apart.
+    """
     if later.tool_id and any(piece.tool_id for piece in person):
         return np.inf
     last = person[-1]
@@ -301,32 +332,40 @@ def _link_cost(person: list[Tracklet], later: Tracklet) -> float:
     start = later.select_frames(slice(np.searchsorted(later.time, later.time[0] + _SWITCH_S)))
     before, after = end.size.max(), start.size.max()
     has_same_size = max(before / after, after / before) < MAX_SIZE_RATIO
-    # Without colours, only the place tells. So the person must have got there at their own pace.
+    # Without colours, position is the only cue. So the gap must fit the person's own speed.
     speed = max(_measure_speed(end), _measure_speed(start))
     is_same = has_same_size and distance < SAME_PLACE + speed * gap_s
     return MAX_COLOUR_DIFFERENCE * distance / (distance + 1) if is_same else np.inf
 
 
 def _measure_speed(tracklet: Tracklet) -> float:
-    """Measure the mean speed in the image from the first frame to the last, in sizes/s."""
+    """Measure the speed of a tracklet's box from its first to its last frame, in box sizes/s.
+
+    A tracklet with a single frame gets the highest plausible speed.
+    """
     distance = norm(tracklet.centre[-1] - tracklet.centre[0]) / tracklet.size.max()
     return float(distance / tracklet.duration) if tracklet.duration else _MAX_SPEED_SIZES_PER_S
 
 
 def _ends_near(earlier: Tracklet, later: Tracklet) -> bool:
-    """Tell whether a tracklet ends shortly before another starts, at about the same place."""
+    """Check whether a tracklet ends shortly before another one starts, at about the same place."""
     gap_s, distance = _measure_gap(earlier, later)
     return gap_s < _CROSSING_S and distance < SAME_PLACE
 
 
 def _measure_gap(earlier: Tracklet, later: Tracklet) -> tuple[float, float]:
-    """Return the time in s and the distance in sizes from one tracklet to the next."""
+    """Measure the gap between two tracklets: the time in s, and the distance in box sizes."""
     distance = norm(later.centre[0] - earlier.centre[-1]) / earlier.size[-1]
     return float(later.time[0] - earlier.time[-1]), float(distance)
 
 
 def _trim_cuts(person: list[Tracklet], tracks: dict[int, Tracklet]) -> list[Tracklet]:
-    """Undo the cuts that have this person on both sides, and drop the frames around the others."""
+    """Clean up a person's tracklets where their tracks were cut at suspected identity switches.
+
+    If both sides of a cut were linked to this person, the cut is undone. At every other cut, up to
+    0.25 s are dropped, because these frames could show either person. `tracks` has the uncut tracks
+    by their IDs.
+    """
     joined = [person[0]]
     for piece in person[1:]:
         if (piece.track_id, piece.rows.start) == (joined[-1].track_id, joined[-1].rows.stop):

@@ -1,9 +1,9 @@
-"""Running the networks only on keyframes, and carrying the joints between them by optical flow.
+"""Run the networks only on keyframes, and propagate the joints between them by optical flow.
 
-There are ten keyframes a second, and every frame is one while somebody is fast, occluded or lost.
-From one keyframe, a person's joints follow the flow to the next. If they arrive where the network
-sees them, the flow was right, and gives the joints in the frames between. If not, the network runs
-on these frames, too.
+There are about ten keyframes per second. Every frame is a keyframe while a person moves fast or has
+just been lost. Each person's joints are tracked with Lucas-Kanade from one keyframe to the next. If
+they arrive where the network finds them, the flow was right, and gives the joints in the frames
+between. If not, the network runs on these frames, too.
 """
 
 from dataclasses import replace
@@ -23,16 +23,23 @@ from flowpose.tracking.observation import Observation
 from flowpose.tracking.scores import LIMB_JOINTS
 from flowpose.tracking.tracker import Tracker
 
-# The regular rate of keyframes. Within 0.1 s, limbs keep their look, and move almost straight.
+# The regular rate of keyframes. Within 0.1 s, limbs look the same, and move almost straight.
 _KEYFRAME_RATE_HZ = 10
-# The flow has failed if it misses a visible joint by more than this, in radii of the person's ROI.
+# The flow has failed if it misses a visible joint by more than this, in radii of the person's
+# region of interest.
 _MAX_DRIFT_RADII = 0.1
 # Only the joints of the limbs count. Face, fingers and feet are small, and often lost.
 _IS_LIMB = np.isin(range(len(MEDIAPIPE_33)), LIMB_JOINTS)
 
 
 class VideoFrame(NamedTuple):
-    """A decoded frame: its number in the video, the whole RGB image, and a pyramid for the flow."""
+    """A decoded video frame.
+
+    Attributes:
+        number: The frame's number in the video, from 0.
+        image: The whole RGB image, shape (H, W, 3).
+        pyramid: The grey image pyramid for Lucas-Kanade optical flow.
+    """
 
     number: int
     image: RgbImage
@@ -44,15 +51,18 @@ TrackedFrame = tuple[VideoFrame, dict[int, Observation]]
 
 
 class KeyframeTracker:
-    """Finds everybody in every frame, with few runs of the networks.
+    """Tracks people in every frame, while running the networks mostly on keyframes only.
 
-    Call `add` with each frame in order, and then `flush`.
+    Between two keyframes, the joints are propagated by optical flow. Call `add` with each frame in
+    order, and `flush` after the last frame.
 
     Args:
-        tracker: It gets the keyframes.
-        rate: The rate of all frames, Hz.
-        transform: The region in which people are searched. The results are in its px.
-        used: The numbers of the frames whose joints must be exact. The others only help to track.
+        tracker: The tracker that processes the keyframes.
+        rate: The frame rate of all added frames, Hz.
+        transform: The crop of each image in which people are searched. The resulting poses are in
+            px of this crop.
+        used: The numbers of the frames for which results are wanted. If the flow fails in one of
+            these frames, the pose is estimated by the network instead.
     """
 
     def __init__(
@@ -67,14 +77,23 @@ class KeyframeTracker:
         self._waiting: list[VideoFrame] = []
 
     def add(self, frame: VideoFrame) -> list[TrackedFrame]:
-        """Take the next frame. Return the result of `flush` for a keyframe, or else nothing."""
+        """Add the next frame, and process all buffered frames if it is a keyframe.
+
+        Returns:
+            For a keyframe, all frames since the previous keyframe in order, each with its poses by
+            track ID. For any other frame, an empty list.
+        """
         is_keyframe = self._n_frames % self._interval == 0 or self._tracker.needs_next_frame
         self._n_frames += 1
         self._waiting.append(frame)
         return self.flush() if is_keyframe else []
 
     def flush(self) -> list[TrackedFrame]:
-        """Make the latest frame a keyframe, and return all frames not yet returned, in order."""
+        """Process the buffered frames now, treating the latest one as a keyframe.
+
+        Returns:
+            All frames that have not been returned yet, in order, each with its poses by track ID.
+        """
         frames, self._waiting = self._waiting, []
         if not frames:
             return []
@@ -95,11 +114,20 @@ class KeyframeTracker:
     def _fill_between(
         self, frames: list[VideoFrame], first: Observation, last: Observation
     ) -> list[Observation]:
-        """Find a person in the frames between the first and the last one."""
+        """Estimate one person's poses in the frames between two keyframes.
+
+        The 2D joints are tracked by optical flow, and all other values are interpolated linearly.
+        If the flow does not arrive at the second keyframe's joints, the network runs instead.
+
+        Args:
+            frames: Consecutive frames, including both keyframes.
+            first: The person's pose in the first keyframe.
+            last: The person's pose in the second keyframe.
+        """
         tracked = self._track(frames, first)
         drift = last.joints_2d - tracked[-1]
         drift_radii = norm(drift) / last.radius
-        # At a hidden joint, the flow is that of something else.
+        # At an occluded joint, the flow measures the motion of the occluder.
         is_visible = _IS_LIMB & (np.minimum(first.confidence, last.confidence) >= MIN_VISIBILITY)
         # Where the image has no texture, the flow is unknown. That matters only if the joint moves.
         motion_radii = norm(last.joints_2d - first.joints_2d) / last.radius
@@ -122,7 +150,11 @@ class KeyframeTracker:
         return observations
 
     def _track(self, frames: list[VideoFrame], person: Observation) -> Float[np.ndarray, "n 33 2"]:
-        """Follow a person's joints from the first frame through all, px; NaN once they are lost."""
+        """Track a person's 2D joints from the first frame through all `frames` with Lucas-Kanade.
+
+        Returns the positions in px of the searched crop. A joint is NaN from the frame in which it
+        is lost.
+        """
         positions = [self._transform.to_video(person.joints_2d)]
         size = float(np.ptp(positions[0], axis=0).max())
         for frame, next_frame in pairwise(frames):
@@ -131,7 +163,7 @@ class KeyframeTracker:
 
 
 def _interpolate(first: Observation, last: Observation, fraction: float) -> Observation:
-    """Interpolate the arrays and the scores of two observations linearly."""
+    """Interpolate linearly between two poses. `fraction` is 0 at `first` and 1 at `last`."""
     names = ("joints_2d", "joints_3d", "confidence", "roi", "main_joints", "box", "score")
     arrays = {
         name: (1 - fraction) * getattr(first, name) + fraction * getattr(last, name)

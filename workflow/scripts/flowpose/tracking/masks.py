@@ -1,6 +1,6 @@
-"""Masking people: painting over them, so that a network sees the person behind them.
+"""Paint over people in an image, so that a network finds another person behind or beside them.
 
-A mask is a stick figure with a trunk, about as thick as a real body.
+A person's mask is a stick figure with a filled trunk, about as thick as a real body.
 """
 
 import cv2
@@ -11,7 +11,7 @@ from flowpose.arrays import RgbImage
 from flowpose.geometry.skeletons import FLOW_BONES, HEAD, HIPS, SHOULDERS
 from flowpose.tracking.mediapipe_pose import LANDMARK_INPUT_PX
 
-# The sizes of its parts, in radii of the person's ROI.
+# The sizes of the stick figure's limbs and head, in radii of the person's region of interest.
 _MASK_LIMB_WIDTH_RADII = 0.14
 _MASK_HEAD_RADIUS_RADII = 0.16
 
@@ -19,11 +19,13 @@ PersonMask = UInt8[np.ndarray, "h w"]  # 255 on masked people, 0 elsewhere
 
 
 def draw_person(mask: PersonMask, main_joints: Float[np.ndarray, "14 2"], radius: float) -> None:
-    """Draw trunk, limbs and head into a mask, in place.
+    """Draw a person's trunk, limbs and head into a binary mask, in place.
 
     Args:
-        main_joints: The joints of METRO_14, px of the mask.
-        radius: The radius of the person's ROI, px of the mask.
+        mask: The mask, shape (h, w). The person's pixels are set to 255.
+        main_joints: The 14 joints of the METRO_14 skeleton in px of the mask, shape (14, 2).
+        radius: The distance from the hips to just above the head, px of the mask. It sets the
+            thickness of the limbs and the size of the head.
     """
     # Points that are far outside would overflow OpenCV's integers.
     limit = 10 * LANDMARK_INPUT_PX
@@ -36,12 +38,25 @@ def draw_person(mask: PersonMask, main_joints: Float[np.ndarray, "14 2"], radius
 
 
 def paint_over(image: RgbImage, mask: PersonMask) -> None:
-    """Fill the masked pixels with the mean colour of the image, in place."""
+    """Fill the masked pixels of an image with the image's mean colour, in place.
+
+    Args:
+        image: The RGB image, shape (h, w, 3).
+        mask: Nonzero at the pixels to fill, shape (h, w).
+    """
     if mask.any():
         image[mask > 0] = cv2.mean(image)[:3]
 
 
 def is_unmasked(mask: PersonMask, points: Float[np.ndarray, "n 2"]) -> Bool[np.ndarray, "n"]:
-    """Tell which points (px of the landmark network's input) do not lie on a masked person."""
+    """Check which points lie outside the masked people in the landmark network's input.
+
+    Args:
+        mask: Nonzero on masked people, shape (256, 256).
+        points: Positions in px of the mask, shape (n, 2). Points outside are moved to its border.
+
+    Returns:
+        True for each point at which the mask is 0, shape (n,).
+    """
     column, row = np.clip(points.round().astype(int), 0, LANDMARK_INPUT_PX - 1).T
     return np.asarray(mask[row, column] == 0)

@@ -1,6 +1,8 @@
-"""The person detector and the landmark network of MediaPipe Pose (Google, Apache 2.0).
+"""Run the person detector and the landmark network of MediaPipe Pose (Google, Apache 2.0).
 
-They are described in Bazarevsky et al., "BlazePose", 2020. Their inputs and outputs are not
+The detector finds a region of interest (ROI) for each person. The landmark network estimates 33
+landmarks in 2D and 3D in the crop of one ROI. Both are described in Bazarevsky et al., "BlazePose",
+2020, and run here through LiteRT, without the package mediapipe. Their inputs and outputs are not
 documented, but follow from MediaPipe's graphs PoseDetectionCpu and PoseLandmarkByRoiCpu.
 """
 
@@ -42,7 +44,7 @@ _DETECTOR_OUTPUT_SIZES = (2254 * 12, 2254)
 _LANDMARK_OUTPUT_SIZES = (39 * 5, 1, 64 * 64 * 39, 39 * 3)
 # A landmark is refined by its heatmap within this distance, as in MediaPipe.
 _HEATMAP_RADIUS_CELLS = 3
-# The two results of the flip test are of the same pose if they differ by less on average.
+# The two results of the flip test agree if their mean distance is at most this.
 _MAX_FLIP_DIFFERENCE_PX = 10
 # If their scores differ by more than this, only the better one is used.
 _MAX_FLIP_SCORE_DIFFERENCE = 0.1
@@ -57,13 +59,14 @@ Roi = Float[np.ndarray, "2 2"]
 
 
 class Landmarks(NamedTuple):
-    """The result of the landmark network for one person.
+    """The output of MediaPipe's landmark (pose) network for one person's crop.
 
     Attributes:
-        values: A row for each of MEDIAPIPE_33, with `joints_2d`, `joints_3d`, `visibility` and
-            `peaks`.
-        roi: The region of interest around the person, px of the network's input.
-        score: The result of `compute_pose_confidence`.
+        values: One row for each of the 33 landmarks, shape (33, 7). The properties `joints_2d`,
+            `joints_3d`, `visibility` and `peaks` give its columns.
+        roi: The predicted region of interest: the middle of the hips and a point above the head, in
+            px of the crop, shape (2, 2).
+        score: The confidence score of the whole pose, from 0 to 1.
     """
 
     values: Float[np.ndarray, "33 7"]
@@ -72,39 +75,39 @@ class Landmarks(NamedTuple):
 
     @property
     def joints_2d(self) -> Float[np.ndarray, "33 2"]:
-        """The landmarks in px of the network's input."""
+        """The 2D landmarks in px of the network's 256 x 256 input crop, shape (33, 2)."""
         return self.values[:, :2]
 
     @property
     def joints_3d(self) -> Float[np.ndarray, "33 3"]:
-        """The landmarks in m from the middle of the hips."""
+        """The 3D landmarks in m, relative to the middle of the hips, shape (33, 3)."""
         return self.values[:, 2:5]
 
     @property
     def visibility(self) -> Float[np.ndarray, "33"]:
-        """The probability that each landmark is visible."""
+        """The probability that each landmark is visible and not occluded, shape (33,)."""
         return self.values[:, 5]
 
     @property
     def peaks(self) -> Float[np.ndarray, "33"]:
-        """The highest value of each landmark's heatmap near it, from 0 to 1."""
+        """The maximum of each landmark's heatmap near the landmark, from 0 to 1, shape (33,)."""
         return self.values[:, 6]
 
 
 class MediaPipe:
-    """The person detector and the landmark network of MediaPipe Pose.
+    """Loads and runs the person detector and the landmark (pose) network of MediaPipe Pose.
 
     Args:
-        detector: The file pose_detection.tflite.
-        landmarks: The file pose_landmark_lite.tflite, or the full or the heavy one.
-        threads: How many images may be processed at the same time.
+        detector: The path of pose_detection.tflite.
+        landmarks: The path of pose_landmark_lite.tflite, or of its full or heavy variant.
+        threads: The maximum number of images that are processed at the same time.
 
     Attributes:
-        name: The estimator's name, licence and model, for the results.
-        map: A parallel `map`, with as many threads as can use the networks.
+        name: The estimator's name, licence and model variant, which are stored with the results.
+        map: A parallel version of the built-in `map`, which runs in `threads` threads.
 
     Raises:
-        InputError: A file is missing, or is not this network.
+        InputError: A file is missing, or does not contain the expected network.
     """
 
     def __init__(self, detector: File, landmarks: File, threads: int = 1) -> None:
@@ -116,7 +119,15 @@ class MediaPipe:
         self.name = f"MediaPipe Pose (Apache 2.0), model {Path(landmarks).stem}"
 
     def detect(self, image: UInt8[np.ndarray, "224 224 3"]) -> Float[np.ndarray, "n 2 2"]:
-        """Detect the people in an RGB image, and return the `Roi` of each, px."""
+        """Detect the people in an image with MediaPipe's person detector.
+
+        Args:
+            image: An RGB image of 224 x 224 px.
+
+        Returns:
+            A region of interest for each person after non-maximum suppression, shape (n, 2, 2): the
+            middle of the hips and a point above the head, in px of the image.
+        """
         # Each row has the centre and size of a box, and then keypoints, relative to its anchor.
         rows, logits = self._detector(image / np.float32(127.5) - 1)
         is_person = logits[:, 0] > 0  # a probability above one half
@@ -128,7 +139,15 @@ class MediaPipe:
         return rows[kept, 4:8].reshape(-1, 2, 2) + anchors[kept, None]
 
     def infer(self, image: UInt8[np.ndarray, "256 256 3"]) -> Landmarks:
-        """Estimate the landmarks in the upright RGB crop of an ROI."""
+        """Estimate one person's 33 landmarks in 2D and 3D with MediaPipe's landmark network.
+
+        Args:
+            image: An RGB crop of 256 x 256 px, centred on the hips and rotated so that the person
+                is upright.
+
+        Returns:
+            The landmarks with their visibility, a new region of interest, and the pose's score.
+        """
         points, presence, heatmaps, points_3d = self._landmarks(image / np.float32(255))
         points = points.reshape(39, 5)
         points_2d, peaks = _refine_with_heatmaps(points[:35, :2], heatmaps[..., :35])
@@ -140,23 +159,35 @@ class MediaPipe:
     def infer_with_flip_test(
         self, image: UInt8[np.ndarray, "256 256 3"], expected: Pixels | None = None
     ) -> Landmarks:
-        """Average the landmarks of an image and its mirror image, which is more accurate.
+        """Estimate landmarks in a crop and in its mirror image, and average the two results.
 
-        The two results differ by centimetres, so taking them in turns would make the pose zigzag.
-        They may also disagree, because one has swapped left and right or is of somebody else. Then
-        only one of them is used.
+        This flip test is more accurate than a single run. The two results differ by centimetres, so
+        alternating between them from frame to frame would make the pose zigzag. They may also
+        disagree, because one has swapped left and right or shows another person. Then only one
+        result is used.
 
         Args:
-            image: The upright crop of the person's ROI; RGB, 256 x 256 px.
-            expected: The predicted landmarks, px, shape (33, 2). Of two results that disagree but
-                have similar scores, the one nearer to these is used. If None, the score decides.
+            image: An RGB crop of 256 x 256 px in which the person is centred and upright.
+            expected: The landmarks that the tracker predicts, px of the crop, shape (33, 2). Of two
+                results that disagree but have similar scores, the one closer to these is used. If
+                None, the higher score decides.
+
+        Returns:
+            The landmarks in the coordinates of the unmirrored crop.
         """
         original, flipped = self.map(self.infer, [image, cv2.flip(image, 1)])
         return _combine(original, _flip_back(flipped), expected)
 
 
 class _Network:
-    """A TensorFlow Lite network that several threads can call at the same time."""
+    """A thread-safe wrapper of a TensorFlow Lite network, with one interpreter per thread.
+
+    Args:
+        file: The path of the .tflite file.
+        output_sizes: The number of elements of each wanted output, by which the outputs are
+            identified. Layers that only the other outputs need are removed.
+        threads: The maximum number of concurrent calls.
+    """
 
     def __init__(self, file: File, output_sizes: tuple[int, ...], threads: int) -> None:
         with wrap_parse_errors(file, "a TensorFlow Lite model"):
@@ -167,9 +198,9 @@ class _Network:
         check(
             index_by_size.keys() >= set(output_sizes),
             file,
-            f"not the expected MediaPipe Pose model: it has {tuple(index_by_size)} outputs, not "
-            f"{output_sizes}",
-            "the model can be pose_landmark_lite.tflite, or the full or heavy one",
+            "not the expected MediaPipe Pose model: its outputs have the sizes "
+            f"{tuple(index_by_size)} instead of {output_sizes}",
+            "the landmark network must be pose_landmark_lite.tflite, or its full or heavy variant",
         )
         self._outputs = [index_by_size[size] for size in output_sizes]
         if len(index_by_size) > len(output_sizes):
@@ -185,6 +216,7 @@ class _Network:
         self._input = interpreter.get_input_details()[0]["index"]
 
     def __call__(self, image: Float[np.ndarray, "side side 3"]) -> list[np.ndarray]:
+        """Run the network on one normalised image, and return the wanted outputs in order."""
         interpreter = self._idle.get()
         try:
             interpreter.set_tensor(self._input, image[None])
@@ -195,10 +227,11 @@ class _Network:
 
 
 def _prune_model(serialized: bytes, outputs: list[int]) -> bytes:
-    """Remove the layers that these outputs do not need from a serialized model.
+    """Remove from a serialised TensorFlow Lite model the layers that `outputs` do not need.
 
-    The landmark network spends 40 % of its time on a segmentation mask, which is not used. The
-    FlatBuffer is edited in place, because unpacking and packing it takes half a second.
+    `outputs` has the indices of the wanted output tensors. The landmark network spends 40 % of its
+    time on a segmentation mask, which is not used. The FlatBuffer is patched directly, because
+    unpacking and packing it takes half a second.
     """
     model = bytearray(serialized)
     graph = Model.GetRootAs(model).Subgraphs(0)
@@ -212,7 +245,7 @@ def _prune_model(serialized: bytes, outputs: list[int]) -> bytes:
     table = graph._tab
 
     def overwrite_list(slot: int, items: Sequence[int]) -> None:
-        """Replace a list of the graph with a shorter one. It begins with its length."""
+        """Overwrite a list in the FlatBuffer with a shorter one, including its length field."""
         start = table.Vector(table.Offset(slot)) - 4
         struct.pack_into(f"<{1 + len(items)}I", model, start, len(items), *items)
 
@@ -225,7 +258,7 @@ def _prune_model(serialized: bytes, outputs: list[int]) -> bytes:
 
 
 def _make_anchors() -> Float[np.ndarray, "2254 2"]:
-    """Make the centre of the anchor for each row of the detector's output, px."""
+    """Compute the centres of the person detector's 2254 anchor boxes, in px of its input."""
     anchors = []
     for stride, per_cell in _ANCHOR_GRIDS:
         centres = np.arange(stride / 2, DETECTOR_INPUT_PX, stride)
@@ -234,7 +267,11 @@ def _make_anchors() -> Float[np.ndarray, "2254 2"]:
 
 
 def _is_same_pose(first: Pixels, second: Pixels) -> bool:
-    """Tell whether two sets of landmarks (px of the network's input) agree, also in their legs."""
+    """Check whether the two 2D poses of a flip test agree closely enough to be averaged.
+
+    The poses agree if their mean distance is at most 10 px of the crop, and neither has the left
+    and right legs swapped relative to the other.
+    """
     distances = norm(first - second)
     # If only the legs are swapped, the average would put both of them in the middle.
     legs_swapped = norm(first - second[_MIRRORED])[_LEGS].sum() < distances[_LEGS].sum()
@@ -242,7 +279,12 @@ def _is_same_pose(first: Pixels, second: Pixels) -> bool:
 
 
 def _combine(first: Landmarks, second: Landmarks, expected: Pixels | None) -> Landmarks:
-    """Average two results, or choose one of them by its score or by its distance to `expected`."""
+    """Merge the landmarks from a crop and from its mirror image (flip test) into one result.
+
+    If one result has a clearly higher score, it is used alone. Otherwise, results that agree are
+    averaged. Of results that disagree, the one closer to the `expected` 2D landmarks is used, or
+    the one with the higher score if `expected` is None.
+    """
     better = max(first, second, key=lambda result: result.score)
     if abs(first.score - second.score) > _MAX_FLIP_SCORE_DIFFERENCE:
         return better
@@ -254,7 +296,7 @@ def _combine(first: Landmarks, second: Landmarks, expected: Pixels | None) -> La
 
 
 def _average(first: Landmarks, second: Landmarks) -> Landmarks:
-    """Average two results, and keep the size of the body."""
+    """Average two sets of landmarks, and rescale the 3D pose to retain the total bone length."""
     score = max(first.score, second.score)
     mean = Landmarks((first.values + second.values) / 2, (first.roi + second.roi) / 2, score)
     # The mean of two bones with different directions is shorter than they are.
@@ -266,7 +308,7 @@ def _average(first: Landmarks, second: Landmarks) -> Landmarks:
 
 
 def _flip_back(landmarks: Landmarks) -> Landmarks:
-    """Convert the result for a mirrored image to the original image."""
+    """Convert landmarks from a mirrored crop to the original crop, swapping left and right."""
     values = landmarks.values[_MIRRORED]
     values[:, 0] = LANDMARK_INPUT_PX - 1 - values[:, 0]  # x in the image
     values[:, 2] *= -1  # x in 3D
@@ -276,17 +318,24 @@ def _flip_back(landmarks: Landmarks) -> Landmarks:
 
 
 def _sigmoid(x: Float[np.ndarray, "*shape"]) -> Float[np.ndarray, "*shape"]:
-    """Compute the logistic function without overflow."""
+    """Compute the logistic function 1 / (1 + exp(-x)) without numerical overflow."""
     return np.exp(-np.logaddexp(0, -x))
 
 
 def _refine_with_heatmaps(
     points: Float[np.ndarray, "n 2"], heatmaps: Float[np.ndarray, "side side n"]
 ) -> tuple[Float[np.ndarray, "n 2"], Float[np.ndarray, "n"]]:
-    """Move each point (px) to the centroid of its heatmap nearby, if that has a confident peak.
+    """Refine regressed landmarks by moving each to the local centroid of its heatmap.
+
+    A landmark stays where it is if it lies outside the crop, or if its heatmap has no value of at
+    least 0.5 nearby.
+
+    Args:
+        points: The landmarks in px of the network's input crop, shape (n, 2).
+        heatmaps: The logits of one heatmap per landmark, shape (side, side, n).
 
     Returns:
-        The points, and the heights of these peaks from 0 to 1.
+        The refined landmarks, and the maximum of each heatmap near its landmark, from 0 to 1.
     """
     side = len(heatmaps)
     cells = np.floor(points / LANDMARK_INPUT_PX * side).astype(int)

@@ -1,4 +1,7 @@
-"""The largest thing that moves against the background. It may be a person whose face is hidden."""
+"""Find the largest moving region in a frame, as a candidate for a person without a visible face.
+
+MediaPipe's detector needs a face, so the tracker uses motion as a second source of detections.
+"""
 
 import cv2
 import numpy as np
@@ -10,14 +13,26 @@ from flowpose.tracking.boxes import BoundingBox
 
 # Dense inverse search needs images with at least this side.
 _MIN_SIDE_PX = 32
-# A pixel moves if its flow differs from the camera's by this, at the pyramid's coarsest level.
+# A pixel moves if its flow differs from the camera's by this much, at the pyramid's coarsest level.
 _MIN_FLOW_PX = 0.7
 # The region must have at least this fraction of the image.
 _MIN_AREA = 0.01
 
 
 def find_moving_region(pyramid: Pyramid, previous: Pyramid) -> BoundingBox | None:
-    """Find its box in px of the present frame; None if nothing large moves."""
+    """Find the bounding box of the largest image region that moves relative to the background.
+
+    Dense optical flow (DIS) is computed at the coarsest pyramid level, and the flow that the
+    camera's motion causes is subtracted.
+
+    Args:
+        pyramid: The grey image pyramid of the current frame.
+        previous: The pyramid of the previous frame, or an empty list if there is none.
+
+    Returns:
+        Left, top, right and bottom in px of the current frame. None if no moving region covers 1 %
+        of the image, there is no previous frame, or the image is too small.
+    """
     image = pyramid[-1]
     if not previous or min(image.shape) < _MIN_SIDE_PX:
         return None

@@ -1,4 +1,7 @@
-"""One person in one frame, as MediaPipe's landmark network sees them."""
+"""The pose of one person in one frame, as estimated by MediaPipe's landmark network.
+
+This module also has the geometric tests for whether two poses show the same person.
+"""
 
 from dataclasses import dataclass, replace
 
@@ -14,28 +17,33 @@ from flowpose.tracking.mediapipe_pose import Roi
 from flowpose.tracking.prominence import SMALL
 from flowpose.tracking.scores import MIN_SCORE, SURE_SCORE
 
-# A body is what lies within this fraction of its size from these lines.
+# A body is modelled as these line segments, with a radius that is a fraction of the body's size.
 _BODY = np.array([*FLOW_BONES, *METRO_14.bones("r_shoulder l_hip", "l_shoulder r_hip")])
 _BODY_RADIUS = 0.07
-# A pose is on a body if this fraction of its joints is.
+# A pose lies on a body if at least this fraction of its joints do.
 _MIN_COVERED_FRACTION = 0.7
 
 
 @dataclass(frozen=True)
 class Observation:
-    """One person in one frame. Positions are in px of the image.
+    """The estimated pose of one person in one frame. 2D positions are in px of the searched image.
 
     Attributes:
-        joints_2d: The landmarks, shape (J, 2).
-        joints_3d: The landmarks in m from the middle of the hips; x right, y down, z forward.
-        confidence: That of each landmark, 0 to 1, from its visibility and its heatmap's peak. It
-            is 0 on a masked occluder.
-        roi: The region of interest: the middle of the hips and a point above the head.
-        main_joints: The 14 joints of METRO_14. They are used to compare and to mask people.
-        box: The box around them.
-        score: How sure the pose is; see scores.py.
-        is_confirmed: Whether its score or a detection keeps its track alive in this frame.
-        is_detected: Whether a user's detector has ever found its track.
+        joints_2d: MediaPipe's 33 landmarks in px, shape (J, 2).
+        joints_3d: The landmarks in m, relative to the middle of the hips, shape (J, 3). The axes
+            point right (x), down (y) and away from the camera (z).
+        confidence: The confidence of each landmark from 0 to 1, from its visibility and its
+            heatmap's peak, shape (J,). It is 0 for a landmark that lies on a masked occluder.
+        roi: The region of interest for the next frame: the middle of the hips and a point above the
+            head, px, shape (2, 2).
+        main_joints: The 14 joints of the METRO_14 skeleton in px, used to compare and to mask
+            people.
+        box: The person's bounding box as left, top, right and bottom, px.
+        colours: The appearance descriptor: the CIELAB colours of four body parts, shape (4, 3).
+        score: The confidence score of the whole pose, from 0 to 1.
+        is_confirmed: Whether the track was confirmed in this frame, by a high enough score or by a
+            detection.
+        is_detected: Whether a user's detector has matched the track in this or an earlier frame.
     """
 
     joints_2d: Float[np.ndarray, "J 2"]
@@ -51,32 +59,40 @@ class Observation:
 
     @property
     def radius(self) -> float:
-        """The radius of the ROI, px."""
+        """The radius of the region of interest in px, from the hips to above the head."""
         return float(np.hypot(*(self.roi[1] - self.roi[0])))
 
     @property
     def is_confident(self) -> bool:
-        """Whether a track may follow this pose. Otherwise, it is doubtful."""
+        """Whether the pose's score is high enough (0.22) for an existing track to follow it."""
         return self.score >= MIN_SCORE
 
     @property
     def is_sure(self) -> bool:
-        """Whether this pose alone shows that there is a person."""
+        """Whether the pose's score is so high (0.55) that it almost certainly shows a person."""
         return self.score >= SURE_SCORE
 
     def has_roi(self, roi: Roi) -> bool:
-        """Tell whether an ROI is nearly this person's, or is only a part of them."""
+        """Check whether a detected region of interest shows this person again.
+
+        That is the case if the region nearly equals this pose's own, or if both of its points (the
+        hips and a point above the head, px) lie within this pose's bounding box.
+        """
         is_part = bool(np.all((roi > self.box[:2]) & (roi < self.box[2:])))
         return is_part or is_duplicate(self.roi, roi, 2 * self.radius)
 
     def has_same_head(self, other: "Observation") -> bool:
-        """Tell whether two poses share a head. In a close-up, their bodies are only guessed."""
+        """Check whether this pose and another have their heads at the same place in the image.
+
+        In a close-up, this is the only reliable sign of a duplicate, because the network only
+        guesses the rest of the body.
+        """
         poses = np.array([self.main_joints, other.main_joints])
         heads, necks = poses[:, HEAD], poses[:, NECK]
         return bool(norm(heads[0] - heads[1]) < norm(heads - necks).mean() / 2)
 
     def shift(self, shift: Float[np.ndarray, "2"]) -> "Observation":
-        """Move the person by x and y, px."""
+        """Return a copy of the pose that is translated in the image by `shift` (x and y, px)."""
         moved = {name: getattr(self, name) + shift for name in ("joints_2d", "roi", "main_joints")}
         return replace(self, box=shift_box(self.box, shift), **moved)
 
@@ -86,10 +102,19 @@ def is_on_body(
     joints: Float[np.ndarray, "14 2"],
     colour_difference: float = 0.0,
 ) -> bool:
-    """Tell whether a pose is of the person with these joints, or behind them. Both are in px.
+    """Check whether a pose lies on another person's body, as a duplicate or hidden behind it.
 
     Args:
-        colour_difference: That of their clothes. Somebody in front has other colours.
+        pose: The candidate's joints of the METRO_14 skeleton, px, shape (14, 2).
+        joints: The joints of the known person, px, shape (14, 2).
+        colour_difference: The CIELAB distance between the clothes of the two poses. If it is large,
+            the candidate is taken to be a different person in front, unless its hips or joints
+            coincide with the known person's.
+
+    Returns:
+        True if the poses have the same hips or nearly the same joints, or if at least 70 % of the
+        candidate's joints lie on the known person's trunk and limbs. Always False if the known
+        person is clearly smaller.
     """
     own_size, size = (float(np.ptp(x, axis=0).max()) for x in (pose, joints))
     if size < SMALL * own_size or norm(joints[0] - pose[0]) > 2 * size:

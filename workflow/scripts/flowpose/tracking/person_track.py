@@ -1,4 +1,8 @@
-"""What the tracker remembers of one person: their box, pose, colours and motion."""
+"""The state of one person's track in the online tracker: box, pose, appearance and motion.
+
+`Tracker` holds one `PersonTrack` per person. This module also defines how well a pose fits a track,
+which decides the association of poses with tracks.
+"""
 
 from dataclasses import replace
 
@@ -16,24 +20,25 @@ from flowpose.tracking.scores import BEST_FRACTION, BODY_JOINTS, MIN_SCORE, TRAC
 
 # A pose's fit is the intersection over union with its box, plus its score with this weight.
 _SCORE_WEIGHT = 0.5
-# Below the first fit, the pose is not of this person. Below the second, a better one is sought.
+# Below MIN_FIT, a pose cannot belong to the track. Below GOOD_FIT, a better pose is sought.
 MIN_FIT = 0.45
 GOOD_FIT = 0.85
-# Less is enough if a detector vouches for the person. A better model can then use the box.
+# The minimum is lower if a user's detector has confirmed the person. Even if MediaPipe's pose is
+# poor, a better pose model can then use the box.
 MIN_DETECTED_FIT = 0.3
-# Between poses that fit, the colours decide with this weight.
+# The weight of the colour distance in the association score.
 _COLOUR_WEIGHT = 0.3
-# A lost track must not take the pose of the person behind whom it is hidden.
+# This penalty keeps the track of an occluded person from taking the occluder's pose.
 _LOST_PENALTY = 0.25
 # The box follows the poses with this time constant, so that one wrong pose does not take it away.
 _BOX_TIME_CONSTANT_S = 0.08
-# The same for the colours and the motion.
+# The time constant of the moving averages of the colours and the motion.
 _MEMORY_S = 0.5
-# The same for the size, if the box gets smaller.
+# The time constant with which the size and the prominence decay.
 _SHRINKING_S = 4
-# A track ends if no pose has confirmed it for this long. It may have slid onto a thing.
+# A track ends if no pose has confirmed it for this long. It may have drifted onto an object.
 _MAX_UNCONFIRMED_S = 2.0
-# Somebody who has had no pose for this long is hidden.
+# A person who has had no pose for this long counts as occluded.
 _HIDDEN_S = 0.15
 # With fewer joints, the flow does not show how the person moves.
 _MIN_FLOW_JOINTS = 4
@@ -43,23 +48,39 @@ _SLOW_SPEED_RADII_PER_S = 0.8
 
 
 def measure_fit(pose: Observation, box: BoundingBox) -> float:
-    """Rate how well a pose fills a box, and how confident the network is of it."""
+    """Score how well an estimated pose matches a bounding box.
+
+    Args:
+        pose: The pose, with its own bounding box and its confidence score.
+        box: The box of a track or of a detection: left, top, right and bottom in px.
+
+    Returns:
+        The intersection over union of the two boxes plus half of the pose's score, from 0 to 1.5.
+    """
     return box_iou(pose.box, box) + _SCORE_WEIGHT * pose.score
 
 
 class PersonTrack(BoxTrack):
-    """A box with the pose in it.
+    """The state of one tracked person: a bounding box with the latest pose, colours and motion.
+
+    Args:
+        box: The initial bounding box as left, top, right and bottom, px.
+        pose: The person's first pose.
 
     Attributes:
-        size: The size of the box, px. It shrinks only slowly, as the person may just crouch.
-        prominence: The result of `measure_prominence`. It falls as slowly.
-        pose: The latest pose, moved along with the box.
-        pose_age_s: The time since the network has estimated it.
-        age_s: The time since the start.
-        motion: A moving average of `measure_motion`.
-        is_seen: Whether the latest frame has a pose, even a doubtful one.
-        is_slow: Whether the person moved so little that the next frame may be skipped.
-        is_detected: Whether the latest run of a user's detector has found them, and they are large.
+        size: The longer side of the box, px. It shrinks only slowly, because the person may just be
+            crouching.
+        prominence: The box's size in px, reduced if the person stands still or is near the image's
+            edge. It also decays slowly.
+        pose: The latest pose, translated along with the box.
+        pose_age_s: The time since the network estimated that pose, s.
+        age_s: The time since the track started, s.
+        motion: A moving average of the joints' speed relative to each other, in box sizes per
+            second.
+        is_seen: Whether the latest search for this person gave a pose, even one with a low score.
+        is_slow: Whether the person moves so slowly that the tracker may skip the next frame.
+        is_detected: Whether the latest run of a user's detector matched this track, and the person
+            is not much smaller than the main person.
     """
 
     def __init__(self, box: BoundingBox, pose: Observation) -> None:
@@ -75,24 +96,36 @@ class PersonTrack(BoxTrack):
 
     @property
     def is_sure(self) -> bool:
-        """Whether enough of the poses so far were sure, or a user's detector has found them."""
+        """Whether the track very likely shows a real person, and is not a false positive.
+
+        That is the case if at least a quarter of its poses had a high score, or if a user's
+        detector has ever matched it.
+        """
         has_sure_poses = self._n_sure_poses >= BEST_FRACTION * self._n_poses
         return has_sure_poses or self._detection_age_s < np.inf
 
     @property
     def has_ended(self) -> bool:
-        """Whether the person has been lost, or has had only low scores, for too long."""
+        """Whether the track should be deleted: lost for over 1 s, or unconfirmed for over 2 s.
+
+        A track is confirmed by a pose with a high enough score, or by a user's detector.
+        """
         return self.lost_s > MAX_LOST_S or self._unconfirmed_s > _MAX_UNCONFIRMED_S
 
     @property
     def is_hidden(self) -> bool:
-        """Whether the person has had neither a pose nor a detection for some time."""
+        """Whether the person counts as occluded: no pose and no detection for more than 0.15 s."""
         return not self.is_seen and min(self.pose_age_s, self._detection_age_s) > _HIDDEN_S
 
     def follow_flow(self, flow: Float[np.ndarray, "14 2"], elapsed_s: float, size: Size) -> None:
-        """Move on to the next frame, with the flow at the joints (px) unless it is NaN.
+        """Predict the track in the next frame, by moving its box and pose with the optical flow.
+
+        The shift is the median flow of the joints. With fewer than four valid joints, the box's
+        velocity is used instead. The track's timers, motion, size and prominence are updated, too.
 
         Args:
+            flow: The optical flow at the 14 main joints, px, shape (14, 2); NaN where unreliable.
+            elapsed_s: The time since the previous frame, s.
             size: The width and height of the image, px.
         """
         self.age_s += elapsed_s
@@ -113,12 +146,19 @@ class PersonTrack(BoxTrack):
         self.prominence = max(prominence, decay * self.prominence)
 
     def rate_pose(self, pose: Observation) -> float:
-        """Rate how likely a pose is this person's; -inf if it cannot be."""
+        """Compute the association score between this track and a candidate pose.
+
+        The score combines the overlap of the boxes, the pose's confidence, and the similarity of
+        the clothes' colours.
+
+        Returns:
+            The score, where higher is better; or -inf if the pose cannot belong to this track.
+        """
         if self.is_hidden and not self._is_confirmed_by(pose):
             return -np.inf
         fit = measure_fit(pose, self.box)
         difference = np.nan_to_num(compare_colours(pose.colours, self._colours), posinf=0)
-        # The network is also doubtful of a pillar behind which the person has gone.
+        # A pose with a low score may lie on a pillar behind which the person has gone.
         is_visible = not self.lost_s or (self.is_seen and difference < MAX_COLOUR_DIFFERENCE)
         min_fit = MIN_DETECTED_FIT if self.is_detected and is_visible else MIN_FIT
         fit -= 0 if self.is_seen else _LOST_PENALTY
@@ -127,8 +167,16 @@ class PersonTrack(BoxTrack):
         return float(fit - _COLOUR_WEIGHT * difference / MAX_COLOUR_DIFFERENCE)
 
     def update_pose(self, pose: Observation, *, is_occluded: bool) -> None:
-        """Take the pose of the present frame. If it is confident, it corrects the box."""
-        # Hidden joints jitter, like the legs of a close-up. That is no motion.
+        """Update the track with the pose that was associated with it in the current frame.
+
+        Only a confident pose corrects the track's box and its colours.
+
+        Args:
+            pose: The newly estimated pose.
+            is_occluded: Whether another person may be in front. If so, the track's colours are not
+                updated.
+        """
+        # Hidden joints, such as the legs in a close-up, jitter. So the confidence weights them.
         distances = norm(pose.joints_2d - self._estimated.joints_2d)[BODY_JOINTS]
         moved = np.average(distances, weights=pose.confidence[BODY_JOINTS] + 1e-6) / pose.radius
         self.is_slow = pose.is_confident and bool(moved < _SLOW_SPEED_RADII_PER_S * self.pose_age_s)
@@ -144,24 +192,27 @@ class PersonTrack(BoxTrack):
             self._unconfirmed_s = 0.0
 
     def replace_pose(self, pose: Observation) -> None:
-        """Take a better pose for the present frame, and start again from its box."""
+        """Replace the track's pose in this frame by a better one, and adopt that pose's box."""
         self.update_pose(pose, is_occluded=False)
         self.correct(pose.box)
 
     def reuse_pose(self) -> None:
-        """Let the latest pose count for the present frame, too."""
+        """Keep the track alive with its previous pose, when the pose network is skipped."""
         if self.pose.is_confident:
             self.correct(self.box)
         if self._is_confirmed_by(self.pose):
             self._unconfirmed_s = 0.0
 
     def update_detection(self, box: BoundingBox) -> None:
-        """Take the box of a user's detector. It shows that this is a person, whatever the score."""
+        """Correct the track with a box (px) from a user's detector, and mark it as confirmed."""
         self.correct(box)
         self._unconfirmed_s = self._detection_age_s = 0.0
 
     def to_observation(self) -> Observation:
-        """Give the present pose, in a box that has both the pose and the track's own box."""
+        """Return the track's output for the current frame: its pose, and whether it is confirmed.
+
+        The returned bounding box encloses both the pose's box and the track's own box.
+        """
         boxes = np.array([self.box, self.pose.box])
         box = np.concatenate([boxes.min(0)[:2], boxes.max(0)[2:]])
         return replace(
@@ -172,10 +223,16 @@ class PersonTrack(BoxTrack):
         )
 
     def _is_confirmed_by(self, pose: Observation) -> bool:
-        """Tell whether a pose shows the person. Less is enough soon after a user's detection."""
+        """Check whether a pose's score is high enough to keep this track alive.
+
+        The threshold is lower for a second after a user's detector has matched the track.
+        """
         return pose.score >= (MIN_SCORE if self._detection_age_s < MAX_LOST_S else TRACK_SCORE)
 
     def _blend(self, old: np.ndarray, new: np.ndarray, time_constant_s: float) -> np.ndarray:
-        """Update a moving average. Where one of the two is NaN, the other counts."""
+        """Update an exponential moving average, by the time since the last estimated pose.
+
+        Where one of the two arrays is NaN, the value of the other is used.
+        """
         mean = new + np.exp(-self.pose_age_s / time_constant_s) * (old - new)
         return np.where(np.isnan(mean), np.fmax(old, new), mean)

@@ -1,4 +1,8 @@
-"""Whom a video is about: somebody who is large, is near the middle, and moves."""
+"""Measure the motion and the prominence of tracked people, to find the main subject of a video.
+
+A person is prominent if they are large, are near the middle of the image, and move. Speeds are in
+box sizes per second, where a box size is the longer side of the person's bounding box.
+"""
 
 from typing import NamedTuple
 
@@ -10,32 +14,33 @@ from flowpose.geometry.vectors import is_finite, norm
 from flowpose.geometry.warping import apply_homography
 from flowpose.tracking.boxes import Boxes, box_centre, box_size
 
-# Below this motion, a person hardly moves. Somebody who walks has about 0.2 sizes/s.
+# Below this motion, a person hardly moves. A walking person has about 0.2 box sizes/s.
 MIN_MOTION = 0.1
 # The motion is measured over this time, because keypoints jitter from frame to frame.
 _MOTION_S = 0.3
-# A joint counts with at most this speed, so that clapping hands make no performer.
+# A joint counts with at most this speed, so that a clapping spectator stays a spectator.
 _MAX_JOINT_SPEED = 0.5
-# Somebody who passes the background faster than this, in sizes/s, moves even if their limbs rest.
+# A person who passes the background faster than this (box sizes/s) moves, even with still limbs.
 # That is about 0.3 m/s. The limit is above MIN_MOTION, because the parallax of a hand-held camera
 # also shifts people against the background.
 _MIN_TRAVEL = 0.2
-# The flow has lost a joint if its forward-backward error is above this fraction of the size.
+# The flow has lost a joint if its forward-backward error is above this many box sizes.
 MAX_FB_ERROR = 0.01
-# Somebody is small beside another person below this fraction of their size.
+# A person counts as small if their size is below this fraction of another person's size.
 SMALL = 0.8
 # People point a camera at their subject. So between these distances from the middle, where 1 is the
-# left or right edge, a person's weight falls from 1 to the lowest.
+# left or right edge, a person's weight falls from 1 to _MIN_WEIGHT.
 _OFFSETS = 0.4, 0.9
 _MIN_WEIGHT = 0.25
 
 
 class CameraMotion(NamedTuple):
-    """How the background of a shot moves in the image.
+    """The motion of the background in the images of a shot, which the camera's motion causes.
 
     Attributes:
-        time: The times of the frames that are used, s, shape (T,).
-        homography: Maps the background from frame t-1 to frame t, px; NaN where it is not known.
+        time: The timestamps of the frames selected for processing, s, shape (T,).
+        homography: For each frame t, the homography that maps background pixels from frame t-1 to
+            frame t, shape (T, 3, 3); NaN where unknown.
     """
 
     time: Times
@@ -45,14 +50,18 @@ class CameraMotion(NamedTuple):
 def measure_motion(
     velocities: Float[np.ndarray, "*n K 2"], boxes: Boxes
 ) -> Float[np.ndarray, "*n"]:
-    """Measure how fast the joints move against each other. A pan does not change that.
+    """Measure how fast a person's joints move relative to each other.
+
+    The median velocity of the joints is subtracted, so a camera pan does not count as motion. Each
+    joint's speed is capped at 0.5 box sizes per second.
 
     Args:
-        velocities: Those of the joints, px/s; NaN where unknown.
-        boxes: The person's box, px.
+        velocities: The velocities of K joints, px/s, shape (..., K, 2); NaN where unknown.
+        boxes: The person's bounding boxes, px, shape (..., 4).
 
     Returns:
-        The mean speed in sizes of the box per second. It is 0 if no velocity is known.
+        The mean speed of the joints in box sizes (the box's longer side) per second, shape (...).
+        The speed is 0 if no velocity is known.
     """
     is_known = is_finite(velocities)
     velocities = np.where(np.expand_dims(is_known.any(-1), (-1, -2)), velocities, 0)
@@ -64,19 +73,23 @@ def measure_motion(
 def measure_travel(
     steps: Float[np.ndarray, "steps K 2"], time: Values, boxes: Boxes, camera: CameraMotion
 ) -> Values:
-    """Measure how fast a whole person moves past the background, as in a wheelchair or on skis.
+    """Measure how fast a whole person moves relative to the background.
 
-    A spectator whom a pan sweeps through the picture does not travel. A rider whom the camera keeps
-    in the middle does. Where the background's motion is not known, nobody travels.
+    This finds people who move although their limbs are still, as in a wheelchair or on skis. A
+    spectator whom a camera pan sweeps through the image gets 0, but a rider whom the camera keeps
+    in the middle does not. The result is also 0 where the background's motion is unknown.
 
     Args:
-        steps: How far each joint moves from each of a track's n frames to the next, px, shape
+        steps: The displacement of each joint from each of a track's n frames to the next, px, shape
             (n-1, K, 2); NaN where unknown.
-        time: The times of these frames, s, shape (n,).
-        boxes: The person's boxes in these frames, px, shape (n, 4).
+        time: The timestamps of the track's frames, s, shape (n,).
+        boxes: The person's bounding boxes in these frames, px, shape (n, 4).
+        camera: The homographies of the background from frame to frame.
 
     Returns:
-        A motion on the scale of `measure_motion`, shape (n,). It is 0 or above `MIN_MOTION`.
+        Half of the speed in box sizes (the box's longer side) per second, shape (n,). The halving
+        makes it comparable with the limbs' motion from `measure_motion`. Speeds of up to 0.2 box
+        sizes per second give 0.
     """
     centres, elapsed_s = box_centre(boxes)[:-1, None], np.diff(time)[:, None]
     into = np.searchsorted(camera.time, time[:-1], "right").clip(1, len(camera.time) - 1)
@@ -93,7 +106,15 @@ def measure_travel(
 def measure_velocity(
     points: Float[np.ndarray, "n K 2"], time: Values
 ) -> Float[np.ndarray, "n K 2"]:
-    """Measure the mean velocity of points (px) in the `_MOTION_S` after each time (s), px/s."""
+    """Measure the velocity of points, averaged over the following 0.3 s to suppress jitter.
+
+    Args:
+        points: The positions of K points in n frames, px, shape (n, K, 2).
+        time: The timestamps of the frames, s, shape (n,).
+
+    Returns:
+        Velocities in px/s, shape (n, K, 2). They fall to 0 over the last 0.3 s of the sequence.
+    """
     later = np.searchsorted(time, time + _MOTION_S).clip(max=len(time) - 1)
     elapsed_s = np.maximum(time[later] - time, _MOTION_S)[:, None, None]
     return np.asarray((points[later] - points) / elapsed_s)
@@ -102,12 +123,16 @@ def measure_velocity(
 def measure_prominence(
     boxes: Boxes, motion: Float[np.ndarray, "*n"] | float, image_size: Size
 ) -> Float[np.ndarray, "*n"]:
-    """Measure the size of a person in px, with less weight if they rest or are at the edge.
+    """Measure how likely a person is the subject of the video, from size, position and motion.
 
     Args:
-        boxes: The person's box, px.
-        motion: The result of `measure_motion`.
-        image_size: Width and height, px.
+        boxes: The person's bounding boxes, px, shape (..., 4).
+        motion: The person's motion in box sizes per second, as from `measure_motion`, shape (...).
+        image_size: The width and height of the image, px.
+
+    Returns:
+        The longer side of each box in px, shape (...). It is reduced by a factor of up to 4 near
+        the left or right edge of the image, and again by up to 4 if the person does not move.
     """
     offset = np.abs(2 * box_centre(boxes)[..., 0] / image_size[0] - 1)
     is_central = np.interp(offset, _OFFSETS, [1, _MIN_WEIGHT])

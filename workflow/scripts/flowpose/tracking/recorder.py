@@ -1,4 +1,8 @@
-"""Collecting what the pose needs of each frame, so that no image has to be kept."""
+"""Accumulate the tracker's per-frame poses into tracks, with the optical flow at their joints.
+
+Everything that later steps need from a frame is measured while the frame is in memory, so that the
+images of the video do not have to be stored.
+"""
 
 from collections import defaultdict
 from dataclasses import dataclass, replace
@@ -34,14 +38,18 @@ from flowpose.tracking.prominence import (
 
 @dataclass(frozen=True)
 class Track:
-    """All that is kept of one track.
+    """The recorded poses of one track, with the optical flow at its joints.
 
     Attributes:
-        start: The number of the first frame in which it was observed.
-        first: Its first observation.
-        frames: The numbers of the used frames in which it was observed, shape (n,).
-        columns: Arrays with a row for each of these: those of `People`, and `is_detected` and
-            `colours` as in `Observation`. Positions are in px of the video.
+        start: The number of the first frame in which the person was observed. This frame need not
+            be one of `frames`.
+        first: The pose in that frame, from which backward tracking starts.
+        frames: The numbers of the frames that are selected for processing and have a pose, shape
+            (n,).
+        columns: Arrays with one row for each of these frames, by name: `joints_2d`, `joints_3d`,
+            `confidence`, `boxes`, `scores`, `flow`, `fb_error` and `votes` as in `People`, and
+            `colours` and `is_detected` as in `Observation`. 2D positions are in px of the original
+            video.
     """
 
     start: int
@@ -51,25 +59,32 @@ class Track:
 
     @property
     def keypoints(self) -> Float[np.ndarray, "n 14 2"]:
-        """The METRO_14 joints, px of the video."""
+        """The track's 2D joints in the METRO_14 skeleton, px of the original video, (n, 14, 2)."""
         return convert_joints(self.columns["joints_2d"], MEDIAPIPE_33, METRO_14)
 
     def overlaps(self, other: "Track") -> bool:
-        """Tell whether two tracks can have a frame in common."""
+        """Check whether the frame ranges of this track and another track overlap."""
         own, others = self.frames, other.frames
         return bool(len(own) and len(others) and own[0] <= others[-1] and others[0] <= own[-1])
 
     def select_rows(self, rows: slice | np.ndarray) -> "Track":
-        """Keep some of the frames."""
+        """Return the track with only some of its frames, given by a slice, indices or a mask."""
         columns = {name: values[rows] for name, values in self.columns.items()}
         return replace(self, frames=self.frames[rows], columns=columns)
 
     def to_tracklet(self, track_id: int, header: FramesHeader, camera: CameraMotion) -> Tracklet:
-        """Collect what tells whose track it is.
+        """Compute the per-frame features of this track that are used to link and to rank people.
+
+        The features are position, size, motion, prominence, colours, and the drift of the trunk
+        against the optical flow.
 
         Args:
-            header: All frames of the video.
-            camera: The motion of the background in the used frames of the track's shot.
+            track_id: The ID to store in the tracklet.
+            header: The timestamps and the image size of the whole video.
+            camera: The motion of the background in the processed frames of the track's shot.
+
+        Returns:
+            A tracklet that covers all frames of the track.
         """
         keypoints, image_size = self.keypoints, header.video.size
         boxes = enclose(keypoints, image_size)
@@ -80,7 +95,7 @@ class Track:
         velocities = flow[:, 1].astype(np.float32) * rate / 2
         motion = measure_motion(velocities, boxes)
         time = header.time[self.frames]
-        # The flow may be that of somebody in front, and keypoints jitter. So both must move.
+        # The flow may belong to an occluder, and keypoints jitter. So both must show motion.
         keypoint_motion = measure_motion(measure_velocity(keypoints, time), boxes)
         moves = np.minimum(motion, keypoint_motion) > MIN_MOTION
         displacements = flow[:-1, 0].astype(np.float32), np.diff(keypoints, axis=0)
@@ -104,7 +119,7 @@ class Track:
         )
 
     def prepend(self, earlier: "Track") -> "Track":
-        """Join an earlier track of the same person to this one."""
+        """Return this track with an earlier track of the same person added before its start."""
         columns = {
             name: np.concatenate([earlier.columns[name], rows])
             for name, rows in self.columns.items()
@@ -114,7 +129,15 @@ class Track:
 
 
 def drop_duplicates(tracks: dict[int, Track]) -> dict[int, Track]:
-    """Drop the frames in which a track lies on the person of one that is listed before it."""
+    """Remove from each track the frames in which it duplicates a track of higher priority.
+
+    Args:
+        tracks: The tracks by their IDs, in the order of decreasing priority.
+
+    Returns:
+        The tracks with the same IDs and order. Each lacks the frames in which its pose lies on the
+        body of a person who is listed before it.
+    """
     kept: dict[int, Track] = {}
     for track_id, track in tracks.items():
         is_own = np.ones(len(track.frames), bool)
@@ -130,7 +153,15 @@ def drop_duplicates(tracks: dict[int, Track]) -> dict[int, Track]:
 
 
 class _Recording:
-    """A track that may still grow. The attributes are those of `Track`."""
+    """A growing buffer for the poses of one track, which `finish` converts to a `Track`.
+
+    Attributes:
+        start: The number of the first frame in which the person was observed.
+        confirmed: The number of the latest frame in which the track was confirmed.
+        first: The pose in the first frame.
+        frames: The numbers of the frames recorded so far.
+        joint_tracker: Measures the optical flow at the recorded joints.
+    """
 
     def __init__(self, frame: int, first: Observation) -> None:
         self.start = self.confirmed = frame
@@ -143,7 +174,13 @@ class _Recording:
         self._shapes: dict[str, tuple[int, ...]] = {}
 
     def append(self, frame: VideoFrame, person: Observation, transform: CropTransform) -> None:
-        """Add a row to each of these columns, and measure the flow at the keypoints."""
+        """Record the person's pose in one frame, and update the optical flow at the joints.
+
+        Args:
+            frame: The decoded frame, with its number and its image pyramid.
+            person: The pose in px of the crop in which people are searched.
+            transform: Converts px of that crop to px of the original video.
+        """
         rows = {
             "joints_2d": transform.to_video(person.joints_2d),
             "boxes": transform.to_video(person.box.reshape(2, 2)).ravel(),
@@ -163,7 +200,11 @@ class _Recording:
         self.joint_tracker.update(frame.pyramid, keypoints, confidence)
 
     def finish(self, *, has_ended: bool) -> Track:
-        """Turn the rows into arrays. A track that has ended loses its last unconfirmed poses."""
+        """Convert the recorded poses to a `Track`.
+
+        If the track was lost before the last frame (`has_ended`), the poses after its last
+        confirmation are dropped, because they probably show no person.
+        """
         columns = {
             name: np.frombuffer(rows, np.float32).reshape(-1, *self._shapes[name])
             for name, rows in self._columns.items()
@@ -175,11 +216,14 @@ class _Recording:
 
 
 class Recorder:
-    """Turns tracked frames into tracks. Call `add` with each frame in order, and then `finish`.
+    """Collects the tracker's per-frame poses into one `Track` per track ID.
+
+    Call `add` with each frame in order, and then `finish` once.
 
     Args:
-        transform: The region in which people are searched. Observations are in its px.
-        used: The numbers of the frames that get results.
+        transform: The crop of each image in which people are searched. The added poses are in px of
+            this crop.
+        used: The numbers of the frames whose poses are stored.
     """
 
     def __init__(self, transform: CropTransform, used: range) -> None:
@@ -190,7 +234,15 @@ class Recorder:
         self._followed_ids: set[int] = set()
 
     def add(self, frame: VideoFrame, people: dict[int, Observation]) -> None:
-        """Record the next frame, used or not, and the people in it by their track IDs."""
+        """Record the poses in the next frame, and measure the optical flow at their joints.
+
+        A frame that is not selected for processing only updates when each track started and when it
+        was last confirmed.
+
+        Args:
+            frame: The decoded frame, with its number and its image pyramid.
+            people: The poses in this frame by track ID, in px of the searched crop.
+        """
         self._latest_ids = set(people)
         for track_id, person in people.items():
             if track_id not in self._recordings:
@@ -205,14 +257,14 @@ class Recorder:
             if track_id in people:
                 recording.append(frame, people[track_id], self._transform)
             elif recording.joint_tracker.is_active:
-                # The flow bridges short gaps.
+                # Keep tracking the earlier joints, so that the flow bridges short gaps.
                 keypoints, confidence = np.full((len(METRO_14), 2), np.nan), np.zeros(len(METRO_14))
                 recording.joint_tracker.update(frame.pyramid, keypoints, confidence)
             else:
                 self._followed_ids.remove(track_id)
 
     def finish(self) -> dict[int, Track]:
-        """Return the tracks that have a used frame, by their IDs."""
+        """End the recording, and return the tracks that have at least one stored pose, by ID."""
         tracks = {
             i: recording.finish(has_ended=i not in self._latest_ids)
             for i, recording in self._recordings.items()

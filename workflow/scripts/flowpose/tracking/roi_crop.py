@@ -1,4 +1,9 @@
-"""Running the landmark network on the crop of a region of interest (ROI)."""
+"""Estimate one person's pose by running the landmark network on a region of interest (ROI).
+
+An ROI is a circle around a person, given by its centre at the middle of the hips and a point above
+the head. This module crops and rotates the ROI, masks occluders, runs the network, and converts the
+result back to the coordinates of the image.
+"""
 
 from collections.abc import Iterable
 
@@ -29,10 +34,10 @@ _CROP_SCALE = 1.25 * _TIGHTNESS
 # In this tighter crop, the network returns an ROI that is too small by this factor. Without a
 # correction, the ROI would shrink from frame to frame.
 _ROI_SHRINKAGE = 0.965
-# The shot counts as half-body if both ankles have a visibility below the first of these, and as
+# The view counts as half-body if both ankles have a visibility below the first of these, and as
 # full-body if one is above the second.
 _ANKLE_VISIBILITY = MIN_VISIBILITY, 0.8
-# In a half-body shot, the network is too sure of the knees. Below this, 5 of 6 were hidden.
+# In a half-body view, the network overrates the knees' visibility. Below this, 5 of 6 were hidden.
 _MIN_HALF_BODY_KNEE_VISIBILITY = 0.8
 _KNEES, _ANKLES = MEDIAPIPE_33.sides("knee"), MEDIAPIPE_33.sides("ankle")
 # If a smaller fraction of the joints is unoccluded, the network only guesses.
@@ -46,14 +51,19 @@ _MAX_GAIN = 6
 _RADIUS_PER_SIZE = 0.55
 # A joint's confidence falls in proportion if its heatmap's peak is below this.
 _CLEAR_PEAK = 0.65
-# The confidence of a doubtful pose is multiplied by this.
+# If a pose's score is below MIN_SCORE, the confidence of its joints is multiplied by this.
 _LOW_SCORE_FACTOR = 0.2
 
 
 class _RoiCrop:
-    """The similarity transform between the image and the landmark network's input for an ROI.
+    """The similarity transform between an image and the 256 x 256 crop of a person in it.
 
-    The crop is centred on the hips, and rotated so that the head is at the top.
+    The crop is the input of the landmark network. It is centred on the hips, and rotated so that
+    the head is at the top.
+
+    Attributes:
+        scale: The px of the image per px of the crop.
+        rotation: The rotation from the crop's axes to the image's axes, shape (2, 2).
     """
 
     def __init__(self, roi: Roi) -> None:
@@ -65,26 +75,32 @@ class _RoiCrop:
         self.rotation = self._matrix / self.scale  # from the crop's axes to those of the image
 
     def extract(self, image: RgbImage) -> UInt8[np.ndarray, "256 256 3"]:
-        """Cut the crop out of the image."""
+        """Warp the person's region of an RGB image to an upright crop of 256 x 256 px."""
         # This repeats the border of the image. With black padding, the network would squeeze limbs
         # that are outside the image into it.
         transform = np.column_stack([self._matrix, self._offset])
         return warp_affine(image, transform, (LANDMARK_INPUT_PX, LANDMARK_INPUT_PX))
 
     def to_image(self, points: Float[np.ndarray, "n 2"]) -> Float[np.ndarray, "n 2"]:
-        """Convert px of the crop to px of the image."""
+        """Convert points of shape (n, 2) from px of the person's crop to px of the whole image."""
         return points @ self._matrix.T + self._offset
 
     def from_image(self, points: Float[np.ndarray, "n 2"]) -> Float[np.ndarray, "n 2"]:
-        """Convert px of the image to px of the crop."""
+        """Convert points of shape (n, 2) from px of the whole image to px of the person's crop."""
         return (points - self._offset) @ np.linalg.inv(self._matrix).T
 
 
 def list_rois(box: BoundingBox, *, may_lack_legs: bool = False) -> list[Roi]:
-    """List the ROIs of a person in a box: upright, upside down, and on either side.
+    """List candidate regions of interest for a person of unknown orientation in a bounding box.
 
     Args:
-        may_lack_legs: Whether to add one for a box that ends at the hips, as a detector's may.
+        box: Left, top, right and bottom in px.
+        may_lack_legs: Whether the box may end at the hips, as a detector's box may. A region with
+            the hips at the bottom of the box is then inserted as the second candidate.
+
+    Returns:
+        Regions for an upright person, an upside-down person, and a person lying on either side.
+        Each consists of the middle of the hips and a point above the head, px, shape (2, 2).
     """
     centre, radius = box_centre(box), _RADIUS_PER_SIZE * box_size(box)
     directions = np.array([(0, -1), (0, 1), (1, 0), (-1, 0)])
@@ -94,7 +110,10 @@ def list_rois(box: BoundingBox, *, may_lack_legs: bool = False) -> list[Roi]:
 
 
 def enclose_roi(roi: Roi) -> BoundingBox:
-    """Make a square box of the size that the person in an ROI has."""
+    """Convert a region of interest (hips and a point above the head) to a square box, in px.
+
+    The box is centred on the hips, and its side is about the person's height.
+    """
     half_size = np.linalg.norm(roi[1] - roi[0]) / _RADIUS_PER_SIZE / 2
     return np.concatenate([roi[0] - half_size, roi[0] + half_size])
 
@@ -108,16 +127,21 @@ def observe_person(
     flip_test: bool = True,
     prediction: Observation | None = None,
 ) -> Observation | None:
-    """Run the landmark network on an ROI of a whole frame.
+    """Estimate the pose of the person in one region of interest of a frame.
+
+    The region is cropped upright and brightened if it is dark. Occluders are painted over, and
+    MediaPipe's landmark network runs on the crop.
 
     Args:
-        roi: Where the person is expected, px.
-        occluders: The people to mask.
+        networks: MediaPipe's networks, of which only the landmark network is used.
+        image: The RGB frame, shape (H, W, 3).
+        roi: The expected middle of the hips and a point above the head, px, shape (2, 2).
+        occluders: The poses of other people, who are painted over.
         flip_test: Whether to average with the result for the mirrored crop, at twice the cost.
-        prediction: The expected pose. It decides if the two results of the flip test disagree.
+        prediction: The expected pose, which decides if the two results of the flip test disagree.
 
     Returns:
-        The person in the ROI. None if they are mostly occluded, or have left the image.
+        The pose in px of the frame. None if the person is mostly occluded, or has left the image.
     """
     crop = _RoiCrop(roi)
     crop_image = _brighten(crop.extract(image))
@@ -135,7 +159,7 @@ def observe_person(
 
 
 def _brighten(crop: UInt8[np.ndarray, "256 256 3"]) -> UInt8[np.ndarray, "256 256 3"]:
-    """Raise the contrast of a crop whose middle is dark."""
+    """Scale up the brightness of a crop if its centre, where the person is, is very dark."""
     brightest = np.percentile(crop[64:192:4, 96:160:4], 99)
     if brightest >= _DARK_LEVEL:
         return crop
@@ -145,7 +169,11 @@ def _brighten(crop: UInt8[np.ndarray, "256 256 3"]) -> UInt8[np.ndarray, "256 25
 def _make_observation(
     result: Landmarks, crop: _RoiCrop, mask: UInt8[np.ndarray, "256 256"], image: RgbImage
 ) -> Observation | None:
-    """Convert landmarks to px of the image. None if they cannot be of a visible person."""
+    """Convert the landmark network's output for a crop to a pose in the whole image.
+
+    This also computes the joints' confidence, the bounding box and the colours. Returns None if
+    most joints lie on masked occluders, or if the person is outside the image.
+    """
     new_roi = _make_next_roi(crop.to_image(result.roi), result.visibility)
     size = image.shape[1], image.shape[0]
     main_joints_in_crop = convert_joints(result.joints_2d, MEDIAPIPE_33, METRO_14)
@@ -175,10 +203,11 @@ def _make_observation(
 
 
 def _make_next_roi(roi: Roi, visibility: Float[np.ndarray, "33"]) -> Roi:
-    """Enlarge the network's ROI, so that the person has the right size in the next crop.
+    """Enlarge the region of interest that the network predicts, for cropping the next frame.
 
-    A half-body shot gets MediaPipe's wider crop. In the tight one, the network would shrink the
-    person from frame to frame, until the legs fit into the trunk.
+    The enlargement keeps the person's size in the crop constant. If the ankles are not visible, the
+    region is widened further, to MediaPipe's own crop size. In a tight crop of a half-body view,
+    the network would shrink the person from frame to frame, until the legs fit into the trunk.
     """
     widening = 1 / (_TIGHTNESS * _ROI_SHRINKAGE)
     scale = np.interp(visibility[_ANKLES].max(), _ANKLE_VISIBILITY, [widening, 1]) / _ROI_SHRINKAGE
@@ -186,7 +215,11 @@ def _make_next_roi(roi: Roi, visibility: Float[np.ndarray, "33"]) -> Roi:
 
 
 def _correct_knee_visibility(visibility: Float[np.ndarray, "33"]) -> Float[np.ndarray, "33"]:
-    """In a half-body shot, make doubtful knees as invisible as the ankles."""
+    """Lower the visibility of uncertain knees to that of the ankles, if both ankles are hidden.
+
+    In a half-body view, the network overestimates the visibility of knees that are hidden.
+    Returns a corrected copy of the visibility of all 33 landmarks.
+    """
     ankles, knees = visibility[_ANKLES].max(), visibility[_KNEES]
     corrected = visibility.copy()
     if ankles < MIN_VISIBILITY:

@@ -1,8 +1,9 @@
-"""How sure a pose is. This one score decides where tracks start and end, and which are people.
+"""The confidence score of a MediaPipe pose, and the thresholds that the tracker applies to it.
 
-The landmark network's presence is high on almost anything, also on a swan or a cloud. But its
-heatmaps have high peaks only on people. A clear person scores 0.6 to 0.8, and most things 0.3 to
-0.5. The score is not a probability.
+This one score decides where tracks start and end, and which tracks are real people. The landmark
+network's own presence output is high on almost anything, even on a swan or a cloud. But its
+heatmaps have high peaks only on people, so the score multiplies both. A clearly visible person
+scores 0.6 to 0.8, and most objects 0.3 to 0.5. The score is not a probability.
 """
 
 import numpy as np
@@ -13,11 +14,12 @@ from flowpose.geometry.frames import is_in_image
 from flowpose.geometry.skeletons import ANKLES, LIMBS, MEDIAPIPE_33, NECK
 from flowpose.geometry.vectors import norm, normalize
 
-# A pose below this score is doubtful, and its track does not follow it.
+# A pose below this score has low confidence, and does not correct the box of its track.
 MIN_SCORE = 0.22
 # A pose with this score starts a track, or keeps it alive.
 TRACK_SCORE = 0.43
-# From this score on, a pose is sure. selection.py judges whole tracks by the same two limits.
+# From this score on, a pose is "sure": it almost certainly shows a person. selection.py applies
+# TRACK_SCORE and SURE_SCORE to whole tracks, too.
 SURE_SCORE = 0.55
 
 LIMB_JOINTS = [
@@ -39,11 +41,16 @@ _TRUNK_PER_LEG = 0.7
 
 
 def compute_pose_confidence(presence: float, peaks: Float[np.ndarray, "35"]) -> float:
-    """Compute the score of a pose, from 0 to 1.
+    """Compute the confidence score of a whole pose from the outputs of MediaPipe's network.
 
     Args:
-        presence: The network's probability that there is a person.
-        peaks: The heatmaps' peaks at the 33 landmarks and at the two points of the ROI, 0 to 1.
+        presence: The network's probability that the crop shows a person.
+        peaks: The heatmap maxima at the 33 landmarks and at the two points of the region of
+            interest, from 0 to 1, shape (35,).
+
+    Returns:
+        A score from 0 to 1: the presence times the mean peak of three equally weighted groups,
+        which are the six best body joints, the shoulders, and the points of the region of interest.
     """
     best_joints = np.sort(peaks[BODY_JOINTS])[-_N_BEST_JOINTS:]
     groups = best_joints, peaks[_SHOULDERS], peaks[len(MEDIAPIPE_33) :]
@@ -51,7 +58,16 @@ def compute_pose_confidence(presence: float, peaks: Float[np.ndarray, "35"]) -> 
 
 
 def weigh_tilt(up: Float[np.ndarray, "2"]) -> float:
-    """Compute a factor for the score. `up` leads from the hips to the head, in px of the image."""
+    """Compute a factor that lowers the score of poses that are not upright in the image.
+
+    Most false positives lie on their side.
+
+    Args:
+        up: The vector from the hips to the head, in px of the image, shape (2,).
+
+    Returns:
+        A factor from 1 for an upright pose down to 0.9 for a horizontal or inverted pose.
+    """
     cosine = np.cos(np.arctan2(up[0], -up[1]))
     return float(np.interp(cosine, _TILT_COSINES, _TILT_WEIGHTS))
 
@@ -59,20 +75,22 @@ def weigh_tilt(up: Float[np.ndarray, "2"]) -> float:
 def find_cut_off_trunks(
     joints: Points2D, scores: Float[np.ndarray, "T"] | None, size: Size
 ) -> FrameMask:
-    """Find the frames in which the picture seems to show the legs, but not the shoulders.
+    """Find the frames in which the image probably shows a person's legs, but not their shoulders.
 
-    If the picture ends at the chest, the landmark network often draws a small trunk and a head
-    into the belly, and calls them visible. But its heatmaps have no peaks there, so the score is
-    low. A low score has other causes, too. So the neck must also be within a trunk's length of the
-    edge that lies beyond it.
+    If the image ends at the chest, MediaPipe's landmark network often places a small trunk and a
+    head inside the belly, and reports them as visible. But its heatmaps have no peaks there, so the
+    pose's score is low. A low score has other causes, too. So a knee must also be in the image, and
+    the neck must be within a trunk's length of the image's edge, in the direction away from the
+    feet.
 
     Args:
-        joints: METRO_14 or WITH_FEET in px of the video, shape (T, J, 2).
-        scores: The score of each pose, shape (T,). Other tools' poses have None, and count as sure.
-        size: The width and height of the video, px.
+        joints: The 2D joints of METRO_14 or WITH_FEET in px of the original video, shape (T, J, 2).
+        scores: The confidence score of each pose, shape (T,). None for another tool's poses, in
+            which case no frame is marked.
+        size: The width and height of the original video, px.
 
     Returns:
-        A mask of shape (T,).
+        True for each frame in which the trunk is probably cut off, shape (T,).
     """
     if scores is None:
         return np.zeros(len(joints), bool)

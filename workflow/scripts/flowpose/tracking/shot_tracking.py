@@ -1,4 +1,8 @@
-"""Searching a shot: everybody's joints, the flow at these, and the flow of the background."""
+"""The tracker's entry points: track all people in one shot, and combine the shots of a video.
+
+A shot is the video between two cuts. Besides the poses, the pass over a shot measures the optical
+flow at the joints, the motion of the background, and the black bars of the image.
+"""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
@@ -57,24 +61,27 @@ def track_shot(
     fps: float | None = None,
     ticks: Iterable[object] = (),
 ) -> People:
-    """Track everybody in a shot, and estimate their joints and the optical flow at these.
+    """Track all people in one shot, estimating their poses and the optical flow at their joints.
 
-    While somebody moves fast, the tracker gets at least 18 frames per second, even if fewer are
-    used. The most prominent people are also tracked backward from where they were found.
+    A shot is the video between two cuts. If the selected frames have a rate below 18 Hz, the
+    tracker also processes frames between them, so that it does not lose fast people. The most
+    prominent people are also tracked backward in time from their first detection.
 
     Args:
-        video: A video file, or a folder of images.
-        used: The numbers of the frames that get results.
-        transform: The region to search.
-        detector: It takes the place of MediaPipe's.
-        fps: A frame rate, Hz, that replaces that of the video; see `open_video`.
-        ticks: A progress bar. One item is taken for each used frame.
+        video: A video file, a folder of images, or an array of images.
+        networks: MediaPipe's person detector and landmark network.
+        used: The numbers of the shot's frames for which results are wanted.
+        transform: The crop of each image in which people are searched.
+        detector: A person detector that replaces MediaPipe's, or None.
+        fps: A frame rate, Hz, that overrides the one stored in the video; or None.
+        ticks: The iterator of a progress bar, which is advanced once for each frame in `used`.
 
     Returns:
-        The people of the shot, for `join_tracks`. The main person is number 1.
+        One row per person and frame, with 2D positions in px of the original video. The main person
+        has the number 1. `join_tracks` combines the results of several shots.
 
     Raises:
-        InputError: The video is damaged.
+        InputError: The video is damaged, or the given detector fails.
     """
     with open_video(video, fps=fps) as source:
         header = source.probe()
@@ -100,7 +107,7 @@ def track_shot(
     camera = CameraMotion(header.time[used], background.homography)
     backward = BackwardTracker(video, fps, networks, header, transform, tracked, rate, used, camera)
     tracks = backward.extend_tracks(recorder.finish())
-    # A pose needs two frames.
+    # A pose sequence needs at least two frames.
     tracklets = [t.to_tracklet(i, header, camera) for i, t in tracks.items() if len(t.frames) > 1]
     searched_s = float(np.ptp(header.time[used]))
     people = select_people(tracklets, searched_s)
@@ -120,16 +127,24 @@ def track_shot(
 def join_tracks(
     shots: list[People], header: FramesHeader, used: range, estimator: str, source: str
 ) -> People:
-    """Join the results of `track_shot`, and number all people as `rank_people` does in a shot.
+    """Combine the tracked people of all shots of a video, and give them unique numbers.
+
+    High-confidence tracks get the first numbers, in the order of decreasing prominence. The joints
+    are rounded to about 0.008 px and 0.015 mm, so that the saved file compresses well.
 
     Args:
-        header: All frames of the video.
-        used: The numbers of those that the key `frames` selects.
-        estimator: The name of the pose estimator.
-        source: The name of the video.
+        shots: The result of `track_shot` for each shot, in chronological order.
+        header: The frame numbers and timestamps of the whole video, and its cuts.
+        used: The numbers of the frames that the config key `frames` selects.
+        estimator: The name of the pose estimator, which is stored with the result.
+        source: The name of the video, for messages.
+
+    Returns:
+        All people of the video, with one row per person and frame.
     """
 
     def join(empty: dict[str, Any], items: list[Any]) -> dict[str, Any]:
+        """Concatenate the items' attributes that `empty` names. It has empty arrays for them."""
         return {k: np.concatenate([empty[k], *(getattr(x, k) for x in items)]) for k in empty}
 
     if len(shots) == 1:
@@ -155,7 +170,11 @@ def join_tracks(
 
 
 def _select_tracked_frames(used: range, times: VideoTimes) -> range:
-    """Add evenly spaced frames between the used ones, if their rate is too low for tracking."""
+    """Choose the frames to track: the `used` frames, plus enough between them to reach 18 Hz.
+
+    The chosen frames are evenly spaced. If the video itself is slower than 18 Hz, all frames are
+    chosen.
+    """
     rate = frame_rate(times[used[0] : used[-1] + 1])
     divisors = [step for step in range(1, used.step + 1) if used.step % step == 0]
     step = max((step for step in divisors if rate / step >= _MIN_TRACKING_RATE_HZ), default=1)
@@ -165,14 +184,21 @@ def _select_tracked_frames(used: range, times: VideoTimes) -> range:
 def _track(
     images: Iterable[tuple[int, RgbImage]], tracker: KeyframeTracker
 ) -> Iterator[TrackedFrame]:
-    """Yield each frame with its people. The networks run in a thread of their own."""
+    """Track the people in numbered images, and yield each frame with its poses by track ID.
+
+    The tracker runs in a background thread, so that it overlaps with the decoding of the video.
+    """
     frames = (VideoFrame(n, image, build_image_pyramid(image)) for n, image in images)
     yield from chain.from_iterable(prefetch_map(tracker.add, frames, 1, _PREFETCH_FRAMES))
     yield from tracker.flush()
 
 
 def _join_rows(people: list[Identity], tracks: dict[int, Track]) -> dict[str, Any]:
-    """Put the rows of all people into the order of their frames, as `People` has them."""
+    """Gather the recorded poses of all people into the arrays of `People`, sorted by frame.
+
+    The people are numbered from 1 in the given order. `tracks` has the recorded tracks, by ID, to
+    which their tracklets refer.
+    """
     pieces = [
         (number, tracks[piece.track_id], slice(piece.rows.start, piece.rows.stop))
         for number, person in enumerate(people, 1)

@@ -1,16 +1,19 @@
-"""Tracking people in images, with a detector and MediaPipe's landmark network.
+"""The online multi-person tracker, which combines a detector with MediaPipe's landmark network.
 
-A track is a box that persists (association.py). A confident pose or a detection corrects it, so the
-slow detector is needed only a few times a second. In each frame, `Tracker.update`
+A track is a bounding box that persists from frame to frame (association.py). A confident pose or a
+detection corrects it, so the slow detector is needed only a few times per second. In each frame,
+`Tracker.update`
 
-1. moves the boxes and their poses with the optical flow,
-2. lets the boxes of a user's detector correct them,
-3. runs the network where each pose is expected, but not for spectators,
-4. tries again from the box if a pose does not fit it, or is that of somebody else,
-5. and starts tracks for the people who are newly detected, or who fill a moving region.
+1. predicts the boxes and their poses with the optical flow,
+2. corrects the boxes with the detections of a user's detector, if there is one,
+3. runs the landmark network where each pose is expected, but only rarely for spectators (small
+   people who hardly move),
+4. retries from the track's box if the pose does not fit the box or belongs to another person,
+5. and starts tracks for people who are newly detected, or who fill a moving region.
 
-A pose's score (scores.py) starts a track and keeps it alive. Sure tracks get their poses first, and
-only sure poses are masked for the detector. So an unsure track does not hide a person.
+A pose's score (scores.py) starts a track and keeps it alive. Tracks with high scores, called sure,
+get their poses first, and only sure poses are masked for the detector. So a false positive cannot
+hide a real person.
 """
 
 from collections.abc import Iterator
@@ -42,13 +45,13 @@ from flowpose.tracking.person_track import (
 from flowpose.tracking.prominence import MAX_FB_ERROR, MIN_MOTION, SMALL
 from flowpose.tracking.roi_crop import enclose_roi, list_rois, observe_person
 
-# The interval of a user's detector.
+# A user's detector runs at this interval.
 _DETECTION_INTERVAL_S = 0.5
-# A performer whom the detector misses is sought at this interval.
+# At this interval, people whom the detector misses are sought in the centre and in moving regions.
 _FALLBACK_INTERVAL_S = 0.3
-# That stops if more than this fraction of the sure people move.
+# Moving regions are not searched if more than this fraction of the high-confidence tracks move.
 _MAX_MOVING_FRACTION = 0.45
-# Somebody who is hidden is sought at this interval.
+# The pose of an occluded person is sought only at this interval.
 _RETRY_INTERVAL_S = 0.1
 # A detection and a pose are of the same person if their boxes have this intersection over union.
 _SAME_PERSON_IOU = 0.4
@@ -56,22 +59,27 @@ _SAME_PERSON_IOU = 0.4
 _MIN_SCORE_GAIN = 0.05
 # A spectator's pose is estimated again if their joints have moved by this fraction of their size.
 _SPECTATOR_DISPLACEMENT = 0.03
-# Others who hardly move keep their pose for less than this time.
+# Other people who hardly move, except the main person, reuse a pose for less than this time.
 _REUSE_POSE_S = 0.095
-# Small people get no further tracks if there are this many sure spectators, or sure tracks.
+# No further track is started for a small person once there are this many spectators, or this many
+# tracks. Only high-confidence tracks count.
 _MAX_SPECTATORS = 3
 _MAX_TRACKS = 16
 
 
 class Tracker:
-    """Tracks everybody through the frames of a shot. The module's docstring explains how.
+    """Detects and tracks all people in a sequence of frames, and estimates their poses online.
 
-    Call `update` with the frames in order. A few may be skipped, unless `needs_next_frame`.
+    Each track is predicted with optical flow and corrected by MediaPipe's landmark network. A
+    person detector runs a few times per second to start new tracks. Call `update` with the frames
+    of one shot in order. A few frames may be skipped while `needs_next_frame` is false.
 
     Args:
-        rate: The frame rate, Hz. Skipped frames count, too.
-        detector: It takes the place of MediaPipe's.
-        only: A person in the first frame. If given, nobody else is searched for.
+        networks: MediaPipe's person detector and landmark network.
+        rate: The frame rate in Hz, counting the skipped frames, too.
+        detector: A person detector that replaces MediaPipe's, or None.
+        only: The pose of one person in the first frame. If given, only this person is tracked, and
+            MediaPipe's detector is not run.
     """
 
     def __init__(
@@ -94,16 +102,17 @@ class Tracker:
     def update(
         self, image: RgbImage, elapsed_frames: int = 1, pyramid: Pyramid | None = None
     ) -> dict[int, Observation]:
-        """Find everybody in the next frame.
+        """Advance all tracks to the next frame, start tracks for new people, and return the poses.
 
         Args:
-            image: The frame, RGB, with square pixels.
-            elapsed_frames: 1, or more if frames were skipped since the previous call.
-            pyramid: The result of `build_image_pyramid` for this image, if the caller has it.
+            image: The RGB frame with square pixels, shape (H, W, 3).
+            elapsed_frames: The number of frames since the previous call: 1, or more if frames were
+                skipped.
+            pyramid: The result of `build_image_pyramid` for this image. If None, it is computed.
 
         Returns:
-            The people who have a pose in this frame, by track ID. IDs count from 0 and are never
-            reused, so a person who returns after their track has ended gets a new one.
+            The poses in this frame by track ID, in px of the image. IDs count from 0 and are never
+            reused, so a person who returns after their track has ended gets a new ID.
 
         Raises:
             InputError: The user's detector has failed.
@@ -127,7 +136,7 @@ class Tracker:
                 self._add_pose(pose)
         elif self._frame == 0:
             self._start_track(self._only.box, self._only)
-        # If a user's detector finds nobody at all, it is believed.
+        # If a user's detector finds no person at all, moving regions are not searched either.
         if is_fallback_due and (self._tracks or not self._detector):
             self._search_moving_region()
         people = {i: self._tracks[i].to_observation() for i in self._search.people}
@@ -136,12 +145,24 @@ class Tracker:
 
     @property
     def needs_next_frame(self) -> bool:
-        """Whether a track could be lost if frames were skipped now."""
+        """Whether the next frame must not be skipped, because a track could otherwise be lost.
+
+        That is the case while a person moves fast or has only just disappeared. Spectators (small
+        people who hardly move) do not count.
+        """
         subjects = (track for track in self._tracks.values() if not self._is_spectator(track))
         return not all(track.is_hidden or (track.is_seen and track.is_slow) for track in subjects)
 
     def observe(self, image: RgbImage, expected: Observation) -> Observation | None:
-        """Look for an expected pose in a skipped RGB frame; None if it is not found there."""
+        """Estimate one person's pose in a frame that was skipped, without changing any track.
+
+        Args:
+            image: The skipped RGB frame, shape (H, W, 3).
+            expected: The pose interpolated for this frame, which says where to search.
+
+        Returns:
+            The estimated pose, or None if no confident pose fits the expected bounding box.
+        """
         pose = observe_person(self._networks, image, expected.roi, [], prediction=expected)
         if pose and pose.is_confident and measure_fit(pose, expected.box) > MIN_FIT:
             return replace(pose, is_confirmed=expected.is_confirmed)
@@ -150,7 +171,10 @@ class Tracker:
     # --- Moving the boxes ---
 
     def _move_tracks(self, pyramid: Pyramid, elapsed_s: float) -> None:
-        """Predict where everybody is, and choose the most prominent sure track."""
+        """Predict all tracks in the current frame by optical flow, and update the main person.
+
+        The main person is the most prominent of the high-confidence tracks.
+        """
         size = self._search.image.shape[1], self._search.image.shape[0]
         for track in self._tracks.values():
             track.follow_flow(self._measure_flow(track, pyramid), elapsed_s, size)
@@ -159,7 +183,11 @@ class Tracker:
         self._main = max(sure, key=lambda track: track.prominence, default=None)
 
     def _measure_flow(self, track: PersonTrack, pyramid: Pyramid) -> Float[np.ndarray, "14 2"]:
-        """Measure the flow at a track's joints into this frame, px; NaN where it is unreliable."""
+        """Measure the optical flow at a track's joints from the previous frame to the current one.
+
+        Returns displacements in px. A joint is NaN if it fails the forward-backward check or may be
+        hidden behind the main person. All joints are NaN for a lost track.
+        """
         joints, size = track.pose.main_joints, float(box_size(track.box))
         if not track.is_seen:
             return np.full_like(joints, np.nan)
@@ -171,7 +199,10 @@ class Tracker:
         return mask_points(moved - joints, norm(returned - joints) < MAX_FB_ERROR * size)
 
     def _correct_by_detector(self, elapsed_frames: int) -> list[BoundingBox]:
-        """Run the user's detector if it is due. Return the boxes that belong to no track."""
+        """Correct the tracks with a user's detector, which runs twice per second.
+
+        Returns the detected boxes that match no track, or an empty list if no detector ran.
+        """
         if self._detector is None or not self._is_due(_DETECTION_INTERVAL_S, elapsed_frames):
             return []
         boxes = detect_people(self._detector, self._search.image)
@@ -183,21 +214,31 @@ class Tracker:
         return [box for n, box in enumerate(boxes) if n not in matches]
 
     def _is_due(self, interval_s: float, elapsed_frames: int) -> bool:
+        """Check whether a task that repeats every `interval_s` seconds should run in this frame.
+
+        A task that fell on one of the frames skipped since the last update is due now.
+        """
         return self._frame % max(1, round(interval_s * self._rate)) < elapsed_frames
 
     def _is_small(self, size: float | Float[np.ndarray, ""]) -> bool:
+        """Check whether a box size (px) is below 80 % of the main person's size."""
         return self._main is not None and bool(size < SMALL * self._main.size)
 
     def _is_spectator(self, track: PersonTrack) -> bool:
+        """Check whether a tracked person is smaller than the main person, and hardly moves."""
         return self._is_small(track.size) and track.motion < MIN_MOTION
 
     # --- The poses in the boxes ---
 
     def _estimate_poses(self, tracks: dict[int, PersonTrack]) -> None:
-        """Give each track its pose in the present frame, if it has one."""
+        """Find the pose of each given track in the current frame.
+
+        People who have hardly moved reuse their previous pose, and the network runs for the others.
+        The poses are stored in `self._search.people`.
+        """
         resting = {i: track for i, track in tracks.items() if self._may_reuse_pose(track)}
         active = {i: track for i, track in tracks.items() if i not in resting}
-        # Small people come last, so that they can neither take nor hide a performer's pose.
+        # Small people come last, so that they can neither take nor hide a large person's pose.
         small = {i: track for i, track in active.items() if self._is_small(track.size)}
         self._associate_poses({i: track for i, track in active.items() if i not in small})
         self._associate_poses(small)
@@ -207,19 +248,27 @@ class Tracker:
                 track.reuse_pose()
 
     def _may_reuse_pose(self, track: PersonTrack) -> bool:
-        """Tell whether somebody has moved so little that their latest pose still holds."""
+        """Check whether the network can be skipped for a track in this frame, to save time.
+
+        It can if the person has hardly moved since their last estimated pose, or is a lost
+        spectator (a small person who hardly moves).
+        """
         if not self._is_spectator(track):
             is_still = track.is_seen and track.is_slow and track.motion < MIN_MOTION
             return is_still and track is not self._main and track.pose_age_s < _REUSE_POSE_S
         if not track.is_seen:
             # Only a detection brings a lost spectator back.
             return track.lost_s > 0
-        # Without texture, the flow measures no motion at all. That does not show that they rest.
+        # Without texture, the flow measures no motion at all. So 0 is no sign of stillness.
         moved = track.pose_age_s * track.motion
         return track.pose_age_s < MAX_LOST_S and 0 < moved < _SPECTATOR_DISPLACEMENT
 
     def _associate_poses(self, tracks: dict[int, PersonTrack]) -> None:
-        """Run the network for some tracks."""
+        """Estimate a pose at each track's predicted position, and match poses to tracks greedily.
+
+        A track without a well-fitting pose gets a second attempt from its bounding box. Each track
+        is then updated with its best pose, or is marked as not seen.
+        """
         # Where people overlap, the network may find the wrong one. So any track may get any pose.
         pairs = product(tracks, filter(None, map(self._observe_expected, tracks.values())))
         rated = [(tracks[i].rate_pose(pose), i, pose) for i, pose in pairs]
@@ -234,7 +283,7 @@ class Tracker:
             track.is_seen = i in self._search.people
 
     def _observe_expected(self, track: PersonTrack) -> Observation | None:
-        """Run the network where a track's pose has moved."""
+        """Estimate a pose in a track's predicted region of interest; None if no person is there."""
         flip_test = track.is_seen and not self._is_small(track.size)
         observe = partial(observe_person, self._networks, self._search.image, track.pose.roi)
         pose = observe([], flip_test=flip_test, prediction=track.pose)
@@ -247,7 +296,11 @@ class Tracker:
         return max(pose, masked or pose, key=track.rate_pose)
 
     def _retry_from_box(self, track: PersonTrack, pose: Observation | None) -> Observation | None:
-        """Look for a better pose from a track's box, unless this one is good. Return the best."""
+        """Choose a track's best pose, estimating more poses in its box if `pose` fits badly.
+
+        `pose` is the pose matched to the track so far, if any. The result is None if no candidate
+        can belong to the track.
+        """
         pose = None if pose and self._search.is_known(pose, track) else pose
         if pose and measure_fit(pose, track.box) >= GOOD_FIT:
             return pose
@@ -256,23 +309,35 @@ class Tracker:
         return max(candidates, key=track.rate_pose, default=None)
 
     def _observe_box(self, box: BoundingBox, *, may_rotate: bool) -> Iterator[Observation]:
-        """Yield poses in a box. Unusual postures take time, so only some people get them."""
+        """Yield candidate poses for the person in a bounding box.
+
+        Only the upright orientation is tried, unless `may_rotate` is set. Each further orientation
+        costs a run of the network.
+        """
         rois = list_rois(box, may_lack_legs=self._detector is not None)
         return self._search.observe_box(box, rois if may_rotate else rois[:1])
 
     # --- New tracks ---
 
     def _is_worth_tracking(self, box: BoundingBox) -> bool:
-        """Tell whether a detection is worth its time. Most of a crowd is not."""
+        """Decide whether to start a track for a detection, so that crowds do not slow the tracker.
+
+        A detection is skipped only if it is smaller than the main person, and there are already
+        many tracks or enough spectators.
+        """
         tracks = [track for track in self._tracks.values() if track.is_sure]
         main = self._main
-        # While the main person rests, the performer may still be missing.
+        # While the main person stands still, the real subject of the video may have no track yet.
         is_open = self._detector or (main and main.age_s and main.motion < MIN_MOTION)
         has_audience = not is_open and sum(map(self._is_spectator, tracks)) >= _MAX_SPECTATORS
         return not (self._is_small(box_size(box)) and (has_audience or len(tracks) >= _MAX_TRACKS))
 
     def _start_from_box(self, box: BoundingBox) -> None:
-        """Start a track for a user's detection. A small person's pose must fit their box."""
+        """Start a track for an unmatched box of a user's detector, if a pose is found in the box.
+
+        For a person who is smaller than the main person, the pose must overlap the box more
+        closely.
+        """
         is_large = not self._is_small(box_size(box))
         poses = self._observe_box(box, may_rotate=is_large)
         pose = max(poses, key=lambda pose: measure_fit(pose, box), default=None)
@@ -284,7 +349,7 @@ class Tracker:
             track.is_detected = is_large
 
     def _search_with_mediapipe(self) -> None:
-        """Let MediaPipe's detections continue the lost tracks, or start new ones."""
+        """Run MediaPipe's detector if it is due, to recover lost tracks and to start new ones."""
         is_urgent = any(t.lost_s and not self._is_small(t.size) for t in self._tracks.values())
         known = list(self._search.select_sure().people.values())
         for roi in self._tiles.detect(self._search.image, self._frame, known, is_urgent=is_urgent):
@@ -294,9 +359,9 @@ class Tracker:
                 self._add_pose(pose)
 
     def _search_moving_region(self) -> None:
-        """Look for somebody whom the detector has missed, in the largest region that moves."""
-        # If the performer has been found, another large region is rather a horse or a car.
-        # A motion of 0 has never been measured.
+        """Look for a person whom the detector has missed, in the largest moving image region."""
+        # If the moving subject has a track, another large region is more likely a horse or a car.
+        # A motion of exactly 0 means that it has not been measured yet.
         moves = [t.motion > MIN_MOTION for t in self._tracks.values() if t.motion and t.is_sure]
         if moves and np.mean(moves) > _MAX_MOVING_FRACTION:
             return
@@ -307,7 +372,11 @@ class Tracker:
             self._add_pose(pose)
 
     def _add_pose(self, pose: Observation) -> None:
-        """Let a new pose replace a worse one, continue a lost track, or start a track."""
+        """Assign a newly detected pose to an existing track, or start a new track with it.
+
+        If the pose shows a person who already has a pose in this frame, it replaces that pose only
+        if its score is clearly higher. Otherwise, it continues a nearby lost track if there is one.
+        """
         for i, known in self._search.people.items():
             is_covered = is_on_body(pose.main_joints, known.main_joints)
             has_same_body = is_covered and box_iou(pose.box, known.box) > _SAME_PERSON_IOU
@@ -330,6 +399,7 @@ class Tracker:
         self._start_track(pose.box, pose)
 
     def _start_track(self, box: BoundingBox, pose: Observation) -> PersonTrack:
+        """Create and register a track with a new ID, from its first box and its first pose."""
         track_id, track = next(self._ids), PersonTrack(box, pose)
         self._tracks[track_id], self._search.people[track_id] = track, pose
         if self._main is None and (pose.is_sure or self._detector):
