@@ -1,7 +1,5 @@
 """The stage that takes the initial flow from files that another program has written."""
 
-from itertools import chain
-
 import numpy as np
 from jaxtyping import Float
 
@@ -45,10 +43,10 @@ def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:
 
 def check_flow_size(flow: Flow, header: FramesHeader, where: str) -> None:
     """Raise an InputError unless a flow has the size of the video, or that of the frames."""
-    sizes = flow.shape[1::-1], header.video.size, header.crop.size
+    size, video_size, frame_size = flow.shape[1::-1], header.video.size, header.crop.size
     problem = "{} x {} px, but the video has {} x {} px, and the frames {} x {} px"
-    problem = problem.format(*chain(*sizes))
-    check(sizes[0] in sizes[1:], where, problem, "give flows of one of these sizes")
+    problem = problem.format(*size, *video_size, *frame_size)
+    check(size in (video_size, frame_size), where, problem, "give flows of one of these sizes")
 
 
 def convert_given_flows(flows: Flows, header: FramesHeader, frames: Frames, where: str) -> Flows:

@@ -60,10 +60,6 @@ def check_flows(flows: Flows, frames: Frames, where: str, crop_motion: Flows | N
         return
     # In a geometric mean, the large errors of occluded pixels do not hide the others.
     given, still, *variants = np.exp(np.log(errors).mean(1, dtype=float))
-    message = (
-        "%s: the photometric error is %.2f of that of no motion, and %.2f of the best variant's"
-    )
-    _log.info(message, where, given / still, given / min(variants))
     if given > _MAX_REMAINING_FRACTION * still or given > _MAX_ERROR_RATIO * min(variants):
         message = (
             "%s: the flow %s: where pixels move, its photometric error is %.1f grey levels, but "

@@ -126,12 +126,9 @@ def set_intrinsics(video: VideoInfo, intrinsics: Sequence[float]) -> VideoInfo:
     """
     fx, fy, cx, cy = map(float, intrinsics)
     width, height = video.size
-    check(
-        cx < width and cy < height,
-        "intrinsics",
-        f"the principal point ({cx:g}, {cy:g}) is outside the video of {width} x {height} px",
-        "write [fx, fy, cx, cy], and scale them if the camera was calibrated at another size",
-    )
+    problem = f"the principal point ({cx:g}, {cy:g}) is outside the video of {width} x {height} px"
+    remedy = "write [fx, fy, cx, cy], and scale them if the camera was calibrated at another size"
+    check(cx < width and cy < height, "intrinsics", problem, remedy)
     return replace(video, intrinsics=(fx, fy, cx, cy))
 
 

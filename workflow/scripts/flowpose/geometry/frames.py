@@ -235,9 +235,8 @@ class FramesHeader:
 
     def scale_to(self, max_side: int | None) -> "FramesHeader":
         """Describe the same frames as whole images, scaled down to a longer side in px if given."""
-        return replace(
-            self, crop=CropTransform.from_video_size(self.video.size, None, None, max_side)
-        )
+        whole_image = CropTransform.from_video_size(self.video.size, None, None, max_side)
+        return replace(self, crop=whole_image)
 
     @classmethod
     def for_all_frames(cls, video: VideoInfo, times: VideoTimes) -> "FramesHeader":

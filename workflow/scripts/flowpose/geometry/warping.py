@@ -90,9 +90,8 @@ def flow_to_frames(flow: Flow, crop: CropTransform | TrackingCrop, t: int) -> Fl
 
     The result also has the motion of the crop. `flow_to_video` is the inverse.
     """
-    return np.asarray(
-        flow * np.array(crop.at(t + 1).scale, np.float32) + _flow_of_crop(flow, crop, t)
-    )
+    scale = np.array(crop.at(t + 1).scale, np.float32)
+    return np.asarray(flow * scale + _flow_of_crop(flow, crop, t))
 
 
 def flow_to_video(flow: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flow:

@@ -17,7 +17,7 @@ from flowpose.flow.estimator import Encoded, Estimator
 from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.guided.adaptation.crops import follow_person
-from flowpose.guided.adaptation.guidance import FlowGuide, PersonView, View
+from flowpose.guided.adaptation.guidance import FlowGuide, PersonView
 from flowpose.guided.adaptation.limbs import Body
 from flowpose.io.video.image_array import VideoInput
 from flowpose.io.video.source import VideoFrames
@@ -178,9 +178,9 @@ class _Person:
     def view(
         self, t: int, first: tuple[Frame, Encoded], u: int, second: tuple[Frame, Encoded]
     ) -> PersonView:
-        crops = View((first[0], second[0]), (self.locate(t), self.locate(u)))
+        crops = self.locate(t), self.locate(u)
         limbs = self._body.render(t - self._span.start, self._shape, step=u - t)
-        return PersonView(crops, (first[1], second[1]), limbs)
+        return PersonView((first[0], second[0]), crops, (first[1], second[1]), limbs)
 
 
 def _make_zero_flow(frame: Frame, fb_error: FbErrorMap | None) -> FlowResult:

@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from typing import Any
 
 import numpy as np
 from jaxtyping import Bool, Float
@@ -181,20 +180,19 @@ class Pose:
         Returns:
             A copy in multiples of 0.015 mm and 0.008 px, in single precision.
         """
-        units = {
-            "joints_3d": "m",
-            "feet": "m",
-            "joints_2d": "px",
-            "fused_2d": "px",
-            "confidence": "",
-            "residual": "",
-        }
-        rounded: dict[str, Any] = {
-            name: round_joints(values, unit)
-            for name, unit in units.items()
-            if (values := getattr(self, name)) is not None
-        }
-        return replace(self, **rounded)
+
+        def round_optional(values: np.ndarray | None, unit: str) -> np.ndarray | None:
+            return None if values is None else round_joints(values, unit)
+
+        return replace(
+            self,
+            joints_3d=round_joints(self.joints_3d, "m"),
+            joints_2d=round_joints(self.joints_2d, "px"),
+            feet=round_optional(self.feet, "m"),
+            fused_2d=round_optional(self.fused_2d, "px"),
+            confidence=round_optional(self.confidence, ""),
+            residual=round_optional(self.residual, ""),
+        )
 
     def in_first_camera(self, camera: CameraEstimate) -> "Pose":
         """Convert a pose from the axes of each frame's camera to those of the first frame's.

@@ -13,7 +13,7 @@ from flowpose.guided.adaptation.features import ImagePair, extract_texture
 
 GreyImage = UInt8[np.ndarray, "H W"]
 
-_WHOLE_IMAGE = np.array([[0.0, 0.0], [1.0, 1.0]])
+WHOLE_IMAGE = np.array([[0.0, 0.0], [1.0, 1.0]])
 # Dense inverse search needs images with at least this side.
 _MIN_BOX_SIDE_PX = 24
 # Block matching tries all offsets up to this distance in x and y.
@@ -29,7 +29,7 @@ _MIN_TEXTURED_POINTS, _MIN_TEXTURE = 20, 1e-6
 def search_near(
     images: list[GreyImage],
     start: Float[np.ndarray, "h w 2"],
-    box: Float[np.ndarray, "2 2"] | None = None,
+    box: Float[np.ndarray, "2 2"] = WHOLE_IMAGE,
 ) -> Flow:
     """Warp the second image by a flow, and find the remaining motion by dense inverse search.
 
@@ -44,7 +44,6 @@ def search_near(
     search.setPatchStride(5)
     search.setGradientDescentIterations(8)
     flow = resize_flow(start, images[0].shape).copy()
-    box = _WHOLE_IMAGE if box is None else box
     (top, left), (bottom, right) = np.rint(box * images[0].shape).astype(int)
     window = np.s_[top:bottom, left:right]
     first, second = images[0][window].copy(), warp(images[1], flow)[window].copy()
@@ -60,7 +59,7 @@ def find_box(mask: Mask) -> Float[np.ndarray, "2 2"]:
     """
     left, top, width, height = cv2.boundingRect(mask.astype(np.uint8))
     if min(width, height) < _MIN_BOX_SIDE_PX:
-        return _WHOLE_IMAGE
+        return WHOLE_IMAGE
     return np.divide([[top, left], [top + height, left + width]], mask.shape)
 
 

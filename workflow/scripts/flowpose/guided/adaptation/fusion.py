@@ -7,15 +7,15 @@ them, run `make train-fusion`.
 
 import threading
 from collections.abc import Callable
-from dataclasses import dataclass
-from enum import Enum, auto
 from pathlib import Path
+from typing import Literal, NamedTuple
 
 import cv2
 import numpy as np
 from jaxtyping import Float
 
 from flowpose.guided.adaptation.candidates import (
+    WHOLE_IMAGE,
     refine_variationally,
     resize_flow,
     search_near,
@@ -36,6 +36,9 @@ Candidates = Float[np.ndarray, "2 K h w"]  # x and y, px
 Features = Float[np.ndarray, "C h w"]
 SmallFlow = Float[np.ndarray, "_ _ 2"]  # at any level of the pyramid, in its own px
 Chooser = Callable[[Candidates, Features], SmallFlow]
+# What has produced the two estimates of a round: the motion of the pose, dense inverse search, a
+# flow network, or the fusion of the whole image. The network has learned how far to trust each.
+FlowOrigin = Literal["pose", "dis", "network", "image"]
 
 
 class FusionNetwork(threading.local):
@@ -52,17 +55,7 @@ class FusionNetwork(threading.local):
         return cv2.merge(list(self._network.forward("flow")[0]))
 
 
-class FlowOrigin(Enum):
-    """Where the estimate of a round comes from. The network has learned how far to trust each."""
-
-    POSE = auto()
-    DIS = auto()
-    NETWORK = auto()
-    IMAGE = auto()
-
-
-@dataclass(frozen=True)
-class Proposals:
+class Proposals(NamedTuple):
     """What a person's pose proposes, or on the whole image, the things that move.
 
     Attributes:
@@ -76,16 +69,16 @@ class Proposals:
     flows: list[SmallFlow]
     maps: list[Float[np.ndarray, "_ _"]]
     doubt: float
-    box: Float[np.ndarray, "2 2"] | None = None
+    box: Float[np.ndarray, "2 2"] = WHOLE_IMAGE
 
 
 def run_round(
     images: ImagePair,
     present: SmallFlow,
     estimates: list[SmallFlow],
-    proposals: Proposals,
     source: FlowOrigin,
     is_coarse: bool,
+    proposals: Proposals,
     choose: Chooser,
 ) -> SmallFlow:
     """Collect the candidates and the features at the size of the images, and choose.
@@ -114,7 +107,7 @@ def run_round(
         proposals.doubt,
         2 * cues[0].mean(),  # The present flow's mean error shows how noisy the images are.
         is_coarse,
-        *(source is other for other in (FlowOrigin.POSE, FlowOrigin.NETWORK, FlowOrigin.IMAGE)),
+        *(source == other for other in ("pose", "network", "image")),
     ]
     for channel, values in zip(context, maps_and_numbers, strict=True):
         channel[:] = values

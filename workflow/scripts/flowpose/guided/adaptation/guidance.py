@@ -32,17 +32,11 @@ _LIMB_MARGIN_M = 0.04
 _Map = Float[np.ndarray, "H W"]
 
 
-class View(NamedTuple):
-    """Two RGB images, and where they are in the video."""
-
-    images: tuple[Frame, Frame]
-    transforms: TransformPair
-
-
 class PersonView(NamedTuple):
     """A person's two crops, also as an estimator has encoded them, and their limbs."""
 
-    crops: View
+    images: tuple[Frame, Frame]
+    crops: TransformPair
     encoded: tuple[Encoded, Encoded]
     limbs: RenderedLimbs
 
@@ -82,25 +76,25 @@ class FlowGuide:
         search = fuse_image if self._settings.fusion == "full" else preview_image
         old = search(initial, self._network) if isinstance(initial, tuple) else initial
         started = []
-        for crops, encoded, limbs in (person for person in people if person.limbs.mask.any()):
+        visible = (person for person in people if person.limbs.mask.any())
+        for images, crops, encoded, limbs in visible:
             fusion = PersonFusion(
-                crops.images,
+                images,
                 limbs,
-                convert_flow(old, frames, crops.transforms),
-                compute_still_flow(crops.transforms),
+                convert_flow(old, frames, crops),
+                compute_still_flow(crops),
                 self._network,
                 is_network=bool(self._estimator.precision),
                 use_pose_motion=self._settings.use_pose_motion,
             )
-            started.append(
-                (crops, fusion, self._estimator.estimate_forward(*encoded, fusion.start))
-            )
+            estimated = self._estimator.estimate_forward(*encoded, fusion.start)
+            started.append((crops, fusion, estimated))
 
         def finish() -> FlowResult:
             canvas = _Canvas(frames, old, fb_error)
             for crops, fusion, estimated in started:
                 fused = fusion.fuse(estimated, coarse_rounds=int(self._settings.fusion == "full"))
-                canvas.paste(crops.transforms, fusion, fused)
+                canvas.paste(crops, fusion, fused)
             if isinstance(initial, tuple):
                 # This step knows no pose, and would erode thin limbs.
                 sharp = sharpen_edges(initial, canvas.flow, self._edge_network)

@@ -17,7 +17,7 @@ from flowpose.guided.adaptation.candidates import (
     take_pixels,
 )
 from flowpose.guided.adaptation.features import ImagePair, classify_colours, stretch_contrast
-from flowpose.guided.adaptation.fusion import Chooser, FlowOrigin, Proposals, SmallFlow, run_round
+from flowpose.guided.adaptation.fusion import Chooser, Proposals, SmallFlow, run_round
 
 # The halved images have sides that are multiples of the first, and at least the second.
 _SIDE_STEP_PX, _MIN_SIDE_PX = 8, 64
@@ -57,9 +57,7 @@ def fuse_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
         flow = resize_flow(flow, level.shape)
         proposals, background = _propose(level, flow, forward, matched)
         estimates = [inverted, background]
-        flow = run_round(
-            level, flow, estimates, proposals, FlowOrigin.IMAGE, level is eighth, choose
-        )
+        flow = run_round(level, flow, estimates, "image", level is eighth, proposals, choose)
     return resize_flow(flow, shape)
 
 

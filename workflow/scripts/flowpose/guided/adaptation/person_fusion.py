@@ -66,7 +66,7 @@ class PersonFusion:
         use_pose_motion: bool = True,
     ) -> None:
         _check_finite(old_flow, "flow")
-        self._choose, self.limbs, self._is_network = choose, limbs, is_network
+        self.limbs, self._is_network = limbs, is_network
         self._half = half = ImagePair(stretch_contrast(images))
         self._quarter = quarter = ImagePair(half.colour)
         distance_px, nearest_limb = find_nearest(limbs.mask)
@@ -91,13 +91,12 @@ class PersonFusion:
             2 * classify_colours(half.colour[0], limbs.mask, background),
         ]
         doubt = np.log1p(np.median(np.abs(pose_flow - old)[limbs.mask]))
-        self._proposals = Proposals(flows, maps, float(doubt), box)
+        proposals = Proposals(flows, maps, float(doubt), box)
+        self._run_round = partial(run_round, proposals=proposals, choose=choose)
         # The estimator has not run yet, so the old flow or the pose takes its place.
-        if is_network:
-            estimates, source = self._add_fine_search(old_flow), FlowOrigin.NETWORK
-        else:
-            estimates, source = [pose_flow, near_pose], FlowOrigin.POSE
-        self._first_result = self._run_round(quarter, old, estimates, source)
+        estimates = self._add_fine_search(old_flow) if is_network else [pose_flow, near_pose]
+        source: FlowOrigin = "network" if is_network else "pose"
+        self._first_result = self._run_round(quarter, old, estimates, source, is_coarse=True)
         self.start = resize_flow(self._first_result, old_flow.shape[:2])
 
     def fuse(self, estimated: Flow, *, coarse_rounds: int = 1) -> Flow:
@@ -109,12 +108,12 @@ class PersonFusion:
         _check_finite(estimated, "crop_flow")
         estimates = self._add_fine_search(estimated)
         if self._is_network:
-            flow = self._run_round(self._half, estimated, estimates, FlowOrigin.NETWORK)
+            flow = self._run_round(self._half, estimated, estimates, "network", is_coarse=False)
         else:
             flow = self._first_result
             for _ in range(coarse_rounds):
-                flow = self._run_round(self._quarter, flow, estimates, FlowOrigin.DIS)
-            flow = self._run_round(self._half, flow, estimates, FlowOrigin.DIS)
+                flow = self._run_round(self._quarter, flow, estimates, "dis", is_coarse=True)
+            flow = self._run_round(self._half, flow, estimates, "dis", is_coarse=False)
         return resize_flow(flow, estimated.shape[:2])
 
     def compute_fb_error(self, flow: Flow) -> Float[np.ndarray, "h w"]:
@@ -127,14 +126,6 @@ class PersonFusion:
         """List a flow before and after a search at the full size of the crops."""
         refined = self._search(self._half.fine_grey, flow)
         return [resize_flow(item, self._half.shape) for item in (flow, refined)]
-
-    def _run_round(
-        self, images: ImagePair, present: SmallFlow, estimates: list[SmallFlow], source: FlowOrigin
-    ) -> SmallFlow:
-        is_coarse = images is self._quarter
-        return run_round(
-            images, present, estimates, self._proposals, source, is_coarse, self._choose
-        )
 
 
 def _check_finite(flow: Flow, part: str) -> None:
