@@ -124,7 +124,7 @@ def _propose_cuts(images: Iterable[RgbImage]) -> Iterator[tuple[_Frame, bool]]:
         cuts = detector.process_frame(FrameTimecode(n, 1.0), cv2.cvtColor(image, cv2.COLOR_RGB2BGR))
         latest = [*latest[-delay:], image]
         if n >= 2 * delay:
-            yield _describe(latest[0]), bool(cuts)
+            yield _summarise(latest[0]), bool(cuts)
 
 
 def _repeat_ends(images: Iterable[RgbImage], count: int) -> Iterator[RgbImage]:
@@ -148,7 +148,7 @@ def _add_context(
             before = [*before, frame][-reach:]
 
 
-def _describe(image: RgbImage) -> _Frame:
+def _summarise(image: RgbImage) -> _Frame:
     thumbnail = cv2.resize(image, _THUMBNAIL_PX, interpolation=cv2.INTER_AREA)
     variance = float(np.mean(_extract_details(thumbnail) ** 2))
     return _Frame(thumbnail, _average_colours(thumbnail), variance)
@@ -169,14 +169,14 @@ def _is_cut(before: Sequence[_Frame], after: Sequence[_Frame]) -> bool:
     is_blurred = low < _MAX_BLURRED_VARIANCE * high
     if is_blurred and _measure_residual([before[-1], after[0]]) < _MIN_CUT_RESIDUAL:
         return False
-    difference = _compare(before[-1], after[0])
+    difference = _difference(before[-1], after[0])
     if abs(np.mean(after[0].colours - before[-1].colours)) < _MIN_FLASH_FRACTION * difference:
         return True
     # A flash may hide all details, but the picture comes back.
-    nearest = min(product(before, after), key=lambda pair: _compare(*pair))
-    if _compare(*nearest) > difference / 2:
+    nearest = min(product(before, after), key=lambda pair: _difference(*pair))
+    if _difference(*nearest) > difference / 2:
         return True
-    return _compare(*nearest) >= _MIN_FLASH_LEVELS and _correlate(*nearest) < _MIN_CORRELATION
+    return _difference(*nearest) >= _MIN_FLASH_LEVELS and _correlate(*nearest) < _MIN_CORRELATION
 
 
 def _measure_blend(first: _Frame, middle: _Frame, last: _Frame) -> float | None:
@@ -216,7 +216,7 @@ def _subtract_colours(first: _Frame, second: _Frame) -> Float[np.ndarray, "2 12 
     return np.array([_average_colours(aligned), _average_colours(b)]) - _average_colours(a)
 
 
-def _compare(first: _Frame, second: _Frame) -> float:
+def _difference(first: _Frame, second: _Frame) -> float:
     """Compute the mean difference of the colours, in grey levels."""
     return float(np.abs(first.colours - second.colours).mean())
 
@@ -229,7 +229,7 @@ def _correlate_start(frames: Sequence[_Frame]) -> float:
 
 def _correlate(first: _Frame, second: _Frame) -> float:
     """Correlate the details of two frames, with equal contrast and aligned by the flow."""
-    if _compare(first, second) < _MIN_DIFFERENCE:
+    if _difference(first, second) < _MIN_DIFFERENCE:
         return 1.0
     contrast = max(first.colours.std(), second.colours.std())
     image, other = (_set_contrast(frame, float(contrast)) for frame in (first, second))

@@ -91,15 +91,15 @@ def flow_to_frames(flow: Flow, crop: CropTransform | TrackingCrop, t: int) -> Fl
     The result also has the motion of the crop. `flow_to_video` is the inverse.
     """
     scale = np.array(crop.at(t + 1).scale, np.float32)
-    return np.asarray(flow * scale + _flow_of_crop(flow, crop, t))
+    return np.asarray(flow * scale + _compute_crop_motion(flow, crop, t))
 
 
 def flow_to_video(flow: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flow:
     """Convert the flow of pair t to the motion in px of the video, at the same pixels."""
-    return np.asarray((flow - _flow_of_crop(flow, crop, t)) / np.array(crop.at(t + 1).scale))
+    return np.asarray((flow - _compute_crop_motion(flow, crop, t)) / np.array(crop.at(t + 1).scale))
 
 
-def _flow_of_crop(like: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flow:
+def _compute_crop_motion(like: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flow:
     """Compute the flow of pair t if everything in the video rests, in px of the frames."""
     grid = pixel_grid(like.shape[:2])
     return np.asarray(crop.to_next_frame(t, grid) - grid, np.float32)

@@ -25,7 +25,7 @@ from flowpose.settings import FlowSettings
 from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose
 
-_LastStep = Callable[[], FlowResult]
+_Finisher = Callable[[], FlowResult]
 
 
 class _Images(NamedTuple):
@@ -100,14 +100,14 @@ class GuidedFlow:
         pairs = range(len(self.has_pose)) if pairs is None else pairs
         guide = FlowGuide(estimator, self._settings)
 
-        def start(_: int, *pair: _Images) -> list[_LastStep]:
+        def start(_: int, *pair: _Images) -> list[_Finisher]:
             if pair[0].t not in pairs:
                 return []
             orders = [pair, pair[::-1]] if backward else [pair]
             return [self._start(guide, estimator, *order) for order in orders]
 
-        def finish(steps: list[_LastStep]) -> list[FlowResult]:
-            return [step() if estimator.is_exact else step().round() for step in steps]
+        def finish(pending: list[_Finisher]) -> list[FlowResult]:
+            return [run() if estimator.is_exact else run().round() for run in pending]
 
         rows, numbers = sorted({*pairs, *(t + 1 for t in pairs)}), self._header.frame_range
         images = VideoFrames(self._video, [numbers[t] for t in rows], self._fps)
@@ -115,7 +115,7 @@ class GuidedFlow:
         sizes += [self._header.crop.size] if self._initial is None else []
         map_pairs = partial(
             estimator.map_items,
-            encode=lambda item: self._cut(estimator, *item),
+            encode=lambda item: self._crop_and_encode(estimator, *item),
             items=zip(rows, images, strict=True),
             area_px=max(map(math.prod, sizes), default=0),
         )
@@ -124,10 +124,10 @@ class GuidedFlow:
                 yield from filter(None, results)
         else:
             # Other threads finish each pair, so that the GPU need not wait for that.
-            with closing(map_pairs(start)) as last_steps:
-                yield from prefetch_map(finish, filter(None, last_steps), estimator.threads)
+            with closing(map_pairs(start)) as finishers:
+                yield from prefetch_map(finish, filter(None, finishers), estimator.threads)
 
-    def _cut(self, estimator: Estimator, t: int, image: RgbImage) -> _Images:
+    def _crop_and_encode(self, estimator: Estimator, t: int, image: RgbImage) -> _Images:
         """Cut the frame and everybody's crop out of an image of the video, and encode them."""
         frame, crops = np.ascontiguousarray(self._header.crop.at(t).apply(image)), {}
         for n in self._present[t]:
@@ -137,7 +137,7 @@ class GuidedFlow:
 
     def _start(
         self, guide: FlowGuide, estimator: Estimator, first: _Images, second: _Images
-    ) -> _LastStep:
+    ) -> _Finisher:
         """Begin the flow from a frame to its neighbour; see `FlowGuide.start`."""
         t, u, frames, fb_error = first.t, second.t, (first.frame, second.frame), None
         if self._initial is not None:

@@ -77,7 +77,9 @@ class BackgroundTracker:
     def __init__(self, video_size: Size) -> None:
         self._video_size = video_size
         self._keyframe: _Keyframe | None = None
-        self._step = np.eye(3)  # the latest homography between two frames predicts the next one
+        self._last_motion = np.eye(
+            3
+        )  # the latest homography between two frames predicts the next one
         self._rows = array("f")
 
     def update(self, grey: _Grey, boxes: _Boxes) -> None:
@@ -96,7 +98,7 @@ class BackgroundTracker:
         if corners is not None:
             to_video = np.diag([*1 / scale, 1])
             to_video[:2, 2] = 0.5 / scale - 0.5
-            row[:9] = (to_video @ self._step @ np.linalg.inv(to_video)).ravel()
+            row[:9] = (to_video @ self._last_motion @ np.linalg.inv(to_video)).ravel()
             corners = apply_homography(to_video, corners)
             row[9:] = *corners.mean(0), *corners.std(0)
         self._rows.extend(row)
@@ -118,7 +120,7 @@ class BackgroundTracker:
         Returns:
             The inliers in this image. None if it fails.
         """
-        predicted = apply_homography(self._step @ keyframe.homography, keyframe.corners)
+        predicted = apply_homography(self._last_motion @ keyframe.homography, keyframe.corners)
         n_changed = _count_changed_cells(keyframe, grey, boxes)
         # The prediction is mostly good enough without the pyramid, which saves half the time.
         for levels in (0, _PYRAMID_LEVELS):
@@ -132,10 +134,10 @@ class BackgroundTracker:
                 if inliers.mean() >= _MIN_INLIER_FRACTION:
                     break
         if homography is None:
-            self._keyframe, self._step = None, np.eye(3)
+            self._keyframe, self._last_motion = None, np.eye(3)
             return None
-        self._step = homography @ np.linalg.inv(keyframe.homography)
-        self._step /= self._step[2, 2]
+        self._last_motion = homography @ np.linalg.inv(keyframe.homography)
+        self._last_motion /= self._last_motion[2, 2]
         keyframe.homography = homography
         too_few = inliers.sum() < _MIN_INLIER_FRACTION * len(keyframe.corners)
         if too_few or norm(end - start)[inliers].mean() > _MAX_SHIFT_PX:

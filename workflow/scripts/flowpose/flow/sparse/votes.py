@@ -20,7 +20,7 @@ from flowpose.types.flow import VOTE_STEPS
 
 # Keypoints above the first confidence vote, and those below the second get votes. Both are
 # fractions of the highest one in these frames, because each tool has its own scale.
-_CONFIDENT, _DOUBTFUL = 0.7, 0.6
+_HIGH_CONFIDENCE, _LOW_CONFIDENCE = 0.7, 0.6
 # A vote has half of its weight if the forward-backward errors on its way add up to this. Like all
 # distances here, it is a fraction of the person's size.
 _FB_ERROR_SCALE = 0.02
@@ -50,24 +50,24 @@ def count_votes(frames: Sequence[VotingFrame], wanted: slice) -> Float[np.ndarra
     """
     confidence = np.array([frame.confidence for frame in frames])
     keypoints, highest = np.array([frame.keypoints for frame in frames]), confidence.max()
-    is_doubtful = np.zeros(confidence.shape, bool)
-    is_doubtful[wanted] = (confidence[wanted] > 0) & (confidence[wanted] < _DOUBTFUL * highest)
+    needs_votes = np.zeros(confidence.shape, bool)
+    needs_votes[wanted] = ((confidence > 0) & (confidence < _LOW_CONFIDENCE * highest))[wanted]
     size = person_height(keypoints)
     result = np.full((*confidence.shape, 2), np.nan)
-    if is_doubtful.any() and size > 0:
+    if needs_votes.any() and size > 0:
         pyramids = [frame.pyramid for frame in frames]
-        voters = mask_points(keypoints, confidence > _CONFIDENT * highest)
-        forward = _carry(pyramids, voters, is_doubtful, size)
-        backward = _carry(pyramids[::-1], voters[::-1], is_doubtful[::-1], size)[::-1]
+        voters = mask_points(keypoints, confidence > _HIGH_CONFIDENCE * highest)
+        forward = _propagate(pyramids, voters, needs_votes, size)
+        backward = _propagate(pyramids[::-1], voters[::-1], needs_votes[::-1], size)[::-1]
         votes = np.concatenate([forward, backward], axis=2)
-        result[is_doubtful] = _find_cluster(votes[is_doubtful], size)
+        result[needs_votes] = _find_cluster(votes[needs_votes], size)
     return result[wanted]
 
 
-def _carry(
+def _propagate(
     pyramids: Sequence[Pyramid],
     voters: Joints2D,
-    is_doubtful: Bool[np.ndarray, "T 14"],
+    needs_votes: Bool[np.ndarray, "T 14"],
     size: float,
 ) -> Float[np.ndarray, "T 14 steps 3"]:
     """Follow the confident keypoints into the next frames, as far as these have doubtful ones.
@@ -76,12 +76,12 @@ def _carry(
         For each frame, where those of 1, 2, ... frames before have arrived: x, y and the sum of
         their forward-backward errors, px.
     """
-    votes = np.full((*is_doubtful.shape, VOTE_STEPS, 3), np.nan)
+    votes = np.full((*needs_votes.shape, VOTE_STEPS, 3), np.nan)
     for t, (before, after) in enumerate(pairwise(pyramids), 1):
         own = np.pad(voters[t - 1], ((0, 0), (0, 1)))
         starts = np.concatenate([own[:, None], votes[t - 1, :, :-1]], axis=1)
         for age in range(VOTE_STEPS):
-            is_needed = is_doubtful[t : t + VOTE_STEPS - age].any(0)
+            is_needed = needs_votes[t : t + VOTE_STEPS - age].any(0)
             starts[~is_needed, age] = np.nan
         points, errors = starts[..., :2], starts[..., 2]
         moved = track_points(before, after, points, size)

@@ -21,7 +21,7 @@ OFFSETS = np.array(
 )
 N_EDGE_FEATURES = 5 * len(OFFSETS)
 # At an edge, the flow changes by at least this much within a few px.
-_MIN_STEP_PX = 1.5
+_MIN_JUMP_PX = 1.5
 # Only the strongest edges are taken, up to this fraction of the image.
 _MAX_FRACTION = 0.08
 # The pixels are processed in blocks of this shape, which fit into the processor's cache.
@@ -73,6 +73,6 @@ def _find_edges(flow: Flow) -> Int[np.ndarray, "n"]:
     """Find the flat indices of the pixels near the strongest motion edges."""
     halved = cv2.resize(flow, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_NEAREST)
     ranges = cv2.morphologyEx(halved, cv2.MORPH_GRADIENT, np.ones((5, 5)))
-    steps = ranges[..., 0] + ranges[..., 1]
-    limit = max(_MIN_STEP_PX, float(np.quantile(steps[::2, ::2], 1 - _MAX_FRACTION)))
-    return np.flatnonzero(cv2.resize(steps, flow.shape[1::-1]) >= limit)
+    jumps = ranges[..., 0] + ranges[..., 1]
+    limit = max(_MIN_JUMP_PX, float(np.quantile(jumps[::2, ::2], 1 - _MAX_FRACTION)))
+    return np.flatnonzero(cv2.resize(jumps, flow.shape[1::-1]) >= limit)

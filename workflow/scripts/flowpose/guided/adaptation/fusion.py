@@ -62,13 +62,13 @@ class Proposals(NamedTuple):
         flows: Six candidates. The first is the initial flow, and the last two are the motion of the
             camera, and none.
         maps: How far each pixel is from the person, and how well it fits their colours.
-        doubt: A number that grows as they fit the initial flow less.
+        disagreement: A number that grows as they fit the initial flow less.
         box: Where the search for a better flow is worth its time; see `find_box`.
     """
 
     flows: list[SmallFlow]
     maps: list[Float[np.ndarray, "_ _"]]
-    doubt: float
+    disagreement: float
     box: Float[np.ndarray, "2 2"] = WHOLE_IMAGE
 
 
@@ -104,7 +104,7 @@ def run_round(
     maps_and_numbers = [
         *images.describe_edges(),
         *(cv2.resize(values, images.shape[::-1]) for values in proposals.maps),
-        proposals.doubt,
+        proposals.disagreement,
         2 * cues[0].mean(),  # The present flow's mean error shows how noisy the images are.
         is_coarse,
         *(source == other for other in ("pose", "network", "image")),

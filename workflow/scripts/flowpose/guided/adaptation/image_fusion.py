@@ -105,6 +105,6 @@ def _propose(
             np.sqrt(distance_px.clip(0, 16) / 4),
             2 * classify_colours(images.colour[0], things, background),
         ],
-        doubt=2 * float(moves.mean()),
+        disagreement=2 * float(moves.mean()),
     )
     return proposals, of_background

@@ -90,8 +90,8 @@ class PersonFusion:
             np.sqrt(10 * self.distance_m.clip(0, 0.4)),
             2 * classify_colours(half.colour[0], limbs.mask, background),
         ]
-        doubt = np.log1p(np.median(np.abs(pose_flow - old)[limbs.mask]))
-        proposals = Proposals(flows, maps, float(doubt), box)
+        disagreement = np.log1p(np.median(np.abs(pose_flow - old)[limbs.mask]))
+        proposals = Proposals(flows, maps, float(disagreement), box)
         self._run_round = partial(run_round, proposals=proposals, choose=choose)
         # The estimator has not run yet, so the old flow or the pose takes its place.
         estimates = self._add_fine_search(old_flow) if is_network else [pose_flow, near_pose]
@@ -128,6 +128,6 @@ class PersonFusion:
         return [resize_flow(item, self._half.shape) for item in (flow, refined)]
 
 
-def _check_finite(flow: Flow, part: str) -> None:
+def _check_finite(flow: Flow, key: str) -> None:
     """The rounds would spread a single bad value over the whole crop."""
-    check(np.isfinite(flow).all(), part, "it has values that are not finite", "check its weights")
+    check(np.isfinite(flow).all(), key, "it has values that are not finite", "check its weights")
